@@ -15,6 +15,7 @@ mod serial;
 mod snmp_captures;
 mod snmp_peers;
 mod snmp_v3_capture;
+mod ssh;
 mod streams;
 mod telnet_captures;
 mod telnet_wiretap;

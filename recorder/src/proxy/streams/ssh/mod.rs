@@ -1,119 +1,131 @@
-//! SSH, which can't be listened to: it is ended on both sides, and what is asked for on one is asked for on the other.
+//! SSH. The recorder exchanges keys with each side, and passes the messages on as they are.
 //!
-//! The client meets the lab's host keys. Its login, its channels and what it wants in them go to the device, which decides: a
-//! refusal, and how long it takes, is the device's own. A key can't be passed on; in its place the proxy shows one of its own.
+//! The client sees the host keys of the lab. Its login, its channels and its requests go to the device, so a refusal and its
+//! delay are the device's own.
 
-mod channel;
-mod client;
-mod device;
+mod channels;
+mod login;
+mod message;
+mod signature;
+mod transport;
 
-use std::borrow::Cow;
 use std::io;
-use std::net::Shutdown;
-use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_transcript::Map;
-use fencelab_wire::ssh;
-use russh::server::{self, run_stream};
-use russh::{Disconnect, SshId};
+use fencelab_transcript::{Map, Side};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
-use tokio::sync::{Mutex, RwLock};
 
 use super::line::Exchange;
 use crate::link::console::Identity;
-use client::Client;
-use device::Device;
+use channels::Channels;
+use login::{Handling, Login};
+use transport::{Role, Transport};
 
-/// How long a goodbye may take.
+/// How long one side has to take the last messages of the other.
 const GOODBYE: Duration = Duration::from_secs(1);
+/// The number of buffered bytes at which a fast side has to wait for a slow one.
+const BACKLOG_MAX: usize = 1 << 20;
 
-/// One client and its device, to the end of both.
+/// Relays between one client and its device until one of them ends the connection.
 pub(super) async fn relay(
     client: TcpStream,
-    upstream: TcpStream,
+    device: TcpStream,
     identity: Option<Identity>,
     exchange: Exchange,
 ) {
-    let (device, gone) = match Device::connect(upstream).await {
-        Ok(connected) => connected,
-        Err(error) => return exchange.refuse(Map::new(), format!("no SSH session: {error}")),
-    };
-    let (client, _hook) = match Hook::of(client) {
-        Ok(hooked) => hooked,
-        Err(error) => return exchange.refuse(Map::new(), format!("the client is lost: {error}")),
-    };
-    let device = Arc::new(Mutex::new(device));
-    // Held by whoever still has something to say to the client.
-    let speaking = Arc::new(RwLock::new(()));
-    let methods = client::methods(identity.is_some());
-    let handler = Client::new(Arc::clone(&device), identity, exchange, Arc::clone(&speaking));
-    tokio::pin!(gone);
-    let started = tokio::select! {
-        started = run_stream(Arc::new(config(methods)), client, handler) => started,
-        // It does not wait for ever for a client that says nothing.
-        () = &mut gone => return,
-    };
-    match started {
-        Ok(mut session) => {
-            let handle = session.handle();
-            tokio::select! {
-                ended = &mut session => tell(ended),
-                () = &mut gone => {
-                    // What the device said last is passed on first.
-                    let farewell = async {
-                        drop(speaking.write().await);
-                        let _ = handle.disconnect(Disconnect::ByApplication, String::new(), String::new()).await;
-                        tell((&mut session).await);
-                    };
-                    let _ = tokio::time::timeout(GOODBYE, farewell).await;
-                }
+    let mut client = End { socket: client, transport: Transport::new(Role::Server) };
+    let mut device = End { socket: device, transport: Transport::new(Role::Client) };
+    let (mut login, mut channels) = (Login::new(identity), Channels::new(exchange.clone()));
+    let (by, error) = 'relaying: loop {
+        let (side, moved) = tokio::select! {
+            moved = client.move_bytes() => (Side::Agent, moved),
+            moved = device.move_bytes() => (Side::Device, moved),
+        };
+        for sender in [Side::Device, Side::Agent] {
+            let (client, device) = (&mut client.transport, &mut device.transport);
+            let (from, to) = match sender {
+                Side::Device => (device, client),
+                // A login with a key needs the session id of the device, so the client waits for that.
+                Side::Agent if !device.is_established() => continue,
+                Side::Agent => (client, device),
+            };
+            if (to.output.len() < BACKLOG_MAX || moved.is_err())
+                && let Err(error) = pass(sender, from, to, &mut login, &mut channels)
+            {
+                break 'relaying (sender, error);
             }
         }
-        Err(error) => tell(Err(error)),
+        if let Err(error) = moved {
+            break (side, error);
+        }
+    };
+    tracing::debug!(%error, ?by, "an SSH connection has ended");
+    channels.close(by);
+    if !device.transport.is_established() {
+        exchange.refuse(Map::new(), format!("no SSH session: {error}"));
+    } else if !login.is_accepted && !login.details.is_empty() {
+        exchange.refuse(login.details, "nobody was let in".to_owned());
     }
-    let _ = tokio::time::timeout(GOODBYE, async {
-        let _ = device.lock().await.disconnect(Disconnect::ByApplication, "", "en").await;
-    })
-    .await;
+    // A side that has gone needs nothing more.
+    let _ = tokio::time::timeout(GOODBYE, async { tokio::join!(client.close(), device.close()) }).await;
 }
 
-/// Closes the client's connection when it goes. The session of SSH has a task of its own, which would wait for its client for
-/// ever.
-struct Hook(std::net::TcpStream);
-
-impl Hook {
-    fn of(client: TcpStream) -> io::Result<(TcpStream, Self)> {
-        let client = client.into_std()?;
-        let hook = Self(client.try_clone()?);
-        Ok((TcpStream::from_std(client)?, hook))
+/// Passes on the messages that have arrived from one side.
+fn pass(
+    side: Side,
+    from: &mut Transport,
+    to: &mut Transport,
+    login: &mut Login,
+    channels: &mut Channels,
+) -> io::Result<()> {
+    while let Some(message) = from.receive()? {
+        let handling = match side {
+            Side::Agent => login.client_sends(&message, to.session_id())?,
+            Side::Device => login.device_sends(&message)?,
+        };
+        if let Err(error) = channels.observe(side, &message, login) {
+            // The other side may be more tolerant.
+            tracing::debug!(%error, ?side, "an SSH message is passed on without being recorded");
+        }
+        match handling {
+            Handling::Pass => to.send(message)?,
+            Handling::Drop => {}
+            Handling::Replace(message) => to.send(message.0)?,
+            Handling::Answer(message) => from.send(message.0)?,
+        }
     }
+    Ok(())
 }
 
-impl Drop for Hook {
-    fn drop(&mut self) {
-        // It may be closed already.
-        let _ = self.0.shutdown(Shutdown::Both);
-    }
+/// The connection to one side.
+struct End {
+    socket: TcpStream,
+    transport: Transport,
 }
 
-fn tell(ended: Result<(), russh::Error>) {
-    if let Err(error) = ended {
-        tracing::debug!(%error, "a client's SSH session ended");
+impl End {
+    /// Sends or receives some bytes. Nothing is lost if it is cancelled.
+    async fn move_bytes(&mut self) -> io::Result<()> {
+        let (mut reader, mut writer) = self.socket.split();
+        let Transport { input, output, .. } = &mut self.transport;
+        input.reserve(16_384);
+        let has_room = input.len() < BACKLOG_MAX;
+        tokio::select! {
+            read = reader.read_buf(input), if has_room => if read? == 0 {
+                return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the connection was closed"));
+            },
+            // After a failed write there may still be last words to read, and reading reports the end.
+            written = writer.write(output), if !output.is_empty() => drop(output.drain(..written.unwrap_or(output.len()))),
+            else => std::future::pending().await,
+        }
+        Ok(())
     }
-}
 
-/// Of patience, tries and delays there are only the device's.
-fn config(methods: russh::MethodSet) -> server::Config {
-    server::Config {
-        server_id: SshId::Standard(Cow::Borrowed("SSH-2.0-fencelab")),
-        methods,
-        auth_rejection_time: Duration::ZERO,
-        auth_rejection_time_initial: Some(Duration::ZERO),
-        max_auth_attempts: usize::MAX,
-        keys: ssh::keys(),
-        preferred: ssh::server(),
-        inactivity_timeout: None,
-        ..server::Config::default()
+    async fn close(mut self) -> io::Result<()> {
+        self.socket.write_all(&self.transport.output).await?;
+        self.socket.shutdown().await?;
+        // Unread bytes would make the kernel reset the connection, and the peer would lose the last messages.
+        tokio::io::copy(&mut self.socket, &mut tokio::io::sink()).await.map(drop)
     }
 }

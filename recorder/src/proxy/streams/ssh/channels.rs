@@ -1,0 +1,139 @@
+//! Follows the channels of a connection (RFC 4254), and records those in which a shell or a command runs.
+
+use std::collections::VecDeque;
+use std::io;
+
+use fencelab_transcript::{Map, Side};
+
+use super::super::line::{Exchange, Line};
+use super::login::Login;
+use super::message::{
+    CHANNEL_CLOSE, CHANNEL_DATA, CHANNEL_EOF, CHANNEL_EXTENDED_DATA, CHANNEL_FAILURE,
+    CHANNEL_OPEN_CONFIRMATION, CHANNEL_REQUEST, CHANNEL_SUCCESS, Fields,
+};
+
+/// The channels that the client has opened.
+pub(super) struct Channels {
+    exchange: Exchange,
+    open: Vec<Channel>,
+}
+
+#[derive(Default)]
+struct Channel {
+    /// Its numbers at the client and at the device.
+    numbers: (u32, u32),
+    /// The fields of its `open`.
+    details: Map,
+    /// The extra fields of its `close`.
+    outcome: Map,
+    /// For each request that the device has yet to answer, whether it starts the session.
+    unanswered: VecDeque<bool>,
+    is_requested: bool,
+    line: Option<Line>,
+    ended_by: Option<Side>,
+}
+
+impl Channels {
+    pub(super) fn new(exchange: Exchange) -> Self {
+        Self { exchange, open: Vec::new() }
+    }
+
+    /// Takes a message before it is passed on.
+    pub(super) fn observe(&mut self, from: Side, message: &[u8], login: &Login) -> io::Result<()> {
+        let mut fields = Fields(message);
+        let kind @ CHANNEL_OPEN_CONFIRMATION..=CHANNEL_FAILURE = fields.byte()? else { return Ok(()) };
+        let recipient = fields.number()?;
+        if (kind, from) == (CHANNEL_OPEN_CONFIRMATION, Side::Device) {
+            let numbers = (recipient, fields.number()?);
+            self.open.push(Channel { numbers, details: login.details.clone(), ..Channel::default() });
+        }
+        let is_meant =
+            |it: &Channel| recipient == if from == Side::Device { it.numbers.0 } else { it.numbers.1 };
+        let Some(index) = self.open.iter().position(is_meant) else { return Ok(()) };
+        let channel = &mut self.open[index];
+        match (kind, from) {
+            (CHANNEL_DATA | CHANNEL_EXTENDED_DATA, _) => {
+                if kind == CHANNEL_EXTENDED_DATA {
+                    fields.number()?;
+                }
+                if let Some(line) = channel.line(&self.exchange, login) {
+                    line.says(from, fields.string()?);
+                }
+            }
+            (CHANNEL_REQUEST, Side::Agent) => channel.request(fields, &self.exchange, login)?,
+            (CHANNEL_REQUEST, Side::Device) => channel.note_outcome(fields)?,
+            (CHANNEL_SUCCESS, Side::Device) if channel.unanswered.pop_front() == Some(true) => {
+                channel.line(&self.exchange, login);
+            }
+            (CHANNEL_FAILURE, Side::Device) if channel.unanswered.pop_front() == Some(true) => {
+                channel.is_requested = false;
+                self.exchange.refuse(channel.details.clone(), "the device refuses it".to_owned());
+                channel.details.retain(|name, _| name != "command" && name != "subsystem");
+            }
+            (CHANNEL_EOF, Side::Device) | (CHANNEL_CLOSE, Side::Agent) => {
+                channel.ended_by.get_or_insert(from);
+            }
+            (CHANNEL_CLOSE, Side::Device) => self.open.remove(index).close(from),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Ends all sessions, because one side has ended the connection.
+    pub(super) fn close(self, by: Side) {
+        self.open.into_iter().for_each(|channel| channel.close(by));
+    }
+}
+
+impl Channel {
+    /// Returns the session, which begins now if it has been requested.
+    fn line(&mut self, exchange: &Exchange, login: &Login) -> Option<&Line> {
+        if self.is_requested && self.line.is_none() {
+            let line = self.line.insert(exchange.open(self.details.clone()));
+            login.secrets.iter().for_each(|secret| line.knows(secret.clone()));
+        }
+        self.line.as_ref()
+    }
+
+    fn request(&mut self, mut fields: Fields<'_>, exchange: &Exchange, login: &Login) -> io::Result<()> {
+        let (name, wants_answer) = (fields.string()?, fields.flag()?);
+        let starts = matches!(name, b"shell" | b"exec" | b"subsystem");
+        self.is_requested |= starts;
+        self.unanswered.extend(wants_answer.then_some(starts));
+        let mut detail = |name: &str, value| drop(self.details.insert(name.to_owned(), value));
+        match name {
+            b"exec" => detail("command", fields.text()?.into()),
+            b"subsystem" => detail("subsystem", fields.text()?.into()),
+            b"pty-req" => {
+                detail("terminal", fields.text()?.into());
+                detail("window", vec![fields.number()?, fields.number()?].into());
+            }
+            b"break" => {
+                if let Some(line) = self.line(exchange, login) {
+                    line.note(format!("the client sends a break of {} ms", fields.number()?));
+                }
+            }
+            _ => {}
+        }
+        if starts && !wants_answer {
+            self.line(exchange, login);
+        }
+        Ok(())
+    }
+
+    fn note_outcome(&mut self, mut fields: Fields<'_>) -> io::Result<()> {
+        let (name, value) = match (fields.string()?, fields.flag()?) {
+            (b"exit-status", _) => ("status", fields.number()?.into()),
+            (b"exit-signal", _) => ("signal", fields.text()?.into()),
+            _ => return Ok(()),
+        };
+        self.outcome.insert(name.to_owned(), value);
+        Ok(())
+    }
+
+    fn close(self, by: Side) {
+        if let Some(line) = self.line {
+            line.close(self.ended_by.unwrap_or(by), self.outcome);
+        }
+    }
+}

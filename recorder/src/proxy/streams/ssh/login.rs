@@ -1,0 +1,138 @@
+//! The login of a client (RFC 4252, RFC 4256). The device decides on it.
+//!
+//! A signature is valid for one connection only, so it cannot be passed on: the recorder signs with its own key instead.
+
+use std::io;
+
+use fencelab_transcript::Map;
+use fencelab_wire::Secret;
+
+use super::message::{
+    EXT_INFO, Fields, GLOBAL_REQUEST, Message, USERAUTH_FAILURE, USERAUTH_INFO_REQUEST,
+    USERAUTH_INFO_RESPONSE, USERAUTH_PK_OK, USERAUTH_REQUEST, USERAUTH_SUCCESS,
+};
+use super::signature;
+use crate::link::console::Identity;
+
+const INTERACTIVE: &str = "keyboard-interactive";
+
+/// What happens to a message.
+pub(super) enum Handling {
+    Pass,
+    Drop,
+    /// The other side gets this message instead.
+    Replace(Message),
+    /// The sender gets this answer, and the other side gets nothing.
+    Answer(Message),
+}
+
+/// What is known about the login.
+#[derive(Default)]
+pub(super) struct Login {
+    /// The user and the method, for the `open` of each session.
+    pub(super) details: Map,
+    /// The passwords that the client has sent.
+    pub(super) secrets: Vec<Secret>,
+    pub(super) is_accepted: bool,
+    identity: Option<Identity>,
+    /// Whether the answer to each of the device's last questions may be shown.
+    echoes: Vec<bool>,
+    /// The signatures that the device accepts, if it has listed them.
+    signatures: String,
+}
+
+impl Login {
+    pub(super) fn new(identity: Option<Identity>) -> Self {
+        Self { identity, ..Self::default() }
+    }
+
+    /// Takes a message of the client. `session_id` is that of the connection to the device.
+    pub(super) fn client_sends(&mut self, message: &[u8], session_id: &[u8]) -> io::Result<Handling> {
+        let mut fields = Fields(message);
+        match fields.byte()? {
+            USERAUTH_REQUEST if !self.is_accepted => return self.request(fields, session_id),
+            USERAUTH_INFO_RESPONSE if self.is_interactive() => {
+                for index in 0..fields.number()? as usize {
+                    let answer = fields.string()?;
+                    if self.echoes.get(index) != Some(&true) {
+                        self.secrets.push(Secret::new(answer));
+                    }
+                }
+            }
+            _ => {}
+        }
+        Ok(Handling::Pass)
+    }
+
+    /// Takes a message of the device.
+    pub(super) fn device_sends(&mut self, message: &[u8]) -> io::Result<Handling> {
+        let mut fields = Fields(message);
+        match fields.byte()? {
+            EXT_INFO => {
+                for _ in 0..fields.number()? {
+                    if let (b"server-sig-algs", list) = (fields.string()?, fields.text()?) {
+                        self.signatures = list;
+                    }
+                }
+                return Ok(Handling::Drop);
+            }
+            // The client would remember the keys of the device as those of the recorder.
+            GLOBAL_REQUEST if fields.string()?.starts_with(b"hostkeys") => return Ok(Handling::Drop),
+            USERAUTH_FAILURE => return Ok(Handling::Replace(self.refusal(&fields.text()?, fields.flag()?))),
+            USERAUTH_SUCCESS => self.is_accepted = true,
+            USERAUTH_INFO_REQUEST if self.is_interactive() => {
+                let _name_instruction_language = (fields.string()?, fields.string()?, fields.string()?);
+                let questions = 0..fields.number()?;
+                self.echoes = questions
+                    .map(|_| fields.string().and_then(|_| fields.flag()))
+                    .collect::<io::Result<_>>()?;
+            }
+            _ => {}
+        }
+        Ok(Handling::Pass)
+    }
+
+    fn request(&mut self, mut fields: Fields<'_>, session_id: &[u8]) -> io::Result<Handling> {
+        let (user, service, method) = (fields.string()?, fields.string()?, fields.text()?);
+        self.details.insert("user".to_owned(), String::from_utf8_lossy(user).into());
+        self.details.insert("auth".to_owned(), method.as_str().into());
+        Ok(match (method.as_str(), &self.identity) {
+            ("password", _) => {
+                let is_change = fields.flag()?;
+                for _ in 0..=u8::from(is_change) {
+                    self.secrets.push(Secret::new(fields.string()?));
+                }
+                Handling::Pass
+            }
+            ("publickey", None) => Handling::Answer(self.refusal("password,keyboard-interactive", false)),
+            // The client asks whether it is worth signing.
+            ("publickey", Some(_)) if !fields.flag()? => {
+                Handling::Answer(Message::new(USERAUTH_PK_OK).bytes(fields.0))
+            }
+            ("publickey", Some(key)) => {
+                let kind = key.algorithm();
+                let stronger =
+                    ["rsa-sha2-512", "rsa-sha2-256"].into_iter().find(|name| self.signatures.contains(name));
+                let algorithm = stronger.filter(|_| key.key_data().is_rsa()).unwrap_or(kind.as_str());
+                let request = Message::new(USERAUTH_REQUEST).string(user).string(service).string("publickey");
+                let request = request.flag(true).string(algorithm).string(signature::public(key)?);
+                let signed = Message::default().string(session_id).bytes(&request.0);
+                Handling::Replace(request.string(signature::sign(key, algorithm, &signed.0)?))
+            }
+            _ => Handling::Pass,
+        })
+    }
+
+    /// Returns a refusal that lists those of the methods that work through the recorder.
+    fn refusal(&self, methods: &str, is_partial_success: bool) -> Message {
+        let works = |method: &&str| {
+            matches!((*method, &self.identity), ("password" | INTERACTIVE, _) | ("publickey", Some(_)))
+        };
+        let methods: Vec<&str> = methods.split(',').filter(works).collect();
+        Message::new(USERAUTH_FAILURE).string(methods.join(",")).flag(is_partial_success)
+    }
+
+    fn is_interactive(&self) -> bool {
+        self.details.get("auth").is_some_and(|method| method == INTERACTIVE)
+    }
+}

@@ -1,0 +1,251 @@
+//! One end of the transport layer of SSH (RFC 4253), without I/O: bytes on one side, whole messages on the other.
+//!
+//! The agents and the emulated devices use `russh`. The recorder cannot, because that library neither shows nor sends messages
+//! that it does not know, such as a break. All ciphers, hashes, curves and signatures come from libraries.
+
+mod agreement;
+mod exchange;
+mod offer;
+mod packets;
+
+use std::io;
+
+use super::message::{
+    DEBUG, DISCONNECT, EXT_INFO, Fields, IGNORE, KEX_LAST, KEXINIT, Message, NEWKEYS, UNIMPLEMENTED, invalid,
+};
+use exchange::KeyExchange;
+use packets::{Packets, Protection};
+
+const VERSION: &[u8] = b"SSH-2.0-fencelab";
+/// The number of bytes within which a peer must state its version.
+const GREETING_MAX: usize = 64 << 10;
+/// The number of messages that may wait for a key exchange.
+const HELD_MAX: usize = 16_384;
+
+/// Which end this is.
+#[derive(Clone, Copy, Eq, PartialEq)]
+pub(super) enum Role {
+    Client,
+    Server,
+}
+
+impl Role {
+    fn client_first<'a>(self, ours: &'a [u8], theirs: &'a [u8]) -> [&'a [u8]; 2] {
+        if self == Self::Client { [ours, theirs] } else { [theirs, ours] }
+    }
+}
+
+#[derive(Default)]
+enum State {
+    /// The version of the peer is due.
+    #[default]
+    Greeting,
+    /// This is our offer, and the peer's is due.
+    Offered(Vec<u8>),
+    Exchanging(Box<KeyExchange>),
+    /// We send with the new keys, and the peer is about to use these.
+    Switching(Protection),
+    Ready,
+}
+
+/// One end of a connection. It must not be used after an error.
+pub(super) struct Transport {
+    /// The bytes from the peer that have not been processed.
+    pub(super) input: Vec<u8>,
+    /// The bytes that have to be sent to the peer.
+    pub(super) output: Vec<u8>,
+    role: Role,
+    state: State,
+    peer_version: Vec<u8>,
+    session_id: Vec<u8>,
+    is_strict: bool,
+    incoming: Packets,
+    outgoing: Packets,
+    /// Messages that wait for the end of a key exchange.
+    held: Vec<Vec<u8>>,
+}
+
+impl Transport {
+    pub(super) fn new(role: Role) -> Self {
+        Self {
+            input: Vec::new(),
+            output: [VERSION, b"\r\n"].concat(),
+            role,
+            state: State::Greeting,
+            peer_version: Vec::new(),
+            session_id: Vec::new(),
+            is_strict: false,
+            incoming: Packets::default(),
+            outgoing: Packets::default(),
+            held: Vec::new(),
+        }
+    }
+
+    /// Returns whether the first key exchange is complete.
+    pub(super) fn is_established(&self) -> bool {
+        !matches!(self.incoming.protection, Protection::None)
+    }
+
+    /// Returns what a user's signature is bound to.
+    pub(super) fn session_id(&self) -> &[u8] {
+        &self.session_id
+    }
+
+    /// Sends a message as soon as it can be encrypted.
+    pub(super) fn send(&mut self, message: Vec<u8>) -> io::Result<()> {
+        if matches!(self.state, State::Ready | State::Switching(_)) {
+            return self.write(&message);
+        }
+        if self.held.len() >= HELD_MAX {
+            return Err(invalid("the peer does not complete its key exchange"));
+        }
+        self.held.push(message);
+        Ok(())
+    }
+
+    /// Returns the next message of the input that is not part of a key exchange.
+    pub(super) fn receive(&mut self) -> io::Result<Option<Vec<u8>>> {
+        if matches!(self.state, State::Greeting) && !self.read_version()? {
+            return Ok(None);
+        }
+        while let Some(message) = self.incoming.open(&mut self.input)? {
+            let mut fields = Fields(&message);
+            match fields.byte()? {
+                kind @ KEXINIT..=KEX_LAST => self.state = self.exchange_keys(kind, &message)?,
+                _ if self.is_established() => return Ok(Some(message)),
+                IGNORE | UNIMPLEMENTED | DEBUG if !self.is_strict => {}
+                DISCONNECT => {
+                    fields.number()?;
+                    return Err(invalid(format!("the peer disconnects: {:?}", fields.text()?)));
+                }
+                kind => return Err(invalid(format!("message {kind} arrives before the keys are exchanged"))),
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns whether the version has arrived. Other lines may come before it.
+    fn read_version(&mut self) -> io::Result<bool> {
+        let mut end = 0;
+        let mut lines = self.input.split_inclusive(|byte| *byte == b'\n').inspect(|line| end += line.len());
+        let Some(line) = lines.find(|line| line.starts_with(b"SSH-") && line.ends_with(b"\n")) else {
+            return if end > GREETING_MAX { Err(invalid("the peer does not speak SSH")) } else { Ok(false) };
+        };
+        if !line.starts_with(b"SSH-2.0-") && !line.starts_with(b"SSH-1.99-") {
+            return Err(invalid("the peer does not speak version 2 of SSH"));
+        }
+        self.peer_version = line.strip_suffix(b"\r\n").unwrap_or(&line[..line.len() - 1]).to_vec();
+        self.input.drain(..end);
+        self.state = State::Offered(self.offer()?);
+        Ok(true)
+    }
+
+    fn offer(&mut self) -> io::Result<Vec<u8>> {
+        let offer = offer::ours(self.role)?;
+        self.write(&offer).map(|()| offer)
+    }
+
+    /// Takes a message of a key exchange, and returns the next state.
+    fn exchange_keys(&mut self, kind: u8, message: &[u8]) -> io::Result<State> {
+        match (std::mem::take(&mut self.state), kind) {
+            (State::Offered(ours), KEXINIT) => self.begin(&ours, message),
+            (State::Ready, KEXINIT) => self.offer().and_then(|ours| self.begin(&ours, message)),
+            (State::Exchanging(exchange), _) => self.proceed(exchange, message),
+            (State::Switching(protection), NEWKEYS) => {
+                switch(&mut self.incoming, protection, self.is_strict);
+                Ok(State::Ready)
+            }
+            _ => Err(invalid(format!("message {kind} is out of place"))),
+        }
+    }
+
+    fn begin(&mut self, ours: &[u8], theirs: &[u8]) -> io::Result<State> {
+        let versions = self.role.client_first(VERSION, &self.peer_version);
+        let exchange = KeyExchange::new(self.role, versions, self.role.client_first(ours, theirs))?;
+        if !self.is_established() {
+            self.is_strict = exchange.chosen.is_strict;
+            if self.is_strict && self.incoming.sequence != 1 {
+                return Err(invalid("a packet arrived before the offer of algorithms"));
+            }
+            if self.role == Role::Server && exchange.chosen.accepts_extensions {
+                // Without this list, today's clients do not try their RSA keys.
+                let extensions =
+                    Message::new(EXT_INFO).number(1).string("server-sig-algs").string(offer::SIGNATURES);
+                self.held.insert(0, extensions.0);
+            }
+        }
+        if self.role == Role::Client {
+            self.write(&exchange.request().0)?;
+        }
+        Ok(State::Exchanging(Box::new(exchange)))
+    }
+
+    fn proceed(&mut self, mut exchange: Box<KeyExchange>, message: &[u8]) -> io::Result<State> {
+        if std::mem::take(&mut exchange.chosen.is_guessed_wrong) {
+            return Ok(State::Exchanging(exchange));
+        }
+        let (answer, agreed) = exchange.receive(message)?;
+        if let Some(answer) = answer {
+            self.write(&answer.0)?;
+        }
+        let Some(agreed) = agreed else { return Ok(State::Exchanging(exchange)) };
+        if self.session_id.is_empty() {
+            self.session_id.clone_from(&agreed.hash);
+        }
+        self.write(&[NEWKEYS])?;
+        switch(&mut self.outgoing, exchange.protection(&agreed, &self.session_id, true)?, self.is_strict);
+        std::mem::take(&mut self.held).iter().try_for_each(|message| self.write(message))?;
+        exchange.protection(&agreed, &self.session_id, false).map(State::Switching)
+    }
+
+    fn write(&mut self, message: &[u8]) -> io::Result<()> {
+        self.outgoing.seal(message).map(|packet| self.output.extend(packet))
+    }
+}
+
+fn switch(packets: &mut Packets, protection: Protection, is_strict: bool) {
+    packets.protection = protection;
+    if is_strict {
+        packets.sequence = 0;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns what a server receives if one byte of what end `changed` sends is inverted.
+    fn received(changed: usize, offset: usize) -> io::Result<Vec<Vec<u8>>> {
+        let mut ends = [Transport::new(Role::Client), Transport::new(Role::Server)];
+        ends[0].send(b"password".to_vec())?;
+        let (mut sent, mut messages) = (0, Vec::new());
+        for from in [0, 1, 0, 1, 0] {
+            let mut bytes = std::mem::take(&mut ends[from].output);
+            assert!(!bytes.windows(8).any(|word| word == b"password"));
+            if from == changed {
+                bytes
+                    .iter_mut()
+                    .zip(sent..)
+                    .filter(|(_, at)| *at == offset)
+                    .for_each(|(byte, _)| *byte = !*byte);
+                sent += bytes.len();
+            }
+            ends[1 - from].input.extend(bytes);
+            while let Some(message) = ends[1 - from].receive()? {
+                messages.extend((from == 0).then_some(message));
+            }
+        }
+        Ok(messages)
+    }
+
+    #[test]
+    fn a_changed_handshake_delivers_nothing() {
+        assert_eq!(received(0, usize::MAX).unwrap(), [b"password"]);
+        // These are the version, the head of the first packet, and the lists of algorithms.
+        for offset in (0..22).chain((23..900).step_by(41)) {
+            for end in [0, 1] {
+                assert!(received(end, offset).unwrap_or_default().is_empty(), "end {end}, byte {offset}");
+            }
+        }
+    }
+}
