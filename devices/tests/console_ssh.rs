@@ -190,7 +190,12 @@ fn a_single_command_is_carried_out_and_has_an_exit_status() {
     assert_eq!(run(&["virsh domstate vm99"]).2, 1);
     let unknown = (String::new(), "bash: ipmitool: command not found\n".to_owned(), 127);
     assert_eq!(run(&["ipmitool chassis power off"]), unknown);
-    assert_eq!(run(&["virsh destroy vm4 && true"]).2, 127);
+    assert_eq!(
+        run(&["virsh destroy vm4 >/dev/null && sleep 0; virsh domstate vm4"]),
+        said("shut off\n\n", 0)
+    );
+    assert_eq!(run(&["virsh destroy vm99 &>/dev/null && virsh destroy vm2 || false"]), said("", 1));
+    assert_eq!([2, 4].map(|plug| lab.power(plug)), [Power::On, Power::Off]);
     assert_eq!(run(&["hostname"]), said("virthost\n", 0));
     assert_eq!(lab.sessions(), 0);
 }

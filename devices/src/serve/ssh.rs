@@ -5,6 +5,7 @@
 
 mod client;
 mod command;
+mod list;
 
 use std::borrow::Cow;
 use std::collections::VecDeque;

@@ -75,20 +75,22 @@ impl Pump {
         receiver
     }
 
-    /// A connection begins with a command in place of a shell. `None`: the device carries out no single commands.
-    pub(super) fn carry_out(&self, peer: SocketAddr, user: &str, command: &str) -> Option<Running> {
+    /// Returns whether the device carries out single commands.
+    pub(super) fn takes_commands(&self) -> bool {
+        self.device.lock().takes_commands(self.face)
+    }
+
+    /// A connection begins with a command in place of a shell.
+    pub(super) fn carry_out(&self, peer: SocketAddr, user: &str, command: &str) -> Running {
         let (sender, output) = mpsc::unbounded_channel();
         let now = self.device.now();
         let mut device = self.device.lock();
-        if !device.takes_commands(self.face) {
-            return None;
-        }
         self.senders().insert(peer, sender);
         let status = device.run(now, self.face, peer, user, command);
         let due = device.take_output_of(now, self.face);
         drop(device);
         self.route(due);
-        Some(Running { output, status })
+        Running { output, status }
     }
 
     /// The other side will say nothing more, but still listens. A device that cannot hang up by itself is hung up on.

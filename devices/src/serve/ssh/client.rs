@@ -11,6 +11,7 @@ use tokio::sync::{mpsc, watch};
 use crate::protocol::console::session::NOT_FOUND;
 use crate::serve::ssh::Manners;
 use crate::serve::ssh::command::Wanted;
+use crate::serve::ssh::list::{self, Item, Stream};
 use crate::serve::stream::{Pump, Running};
 
 /// The one question of keyboard-interactive.
@@ -72,22 +73,27 @@ impl Client {
             return session.channel_failure(channel);
         }
         session.channel_success(channel)?;
-        let running = match wanted {
-            Wanted::Shell => None,
-            Wanted::Command(command) => self.pump.carry_out(self.peer, &self.user, command),
-        };
-        let is_command = running.is_some();
-        let Running { output, status } = running.unwrap_or_else(|| Running {
-            output: self.pump.connect(self.peer, Some(&self.user)),
-            status: Some(0),
-        });
         self.line = Some(Line { pump: Arc::clone(&self.pump), peer: self.peer });
-        let speech = Speech {
-            status,
-            is_plain: is_command && !self.has_terminal,
-            _presence: Presence::new(self.presence.clone()),
-        };
-        tokio::spawn(speech.speak(session.handle(), channel, output));
+        let presence = Presence::new(self.presence.clone());
+        let speech = Speech { session: session.handle(), channel, is_plain: false, _presence: presence };
+        match wanted {
+            Wanted::Command(line) if self.pump.takes_commands() => {
+                let speech = Speech { is_plain: !self.has_terminal, ..speech };
+                tokio::spawn(speech.run(
+                    list::parse(line),
+                    Arc::clone(&self.pump),
+                    self.peer,
+                    self.user.clone(),
+                ));
+            }
+            Wanted::Command(_) | Wanted::Shell => {
+                let output = self.pump.connect(self.peer, Some(&self.user));
+                tokio::spawn(async move {
+                    speech.speak(output, Stream::Output).await;
+                    speech.end(Some(0)).await;
+                });
+            }
+        }
         Ok(())
     }
 }
@@ -295,39 +301,55 @@ impl Drop for Presence {
     }
 }
 
-/// How the device speaks to a client.
+/// How the device speaks to a client. What is sent after the client has gone is lost.
 struct Speech {
-    /// The exit status at the end; `None`: there is none.
-    status: Option<u32>,
+    session: Handle,
+    channel: ChannelId,
     /// Lines end with LF alone, as those of a program that writes to no terminal.
     is_plain: bool,
     _presence: Presence,
 }
 
 impl Speech {
-    /// Says what the device says, to the end.
-    async fn speak(self, session: Handle, channel: ChannelId, mut output: mpsc::UnboundedReceiver<Vec<u8>>) {
-        while let Some(piece) = output.recv().await {
-            if piece.is_empty() {
-                break;
+    /// Runs commands one after the other, as a shell does.
+    async fn run(self, list: Vec<Item>, pump: Arc<Pump>, peer: SocketAddr, user: String) {
+        let mut last = 0;
+        for item in list {
+            if item.if_success.is_some_and(|success| success != (last == 0)) {
+                continue;
             }
-            let piece = if self.is_plain { without_cr(&piece) } else { piece };
+            if let Some((duration, status)) = item.builtin() {
+                tokio::time::sleep(duration).await;
+                last = status;
+                continue;
+            }
+            let Running { output, status } = pump.carry_out(peer, &user, &item.command);
             // What a shell says of an unknown command is an error.
-            let said = if self.status == Some(NOT_FOUND) {
-                session.extended_data(channel, STDERR, piece).await
-            } else {
-                session.data(channel, piece).await
+            self.speak(output, if status == Some(NOT_FOUND) { item.errors } else { item.output }).await;
+            let Some(status) = status else { return self.end(None).await };
+            last = status;
+        }
+        self.end(Some(last)).await;
+    }
+
+    /// Says what the device says, to the end.
+    async fn speak(&self, mut output: mpsc::UnboundedReceiver<Vec<u8>>, to: Stream) {
+        while let Some(piece) = output.recv().await.filter(|piece| !piece.is_empty()) {
+            let piece = if self.is_plain { without_cr(&piece) } else { piece };
+            let _ = match to {
+                Stream::Output => self.session.data(self.channel, piece).await,
+                Stream::Errors => self.session.extended_data(self.channel, STDERR, piece).await,
+                Stream::Null => Ok(()),
             };
-            if said.is_err() {
-                return;
-            }
         }
-        // Where the client has gone already, none of this reaches anybody.
-        if let Some(status) = self.status {
-            let _ = session.exit_status_request(channel, status).await;
+    }
+
+    async fn end(self, status: Option<u32>) {
+        if let Some(status) = status {
+            let _ = self.session.exit_status_request(self.channel, status).await;
         }
-        let _ = session.eof(channel).await;
-        let _ = session.close(channel).await;
+        let _ = self.session.eof(self.channel).await;
+        let _ = self.session.close(self.channel).await;
     }
 }
 
