@@ -28,31 +28,32 @@ pub(crate) struct Line {
     pub(crate) power: Option<String>,
 }
 
-/// All events, told. What a power state looks like is remembered, so that changes stand out.
+/// Returns the lines of all events.
 pub(crate) fn lines(events: &[Event]) -> Vec<Line> {
-    let mut known = None;
-    let mut before = &Map::new();
-    events
-        .iter()
-        .map(|event| {
-            let (side, text) = tell(event, before);
-            if let Kind::Mark(mark) = &event.kind
-                && !mark.before.is_empty()
-            {
-                before = &mark.before;
-            }
-            let claims = claimed(event);
-            let power = claims.and_then(|power| {
-                (known.replace(power) != Some(power))
-                    .then(|| format!("power is {}", if power { "on" } else { "off" }))
-            });
-            let screen = match &event.kind {
-                Kind::Say { from, body: Body::Text(text) } => Some(screen(*from, text, &event.extra)),
-                _ => None,
-            };
-            Line { at: event.at, session: event.session, side, text: harmless(&text), screen, claims, power }
-        })
-        .collect()
+    events.iter().map(describer()).collect()
+}
+
+/// Returns a function that makes a line of each event in turn. It remembers the power state, so that changes stand out.
+pub(crate) fn describer() -> impl FnMut(&Event) -> Line {
+    let (mut known, mut before) = (None, Map::new());
+    move |event| {
+        let (side, text) = tell(event, &before);
+        if let Kind::Mark(mark) = &event.kind
+            && !mark.before.is_empty()
+        {
+            before.clone_from(&mark.before);
+        }
+        let claims = claimed(event);
+        let power = claims.and_then(|power| {
+            (known.replace(power) != Some(power))
+                .then(|| format!("power is {}", if power { "on" } else { "off" }))
+        });
+        let screen = match &event.kind {
+            Kind::Say { from, body: Body::Text(text) } => Some(screen(*from, text, &event.extra)),
+            _ => None,
+        };
+        Line { at: event.at, session: event.session, side, text: harmless(&text), screen, claims, power }
+    }
 }
 
 /// Text on a console, broken at its line ends. How the agent ends its last line matters to devices, so that is spelled out.

@@ -9,6 +9,7 @@ mod credentials;
 mod dialogue;
 mod exit;
 mod identity;
+mod input;
 mod link;
 mod output;
 mod own_tape;

@@ -110,7 +110,7 @@ mod tests {
     fn the_documented_limits_are_these() {
         let page = include_str!("../../docs/exit-codes.md");
         for (kind, row) in [
-            (Whole::Transcript, "| transcript | 2 GiB;"),
+            (Whole::Transcript, "`fmt` | 2 GiB;"),
             (Whole::Recording, "`--input` | 1 GiB;"),
             (Whole::Report, "| JSON report | 1 GiB |"),
             (Whole::Settings, "`device.toml` | 1 MiB |"),

@@ -16,6 +16,7 @@ pub mod import;
 mod in_line;
 pub mod link;
 pub mod listen;
+pub mod memory;
 mod place;
 pub mod proxy;
 pub mod run;

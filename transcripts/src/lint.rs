@@ -70,6 +70,11 @@ pub fn lint(name: &str, text: &str, rules: &Rules) -> Vec<Finding> {
 
 /// The same for bytes that need not be text.
 pub fn bytes(name: &str, text: &[u8], rules: &Rules) -> Vec<Finding> {
+    read(name, &mut &*text, rules)
+}
+
+/// The same for a source of any size.
+pub fn read(name: &str, text: &mut dyn std::io::BufRead, rules: &Rules) -> Vec<Finding> {
     let mut lint = Lint {
         name,
         rules,

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 use fencelab_recorder::export::{pcapng, snmprec};
-use fencelab_transcript::Transcript;
 
 use crate::cli::OutputArgs;
 use crate::exit::{Exit, Failure, OrExit};
+use crate::input;
 use crate::output;
 use crate::terminal::tell;
 
@@ -46,7 +46,7 @@ pub(crate) fn run(args: ExportArgs) -> Result<Exit, Failure> {
         let words = "a packet capture is not text, so it is not printed on a terminal; give a file with -o";
         return Err(Failure::new(Exit::Refused, words));
     }
-    let transcript = Transcript::load(&args.file).or_exit(Exit::Input)?;
+    let transcript = input::transcript(&args.file)?;
     let mut bytes = Vec::new();
     let warnings = match args.to {
         Format::Pcapng => pcapng::export(&transcript, &mut bytes).or_exit(Exit::Input)?.warnings,

@@ -1,14 +1,17 @@
 //! `fencelab fmt FILE...`.
 
-use std::path::PathBuf;
+use std::fs::{self, File};
+use std::io::{self, BufReader, Read, Write};
+use std::path::{Path, PathBuf};
 
 use clap::Args;
-use fencelab_transcript::Whole;
 use fencelab_transcript::encoding::to_utf8;
 use fencelab_transcript::fmt::canonical;
+use fencelab_transcript::scan::Scan;
+use fencelab_transcript::{Saver, Whole, Writer};
 
 use crate::exit::{Exit, Failure, OrExit};
-use crate::output;
+use crate::{input, output};
 
 /// Examples of real use.
 const EXAMPLES: &str = "\
@@ -32,20 +35,63 @@ pub(crate) fn run(args: FmtArgs) -> Result<Exit, Failure> {
     let mut exit = Exit::Success;
     for path in &args.files {
         let name = path.display().to_string();
-        let bytes = output::read(path, Whole::Transcript)?;
-        let text = std::str::from_utf8(&to_utf8(&bytes))
-            .map_err(|_| Failure::new(Exit::Input, format!("{name} is not UTF-8, so it is no transcript")))?
-            .to_owned();
-        let formatted = canonical(&name, &text).or_exit(Exit::Input)?;
-        if formatted.as_bytes() == bytes {
+        if is_canonical(path)? {
             continue;
         }
         if args.check {
             output::line(format_args!("{name} is not in canonical form; run `fencelab fmt {name}`"))?;
             exit = Exit::Findings;
         } else {
-            output::to_file(path, formatted.as_bytes())?;
+            rewrite(path)?;
         }
     }
     Ok(exit)
+}
+
+fn is_canonical(path: &Path) -> Result<bool, Failure> {
+    if !path.is_file() {
+        // A pipe can be read only once.
+        let bytes = output::read(path, Whole::Transcript)?;
+        let text = canonical(&path.display().to_string(), &String::from_utf8_lossy(&to_utf8(&bytes)));
+        return Ok(text.or_exit(Exit::Input)?.as_bytes() == bytes);
+    }
+    let mut reader = input::events(path)?;
+    let file = BufReader::new(File::open(path).map_err(|error| input::unreadable(path, error))?);
+    let mut writer =
+        Writer::new(Comparison { file, is_equal: true }, reader.header()).or_exit(Exit::Input)?;
+    reader.try_for_each(|event| writer.add(&event?)).or_exit(Exit::Input)?;
+    let Comparison { file, is_equal } = writer.into_inner();
+    Ok(is_equal && file.bytes().next().is_none())
+}
+
+/// Replaces the file, or the target of a link, as a whole. Its permissions stay.
+fn rewrite(path: &Path) -> Result<(), Failure> {
+    let reader = input::events(path)?;
+    let target = path.canonicalize().map_err(|error| input::unreadable(path, error))?;
+    let mut saver = output::saved(Saver::new(&target, reader.header(), Scan::new()))?;
+    fs::metadata(&target)
+        .and_then(|old| fs::set_permissions(Saver::unfinished(&target), old.permissions()))
+        .or_exit(Exit::System)?;
+    for event in reader {
+        output::saved(saver.write(&event.or_exit(Exit::Input)?))?;
+    }
+    output::saved(saver.finish())
+}
+
+/// Compares what is written to it with a file.
+struct Comparison {
+    file: BufReader<File>,
+    is_equal: bool,
+}
+
+impl Write for Comparison {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let mut saved = vec![0; bytes.len()];
+        self.is_equal = self.is_equal && self.file.read_exact(&mut saved).is_ok() && saved == bytes;
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 }

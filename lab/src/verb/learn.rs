@@ -8,10 +8,10 @@ use clap::Args;
 use fencelab_devices::learn::{self, LearnError, Learned, Named, Options};
 use fencelab_recorder::import::walk;
 use fencelab_recorder::link;
-use fencelab_transcript::Transcript;
 
 use crate::exit::{Exit, Failure, OrExit};
 use crate::identity::by;
+use crate::input;
 use crate::output;
 use crate::terminal::tell;
 
@@ -77,7 +77,7 @@ fn read(file: &Path) -> Result<Named, Failure> {
     let is_transcript = file.extension().is_some_and(|extension| extension == "jsonl");
     let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
     if is_transcript {
-        return Ok(Named { name, transcript: Transcript::load(file).or_exit(Exit::Input)? });
+        return Ok(Named { name, transcript: input::transcript(file)? });
     }
     let options = walk::Options { by: Some(by("learn")), ..walk::Options::new(link::snmp::link(Vec::new())) };
     let imported = walk::import_file(file, &options).or_exit(Exit::Input)?;
@@ -190,7 +190,10 @@ mod tests {
         let mut header =
             Header::new(DeviceIdentity::new("unknown", "unknown"), LinkInfo::new("snmp", "udp", 161));
         header.captured = captured.map(str::to_owned);
-        Named { name: name.to_owned(), transcript: Transcript { header, events: Vec::new() } }
+        Named {
+            name: name.to_owned(),
+            transcript: fencelab_transcript::Transcript { header, events: Vec::new() },
+        }
     }
 
     fn sorted(recordings: &[(&str, Option<&str>)]) -> (Vec<String>, usize) {

@@ -1,5 +1,7 @@
 //! `fencelab lint PATH...`.
 
+use std::fs::File;
+use std::io::{BufRead, Cursor, Read};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -10,8 +12,8 @@ use fencelab_transcript::lint::{self, Rules, Severity};
 use fencelab_transcript::scan::Scan;
 
 use crate::exit::{Exit, Failure, OrExit};
-use crate::output;
 use crate::terminal::harmless_lines;
+use crate::{input, output};
 
 /// Examples of real use.
 const EXAMPLES: &str = "\
@@ -75,6 +77,23 @@ fn environment_secrets() -> Scan {
         .fold(Scan::new(), |scan, (name, secret)| scan.with(*name, secret))
 }
 
+/// Returns the first bytes of a file as they were saved, and its text.
+fn open(path: &Path) -> Result<(Vec<u8>, Box<dyn BufRead>), Failure> {
+    if !path.is_file() {
+        // A pipe can be read only once, and it may be endless.
+        let bytes = output::read(path, Whole::Transcript)?;
+        return Ok((
+            bytes.iter().take(4).copied().collect(),
+            Box::new(Cursor::new(to_utf8(&bytes).into_owned())),
+        ));
+    }
+    let mut start = Vec::new();
+    File::open(path)
+        .and_then(|file| file.take(4).read_to_end(&mut start))
+        .map_err(|error| input::unreadable(path, error))?;
+    Ok((start, input::text(path)?))
+}
+
 #[derive(Default)]
 struct Found {
     rules: Rules,
@@ -106,16 +125,15 @@ impl Found {
 
     fn transcript(&mut self, path: &Path) -> Result<(), Failure> {
         self.files += 1;
-        let bytes = output::read(path, Whole::Transcript)?;
-        let text = to_utf8(&bytes);
-        if text.len() != bytes.len() {
+        let (start, mut text) = open(path)?;
+        if to_utf8(&start) != start {
             self.warnings += 1;
             let name = path.display();
             output::line(format_args!(
                 "{name}:1:1: warning: the file has a byte-order mark or is UTF-16; `fencelab fmt {name}` saves it as plain UTF-8"
             ))?;
         }
-        for finding in lint::bytes(&path.display().to_string(), &text, &self.rules) {
+        for finding in lint::read(&path.display().to_string(), &mut text, &self.rules) {
             match finding.severity {
                 Severity::Error => self.errors += 1,
                 Severity::Warning => self.warnings += 1,

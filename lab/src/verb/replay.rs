@@ -19,6 +19,7 @@ use fencelab_transcript::{Kind, Mark, Transcript};
 use crate::address;
 use crate::credentials;
 use crate::exit::{Exit, Failure, OrExit};
+use crate::input;
 use crate::output;
 use crate::ready::ready_line;
 use crate::signals::{Signals, runtime};
@@ -61,10 +62,10 @@ pub(crate) struct ReplayArgs {
 
 pub(crate) fn run(args: ReplayArgs) -> Result<Exit, Failure> {
     address::may_listen(args.listen, args.expose)?;
-    let transcript = Transcript::load(&args.file).or_exit(Exit::Input)?;
     if !args.over.transport.is_empty() {
-        return bench::replay(&args.over, &args.file, &transcript);
+        return bench::replay(&args.over, &args.file);
     }
+    let transcript = input::transcript(&args.file)?;
     if !fencelab_recorder::fabric::load(&transcript).is_empty() {
         let words = "this is a recording of a cluster, not of a device; name the transports for its load, for example `--transport udp,rc`";
         return Err(Failure::new(Exit::Usage, format!("{}: {words}", args.file.display())));

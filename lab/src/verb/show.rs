@@ -7,13 +7,13 @@ use std::path::PathBuf;
 use anyhow::anyhow;
 use clap::Args;
 use fencelab_recorder::fabric::Counter;
-use fencelab_transcript::{Header, Reader, Side, Transcript, encoding};
+use fencelab_transcript::{Header, Reader, Side, encoding};
 
 use crate::dialogue::{self, Line};
 use crate::exit::{Exit, Failure, OrExit};
-use crate::output;
 use crate::progress::Watched;
 use crate::terminal::{ColorChoice, Ink, Pen, harmless};
+use crate::{input, output};
 
 /// Examples of real use.
 const EXAMPLES: &str = "\
@@ -21,6 +21,9 @@ Examples:
   fencelab show off.jsonl
   fencelab show --color always off.jsonl | less -R
   fencelab show --statistics tuesday.jsonl        # of corosync or InfiniBand";
+
+/// The number of bytes that are printed at once.
+const PORTION: usize = 1 << 20;
 
 /// Options of `show`.
 #[derive(Args, Debug)]
@@ -41,10 +44,13 @@ pub(crate) fn run(args: ShowArgs) -> Result<Exit, Failure> {
     if args.statistics {
         return statistics(&args, pen);
     }
-    let transcript = Transcript::load(&args.file).or_exit(Exit::Input)?;
-    let mut text = header(pen, &transcript.header);
-    for line in dialogue::lines(&transcript.events) {
-        text += &one(pen, &line);
+    let reader = input::events(&args.file)?;
+    let (mut text, mut describe) = (header(pen, reader.header()), dialogue::describer());
+    for event in reader {
+        text += &one(pen, &describe(&event.or_exit(Exit::Input)?));
+        if text.len() > PORTION {
+            output::to_stdout(std::mem::take(&mut text).as_bytes())?;
+        }
     }
     output::to_stdout(text.as_bytes())?;
     Ok(Exit::Success)

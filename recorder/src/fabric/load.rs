@@ -1,5 +1,6 @@
 //! What a cluster had to carry: every message to all, when, from whom, how long.
 
+use std::borrow::Borrow;
 use std::collections::{BTreeMap, HashMap};
 
 use fencelab_transcript::{Body, Event, Kind, Transcript};
@@ -19,8 +20,13 @@ pub struct Message {
 /// The load of a transcript of corosync, in the order of time. A message counts once, however many nodes it was sent to, and
 /// not again when it is sent again or recovered on a new ring. A transcript of anything else has none, nor has what is encrypted.
 pub fn load(transcript: &Transcript) -> Vec<Message> {
+    load_of_events(transcript.events.iter())
+}
+
+/// Returns the [`load`] of events that need not be in memory at the same time.
+pub fn load_of_events(events: impl Iterator<Item = impl Borrow<Event>>) -> Vec<Message> {
     let mut known = Known::default();
-    transcript.events.iter().filter_map(|event| known.message(event)).collect()
+    events.filter_map(|event| known.message(event.borrow())).collect()
 }
 
 /// The messages that were there already.

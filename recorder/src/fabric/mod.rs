@@ -6,6 +6,6 @@ mod load;
 mod statistics;
 mod times;
 
-pub use load::{Message, load};
+pub use load::{Message, load, load_of_events};
 pub use statistics::{Counter, Messages, Statistics};
 pub use times::Times;

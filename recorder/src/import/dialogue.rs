@@ -1,28 +1,24 @@
 //! Which datagrams belong together, and who of the two is the device.
 
 use std::collections::{BTreeMap, HashMap};
+use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use fencelab_wire::tap::Direction;
 
+use super::spool::{Slot, Spool};
+use super::udp::Udp;
 use crate::link::DatagramProtocol;
 
-/// A datagram that is, or may be, of the link's protocol.
-pub(super) struct Datagram {
-    pub(super) time: Duration,
-    pub(super) from: SocketAddr,
-    pub(super) to: SocketAddr,
-    pub(super) payload: Vec<u8>,
-}
-
-/// The same, once it is known who the device is.
+/// A datagram of the link's protocol. One of these per packet is all that stays in memory.
 pub(super) struct Heard {
-    pub(super) time: Duration,
-    /// Who speaks to the device, or is spoken to.
-    pub(super) client: SocketAddr,
+    /// Microseconds since 1970.
+    pub(super) micros: u64,
+    pub(super) slot: Slot,
+    /// The number of the pair of addresses, which stands for the client.
+    pub(super) flow: u32,
     pub(super) direction: Direction,
-    pub(super) payload: Vec<u8>,
 }
 
 /// Picks the datagrams of a protocol out of all: those of a given port, else those between two addresses that once have
@@ -36,7 +32,12 @@ pub(super) struct Picker {
 
 /// All that two addresses said to each other.
 struct Flow {
-    datagrams: Vec<Datagram>,
+    /// The sender and the receiver of the first datagram.
+    ends: (SocketAddr, SocketAddr),
+    /// Their directions assume that the first receiver is the device.
+    datagrams: Vec<Heard>,
+    /// Positive if the contents support that assumption.
+    votes: i64,
 }
 
 impl Picker {
@@ -44,25 +45,36 @@ impl Picker {
         Self { protocol, port, known: HashMap::new(), flows: Vec::new() }
     }
 
-    /// Takes one datagram; answers whether it is kept.
-    pub(super) fn offer(&mut self, datagram: Datagram) -> bool {
-        let (from, to) = (datagram.from, datagram.to);
+    /// Takes one datagram, and returns whether it is kept.
+    pub(super) fn offer(
+        &mut self,
+        time: Duration,
+        datagram: &Udp<'_>,
+        spool: &mut Spool,
+    ) -> io::Result<bool> {
+        let Udp { from, to, payload, .. } = *datagram;
         let ends = if from < to { (from, to) } else { (to, from) };
         let wanted = match self.port {
             Some(port) => from.port() == port || to.port() == port,
-            None => self.known.contains_key(&ends) || self.protocol.is_spoken(&datagram.payload),
+            None => self.known.contains_key(&ends) || self.protocol.is_spoken(payload),
         };
-        if wanted {
-            let flows = &mut self.flows;
-            let flow = *self.known.entry(ends).or_insert_with(|| {
-                flows.push(Flow { datagrams: Vec::new() });
-                flows.len() - 1
-            });
-            if let Some(flow) = flows.get_mut(flow) {
-                flow.datagrams.push(datagram);
-            }
+        if !wanted {
+            return Ok(false);
         }
-        wanted
+        let number = *self.known.entry(ends).or_insert_with(|| {
+            self.flows.push(Flow { ends: (from, to), datagrams: Vec::new(), votes: 0 });
+            self.flows.len() - 1
+        });
+        let flow = &mut self.flows[number];
+        let direction = if from == flow.ends.0 { Direction::ToDevice } else { Direction::FromDevice };
+        if let Some(said) = self.protocol.direction(payload) {
+            // A client that answers a device's call looks like a device, so the first vote breaks a tie.
+            let weight = if flow.votes == 0 { 3 } else { 2 };
+            flow.votes += if said == direction { weight } else { -weight };
+        }
+        let micros = u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
+        flow.datagrams.push(Heard { micros, slot: spool.add(payload)?, flow: number as u32, direction });
+        Ok(true)
     }
 
     /// The dialogues: each device with all that was said to and by it, in the order of time.
@@ -73,11 +85,11 @@ impl Picker {
         let mut dialogues: BTreeMap<SocketAddr, Vec<Heard>> = BTreeMap::new();
         let mut calls = Vec::new();
         for flow in self.flows {
-            let Some(device) = flow.device(self.protocol, self.port) else { continue };
+            let device = flow.device(self.protocol, self.port);
             if flow.is_call(self.protocol, device) {
                 calls.push((device, flow));
             } else {
-                dialogues.entry(device).or_default().extend(flow.heard(device));
+                flow.add_to(dialogues.entry(device).or_default(), device);
             }
         }
         let asked: Vec<SocketAddr> = dialogues.keys().copied().collect();
@@ -87,10 +99,10 @@ impl Picker {
                 (Some(device), None) => *device,
                 _ => caller,
             };
-            dialogues.entry(device).or_default().extend(flow.heard(caller));
+            flow.add_to(dialogues.entry(device).or_default(), caller);
         }
         for heard in dialogues.values_mut() {
-            heard.sort_by_key(|heard| heard.time);
+            heard.sort_unstable_by_key(|heard| (heard.micros, heard.slot));
         }
         dialogues
     }
@@ -99,52 +111,43 @@ impl Picker {
 impl Flow {
     /// Who of the two is the device: the one with the protocol's port, or the other one of a client's port; else what is said
     /// tells; else the one that did not speak first.
-    fn device(&self, protocol: &dyn DatagramProtocol, port: Option<u16>) -> Option<SocketAddr> {
-        let first = self.datagrams.first()?;
-        let (a, b) = (first.from, first.to);
+    fn device(&self, protocol: &dyn DatagramProtocol, port: Option<u16>) -> SocketAddr {
+        let (a, b) = self.ends;
         let is_client = |end: SocketAddr| protocol.client_ports().contains(&end.port());
         let named = port.filter(|port| !protocol.client_ports().contains(port));
         let ports = named.map_or(protocol.ports().to_vec(), |port| vec![port]);
-        match (ports.contains(&a.port()), ports.contains(&b.port())) {
-            (true, false) => return Some(a),
-            (false, true) => return Some(b),
-            _ => {}
-        }
-        match (is_client(a), is_client(b)) {
-            (true, false) => return Some(b),
-            (false, true) => return Some(a),
-            _ => {}
-        }
-        let mut votes = self.datagrams.iter().filter_map(|datagram| {
-            let to_b = datagram.from == a;
-            let to_device = protocol.direction(&datagram.payload)? == Direction::ToDevice;
-            Some(if to_device == to_b { 1 } else { -1 })
-        });
-        let eldest: i64 = votes.next().unwrap_or(1);
-        let sum = eldest + votes.sum::<i64>();
-        // Who answers a device's call answers like a device: the call, which comes first, counts.
-        let for_b = if sum == 0 { eldest } else { sum };
-        Some(if for_b < 0 { a } else { b })
+        let is_a = match (ports.contains(&a.port()), ports.contains(&b.port())) {
+            (has_a, has_b) if has_a != has_b => has_a,
+            _ if is_client(a) != is_client(b) => is_client(b),
+            _ => self.votes < 0,
+        };
+        if is_a { a } else { b }
     }
 
     /// Whether the device calls here, unasked.
     fn is_call(&self, protocol: &dyn DatagramProtocol, device: SocketAddr) -> bool {
-        if protocol.client_ports().is_empty() {
-            return false;
-        }
-        let client = |datagram: &Datagram| if datagram.to == device { datagram.from } else { datagram.to };
-        self.datagrams.first().is_some_and(|first| {
-            protocol.client_ports().contains(&client(first).port())
-                || first.from == device && !protocol.ports().contains(&device.port())
-        })
+        let (from, to) = self.ends;
+        let client = if to == device { from } else { to };
+        !protocol.client_ports().is_empty()
+            && (protocol.client_ports().contains(&client.port())
+                || from == device && !protocol.ports().contains(&device.port()))
     }
 
-    fn heard(self, device: SocketAddr) -> impl Iterator<Item = Heard> {
-        self.datagrams.into_iter().map(move |Datagram { time, from, to, payload }| {
-            let (client, direction) =
-                if to == device { (from, Direction::ToDevice) } else { (to, Direction::FromDevice) };
-            Heard { time, client, direction, payload }
-        })
+    fn add_to(mut self, dialogue: &mut Vec<Heard>, device: SocketAddr) {
+        if device != self.ends.1 {
+            for Heard { direction, .. } in &mut self.datagrams {
+                *direction = if *direction == Direction::ToDevice {
+                    Direction::FromDevice
+                } else {
+                    Direction::ToDevice
+                };
+            }
+        }
+        // The longer list is not copied.
+        if dialogue.len() < self.datagrams.len() {
+            std::mem::swap(dialogue, &mut self.datagrams);
+        }
+        dialogue.append(&mut self.datagrams);
     }
 }
 
@@ -154,15 +157,17 @@ mod tests {
     use crate::link::ipmi::Ipmi;
     use crate::link::ipmi::tests::{CHASSIS_STATUS, PING};
 
-    fn datagram(from: &str, to: &str, payload: &[u8], at: u64) -> Datagram {
-        let time = Duration::from_secs(at);
-        Datagram { time, from: from.parse().unwrap(), to: to.parse().unwrap(), payload: payload.into() }
+    fn datagram<'a>(from: &str, to: &str, payload: &'a [u8], at: u64) -> (Duration, Udp<'a>) {
+        (
+            Duration::from_secs(at),
+            Udp { from: from.parse().unwrap(), to: to.parse().unwrap(), payload, missing: 0 },
+        )
     }
 
-    fn devices(port: Option<u16>, datagrams: Vec<Datagram>) -> Vec<(String, usize)> {
-        let mut picker = Picker::new(&Ipmi, port);
-        for datagram in datagrams {
-            picker.offer(datagram);
+    fn devices(port: Option<u16>, datagrams: Vec<(Duration, Udp<'_>)>) -> Vec<(String, usize)> {
+        let (mut picker, mut spool) = (Picker::new(&Ipmi, port), Spool::new());
+        for (time, datagram) in datagrams {
+            picker.offer(time, &datagram, &mut spool).unwrap();
         }
         picker.dialogues().into_iter().map(|(device, said)| (device.to_string(), said.len())).collect()
     }

@@ -5,6 +5,9 @@ use std::collections::BTreeMap;
 use super::frames::Packet;
 use super::ip::Other;
 
+/// The number of truncated packets that get a warning each. A short snap length truncates all of them.
+const NAMED_MAX: usize = 20;
+
 /// The packets of a capture, counted, and what was the matter with some of them.
 #[derive(Default)]
 pub(super) struct Passed {
@@ -12,6 +15,7 @@ pub(super) struct Passed {
     fragments: Several,
     links: BTreeMap<u32, u64>,
     cut: Vec<(u64, usize)>,
+    more_cut: u64,
     short: Several,
 }
 
@@ -39,7 +43,11 @@ impl Passed {
 
     /// A packet was taken without its last bytes, which were not captured.
     pub(super) fn cut(&mut self, number: u64, missing: usize) {
-        self.cut.push((number, missing));
+        if self.cut.len() < NAMED_MAX {
+            self.cut.push((number, missing));
+        } else {
+            self.more_cut += 1;
+        }
     }
 
     /// A packet is left out.
@@ -65,6 +73,9 @@ impl Passed {
             warnings.push(format!(
                 "packet {number} was captured without its last {missing} bytes; the rest is kept"
             ));
+        }
+        if self.more_cut > 0 {
+            warnings.push(format!("{} more packets were captured without their last bytes", self.more_cut));
         }
         let Several { count, first } = self.fragments;
         if count > 0 {

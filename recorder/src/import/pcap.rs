@@ -1,22 +1,25 @@
 //! Packet captures (pcap and pcapng).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fs::File;
 use std::io::Read;
 use std::net::SocketAddr;
 use std::ops::ControlFlow;
 use std::path::Path;
+use std::rc::Rc;
 use std::time::Duration;
 
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::{Body, DeviceIdentity, Event, Header, Kind, Transcript};
 
-use super::dialogue::{Datagram, Heard, Picker};
-use super::memory::Room;
+use super::dialogue::{Heard, Picker};
 use super::passed::Passed;
+use super::spool::Spool;
 use super::{frames, udp};
 use crate::link::{Carries, Datagrams};
 use crate::listen::Listeners;
+use crate::memory::Room;
 use crate::{Link, tape};
 
 /// How to read a capture.
@@ -41,9 +44,9 @@ impl Options {
 
 /// What a capture held.
 #[derive(Clone, Debug)]
-pub struct Imported {
+pub struct Imported<D = Dialogue> {
     /// One dialogue for each device, in the order of their addresses.
-    pub dialogues: Vec<Dialogue>,
+    pub dialogues: Vec<D>,
     /// What could not be read or understood, and where; for a person.
     pub warnings: Vec<String>,
     /// Whether there are datagrams that a login might decrypt, and none was given.
@@ -70,6 +73,11 @@ pub enum ImportError {
         /// The system's reason.
         source: std::io::Error,
     },
+    /// The temporary file for a large capture cannot be used.
+    #[error(
+        "cannot keep the datagrams in a temporary file: {0}; set TMPDIR to a folder with room for the capture"
+    )]
+    Spool(std::io::Error),
     /// It is neither pcap nor pcapng.
     #[error("{file} is no pcap or pcapng file: {reason}")]
     NoCapture {
@@ -132,47 +140,66 @@ pub fn import_file(path: &Path, options: &Options) -> Result<Imported, ImportErr
 /// # Errors
 /// As [`import_file`].
 pub fn import(name: &str, source: impl Read, options: &Options) -> Result<Imported, ImportError> {
+    let Imported { dialogues, warnings, needs_login } = survey(name, source, options)?;
+    let whole = |spooled: Spooled| {
+        let mut events = Vec::new();
+        spooled.for_each(|event| {
+            events.push(event);
+            Ok::<_, ImportError>(())
+        })?;
+        Ok(Dialogue { device: spooled.device, transcript: Transcript { header: spooled.header, events } })
+    };
+    Ok(Imported {
+        dialogues: dialogues.into_iter().map(whole).collect::<Result<_, _>>()?,
+        warnings,
+        needs_login,
+    })
+}
+
+/// Finds the dialogues of a capture without holding their events in memory.
+///
+/// # Errors
+/// As [`import_file`].
+pub fn survey(name: &str, source: impl Read, options: &Options) -> Result<Imported<Spooled>, ImportError> {
     let Carries::Datagrams(datagrams) = options.link.carries() else {
         let spelling = options.link.protocol().spelling();
         return Err(ImportError::Streams { file: name.into(), spelling });
     };
     let mut warnings = Vec::new();
     let mut picker = Picker::new(datagrams.protocol(), options.port);
-    let (mut passed, mut room, mut fitted) = (Passed::default(), Room::of_process(), 0);
+    let (mut passed, mut room, mut spool) = (Passed::default(), Room::one_of(3), Spool::new());
+    let mut failure = None;
     let read = frames::read(source, &mut warnings, |packet| {
         match udp::udp(packet.link, packet.data) {
-            Ok(udp::Udp { from, to, payload, missing }) => {
+            Ok(datagram) => {
                 passed.count();
-                let payload = payload.to_vec();
-                if picker.offer(Datagram { time: packet.time, from, to, payload }) {
-                    if missing > 0 {
-                        passed.cut(packet.number, missing);
-                    }
-                    if !room.take(packet.data.len()) {
-                        return ControlFlow::Break(());
-                    }
-                    fitted = packet.number;
+                match picker.offer(packet.time, &datagram, &mut spool) {
+                    Ok(true) if datagram.missing > 0 => passed.cut(packet.number, datagram.missing),
+                    Ok(_) => {}
+                    Err(error) => failure = Some(ImportError::Spool(error)),
                 }
             }
             Err(other) => passed.leave(&packet, other),
         }
-        ControlFlow::Continue(())
+        if !room.take() {
+            failure = Some(ImportError::TooLarge { file: name.into(), packets: packet.number / 2 });
+        }
+        if failure.is_none() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     });
     read.map_err(|reason| ImportError::NoCapture { file: name.into(), reason })?;
-    if room.is_full() {
-        return Err(ImportError::TooLarge { file: name.into(), packets: fitted });
-    }
+    failure.map_or(Ok(()), Err)?;
     let packets = passed.packets();
     warnings.extend(passed.warnings());
-    let short = name.rsplit('/').next().unwrap_or(name);
-    let mut dialogues = Vec::new();
-    let mut needs_login = false;
+    let spool = Rc::new(RefCell::new(spool));
+    let (mut dialogues, mut needs_login) = (Vec::new(), false);
     for (device, heard) in picker.dialogues() {
-        let transcript = transcript(short, device, heard, datagrams, options);
-        let unread = unread(device, &transcript, options);
+        let header = header(name, device, &heard, options);
+        let (datagrams, link) = (datagrams.clone(), options.link.clone());
+        let mut spooled = Spooled { device, header, heard, spool: Rc::clone(&spool), datagrams, link };
+        let unread = spooled.inspect()?;
         needs_login |= !unread.is_empty() && !options.link.knows_credentials();
         warnings.extend(unread);
-        dialogues.push(Dialogue { device, transcript });
+        dialogues.push(spooled);
     }
     if dialogues.is_empty() {
         let spelling = options.link.protocol().spelling();
@@ -181,68 +208,88 @@ pub fn import(name: &str, source: impl Read, options: &Options) -> Result<Import
     Ok(Imported { dialogues, warnings, needs_login })
 }
 
-/// What was said to and by one device, as a transcript.
-fn transcript(
-    file: &str,
-    device: SocketAddr,
-    heard: Vec<Heard>,
-    datagrams: &Datagrams,
-    options: &Options,
-) -> Transcript {
-    let start = heard.first().map_or(Duration::ZERO, |first| whole_micros(first.time));
-    let secrets = options.link.secrets();
-    let redactor = Redactor::new(secrets.clone());
-    let mut listeners: Listeners<SocketAddr> = Listeners::new(datagrams);
-    let mut events: Vec<Event> = Vec::new();
-    let mut redacted = BTreeSet::new();
-    for Heard { time, client, direction, payload } in heard {
-        let at = whole_micros(time).saturating_sub(start);
-        for mut event in listeners.observe(client, at, direction, &payload) {
-            redacted.extend(secrets.event(&event).into_iter().map(|leak| leak.secret));
-            redactor.redact(&mut event);
-            if !secrets.event(&event).is_empty() {
-                Redactor::blank(&mut event);
-            }
-            events.push(event);
-        }
-    }
-    redacted.extend(listeners.redacted().map(String::from));
+fn header(file: &str, device: SocketAddr, heard: &[Heard], options: &Options) -> Header {
     let identity = options.device.clone().unwrap_or_else(|| DeviceIdentity::new("unknown", "unknown"));
-    let micros = i64::try_from(start.as_micros())
-        .ok()
-        .and_then(|micros| jiff::Timestamp::from_microsecond(micros).ok());
-    let header = Header {
-        captured: micros.map(tape::captured),
+    let start =
+        heard.first().and_then(|first| jiff::Timestamp::from_microsecond(first.micros.try_into().ok()?).ok());
+    Header {
+        captured: start.map(tape::captured),
         by: options.by.clone(),
-        provenance: Some(format!("imported from {file}")),
-        redacted: redacted.into_iter().collect(),
+        provenance: Some(format!("imported from {}", file.rsplit('/').next().unwrap_or(file))),
         ..Header::new(identity, options.link.info(Some(device.port())))
-    };
-    Transcript { header, events }
-}
-
-/// Times are cut to the microsecond before anything is computed from them, so that start and offset
-/// add up to the time in the capture.
-fn whole_micros(time: Duration) -> Duration {
-    Duration::from_micros(u64::try_from(time.as_micros()).unwrap_or(u64::MAX))
-}
-
-/// Warnings for what could not be understood, one for each reason.
-fn unread(device: SocketAddr, transcript: &Transcript, options: &Options) -> Vec<String> {
-    let mut reasons: BTreeMap<&str, usize> = BTreeMap::new();
-    for event in &transcript.events {
-        if let (Kind::Say { body: Body::Hex(_), .. }, Some(why)) = (&event.kind, event.extra.get("why")) {
-            *reasons.entry(why.as_str().unwrap_or_default()).or_default() += 1;
-        }
     }
-    let hint = if options.link.knows_credentials() {
-        "is it the right user and password?"
-    } else {
-        "no password was given"
-    };
-    let all = reasons.into_iter();
-    all.map(|(why, count)| {
-        format!("{device}: {count} datagrams could not be read, and are kept as bytes: {why} ({hint})")
-    })
-    .collect()
+}
+
+/// The dialogue of one device, whose events are decoded when they are asked for.
+pub struct Spooled {
+    /// The device's address in the capture.
+    pub device: SocketAddr,
+    /// The first line of its transcript.
+    pub header: Header,
+    heard: Vec<Heard>,
+    spool: Rc<RefCell<Spool>>,
+    datagrams: Datagrams,
+    link: Link,
+}
+
+impl Spooled {
+    /// Hands each event to `each`, and returns the names of the secrets that were masked.
+    ///
+    /// # Errors
+    /// The first one of `each`, or the temporary file cannot be read.
+    pub fn for_each<E: From<ImportError>>(
+        &self,
+        mut each: impl FnMut(Event) -> Result<(), E>,
+    ) -> Result<BTreeSet<String>, E> {
+        let start = self.heard.first().map_or(0, |first| first.micros);
+        let secrets = self.link.secrets();
+        let redactor = Redactor::new(secrets.clone());
+        let (mut listeners, mut redacted) = (Listeners::new(&self.datagrams), BTreeSet::new());
+        let mut last = HashMap::new();
+        for (index, heard) in self.heard.iter().enumerate() {
+            last.insert(heard.flow, index);
+        }
+        for (index, heard) in self.heard.iter().enumerate() {
+            let payload = self.spool.borrow_mut().read(heard.slot).map_err(ImportError::Spool)?;
+            let at = Duration::from_micros(heard.micros - start);
+            for mut event in listeners.observe(heard.flow, at, heard.direction, &payload) {
+                redacted.extend(secrets.event(&event).into_iter().map(|leak| leak.secret));
+                redactor.redact(&mut event);
+                if !secrets.event(&event).is_empty() {
+                    Redactor::blank(&mut event);
+                }
+                each(event)?;
+            }
+            if last.get(&heard.flow) == Some(&index) {
+                listeners.forget(&heard.flow);
+            }
+        }
+        redacted.extend(listeners.redacted().map(String::from));
+        Ok(redacted)
+    }
+
+    /// Decodes everything once, because the header names what is masked. Returns a warning for each reason why datagrams could
+    /// not be read.
+    fn inspect(&mut self) -> Result<Vec<String>, ImportError> {
+        let mut reasons: BTreeMap<String, usize> = BTreeMap::new();
+        let redacted = self.for_each(|event| {
+            if let (Kind::Say { body: Body::Hex(_), .. }, Some(why)) = (&event.kind, event.extra.get("why")) {
+                *reasons.entry(why.as_str().unwrap_or_default().to_owned()).or_default() += 1;
+            }
+            Ok::<_, ImportError>(())
+        })?;
+        self.header.redacted = redacted.into_iter().collect();
+        let hint = if self.link.knows_credentials() {
+            "is it the right user and password?"
+        } else {
+            "no password was given"
+        };
+        let warning = |(why, count)| {
+            format!(
+                "{}: {count} datagrams could not be read, and are kept as bytes: {why} ({hint})",
+                self.device
+            )
+        };
+        Ok(reasons.into_iter().map(warning).collect())
+    }
 }

@@ -20,6 +20,7 @@ use super::pcap::{Dialogue, ImportError, Imported};
 use super::tcp::{self, Connection, Connections, Half, Piece};
 use crate::link::console::{Carrier, Raw, Telnet};
 use crate::link::{Protocol, Streams};
+use crate::memory::Room;
 
 /// The usual port.
 const PORT: u16 = 23;
@@ -41,6 +42,8 @@ pub fn import_file(path: &Path, options: &Options) -> Result<Imported, ImportErr
 pub fn import(name: &str, source: impl Read, options: &Options) -> Result<Imported, ImportError> {
     let mut warnings = Vec::new();
     let (mut connections, mut passed) = (Connections::default(), Passed::default());
+    // The bytes of a connection are copied into sessions, turns and events.
+    let mut room = Room::one_of(6);
     let read = frames::read(source, &mut warnings, |packet| {
         match tcp::segment(packet.link, packet.data) {
             Ok((from, to, segment)) => {
@@ -55,10 +58,13 @@ pub fn import(name: &str, source: impl Read, options: &Options) -> Result<Import
             }
             Err(other) => passed.leave(&packet, other),
         }
-        ControlFlow::Continue(())
+        if room.take() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     });
     read.map_err(|reason| ImportError::NoCapture { file: name.into(), reason })?;
     let packets = passed.packets();
+    if room.is_full() {
+        return Err(ImportError::TooLarge { file: name.into(), packets: packets / 2 });
+    }
     warnings.extend(passed.warnings());
     let mut devices: BTreeMap<SocketAddr, Vec<Connection>> = BTreeMap::new();
     for connection in connections.all() {

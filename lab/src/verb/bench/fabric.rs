@@ -9,7 +9,7 @@ use fencelab_fabric::bench::{self, Comparison, Parts, Plan, Report, Settings};
 use fencelab_fabric::load::Offer;
 use fencelab_fabric::transport::{Error, Kind, Waiting};
 use fencelab_fabric::{Nodes, Stop};
-use fencelab_transcript::{Transcript, Whole};
+use fencelab_transcript::Whole;
 
 use super::node::worker;
 use super::recorded::Recorded;
@@ -244,15 +244,15 @@ fn parse_offer(text: &str) -> Result<Offer, String> {
 
 pub(super) fn run(args: &FabricArgs) -> Result<Exit, Failure> {
     let recorded = match &args.load {
-        Some(path) => Some(Recorded::of(path, &Transcript::load(path).or_exit(Exit::Input)?)?),
+        Some(path) => Some(Recorded::of(path)?),
         None => None,
     };
     measure(args, recorded)
 }
 
 /// Puts the load of a recorded cluster on other transports, once and by events, as the cluster's own engine waits.
-pub(crate) fn replay(over: &Over, path: &Path, transcript: &Transcript) -> Result<Exit, Failure> {
-    let recorded = Recorded::of(path, transcript)?;
+pub(crate) fn replay(over: &Over, path: &Path) -> Result<Exit, Failure> {
+    let recorded = Recorded::of(path)?;
     let defaults = Defaults::parse_from(["fencelab"]).args;
     let nodes = u8::try_from(recorded.nodes).unwrap_or(u8::MAX).max(defaults.nodes);
     let args = FabricArgs {

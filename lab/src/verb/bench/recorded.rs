@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use fencelab_fabric::load::{Offer, Said};
-use fencelab_transcript::Transcript;
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{Exit, Failure, OrExit};
+use crate::input;
 
 /// What a recorded cluster said.
 pub(super) struct Recorded {
@@ -18,8 +18,11 @@ pub(super) struct Recorded {
 }
 
 impl Recorded {
-    pub(super) fn of(path: &Path, transcript: &Transcript) -> Result<Self, Failure> {
-        let messages = fencelab_recorder::fabric::load(transcript);
+    pub(super) fn of(path: &Path) -> Result<Self, Failure> {
+        let mut read = Ok(());
+        let events = input::events(path)?.map_while(|event| event.map_err(|error| read = Err(error)).ok());
+        let messages = fencelab_recorder::fabric::load_of_events(events);
+        read.or_exit(Exit::Input)?;
         let nodes: BTreeSet<u32> = messages.iter().map(|message| message.node).collect();
         let said = messages.iter().filter_map(|message| {
             let node = nodes.iter().position(|node| *node == message.node)?;

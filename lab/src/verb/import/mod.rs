@@ -4,11 +4,12 @@ mod archives;
 mod capture;
 mod consoles;
 mod fabrics;
+mod imported;
 mod mockups;
 mod packets;
 mod walks;
 
-use std::io::{Read as _, Write as _};
+use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
@@ -16,16 +17,16 @@ use fencelab_recorder::import::fabric::Fabric;
 use fencelab_recorder::import::{self, Kind, console, walk};
 use fencelab_recorder::link::{Protocol, console as link};
 use fencelab_transcript::scan::Scan;
-use fencelab_transcript::{Header, Saver, Transcript, Whole};
+use fencelab_transcript::{Saver, Transcript, Whole};
 
 use crate::cli::OutputArgs;
 use crate::exit::{Exit, Failure};
 use crate::identity::IdentityArgs;
 use crate::link::LinkName;
-use crate::output;
 use crate::signals;
 use crate::terminal::tell;
-use fabrics::Cluster;
+use crate::{input, output};
+use imported::Imported;
 
 /// Examples of real use.
 const EXAMPLES: &str = "\
@@ -155,41 +156,6 @@ struct Read {
     secrets: Scan,
 }
 
-/// What was imported.
-enum Imported {
-    /// It is in memory.
-    Read(Read),
-    /// It is read while it is written.
-    Cluster(Cluster),
-}
-
-impl Imported {
-    /// Whose it is.
-    fn of(&self) -> &str {
-        match self {
-            Self::Read(read) => &read.of,
-            Self::Cluster(cluster) => cluster.of,
-        }
-    }
-
-    fn header(&mut self) -> &mut Header {
-        match self {
-            Self::Read(read) => &mut read.transcript.header,
-            Self::Cluster(cluster) => cluster.header(),
-        }
-    }
-
-    /// Writes it to a file; answers how many events it has.
-    fn save(self, path: &Path) -> Result<usize, Failure> {
-        match self {
-            Self::Read(Read { transcript, secrets, .. }) => {
-                output::saved(transcript.save_scanned(path, &secrets)).map(|()| transcript.events.len())
-            }
-            Self::Cluster(cluster) => cluster.save(path),
-        }
-    }
-}
-
 pub(crate) fn run(args: ImportArgs) -> Result<Exit, Failure> {
     args.output.check()?;
     if args.from.is_none() && mockups::is_one(&args.file) {
@@ -198,12 +164,22 @@ pub(crate) fn run(args: ImportArgs) -> Result<Exit, Failure> {
     let kind = match kind(&args) {
         Ok(kind) => kind,
         Err(failure) => {
-            return match Transcript::load(&args.file) {
+            return match input::transcript(&args.file) {
                 Ok(transcript) => imported_already(&args, transcript),
                 Err(_) => Err(failure),
             };
         }
     };
+    if let Some(folder) = &args.folder {
+        let mut walks = if kind == Kind::Walk {
+            walks::walked(&args, args.from.and_then(Format::of_walk))?
+        } else {
+            Vec::new()
+        };
+        let [walk] = walks.as_mut_slice() else { return Err(not_a_walk(&args.file, folder)) };
+        args.identity.sign(&mut walk.transcript.header);
+        return walks::device(folder, walk);
+    }
     let mut imported = match kind {
         Kind::Capture => packets::packets(&args)?,
         Kind::Walk => in_memory(walks::walked(&args, args.from.and_then(Format::of_walk))?),
@@ -211,13 +187,7 @@ pub(crate) fn run(args: ImportArgs) -> Result<Exit, Failure> {
         Kind::Console(format) => in_memory(consoles::recorded(&args, format)?),
     };
     for one in &mut imported {
-        args.identity.sign(one.header());
-    }
-    if let Some(folder) = &args.folder {
-        return match imported.as_slice() {
-            [Imported::Read(walk)] if kind == Kind::Walk => walks::device(folder, walk),
-            _ => Err(not_a_walk(&args.file, folder)),
-        };
+        args.identity.sign(&mut one.header);
     }
     let Some(output) = &args.output.output else {
         return print(&args, imported);
@@ -226,7 +196,7 @@ pub(crate) fn run(args: ImportArgs) -> Result<Exit, Failure> {
     signals::remove_when_interrupted(paths.iter().map(|path| Saver::unfinished(path)).collect())?;
     for (one, path) in imported.into_iter().zip(&paths) {
         output::may_write(path, args.output.force)?;
-        let of = one.of().to_owned();
+        let of = one.of.clone();
         let events = one.save(path)?;
         eprintln!("fencelab: {}: {events} events of {of}", path.display());
     }
@@ -234,7 +204,7 @@ pub(crate) fn run(args: ImportArgs) -> Result<Exit, Failure> {
 }
 
 fn in_memory(read: Vec<Read>) -> Vec<Imported> {
-    read.into_iter().map(Imported::Read).collect()
+    read.into_iter().map(Imported::from).collect()
 }
 
 /// A transcript needs no import, but a device can be made of a recorded walk.
@@ -304,7 +274,7 @@ impl Format {
 /// Prints the one transcript.
 fn print(args: &ImportArgs, imported: Vec<Imported>) -> Result<Exit, Failure> {
     let [one] = <[Imported; 1]>::try_from(imported).map_err(|several| {
-        let devices: Vec<&str> = several.iter().map(Imported::of).collect();
+        let devices: Vec<&str> = several.iter().map(|one| one.of.as_str()).collect();
         let words = format!(
             "{} contains dialogues of {} devices ({}); give a file with -o: the other files get the same name with a number",
             args.file.display(),
@@ -313,20 +283,7 @@ fn print(args: &ImportArgs, imported: Vec<Imported>) -> Result<Exit, Failure> {
         );
         Failure::new(Exit::Usage, words)
     })?;
-    let Read { transcript, secrets, .. } = match one {
-        Imported::Read(read) => read,
-        Imported::Cluster(cluster) => return cluster.print().map(|()| Exit::Success),
-    };
-    if let Some(leak) = secrets.transcript(&transcript).first() {
-        let words = format!(
-            "the transcript still contains a secret ({} in line {}, `{}`), so it is not printed",
-            leak.secret, leak.line, leak.field
-        );
-        return Err(Failure::new(Exit::Refused, words));
-    }
-    let mut stdout = output::stdout();
-    let written = transcript.lines().try_for_each(|line| stdout.write_all(line.as_bytes()));
-    output::printed(written.and_then(|()| stdout.flush()))?;
+    one.print()?;
     Ok(Exit::Success)
 }
 

@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use clap::ValueEnum;
-use fencelab_recorder::import::{pcap, telnet};
+use fencelab_recorder::import::{console, pcap, telnet};
 
 use super::capture::Capture;
 use super::{ImportArgs, Imported, Link, Means, Read, consoles, fabrics, warn};
 use crate::exit::{Exit, Failure, OrExit};
 use crate::identity::by;
-use crate::link::LinkName;
 
 /// What is looked for if nothing else is said.
 const ALL: [Link; 5] = [Link::Corosync, Link::Infiniband, Link::Ipmi, Link::Snmp, Link::Telnet];
@@ -23,51 +21,20 @@ pub(super) fn packets(args: &ImportArgs) -> Result<Vec<Imported>, Failure> {
     let capture = Capture::open(&args.file).or_exit(Exit::Input)?;
     let (mut read, mut nothing) = (Vec::new(), Vec::new());
     for link in links {
-        let (imported, secrets) = match link.means() {
-            Means::Fabric(fabric) => {
-                match fabrics::fabric(args, &capture, fabric) {
-                    Ok(cluster) => read.push(Imported::Cluster(cluster)),
-                    // Another link may be there.
-                    Err(error @ pcap::ImportError::Nothing { .. }) => nothing.push(error),
-                    Err(error) => return Err(error).or_exit(Exit::Input),
-                }
-                continue;
-            }
-            Means::Datagrams(link) => datagrams(args, &capture, link)?,
+        let found = match link.means() {
+            Means::Fabric(fabric) => fabrics::fabric(args, &capture, fabric).map(|cluster| vec![cluster]),
+            Means::Datagrams(name) => datagrams(args, &capture, name.of_device(args.credentials.as_deref())?),
             Means::Console(_) if matches!(link, Link::Telnet | Link::Raw) => {
-                let options = consoles::options(args, None)?;
-                (
-                    capture.read().and_then(|file| telnet::import(&capture.name, file, &options)),
-                    options.secrets,
-                )
+                streams(&capture, &consoles::options(args, None)?)
             }
             Means::Console(_) => return Err(not_in_packets(link)),
         };
-        let imported = match imported {
-            Ok(imported) => imported,
+        match found {
+            Ok(found) => read.extend(found),
             // Another link may be there.
-            Err(error @ pcap::ImportError::Nothing { .. }) => {
-                nothing.push(error);
-                continue;
-            }
-            Err(error) => return Err(error).or_exit(Exit::Input),
-        };
-        warn(&imported.warnings);
-        if imported.needs_login {
-            let name = link.to_possible_value().map_or_else(String::new, |name| name.get_name().to_owned());
-            eprintln!(
-                "fencelab: to decrypt the datagrams, import the file again with \
-                 `--link {name} --credentials FILE`, where FILE has a line `password=…`"
-            );
+            Err(error @ pcap::ImportError::Nothing { .. }) => nothing.push(error),
+            Err(error) => return Err(error.into()),
         }
-        let dialogues = imported.dialogues.into_iter();
-        read.extend(dialogues.map(|it| {
-            Imported::Read(Read {
-                of: it.device.to_string(),
-                transcript: it.transcript,
-                secrets: secrets.clone(),
-            })
-        }));
     }
     if read.is_empty() { Err(found_nothing(nothing)) } else { Ok(read) }
 }
@@ -96,19 +63,42 @@ fn found_nothing(errors: Vec<pcap::ImportError>) -> Failure {
     Failure::new(Exit::Input, text)
 }
 
-/// What a capture holds of a link, and the secrets that must not be in it.
-type Dialogues = (Result<pcap::Imported, pcap::ImportError>, fencelab_transcript::scan::Scan);
-
-fn datagrams(args: &ImportArgs, capture: &Capture, link: LinkName) -> Result<Dialogues, Failure> {
-    let link = link.of_device(args.credentials.as_deref())?;
-    let secrets = link.secrets().clone();
+fn datagrams(
+    args: &ImportArgs,
+    capture: &Capture,
+    link: fencelab_recorder::Link,
+) -> Result<Vec<Imported>, pcap::ImportError> {
     let options = pcap::Options {
         port: args.port,
         device: Some(args.identity.device()),
         by: Some(by("import")),
         ..pcap::Options::new(link)
     };
-    Ok((capture.read().and_then(|file| pcap::import(&capture.name, file, &options)), secrets))
+    let found = pcap::survey(&capture.name, capture.read()?, &options)?;
+    warn(&found.warnings);
+    if found.needs_login {
+        eprintln!(
+            "fencelab: to decrypt the datagrams, import the file again with \
+             `--link {} --credentials FILE`, where FILE has a line `password=…`",
+            options.link.protocol().name()
+        );
+    }
+    let imported = |dialogue: pcap::Spooled| Imported {
+        of: dialogue.device.to_string(),
+        header: dialogue.header.clone(),
+        secrets: options.link.secrets().clone(),
+        events: Box::new(move |write| dialogue.for_each(|event| write(&event)).map(drop)),
+    };
+    Ok(found.dialogues.into_iter().map(imported).collect())
+}
+
+fn streams(capture: &Capture, options: &console::Options) -> Result<Vec<Imported>, pcap::ImportError> {
+    let found = telnet::import(&capture.name, capture.read()?, options)?;
+    warn(&found.warnings);
+    let imported = |pcap::Dialogue { device, transcript }| {
+        Read { of: device.to_string(), transcript, secrets: options.secrets.clone() }.into()
+    };
+    Ok(found.dialogues.into_iter().map(imported).collect())
 }
 
 fn not_in_packets(link: Link) -> Failure {

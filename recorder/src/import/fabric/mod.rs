@@ -23,8 +23,8 @@ use std::time::Duration;
 use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Transcript};
 
 use super::frames::Packet;
-use super::memory::Room;
 use super::pcap::ImportError;
+use crate::memory::Room;
 use crate::tape;
 use packets::Packets;
 use sessions::Events;
@@ -110,10 +110,10 @@ pub fn import(name: &str, mut source: impl Read, options: &Options) -> Result<Im
 
 fn whole(capture: Capture<impl Read + Seek>) -> Result<Imported, ImportError> {
     let (file, header) = (capture.name.clone(), capture.header.clone());
-    let (mut events, mut warnings, mut room) = (Vec::new(), Vec::new(), Room::of_process());
+    let (mut events, mut warnings, mut room) = (Vec::new(), Vec::new(), Room::one_of(2));
     capture.tell(|heard| {
         match heard {
-            Heard::Event(_) if !room.take(0) => {
+            Heard::Event(_) if !room.take() => {
                 // Each packet gives an event or more.
                 let packets = u64::try_from(events.len()).unwrap_or(u64::MAX);
                 return Err(ImportError::TooLarge { file: file.clone(), packets });

@@ -1,0 +1,58 @@
+//! An imported transcript on its way to a file or to standard output. It may be larger than the memory.
+
+use std::io::Write as _;
+use std::path::Path;
+
+use fencelab_recorder::import::pcap::ImportError;
+use fencelab_transcript::scan::Scan;
+use fencelab_transcript::{Event, Header, Saver, Transcript, Writer};
+
+use super::Read;
+use crate::exit::{Exit, Failure};
+use crate::output;
+
+/// Writes one event.
+pub(super) type Sink<'a> = &'a mut dyn FnMut(&Event) -> Result<(), Failure>;
+/// Hands all events to a sink.
+type Events = Box<dyn FnOnce(Sink<'_>) -> Result<(), Failure>>;
+
+/// One transcript of a file.
+pub(super) struct Imported {
+    /// The device or the cluster that it is about.
+    pub(super) of: String,
+    pub(super) header: Header,
+    /// The secrets that must not be in it.
+    pub(super) secrets: Scan,
+    pub(super) events: Events,
+}
+
+impl Imported {
+    /// Writes it to a file, and returns the number of its events.
+    pub(super) fn save(self, path: &Path) -> Result<usize, Failure> {
+        let (mut saver, mut count) = (output::saved(Saver::new(path, &self.header, self.secrets))?, 0);
+        (self.events)(&mut |event| {
+            count += 1;
+            output::saved(saver.write(event))
+        })?;
+        output::saved(saver.finish()).map(|()| count)
+    }
+
+    pub(super) fn print(self) -> Result<(), Failure> {
+        let mut writer = output::saved(Writer::guarded(output::stdout(), &self.header, self.secrets))?;
+        (self.events)(&mut |event| output::saved(writer.add(event)))?;
+        output::printed(writer.into_inner().flush())
+    }
+}
+
+impl From<Read> for Imported {
+    fn from(Read { of, transcript: Transcript { header, events }, secrets }: Read) -> Self {
+        Self { of, header, secrets, events: Box::new(move |write| events.iter().try_for_each(write)) }
+    }
+}
+
+impl From<ImportError> for Failure {
+    fn from(error: ImportError) -> Self {
+        let exit = if matches!(error, ImportError::Spool(_)) { Exit::System } else { Exit::Input };
+        Self { exit, error: error.into() }
+    }
+}

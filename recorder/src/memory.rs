@@ -1,0 +1,91 @@
+//! Watches the memory of the process, so that an input that is too large ends in a message and not in an abort.
+
+use std::fs;
+
+use nix::sys::resource::{Resource, getrlimit};
+
+/// The number of items between two measurements.
+const INTERVAL: u64 = 1024;
+
+/// A share of the memory that was free when it was created.
+#[derive(Clone, Copy, Debug)]
+pub struct Room {
+    /// The size to which the process may grow.
+    limit: u64,
+    items: u64,
+    is_full: bool,
+}
+
+impl Room {
+    /// Allows one of `parts` equal parts. The others are for growing lists and for the work on what was read.
+    #[must_use]
+    pub fn one_of(parts: u64) -> Self {
+        let free = [
+            available(),
+            of_group(),
+            of_limit(Resource::RLIMIT_AS, "VmSize:"),
+            of_limit(Resource::RLIMIT_DATA, "VmData:"),
+        ]
+        .into_iter()
+        .flatten()
+        .min();
+        let limit = free.zip(size()).map_or(u64::MAX, |(free, size)| size.saturating_add(free / parts));
+        Self { limit, items: 0, is_full: false }
+    }
+
+    /// Counts an item that is kept, and returns whether there is room for more.
+    pub fn take(&mut self) -> bool {
+        self.items += 1;
+        self.is_full |= self.items.is_multiple_of(INTERVAL) && size() > Some(self.limit);
+        !self.is_full
+    }
+
+    /// Returns whether the room is used up.
+    #[must_use]
+    pub fn is_full(self) -> bool {
+        self.is_full
+    }
+}
+
+/// The size of the data of this process.
+fn size() -> Option<u64> {
+    in_kilobytes(&fs::read_to_string("/proc/self/status").ok()?, "VmData:")
+}
+
+/// What the system has left (proc_meminfo(5)).
+fn available() -> Option<u64> {
+    in_kilobytes(&fs::read_to_string("/proc/meminfo").ok()?, "MemAvailable:")
+}
+
+/// What the process's control group has left, where there is one with a limit: a container.
+fn of_group() -> Option<u64> {
+    let read = |name: &str| fs::read_to_string(format!("/sys/fs/cgroup/{name}")).ok();
+    // Cached files do not count, because the kernel frees them on demand.
+    number(&read("memory.max")?, "")?.checked_sub(number(&read("memory.stat")?, "anon ")?)
+}
+
+/// What is left of `ulimit -v` or `ulimit -d`.
+fn of_limit(resource: Resource, usage: &str) -> Option<u64> {
+    let (limit, _) = getrlimit(resource).ok()?;
+    let used = in_kilobytes(&fs::read_to_string("/proc/self/status").ok()?, usage)?;
+    Some(limit.saturating_sub(used))
+}
+
+fn in_kilobytes(table: &str, name: &str) -> Option<u64> {
+    number(table, name)?.checked_mul(1024)
+}
+
+fn number(table: &str, name: &str) -> Option<u64> {
+    table.lines().find_map(|line| line.strip_prefix(name))?.split_whitespace().next()?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tables_of_the_kernel_are_read() {
+        assert_eq!(in_kilobytes("MemTotal: 9 kB\nMemAvailable:    7 kB\n", "MemAvailable:"), Some(7_168));
+        assert_eq!(in_kilobytes("", "MemAvailable:"), None);
+    }
+}
