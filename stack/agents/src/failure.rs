@@ -77,7 +77,7 @@ impl Failure {
 /// A failure of the link as a failure of the agent.
 pub(crate) fn unreachable(error: &LinkError) -> Failure {
     match error {
-        LinkError::Name { .. } | LinkError::Unsupported { .. } => {
+        LinkError::File { .. } | LinkError::Name { .. } | LinkError::Unsupported { .. } => {
             Failure::lasting(Step::Reach, error.to_string())
         }
         LinkError::Denied { .. } => Failure::lasting(Step::Login, error.to_string()),
