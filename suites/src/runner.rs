@@ -243,7 +243,7 @@ fn conform(
         books.push(Mutex::new(conformance::cells(&stage)));
     }
     let doing = Mutex::new(String::new());
-    let (throttle, cut) = (Throttle::new(), Cut { deadline: None, stop: plan.stop.clone() });
+    let (throttle, cut) = (Throttle::new(), Cut::new(None, &plan.stop));
     let work = |(at, task): (usize, conformance::Task)| {
         let (Some(Pair { spec, subject, .. }), Some(book)) = (pairs.get(at), books.get(at)) else { return };
         let _running = (!subject.agent.is_builtin()).then(|| throttle.wait(&cut));
@@ -279,6 +279,6 @@ pub(crate) fn stage<'a>(
     if subject.agent.is_builtin() {
         return Some(Box::new(MemoryStage::new(subject, stand_ins)));
     }
-    let cut = Cut { deadline: None, stop: stop.clone() };
+    let cut = Cut::new(None, stop);
     Some(Box::new(ProcessStage::new(arena?, subject, stand_ins, cut)))
 }

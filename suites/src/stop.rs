@@ -36,23 +36,35 @@ impl Stop {
 #[derive(Clone, Debug)]
 pub(crate) struct Cut {
     /// `None`: as long as it takes.
-    pub(crate) deadline: Option<Instant>,
-    pub(crate) stop: Stop,
+    deadline: Option<Instant>,
+    stop: Stop,
+    /// A second reason to end, which concerns only this work.
+    own: Stop,
 }
 
 impl Cut {
+    pub(crate) fn new(deadline: Option<Instant>, stop: &Stop) -> Self {
+        Cut { deadline, stop: stop.clone(), own: Stop::default() }
+    }
+
+    /// Ends this work now, without interrupting the run that it belongs to.
+    pub(crate) fn end(&self) {
+        self.own.ask();
+    }
+
     pub(crate) fn is_over(&self) -> bool {
-        self.stop.is_asked() || self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
+        self.stop.is_asked()
+            || self.own.is_asked()
+            || self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
     }
 
     /// Waits for the end.
     pub(crate) async fn over(&self) {
-        match self.deadline {
-            Some(deadline) => tokio::select! {
-                () = self.stop.asked() => {}
-                () = tokio::time::sleep_until(deadline.into()) => {}
-            },
-            None => self.stop.asked().await,
+        let time = tokio::time::sleep_until(self.deadline.unwrap_or_else(Instant::now).into());
+        tokio::select! {
+            () = self.stop.asked() => {}
+            () = self.own.asked() => {}
+            () = time, if self.deadline.is_some() => {}
         }
     }
 }
@@ -66,11 +78,15 @@ mod tests {
     #[tokio::test]
     async fn at_its_time_or_when_asked() {
         let stop = Stop::default();
-        let open = Cut { deadline: None, stop: stop.clone() };
-        let timed = Cut { deadline: Some(Instant::now() + Duration::from_millis(5)), stop: stop.clone() };
+        let open = Cut::new(None, &stop);
+        let timed = Cut::new(Some(Instant::now() + Duration::from_millis(5)), &stop);
         assert!(!open.is_over() && !timed.is_over());
         timed.over().await;
         assert!(tokio::time::timeout(Duration::from_millis(20), open.over()).await.is_err());
+        let ended = Cut::new(None, &stop);
+        ended.end();
+        ended.over().await;
+        assert!(ended.is_over() && !open.is_over() && !stop.is_asked());
         stop.ask();
         open.over().await;
         assert!(open.is_over() && timed.is_over());

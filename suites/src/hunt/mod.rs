@@ -48,7 +48,10 @@ const SLICE: Duration = Duration::from_millis(20);
 struct Hunt<'a> {
     plan: &'a Plan,
     deadline: Instant,
+    /// The end of the search for new findings.
     cut: Cut,
+    /// The end of the work on what was found, which `--first` does not cut short.
+    last: Cut,
     journal: Option<Journal>,
     doing: Mutex<String>,
     next: AtomicUsize,
@@ -93,7 +96,8 @@ pub(crate) fn hunt(
     tell: &mut dyn FnMut(&Progress),
     notes: Notes<'_>,
 ) -> Vec<Cell> {
-    let names = || [hunt_in_words(plan, pairs, as_it_is), hunt_in_words(plan, pairs, as_at_first)];
+    let names =
+        || [as_it_is, before_ribcl, as_at_first].map(|described| hunt_in_words(plan, pairs, described));
     let journal = plan.journal.as_ref().map(|path| Journal::open(path, &names())).transpose();
     let journal = journal.unwrap_or_else(|error| {
         notes.troubles.push(error);
@@ -106,11 +110,13 @@ pub(crate) fn hunt(
     let fields: Vec<Field> = in_shard(plan, pairs).map(|pair| Field::new(plan, pair, &mut others)).collect();
     let start = Instant::now();
     let deadline = start + plan.budget;
+    // A replay takes the time that it takes.
+    let end = plan.faults.is_none().then_some(deadline);
     let shared = Hunt {
         plan,
         deadline,
-        // A replay takes the time that it takes.
-        cut: Cut { deadline: plan.faults.is_none().then_some(deadline), stop: plan.stop.clone() },
+        cut: Cut::new(end, &plan.stop),
+        last: Cut::new(end, &plan.stop),
         journal,
         doing: Mutex::default(),
         next: AtomicUsize::new(0),
@@ -223,6 +229,13 @@ fn as_it_is(_: &str, description: Vec<u8>) -> Vec<u8> {
     description
 }
 
+/// The iLO 2 was described as a console until RIBCL became a protocol of its own. Its dialogue has the same steps.
+fn before_ribcl(device: &str, description: Vec<u8>) -> Vec<u8> {
+    let is_ribcl =
+        device == "hpe/ilo2-ribcl" && String::from_utf8_lossy(&description).contains("[face.ribcl]");
+    if is_ribcl { include_bytes!("ilo2-as-console.toml").to_vec() } else { description }
+}
+
 fn as_at_first(device: &str, description: Vec<u8>) -> Vec<u8> {
     let was_added = |line: &str| ADDED.iter().any(|(id, part)| *id == device && line.contains(part));
     match String::from_utf8(description) {
@@ -240,15 +253,15 @@ fn our_lane(hunt: &Hunt<'_>, fields: &[&Field]) {
         .map(|field| (*field, MemoryStage::new(field.subject.clone(), field.stand_ins.clone())))
         .collect();
     let mut open = true;
-    while open && !is_over(hunt, fields) {
+    while open && !hunt.cut.is_over() {
         open = false;
         for (field, stage) in &stages {
             lock(&hunt.doing).clone_from(&field.name);
             let slice = Instant::now() + SLICE;
             while let Next::Case(planned) = field.next(hunt.journal.as_ref()) {
-                play(hunt, field, stage, &planned);
+                play(hunt, field, [stage, stage], &planned);
                 open = true;
-                if Instant::now() >= slice || is_over(hunt, fields) {
+                if Instant::now() >= slice || hunt.cut.is_over() {
                     break;
                 }
             }
@@ -259,7 +272,7 @@ fn our_lane(hunt: &Hunt<'_>, fields: &[&Field]) {
 /// One of many threads that each wait for an external agent.
 fn their_lane(hunt: &Hunt<'_>, fields: &[&Field], arena: &Arena) {
     let (mut idle, mut waits) = (0, false);
-    while !is_over(hunt, fields) {
+    while !hunt.cut.is_over() {
         let rung = *lock(&hunt.bell.rung);
         if idle >= fields.len() {
             if !waits {
@@ -271,13 +284,17 @@ fn their_lane(hunt: &Hunt<'_>, fields: &[&Field], arena: &Arena) {
         let at = hunt.next.fetch_add(1, Ordering::SeqCst) % fields.len().max(1);
         let Some(field) = fields.get(at) else { return };
         let _running = hunt.throttle.wait(&hunt.cut);
+        if hunt.cut.is_over() {
+            return;
+        }
         match field.next(hunt.journal.as_ref()) {
             Next::Case(planned) => {
                 (idle, waits) = (0, false);
                 lock(&hunt.doing).clone_from(&field.name);
-                let (subject, stand_ins) = (field.subject.clone(), field.stand_ins.clone());
-                let stage = ProcessStage::new(arena, subject, stand_ins, hunt.cut.clone());
-                play(hunt, field, &stage, &planned);
+                let [stage, again] = [&hunt.cut, &hunt.last].map(|cut| {
+                    ProcessStage::new(arena, field.subject.clone(), field.stand_ins.clone(), cut.clone())
+                });
+                play(hunt, field, [&stage, &again], &planned);
                 hunt.bell.ring();
             }
             Next::Wait => (idle, waits) = (idle + 1, true),
@@ -286,12 +303,8 @@ fn their_lane(hunt: &Hunt<'_>, fields: &[&Field], arena: &Arena) {
     }
 }
 
-/// Whether the time is over, or what was looked for is found.
-fn is_over(hunt: &Hunt<'_>, fields: &[&Field]) -> bool {
-    hunt.cut.is_over() || (hunt.plan.first && fields.iter().any(|field| field.totals().1 > 0))
-}
-
-fn play(hunt: &Hunt<'_>, field: &Field, stage: &dyn Stage, planned: &Planned) {
+/// Plays a case on `stage`, and looks into what it breaks on `again`.
+fn play(hunt: &Hunt<'_>, field: &Field, [stage, again]: [&dyn Stage; 2], planned: &Planned) {
     let begun = Instant::now();
     let case = &planned.case;
     let is_builtin = field.subject.agent.is_builtin();
@@ -307,7 +320,7 @@ fn play(hunt: &Hunt<'_>, field: &Field, stage: &dyn Stage, planned: &Planned) {
     let judgements = played.judge(case, &field.subject);
     for breach in field.book(planned, &played, &judgements, begun.elapsed(), hunt.journal.as_ref()) {
         let first = if is_builtin {
-            match shrink::try_case(stage, case, breach.property) {
+            match shrink::try_case(again, case, breach.property) {
                 Outcome::Broken(broken) => *broken,
                 Outcome::Fine | Outcome::Cut => {
                     field.take_back(case, &breach);
@@ -315,13 +328,13 @@ fn play(hunt: &Hunt<'_>, field: &Field, stage: &dyn Stage, planned: &Planned) {
                 }
             }
         } else {
-            if breach.property == Property::Heals && !shrink::works_when_healthy(stage, case) {
+            if breach.property == Property::Heals && !shrink::works_when_healthy(again, case) {
                 field.take_back(case, &breach);
                 continue;
             }
             Broken { case: case.clone(), breach: breach.clone(), played: played.clone() }
         };
-        look_into(hunt, field, stage, &breach, first);
+        look_into(hunt, field, again, &breach, first);
     }
 }
 
@@ -335,6 +348,9 @@ fn look_into(hunt: &Hunt<'_>, field: &Field, stage: &dyn Stage, breach: &Breach,
             let case = least.case.clone();
             let unusual = field.unusual(&case);
             field.found(&case, shrink::write_down(stage, least, rate, unusual));
+            if hunt.plan.first {
+                hunt.cut.end();
+            }
         }
         None => field.take_back(&origin, breach),
     }
