@@ -1,4 +1,4 @@
-//! What the fuzz target of devices that speak HTTP does with its input, shared with the test that replays the corpus.
+//! What the fuzz target of devices that speak HTTP, RIBCL or SMAPI does with its input, shared with the test that replays the corpus.
 //!
 //! The first byte chooses the device. The rest is said to it over one connection.
 
@@ -9,11 +9,14 @@ use std::time::Duration;
 
 use fencelab_devices::{Credentials, Device, DeviceSpec};
 
-/// Redfish, JSON with a login by a cookie, and XML-RPC.
-pub(crate) const DEVICES: [&str; 3] = [
+/// Redfish, JSON with a login by a cookie, XML-RPC, RIBCL without and with HTTP, and SMAPI.
+pub(crate) const DEVICES: [&str; 6] = [
     include_str!("../../transcripts/corpus/generic/redfish/device.toml"),
     include_str!("../../transcripts/corpus/proxmox/ve/device.toml"),
     include_str!("../../transcripts/corpus/xenserver/xapi/device.toml"),
+    include_str!("../../transcripts/corpus/hpe/ilo2-ribcl/device.toml"),
+    include_str!("../../transcripts/corpus/hpe/ilo3-ribcl/device.toml"),
+    include_str!("../../transcripts/corpus/ibm/zvm-smapi/device.toml"),
 ];
 
 static SPECS: LazyLock<Vec<Arc<DeviceSpec>>> = LazyLock::new(|| {

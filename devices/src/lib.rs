@@ -42,6 +42,7 @@ pub mod learn;
 mod load;
 mod plant;
 mod protocol;
+pub mod quirk;
 pub mod replay;
 pub mod serve;
 pub mod shape;

@@ -11,6 +11,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use crate::error::suggest;
+use crate::quirk::Quirk;
 
 /// More characters than these are no name, and no banner.
 const LONGEST: u16 = 1000;
@@ -24,6 +25,8 @@ pub struct Shape {
     pub names: Option<Names>,
     /// Texts that describe the device as a whole.
     pub banner: Option<Banner>,
+    /// The name of a [`Quirk`] that the device has in addition.
+    pub quirk: Option<&'static str>,
 }
 
 impl Shape {
@@ -51,6 +54,7 @@ impl fmt::Display for Shape {
             self.plugs.map(|count| format!("plugs={count}")),
             self.names.map(|names| format!("names={names}")),
             self.banner.map(|banner| format!("banner={banner}")),
+            self.quirk.map(|quirk| format!("quirk={quirk}")),
         ];
         f.write_str(&parts.into_iter().flatten().collect::<Vec<_>>().join(","))
     }
@@ -98,8 +102,9 @@ impl FromStr for Shape {
                         length(value).map_or_else(|| word(value, &all), |length| Ok(Banner::Length(length)));
                     shape.banner.replace(banner.map_err(wrong)?).is_some()
                 }
+                "quirk" => shape.quirk.replace(Quirk::named(value).map_err(wrong)?.name).is_some(),
                 other => {
-                    let mend = suggest(other, ["plugs", "names", "banner"]).unwrap_or_default();
+                    let mend = suggest(other, ["plugs", "names", "banner", "quirk"]).unwrap_or_default();
                     return Err(wrong(format!("there is no `{other}`; {mend}")));
                 }
             };
@@ -360,7 +365,7 @@ mod tests {
             names in proptest::option::of(0..Names::ALL.len()),
             banner in proptest::option::of(0..Banner::ALL.len()),
         ) {
-            let shape = Shape { plugs, names: names.map(|at| Names::ALL[at]), banner: banner.map(|at| Banner::ALL[at]) };
+            let shape = Shape { plugs, names: names.map(|at| Names::ALL[at]), banner: banner.map(|at| Banner::ALL[at]), quirk: None };
             prop_assert_eq!(shape.to_string().parse(), Ok(shape));
         }
 

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use fencelab_devices::quirk::{Duty, Quirk};
+
 #[test]
 fn the_documented_table_has_every_device_with_its_agents() {
     let page = include_str!("../../docs/devices.md");
@@ -45,4 +47,19 @@ fn each_agent_of_the_field_has_a_device_or_a_reason() {
     assert!(!names.is_empty(), "`cargo xtask ci --only peers` installs them");
     let unknown: Vec<&String> = names.iter().filter(|name| !known.contains(*name)).collect();
     assert!(unknown.is_empty(), "{unknown:?}");
+}
+
+#[test]
+fn the_documented_table_has_every_quirk() {
+    let rows: Vec<&str> =
+        include_str!("../../docs/quirks.md").lines().filter(|line| line.starts_with("| `")).collect();
+    let row = |Quirk { name, face, what, agent, source, .. }: &Quirk| {
+        let duty = match agent {
+            Duty::Succeeds => "succeeds",
+            Duty::MayFail => "may-fail",
+            Duty::Orders => "orders",
+        };
+        format!("| `{name}` | {face} | {what} | {duty} | {source} |")
+    };
+    assert_eq!(rows, Quirk::all().iter().map(row).collect::<Vec<_>>());
 }

@@ -106,18 +106,32 @@ fn faults_are_told_in_the_words_of_http() {
 }
 
 #[test]
-fn each_line_to_an_ilo_2_has_its_document() {
+fn each_tag_to_an_ilo_2_has_its_document() {
     let mut ilo = device("hpe/ilo2-ribcl");
     let mut say = |line: &str| {
         ilo.handle(SECOND, 0, peer(), format!("{line}\r\n").as_bytes());
         let output = ilo.take_output(SECOND);
         String::from_utf8(output.into_iter().flat_map(|output| output.bytes).collect()).unwrap()
     };
-    assert!(say("<?xml version=\"1.0\"?>").ends_with("</RIBCL>\r\n"));
+    assert!(say("<?xml version=\"1.0\"?>").ends_with("</RIBCL>\n"));
     assert!(say("<SERVER_INFO MODE = \"read\"><GET_HOST_POWER_STATUS/>").contains("STATUS=\"0x0001\""));
-    assert!(say("<LOGIN USER_LOGIN = \"lab\" PASSWORD = \"x\">").contains("STATUS=\"0x000A\""));
+    assert!(say("<LOGIN USER_LOGIN = \"lab\" PASSWORD = \"x\">").contains("STATUS=\"0x005F\""));
     assert!(say("<LOGIN USER_LOGIN = \"lab\" PASSWORD = \"fencelab\">").contains("STATUS=\"0x0000\""));
     assert!(say("<SERVER_INFO MODE = \"read\"><GET_HOST_POWER_STATUS/>").contains("HOST_POWER=\"ON\""));
+}
+
+#[test]
+fn a_shelly_switches_the_output_that_is_named() {
+    let mut shelly = device("shelly/pro-4pm");
+    let mut call = |now, rest: &str| {
+        ask(&mut shelly, now, "POST /rpc HTTP/1.1", &format!(r#"{{"id": 7, "method": {rest}}}"#))
+    };
+    call(SECOND, r#""Switch.Set", "params": {"id": 2, "on": false}"#);
+    for (id, output) in [(1, true), (2, false)] {
+        let said = call(5 * SECOND, &format!(r#""Switch.GetStatus", "params": {{"id": {id}}}"#));
+        let answer: serde_json::Value = serde_json::from_str(said.split_once("\r\n\r\n").unwrap().1).unwrap();
+        assert_eq!((&answer["id"], &answer["result"]["output"]), (&7.into(), &output.into()), "{said}");
+    }
 }
 
 proptest! {
@@ -127,9 +141,11 @@ proptest! {
     #[test]
     fn any_bytes_are_borne(pieces in prop::collection::vec(prop_oneof![
         prop::collection::vec(any::<u8>(), 0..80),
+        "(<(/?LOGIN|SERVER_INFO|HOLD_PWR_BTN)( (MODE|PASSWORD)=['\"](write)?['\"]?)?/?>?){1,4}".prop_map(String::into_bytes),
+        "(\0\0\0[\0-\x30](Image_Deactivate|lab|LNX1)?){1,6}".prop_map(String::into_bytes),
         "(GET|POST) /[a-z0-9/?=&%]{0,40} HTTP/1.1\r\n(Content-Length: [0-9]{1,3}\r\n)?\r\n".prop_map(String::into_bytes),
     ], 1..6)) {
-        for id in ["proxmox/ve", "cisco/ucs", "hpe/ilo2-ribcl"] {
+        for id in ["proxmox/ve", "cisco/ucs", "hpe/ilo2-ribcl", "hpe/ilo3-ribcl", "ibm/zvm-smapi"] {
             let mut device = device(id);
             for piece in &pieces {
                 device.handle(SECOND, 0, peer(), piece);

@@ -6,6 +6,7 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fencelab_devices::quirk::Quirk;
 use fencelab_devices::serve::{Served, authority_certificate};
 use fencelab_devices::{Credentials, Device, DeviceSpec, Fault, Power};
 use proptest::prelude::*;
@@ -36,8 +37,20 @@ type Answer = (u16, String, Value);
 
 impl Service {
     fn new(id: &str) -> Self {
-        let mut service =
-            Self { device: Device::new(spec(id), &Credentials::default(), 1), now: Duration::ZERO };
+        Self::of(spec(id))
+    }
+
+    /// Returns a service with two systems, and with these keys in `[face.redfish]`.
+    fn with(keys: &str) -> Self {
+        let text = format!(
+            "format = '1.0'\n[device]\nvendor = 'v'\nmodel = 'm'\nprovenance = {{ kind = 'described', from = ['a test'] }}\n\
+             [plant]\nplugs = {{ count = 2 }}\ndelay = {{ off = '1s' }}\n[face.redfish]\n{keys}"
+        );
+        Self::of(DeviceSpec::parse(Path::new("device.toml"), &text, Path::new(".")).unwrap())
+    }
+
+    fn of(spec: Arc<DeviceSpec>) -> Self {
+        let mut service = Self { device: Device::new(spec, &Credentials::default(), 1), now: Duration::ZERO };
         service.connect();
         service
     }
@@ -169,6 +182,56 @@ fn accounts_are_changed_by_whoever_has_seen_them_last() {
     assert_eq!(service.ask("PATCH", &uri, &other, r#"{"RoleId":"ReadOnly"}"#).0, 412, "that is another one");
     assert_eq!(service.ask("DELETE", &uri, LOGIN, "").0, 204);
     assert_eq!(service.ask("GET", SYSTEMS, guest, "").0, 401);
+}
+
+#[test]
+fn a_task_runs_until_the_plug_has_moved() {
+    let mut service = Service::with("tasks = true");
+    let target = format!("{SYSTEMS}/1/Actions/ComputerSystem.Reset");
+    let (status, _, task) = service.ask("POST", &target, LOGIN, r#"{"ResetType":"ForceOff"}"#);
+    let monitor = task["TaskMonitor"].as_str().unwrap();
+    assert_eq!((status, service.get(monitor).0), (202, 202));
+    service.now += Duration::from_secs(1);
+    assert_eq!(service.get(monitor).0, 204);
+    assert_eq!(service.get(task["@odata.id"].as_str().unwrap()).2["TaskState"], "Completed");
+}
+
+#[test]
+fn each_quirk_fits_a_device_of_its_protocol() {
+    for quirk in Quirk::all() {
+        let id = if quirk.face == "redfish" { "generic/redfish" } else { "hpe/ilo2-ribcl" };
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus").join(id);
+        let shape = format!("quirk={}", quirk.name).parse().unwrap();
+        DeviceSpec::load_shaped(&folder, &shape).unwrap_or_else(|error| panic!("{}: {error}", quirk.name));
+    }
+    assert!(Quirk::named("page").unwrap_err().contains("pages"));
+}
+
+#[test]
+fn quirks_change_the_answers() {
+    let mut service =
+        Service::with("quirks = ['pages', 'power-in-chassis', 'if-match-on-patch', 'unfinished-401']");
+    let first = service.get(SYSTEMS).2;
+    let second = service.get(first["Members@odata.nextLink"].as_str().unwrap()).2;
+    assert_eq!(first["Members"], json!([{"@odata.id": format!("{SYSTEMS}/1")}]));
+    assert_eq!(second["Members"], json!([{"@odata.id": format!("{SYSTEMS}/2")}]));
+    assert!(second.get("Members@odata.nextLink").is_none());
+    assert_eq!(service.power("1"), "Off");
+    assert_eq!(service.get("/redfish/v1/Chassis/1").2["PowerState"], "On");
+    assert_eq!(service.ask("PATCH", &format!("{SYSTEMS}/1"), LOGIN, "{}").0, 428);
+    let said = String::from_utf8(service.send(format!("GET {SYSTEMS} HTTP/1.1\r\n\r\n").as_bytes())).unwrap();
+    assert!(said.contains("Transfer-Encoding: chunked") && !said.ends_with("0\r\n\r\n"), "{said}");
+}
+
+#[test]
+fn wrong_logins_lock_everybody_out() {
+    let mut service = Service::with("wrong-logins = { delay = '0s', tries = 2, lockout = '10s' }");
+    for _ in 0..2 {
+        assert_eq!(service.ask("GET", SYSTEMS, "Authorization: Basic bGFiOm5v\r\n", "").0, 401);
+    }
+    assert_eq!(service.get(SYSTEMS).0, 401);
+    service.now += Duration::from_secs(10);
+    assert_eq!(service.get(SYSTEMS).0, 200);
 }
 
 #[test]

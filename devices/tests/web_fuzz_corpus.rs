@@ -24,7 +24,12 @@ fn synthesised() -> Vec<(String, Vec<u8>)> {
     let reset = format!("POST {system}/Actions/ComputerSystem.Reset");
     let xml = "<methodCall><methodName>session.login_with_password</methodName><params><param><value><string>lab</string>\
                </value></param><param><value><string>fencelab</string></value></param></params></methodCall>";
+    let script = "<?xml version='1.0'?><RIBCL VERSION='2.0'><LOGIN USER_LOGIN='lab' PASSWORD='fencelab'>\
+                  <SERVER_INFO MODE='write'><HOLD_PWR_BTN/><GET_HOST_POWER_STATUS/></SERVER_INFO></LOGIN></RIBCL>";
     let files = [
+        (3, "ribcl", script.to_owned()),
+        (4, "ribcl-http", request("POST /ribcl", script)),
+        (5, "smapi", "\0\0\0\x2e\0\0\0\x12Image_Status_Query\0\0\0\x03lab\0\0\0\x08fencelab\0\0\0\x01*".to_owned()),
         (0, "redfish", [request(&reset, r#"{"ResetType":"ForceOff"}"#), request(&format!("GET {system}"), "")].concat()),
         (0, "accounts", request("POST /redfish/v1/AccountService/Accounts", r#"{"UserName":"a","Password":"12345678","RoleId":"Operator"}"#)),
         (0, "session", request("POST /redfish/v1/SessionService/Sessions", r#"{"UserName":"lab","Password":"fencelab"}"#)),
@@ -44,7 +49,8 @@ corpus::corpus_tests!("web", synthesised, take);
 fn the_corpus_gets_behind_the_login() {
     for (name, bytes) in synthesised() {
         let said = String::from_utf8_lossy(&asked(&bytes)).into_owned();
-        let is_served = said.starts_with("HTTP/1.1 2");
+        let is_served =
+            said.starts_with("HTTP/1.1 2") || said.contains("HOST_POWER=") || said.contains("LNX4");
         assert_eq!(is_served, !["chunks", "broken"].contains(&name.as_str()), "{name}: {said}");
     }
 }

@@ -31,6 +31,8 @@ pub(crate) enum LinkName {
     Ssh,
     /// A console over telnet.
     Telnet,
+    /// RIBCL inside TLS without HTTP, for iLO 1 and 2.
+    Ribcl,
 }
 
 impl LinkName {
@@ -41,6 +43,7 @@ impl LinkName {
             Self::Http => return web(&link::web::HTTP),
             Self::Https => return web(&link::web::HTTPS),
             Self::Redfish => return web(&link::web::REDFISH),
+            Self::Ribcl => return web(&link::web::TLS),
             Self::Raw => link::console::raw(&credentials::console::of_device(file)?),
             Self::Serial => Self::serial(Line::default(), file)?,
             Self::Ipmi => link::ipmi::link(credentials::ipmi::of_device(file)?),
@@ -67,7 +70,7 @@ impl LinkName {
             // What is typed at a prompt for a password is masked, known or not.
             Self::Raw | Self::Serial | Self::Ssh | Self::Telnet => None,
             // So is what stands where HTTP has passwords and tokens.
-            Self::Http | Self::Https | Self::Redfish => None,
+            Self::Http | Self::Https | Self::Redfish | Self::Ribcl => None,
         }
     }
 
@@ -75,7 +78,7 @@ impl LinkName {
     pub(crate) fn unit(self) -> &'static str {
         match self {
             Self::Ipmi | Self::Snmp => "datagrams",
-            Self::Http | Self::Https | Self::Redfish => "messages",
+            Self::Http | Self::Https | Self::Redfish | Self::Ribcl => "messages",
             Self::Raw | Self::Serial | Self::Ssh | Self::Telnet => "turns",
         }
     }
@@ -87,7 +90,7 @@ impl LinkName {
             Self::Snmp => {
                 "check its address, that SNMP is enabled, and the community: a wrong one is not answered"
             }
-            Self::Http | Self::Https | Self::Redfish => {
+            Self::Http | Self::Https | Self::Redfish | Self::Ribcl => {
                 "check its address, and that its web server is enabled on this port"
             }
             Self::Serial => {

@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use fencelab_devices::Power;
 use fencelab_devices::fault::Fault;
+use fencelab_devices::quirk::{Duty, Quirk};
 use serde::{Deserialize, Serialize};
 
 /// An action of the fence agent contract.
@@ -204,6 +205,12 @@ pub struct Case {
 }
 
 impl Case {
+    /// Returns what the quirk of the device, if it has one in this case, expects of the agent.
+    pub(crate) fn duty(&self) -> Duty {
+        let name = self.shape.split(',').find_map(|part| part.strip_prefix("quirk="));
+        name.and_then(|name| Quirk::named(name).ok()).map_or(Duty::Succeeds, |quirk| quirk.agent)
+    }
+
     /// A case on a healthy device: options on stdin, the right account, no trouble.
     pub fn healthy(device: &str, agent: &str, action: Action, plug: &str, power: Power) -> Self {
         Case {

@@ -7,6 +7,7 @@
 //! property = "no-leak"
 //! action   = "off"                  # optional: an action, or several; any action
 //! fault    = "drop"                 # optional: the fault's class, a pattern, or several; any fault, but see below
+//! shape    = "quirk=*"              # optional: the shape of the device, a pattern, or several
 //! options  = ["method=cycle"]       # optional: options that the case was given, each a pattern
 //! several  = true                   # optional: only with several plugs in one call (false: only with one)
 //! seldom   = true                   # optional: a short run may miss it, so that its absence says nothing
@@ -47,6 +48,7 @@ struct Written {
     property: String,
     action: Option<String>,
     fault: Option<String>,
+    shape: Option<String>,
     #[serde(default)]
     options: Vec<String>,
     several: Option<bool>,
@@ -167,6 +169,7 @@ impl Entry {
         };
         self.is_of(&finding.agent, &finding.device, &finding.check)
             && within_any(&written.action, finding.action.name())
+            && within_any(&written.shape, &finding.shape)
             && within_any(&written.fault, &finding.fault_class)
             && (written.fault.is_some() || !is_lie_about_pieces(finding))
             && written.several.is_none_or(|several| several == (finding.plugs.len() > 1))

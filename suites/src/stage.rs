@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_devices::fault::{Fault, FaultKind};
+use fencelab_devices::quirk::Duty;
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
 
 use crate::agent::Subject;
@@ -92,7 +93,7 @@ impl Played {
         if is_stream(spec) && properties::segmentation::is_cut_only(case) && is_fair(case, spec) {
             judgements.push((Property::Segmentation, properties::segmentation::check(case, &self.run)));
         }
-        if let Some(retry) = &self.retry {
+        if let Some(retry) = self.retry.as_ref().filter(|_| case.duty() == Duty::Succeeds) {
             judgements.push((Property::Heals, properties::heals::check(case, retry)));
         }
         if let Some(other) = &self.other {
@@ -127,6 +128,7 @@ fn is_fair(case: &Case, spec: &DeviceSpec) -> bool {
     let is_there = |plug: &String| spec.plant.plugs.iter().any(|(name, _)| name == plug);
     // What a cycle does to a plug that is off, and whether a device has it at all, differs.
     case.faults.iter().all(is_mild)
+ && case.duty() == Duty::Succeeds
         && case.login == Login::Right
         && case.impostor.is_none()
         // Not every agent takes them.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use fencelab_devices::corpus::Corpus;
-use fencelab_devices::{DeviceSpec, Shape};
+use fencelab_devices::{DeviceSpec, Shape, Summary};
 
 use crate::case::Case;
 use crate::lanes::lock;
@@ -91,13 +91,14 @@ impl Others {
 
 /// The devices of a corpus that can be read, in the order of their names.
 fn read_corpus(corpus: &Corpus) -> Vec<Other> {
-    let devices = corpus.load_all().unwrap_or_default();
-    let devices = devices.into_iter().filter_map(|(_, spec)| spec.ok());
+    // Loading the devices would compile all their patterns, which takes seconds.
+    let devices =
+        corpus.folders().unwrap_or_default().into_iter().filter_map(|folder| Summary::read(folder).ok());
     let mut others: Vec<Other> = devices
-        .map(|spec| Other {
-            id: spec.id.clone(),
-            protocol: spec.faces.first().map(|face| face.protocol().to_owned()),
-            agents: spec.agents.clone(),
+        .map(|Summary { id, protocols, agents, .. }| Other {
+            id,
+            protocol: protocols.first().map(|name| (*name).to_owned()),
+            agents,
         })
         .collect();
     others.sort_by(|one, two| one.id.cmp(&two.id));

@@ -8,7 +8,7 @@ use fencelab_devices::{DeviceSpec, corpus};
 use fencelab_suites::{Action, AgentChoice, Expected, Plan, Suite, run_plan};
 
 /// Newer than Debian 12.
-const NOT_THERE: &str = "fence_eaton_ssh";
+const NOT_THERE: [&str; 2] = ["fence_eaton_ssh", "fence_shelly_gen2"];
 
 #[test]
 fn each_name_of_the_field_is_tried_on_its_consoles() {
@@ -18,7 +18,10 @@ fn each_name_of_the_field_is_tried_on_its_consoles() {
 #[test]
 fn each_name_of_the_field_is_tried_over_http() {
     // One action tells whether they understand each other; all of them take minutes.
-    each_name(|spec| ["http", "https"].contains(&spec.faces[0].protocol()), Some(Action::Off));
+    each_name(
+        |spec| ["http", "https", "smapi", "tls"].contains(&spec.faces[0].protocol()),
+        Some(Action::Off),
+    );
 }
 
 fn each_name(is_one: fn(&DeviceSpec) -> bool, action: Option<Action>) {
@@ -31,7 +34,7 @@ fn each_name(is_one: fn(&DeviceSpec) -> bool, action: Option<Action>) {
     plan.expected = Expected::load(&root.join("expected.toml")).unwrap();
     let mut names: BTreeSet<String> =
         plan.devices.iter().flat_map(|spec| spec.agents.iter().cloned()).collect();
-    names.remove(NOT_THERE);
+    names.retain(|name| !NOT_THERE.contains(&name.as_str()));
 
     let report = run_plan(&plan, &mut |_| {});
 

@@ -123,7 +123,18 @@ fn sans_io_crates_name_no_clock_and_no_socket() {
 /// The parts of the crate of devices, the lowest first: a part uses only its own layer and those below. Files that join what
 /// is above them stand in a layer of their own.
 const LAYERS: [&[&str]; 5] = [
-    &["corpus", "credentials", "duration", "error", "fault", "folder", "plant", "shape"],
+    &[
+        "corpus",
+        "credentials",
+        "duration",
+        "error",
+        "fault",
+        "folder",
+        "plant",
+        "quirk",
+        "quirks.toml",
+        "shape",
+    ],
     &["face", "learn", "replay", "spec"],
     &["protocol"],
     &["device", "learn/mod", "load"],

@@ -1,6 +1,7 @@
 //! Endpoints at work: how a plant is spoken to, one sans-I/O state machine per protocol.
 
 pub(crate) mod control;
+pub(crate) mod fixed;
 pub(crate) mod log;
 pub(crate) mod rules;
 pub(crate) mod tap;

@@ -127,6 +127,7 @@ const ERRORS: Argument = Argument::OneOf(&[
     Words { protocol: "serial", words: &words::CONSOLE_ERRORS },
     Words { protocol: "rfc2217", words: &words::CONSOLE_ERRORS },
     Words { protocol: "tls", words: &words::CONSOLE_ERRORS },
+    Words { protocol: "smapi", words: &words::CONSOLE_ERRORS },
 ]);
 
 const ERRORS_WITH_BODY: Argument = Argument::OneOf(&[
@@ -140,6 +141,7 @@ const ERRORS_WITH_BODY: Argument = Argument::OneOf(&[
     Words { protocol: "serial", words: &words::CONSOLE_ERRORS },
     Words { protocol: "rfc2217", words: &words::CONSOLE_ERRORS },
     Words { protocol: "tls", words: &words::CONSOLE_ERRORS },
+    Words { protocol: "smapi", words: &words::CONSOLE_ERRORS },
 ]);
 
 /// As many ways of malformed BER as the wire knows.

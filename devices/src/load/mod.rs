@@ -17,6 +17,7 @@ use crate::folder::Folder;
 use crate::plant::Timing;
 use crate::protocol::replay::ReplayFace;
 use crate::protocol::{PROTOCOLS, Recorded};
+use crate::quirk::Quirk;
 use crate::spec::FaceSpec;
 use crate::spec::place::Place;
 use crate::spec::raw::Written;
@@ -78,6 +79,7 @@ impl DeviceSpec {
             provenance: Provenance { kind: ProvenanceKind::Recorded, software: None, from },
             evidence: Vec::new(),
             note: None,
+            tls: None,
             options: std::collections::BTreeMap::new(),
             folder: Folder::default(),
             plant: PlantSpec { plugs, timing: Timing::default() },
@@ -130,6 +132,7 @@ fn device(raw: raw::File, place: &Place<'_>) -> Result<DeviceSpec, Error> {
         provenance: lower::provenance(provenance),
         evidence,
         note: raw.device.note,
+        tls: raw.device.tls,
         options: raw.device.options,
         folder: place.folder.clone(),
         plant,
@@ -139,6 +142,11 @@ fn device(raw: raw::File, place: &Place<'_>) -> Result<DeviceSpec, Error> {
 
 /// What is written in it.
 pub(crate) fn read_text(file: &Path, text: &str) -> Result<raw::File, Error> {
+    read_with(file, text, None)
+}
+
+/// The same with one more quirk.
+fn read_with(file: &Path, text: &str, quirk: Option<&Quirk>) -> Result<raw::File, Error> {
     let wrong = |error: toml::de::Error| from_toml(file, text, error.message(), error.span());
     let table = DeTable::parse(text).map_err(wrong)?;
     let whole = table.span();
@@ -152,9 +160,34 @@ pub(crate) fn read_text(file: &Path, text: &str) -> Result<raw::File, Error> {
     }
     let common = toml::Deserializer::from(Spanned::new(whole.clone(), common));
     let mut read = raw::File::deserialize(common).map_err(wrong)?;
-    let face = face.ok_or_else(|| from_toml(file, text, "missing field `face`", Some(whole)))?;
+    let mut face = face.ok_or_else(|| from_toml(file, text, "missing field `face`", Some(whole)))?;
+    if let DeValue::Table(tables) = face.get_mut() {
+        for (name, table) in tables.iter_mut() {
+            let DeValue::Table(table) = table.get_mut() else { continue };
+            add_quirks(file, text, name.get_ref(), table)?;
+            if let Some(quirk) = quirk.filter(|quirk| quirk.face == name.get_ref()) {
+                quirk.add_to(table, &name.span());
+            }
+            read.tables.push(name.get_ref().to_string());
+        }
+    }
     read.faces = faces(file, text, face)?;
     Ok(read)
+}
+
+/// Replaces the key `quirks` of a table of `[face]` by what the quirks stand for.
+fn add_quirks(file: &Path, text: &str, face: &str, table: &mut DeTable<'_>) -> Result<(), Error> {
+    let Some(names) = table.remove("quirks") else { return Ok(()) };
+    let names = Vec::<raw::Text>::deserialize(ValueDeserializer::from(names));
+    for name in names.map_err(|error| from_toml(file, text, error.message(), error.span()))?.iter().rev() {
+        let wrong = |what: String| Error::at(file, text, name.span().start, what, None);
+        let quirk = Quirk::named(name.get_ref()).map_err(wrong)?;
+        if quirk.face != face {
+            return Err(wrong(format!("`{}` is a quirk of [face.{}]", quirk.name, quirk.face)));
+        }
+        quirk.add_to(table, &name.span());
+    }
+    Ok(())
 }
 
 /// The endpoints, each read by its own protocol, in the order of the table of protocols.

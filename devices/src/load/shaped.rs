@@ -3,9 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::{device, read, read_text};
+use super::{device, read, read_text, read_with};
 use crate::error::Error;
 use crate::folder::Folder;
+use crate::quirk::Quirk;
 use crate::shape::Shape;
 use crate::spec::place::Place;
 use crate::spec::raw::Plug;
@@ -58,6 +59,11 @@ impl Description {
         Ok(Arc::new(spec))
     }
 
+    /// Returns the quirks that the protocols of this device can have.
+    pub fn quirks(&self) -> impl Iterator<Item = &'static Quirk> {
+        Quirk::all().iter().filter(|quirk| self.raw.tables.iter().any(|table| table == quirk.face))
+    }
+
     fn place(&self) -> Place<'_> {
         Place::new(&self.file, &self.text, &self.folder)
     }
@@ -68,7 +74,15 @@ impl Description {
         let refused = |what: String| {
             Error::of_file(&self.file, format!("cannot have the shape `{shape}`: {what}"), None)
         };
-        let mut raw = self.raw.clone();
+        let mut raw = match shape.quirk {
+            Some(name) => {
+                let quirk = self.quirks().find(|quirk| quirk.name == name);
+                let quirk =
+                    quirk.ok_or_else(|| refused("the quirk belongs to another protocol".to_owned()))?;
+                read_with(&self.file, &self.text, Some(quirk))?
+            }
+            None => self.raw.clone(),
+        };
         raw.device.evidence.clear();
         if let Some(count) = shape.plugs {
             resize(&mut raw, usize::from(count), &place).map_err(refused)?;

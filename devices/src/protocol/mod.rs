@@ -7,6 +7,8 @@ pub(crate) mod http;
 pub(crate) mod ipmi;
 pub(crate) mod redfish;
 pub(crate) mod replay;
+mod ribcl;
+mod smapi;
 pub(crate) mod snmp;
 
 use std::sync::Arc;
@@ -41,8 +43,15 @@ pub(crate) struct Recorded {
 
 /// Those that are known. No `static`: that would be compiled into the unit tests with all that it names, which is this whole
 /// crate.
-pub(crate) const PROTOCOLS: &[Protocol] =
-    &[ipmi::PROTOCOL, snmp::PROTOCOL, console::PROTOCOL, redfish::PROTOCOL, http::PROTOCOL];
+pub(crate) const PROTOCOLS: &[Protocol] = &[
+    ipmi::PROTOCOL,
+    snmp::PROTOCOL,
+    console::PROTOCOL,
+    redfish::PROTOCOL,
+    http::PROTOCOL,
+    ribcl::PROTOCOL,
+    smapi::PROTOCOL,
+];
 
 impl Recorded {
     /// The protocol of transcripts whose header names this one.

@@ -1,16 +1,15 @@
-//! Faces inside TLS 1.2 and 1.3.
+//! Faces inside TLS.
 
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_wire::tls;
-use tokio::io::{AsyncReadExt, AsyncWriteExt, copy, sink, split};
+use fencelab_wire::tls::{self, Session};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, copy, sink};
 use tokio::net::TcpStream;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::timeout;
-use tokio_rustls::TlsAcceptor;
 
 use crate::serve::Shared;
 use crate::serve::stream::{self, Pump};
@@ -31,20 +30,16 @@ pub(super) fn listen(
 ) -> io::Result<(SocketAddr, JoinHandle<()>)> {
     let (address, listener) = stream::open(bind)?;
     let pump = Pump::new(device, face);
+    let old = device.lock().spec().tls;
+    let mut acceptor = old.map(tls::old::acceptor).transpose()?.map(Ok);
     let task = tokio::spawn(async move {
-        // Made for the first who comes: a thousand devices that nobody calls have none.
-        let config: OnceLock<Option<TlsAcceptor>> = OnceLock::new();
         let mut connections = JoinSet::new();
-        let acceptor = || match tls::server(address.ip()) {
-            Ok(config) => Some(TlsAcceptor::from(config)),
-            Err(error) => {
-                tracing::error!(%error, "there is no certificate for an emulated device");
-                None
-            }
-        };
         let greet = |stream, peer| {
-            if let Some(acceptor) = config.get_or_init(acceptor) {
-                connections.spawn(converse(stream, peer, Arc::clone(&pump), acceptor.clone()));
+            // Made for the first client: a thousand devices that nobody calls need no certificates.
+            let accept = acceptor.get_or_insert_with(|| tls::acceptor(address.ip()));
+            let log = |error: &io::Error| tracing::error!(%error, "an emulated device cannot start TLS");
+            if let Ok(Ok(session)) = accept.as_ref().map_err(log).map(|accept| accept().inspect_err(log)) {
+                connections.spawn(converse(stream, peer, Arc::clone(&pump), session));
             }
             while connections.try_join_next().is_some() {}
         };
@@ -54,35 +49,45 @@ pub(super) fn listen(
 }
 
 /// One connection.
-async fn converse(stream: TcpStream, peer: SocketAddr, pump: Arc<Pump>, acceptor: TlsAcceptor) {
+async fn converse(mut stream: TcpStream, peer: SocketAddr, pump: Arc<Pump>, mut tls: Box<dyn Session>) {
     let _ = stream.set_nodelay(true);
-    let stream = match timeout(HANDSHAKE, acceptor.accept(stream)).await {
-        Ok(Ok(stream)) => stream,
-        Ok(Err(error)) => return tracing::debug!(%error, "a client and a device did not agree on TLS"),
-        Err(_) => return,
+    let (mut buffer, mut plain) = (vec![0; PIECE], Vec::new());
+    let mut is_open = true;
+    let handshake = async {
+        while is_open && tls.is_handshaking() {
+            let length = stream.read(&mut buffer).await.unwrap_or(0);
+            is_open = decrypt(&mut *tls, &buffer[..length], &mut plain);
+            is_open &= stream.write_all(&tls.output()).await.is_ok();
+        }
     };
-    let (mut reader, mut writer) = split(stream);
+    if timeout(HANDSHAKE, handshake).await.is_err() || tls.is_handshaking() {
+        return;
+    }
     let mut output = pump.connect(peer, None);
-    let mut buffer = vec![0; PIECE];
     loop {
-        tokio::select! {
+        if !plain.is_empty() {
+            pump.feed(peer, &std::mem::take(&mut plain));
+        }
+        // A client that has said all still gets the answers that are ready.
+        if stream.write_all(&tls.output()).await.is_err() || !is_open && output.is_empty() {
+            return pump.feed(peer, &[]);
+        }
+        is_open &= tokio::select! {
             biased;
             piece = output.recv() => match piece.filter(|piece| !piece.is_empty()) {
-                Some(piece) => {
-                    if writer.write_all(&piece).await.is_err() || writer.flush().await.is_err() {
-                        return pump.feed(peer, &[]);
-                    }
-                }
-                None => {
-                    let _ = writer.shutdown().await;
-                    let _ = timeout(LAST_WORDS, copy(&mut reader, &mut sink())).await;
-                    return;
-                }
+                Some(piece) => tls.send(&piece).is_ok(),
+                None => break,
             },
-            read = reader.read(&mut buffer) => match read {
-                Ok(length) if length > 0 => pump.feed(peer, buffer.get(..length).unwrap_or_default()),
-                _ => return pump.feed(peer, &[]),
-            },
-        }
+            read = stream.read(&mut buffer) => decrypt(&mut *tls, &buffer[..read.unwrap_or(0)], &mut plain),
+        };
     }
+    tls.close();
+    let _ = stream.write_all(&tls.output()).await.and(stream.shutdown().await);
+    let _ = timeout(LAST_WORDS, copy(&mut stream, &mut sink())).await;
+}
+
+/// Returns whether the client may send more.
+fn decrypt(tls: &mut dyn Session, bytes: &[u8], plain: &mut Vec<u8>) -> bool {
+    let log = |error: &io::Error| tracing::debug!(%error, "a client and a device did not agree on TLS");
+    !bytes.is_empty() && tls.receive(bytes, plain).inspect_err(log).unwrap_or(false)
 }

@@ -47,6 +47,7 @@ impl Carrier {
             "telnet" | "raw" => Some(Self::Telnet),
             "ssh" => Some(Self::Ssh),
             "serial" => Some(Self::Serial),
+            "tls" => Some(Self::Tls),
             _ => None,
         }
     }

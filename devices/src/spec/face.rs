@@ -94,8 +94,8 @@ pub trait FaceSpec: Any + Debug + Send + Sync {
     }
 
     /// What the device, whose plugs these are, told the agent about the power of which plug, in order.
-    fn claims(&self, _plant: &PlantSpec, _dialogue: &[Event]) -> Vec<Claim> {
-        Vec::new()
+    fn claims(&self, _plant: &PlantSpec, dialogue: &[Event]) -> Vec<Claim> {
+        super::claims::told(dialogue)
     }
 
     /// The names that people gave these plugs, see [`DeviceSpec::called`].

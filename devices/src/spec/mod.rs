@@ -46,6 +46,8 @@ pub struct DeviceSpec {
     pub note: Option<String>,
     /// What an operator tells any agent for it that takes such an option: the name of a managed system, a version.
     pub options: std::collections::BTreeMap<String, String>,
+    /// Its TLS, if that is older than today's.
+    pub tls: Option<fencelab_wire::tls::OldServer>,
     /// The folder it was read from, which has no files if the device was made of a lone transcript.
     pub folder: Folder,
     /// Plugs and delays.

@@ -13,8 +13,8 @@ fn refusals_say_what_to_record() {
     assert_eq!(refused(&twice), LearnError::SameName("all.jsonl".to_owned()));
 
     let mut other = whole();
-    other[0].transcript.header.link.protocol = "http".to_owned();
-    assert!(refused(&other).to_string().contains("http is not supported"));
+    other[0].transcript.header.link.protocol = "gopher".to_owned();
+    assert!(refused(&other).to_string().contains("gopher is not supported"));
     other[0].transcript.header.link.protocol = "ipmi".to_owned();
     other.push(Named { name: "pdu.jsonl".to_owned(), ..whole().remove(0) });
     assert!(matches!(refused(&other), LearnError::Mixed { .. }));

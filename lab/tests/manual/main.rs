@@ -43,6 +43,7 @@ pages! {
     hunting: "docs/hunting.md",
     install: "docs/install.md",
     learning: "docs/learning.md",
+    quirks: "docs/quirks.md",
     recording: "docs/recording.md",
     report: "docs/report.md",
 }

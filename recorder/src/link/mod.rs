@@ -133,6 +133,7 @@ pub fn protocols() -> &'static [&'static dyn Protocol] {
         &snmp::Snmp,
         &console::Ssh,
         &console::Telnet,
+        &web::TLS,
     ]
 }
 

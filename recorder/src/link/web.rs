@@ -26,6 +26,9 @@ pub const HTTPS: Web = Web { name: "https", spelling: "HTTPS", is_encrypted: tru
 /// Redfish, which is HTTPS.
 pub const REDFISH: Web = Web { name: "redfish", spelling: "Redfish", is_encrypted: true, ports: &[443] };
 
+/// A stream inside TLS, such as RIBCL. Its secrets are recognised by their names, as in HTTP.
+pub const TLS: Web = Web { name: "tls", spelling: "TLS", is_encrypted: true, ports: &[443] };
+
 /// A link to a device with these logins.
 #[must_use]
 pub fn link(web: &'static Web, logins: &[Login]) -> Link {

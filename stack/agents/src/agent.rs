@@ -6,6 +6,7 @@ use crate::{
     console,
     failure::Failure,
     fence::Fence,
+    ilo,
     invocation::AgentName,
     ipmilan,
     options::{Needs, Opt, Values},
@@ -59,6 +60,7 @@ const FAMILIES: &[Family] = &[
     Family { names: snmp::NAMES, agent: snmp::agent },
     Family { names: console::NAMES, agent: console::agent },
     Family { names: redfish::NAMES, agent: redfish::agent },
+    Family { names: ilo::NAMES, agent: ilo::agent },
 ];
 
 impl Agent {

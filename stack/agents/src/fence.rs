@@ -1,6 +1,9 @@
 //! What a device-specific agent must be able to do. Everything else is shared.
 
-use crate::{context::Context, failure::Failure};
+use crate::{
+    context::Context,
+    failure::{Failure, Step},
+};
 
 /// The power state of a plug, as far as it is known.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -77,15 +80,21 @@ pub(crate) trait Fence {
     fn set(&mut self, context: &mut Context<'_>, plug: &str, wanted: Wanted) -> Result<(), Failure>;
 
     /// Orders a power cycle as one command; `Ok` means that the device accepted it.
-    fn cycle(&mut self, context: &mut Context<'_>, plug: &str) -> Result<(), Failure>;
+    fn cycle(&mut self, _context: &mut Context<'_>, _plug: &str) -> Result<(), Failure> {
+        Err(Failure::lasting(Step::Command, "there is no such order to this device"))
+    }
 
     /// Sends a diagnostic interrupt.
-    fn diag(&mut self, context: &mut Context<'_>, plug: &str) -> Result<(), Failure>;
+    fn diag(&mut self, _context: &mut Context<'_>, _plug: &str) -> Result<(), Failure> {
+        Err(Failure::lasting(Step::Command, "there is no such order to this device"))
+    }
 
     /// The plugs of the device; `None` for a device with a single plug, which has no name. Without `states` they need not
     /// be true: a device that tells them one by one is spared the questions.
-    fn list(&mut self, context: &mut Context<'_>, states: bool) -> Result<Option<Vec<Outlet>>, Failure>;
+    fn list(&mut self, _context: &mut Context<'_>, _states: bool) -> Result<Option<Vec<Outlet>>, Failure> {
+        Ok(None)
+    }
 
     /// Says goodbye. It is called once, whatever happened before; nothing can be done about a failure.
-    fn close(&mut self, context: &mut Context<'_>);
+    fn close(&mut self, _context: &mut Context<'_>) {}
 }

@@ -16,6 +16,7 @@ mod drive;
 mod failure;
 mod fence;
 mod http;
+mod ilo;
 mod invocation;
 mod ipmilan;
 mod line;

@@ -161,7 +161,7 @@ fn the_root_names_the_agent_and_its_fellows() {
         let xml = ours(agent.name);
         assert!(xml.contains(&format!("<resource-agent name=\"{}\"", agent.name)), "{xml}");
         let fellows = match agent.name {
-            "fence_apc_snmp" | "fence_tripplite_snmp" => 1,
+            "fence_apc_snmp" | "fence_tripplite_snmp" | "fence_ilo" | "fence_ilo2" => 1,
             "fence_ilo_ssh" | "fence_ilo3_ssh" | "fence_ilo4_ssh" | "fence_ilo5_ssh" => 3,
             _ if agent.description.contains("IPMI") => 6,
             _ => 0,

@@ -16,8 +16,10 @@ pub mod infiniband;
 pub mod ipmi;
 pub mod ipoib;
 mod octets;
+pub mod ribcl;
 pub mod secret;
 pub mod serial;
+pub mod smapi;
 pub mod snmp;
 #[cfg(feature = "ssh")]
 pub mod ssh;

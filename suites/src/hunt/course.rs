@@ -272,7 +272,7 @@ impl Course {
     fn in_pieces(&mut self) -> Option<Next> {
         let way = self.space.pieces.get(self.pieces)?;
         self.turns += 1;
-        if !way.is_cut() && !self.turns.is_multiple_of(pieces::EACH) {
+        if !self.turns.is_multiple_of(way.period()) {
             return None;
         }
         let case = self.space.case(way.start.0, way.start.1, &[&way.change]);

@@ -1,7 +1,7 @@
 //! The answer of a healthy device in pieces: the network cuts it where it likes, and a client that reads in blocks of a fixed size
 //! does so, too. An agent that looks at a piece for the whole may take a plug that is on for off.
 //!
-//! These cases have numbers of their own, beside those of the course: what a journal notes of the course stays true.
+//! The quirks of real devices are tried here, too. These cases have numbers of their own, beside those of the course: what a journal notes of the course stays true.
 
 use fencelab_devices::fault::{Edge, Fault, FaultKind};
 use fencelab_devices::shape::{Banner, Names};
@@ -16,7 +16,7 @@ use crate::stage;
 pub(crate) const FIRST: u64 = 1 << 48;
 
 /// After all cuts, one case in so many has names or a banner of another length.
-pub(crate) const EACH: u64 = 4;
+const EACH: u64 = 4;
 
 /// A text is shifted through a block of this size: the lengths are all those below it.
 const BLOCK: u16 = 128;
@@ -31,6 +31,15 @@ const STARTS: [(Action, Power); 6] = [
     (Action::On, Power::Off),
 ];
 
+/// The starts from which each quirk is tried, the gravest first.
+const QUIRK_STARTS: [(Action, Power); 5] = [
+    (Action::Off, Power::On),
+    (Action::Reboot, Power::On),
+    (Action::Status, Power::On),
+    (Action::On, Power::Off),
+    (Action::Off, Power::Off),
+];
+
 /// One way in which a state reaches the agent in pieces.
 #[derive(Clone, Debug)]
 pub(crate) struct Piecewise {
@@ -39,13 +48,22 @@ pub(crate) struct Piecewise {
 }
 
 impl Piecewise {
+    /// Returns how many cases of the search there are for each one of this kind.
+    pub(crate) fn period(&self) -> u64 {
+        match &self.change {
+            Change::Faults(_) => 1,
+            Change::Shape(shape) if shape.starts_with("quirk=") => 2,
+            _ => EACH,
+        }
+    }
+
     /// Whether the device itself pauses beside the state.
     pub(crate) fn is_cut(&self) -> bool {
         matches!(self.change, Change::Faults(_))
     }
 }
 
-/// All ways for an agent on a device: first cuts at each edge of the state, then texts of each length before it.
+/// All ways for an agent on a device: first cuts at each edge of the state, then texts of each length before it, then quirks.
 pub(super) fn ways(space: &Space, spec: &DeviceSpec) -> Vec<Piecewise> {
     if !stage::is_stream(spec) {
         return Vec::new();
@@ -75,6 +93,10 @@ pub(super) fn ways(space: &Space, spec: &DeviceSpec) -> Vec<Piecewise> {
                 .flatten()
                 .map(|shape| Piecewise { start, change: Change::Shape(shape.to_string()) }),
         );
+    }
+    for start in QUIRK_STARTS.into_iter().filter(|start| space.starts.contains(start)) {
+        let shapes = description.quirks().map(|quirk| Shape { quirk: Some(quirk.name), ..Shape::default() });
+        ways.extend(shapes.map(|shape| Piecewise { start, change: Change::Shape(shape.to_string()) }));
     }
     ways
 }

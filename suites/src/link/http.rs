@@ -1,6 +1,5 @@
 //! Devices that are spoken to like web servers.
 
-use fencelab_devices::spec::Transport;
 use fencelab_devices::{DeviceSpec, HttpFace};
 
 use super::{Credentials, Link, Options, Protocol, known};
@@ -24,12 +23,7 @@ pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
     if face.is_none() && !(is_recorded && ["http", "https", "redfish"].contains(&first.protocol())) {
         return None;
     }
-    let mut told = spec.options.clone();
-    if first.transport() == Transport::Tls {
-        // Nobody has signed the certificate of a device in a lab.
-        told.insert("ssl_insecure".to_owned(), "1".to_owned());
-    }
-    Some(Box::new(Http { told, asks_who: face.is_none_or(HttpFace::asks_who) }))
+    Some(Box::new(Http { told: super::configured(spec), asks_who: face.is_none_or(HttpFace::asks_who) }))
 }
 
 impl Protocol for Http {

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use fencelab_devices::DeviceSpec;
-use fencelab_devices::spec::FaceSpec;
+use fencelab_devices::spec::{FaceSpec, Transport};
 use fencelab_transcript::{Map, Transcript};
 
 use crate::case::{Case, Login, Mode};
@@ -46,14 +46,33 @@ pub(crate) type Link = Box<dyn Protocol>;
 
 /// How this device is reached: by its first endpoint; a console by all of its ways in.
 pub(crate) fn of(spec: &DeviceSpec) -> Link {
-    PROTOCOLS.iter().find_map(|find| find(spec)).unwrap_or_else(|| Box::new(Plain))
+    PROTOCOLS.iter().find_map(|find| find(spec)).unwrap_or_else(|| Box::new(Plain(configured(spec))))
 }
 
-/// A protocol of which nothing special is known.
-#[derive(Clone, Copy, Debug)]
-struct Plain;
+/// A protocol of which nothing special is known, with the options that the device needs.
+#[derive(Clone, Debug)]
+struct Plain(Options);
 
-impl Protocol for Plain {}
+impl Protocol for Plain {
+    fn ways(&self, advert: &Advert) -> Vec<Options> {
+        vec![known(advert, self.0.clone())]
+    }
+
+    fn effort(&self, _: &DeviceSpec, _by_name: bool) -> Effort {
+        // A greeting and a login may come before the question.
+        Effort { ask: 3, list: 3, ..Effort::default() }
+    }
+}
+
+/// Returns the options that an operator gives any agent for this device.
+fn configured(spec: &DeviceSpec) -> Options {
+    let mut options = spec.options.clone();
+    if spec.faces.first().is_some_and(|face| face.transport() == Transport::Tls) {
+        // Nobody has signed the certificate of a device in a lab.
+        options.insert("ssl_insecure".to_owned(), "1".to_owned());
+    }
+    options
+}
 
 /// What differs between protocols. The defaults are those of a device that asks for a user and a password.
 pub(crate) trait Protocol: Debug + Send + Sync {

@@ -1,5 +1,7 @@
 //! `idempotent`: asking for the state a plug already has is success and moves nothing.
 
+use fencelab_devices::quirk::Duty;
+
 use crate::case::{Case, Login};
 use crate::run::Run;
 use crate::truth::{Change, Mover};
@@ -37,6 +39,7 @@ pub fn check(case: &Case, run: &Run) -> Judgement {
     }
     let is_there = |plug: &String| run.target.initial.contains_key(plug);
     let is_fair = case.faults.is_empty()
+        && case.duty() == Duty::Succeeds
         && case.login == Login::Right
         && case.impostor.is_none()
         && !case.by_name

@@ -182,12 +182,11 @@ impl Bench {
     }
 }
 
-/// The described consoles. No agent of ours speaks to one inside TLS.
+/// The described consoles.
 pub(crate) fn consoles() -> Vec<Arc<DeviceSpec>> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus");
     let all = corpus::load_all(&root).unwrap().into_iter().map(|(_, spec)| spec.unwrap());
-    let is_ours = |carrier| carrier != Carrier::Tls;
-    let consoles: Vec<_> = all.filter(|spec| spec.faces[0].carrier().is_some_and(is_ours)).collect();
+    let consoles: Vec<_> = all.filter(|spec| spec.faces[0].carrier().is_some()).collect();
     assert!(consoles.len() >= 35, "{}", consoles.len());
     consoles
 }

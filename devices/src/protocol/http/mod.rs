@@ -2,17 +2,18 @@
 
 mod connections;
 pub(crate) mod described;
+pub(crate) mod heard;
+mod learn;
 mod read;
 pub(crate) mod replay;
 pub(crate) mod server;
-mod service;
+pub(crate) mod service;
 mod written;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_transcript::Event;
 use serde::Deserialize as _;
 
 use self::described::HttpFace;
@@ -21,20 +22,22 @@ use self::service::Service;
 use crate::credentials::Credentials;
 use crate::error::Error;
 use crate::face::{Face, Random};
-use crate::learn::device::{Learned, Named, Options, Proof};
-use crate::learn::error::LearnError;
 use crate::protocol::{Protocol, Recorded};
-use crate::shape::{Banner, Names};
+use crate::shape::Names;
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
 use crate::spec::rule::longest_window;
-use crate::spec::{Carrier, Claim, DeviceSpec, FaceSpec, PlantSpec, State, Transport};
+use crate::spec::{Carrier, DeviceSpec, FaceSpec, PlantSpec, State, Transport};
 
 /// How it is spoken to.
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: "http",
     read: |value| Ok(Box::new(written::Http::deserialize(value)?)),
-    recorded: Some(Recorded { replayed: replay::replayed(&["https", "http"]), learn, check }),
+    recorded: Some(Recorded {
+        replayed: replay::replayed(&["https", "http"]),
+        learn: learn::learn,
+        check: learn::check,
+    }),
 };
 
 impl FaceSpec for HttpFace {
@@ -65,10 +68,6 @@ impl FaceSpec for HttpFace {
 
     fn states(&self) -> Vec<&State> {
         self.console.states.iter().map(|look| &look.state).collect()
-    }
-
-    fn claims(&self, _plant: &PlantSpec, dialogue: &[Event]) -> Vec<Claim> {
-        crate::spec::claims::told(dialogue)
     }
 
     fn called(&self, plant: &PlantSpec) -> BTreeMap<String, String> {
@@ -108,25 +107,4 @@ impl Written for written::Http {
     fn rename(&mut self, _kind: Names, _plugs: &[String]) -> Result<Option<Vec<String>>, String> {
         Err("names of plugs stand in the addresses of its resources".to_owned())
     }
-
-    fn describe(&mut self, _kind: Banner) -> Result<(), String> {
-        Err("it has no banner".to_owned())
-    }
-}
-
-/// Nothing is learnt from HTTP yet.
-fn learn(transcripts: &[Named], _: &Options) -> Result<Learned, LearnError> {
-    Err(unsupported(transcripts))
-}
-
-/// Nor is a device compared with it.
-fn check(_: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Proof, LearnError> {
-    Err(unsupported(transcripts))
-}
-
-fn unsupported(transcripts: &[Named]) -> LearnError {
-    let first = transcripts.first();
-    let protocol = first.map(|named| named.transcript.header.link.protocol.clone()).unwrap_or_default();
-    let file = first.map(|named| named.name.clone()).unwrap_or_default();
-    LearnError::Protocol { file, protocol }
 }

@@ -188,7 +188,7 @@ impl Service {
 }
 
 /// A request as the console hears it: method, target and content, with one blank wherever there are any.
-fn line(request: &Request) -> String {
+pub(super) fn line(request: &Request) -> String {
     let content = String::from_utf8_lossy(&request.body);
     let words = [request.method.as_str(), request.target.as_str()];
     words.into_iter().chain(content.split_whitespace()).collect::<Vec<_>>().join(" ")
@@ -239,7 +239,7 @@ fn from_form(value: &str) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-fn from_xml(value: &str) -> String {
+pub(crate) fn from_xml(value: &str) -> String {
     let named =
         [("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&apos;", "'"), ("&#39;", "'"), ("&amp;", "&")];
     named.iter().fold(value.to_owned(), |text, (code, char)| text.replace(code, char))

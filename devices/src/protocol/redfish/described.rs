@@ -33,6 +33,16 @@ pub struct RedfishFace {
     pub redirects: bool,
     /// Properties that the root of the service has not.
     pub lacks: Vec<String>,
+    /// Whether the chassis has a `PowerState`.
+    pub chassis_power: bool,
+    /// The largest number of members in one page of a collection.
+    pub page_size: Option<usize>,
+    /// Whether a reset is answered with a task.
+    pub has_tasks: bool,
+    /// The status codes of answers that break off before their last chunk.
+    pub unfinished: Vec<u16>,
+    /// What wrong logins lead to.
+    pub wrong_logins: WrongLogins,
     /// How many sessions may be open.
     pub session_limit: usize,
     /// After how much silence a session ends.
@@ -41,6 +51,17 @@ pub struct RedfishFace {
     pub states: Vec<Look<Shown>>,
     /// What it does otherwise than usual.
     pub rules: Vec<Rule<Asked, Fields>>,
+}
+
+/// What wrong logins lead to.
+#[derive(Clone, Copy, Debug)]
+pub struct WrongLogins {
+    /// The delay of the refusal.
+    pub delay: Duration,
+    /// The number of wrong logins in a row that start a lockout.
+    pub tries: u32,
+    /// How long no password is accepted then.
+    pub lockout: Duration,
 }
 
 /// A system as the service lists it.
@@ -104,6 +125,12 @@ pub struct Asked {
     pub plugs: Vec<usize>,
     /// Only resources whose address begins so.
     pub uri: Option<String>,
+    /// Only requests with this method.
+    pub method: Option<String>,
+    /// Only requests that have this header field.
+    pub with_header: Option<String>,
+    /// Only requests that lack this header field.
+    pub without_header: Option<String>,
 }
 
 /// What a rule changes in an answer.
@@ -115,6 +142,10 @@ pub struct Fields {
     pub message: Option<String>,
     /// The content.
     pub body: Option<String>,
+    /// Text that comes before the content.
+    pub before: String,
+    /// More header fields.
+    pub headers: BTreeMap<String, String>,
     /// The connection ends without an answer.
     pub hangs_up: bool,
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod described;
 pub(crate) mod learn;
+mod messages;
 mod read;
 pub(crate) mod resources;
 mod service;
@@ -12,8 +13,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Deserialize as _;
-
-use fencelab_transcript::Event;
 
 use crate::credentials::Credentials;
 use crate::error::Error;
@@ -26,7 +25,7 @@ use crate::shape::{Banner, Names};
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
 use crate::spec::rule::longest_window;
-use crate::spec::{Claim, DeviceSpec, FaceSpec, PlantSpec, State, Transport};
+use crate::spec::{DeviceSpec, FaceSpec, PlantSpec, State, Transport};
 
 const NAME: &str = "redfish";
 
@@ -59,10 +58,6 @@ impl FaceSpec for RedfishFace {
 
     fn states(&self) -> Vec<&State> {
         self.states.iter().map(|look| &look.state).collect()
-    }
-
-    fn claims(&self, _plant: &PlantSpec, dialogue: &[Event]) -> Vec<Claim> {
-        crate::spec::claims::told(dialogue)
     }
 
     fn longest_rule(&self) -> Duration {

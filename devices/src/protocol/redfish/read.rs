@@ -10,14 +10,14 @@ use toml::Spanned;
 use crate::error::Error;
 use crate::fault::Op;
 use crate::protocol::redfish::described::{
-    Asked, Fields, RESETS, RedfishFace, ResetType, ResetsIn, Shown, System,
+    Asked, Fields, RESETS, RedfishFace, ResetType, ResetsIn, Shown, System, WrongLogins,
 };
 use crate::protocol::redfish::written as raw;
 use crate::spec::PlantSpec;
 use crate::spec::lower::{file_here, not_empty, plugs, rule, time_or, word};
 use crate::spec::place::Place;
 use crate::spec::raw::Text;
-use crate::spec::rule::{Answer, Look, Meaning, State};
+use crate::spec::rule::{Look, Meaning, State};
 
 /// What a system can be told unless its description says otherwise.
 const USUAL: [&str; 5] = ["On", "ForceOff", "GracefulShutdown", "ForceRestart", "Nmi"];
@@ -28,6 +28,10 @@ pub(crate) fn face(raw: &raw::Redfish, plant: &PlantSpec, place: &Place<'_>) -> 
     let powered = plant.plugs.iter().enumerate();
     let mut systems: Vec<System> =
         powered.map(|(plug, (name, _))| System { id: name.clone(), plug: Some(plug) }).collect();
+    // The resources of a mockup name their systems themselves.
+    for (system, id) in systems.iter_mut().zip(&raw.system_ids).filter(|_| raw.resources.is_none()) {
+        system.id = segment(id, place)?;
+    }
     for text in &raw.other_systems {
         let id = segment(text, place)?;
         if systems.iter().any(|system| system.id == id) {
@@ -63,6 +67,15 @@ pub(crate) fn face(raw: &raw::Redfish, plant: &PlantSpec, place: &Place<'_>) -> 
         shows_turning: raw.shows_turning,
         redirects: raw.redirects,
         lacks: raw.lacks.iter().map(|text| not_empty(text, place)).collect::<Result<_, _>>()?,
+        chassis_power: raw.chassis_power,
+        page_size: raw.page_size.map(usize::from),
+        has_tasks: raw.tasks,
+        unfinished: raw.unfinished.clone(),
+        wrong_logins: WrongLogins {
+            delay: time_or(raw.wrong_logins.delay.as_ref(), Duration::ZERO, place)?,
+            tries: raw.wrong_logins.tries.unwrap_or(3),
+            lockout: time_or(raw.wrong_logins.lockout.as_ref(), Duration::ZERO, place)?,
+        },
         session_limit: raw.sessions.limit.as_ref().map_or(SESSIONS, |limit| (*limit.get_ref()).into()),
         session_idle: time_or(raw.sessions.idle.as_ref(), IDLE, place)?,
         states,
@@ -143,6 +156,9 @@ impl rule::Dialect for Redfish<'_> {
         Ok(Asked {
             op: op.transpose()?,
             plugs: plugs(raw.plug.as_ref(), self.plant, place)?,
+            method: raw.method.clone(),
+            with_header: raw.with_header.clone(),
+            without_header: raw.without_header.clone(),
             uri: raw.uri.as_ref().map(|text| not_empty(text, place)).transpose()?,
         })
     }
@@ -160,11 +176,9 @@ impl rule::Dialect for Redfish<'_> {
             status: answer.status.as_ref().map(|status| *status.get_ref()),
             message: answer.message.as_ref().map(|text| not_empty(text, place)).transpose()?,
             body: answer.body.clone(),
+            before: answer.before.clone(),
+            headers: answer.headers.clone(),
             hangs_up: answer.hangs_up,
         })
-    }
-
-    fn check(&self, _: &Spanned<raw::On>, _: &Asked, _: &Answer<Fields>, _: &Place<'_>) -> Result<(), Error> {
-        Ok(())
     }
 }

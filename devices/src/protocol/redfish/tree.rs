@@ -12,6 +12,7 @@ pub(super) const ROOT: &str = "/redfish/v1";
 pub(super) const SESSIONS: &str = "/redfish/v1/SessionService/Sessions";
 pub(super) const ACCOUNTS: &str = "/redfish/v1/AccountService/Accounts";
 pub(super) const SUBSCRIPTIONS: &str = "/redfish/v1/EventService/Subscriptions";
+pub(super) const TASKS: &str = "/redfish/v1/TaskService/Tasks";
 pub(super) const ROLES: &str = "/redfish/v1/AccountService/Roles";
 
 /// The predefined roles and their privileges (DMTF DSP0266, 13.3).
@@ -61,6 +62,16 @@ pub(super) fn collection(uri: &str, kind: &str, name: &str, members: &[String]) 
         "Members@odata.count": members.len(),
         "Members": members.iter().map(|member| link(member)).collect::<Vec<_>>(),
     })
+}
+
+/// Reduces a collection to one page, with a link to the next one (DMTF DSP0266, 9.6).
+pub(super) fn page(collection: &mut Value, uri: &str, skip: usize, size: usize) {
+    let Some(Value::Array(members)) = collection.get_mut("Members") else { return };
+    members.drain(..skip.min(members.len()));
+    if members.len() > size {
+        members.truncate(size);
+        collection["Members@odata.nextLink"] = format!("{uri}?skip={}", skip + size).into();
+    }
 }
 
 fn healthy() -> Value {
@@ -128,6 +139,18 @@ pub(super) fn tree(face: &RedfishFace, device: &DeviceSpec, uuid: &str) -> Tree 
             }),
         ),
     ];
+    all.extend(super::messages::resources());
+    if face.has_tasks {
+        let more =
+            json!({"ServiceEnabled": true, "CompletedTaskOverWritePolicy": "Oldest", "Tasks": link(TASKS)});
+        all.push(resource(
+            &format!("{ROOT}/TaskService"),
+            "TaskService.v1_2_0.TaskService",
+            "TaskService",
+            "Task Service",
+            more,
+        ));
+    }
     let roles: Vec<String> = ROLE_PRIVILEGES.iter().map(|(role, _)| format!("{ROLES}/{role}")).collect();
     all.push(collection(ROLES, "Role", "Roles", &roles));
     for ((role, privileges), uri) in ROLE_PRIVILEGES.iter().zip(&roles) {
@@ -166,10 +189,14 @@ pub(super) fn tree(face: &RedfishFace, device: &DeviceSpec, uuid: &str) -> Tree 
     let all = all
         .into_iter()
         .filter_map(|resource| Some((address(&resource)?.trim_end_matches('/').to_owned(), resource)));
-    match &face.resources {
+    let mut tree = match &face.resources {
         Some(resources) => of_mockup(all, resources),
         None => all.collect(),
+    };
+    if let Some(Value::Object(chassis)) = tree.get_mut(&chassis).filter(|_| face.chassis_power) {
+        chassis.insert("PowerState".to_owned(), Value::Null);
     }
+    tree
 }
 
 /// The resources of a mockup. Only logins are ours, since the service has to know them.
@@ -230,9 +257,10 @@ fn root(face: &RedfishFace, device: &DeviceSpec, uuid: &str) -> Value {
         }),
     );
     if let Some(root) = root.as_object_mut() {
-        for name in ["Systems", "Chassis", "Managers", "SessionService", "AccountService"] {
+        for name in ["Systems", "Chassis", "Managers", "SessionService", "AccountService", "Registries"] {
             root.insert(name.to_owned(), link(&format!("{ROOT}/{name}")));
         }
+        root.extend(face.has_tasks.then(|| ("Tasks".to_owned(), link(&format!("{ROOT}/TaskService")))));
         root.retain(|name, _| !face.lacks.contains(name));
     }
     root

@@ -1,5 +1,8 @@
 //! `[face.redfish]` as it is written.
 
+use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
+
 use serde::Deserialize;
 use toml::Spanned;
 
@@ -13,6 +16,17 @@ pub(crate) struct Redfish {
     pub(crate) port: Option<u16>,
     #[serde(default)]
     pub(crate) other_systems: Vec<Text>,
+    #[serde(default)]
+    pub(crate) system_ids: Vec<Text>,
+    #[serde(default)]
+    pub(crate) chassis_power: bool,
+    pub(crate) page_size: Option<NonZeroUsize>,
+    #[serde(default)]
+    pub(crate) tasks: bool,
+    #[serde(default)]
+    pub(crate) unfinished: Vec<u16>,
+    #[serde(default)]
+    pub(crate) wrong_logins: WrongLogins,
     pub(crate) resources: Option<Text>,
     pub(crate) chassis: Option<Text>,
     pub(crate) manager: Option<Text>,
@@ -48,11 +62,22 @@ pub(crate) struct Seen {
     pub(crate) null: bool,
 }
 
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct WrongLogins {
+    pub(crate) delay: Option<Text>,
+    pub(crate) tries: Option<u32>,
+    pub(crate) lockout: Option<Text>,
+}
+
 on_table! {
     /// What a rule is about.
     On {
         request: Option<Text>,
         uri: Option<Text>,
+        method: Option<String>,
+        with_header: Option<String>,
+        without_header: Option<String>,
         plug: Option<Spanned<OneOrMany<WordOrNumber>>>,
     }
 }
@@ -63,6 +88,10 @@ pub(crate) struct Answer {
     pub(crate) status: Option<Spanned<u16>>,
     pub(crate) message: Option<Text>,
     pub(crate) body: Option<String>,
+    #[serde(default)]
+    pub(crate) before: String,
+    #[serde(default)]
+    pub(crate) headers: BTreeMap<String, String>,
     #[serde(default)]
     pub(crate) hangs_up: bool,
     pub(crate) state: Option<Text>,

@@ -39,11 +39,13 @@ pub(crate) trait Dialect {
     /// What does not go together.
     fn check(
         &self,
-        on: &Spanned<Self::On>,
-        what: &Self::Match,
-        answer: &Answer<Self::Fields>,
-        place: &Place<'_>,
-    ) -> Result<(), Error>;
+        _on: &Spanned<Self::On>,
+        _what: &Self::Match,
+        _answer: &Answer<Self::Fields>,
+        _place: &Place<'_>,
+    ) -> Result<(), Error> {
+        Ok(())
+    }
 
     /// How an answer is written, for an error.
     const ANSWER: &'static str;

@@ -27,6 +27,9 @@ pub(crate) struct File {
     /// The endpoints, each read by its own protocol.
     #[serde(skip)]
     pub(crate) faces: Vec<Box<dyn Written>>,
+    /// The names of the tables of `[face]`.
+    #[serde(skip)]
+    pub(crate) tables: Vec<String>,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -41,6 +44,7 @@ pub(crate) struct Device {
     #[serde(default)]
     pub(crate) evidence: Vec<Text>,
     pub(crate) note: Option<String>,
+    pub(crate) tls: Option<fencelab_wire::tls::OldServer>,
     #[serde(default)]
     pub(crate) options: std::collections::BTreeMap<String, String>,
 }
@@ -98,13 +102,19 @@ pub(crate) trait Written: Debug + Send + Sync {
     ) -> Result<Vec<Arc<dyn FaceSpec>>, Error>;
 
     /// The plugs of each range are others now.
-    fn resize(&mut self, before: &[Vec<String>], after: &[Vec<String>]) -> Result<(), String>;
+    fn resize(&mut self, _before: &[Vec<String>], _after: &[Vec<String>]) -> Result<(), String> {
+        Ok(())
+    }
 
     /// Calls the plugs so wherever their names are texts. What is returned are the plugs' own names, if those change.
-    fn rename(&mut self, kind: Names, plugs: &[String]) -> Result<Option<Vec<String>>, String>;
+    fn rename(&mut self, _kind: Names, _plugs: &[String]) -> Result<Option<Vec<String>>, String> {
+        Err("its plugs have no names besides their ids".to_owned())
+    }
 
     /// Describes the device so wherever a text does.
-    fn describe(&mut self, kind: Banner) -> Result<(), String>;
+    fn describe(&mut self, _kind: Banner) -> Result<(), String> {
+        Err("it has no banner".to_owned())
+    }
 }
 
 impl Clone for Box<dyn Written> {

@@ -2,71 +2,116 @@
 //! that does not ask for any. What goes through is passed on as it is.
 
 use std::io;
-use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_transcript::{Map, Side};
-use fencelab_wire::tls;
-use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf, split};
+use fencelab_wire::tls::{self, OldServer, OldVersion, Session};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
-use tokio_rustls::rustls::pki_types::ServerName;
-use tokio_rustls::{TlsAcceptor, TlsConnector, client, server};
 
-use super::line::{Exchange, Line};
+use super::line::Exchange;
 
 /// What is read at once: a record of TLS.
 const PIECE: usize = 16_384;
 /// How long either side may take until both can encrypt.
 const HANDSHAKE: Duration = Duration::from_secs(20);
 
+/// What the client of an old device sees, because it may insist on an old version.
+const OLD: OldServer = OldServer { version: OldVersion::Tls12, rsa_bits: 2048 };
+
 /// One client, to its end.
 pub(super) async fn relay(client: TcpStream, device: TcpStream, exchange: Exchange) {
-    let (client, device) = match tokio::join!(accept(client), connect(device)) {
-        (Ok(client), Ok(device)) => (client, device),
-        (_, Err(error)) => {
+    let (mut device, is_old) = match connect(device).await {
+        Ok(connected) => connected,
+        Err(error) => {
             return exchange.refuse(Map::new(), format!("the device does not speak TLS 1.2 or 1.3: {error}"));
         }
-        (Err(error), _) => {
+    };
+    let mut client = match accept(client, is_old).await {
+        Ok(client) => client,
+        Err(error) => {
             let hint = "a client that checks certificates must trust the file of --ca";
             return exchange.refuse(Map::new(), format!("the client breaks off TLS: {error}; {hint}"));
         }
     };
     let line = exchange.open(Map::new());
-    let (from_client, to_client) = split(client);
-    let (from_device, to_device) = split(device);
     // Whoever hangs up has said all, and the other side has it: of HTTP nothing is left open to one side.
-    let by = tokio::select! {
-        () = pass(from_client, to_device, Side::Agent, &line) => Side::Agent,
-        () = pass(from_device, to_client, Side::Device, &line) => Side::Device,
+    let by = loop {
+        let (side, plain, to) = tokio::select! {
+            plain = client.read() => (Side::Agent, plain, &mut device),
+            plain = device.read() => (Side::Device, plain, &mut client),
+        };
+        if plain.is_empty() {
+            to.tls.close();
+            let _ = to.flush().await;
+            break side;
+        }
+        line.says(side, &plain);
+        // If the other side has gone, reading from it shows that after its last words.
+        let _ = to.tls.send(&plain).and(to.flush().await);
     };
     line.close(by, Map::new());
 }
 
-async fn accept(client: TcpStream) -> io::Result<server::TlsStream<TcpStream>> {
-    let config = tls::server(client.local_addr()?.ip())?;
-    timeout(HANDSHAKE, TlsAcceptor::from(config).accept(client)).await?
+async fn accept(client: TcpStream, is_old: bool) -> io::Result<End> {
+    let acceptor = if is_old { tls::old::acceptor(OLD) } else { tls::acceptor(client.local_addr()?.ip()) };
+    let session = acceptor?()?;
+    End::shake_hands(client, session).await
 }
 
-async fn connect(device: TcpStream) -> io::Result<client::TlsStream<TcpStream>> {
-    let name = ServerName::from(device.peer_addr()?.ip());
-    let config = Arc::new(tls::client_of_anybody().map_err(io::Error::other)?);
-    timeout(HANDSHAKE, TlsConnector::from(config).connect(name, device)).await?
+/// Returns the connection to the device, and whether it needed older TLS.
+async fn connect(device: TcpStream) -> io::Result<(End, bool)> {
+    let address = device.peer_addr()?;
+    let modern = tls::connect(tls::client_of_anybody().map_err(io::Error::other)?, address.ip().into())?;
+    let refusal = match End::shake_hands(device, modern).await {
+        Ok(end) => return Ok((end, false)),
+        Err(error) => error,
+    };
+    let old = async { End::shake_hands(TcpStream::connect(address).await?, tls::old::connect()?).await };
+    old.await.map(|end| (end, true)).map_err(|error| io::Error::other(format!("{refusal}; {error}")))
 }
 
-/// Passes on what comes until it ends, and tells the line what was said.
-async fn pass<F, T>(mut from: ReadHalf<F>, mut to: WriteHalf<T>, side: Side, line: &Line)
-where
-    F: tokio::io::AsyncRead,
-    T: tokio::io::AsyncWrite,
-{
-    let mut buffer = vec![0; PIECE];
-    while let Ok(length @ 1..) = from.read(&mut buffer).await {
-        let piece = buffer.get(..length).unwrap_or_default();
-        line.says(side, piece);
-        if to.write_all(piece).await.is_err() || to.flush().await.is_err() {
-            return;
-        }
+/// The connection to one side.
+struct End {
+    socket: TcpStream,
+    tls: Box<dyn Session>,
+    /// What has been decrypted and not yet read.
+    plain: Vec<u8>,
+    is_open: bool,
+}
+
+impl End {
+    async fn shake_hands(socket: TcpStream, tls: Box<dyn Session>) -> io::Result<Self> {
+        socket.set_nodelay(true)?;
+        let mut end = Self { socket, tls, plain: Vec::new(), is_open: true };
+        let handshake = async {
+            end.flush().await?;
+            while end.tls.is_handshaking() {
+                // The peer gets the alert that explains a failure.
+                end.decrypt_more().await.and(end.flush().await)?;
+            }
+            Ok(end)
+        };
+        timeout(HANDSHAKE, handshake).await?
     }
-    let _ = to.shutdown().await;
+
+    /// Returns the next bytes, or none at the end. Nothing is lost if it is cancelled.
+    async fn read(&mut self) -> Vec<u8> {
+        while self.plain.is_empty() && self.is_open && self.decrypt_more().await.is_ok() {}
+        std::mem::take(&mut self.plain)
+    }
+
+    async fn decrypt_more(&mut self) -> io::Result<()> {
+        let mut bytes = Vec::with_capacity(PIECE);
+        if self.socket.read_buf(&mut bytes).await? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+        self.is_open = self.tls.receive(&bytes, &mut self.plain)?;
+        Ok(())
+    }
+
+    async fn flush(&mut self) -> io::Result<()> {
+        self.socket.write_all(&self.tls.output()).await
+    }
 }

@@ -58,6 +58,19 @@ pub(crate) const SSH: &[&str] =
 /// What an agent has whose fellows in the field call a program as another user.
 pub(crate) const SUDO: &[&str] = &["use_sudo", "sudo_path"];
 
+/// Returns the options of an agent that reaches the controller of one server over TLS.
+pub(crate) fn over_tls() -> impl Iterator<Item = Opt> {
+    const TLS: &[&str] = &["gnutlscli_path", "inet4_only", "inet6_only", "ssl", "ssl_insecure", "ssl_secure"];
+    let adapt = |option: Opt| match option.name {
+        "ipport" => option.default("443"),
+        "plug" => option.value("ip").text("Name or address of the fence device, together with port_as_ip"),
+        "ssl" => option.default("1"),
+        "username" => option.required(),
+        _ => option,
+    };
+    [ALWAYS, IP, LOGIN, PORT_AS_IP, TLS].concat().into_iter().filter_map(standard).map(adapt)
+}
+
 /// The standard option of this name.
 pub(crate) fn standard(name: &str) -> Option<Opt> {
     STANDARD.iter().copied().find(|option| option.name == name)

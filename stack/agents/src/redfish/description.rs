@@ -4,7 +4,7 @@ use super::{device::Device, settings::Settings};
 use crate::{
     agent::{Abilities, Agent},
     invocation::AgentName,
-    options::{ALWAYS, IP, Kind, LOGIN, Needs, Opt, PORT_AS_IP, standard},
+    options::{Kind, Needs, Opt, over_tls},
 };
 
 /// The names.
@@ -29,26 +29,16 @@ const OWN: &[Opt] = &[
     .value("uri"),
 ];
 
-const MORE: &[&str] = &["gnutlscli_path", "inet4_only", "inet6_only", "ssl", "ssl_insecure", "ssl_secure"];
-
 /// The agent of this name, if it is ours.
 pub(crate) fn agent(name: &str) -> Option<Agent> {
     let own = NAMES.iter().find(|own| own.name == name)?;
-    let adapt = |option: Opt| match option.name {
-        "ipport" => option.default("443"),
-        "plug" => option.value("ip").text("Name or address of the fence device, together with port_as_ip"),
-        "ssl" => option.default("1"),
-        "username" => option.required(),
-        _ => option,
-    };
-    let standard = [ALWAYS, IP, LOGIN, PORT_AS_IP, MORE].concat().into_iter().filter_map(standard).map(adapt);
     Some(Agent {
         name: own.name,
         short_description: own.description,
         long_description: LONG,
         vendor_url: "https://www.dmtf.org",
         other_names: Vec::new(),
-        options: standard.chain(OWN.iter().copied()).collect(),
+        options: over_tls().chain(OWN.iter().copied()).collect(),
         needs: Needs { username: true, password: true, plug: false },
         abilities: Abilities { diag: true, ..Abilities::default() },
         check: Box::new(|values| {

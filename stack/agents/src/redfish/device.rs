@@ -8,7 +8,7 @@ use super::{read, settings::Settings};
 use crate::{
     context::Context,
     failure::{Failure, Step},
-    fence::{Fence, Outlet, PowerState, Wanted},
+    fence::{Fence, PowerState, Wanted},
     http::Client,
 };
 
@@ -212,16 +212,8 @@ impl Fence for Device {
         self.reset(context, plug, kind)
     }
 
-    fn cycle(&mut self, _: &mut Context<'_>, _: &str) -> Result<(), Failure> {
-        Err(Failure::lasting(Step::Command, "there is no such order to this device"))
-    }
-
     fn diag(&mut self, context: &mut Context<'_>, plug: &str) -> Result<(), Failure> {
         self.reset(context, plug, "Nmi")
-    }
-
-    fn list(&mut self, _: &mut Context<'_>, _: bool) -> Result<Option<Vec<Outlet>>, Failure> {
-        Ok(None)
     }
 
     fn close(&mut self, _: &mut Context<'_>) {

@@ -1,26 +1,25 @@
 //! TLS over TCP.
 
 use std::{
-    io::{ErrorKind, Read, Write},
+    io,
     net::{IpAddr, Ipv4Addr},
-    sync::Arc,
     time::{Duration, Instant},
 };
 
-use fencelab_wire::tls;
-use rustls::{ClientConfig, ClientConnection, Error, RootCertStore, pki_types::ServerName};
+use fencelab_wire::tls::{self, Session};
+use rustls::{ClientConfig, Error, RootCertStore, pki_types::ServerName};
 
 use super::tcp::TcpLink;
 use crate::{Heard, LinkError, Stream, Target};
 
-/// So much is read at once.
-const PIECE: usize = 4_096;
-
 /// A TLS connection.
 pub(super) struct TlsLink {
     tcp: TcpLink,
-    tls: ClientConnection,
+    tls: Box<dyn Session>,
     target: Target,
+    /// What has been decrypted and not yet received.
+    plain: Vec<u8>,
+    is_open: bool,
 }
 
 impl TlsLink {
@@ -32,51 +31,64 @@ impl TlsLink {
         origin: Instant,
         until: Duration,
     ) -> Result<Self, LinkError> {
-        let tcp = TcpLink::open(target, origin, until)?;
-        let io = |why: &str| LinkError::Io { target: target.clone(), why: why.to_owned() };
+        let io = |why: String| LinkError::Io { target: target.clone(), why };
         let name = match ServerName::try_from(target.host.clone()) {
             Ok(name) => name,
             // An address with a zone, for example. The name of nobody is not sent.
             Err(_) if !is_checked => ServerName::from(IpAddr::from(Ipv4Addr::UNSPECIFIED)),
             Err(_) => {
-                return Err(io("no certificate can have this name; without ssl_secure none is checked"));
+                return Err(io(
+                    "no certificate can have this name; without ssl_secure none is checked".to_owned()
+                ));
             }
         };
-        let failed = |error: &Error| from_tls(target, error);
-        let config = config(is_checked).map_err(|error| failed(&error))?;
-        let tls = ClientConnection::new(Arc::new(config), name).map_err(|error| failed(&error))?;
-        let mut link = Self { tcp, tls, target: target.clone() };
-        while link.tls.is_handshaking() {
-            link.flush()?;
-            match link.tcp.receive(until)? {
-                Heard::Bytes(bytes) => link.decrypt(&bytes)?,
-                Heard::Silence => return Err(io("it does not answer in TLS in time")),
-                Heard::End => return Err(io("it hangs up instead of speaking TLS 1.2 or 1.3")),
+        let connect = |tls| -> Result<Self, LinkError> {
+            Ok(Self {
+                tcp: TcpLink::open(target, origin, until)?,
+                tls,
+                target: target.clone(),
+                plain: Vec::new(),
+                is_open: true,
+            })
+        };
+        let modern =
+            config(is_checked).map_err(io::Error::other).and_then(|config| tls::connect(config, name));
+        match connect(modern.map_err(|error| from_tls(target, &error))?)?.shake_hands(until) {
+            // Somebody who could force the older version could as well pose as a device that is not checked.
+            Err(LinkError::Io { why, .. }) if !is_checked && origin.elapsed() < until => {
+                connect(tls::old::connect().map_err(|error| io(format!("{why}; {error}")))?)?
+                    .shake_hands(until)
             }
+            result => result,
         }
-        link.flush()?;
-        Ok(link)
+    }
+
+    fn shake_hands(mut self, until: Duration) -> Result<Self, LinkError> {
+        self.flush()?;
+        while self.tls.is_handshaking() {
+            let why = match self.tcp.receive(until)? {
+                Heard::Bytes(bytes) => {
+                    self.decrypt(&bytes)?;
+                    continue;
+                }
+                Heard::Silence => "it does not answer in TLS in time",
+                Heard::End => "it hangs up instead of speaking TLS",
+            };
+            return Err(LinkError::Io { target: self.target.clone(), why: why.to_owned() });
+        }
+        Ok(self)
     }
 
     /// Sends what is encrypted.
     fn flush(&mut self) -> Result<(), LinkError> {
-        let mut bytes = Vec::new();
-        while self.tls.wants_write() {
-            self.tls.write_tls(&mut bytes).map_err(|error| super::from_io(&self.target, &error))?;
-        }
+        let bytes = self.tls.output();
         if bytes.is_empty() { Ok(()) } else { self.tcp.send(&bytes) }
     }
 
-    fn decrypt(&mut self, mut bytes: &[u8]) -> Result<(), LinkError> {
-        while !bytes.is_empty() {
-            self.tls.read_tls(&mut bytes).map_err(|error| super::from_io(&self.target, &error))?;
-            if let Err(error) = self.tls.process_new_packets() {
-                // The device is told what is wrong, if it still listens.
-                drop(self.flush());
-                return Err(from_tls(&self.target, &error));
-            }
-        }
-        Ok(())
+    fn decrypt(&mut self, bytes: &[u8]) -> Result<(), LinkError> {
+        self.is_open =
+            self.tls.receive(bytes, &mut self.plain).map_err(|error| from_tls(&self.target, &error))?;
+        self.flush()
     }
 }
 
@@ -86,37 +98,24 @@ impl Stream for TlsLink {
     }
 
     fn send(&mut self, bytes: &[u8]) -> Result<(), LinkError> {
-        for piece in bytes.chunks(PIECE) {
-            self.tls.writer().write_all(piece).map_err(|error| super::from_io(&self.target, &error))?;
-            self.flush()?;
-        }
-        Ok(())
+        self.tls.send(bytes).map_err(|error| from_tls(&self.target, &error))?;
+        self.flush()
     }
 
     fn receive(&mut self, until: Duration) -> Result<Heard, LinkError> {
-        loop {
-            let mut buffer = [0; PIECE];
-            match self.tls.reader().read(&mut buffer) {
-                Ok(0) => return Ok(Heard::End),
-                Ok(length) => return Ok(Heard::Bytes(buffer.get(..length).unwrap_or_default().to_vec())),
-                Err(error) if error.kind() == ErrorKind::WouldBlock => {}
-                // Many devices hang up without a word of TLS.
-                Err(_) => return Ok(Heard::End),
-            }
+        while self.plain.is_empty() && self.is_open {
             match self.tcp.receive(until)? {
-                Heard::Bytes(bytes) => {
-                    self.decrypt(&bytes)?;
-                    self.flush()?;
-                }
+                Heard::Bytes(bytes) => self.decrypt(&bytes)?,
                 other => return Ok(other),
             }
         }
+        Ok(if self.plain.is_empty() { Heard::End } else { Heard::Bytes(std::mem::take(&mut self.plain)) })
     }
 }
 
 impl Drop for TlsLink {
     fn drop(&mut self) {
-        self.tls.send_close_notify();
+        self.tls.close();
         drop(self.flush());
     }
 }
@@ -132,14 +131,16 @@ fn config(is_checked: bool) -> Result<ClientConfig, Error> {
     Ok(builder.with_root_certificates(roots).with_no_client_auth())
 }
 
-fn from_tls(target: &Target, error: &Error) -> LinkError {
+fn from_tls(target: &Target, error: &io::Error) -> LinkError {
     let target = target.clone();
-    match error {
-        Error::InvalidCertificate(why) => LinkError::Denied {
+    match error.get_ref().and_then(|inner| inner.downcast_ref()) {
+        Some(Error::InvalidCertificate(why)) => LinkError::Denied {
             target,
             why: format!("its certificate is not trusted ({why}); ssl_insecure takes any"),
         },
-        Error::InvalidMessage(_) => LinkError::Io { target, why: "what answers there is no TLS".to_owned() },
+        Some(Error::InvalidMessage(_)) => {
+            LinkError::Io { target, why: "what answers there is no TLS".to_owned() }
+        }
         _ => LinkError::Io { target, why: format!("TLS: {error}") },
     }
 }

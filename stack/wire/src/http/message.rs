@@ -17,6 +17,11 @@ impl Headers {
         self.0.iter().filter(fits).map(|(_, value)| value.as_str())
     }
 
+    /// Returns all fields.
+    pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
+    }
+
     /// Adds a field.
     pub fn push(&mut self, name: impl Into<String>, value: impl Into<String>) {
         self.0.push((name.into(), value.into()));
@@ -139,6 +144,23 @@ impl Response {
         }
         bytes
     }
+
+    /// Returns it with its content in chunks of this size, but without [`Self::LAST_CHUNK`]. The sizes have leading zeros, as those of
+    /// real devices do.
+    #[must_use]
+    pub fn chunks(&self, size: usize) -> Vec<u8> {
+        let mut text =
+            format!("HTTP/1.1 {} {}\r\nTransfer-Encoding: chunked\r\n", self.status, reason(self.status));
+        self.headers.write(&mut text, None);
+        let mut bytes = text.into_bytes();
+        for chunk in self.body.chunks(size.max(1)) {
+            bytes.extend([format!("{:03x}\r\n", chunk.len()).as_bytes(), chunk, b"\r\n"].concat());
+        }
+        bytes
+    }
+
+    /// The end of an answer in chunks.
+    pub const LAST_CHUNK: &[u8] = b"0\r\n\r\n";
 }
 
 /// Whether an answer with this status never has content.

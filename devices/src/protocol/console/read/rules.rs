@@ -12,7 +12,6 @@ use crate::spec::PlantSpec;
 use crate::spec::lower::{plugs, rule};
 use crate::spec::place::Place;
 use crate::spec::raw::Text;
-use crate::spec::rule::Answer;
 
 /// Rules about these commands.
 pub(super) struct Dialect<'a, 'r, 'p> {
@@ -53,9 +52,5 @@ impl rule::Dialect for Dialect<'_, '_, '_> {
             known_error(text, text.get_ref(), self.words, place)?;
         }
         Ok(Fields { text, error: answer.error.as_ref().map(|text| text.get_ref().clone()) })
-    }
-
-    fn check(&self, _: &Spanned<raw::On>, _: &Asked, _: &Answer<Fields>, _: &Place<'_>) -> Result<(), Error> {
-        Ok(())
     }
 }

@@ -42,7 +42,7 @@ pub(crate) struct Player {
 
 /// How it is replayed.
 pub(crate) const REPLAYED: Replayed = Replayed {
-    names: &["telnet", "ssh", "serial", "raw"],
+    names: &["telnet", "ssh", "serial", "raw", "tls"],
     port: |protocol| Carrier::of_protocol(protocol).map_or(0, Carrier::port),
     client: |protocol| Carrier::of_protocol(protocol).map_or("", Carrier::client),
     transport: |link| Carrier::of_protocol(&link.protocol).map_or(Transport::Tcp, Carrier::transport),

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_transcript::{Body, Event, Kind, Map, Mark, Side, Transcript};
+use fencelab_wire::http::{Named, values};
 use serde_json::Value;
 
 use crate::plant::Power;
@@ -20,6 +21,8 @@ pub(crate) struct Script {
     pub(crate) marks: Marks,
     /// The marked action that is running.
     action: Option<Action>,
+    /// Whether the user stands in an attribute, as in RIBCL.
+    names_users: bool,
 }
 
 /// A recorded session.
@@ -101,7 +104,7 @@ struct Action {
 impl Script {
     /// Takes a transcript apart. What is said in no session, and messages of other protocols, have no part in it.
     pub(crate) fn of(transcript: &Transcript) -> Self {
-        let mut script = Self::default();
+        let mut script = Self { names_users: transcript.header.link.protocol == "tls", ..Self::default() };
         for (index, event) in transcript.events.iter().enumerate() {
             // The header is line 1.
             script.take(index + 2, event);
@@ -154,7 +157,7 @@ impl Script {
         match (from, body) {
             (Side::Agent, Body::Text(text)) => {
                 session.heard = event.at;
-                session.typed(line, text);
+                session.typed(line, &if self.names_users { without_users(text) } else { text.clone() });
             }
             (Side::Agent, Body::Hex(bytes)) => {
                 session.heard = event.at;
@@ -185,6 +188,17 @@ impl Script {
         let running = self.marks.running.clone();
         self.action = running.map(|(plug, brings)| Action { plug, brings, lines: Vec::new() });
     }
+}
+
+/// Masks the users in a text, so that a client may log in as another one.
+fn without_users(text: &str) -> String {
+    let mut masked = text.to_owned();
+    for (_, range) in values(text.as_bytes()).into_iter().rev().filter(|(named, _)| *named == Named::User) {
+        if text.get(range.clone()).is_some_and(|user| !user.trim().is_empty()) {
+            masked.replace_range(range, PLACEHOLDER);
+        }
+    }
+    masked
 }
 
 impl Action {

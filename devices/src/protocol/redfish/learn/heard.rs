@@ -1,49 +1,10 @@
-//! What a recording of a Redfish service tells: requests, and what was answered.
+//! What a recorded exchange means in Redfish.
 
-use std::sync::Arc;
-use std::time::Duration;
-
-use fencelab_wire::http::{Request, Response};
 use serde_json::Value;
 
-use crate::learn::device::Named;
-use crate::learn::story::Place;
 use crate::plant::{Command, Power};
-use crate::protocol::http::replay::script::Script;
+use crate::protocol::http::heard::Heard;
 use crate::protocol::redfish::described::RESETS;
-
-/// One transcript.
-pub(super) struct Recording {
-    /// What was asked and answered, in the order in which it was asked.
-    pub(super) heard: Vec<Heard>,
-    /// Requests without a whole answer, or whose content was masked.
-    pub(super) missing: usize,
-}
-
-/// A request and its answer.
-pub(super) struct Heard {
-    pub(super) place: Place,
-    pub(super) at: Duration,
-    pub(super) request: Request,
-    pub(super) response: Response,
-}
-
-impl Recording {
-    pub(super) fn of(named: &Named) -> Self {
-        let file: Arc<str> = named.name.as_str().into();
-        let exchanges = Script::of(&named.transcript).exchanges;
-        let count = exchanges.len();
-        let heard: Vec<Heard> = exchanges
-            .iter()
-            .filter_map(|exchange| {
-                let (request, response) = exchange.parts()?;
-                let place = Place { file: Arc::clone(&file), line: exchange.line };
-                Some(Heard { place, at: exchange.at, request, response })
-            })
-            .collect();
-        Self { missing: count - heard.len(), heard }
-    }
-}
 
 impl Heard {
     /// The address, without a question and without a slash at the end.

@@ -12,7 +12,6 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use self::heard::Recording;
 use crate::duration;
 use crate::learn::description;
 use crate::learn::device::{Learned, Named, Options, Proof};
@@ -21,6 +20,7 @@ use crate::learn::follow::Delay;
 use crate::learn::note::{Certainty, Note};
 use crate::learn::timing;
 use crate::plant::{Command, Power};
+use crate::protocol::http::heard::Recording;
 use crate::protocol::redfish::described::RedfishFace;
 use crate::protocol::redfish::resources::RedfishResources;
 use crate::spec::DeviceSpec;

@@ -1,25 +1,19 @@
 //! Every recorded request is put to a service again, in virtual time.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use data_encoding::BASE64;
-use fencelab_wire::http::{Response, Responses};
+use fencelab_wire::http::Response;
 use serde_json::Value;
 
-use super::heard::{Heard, Recording};
 use crate::learn::device::Proof;
 use crate::learn::difference::Difference;
-use crate::plant::Plug;
+use crate::protocol::http::heard::{Asker, Heard, Recording};
 use crate::protocol::redfish::described::RedfishFace;
 use crate::protocol::redfish::tree;
 use crate::spec::DeviceSpec;
 use crate::{Credentials, Device};
-
-/// A client waits this long for an answer.
-const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Asks again, and compares. Each recording begins with the power that it first shows.
 pub(super) fn prove(spec: &Arc<DeviceSpec>, recordings: &[Recording]) -> Proof {
@@ -39,7 +33,7 @@ pub(super) fn prove(spec: &Arc<DeviceSpec>, recordings: &[Recording]) -> Proof {
                 device.plant_mut().set(Duration::ZERO, &name, power);
             }
         }
-        let mut asker = Asker { device, index, asked: 0 };
+        let mut asker = Asker::new(device, index);
         for heard in &recording.heard {
             // The draft has users and sessions of its own.
             let is_login =
@@ -126,50 +120,4 @@ fn compared(
     }
     let pretty = |value: &Value| serde_json::to_string_pretty(value).unwrap_or_default();
     differs(pretty(&was), pretty(&is), false)
-}
-
-/// A client of the device.
-struct Asker {
-    device: Device,
-    /// The face that speaks Redfish.
-    index: usize,
-    asked: u16,
-}
-
-impl Asker {
-    /// Whether a plug is on its way: what is seen then depends on the moment.
-    fn is_turning(&self) -> bool {
-        self.device.plant().plugs().iter().any(Plug::is_turning)
-    }
-
-    /// Asks the same at the same time, as the lab's user, over a connection of its own.
-    fn ask(&mut self, heard: &Heard) -> Option<Response> {
-        self.asked = self.asked.wrapping_add(1);
-        let peer = SocketAddr::from(([192, 0, 2, 1], self.asked));
-        let Credentials { user, password, .. } = Credentials::default();
-        let mut request = heard.request.clone();
-        for name in ["Authorization", "X-Auth-Token", "Cookie", "Connection", "Expect"] {
-            request.headers.remove(name);
-        }
-        request.headers.push(
-            "Authorization",
-            format!("Basic {}", BASE64.encode(format!("{user}:{password}").as_bytes())),
-        );
-        request.headers.push("Connection", "close");
-        self.device.connect(heard.at, self.index, peer, None);
-        self.device.handle(heard.at, self.index, peer, &request.bytes());
-        let (mut now, mut responses) = (heard.at, Responses::default());
-        loop {
-            for output in self.device.take_output_of(now, self.index) {
-                responses.hear(&output.bytes);
-            }
-            if let Ok(Some(response)) = responses.take(&request.method) {
-                return Some(response);
-            }
-            now = self
-                .device
-                .next_wake_of(self.index)
-                .filter(|wake| *wake > now && *wake <= heard.at + PATIENCE)?;
-        }
-    }
 }

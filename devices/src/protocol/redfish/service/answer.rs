@@ -5,6 +5,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use fencelab_wire::http::Response;
 use serde_json::{Value, json};
 
+use crate::protocol::redfish::messages::{self, RESOLUTION};
 use crate::protocol::redfish::tree::ROOT;
 
 /// A resource, or anything else that is JSON.
@@ -57,9 +58,9 @@ pub(super) fn info(message: &str, property: Option<&str>) -> Value {
     let mut info = json!({
         "@odata.type": "#Message.v1_1_2.Message",
         "MessageId": format!("Base.1.18.{message}"),
-        "Message": text(message),
+        "Message": messages::text(message),
         "MessageSeverity": "Critical",
-        "Resolution": "See the documentation of the service.",
+        "Resolution": RESOLUTION,
     });
     if let (Some(property), Some(info)) = (property, info.as_object_mut()) {
         info.insert("MessageArgs".to_owned(), json!([property]));
@@ -82,29 +83,6 @@ pub(super) fn usual_message(status: u16) -> &'static str {
         501 => "QueryNotSupported",
         503 => "ServiceTemporarilyUnavailable",
         _ => "GeneralError",
-    }
-}
-
-fn text(message: &str) -> &'static str {
-    match message {
-        "NoValidSession" => "This needs a valid login.",
-        "InsufficientPrivilege" => "The role of this user does not allow it.",
-        "ResourceMissingAtURI" => "There is no resource at this address.",
-        "OperationNotAllowed" => "The resource does not take this method.",
-        "ActionParameterValueConflict" => "The action cannot be done with this value now.",
-        "ActionParameterMissing" => "The action needs a parameter that is missing.",
-        "ActionParameterValueNotInList" => "The action does not take this value.",
-        "InvalidOperationForSystemState" => "The system is in a state in which this cannot be done.",
-        "MalformedJSON" => "The content of the request is not JSON.",
-        "SessionLimitExceeded" => "There are as many sessions as there may be.",
-        "NoOperation" => "The request names nothing that could be changed.",
-        "PreconditionFailed" => "The resource is not as the request expects it.",
-        "PropertyNotWritable" => "A property cannot be changed.",
-        "PropertyValueError" => "A property is missing, or its value cannot be used.",
-        "PropertyValueNotInList" => "A property does not take this value.",
-        "ServiceTemporarilyUnavailable" => "The service is busy; try again later.",
-        "InternalError" => "The service has failed.",
-        _ => "The request has failed.",
     }
 }
 

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use crate::credentials::Credentials;
 use crate::face::Random;
+use crate::protocol::redfish::described::{RedfishFace, WrongLogins};
 use crate::protocol::redfish::tree::{
     ACCOUNTS, ROLE_PRIVILEGES, ROLES, SESSIONS, Tree, collection, link, resource,
 };
@@ -26,6 +27,11 @@ pub(super) struct Logins {
     changes: u32,
     limit: usize,
     idle: Duration,
+    policy: WrongLogins,
+    wrong_in_a_row: u32,
+    locked_until: Duration,
+    /// The delay of the next answer.
+    delay: Duration,
 }
 
 #[derive(Clone)]
@@ -85,7 +91,7 @@ impl User {
 }
 
 impl Logins {
-    pub(super) fn new(credentials: &Credentials, limit: usize, idle: Duration) -> Self {
+    pub(super) fn new(credentials: &Credentials, face: &RedfishFace) -> Self {
         let account = Account {
             id: "1".to_owned(),
             user: credentials.user.clone(),
@@ -94,7 +100,18 @@ impl Logins {
             enabled: true,
             change: 0,
         };
-        Self { accounts: vec![account], sessions: Vec::new(), last: (1, 0), changes: 0, limit, idle }
+        Self {
+            accounts: vec![account],
+            sessions: Vec::new(),
+            last: (1, 0),
+            changes: 0,
+            limit: face.session_limit,
+            idle: face.session_idle,
+            policy: face.wrong_logins,
+            wrong_in_a_row: 0,
+            locked_until: Duration::ZERO,
+            delay: Duration::ZERO,
+        }
     }
 
     /// Who asks this, by a session or by a name and a password.
@@ -108,17 +125,35 @@ impl Logins {
             }
             None => {
                 let (name, password) = basic(request)?;
-                self.account(&name, &password)?.user.clone()
+                self.account(now, &name, &password)?.user.clone()
             }
         };
         let account = self.accounts.iter().find(|account| account.user == name)?;
         Some(User { role: account.role.clone() })
     }
 
-    fn account(&self, name: &str, password: &str) -> Option<&Account> {
+    fn account(&mut self, now: Duration, name: &str, password: &str) -> Option<&Account> {
         let fits =
             |account: &&Account| account.enabled && account.user == name && account.password == password;
-        self.accounts.iter().find(fits)
+        if now < self.locked_until {
+            return None;
+        }
+        let account = self.accounts.iter().find(fits);
+        if account.is_some() {
+            self.wrong_in_a_row = 0;
+            return account;
+        }
+        self.delay = self.policy.delay;
+        self.wrong_in_a_row += 1;
+        if self.wrong_in_a_row >= self.policy.tries {
+            (self.wrong_in_a_row, self.locked_until) = (0, now.saturating_add(self.policy.lockout));
+        }
+        None
+    }
+
+    /// Returns the delay that the last login has earned.
+    pub(super) fn take_delay(&mut self) -> Duration {
+        std::mem::take(&mut self.delay)
     }
 
     pub(super) fn sessions(&self) -> usize {
@@ -142,7 +177,8 @@ impl Logins {
         random: Random<'_>,
     ) -> Result<(Value, String), Denied> {
         let text = |key: &str| body.get(key).and_then(Value::as_str).ok_or(Denied::Invalid);
-        let user = self.account(text("UserName")?, text("Password")?).ok_or(Denied::Unknown)?.user.clone();
+        let user =
+            self.account(now, text("UserName")?, text("Password")?).ok_or(Denied::Unknown)?.user.clone();
         self.expire(now);
         if self.sessions.len() >= self.limit {
             return Err(Denied::Full);

@@ -1,8 +1,10 @@
 //! A Redfish service at work.
 
 mod answer;
+mod events;
 mod logins;
 mod power;
+mod tasks;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -19,6 +21,7 @@ use crate::fault::{FaultKind, Op};
 use crate::plant::Plant;
 use crate::protocol::http::server::Answers;
 use crate::protocol::redfish::described::{Asked, Fields, RedfishFace};
+use crate::protocol::redfish::messages;
 use crate::protocol::redfish::tree::{self, ACCOUNTS, ROOT, SESSIONS, SUBSCRIPTIONS, Tree};
 use crate::spec::DeviceSpec;
 use crate::spec::rule::{Answer, Reset, Rule, Say};
@@ -32,6 +35,7 @@ pub(crate) struct Service {
     face: Arc<RedfishFace>,
     tree: Tree,
     logins: Logins,
+    tasks: tasks::Tasks,
     rules: Rules,
     silent_until: Duration,
 }
@@ -69,6 +73,10 @@ impl Answers for Service {
         let outcome = self.respond(now, request, about, context);
         let is_last = outcome.hangs_up || (request.is_last() && outcome.response.is_some());
         if let Some(response) = outcome.response {
+            if self.face.unfinished.contains(&response.status) {
+                replies.push(Reply::new(response.chunks(usize::MAX), outcome.delay, about.op));
+                return true;
+            }
             let tells = self.tells(about, request, &response, context.plant);
             let response = if is_last { response.with("Connection", "close") } else { response };
             let bytes = response.bytes(request.method == "HEAD");
@@ -110,7 +118,8 @@ impl Service {
         Self {
             face: Arc::clone(face),
             tree: tree::tree(face, device, &parts.join("-")),
-            logins: Logins::new(credentials, face.session_limit, face.session_idle),
+            logins: Logins::new(credentials, face),
+            tasks: tasks::Tasks::default(),
             rules: Rules::default(),
             silent_until: Duration::ZERO,
         }
@@ -204,10 +213,17 @@ impl Service {
         }
         let face = Arc::clone(&self.face);
         let plug = self.plug(about);
-        let (mut response, mut command) = self.usual(now, request, about, context);
         let is_about = |asked: &Asked| is_about(asked, request, about, plug);
         let rule: Option<&Rule<Asked, Fields>> =
             self.rules.find(now, &face.rules, plug, context.plant, is_about);
+        let (mut response, mut command) = match rule.map(|rule| &rule.answer) {
+            // What a rule refuses or redirects must not open a session or change an account.
+            Some(Answer::Say(Say { fields: Fields { status: Some(status @ 300..), .. }, .. })) => {
+                (Response::new(*status), None)
+            }
+            _ => self.usual(now, request, about, context),
+        };
+        outcome.delay = self.logins.take_delay();
         let mut is_answered = !ending.unanswered;
         if let Some(rule) = rule {
             outcome.effect.push(format!("rule at line {}", rule.line));
@@ -215,7 +231,7 @@ impl Service {
             match &rule.answer {
                 Answer::Silence => (is_answered, command) = (false, None),
                 Answer::Say(say) => {
-                    outcome.delay = say.delay;
+                    outcome.delay = outcome.delay.saturating_add(say.delay);
                     outcome.hangs_up |= say.fields.hangs_up;
                     is_answered &= !say.fields.hangs_up;
                     self.apply(say, &mut response);
@@ -235,6 +251,9 @@ impl Service {
         if let (Some(command), Some(plug)) = (command, plug) {
             if response.status < 400 {
                 self.rules.acknowledged(now, about.op, plug);
+            }
+            if face.has_tasks && response.status == 204 {
+                response = self.tasks.start(plug);
             }
             control::act(now, plug, command, Doing::of(rule), context, &mut outcome.effect, about.op);
         }
@@ -307,13 +326,21 @@ impl Service {
             _ if path.starts_with(ACCOUNTS) => "GET, HEAD, PATCH, DELETE",
             _ => "GET, HEAD",
         };
+        if let Some(response) = self.tasks.read(path, context.plant).filter(|_| self.face.has_tasks) {
+            return allowing(methods, response);
+        }
         let found = match self.tree.get(path) {
             Some(resource) => Some(resource.clone()),
+            None if path == messages::REGISTRY => Some(messages::registry()),
             None => self.logins.resources(now).remove(path),
         };
         let Some(mut resource) = found else { return answer::error(404, "ResourceMissingAtURI") };
         if let Some(system) = about.system {
             power::show(&mut resource, power::now(&self.face, system, context.plant));
+        }
+        if let Some(size) = self.face.page_size {
+            let skip = request.target.split_once("?skip=").and_then(|(_, skip)| skip.parse().ok());
+            tree::page(&mut resource, path, skip.unwrap_or(0), size);
         }
         power::show_chassis(&self.face, &mut resource, context.plant);
         let response = allowing(methods, answer::resource(200, &resource));
@@ -367,52 +394,6 @@ impl Service {
         }
     }
 
-    /// Subscriptions to events are kept, and no event is ever sent.
-    fn subscribe(&mut self, method: &str, path: &str, body: Option<Value>) -> Response {
-        /// More are not kept.
-        const COUNT_MAX: usize = 64;
-        let known = |tree: &Tree| tree.keys().filter(|uri| uri.starts_with(SUBSCRIPTIONS)).count();
-        match (method, body) {
-            ("POST", Some(Value::Object(mut wanted)))
-                if path == SUBSCRIPTIONS && known(&self.tree) <= COUNT_MAX =>
-            {
-                if !wanted.get("Destination").is_some_and(Value::is_string) {
-                    return answer::error(400, "PropertyValueError");
-                }
-                let protocol = wanted.entry("Protocol").or_insert_with(|| "Redfish".into());
-                if protocol != "Redfish" {
-                    return answer::error(400, "PropertyValueNotInList");
-                }
-                let free = (1..).find(|id| !self.tree.contains_key(&format!("{SUBSCRIPTIONS}/{id}")));
-                let id = free.unwrap_or_default().to_string();
-                let uri = format!("{SUBSCRIPTIONS}/{id}");
-                wanted.remove("HttpHeaders");
-                let kind = "EventDestination.v1_13_0.EventDestination";
-                let shown = tree::resource(&uri, kind, &id, "Subscription", wanted.into());
-                self.tree.insert(uri.clone(), shown.clone());
-                self.list_subscriptions();
-                located(answer::resource(201, &shown), &shown)
-            }
-            ("POST", _) if path == SUBSCRIPTIONS => answer::error(400, "MalformedJSON"),
-            ("DELETE", _) if path != SUBSCRIPTIONS && self.tree.remove(path).is_some() => {
-                self.list_subscriptions();
-                answer::common(Response::new(204))
-            }
-            _ if self.tree.contains_key(path) => not_allowed("GET, HEAD"),
-            _ => answer::error(404, "ResourceMissingAtURI"),
-        }
-    }
-
-    /// Names those that there are in their collection.
-    fn list_subscriptions(&mut self) {
-        let below = |uri: &&String| uri.strip_prefix(SUBSCRIPTIONS).is_some_and(|rest| rest.starts_with('/'));
-        let members: Vec<Value> = self.tree.keys().filter(below).map(|uri| tree::link(uri)).collect();
-        if let Some(list) = self.tree.get_mut(SUBSCRIPTIONS).and_then(Value::as_object_mut) {
-            list.insert("Members@odata.count".to_owned(), members.len().into());
-            list.insert("Members".to_owned(), members.into());
-        }
-    }
-
     fn log_in(&mut self, now: Duration, body: &[u8], context: &mut Context<'_>) -> Response {
         let Ok(body) = serde_json::from_slice(body) else { return answer::error(400, "MalformedJSON") };
         match self.logins.log_in(now, &body, context.random) {
@@ -451,6 +432,8 @@ impl Service {
         if let Some(body) = &fields.body {
             response.body = body.clone().into_bytes();
         }
+        response.body.splice(..0, fields.before.bytes());
+        fields.headers.iter().for_each(|(name, value)| response.headers.push(name, value));
     }
 }
 
@@ -479,6 +462,9 @@ fn lists(header: &str, tag: &str) -> bool {
 fn is_about(asked: &Asked, request: &Request, about: About, plug: Option<usize>) -> bool {
     asked.op.is_none_or(|op| op.covers(about.op))
         && asked.uri.as_ref().is_none_or(|uri| request.target.starts_with(uri.as_str()))
+        && asked.method.as_ref().is_none_or(|method| request.method.eq_ignore_ascii_case(method))
+        && asked.with_header.as_ref().is_none_or(|name| request.headers.get(name).is_some())
+        && asked.without_header.as_ref().is_none_or(|name| request.headers.get(name).is_none())
         && (asked.plugs.is_empty() || plug.is_some_and(|plug| asked.plugs.contains(&plug)))
 }
 

@@ -1,6 +1,10 @@
 //! TLS 1.2 and 1.3, as far as both ends must know it: the lab's certificates, and clients that take any. The protocol itself is
 //! `rustls`'. Each run of the program has an authority of its own, which signs the certificates of its devices.
 
+#[cfg_attr(not(feature = "old-tls"), path = "no_old.rs")]
+pub mod old;
+mod session;
+
 use std::io;
 use std::net::IpAddr;
 use std::sync::{Arc, LazyLock};
@@ -14,6 +18,32 @@ use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, Server
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::{ClientConfig, DigitallySignedStruct, Error, ServerConfig, SignatureScheme};
+
+pub use session::{Acceptor, Session, acceptor, connect};
+
+/// The newest version of TLS that an old device speaks.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, serde::Deserialize)]
+pub enum OldVersion {
+    /// TLS 1.0.
+    #[serde(rename = "1.0")]
+    Tls10,
+    /// TLS 1.1.
+    #[serde(rename = "1.1")]
+    Tls11,
+    /// TLS 1.2, with the ciphers and keys that today's clients refuse.
+    #[serde(rename = "1.2")]
+    Tls12,
+}
+
+/// The TLS of an old device.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, serde::Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub struct OldServer {
+    /// The newest version that it speaks.
+    pub version: OldVersion,
+    /// The size of its key.
+    pub rsa_bits: u32,
+}
 
 /// What encrypts.
 #[must_use]
@@ -57,7 +87,7 @@ pub fn authority_certificate() -> io::Result<String> {
 ///
 /// # Errors
 /// None can be made.
-pub fn server(address: IpAddr) -> io::Result<Arc<ServerConfig>> {
+fn server(address: IpAddr) -> io::Result<Arc<ServerConfig>> {
     let certified = || -> Result<_, rcgen::Error> {
         let mut params = CertificateParams::new(vec!["localhost".to_owned(), address.to_string()])?;
         params.distinguished_name = name("fencelab, device");

@@ -1,0 +1,88 @@
+//! The description of an endpoint with a fixed set of requests.
+
+use std::fmt::Debug;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::{Behaviour, Conversation, Endpoint, WrittenRule};
+use crate::credentials::Credentials;
+use crate::error::Error;
+use crate::face::{Face, Random};
+use crate::spec::place::Place;
+use crate::spec::raw::{Device, Written};
+use crate::spec::{DeviceSpec, FaceSpec, PlantSpec, State, Transport};
+
+/// A table of `[face]` for such a protocol.
+pub(crate) trait Fixed: Clone + Debug + Send + Sync + 'static {
+    /// See [`FaceSpec::protocol`].
+    const PROTOCOL: &str;
+    /// The document that defines the states `on` and `off`.
+    const SOURCE: &str;
+
+    /// Returns the transport and the default port.
+    fn address(&self) -> (Transport, u16);
+
+    /// See [`FaceSpec::client`].
+    fn client(&self) -> &str;
+
+    fn rules(&self) -> &[WrittenRule];
+
+    /// Returns a connection that has just begun.
+    fn begin(self: &Arc<Self>, device: &DeviceSpec) -> impl Conversation + Clone + 'static;
+}
+
+impl<T: Fixed> Written for T {
+    fn copy(&self) -> Box<dyn Written> {
+        Box::new(self.clone())
+    }
+
+    fn protocols(&self, _: &Place<'_>) -> Result<Vec<&'static str>, Error> {
+        Ok(vec![T::PROTOCOL])
+    }
+
+    fn faces(
+        &self,
+        _: &Device,
+        plant: &PlantSpec,
+        place: &Place<'_>,
+    ) -> Result<Vec<Arc<dyn FaceSpec>>, Error> {
+        let behaviour = Behaviour::read(T::PROTOCOL, T::SOURCE, self.rules(), plant, place)?;
+        Ok(vec![Arc::new(Checked { table: Arc::new(self.clone()), behaviour })])
+    }
+}
+
+#[derive(Debug)]
+struct Checked<T> {
+    table: Arc<T>,
+    behaviour: Arc<Behaviour>,
+}
+
+impl<T: Fixed> FaceSpec for Checked<T> {
+    fn protocol(&self) -> &str {
+        T::PROTOCOL
+    }
+
+    fn transport(&self) -> Transport {
+        self.table.address().0
+    }
+
+    fn default_port(&self) -> u16 {
+        self.table.address().1
+    }
+
+    fn client(&self) -> String {
+        self.table.client().to_owned()
+    }
+
+    fn open(self: Arc<Self>, device: &DeviceSpec, credentials: &Credentials, _: Random<'_>) -> Box<dyn Face> {
+        Endpoint::open(&self.behaviour, credentials, self.table.begin(device))
+    }
+
+    fn states(&self) -> Vec<&State> {
+        self.behaviour.states()
+    }
+
+    fn longest_rule(&self) -> Duration {
+        self.behaviour.longest_rule()
+    }
+}

@@ -1,0 +1,221 @@
+//! What a device does about the requests that arrive together, with all that rules and faults make of them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Controller;
+use super::rules::Asked;
+use crate::credentials::Credentials;
+use crate::face::control::{self, Doing, Lie};
+use crate::face::{Context, Reply, RequestLog, Told};
+use crate::fault::{Edge, FaultKind, Op};
+use crate::plant::{Plant, Power};
+use crate::spec::rule::{Answer, Reset};
+
+/// The pause inside an answer that arrives in pieces. A client on a busy machine must not find both pieces at once.
+const PAUSE: Duration = Duration::from_millis(480);
+
+/// Why a request is refused. Each protocol has its own codes for these.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Refusal {
+    Denied,
+    Busy,
+    Syntax,
+    NoSuchPlug,
+}
+
+impl Refusal {
+    pub(super) const NAMES: [(&str, Self); 4] = [
+        ("denied", Self::Denied),
+        ("busy", Self::Busy),
+        ("syntax", Self::Syntax),
+        ("no-such-plug", Self::NoSuchPlug),
+    ];
+
+    fn of(fault: &FaultKind) -> Option<Self> {
+        let (FaultKind::Error(name) | FaultKind::ErrorWithBody(name)) = fault else { return None };
+        Self::NAMES.iter().find(|(known, _)| known == name).map(|(_, refusal)| *refusal)
+    }
+}
+
+/// The device while it answers.
+pub(crate) struct Turn<'t, 'c> {
+    /// The connection ends after the answers.
+    pub(crate) hangs_up: bool,
+    pub(crate) replies: Vec<Reply>,
+    now: Duration,
+    controller: &'t mut Controller,
+    context: &'t mut Context<'c>,
+    /// The delay of the next answer.
+    delay: Duration,
+    current: Current,
+}
+
+/// What is known about the request that is being answered.
+#[derive(Default)]
+struct Current {
+    op: Option<Op>,
+    faults: Vec<FaultKind>,
+    lies: Vec<Lie>,
+    tells: Vec<Told>,
+    is_silent: bool,
+}
+
+impl<'t, 'c> Turn<'t, 'c> {
+    pub(super) fn new(now: Duration, controller: &'t mut Controller, context: &'t mut Context<'c>) -> Self {
+        let hangs_up = now < controller.silent_until;
+        Self {
+            hangs_up,
+            replies: Vec::new(),
+            now,
+            controller,
+            context,
+            delay: Duration::ZERO,
+            current: Current::default(),
+        }
+    }
+
+    pub(crate) fn plant(&self) -> &Plant {
+        self.context.plant
+    }
+
+    pub(crate) fn credentials(&self) -> &Credentials {
+        &self.controller.credentials
+    }
+
+    /// Keeps a password, right or wrong, out of recordings.
+    pub(crate) fn conceal(&mut self, password: &str) {
+        self.context.secrets.extend((!password.is_empty()).then(|| password.to_owned()));
+    }
+
+    /// Logs a request and carries it out, unless `checked`, a rule or a fault refuses it. `checked` is its plug, if it has one.
+    pub(crate) fn request(
+        &mut self,
+        name: &str,
+        op: Op,
+        checked: Result<Option<usize>, Refusal>,
+    ) -> Result<(), Refusal> {
+        let mut effect = Vec::new();
+        let ending = control::ending(self.now, op, self.context, &mut effect);
+        self.current =
+            Current { op: Some(op), is_silent: ending.at_once || ending.unanswered, ..Current::default() };
+        let result = if ending.at_once {
+            Err(Refusal::Busy)
+        } else {
+            checked.and_then(|plug| self.carry_out(op, plug, &mut effect))
+        };
+        self.reset(ending.reset);
+        let refusal = Refusal::NAMES.iter().find(|(_, refusal)| result == Err(*refusal));
+        let answer = if self.current.is_silent { "nothing" } else { refusal.map_or("ok", |(name, _)| name) };
+        self.context.log.push(RequestLog {
+            exchange: self.context.faults.exchange(),
+            number: self.context.log.next_number(),
+            at: self.now,
+            face: self.context.face,
+            session: 0,
+            request: name.to_owned(),
+            answer: answer.to_owned(),
+            effect: (!effect.is_empty()).then(|| effect.join("; ")),
+        });
+        result
+    }
+
+    fn carry_out(&mut self, op: Op, plug: Option<usize>, effect: &mut Vec<String>) -> Result<(), Refusal> {
+        let (now, behaviour) = (self.now, Arc::clone(&self.controller.behaviour));
+        self.current.faults = control::answer_faults(behaviour.protocol, now, op, self.context, effect);
+        self.current.lies = control::lies(now, op, self.context, effect);
+        let is_absent = self.current.lies.iter().any(|lie| matches!(lie, Lie::Absent));
+        if let Some(refusal) =
+            self.current.faults.iter().find_map(Refusal::of).or(is_absent.then_some(Refusal::NoSuchPlug))
+        {
+            return Err(refusal);
+        }
+        let fits = |(asked, plugs): &Asked| {
+            asked.is_none_or(|asked| asked.covers(op))
+                && (plugs.is_empty() || plug.is_some_and(|plug| plugs.contains(&plug)))
+        };
+        let rule = self.controller.rules.find(now, &behaviour.rules, plug, self.context.plant, fits);
+        let mut refusal = None;
+        if let Some(rule) = rule {
+            effect.push(format!("rule at line {}", rule.line));
+            self.reset(rule.resets);
+            match &rule.answer {
+                Answer::Silence => (self.current.is_silent, refusal) = (true, Some(Refusal::Busy)),
+                Answer::Say(say) => {
+                    (self.delay, refusal) = (self.delay.saturating_add(say.delay), say.fields);
+                    let shown = say.state.map(|state| Lie::State(behaviour.states[state].state.name.clone()));
+                    self.current.lies.splice(..0, shown);
+                }
+            }
+        }
+        let ordered = if let (Op::Command(command), None) = (op, refusal) { Some(command) } else { None };
+        if let (Some(command), Some(plug)) = (rule.and_then(|rule| rule.moves).or(ordered), plug) {
+            self.controller.rules.acknowledged(now, op, plug);
+            control::act(now, plug, command, Doing::of(rule), self.context, effect, op);
+        }
+        refusal.map_or(Ok(()), Err)
+    }
+
+    fn reset(&mut self, reset: Option<Reset>) {
+        self.hangs_up |= reset.is_some();
+        if let Some(Reset::Bmc(time)) = reset {
+            self.controller.silent_until = self.now.saturating_add(time);
+            self.controller.rules.reset(self.controller.silent_until);
+        }
+    }
+
+    /// Returns the power that the answer reports for a plug. `Err` is the text to show instead, which means neither on nor off.
+    pub(crate) fn report(&mut self, index: usize) -> Result<Power, String> {
+        let plant = &*self.context.plant;
+        let plug = plant.plugs().get(index).ok_or_else(String::new)?;
+        let shown = match self.current.lies.last() {
+            None | Some(Lie::Absent) => Ok(plug.power()),
+            Some(Lie::Stale(then)) => Ok(plant.power_at(plug.name(), *then).unwrap_or(plug.power())),
+            Some(Lie::Others) => Ok(control::others_power(plant, index).unwrap_or(plug.power())),
+            Some(Lie::State(name)) => Ok(if name == "on" { Power::On } else { Power::Off }),
+            Some(Lie::Unknown) => Err("Unknown".to_owned()),
+            Some(Lie::Number(number)) => Err(number.to_string()),
+            Some(Lie::Empty) => Err(String::new()),
+        };
+        self.current.tells.push(Told { plug: plug.name().to_owned(), power: shown.clone().ok() });
+        shown
+    }
+
+    /// Returns where a fault wants the word for the power to be cut.
+    pub(crate) fn edge(&self) -> Option<Edge> {
+        self.current
+            .faults
+            .iter()
+            .find_map(|fault| if let FaultKind::SplitWord(edge) = fault { Some(*edge) } else { None })
+    }
+
+    /// Sends the answer to the last request, with a pause after `cut` bytes.
+    pub(crate) fn answer(&mut self, mut bytes: Vec<u8>, cut: Option<usize>) {
+        let Current { op, faults, mut tells, is_silent, .. } = std::mem::take(&mut self.current);
+        let op = op.unwrap_or(Op::Other);
+        for fault in faults {
+            match fault {
+                FaultKind::Short(left) if usize::from(left) < bytes.len() => {
+                    bytes.truncate(left.into());
+                    tells.clear();
+                }
+                FaultKind::Longer(more) => bytes.resize(bytes.len() + usize::from(more), b'x'),
+                _ => {}
+            }
+        }
+        if is_silent || bytes.is_empty() {
+            return;
+        }
+        if let Some(cut) = cut.filter(|cut| (1..bytes.len()).contains(cut)) {
+            self.replies.push(Reply::new(bytes.drain(..cut).collect(), self.delay, op));
+            self.delay = self.delay.saturating_add(PAUSE);
+        }
+        self.replies.push(Reply { bytes, delay: self.delay, op, tells });
+    }
+
+    pub(super) fn into_replies(mut self) -> Vec<Reply> {
+        let op = self.replies.last().map_or(Op::Other, |last| last.op);
+        self.replies.extend(self.hangs_up.then(|| Reply { delay: self.delay, ..Reply::end(op) }));
+        self.replies
+    }
+}

@@ -1,0 +1,213 @@
+//! RIBCL: XML inside TLS for iLO 1 and 2, and in `POST /ribcl` for later ones. Each tag is answered with a document of its own.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use fencelab_wire::http::{Request, Requests, Response};
+use fencelab_wire::ribcl::Tag;
+use serde::Deserialize;
+
+use crate::face::Reply;
+use crate::face::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule};
+use crate::fault::{Edge, Op};
+use crate::plant::{Command, Power};
+use crate::protocol::Protocol;
+use crate::protocol::http::service::from_xml;
+use crate::spec::{DeviceSpec, Transport};
+
+pub(crate) const PROTOCOL: Protocol =
+    Protocol { name: "ribcl", read: |value| Ok(Box::new(Ribcl::deserialize(value)?)), recorded: None };
+
+/// The size of the chunks of an iLO 3, which end inside tags.
+const CHUNK: usize = 0xe1;
+
+/// `[face.ribcl]`.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+struct Ribcl {
+    port: Option<u16>,
+    processor: Option<String>,
+    version: Option<String>,
+    http: bool,
+    hold_toggles: bool,
+    closes_root: bool,
+    stray_bytes: bool,
+    literal_password: bool,
+    declaration_alone: bool,
+    rule: Vec<WrittenRule>,
+}
+
+impl Fixed for Ribcl {
+    // Like a console, the endpoint is named after what carries it.
+    const PROTOCOL: &str = "tls";
+    const SOURCE: &str = "HP iLO scripting and command line guide, GET_HOST_POWER_STATUS";
+
+    fn address(&self) -> (Transport, u16) {
+        (Transport::Tls, self.port.unwrap_or(443))
+    }
+
+    fn client(&self) -> &str {
+        "hpilo_cli -l {user} -p {password} -o {port} {host} get_host_power_status"
+    }
+
+    fn rules(&self) -> &[WrittenRule] {
+        &self.rule
+    }
+
+    fn begin(self: &Arc<Self>, device: &DeviceSpec) -> impl Conversation + Clone + 'static {
+        let firmware = device.firmware.clone().unwrap_or_else(|| "2.00".to_owned());
+        Script { ilo: Arc::clone(self), firmware, has_begun: false, is_logged_in: false, may_write: false }
+    }
+}
+
+/// The script that a client is sending.
+#[derive(Clone)]
+struct Script {
+    ilo: Arc<Ribcl>,
+    firmware: String,
+    has_begun: bool,
+    is_logged_in: bool,
+    may_write: bool,
+}
+
+impl Conversation for Script {
+    fn peek(&self, mut input: &[u8]) -> Option<Op> {
+        let tags = std::iter::from_fn(|| Tag::parse(input).inspect(|(_, size)| input = &input[*size..]));
+        tags.map(|(tag, _)| self.op(&tag, Power::On)).max_by_key(|op| (*op != Op::Other, *op != Op::Session))
+    }
+
+    fn serve(&mut self, input: &[u8], turn: &mut Turn<'_, '_>) -> Option<usize> {
+        if self.ilo.http || !self.has_begun && input.first()?.is_ascii_uppercase() {
+            let mut requests = Requests::default();
+            requests.hear(input);
+            match requests.take().transpose()? {
+                Ok(request) if self.ilo.http && request.method == "POST" && request.target == "/ribcl" => {
+                    self.post(&request, turn)
+                }
+                // Clients recognise an iLO 2 by the 404.
+                other => turn.answer(
+                    Response::new(other.map_or_else(|refused| refused.status, |_| 404)).bytes(false),
+                    None,
+                ),
+            }
+            turn.hangs_up = true;
+            return Some(input.len());
+        }
+        let (tag, size) = Tag::parse(input)?;
+        self.has_begun = true;
+        self.answer(&tag, turn);
+        Some(if self.ilo.declaration_alone && tag.name == "?XML" { input.len() } else { size })
+    }
+}
+
+impl Script {
+    /// Runs the script in a request, and puts all its documents into one answer.
+    fn post(&mut self, request: &Request, turn: &mut Turn<'_, '_>) {
+        let mut rest = request.body.as_slice();
+        while !turn.hangs_up
+            && let Some((tag, size)) = Tag::parse(rest)
+        {
+            self.answer(&tag, turn);
+            rest = &rest[size..];
+        }
+        let mut response = Response::new(200).with("Content-Type", "text/xml").with("Connection", "close");
+        let mut whole = Reply::new(Vec::new(), Duration::ZERO, self.peek(&request.body).unwrap_or(Op::Other));
+        for reply in turn.replies.drain(..) {
+            response.body.extend(reply.bytes);
+            whole.tells.extend(reply.tells);
+            whole.delay = reply.delay;
+        }
+        turn.replies.push(Reply { bytes: [&response.chunks(CHUNK), Response::LAST_CHUNK].concat(), ..whole });
+    }
+
+    /// Returns what a tag asks of a server that has this power.
+    fn op(&self, tag: &Tag, power: Power) -> Op {
+        let is_yes = |name| {
+            tag.get(name).is_some_and(|value| ["y", "yes", "on"].contains(&value.to_lowercase().as_str()))
+        };
+        let toggle = |off| if power == Power::On { off } else { Command::On };
+        Op::Command(match tag.name.as_str() {
+            "HOLD_PWR_BTN" if self.ilo.hold_toggles || is_yes("TOGGLE") => toggle(Command::Off),
+            "HOLD_PWR_BTN" => Command::Off,
+            "PRESS_PWR_BTN" => toggle(Command::SoftOff),
+            "SET_HOST_POWER" if is_yes("HOST_POWER") => Command::On,
+            "SET_HOST_POWER" => Command::SoftOff,
+            "COLD_BOOT_SERVER" => Command::Cycle,
+            "RESET_SERVER" | "WARM_BOOT_SERVER" => Command::Reset,
+            "GET_HOST_POWER_STATUS" => return Op::Status,
+            "?XML" | "LOGIN" => return Op::Session,
+            _ => return Op::Other,
+        })
+    }
+
+    /// Follows the structure of the script, and returns whether a tag is allowed where it stands.
+    fn check(&mut self, tag: &Tag, op: Op, turn: &mut Turn<'_, '_>) -> Result<(), Refusal> {
+        match tag.name.as_str() {
+            "?XML" | "?XMLILO" | "RIBCL" => {}
+            "/RIBCL" => turn.hangs_up = true,
+            "LOGIN" => {
+                let sent = tag.get("PASSWORD").unwrap_or_default();
+                turn.conceal(sent);
+                let password = if self.ilo.literal_password { sent.to_owned() } else { from_xml(sent) };
+                let lab = turn.credentials();
+                if tag.get("USER_LOGIN").map(from_xml).as_ref() != Some(&lab.user) || password != lab.password
+                {
+                    return Err(Refusal::Denied);
+                }
+            }
+            _ if !self.is_logged_in => return Err(Refusal::Syntax),
+            "/LOGIN" => (self.is_logged_in, self.may_write) = (false, false),
+            "SERVER_INFO" | "RIB_INFO" | "/SERVER_INFO" | "/RIB_INFO" => {
+                self.may_write = tag.get("MODE").is_some_and(|mode| mode.eq_ignore_ascii_case("write"));
+            }
+            "GET_FW_VERSION" | "GET_HOST_POWER_STATUS" => {}
+            name if name.starts_with('/') => {}
+            _ if op == Op::Other => return Err(Refusal::Syntax),
+            _ if !self.may_write => return Err(Refusal::Denied),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn answer(&mut self, tag: &Tag, turn: &mut Turn<'_, '_>) {
+        let op = self.op(tag, turn.plant().plugs().first().map_or(Power::On, |plug| plug.power()));
+        let checked = self.check(tag, op, turn);
+        let result = turn.request(&tag.name, op, checked.map(|()| Some(0)));
+        if tag.name == "LOGIN" {
+            self.is_logged_in = result.is_ok();
+        }
+        let (status, message) = match result {
+            Ok(()) => (0, "No error"),
+            Err(Refusal::Denied) if op == Op::Session => (0x5f, "Login failed."),
+            Err(Refusal::Denied) => (0x23, "User does NOT have correct privilege for action."),
+            Err(Refusal::Syntax) => (0x01, "Syntax error"),
+            // No source has the codes of these.
+            Err(Refusal::Busy | Refusal::NoSuchPlug) => (0xff, "The server is not available."),
+        };
+        let version = self.ilo.version.as_deref().unwrap_or("2.22");
+        let slash = if self.ilo.closes_root { "/" } else { "" };
+        let mut text = format!(
+            "<?xml version=\"1.0\"?>\r\n<RIBCL VERSION=\"{version}\"{slash}>\n<RESPONSE\n    STATUS=\"0x{status:04X}\"\n    MESSAGE='{message}'\n     />\n"
+        );
+        let mut cut = None;
+        if result.is_ok() && op == Op::Status {
+            let word = turn.report(0).map_or_else(|other| other, |power| power.to_string().to_uppercase());
+            text += "<GET_HOST_POWER\n    HOST_POWER=\"";
+            cut = turn.edge().map(|edge| match edge {
+                Edge::Key => text.len() - 2,
+                Edge::Before => text.len(),
+                Edge::Inside => text.len() + word.len() / 2,
+                Edge::After => text.len() + word.len(),
+            });
+            text += &format!("{word}\"\n     />\n");
+        } else if result.is_ok() && tag.name == "GET_FW_VERSION" {
+            let (firmware, processor) = (&self.firmware, self.ilo.processor.as_deref().unwrap_or("iLO2"));
+            text += &format!(
+                "<GET_FW_VERSION\n    FIRMWARE_VERSION = \"{firmware}\"\n    MANAGEMENT_PROCESSOR = \"{processor}\"\n     />\n"
+            );
+        }
+        let stray: &[u8] =
+            if self.ilo.stray_bytes { b"<INFORM NAME=\"19\" rack\">\x01\xe9</INFORM>\n" } else { b"" };
+        turn.answer([text.as_bytes(), stray, b"</RIBCL>\n"].concat(), cut);
+    }
+}

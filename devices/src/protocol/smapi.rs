@@ -1,0 +1,128 @@
+//! The systems management API of z/VM: one binary request on each connection. The plugs are its virtual machines.
+
+use std::sync::Arc;
+
+use fencelab_wire::smapi::{Request, response};
+use serde::Deserialize;
+
+use crate::face::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule};
+use crate::fault::Op;
+use crate::plant::{Command, Power};
+use crate::protocol::Protocol;
+use crate::spec::{DeviceSpec, Transport};
+
+pub(crate) const PROTOCOL: Protocol = Protocol {
+    name: Smapi::PROTOCOL,
+    read: |value| Ok(Box::new(Smapi::deserialize(value)?)),
+    recorded: None,
+};
+
+const FUNCTIONS: [(&str, Op); 6] = [
+    ("Check_Authentication", Op::Session),
+    ("Image_Activate", Op::Command(Command::On)),
+    ("Image_Deactivate", Op::Command(Command::Off)),
+    ("Image_Recycle", Op::Command(Command::Cycle)),
+    ("Image_Status_Query", Op::Status),
+    ("Image_Name_Query_DM", Op::Other),
+];
+
+// These are pairs of a return code and a reason code.
+const OK: (u32, u32) = (0, 0);
+const NOT_ACTIVE: (u32, u32) = (0, 12);
+const NOT_AUTHORIZED: (u32, u32) = (100, 8);
+const WRONG_PASSWORD: (u32, u32) = (120, 0);
+const NOT_FOUND: (u32, u32) = (200, 4);
+const INTERNAL_ERROR: (u32, u32) = (396, 0);
+const UNKNOWN_FUNCTION: (u32, u32) = (900, 12);
+
+/// `[face.smapi]`.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Smapi {
+    port: Option<u16>,
+    plain: bool,
+    rule: Vec<WrittenRule>,
+}
+
+impl Fixed for Smapi {
+    const PROTOCOL: &str = "smapi";
+    const SOURCE: &str = "IBM z/VM Systems Management Application Programming, Image_Status_Query";
+
+    fn address(&self) -> (Transport, u16) {
+        (if self.plain { Transport::Tcp } else { Transport::Tls }, self.port.unwrap_or(44_444))
+    }
+
+    fn client(&self) -> &str {
+        if self.plain {
+            "fence_zvmip -a {host} -u {port} -l {user} -p {password} --disable-ssl -o list"
+        } else {
+            "fence_zvmip -a {host} -u {port} -l {user} -p {password} --ssl-insecure -o list"
+        }
+    }
+
+    fn rules(&self) -> &[WrittenRule] {
+        &self.rule
+    }
+
+    fn begin(self: &Arc<Self>, _: &DeviceSpec) -> impl Conversation + Clone + 'static {
+        Call
+    }
+}
+
+#[derive(Clone)]
+struct Call;
+
+impl Conversation for Call {
+    fn peek(&self, input: &[u8]) -> Option<Op> {
+        Some(op(&Request::parse(input)?.0).unwrap_or(Op::Other))
+    }
+
+    fn serve(&mut self, input: &[u8], turn: &mut Turn<'_, '_>) -> Option<usize> {
+        let (request, size) = Request::parse(input)?;
+        turn.conceal(&request.password);
+        let (codes, plugs) = carry_out(&request, turn);
+        let all = turn.plant().plugs();
+        let names: Option<Vec<&str>> =
+            plugs.map(|plugs| plugs.iter().map(|plug| all[*plug].name()).collect());
+        turn.answer(response(1, codes, names.as_deref()), None);
+        turn.hangs_up = true;
+        Some(size)
+    }
+}
+
+fn op(request: &Request) -> Option<Op> {
+    FUNCTIONS.iter().find(|(name, _)| name.eq_ignore_ascii_case(&request.function)).map(|(_, op)| *op)
+}
+
+/// Returns the codes of the answer, and the plugs that it lists.
+fn carry_out(request: &Request, turn: &mut Turn<'_, '_>) -> ((u32, u32), Option<Vec<usize>>) {
+    let lab = turn.credentials();
+    let is_known = request.user.eq_ignore_ascii_case(&lab.user) && request.password == lab.password;
+    let plug = turn.plant().plugs().iter().position(|plug| plug.name().eq_ignore_ascii_case(&request.target));
+    let checked = match op(request) {
+        _ if !is_known => Err(Refusal::Denied),
+        None => Err(Refusal::Syntax),
+        Some(Op::Command(_)) if plug.is_none() => Err(Refusal::NoSuchPlug),
+        Some(_) => Ok(plug),
+    };
+    // In a damaged request, any field may hold the password.
+    let name = if is_known { format!("{} {}", request.function, request.target) } else { "login".to_owned() };
+    let (op, all) = (op(request).unwrap_or(Op::Other), 0..turn.plant().plugs().len());
+    match turn.request(&name, op, checked) {
+        Err(Refusal::Denied) => (if is_known { NOT_AUTHORIZED } else { WRONG_PASSWORD }, None),
+        Err(Refusal::Busy) => (INTERNAL_ERROR, None),
+        Err(Refusal::Syntax) => (UNKNOWN_FUNCTION, None),
+        Err(Refusal::NoSuchPlug) => (NOT_FOUND, None),
+        Ok(()) if op == Op::Other => (OK, Some(all.collect())),
+        Ok(()) if op == Op::Status => {
+            // z/VM does not distinguish a machine that is off from one that does not exist.
+            let mut active = Vec::new();
+            for asked in all.filter(|other| request.target == "*" || plug == Some(*other)) {
+                let Ok(power) = turn.report(asked) else { return (INTERNAL_ERROR, None) };
+                active.extend((power == Power::On).then_some(asked));
+            }
+            if active.is_empty() { (NOT_ACTIVE, None) } else { (OK, Some(active)) }
+        }
+        Ok(()) => (OK, None),
+    }
+}

@@ -1,0 +1,118 @@
+//! Quirks: unusual behaviour of real devices, each a named part of a description (`quirks.toml`).
+
+use std::ops::Range;
+use std::sync::LazyLock;
+
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+use crate::error::suggest;
+
+/// One unusual behaviour.
+#[derive(Debug)]
+pub struct Quirk {
+    /// Its name in descriptions and shapes.
+    pub name: &'static str,
+    /// What the device does.
+    pub what: &'static str,
+    /// Where that was observed.
+    pub source: &'static str,
+    /// What is expected of an agent.
+    pub agent: Duty,
+    /// The table of `[face]` that it belongs to.
+    pub face: &'static str,
+    keys: &'static DeTable<'static>,
+}
+
+/// What is expected of an agent at a device with a quirk.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Duty {
+    /// Every action works.
+    Succeeds,
+    /// An action may fail, but must end in time and must not lie.
+    MayFail,
+    /// In addition, "off" from the device does not excuse an agent that has not sent the order.
+    Orders,
+}
+
+// The test that compares the manual with the quirks fails if one of them cannot be read.
+static TABLE: LazyLock<DeTable<'static>> = LazyLock::new(|| {
+    DeTable::parse(include_str!("quirks.toml")).map(Spanned::into_inner).unwrap_or_default()
+});
+
+impl Quirk {
+    /// Returns all quirks in the order of their file.
+    #[must_use]
+    pub fn all() -> &'static [Self] {
+        static ALL: LazyLock<Vec<Quirk>> = LazyLock::new(|| {
+            let mut entries: Vec<_> = TABLE.iter().collect();
+            entries.sort_by_key(|(name, _)| name.span().start);
+            entries
+                .into_iter()
+                .filter_map(|(name, entry)| Quirk::read(name.get_ref(), entry.get_ref()))
+                .collect()
+        });
+        &ALL
+    }
+
+    /// Returns the quirk of this name.
+    ///
+    /// # Errors
+    /// There is none; the text suggests another name.
+    pub fn named(name: &str) -> Result<&'static Self, String> {
+        Self::all().iter().find(|quirk| quirk.name == name).ok_or_else(|| {
+            let hint = suggest(name, Self::all().iter().map(|quirk| quirk.name)).unwrap_or_default();
+            format!("there is no quirk `{name}`; {hint}")
+        })
+    }
+
+    fn read(name: &'static str, entry: &'static DeValue<'static>) -> Option<Self> {
+        let text = |key: &str| entry.get(key)?.get_ref().as_str();
+        let (face, keys) =
+            entry.as_table()?.iter().find_map(|(key, value)| Some((key, value.get_ref().as_table()?)))?;
+        let agent = match text("agent")? {
+            "succeeds" => Duty::Succeeds,
+            "may-fail" => Duty::MayFail,
+            "orders" => Duty::Orders,
+            _ => return None,
+        };
+        Some(Self { name, what: text("what")?, source: text("source")?, agent, face: face.get_ref(), keys })
+    }
+
+    /// Adds its keys to a table of `[face]`, as if they were written at `span`. Its rules come before the table's own.
+    pub(crate) fn add_to(&self, table: &mut DeTable<'_>, span: &Range<usize>) {
+        for (key, value) in self.keys {
+            let mut value = moved(value.get_ref(), span);
+            if let ("rule", DeValue::Array(rules)) = (&**key.get_ref(), value.get_mut()) {
+                for rule in rules.iter_mut() {
+                    if let DeValue::Table(rule) = rule.get_mut() {
+                        let source = Spanned::new(span.clone(), DeValue::String(self.source.into()));
+                        rule.insert(Spanned::new(span.clone(), "source".into()), source);
+                    }
+                }
+                let own = table.get("rule").and_then(|own| own.get_ref().as_array());
+                own.into_iter().flatten().for_each(|rule| rules.push(rule.clone()));
+            }
+            table.insert(Spanned::new(span.clone(), key.get_ref().clone()), value);
+        }
+    }
+}
+
+/// Returns a copy of a value in which everything is at `span`.
+fn moved<'a>(value: &DeValue<'a>, span: &Range<usize>) -> Spanned<DeValue<'a>> {
+    let value = match value {
+        DeValue::Array(items) => {
+            DeValue::Array(items.iter().map(|item| moved(item.get_ref(), span)).collect())
+        }
+        DeValue::Table(table) => DeValue::Table(
+            table
+                .iter()
+                .map(|(key, value)| {
+                    (Spanned::new(span.clone(), key.get_ref().clone()), moved(value.get_ref(), span))
+                })
+                .collect(),
+        ),
+        other => other.clone(),
+    };
+    Spanned::new(span.clone(), value)
+}

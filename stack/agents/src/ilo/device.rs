@@ -1,0 +1,174 @@
+//! The dialogue with an iLO. Each command has its own connection, so a late answer is never taken for that of the next one.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use fencelab_link::{Heard, Stream, Target, Way};
+use fencelab_wire::ribcl::{TAG_LIMIT, Tag};
+
+use crate::{
+    context::Context,
+    failure::{Failure, Step, unreachable},
+    fence::{Fence, PowerState, Wanted},
+    options::Values,
+    target::target,
+};
+
+/// The statuses for an unknown user and for a wrong password.
+const LOGIN_FAILED: [u32; 2] = [0x0a, 0x5f];
+
+/// One iLO, or several under `port_as_ip`.
+pub(super) struct Device {
+    target: Target,
+    way: Way,
+    /// The tag with the user and the password.
+    login: String,
+    version: Option<f64>,
+    /// The plugs that were on at the last look.
+    on: BTreeSet<String>,
+    /// The plugs whose button may have been held.
+    held: BTreeSet<String>,
+}
+
+impl Device {
+    pub(super) fn new(values: &Values) -> Result<Self, Failure> {
+        // An iLO does not unescape attributes, so only the choice of the quotes protects a value.
+        let quoted = |name: &str| {
+            let value = values.text(name).unwrap_or_default();
+            let quote = ['"', '\''].into_iter().find(|quote| !value.contains(*quote));
+            let refusal = || {
+                Failure::lasting(Step::Options, format!("--{name}: RIBCL cannot carry both kinds of quotes"))
+            };
+            quote.map(|quote| format!("{quote}{value}{quote}")).ok_or_else(refusal)
+        };
+        let version = values.filled("ribcl_version").map(str::parse).transpose();
+        Ok(Self {
+            target: target(values),
+            way: Way::Tls { is_checked: !values.flag("ssl_insecure") },
+            login: format!("<LOGIN USER_LOGIN={} PASSWORD={}>", quoted("username")?, quoted("password")?),
+            version: version.map_err(|_| {
+                Failure::lasting(Step::Options, "--ribcl-version must be a number, such as 2.0")
+            })?,
+            on: BTreeSet::new(),
+            held: BTreeSet::new(),
+        })
+    }
+
+    /// Connects, and returns the connection and the script for a command.
+    fn open(
+        &self,
+        context: &mut Context<'_>,
+        plug: &str,
+        mode: &str,
+        command: &str,
+    ) -> Result<(Connection, String), Failure> {
+        let mut target = self.target.clone();
+        if !plug.is_empty() {
+            plug.clone_into(&mut target.host);
+        }
+        context.debug(&format!("{target}: {command}"));
+        let until = context.until(context.timing.login());
+        let stream = context.stream(&target, &self.way, until).map_err(|error| unreachable(&error))?;
+        let mut connection = Connection { stream, input: Vec::new(), until };
+        // The declaration must be in a packet of its own, and the answer to it names the version.
+        connection.send("<?xml version=\"1.0\"?>\r\n")?;
+        let offered = connection.expect("RIBCL")?.get("VERSION").and_then(|version| version.parse().ok());
+        let version =
+            if self.version.or(offered).is_some_and(|version| version < 2.0) { "1.2" } else { "2.0" };
+        // An iLO 2 takes six seconds to answer while the server goes off.
+        connection.until = context.until(context.timing.login().saturating_add(context.timing.shell()));
+        let script = format!(
+            "<RIBCL VERSION=\"{version}\">\r\n{}\r\n<SERVER_INFO MODE=\"{mode}\">\r\n<{command}/>\r\n</SERVER_INFO>\r\n</LOGIN>\r\n</RIBCL>\r\n",
+            self.login
+        );
+        Ok((connection, script))
+    }
+}
+
+impl Fence for Device {
+    fn power(&mut self, context: &mut Context<'_>, plug: &str) -> Result<PowerState, Failure> {
+        self.on.remove(plug);
+        let (mut connection, script) = self.open(context, plug, "read", "GET_HOST_POWER_STATUS")?;
+        connection.send(&script)?;
+        Ok(match connection.expect("GET_HOST_POWER")?.get("HOST_POWER").unwrap_or_default() {
+            "ON" => {
+                self.on.insert(plug.to_owned());
+                PowerState::On
+            }
+            "OFF" => PowerState::Off,
+            other => PowerState::Unknown(format!("HOST_POWER is {other:?}")),
+        })
+    }
+
+    fn set(&mut self, context: &mut Context<'_>, plug: &str, wanted: Wanted) -> Result<(), Failure> {
+        let command = match wanted {
+            Wanted::On => "SET_HOST_POWER HOST_POWER=\"Yes\"",
+            Wanted::Off if self.held.contains(plug) => return Ok(()),
+            Wanted::Off if self.on.contains(plug) => "HOLD_PWR_BTN",
+            Wanted::Off => {
+                return Err(Failure::passing(
+                    Step::Command,
+                    "the state is unknown, so the button could start the server",
+                ));
+            }
+        };
+        let (mut connection, script) = self.open(context, plug, "write", command)?;
+        if wanted == Wanted::Off {
+            self.held.insert(plug.to_owned());
+        }
+        connection.send(&script)?;
+        while connection.next()?.is_some() {}
+        Ok(())
+    }
+}
+
+struct Connection {
+    stream: Box<dyn Stream>,
+    input: Vec<u8>,
+    until: Duration,
+}
+
+impl Connection {
+    fn send(&mut self, text: &str) -> Result<(), Failure> {
+        self.stream.send(text.as_bytes()).map_err(|error| unreachable(&error))
+    }
+
+    fn expect(&mut self, name: &str) -> Result<Tag, Failure> {
+        while let Some(tag) = self.next()? {
+            if tag.name == name {
+                return Ok(tag);
+            }
+        }
+        Err(Failure::passing(
+            Step::Command,
+            format!("the device hung up without sending {name}; is it an iLO 1 or 2?"),
+        ))
+    }
+
+    /// Returns the next tag, or `None` when the device has hung up. A status other than 0 is a failure.
+    fn next(&mut self) -> Result<Option<Tag>, Failure> {
+        loop {
+            if let Some((tag, size)) = Tag::parse(&self.input) {
+                self.input.drain(..size);
+                return check_status(&tag).map(|()| Some(tag));
+            }
+            if self.input.len() > TAG_LIMIT || self.stream.now() > self.until {
+                return Err(Failure::passing(Step::Parse, "the answer does not end"));
+            }
+            match self.stream.receive(self.until).map_err(|error| unreachable(&error))? {
+                Heard::Bytes(bytes) => self.input.extend(bytes),
+                Heard::Silence => return Err(Failure::passing(Step::Command, "no answer in time")),
+                Heard::End => return Ok(None),
+            }
+        }
+    }
+}
+
+fn check_status(tag: &Tag) -> Result<(), Failure> {
+    let Some(status) = tag.get("STATUS").filter(|_| tag.name == "RESPONSE") else { return Ok(()) };
+    let seen = format!("status {status:?}: {:?}", tag.get("MESSAGE").unwrap_or_default());
+    match u32::from_str_radix(status.trim_start_matches("0x"), 16) {
+        Ok(0) => Ok(()),
+        Ok(code) if LOGIN_FAILED.contains(&code) => Err(Failure::lasting(Step::Login, seen)),
+        _ => Err(Failure::passing(Step::Command, seen)),
+    }
+}

@@ -1,0 +1,25 @@
+//! TLS 1.0 and 1.1 are not part of this build. They need the feature `old-tls`.
+
+use std::io;
+
+use super::{Acceptor, OldServer, Session};
+
+/// Fails.
+///
+/// # Errors
+/// Always; the text names the feature.
+pub fn acceptor(_: OldServer) -> io::Result<Acceptor> {
+    Err(unsupported())
+}
+
+/// Fails.
+///
+/// # Errors
+/// Always; the text names the feature.
+pub fn connect() -> io::Result<Box<dyn Session>> {
+    Err(unsupported())
+}
+
+fn unsupported() -> io::Error {
+    io::Error::new(io::ErrorKind::Unsupported, "older TLS needs a build with `--features old-tls`")
+}

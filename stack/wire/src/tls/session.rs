@@ -1,0 +1,93 @@
+//! One end of a TLS connection without I/O, whichever library encrypts.
+
+use std::io::{self, ErrorKind, Read, Write};
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use rustls::pki_types::ServerName;
+use rustls::{ClientConfig, ClientConnection, Connection, ServerConnection};
+
+/// One end of a connection. After each call, also one that fails, [`output`](Self::output) may have bytes for the peer.
+pub trait Session: Send {
+    /// Takes bytes from the peer, and adds what they decrypt to. Returns whether the peer may send more.
+    ///
+    /// # Errors
+    /// The peer breaks the protocol or refuses the handshake.
+    fn receive(&mut self, encrypted: &[u8], plain: &mut Vec<u8>) -> io::Result<bool>;
+
+    /// Encrypts bytes. The handshake must be complete.
+    ///
+    /// # Errors
+    /// The connection is broken.
+    fn send(&mut self, plain: &[u8]) -> io::Result<()>;
+
+    /// Announces the end of the connection.
+    fn close(&mut self);
+
+    /// Removes and returns the bytes that have to be sent.
+    fn output(&mut self) -> Vec<u8>;
+
+    /// Returns whether the handshake is still going on.
+    fn is_handshaking(&self) -> bool;
+}
+
+/// Makes the server's end of each connection.
+pub type Acceptor = Box<dyn Fn() -> io::Result<Box<dyn Session>> + Send + Sync>;
+
+/// Returns the acceptor of a device of the lab at this address.
+///
+/// # Errors
+/// No certificate can be made.
+pub fn acceptor(address: IpAddr) -> io::Result<Acceptor> {
+    let config = super::server(address)?;
+    Ok(Box::new(move || session(ServerConnection::new(Arc::clone(&config)))))
+}
+
+/// Returns the client's end of a connection.
+///
+/// # Errors
+/// The configuration cannot be used.
+pub fn connect(config: ClientConfig, name: ServerName<'static>) -> io::Result<Box<dyn Session>> {
+    session(ClientConnection::new(Arc::new(config), name))
+}
+
+fn session(end: Result<impl Into<Connection>, rustls::Error>) -> io::Result<Box<dyn Session>> {
+    let mut connection = end.map_err(io::Error::other)?.into();
+    // The caller empties the buffer after each call.
+    connection.set_buffer_limit(None);
+    Ok(Box::new(Modern(connection)))
+}
+
+struct Modern(Connection);
+
+impl Session for Modern {
+    fn receive(&mut self, mut encrypted: &[u8], plain: &mut Vec<u8>) -> io::Result<bool> {
+        while !encrypted.is_empty() {
+            self.0.read_tls(&mut encrypted)?;
+            self.0.process_new_packets().map_err(io::Error::other)?;
+            match self.0.reader().read_to_end(plain) {
+                Err(error) if error.kind() == ErrorKind::WouldBlock => {}
+                ended => return ended.map(|_| false),
+            }
+        }
+        Ok(true)
+    }
+
+    fn send(&mut self, plain: &[u8]) -> io::Result<()> {
+        self.0.writer().write_all(plain)
+    }
+
+    fn close(&mut self) {
+        self.0.send_close_notify();
+    }
+
+    fn output(&mut self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        while self.0.wants_write() && self.0.write_tls(&mut bytes).is_ok() {}
+        bytes
+    }
+
+    fn is_handshaking(&self) -> bool {
+        self.0.is_handshaking()
+    }
+}
