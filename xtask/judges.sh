@@ -1,5 +1,5 @@
 #!/bin/sh
-# judges.sh FENCELAB BIN: an emulated Redfish service before DMTF's own validators, whose programs are in the folder BIN.
+# judges.sh FENCELAB BIN: emulated devices before DMTF's own validators and python-hpilo, whose programs are in the folder BIN.
 # They look for other devices, too, so that both run in a namespace without a network.
 set -eu
 if [ "${3:-}" != inside ]; then
@@ -10,13 +10,22 @@ fencelab=$1 bin=$2
 unset REQUESTS_CA_BUNDLE CURL_CA_BUNDLE SSL_CERT_FILE SSL_CERT_DIR
 ip link set lo up
 folder=$(mktemp -d)
-mkfifo "$folder/ready"
-"$fencelab" emulate generic/redfish --port 4430 >"$folder/ready" &
-device=$!
-trap 'kill "$device"; rm -r "$folder"' EXIT
-# Its first line says that it listens.
-read -r _ <"$folder/ready"
+devices=
+trap 'kill $devices; rm -r "$folder"' EXIT
+emulate() {
+  mkfifo "$folder/$2"
+  "$fencelab" emulate "$1" --port "$2" >"$folder/$2" &
+  devices="$devices $!"
+  # Its first line says that it listens.
+  read -r _ <"$folder/$2"
+}
 
+for generation in 2 3; do
+  emulate "hpe/ilo$generation-ribcl" "443$generation"
+  "$bin/hpilo_cli" -l lab -p fencelab -o "443$generation" 127.0.0.1 get_host_power_status | grep -w ON
+done
+
+emulate generic/redfish 4430
 login='--user lab --password fencelab'
 # shellcheck disable=SC2086 # Several words are meant.
 "$bin/rf_protocol_validator" --rhost https://127.0.0.1:4430 $login --no-cert-check --avoid-http-redirect \

@@ -10,30 +10,19 @@ use crate::{judges, package, peers, tools};
 type Step = (&'static str, fn(&str) -> anyhow::Result<()>);
 
 /// What is built and tested.
-const FEATURES: [&str; 2] = ["--features", "fencelab/verbs,fencelab/corosync"];
+const FEATURES: [&str; 2] = ["--features", "fencelab/verbs,fencelab/corosync,fencelab/old-tls"];
 
 /// Those of a row run side by side: one waits for the network while the other computes.
 const STEPS: &[&[Step]] = &[
     &[("fmt", |name| run(name, cargo().args(["fmt", "--all", "--check"])))],
     &[
-        ("peers", |_| peers::install()),
-        ("clippy", |name| {
-            run(
-                name,
-                cargo().args(["clippy", "--workspace", "--all-targets", "--locked", "--", "-D", "warnings"]),
-            )
+        ("peers", |_| {
+            peers::install()?;
+            peers::install_for_verbs()?;
+            peers::install_for_corosync()?;
+            peers::install_for_old_tls()
         }),
-    ],
-    // The workspace builds without a C library, as was seen above; what needs one is looked at on its own, and tested with the rest.
-    &[("c-libraries", |name| {
-        peers::install_for_verbs()?;
-        peers::install_for_corosync()?;
-        let clippy =
-            "clippy -p fencelab-fabric --features verbs,corosync --all-targets --locked -- -D warnings";
-        run(name, cargo().args(clippy.split(' ')))
-    })],
-    &[
-        ("scripts", |_| package::check_scripts()),
+        // Without features, which also shows that the workspace needs no C library.
         ("docs", |name| {
             run(
                 name,
@@ -43,16 +32,32 @@ const STEPS: &[&[Step]] = &[
             )
         }),
     ],
-    &[("deny", |name| {
-        // Advisories live in a database on the network and change without a commit: not a gate.
-        run(name, tools::command(&tools::DENY)?.args(["check", "bans", "licenses", "sources"]))
-    })],
-    &[("programs", |name| {
-        // Tests of one crate start the programs of another, which cargo builds only when asked. With the tests, for what
-        // those depend on would make cargo build all of it a second time.
-        let build = ["build", "--workspace", "--bins", "--tests", "--locked"];
-        run(name, cargo().args(build).args(FEATURES))
-    })],
+    &[
+        ("clippy", |name| {
+            let clippy = ["clippy", "--workspace", "--all-targets", "--locked"];
+            run(name, cargo().args(clippy).args(FEATURES).args(["--", "-D", "warnings"]))
+        }),
+        ("scripts", |_| package::check_scripts()),
+        ("deny", |name| {
+            // Advisories live in a database on the network and change without a commit: not a gate.
+            run(name, tools::command(&tools::DENY)?.args(["check", "bans", "licenses", "sources"]))
+        }),
+    ],
+    &[
+        ("programs", |name| {
+            // Tests of one crate start the programs of another, which cargo builds only when asked. With the tests, for what
+            // those depend on would make cargo build all of it a second time.
+            let build = ["build", "--workspace", "--bins", "--tests", "--locked"];
+            run(name, cargo().args(build).args(FEATURES))
+        }),
+        // Later steps would install these by themselves, with one processor idle.
+        ("tools", |_| {
+            package::install_tools()?;
+            judges::install()?;
+            peers::cpgbench()?;
+            tools::command(&tools::NEXTEST).map(drop)
+        }),
+    ],
     &[
         ("judges", judges::judge),
         ("doctests", |name| {
@@ -66,7 +71,7 @@ const STEPS: &[&[Step]] = &[
         // Real corosync is measured beside its own bench.
         command.args(nextest).args(FEATURES).env("FENCELAB_CPGBENCH", peers::cpgbench()?);
         // Agents of the field sleep for most of their time: with one test a processor, the machine would do so, too.
-        let threads = std::thread::available_parallelism().map_or(2, usize::from) * 2;
+        let threads = std::thread::available_parallelism().map_or(2, usize::from) * 3;
         command.args(["--test-threads", &threads.to_string()]);
         command.env("SNMPCONFPATH", workspace_root().join("xtask/net-snmp"));
         run(name, &mut command)

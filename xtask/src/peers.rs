@@ -92,6 +92,19 @@ pub(crate) fn install_for_verbs() -> anyhow::Result<()> {
     step::run("verbs: apt-get install", apt_get().args(install))
 }
 
+/// Installs what the feature `old-tls` needs.
+///
+/// # Errors
+/// When apt-get is missing or fails.
+pub(crate) fn install_for_old_tls() -> anyhow::Result<()> {
+    if Path::new("/usr/include/openssl/ssl.h").is_file() && find("pkg-config").is_some() {
+        return Ok(());
+    }
+    step::run("old-tls: apt-get update", apt_get().args(["update", "-q"]))?;
+    let install = ["install", "-q", "-y", "--no-install-recommends", "libssl-dev", "pkg-config"];
+    step::run("old-tls: apt-get install", apt_get().args(install))
+}
+
 /// What building and running the feature `corosync` needs.
 ///
 /// # Errors

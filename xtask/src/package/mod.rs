@@ -46,6 +46,14 @@ impl Package {
 
 pub(crate) use scripts::check_scripts;
 
+/// Installs what builds and checks packages.
+///
+/// # Errors
+/// When apt-get is missing or fails.
+pub(crate) fn install_tools() -> anyhow::Result<()> {
+    tools::install(&[tools::BUILD, trial::PROGRAMS].concat())
+}
+
 /// Packages what the tests have built, and uses each package in a minimal Debian.
 ///
 /// # Errors
@@ -87,8 +95,8 @@ fn build(profile: &str) -> anyhow::Result<Packages> {
     let mut command = cargo();
     command.args(["build", "--locked", "--profile", profile, "--bin", "fencelab", "--bin", "fence-agents"]);
     if is_trial {
-        // With a test, libraries have the features that the tests' build gave them, and are not built again.
-        command.args(["--workspace", "--test", "tidy"]);
+        // With a test and `old-tls`, libraries have the features that the tests' build gave them, and are not built again.
+        command.args(["--workspace", "--test", "tidy", "--features", "fencelab/old-tls"]);
     } else {
         command.args(["-p", "fencelab", "-p", "fencelab-agents"]);
     }

@@ -11,7 +11,7 @@ use crate::peers;
 use crate::step::{run, workspace_root};
 
 /// What the trial needs beyond what builds packages.
-const PROGRAMS: &[(&str, &str)] =
+pub(super) const PROGRAMS: &[(&str, &str)] =
     &[("lintian", "lintian"), ("mmdebstrap", "mmdebstrap"), ("rpmlint", "rpmlint")];
 
 /// Checks the packages, and installs each in a minimal Debian.
