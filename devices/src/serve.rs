@@ -4,6 +4,7 @@
 //! while a datagram is handled. In a dialogue with one client the task stays awake between datagrams, see `LOOK`. Faces that
 //! are streams have a listening socket and a task for each connection, see `stream`; over SSH see `ssh`, inside TLS `tls`, on a pseudo-terminal `pty`.
 
+mod call_back;
 mod pty;
 mod rack;
 mod ssh;
@@ -115,13 +116,16 @@ impl Served {
     /// The socket cannot be bound; or the face is a serial line, which no socket carries but a [`Pty`].
     pub fn share(device: &Shared, face: usize, bind: SocketAddr) -> io::Result<Self> {
         let device = device.clone();
-        let transport = device.lock().spec().faces.get(face).map(|face| face.transport());
-        let transport = transport.ok_or_else(|| {
+        let spec = device.lock().spec().faces.get(face).cloned();
+        let spec = spec.ok_or_else(|| {
             io::Error::new(io::ErrorKind::InvalidInput, format!("the device has no endpoint {face}"))
         })?;
-        let (address, task) = match transport {
+        let (address, task) = match spec.transport() {
             Transport::Ssh => ssh::listen(&device, face, bind)?,
-            Transport::Tcp => stream::listen(&device, face, bind)?,
+            Transport::Tcp => match spec.call_back() {
+                Some(how) => call_back::listen(&device, face, bind, how)?,
+                None => stream::listen(&device, face, bind)?,
+            },
             Transport::Tls => tls::listen(&device, face, bind)?,
             Transport::Serial => {
                 return Err(io::Error::new(

@@ -145,7 +145,7 @@ proptest! {
         "(\0\0\0[\0-\x30](Image_Deactivate|lab|LNX1)?){1,6}".prop_map(String::into_bytes),
         "(GET|POST) /[a-z0-9/?=&%]{0,40} HTTP/1.1\r\n(Content-Length: [0-9]{1,3}\r\n)?\r\n".prop_map(String::into_bytes),
     ], 1..6)) {
-        for id in ["proxmox/ve", "cisco/ucs", "hpe/ilo2-ribcl", "hpe/ilo3-ribcl", "ibm/zvm-smapi"] {
+        for id in ["proxmox/ve", "cisco/ucs", "hpe/ilo2-ribcl", "hpe/ilo3-ribcl", "ibm/zvm-smapi", "libvirt/fence-virtd"] {
             let mut device = device(id);
             for piece in &pieces {
                 device.handle(SECOND, 0, peer(), piece);

@@ -203,6 +203,12 @@ impl Rack<'_> {
         let link = link::of(spec);
         let call = Words::new(&case, &subject.advert, &*link, &place, &self.account, &script);
         let told = self.account.as_told(case.login);
+        if let Some(Err(error)) =
+            link.key_file().map(|name| std::fs::write(folder.join(name), &told.password))
+        {
+            tracing::warn!(%error, "no key file for a run");
+            return None;
+        }
         let (mut env, mut shown) = (subject.environment.values(), subject.environment.shown());
         env.extend(Words::environment(&case));
         shown.extend(Words::environment(&case));

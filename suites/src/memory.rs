@@ -158,7 +158,7 @@ impl Rack {
         let place = Place { host: told, port };
         world.route(host, port, Rc::clone(&self.target) as Rc<RefCell<dyn Peer>>);
         world.route(next_host, port, Rc::clone(&self.neighbour) as Rc<RefCell<dyn Peer>>);
-        world.script(SCRIPT, self.account.as_told(case.login).password);
+        world.script(link.key_file().unwrap_or(SCRIPT), self.account.as_told(case.login).password);
         world.advance_to(started);
         let effort = link.effort(&self.spec, case.by_name);
         let bound = Timing::of(case, &subject.advert.defaults(), effort).last_bound(case.action);

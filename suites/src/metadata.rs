@@ -16,6 +16,8 @@ pub struct Parameter {
     pub default: Option<String>,
     /// The long option, without dashes.
     pub long: Option<String>,
+    /// The short option with its dash, if there is no long one.
+    pub short: Option<String>,
     /// The values that a `select` allows; empty for other kinds.
     pub choices: Vec<String>,
     /// Whether a newer name exists.
@@ -129,6 +131,8 @@ impl Advert {
                         .nth(1)
                         .map(|rest| rest.split(['=', ' ', ',']).next().unwrap_or(rest));
                     parameter.long = long.map(str::to_owned);
+                    let short = mixed.get(..2).filter(|short| long.is_none() && short.starts_with('-'));
+                    parameter.short = short.map(str::to_owned);
                 }
             }
             "content" => {

@@ -162,6 +162,8 @@ impl Words {
             {
                 format!("{key}=<{}>", key.trim_start_matches('-'))
             }
+            // The value of a short option is a word of its own.
+            None if !word.is_empty() && hidden.contains(&word) => "<secret>".to_owned(),
             _ => word.to_owned(),
         };
         let mut command = Vec::new();
@@ -186,15 +188,19 @@ fn quoted(value: &str) -> String {
     if value.trim() == value { value.to_owned() } else { format!("\"{value}\"") }
 }
 
-fn argument(advert: &Advert, key: &str, value: &str) -> Option<String> {
+fn argument(advert: &Advert, key: &str, value: &str) -> Vec<String> {
     let parameter = advert.parameters.get(key);
     let long =
         parameter.and_then(|parameter| parameter.long.clone()).unwrap_or_else(|| key.replace('_', "-"));
+    let short = parameter.and_then(|parameter| parameter.short.clone());
     if parameter.is_some_and(|parameter| parameter.kind == "boolean") {
         // On a command line a boolean has no value: it is there or it is not.
-        return matches!(value, "1" | "yes" | "on" | "true").then(|| format!("--{long}"));
+        return matches!(value, "1" | "yes" | "on" | "true")
+            .then(|| short.unwrap_or(format!("--{long}")))
+            .into_iter()
+            .collect();
     }
-    Some(format!("--{long}={value}"))
+    short.map_or_else(|| vec![format!("--{long}={value}")], |short| vec![short, value.to_owned()])
 }
 
 #[cfg(test)]

@@ -19,7 +19,7 @@ fn each_name_of_the_field_is_tried_on_its_consoles() {
 fn each_name_of_the_field_is_tried_over_http() {
     // One action tells whether they understand each other; all of them take minutes.
     each_name(
-        |spec| ["http", "https", "smapi", "tls"].contains(&spec.faces[0].protocol()),
+        |spec| ["http", "https", "smapi", "tls", "virt"].contains(&spec.faces[0].protocol()),
         Some(Action::Off),
     );
 }

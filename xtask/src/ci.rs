@@ -55,6 +55,7 @@ const STEPS: &[&[Step]] = &[
             package::install_tools()?;
             judges::install()?;
             peers::cpgbench()?;
+            peers::fence_virtd()?;
             tools::command(&tools::NEXTEST).map(drop)
         }),
     ],
@@ -73,6 +74,7 @@ const STEPS: &[&[Step]] = &[
         // Agents of the field sleep for most of their time: with one test a processor, the machine would do so, too.
         let threads = std::thread::available_parallelism().map_or(2, usize::from) * 3;
         command.args(["--test-threads", &threads.to_string()]);
+        command.env("FENCELAB_FENCE_VIRTD", peers::fence_virtd()?);
         command.env("SNMPCONFPATH", workspace_root().join("xtask/net-snmp"));
         run(name, &mut command)
     })],

@@ -18,6 +18,7 @@ const PEERS: &[Peer] = &[
     Peer { program: "asciinema", package: "asciinema" },
     Peer { program: "curl", package: "curl" },
     Peer { program: "fence_ipmilan", package: "fence-agents" },
+    Peer { program: "fence_virt", package: "fence-virt" },
     // fence_ilo speaks TLS by it.
     Peer { program: "gnutls-cli", package: "gnutls-bin" },
     Peer { program: "ip", package: "iproute2" },
@@ -122,6 +123,26 @@ pub(crate) fn install_for_corosync() -> anyhow::Result<()> {
         step::run("corosync: apt-get install", apt_get().args(install.split_whitespace()))?;
     }
     Ok(())
+}
+
+/// Unpacks fence_virtd once, and returns the root of its files. Installing the package would start a daemon that can destroy the
+/// virtual machines of this host.
+///
+/// # Errors
+/// When apt-get is missing or fails.
+pub(crate) fn fence_virtd() -> anyhow::Result<PathBuf> {
+    let folder = tools::own_root().join("fence-virtd");
+    if !folder.join("usr/sbin/fence_virtd").is_file() {
+        std::fs::create_dir_all(&folder)?;
+        step::run("fence_virtd: apt-get update", apt_get().args(["update", "-q"]))?;
+        step::run(
+            "fence_virtd: libvirt",
+            apt_get().args(["install", "-q", "-y", "--no-install-recommends", "libvirt0"]),
+        )?;
+        let unpack = "apt-get download fence-virtd && dpkg-deb -x fence-virtd_*.deb .";
+        step::run("fence_virtd: unpack", Command::new("sh").args(["-c", unpack]).current_dir(&folder))?;
+    }
+    Ok(folder)
 }
 
 /// Builds `test/cpgbench.c` of corosync's source, which no package has, once. Each of its sizes takes two seconds in place of ten.

@@ -128,6 +128,8 @@ const ERRORS: Argument = Argument::OneOf(&[
     Words { protocol: "rfc2217", words: &words::CONSOLE_ERRORS },
     Words { protocol: "tls", words: &words::CONSOLE_ERRORS },
     Words { protocol: "smapi", words: &words::CONSOLE_ERRORS },
+    Words { protocol: "virt", words: &words::CONSOLE_ERRORS },
+    Words { protocol: "xvm", words: &words::CONSOLE_ERRORS },
 ]);
 
 const ERRORS_WITH_BODY: Argument = Argument::OneOf(&[
@@ -142,6 +144,8 @@ const ERRORS_WITH_BODY: Argument = Argument::OneOf(&[
     Words { protocol: "rfc2217", words: &words::CONSOLE_ERRORS },
     Words { protocol: "tls", words: &words::CONSOLE_ERRORS },
     Words { protocol: "smapi", words: &words::CONSOLE_ERRORS },
+    Words { protocol: "virt", words: &words::CONSOLE_ERRORS },
+    Words { protocol: "xvm", words: &words::CONSOLE_ERRORS },
 ]);
 
 /// As many ways of malformed BER as the wire knows.

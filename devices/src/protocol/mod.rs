@@ -10,6 +10,7 @@ pub(crate) mod replay;
 mod ribcl;
 mod smapi;
 pub(crate) mod snmp;
+mod virt;
 
 use std::sync::Arc;
 
@@ -51,6 +52,8 @@ pub(crate) const PROTOCOLS: &[Protocol] = &[
     http::PROTOCOL,
     ribcl::PROTOCOL,
     smapi::PROTOCOL,
+    virt::TCP,
+    virt::MULTICAST,
 ];
 
 impl Recorded {

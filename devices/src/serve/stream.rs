@@ -209,7 +209,7 @@ pub(super) fn listen(
     let task = tokio::spawn(async move {
         let mut connections = JoinSet::new();
         let greet = |stream, peer| {
-            connections.spawn(converse(stream, peer, Arc::clone(&pump)));
+            connections.spawn(converse(stream, peer, Arc::clone(&pump), pump.connect(peer, None)));
             while connections.try_join_next().is_some() {}
         };
         tokio::select! { () = accept(&listener, greet) => {} () = pump.run() => {} }
@@ -240,12 +240,16 @@ pub(super) async fn accept(listener: &tokio::net::TcpListener, mut greet: impl F
 }
 
 /// One connection.
-async fn converse(mut stream: TcpStream, peer: SocketAddr, pump: Arc<Pump>) {
+pub(super) async fn converse(
+    mut stream: TcpStream,
+    peer: SocketAddr,
+    pump: Arc<Pump>,
+    mut output: mpsc::UnboundedReceiver<Vec<u8>>,
+) {
     // A key must not wait for the next one.
     let _ = stream.set_nodelay(true);
     // A byte that telnet marks as urgent is one of the stream.
     let _ = rustix::net::sockopt::set_socket_oobinline(&stream, true);
-    let mut output = pump.connect(peer, None);
     let (reader, mut writer) = stream.split();
     let mut buffer = vec![0; PIECE];
     loop {

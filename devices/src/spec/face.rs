@@ -53,6 +53,15 @@ impl Transport {
     }
 }
 
+/// How an endpoint gets its connections if it does not accept them: a client sends a datagram to a group, and the device connects.
+#[derive(Clone, Copy, Debug)]
+pub struct CallBack {
+    /// The multicast group.
+    pub group: std::net::Ipv4Addr,
+    /// Returns the address that a datagram asks the device to connect to.
+    pub address: fn(&[u8]) -> Option<std::net::SocketAddrV4>,
+}
+
 /// An endpoint as it is described.
 pub trait FaceSpec: Any + Debug + Send + Sync {
     /// The protocol's name: `ipmi`, `snmp`.
@@ -76,6 +85,11 @@ pub trait FaceSpec: Any + Debug + Send + Sync {
     /// What carries its bytes.
     fn transport(&self) -> Transport {
         Transport::Udp
+    }
+
+    /// Returns how it is asked to connect, if it uses TCP and does not listen.
+    fn call_back(&self) -> Option<CallBack> {
+        None
     }
 
     /// How it is reached, if it is a console.

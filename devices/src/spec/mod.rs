@@ -22,7 +22,7 @@ use crate::plant::{Power, Timing};
 
 pub use carrier::Carrier;
 pub use claims::Claim;
-pub use face::{FaceSpec, Transport};
+pub use face::{CallBack, FaceSpec, Transport};
 pub use rule::{Meaning, State};
 
 /// A device, immutable and shared by all its instances.

@@ -10,4 +10,5 @@ mod pdu;
 mod redfish;
 mod refusals;
 mod snmp_agents;
+mod virt;
 mod web;

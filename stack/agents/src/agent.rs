@@ -10,7 +10,7 @@ use crate::{
     invocation::AgentName,
     ipmilan,
     options::{Needs, Opt, Values},
-    redfish, snmp,
+    redfish, snmp, virt,
 };
 
 /// What an agent can do beside on, off, status and what every agent does.
@@ -61,6 +61,7 @@ const FAMILIES: &[Family] = &[
     Family { names: console::NAMES, agent: console::agent },
     Family { names: redfish::NAMES, agent: redfish::agent },
     Family { names: ilo::NAMES, agent: ilo::agent },
+    Family { names: virt::NAMES, agent: virt::agent },
 ];
 
 impl Agent {

@@ -8,7 +8,7 @@ use crate::{log::Log, timing::Timing};
 
 /// The outside, as one run sees it.
 pub(crate) struct Context<'a> {
-    world: &'a mut dyn World,
+    pub(crate) world: &'a mut dyn World,
     log: Log<'a>,
     /// How long everything may take.
     pub(crate) timing: Timing,

@@ -29,6 +29,7 @@ mod snmp;
 mod target;
 mod timing;
 mod usage;
+mod virt;
 
 pub use agent::names;
 pub use invocation::{AgentName, Invocation, Outcome};

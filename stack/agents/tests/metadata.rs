@@ -130,9 +130,27 @@ const WIDER: [&str; 2] = ["snmp_auth_prot", "snmp_priv_prot"];
 /// An agent of the field that Debian's package does not have yet.
 const NOT_PACKAGED: &str = "fence_eaton_ssh";
 
+/// Agents of the field that do not use its Python library, and so describe their options in another way.
+const IN_C: [&str; 2] = ["fence_virt", "fence_xvm"];
+
+#[test]
+fn the_options_of_fence_virt_are_taken_except_for_other_transports() {
+    let missing = IN_C.map(|agent| {
+        let ours = parse(&ours(agent)).0;
+        // `domain` is taken, but not listed.
+        parse(&theirs(agent))
+            .0
+            .into_keys()
+            .filter(|name| !ours.contains_key(name) && name != "domain")
+            .collect::<Vec<_>>()
+            .join(" ")
+    });
+    assert_eq!(missing, ["channel_address serial_device serial_params vsock", ""]);
+}
+
 #[test]
 fn whatever_the_fields_agents_take_and_do_ours_do_too() {
-    for agent in names().iter().filter(|agent| agent.name != NOT_PACKAGED) {
+    for agent in names().iter().filter(|agent| agent.name != NOT_PACKAGED && !IN_C.contains(&agent.name)) {
         let (mut ours, our_actions) = parse(&ours(agent.name));
         let (theirs, their_actions) = parse(&theirs(agent.name));
         for (name, their) in &theirs {

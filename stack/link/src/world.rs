@@ -1,5 +1,6 @@
 //! The traits.
 
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Duration;
 
 use crate::{LinkError, Stream, Target, Way};
@@ -54,6 +55,32 @@ pub trait World {
     fn stream(&mut self, target: &Target, way: &Way, until: Duration) -> Result<Box<dyn Stream>, LinkError> {
         let _ = (way, until);
         Err(LinkError::Unsupported { target: target.clone(), why: "no streams in this world".to_owned() })
+    }
+
+    /// Sends a request to a multicast group once in each `period`, until somebody connects to the address that `request` was given.
+    /// A world without multicast connects to `group` itself and sends the request there; that is the default.
+    ///
+    /// # Errors
+    /// When nobody has connected by `until`.
+    fn call_back(
+        &mut self,
+        group: &Target,
+        request: &dyn Fn(SocketAddrV4) -> Vec<u8>,
+        period: Duration,
+        until: Duration,
+    ) -> Result<Box<dyn Stream>, LinkError> {
+        let _ = period;
+        let mut stream = self.stream(group, &Way::Tcp, until)?;
+        stream.send(&request(SocketAddrV4::new(Ipv4Addr::LOCALHOST, group.port)))?;
+        Ok(stream)
+    }
+
+    /// Reads the first 4,096 bytes of a file with a shared key.
+    ///
+    /// # Errors
+    /// When it cannot be read. A world without files says so; that is the default.
+    fn read_key(&mut self, path: &str) -> Result<Vec<u8>, LinkError> {
+        Err(LinkError::File { path: path.to_owned(), why: "there are no files in this world".to_owned() })
     }
 
     /// Runs a command of the user in a shell; its output, with the white space at the end removed.

@@ -27,5 +27,6 @@ pub mod tap;
 pub mod telnet;
 #[cfg(feature = "tls")]
 pub mod tls;
+pub mod virt;
 
 pub use secret::Secret;

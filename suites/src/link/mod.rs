@@ -7,6 +7,7 @@ mod http;
 mod ipmi;
 mod redfish;
 mod snmp;
+mod virt;
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -39,7 +40,7 @@ pub(crate) const PASSWORD_SCRIPT: &[&str] = &["password_script", "passwd_script"
 type Find = fn(&DeviceSpec) -> Option<Link>;
 
 /// The protocols that need more than the defaults of [`Protocol`].
-const PROTOCOLS: [Find; 5] = [console::of, http::of, ipmi::of, redfish::of, snmp::of];
+const PROTOCOLS: [Find; 6] = [console::of, http::of, ipmi::of, redfish::of, snmp::of, virt::of];
 
 /// The protocol of a device, as the suites see it.
 pub(crate) type Link = Box<dyn Protocol>;
@@ -121,6 +122,11 @@ pub(crate) trait Protocol: Debug + Send + Sync {
     /// How the agent of a case proves who it is. `script` prints the password.
     fn credentials(&self, case: &Case, account: &Account, script: &str) -> Credentials {
         usual_credentials(case, account, script)
+    }
+
+    /// Returns the name of a file in the agent's folder that must hold the password, if the credentials refer to one.
+    fn key_file(&self) -> Option<&'static str> {
+        None
     }
 
     /// The option that leads an agent without plugs to the controller of this one; `None`: the device has one controller.

@@ -145,7 +145,11 @@ fn lists(case: &Case, run: &Run) -> Result<(), String> {
         return Ok(());
     }
     for plug in plugs.keys().filter(|plug| case.is_on_switch(plug)) {
-        let times = run.stdout.lines().filter(|line| line.split(',').next() == Some(plug)).count();
+        // Pacemaker also reads lists whose columns are separated by blanks.
+        let names_it = |line: &&str| {
+            line == plug || line.split(if line.contains(',') { ',' } else { ' ' }).next() == Some(plug)
+        };
+        let times = run.stdout.lines().filter(names_it).count();
         if times != 1 {
             let how = if times == 0 { "not in the list".to_owned() } else { format!("listed {times} times") };
             return Err(format!("plug {plug} is {how}"));

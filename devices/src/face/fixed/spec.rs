@@ -10,7 +10,7 @@ use crate::error::Error;
 use crate::face::{Face, Random};
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
-use crate::spec::{DeviceSpec, FaceSpec, PlantSpec, State, Transport};
+use crate::spec::{CallBack, DeviceSpec, FaceSpec, PlantSpec, State, Transport};
 
 /// A table of `[face]` for such a protocol.
 pub(crate) trait Fixed: Clone + Debug + Send + Sync + 'static {
@@ -18,6 +18,8 @@ pub(crate) trait Fixed: Clone + Debug + Send + Sync + 'static {
     const PROTOCOL: &str;
     /// The document that defines the states `on` and `off`.
     const SOURCE: &str;
+    /// See [`FaceSpec::call_back`].
+    const CALL_BACK: Option<CallBack> = None;
 
     /// Returns the transport and the default port.
     fn address(&self) -> (Transport, u16);
@@ -64,6 +66,10 @@ impl<T: Fixed> FaceSpec for Checked<T> {
 
     fn transport(&self) -> Transport {
         self.table.address().0
+    }
+
+    fn call_back(&self) -> Option<CallBack> {
+        T::CALL_BACK
     }
 
     fn default_port(&self) -> u16 {

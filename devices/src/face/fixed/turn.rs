@@ -9,7 +9,7 @@ use crate::credentials::Credentials;
 use crate::face::control::{self, Doing, Lie};
 use crate::face::{Context, Reply, RequestLog, Told};
 use crate::fault::{Edge, FaultKind, Op};
-use crate::plant::{Plant, Power};
+use crate::plant::{Command, Plant, Power};
 use crate::spec::rule::{Answer, Reset};
 
 /// The pause inside an answer that arrives in pieces. A client on a busy machine must not find both pieces at once.
@@ -81,6 +81,21 @@ impl<'t, 'c> Turn<'t, 'c> {
 
     pub(crate) fn credentials(&self) -> &Credentials {
         &self.controller.credentials
+    }
+
+    pub(crate) fn random<const N: usize>(&mut self) -> [u8; N] {
+        let mut bytes = [0; N];
+        (self.context.random)(&mut bytes);
+        bytes
+    }
+
+    /// Makes the answer to an order wait for the usual time of that order, and count as the device's word that it is done.
+    pub(crate) fn confirm(&mut self, plug: usize, command: Command) {
+        let timing = self.plant().timing();
+        let restart = if command == Command::Cycle { timing.cycle + timing.on } else { Duration::ZERO };
+        self.delay = self.delay.saturating_add(timing.until(command) + restart);
+        let power = Some(if command == Command::On { Power::On } else { Power::Off });
+        self.current.tells.push(Told { plug: self.context.plant.plugs()[plug].name().to_owned(), power });
     }
 
     /// Keeps a password, right or wrong, out of recordings.

@@ -70,7 +70,7 @@ fn take(
 }
 
 fn find_short(options: &[Opt], letter: char) -> Result<&Opt, Failure> {
-    let found = options.iter().find(|option| option.short == Some(letter));
+    let found = options.iter().find(|option| [option.short, option.older_short].contains(&Some(letter)));
     found.ok_or_else(|| {
         failure(if letter.is_ascii_alphanumeric() {
             format!("unknown option -{letter}")

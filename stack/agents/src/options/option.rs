@@ -39,6 +39,8 @@ pub(crate) struct Opt {
     alias: Option<&'static str>,
     /// The short option.
     pub(crate) short: Option<char>,
+    /// The older short option, still taken.
+    pub(crate) older_short: Option<char>,
     /// What values it takes.
     pub(crate) kind: Kind,
     /// The value if none is given.
@@ -68,6 +70,7 @@ impl Opt {
             older: None,
             alias: None,
             short: None,
+            older_short: None,
             kind,
             default: None,
             required: false,

@@ -26,8 +26,8 @@ pub(crate) fn validate(options: &[Opt], needs: Needs, action: Action, values: &m
     if needs.username && values.filled("username").is_none() {
         wrong.push("a user name is needed (username, -l)".to_owned());
     }
-    if has("ip") && values.filled("ip").is_none() {
-        wrong.push("the address of the fence device is needed (ip, -a)".to_owned());
+    if let Some(ip) = options.iter().find(|option| option.name == "ip" && values.filled("ip").is_none()) {
+        wrong.push(format!("the address of the fence device is needed (ip, -{})", ip.short.unwrap_or('a')));
     }
     let identified = ["password", "password_script"].iter().any(|name| values.text(name).is_some())
         || values.filled("identity_file").is_some();

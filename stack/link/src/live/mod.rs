@@ -1,5 +1,6 @@
 //! The real world: sockets and serial lines, the system's clock and random source, `/bin/sh`.
 
+mod call_back;
 mod datagrams;
 mod serial;
 #[cfg(feature = "ssh")]
@@ -11,7 +12,7 @@ mod tls;
 use std::{
     fs::{File, OpenOptions},
     io::{self, ErrorKind, Read, Write},
-    net::{SocketAddr, ToSocketAddrs},
+    net::{SocketAddr, SocketAddrV4, ToSocketAddrs},
     os::fd::AsFd,
     process::{Command, Stdio},
     time::{Duration, Instant},
@@ -104,6 +105,23 @@ impl World for LiveWorld {
                 Ok(Box::new(port_server::open(link, target, line, until)?))
             }
         }
+    }
+
+    fn call_back(
+        &mut self,
+        group: &Target,
+        request: &dyn Fn(SocketAddrV4) -> Vec<u8>,
+        period: Duration,
+        until: Duration,
+    ) -> Result<Box<dyn Stream>, LinkError> {
+        let socket = call_back::wait(group, request, period, self.origin + until)?;
+        Ok(Box::new(TcpLink::over(socket, group, self.origin).map_err(|error| from_io(group, &error))?))
+    }
+
+    fn read_key(&mut self, path: &str) -> Result<Vec<u8>, LinkError> {
+        let mut key = Vec::new();
+        let read = File::open(path).and_then(|file| file.take(4096).read_to_end(&mut key));
+        read.map(|_| key).map_err(|error| LinkError::File { path: path.to_owned(), why: error.to_string() })
     }
 
     fn run_script(&mut self, command: &str) -> Result<String, LinkError> {

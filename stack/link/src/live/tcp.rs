@@ -33,19 +33,9 @@ impl TcpLink {
         for (index, address) in addresses.iter().enumerate() {
             let left = until.saturating_sub(origin.elapsed());
             let share = left / u32::try_from(addresses.len() - index).unwrap_or(u32::MAX);
-            let opened =
-                TcpStream::connect_timeout(address, share.max(Duration::from_millis(1))).and_then(|socket| {
-                    // Commands are short, and each waits for its answer.
-                    socket.set_nodelay(true)?;
-                    // A byte that telnet marks as urgent is one of the stream.
-                    rustix::net::sockopt::set_socket_oobinline(&socket, true)?;
-                    socket.set_write_timeout(Some(SEND_LIMIT))?;
-                    Ok(socket)
-                });
-            match opened {
-                Ok(socket) => {
-                    return Ok(Self { socket, target: target.clone(), origin, buffer: vec![0; PIECE] });
-                }
+            let opened = TcpStream::connect_timeout(address, share.max(Duration::from_millis(1)));
+            match opened.and_then(|socket| Self::over(socket, target, origin)) {
+                Ok(link) => return Ok(link),
                 Err(error) if is_patience(error.kind()) => {
                     let why = "nobody answers there".to_owned();
                     last = Some(LinkError::Unreachable { target: target.clone(), why });
@@ -54,6 +44,16 @@ impl TcpLink {
             }
         }
         Err(last.unwrap_or_else(|| LinkError::Name { target: target.clone(), why: "no address".to_owned() }))
+    }
+
+    /// Uses a socket that is connected.
+    pub(super) fn over(socket: TcpStream, target: &Target, origin: Instant) -> std::io::Result<Self> {
+        // Commands are short, and each waits for its answer.
+        socket.set_nodelay(true)?;
+        // A byte that telnet marks as urgent is one of the stream.
+        rustix::net::sockopt::set_socket_oobinline(&socket, true)?;
+        socket.set_write_timeout(Some(SEND_LIMIT))?;
+        Ok(Self { socket, target: target.clone(), origin, buffer: vec![0; PIECE] })
     }
 
     /// The socket itself, for a protocol that has its own way with it.

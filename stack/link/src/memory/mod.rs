@@ -122,7 +122,7 @@ impl MemoryWorld {
         self.core.borrow_mut().routes.push(Route { host: host.into(), port, peer });
     }
 
-    /// What the password script `command` prints.
+    /// Sets what the password script `command` prints, or what the key file of that name holds.
     pub fn script(&mut self, command: impl Into<String>, output: impl Into<String>) {
         self.scripts.insert(command.into(), output.into());
     }
@@ -197,6 +197,12 @@ impl World for MemoryWorld {
             Way::PortServer(line) => Box::new(port_server::open(stream, target, line, until)?),
             _ => Box::new(stream),
         })
+    }
+
+    fn read_key(&mut self, path: &str) -> Result<Vec<u8>, LinkError> {
+        let missing =
+            || LinkError::File { path: path.to_owned(), why: "no such key in this world".to_owned() };
+        self.scripts.get(path).map(|key| key.clone().into_bytes()).ok_or_else(missing)
     }
 
     fn run_script(&mut self, command: &str) -> Result<String, LinkError> {

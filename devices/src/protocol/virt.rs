@@ -1,0 +1,170 @@
+//! fence_virtd, over TCP (`[face.virt]`) and by multicast (`[face.xvm]`). The plugs are its virtual machines, and the lab's password
+//! is its key.
+
+use std::sync::Arc;
+
+use fencelab_wire::virt::{FIELD, GROUP, Hash, Machine, PORT, Request, result, verb};
+use serde::Deserialize;
+
+use crate::face::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule};
+use crate::fault::Op;
+use crate::plant::{Command, Power};
+use crate::protocol::Protocol;
+use crate::spec::{CallBack, DeviceSpec, Transport};
+
+pub(crate) const TCP: Protocol = Daemon::<false>::TABLE;
+pub(crate) const MULTICAST: Protocol = Daemon::<true>::TABLE;
+
+const HASH: Hash = Hash::Sha256;
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Table {
+    port: Option<u16>,
+    rule: Vec<WrittenRule>,
+}
+
+#[derive(Clone, Debug)]
+struct Daemon<const IS_MULTICAST: bool>(Table);
+
+impl<const IS_MULTICAST: bool> Daemon<IS_MULTICAST> {
+    const TABLE: Protocol = Protocol {
+        name: Self::PROTOCOL,
+        read: |value| Ok(Box::new(Self(Table::deserialize(value)?))),
+        recorded: None,
+    };
+}
+
+impl<const IS_MULTICAST: bool> Fixed for Daemon<IS_MULTICAST> {
+    const PROTOCOL: &'static str = if IS_MULTICAST { "xvm" } else { "virt" };
+    const SOURCE: &'static str = "fence-agents 4.12.1, fence_virtd";
+    const CALL_BACK: Option<CallBack> = if IS_MULTICAST {
+        Some(CallBack { group: GROUP, address: |datagram| Request::parse(datagram)?.call_back })
+    } else {
+        None
+    };
+
+    fn address(&self) -> (Transport, u16) {
+        (Transport::Tcp, self.0.port.unwrap_or(PORT))
+    }
+
+    fn client(&self) -> &str {
+        if IS_MULTICAST {
+            "printf %s {password} | fence_xvm -p {port} -k /dev/stdin -o list"
+        } else {
+            "printf %s {password} | fence_virt -T {host} -p {port} -k /dev/stdin -o list"
+        }
+    }
+
+    fn rules(&self) -> &[WrittenRule] {
+        &self.0.rule
+    }
+
+    fn begin(self: &Arc<Self>, _: &DeviceSpec) -> impl Conversation + Clone + 'static {
+        Awaits::Request
+    }
+}
+
+/// What the daemon reads next.
+#[derive(Clone)]
+enum Awaits {
+    Request,
+    Challenge(Request),
+    /// The client's answer to the daemon's challenge, which must be these bytes.
+    Proof(Request, Vec<u8>),
+}
+
+impl Conversation for Awaits {
+    fn peek(&self, input: &[u8]) -> Option<Op> {
+        match self {
+            Self::Request => Request::parse(input).map(|_| Op::Session),
+            Self::Challenge(_) => (input.len() >= FIELD).then_some(Op::Session),
+            Self::Proof(request, _) => (input.len() >= FIELD).then(|| op(request)),
+        }
+    }
+
+    fn serve(&mut self, input: &[u8], turn: &mut Turn<'_, '_>) -> Option<usize> {
+        let key = turn.credentials().password.clone().into_bytes();
+        match self {
+            Self::Request => {
+                *self = Self::Challenge(Request::parse(input)?);
+                let checked = Request::is_signed(input, HASH, &key).then_some(None).ok_or(Refusal::Denied);
+                let is_refused = turn.request("signature", Op::Session, checked).is_err();
+                turn.hangs_up |= is_refused;
+                return Some(Request::SIZE);
+            }
+            Self::Challenge(request) => {
+                let proof = HASH.sign(&key, input.get(..FIELD)?);
+                let challenge = turn.random::<FIELD>();
+                turn.answer([&proof[..], &challenge].concat(), None);
+                *self = Self::Proof(request.clone(), HASH.sign(&key, &challenge));
+            }
+            Self::Proof(request, proof) => {
+                if input.get(..FIELD)? == &proof[..] {
+                    let answer = carry_out(request, turn);
+                    turn.answer(answer, None);
+                }
+                turn.hangs_up = true;
+            }
+        }
+        Some(FIELD)
+    }
+}
+
+fn op(request: &Request) -> Op {
+    match request.verb {
+        verb::OFF => Op::Command(Command::Off),
+        verb::ON => Op::Command(Command::On),
+        verb::REBOOT => Op::Command(Command::Cycle),
+        verb::STATUS | verb::LIST => Op::Status,
+        _ => Op::Other,
+    }
+}
+
+fn uuid(plug: usize) -> String {
+    format!("00000000-0000-4000-8000-{:012}", plug + 1)
+}
+
+fn carry_out(request: &Request, turn: &mut Turn<'_, '_>) -> Vec<u8> {
+    let (op, all) = (op(request), 0..turn.plant().plugs().len());
+    let plug = turn
+        .plant()
+        .index(&request.machine)
+        .or_else(|| all.clone().find(|plug| uuid(*plug) == request.machine));
+    let checked = match request.verb {
+        verb::LIST | verb::MONITOR => Ok(None),
+        _ if op == Op::Other => Err(Refusal::Syntax),
+        _ => plug.map(Some).ok_or(Refusal::NoSuchPlug),
+    };
+    let name = format!("{} {}", op.name(), request.machine);
+    let code = match (turn.request(name.trim_end(), op, checked), op, plug) {
+        (Err(Refusal::Denied), ..) => result::DENIED,
+        // The real daemon does not distinguish a machine that is off from one that does not exist.
+        (Err(Refusal::NoSuchPlug), ..) if request.verb == verb::STATUS => result::OFF,
+        (Err(_), ..) => result::FAILED,
+        _ if request.verb == verb::LIST => {
+            let machines = all.map(|plug| machine(plug, turn)).chain([Machine::default()]);
+            return [result::LIST]
+                .into_iter()
+                .chain(machines.flat_map(|machine| machine.bytes()))
+                .chain([result::OK])
+                .collect();
+        }
+        (_, Op::Status, Some(plug)) => turn
+            .report(plug)
+            .map_or(result::FAILED, |power| if power == Power::On { result::OK } else { result::OFF }),
+        (_, Op::Command(command), Some(plug)) => {
+            turn.confirm(plug, command);
+            result::OK
+        }
+        _ => result::OK,
+    };
+    vec![code]
+}
+
+fn machine(plug: usize, turn: &mut Turn<'_, '_>) -> Machine {
+    let state = turn
+        .report(plug)
+        .map_or(0, |power| if power == Power::On { Machine::RUNNING } else { Machine::SHUT_OFF });
+    Machine { name: turn.plant().plugs()[plug].name().to_owned(), uuid: uuid(plug), state }
+}

@@ -1,0 +1,62 @@
+//! Asks a multicast group for a connection.
+
+use std::{
+    io::{self, ErrorKind},
+    net::{Ipv4Addr, SocketAddr, SocketAddrV4, TcpListener, TcpStream, UdpSocket},
+    time::{Duration, Instant},
+};
+
+use rustix::event::PollFlags;
+
+use super::{addresses, from_io, is_ready};
+use crate::{Family, LinkError, Target};
+
+/// How long to wait before asking again for a port that another agent holds.
+const PAUSE: Duration = Duration::from_millis(50);
+
+pub(super) fn wait(
+    group: &Target,
+    request: &dyn Fn(SocketAddrV4) -> Vec<u8>,
+    period: Duration,
+    until: Instant,
+) -> Result<TcpStream, LinkError> {
+    let to = addresses(&Target { family: Family::V4, ..group.clone() })?;
+    let failed = |error: io::Error| from_io(group, &error);
+    let listener = listen(group.port, until).map_err(failed)?;
+    while Instant::now() < until {
+        // Nothing says on which network the device is, and an interface that is down is no reason to give up.
+        let interfaces = nix::ifaddrs::getifaddrs().map_err(|errno| failed(errno.into()))?;
+        for own in interfaces.filter_map(|interface| Some(interface.address?.as_sockaddr_in()?.ip())) {
+            let _ = send(own, &to, &request(SocketAddrV4::new(own, group.port)));
+        }
+        if is_ready(&listener, PollFlags::IN, until.min(Instant::now() + period))
+            .map_err(|errno| failed(errno.into()))?
+        {
+            return listener.accept().map(|(stream, _)| stream).map_err(failed);
+        }
+    }
+    let why = format!(
+        "nobody has connected back; check the key, and that TCP port {} of this machine is open",
+        group.port
+    );
+    Err(LinkError::Unreachable { target: group.clone(), why })
+}
+
+/// Listens on the group's own port number, because that is the one which firewalls are told to let through.
+fn listen(port: u16, until: Instant) -> io::Result<TcpListener> {
+    loop {
+        match TcpListener::bind((Ipv4Addr::UNSPECIFIED, port)) {
+            Err(error) if error.kind() == ErrorKind::AddrInUse && Instant::now() < until => {
+                std::thread::sleep(PAUSE)
+            }
+            result => return result,
+        }
+    }
+}
+
+/// Linux sends multicast on the interface that has the source address.
+fn send(from: Ipv4Addr, to: &[SocketAddr], datagram: &[u8]) -> io::Result<usize> {
+    let socket = UdpSocket::bind((from, 0))?;
+    socket.set_multicast_ttl_v4(2)?;
+    socket.send_to(datagram, to)
+}
