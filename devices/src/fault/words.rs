@@ -1,5 +1,7 @@
 //! The words and numbers that the catalogue's arguments are drawn from.
 
+use fencelab_wire::ipmi::Completion;
+
 /// Numbers that a device may show in place of a documented code: small codes, the limits of 8, 16 and 32 bits, and, for
 /// SNMP, negative ones and one of more than 32 bits, which some agents send.
 pub(super) const NUMBERS: [i64; 19] = [
@@ -49,26 +51,14 @@ pub(super) const SNMP_ERRORS: [&str; 16] = [
 pub(super) const SNMP_STATUSES: &[&str] = SNMP_ERRORS.split_at(13).0;
 
 /// Completion codes of IPMI that any command may be answered with (IPMI 2.0, table 5-2).
-pub(super) const IPMI_ERRORS: [&str; 18] = [
-    "node-busy",
-    "invalid-command",
-    "timeout",
-    "out-of-space",
-    "request-truncated",
-    "length-invalid",
-    "out-of-range",
-    "not-present",
-    "invalid-field",
-    "no-response",
-    "duplicate-request",
-    "firmware-update",
-    "initializing",
-    "destination-unavailable",
-    "insufficient-privilege",
-    "not-supported-in-present-state",
-    "disabled",
-    "unspecified",
-];
+pub(super) const IPMI_ERRORS: [&str; Completion::NAMED.len()] = {
+    let (mut names, mut at) = ([""; Completion::NAMED.len()], 0);
+    while at < names.len() {
+        names[at] = Completion::NAMED[at].0;
+        at += 1;
+    }
+    names
+};
 
 /// Errors of a console, which each device says in its own words.
 pub(crate) const CONSOLE_ERRORS: [&str; 4] = ["denied", "busy", "syntax", "no-such-plug"];
@@ -82,7 +72,6 @@ pub(crate) const HTTP_ERRORS: [&str; 9] = [
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::protocol::ipmi::described::completion;
     use crate::protocol::snmp::described::Failure;
 
     #[test]
@@ -91,6 +80,5 @@ mod tests {
         assert!(SNMP_STATUSES.iter().all(|name| matches!(Failure::by_name(name), Some(Failure::Error(_)))));
         let exceptions = SNMP_ERRORS.iter().skip(SNMP_STATUSES.len());
         assert!(exceptions.clone().all(|name| !matches!(Failure::by_name(name), Some(Failure::Error(_)))));
-        assert!(IPMI_ERRORS.iter().all(|name| completion(name).is_some()));
     }
 }

@@ -66,7 +66,7 @@ pub enum LinkError {
         /// What happened.
         why: String,
     },
-    /// A file could not be written.
+    /// A file could not be read or written.
     #[error("file {path}: {why}")]
     File {
         /// The path as given.

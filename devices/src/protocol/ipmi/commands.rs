@@ -1,6 +1,9 @@
 //! Commands by the names that `device.toml` uses, with the privilege that each needs (IPMI 2.0, appendix G).
 
 use std::borrow::Cow;
+use std::sync::LazyLock;
+
+use fencelab_wire::ipmi::command::name::numbers;
 
 use crate::protocol::ipmi::described::Privilege;
 
@@ -39,77 +42,85 @@ const USER: u8 = 2;
 const OPERATOR: u8 = 3;
 const ADMINISTRATOR: u8 = 4;
 
-/// Name, network function, command, privilege.
-const TABLE: &[(&str, u8, u8, u8)] = &[
-    ("get-chassis-capabilities", 0x00, 0x00, USER),
-    ("get-chassis-status", 0x00, 0x01, USER),
-    ("chassis-control", 0x00, 0x02, OPERATOR),
-    ("chassis-reset", 0x00, 0x03, OPERATOR),
-    ("chassis-identify", 0x00, 0x04, OPERATOR),
-    ("set-chassis-capabilities", 0x00, 0x05, ADMINISTRATOR),
-    ("set-power-restore-policy", 0x00, 0x06, OPERATOR),
-    ("get-system-restart-cause", 0x00, 0x07, USER),
-    ("set-system-boot-options", 0x00, 0x08, OPERATOR),
-    ("get-system-boot-options", 0x00, 0x09, OPERATOR),
-    ("set-power-cycle-interval", 0x00, 0x0b, ADMINISTRATOR),
-    ("get-poh-counter", 0x00, 0x0f, USER),
-    ("get-device-sdr-info", 0x04, 0x20, USER),
-    ("get-device-sdr", 0x04, 0x21, USER),
-    ("reserve-device-sdr-repository", 0x04, 0x22, USER),
-    ("get-sensor-reading-factors", 0x04, 0x23, USER),
-    ("get-sensor-hysteresis", 0x04, 0x25, USER),
-    ("get-sensor-threshold", 0x04, 0x27, USER),
-    ("get-sensor-event-enable", 0x04, 0x29, USER),
-    ("get-sensor-reading", 0x04, 0x2d, USER),
-    ("get-sensor-type", 0x04, 0x2f, USER),
-    ("get-device-id", 0x06, 0x01, USER),
-    ("cold-reset", 0x06, 0x02, ADMINISTRATOR),
-    ("warm-reset", 0x06, 0x03, ADMINISTRATOR),
-    ("get-self-test-results", 0x06, 0x04, USER),
-    ("set-acpi-power-state", 0x06, 0x06, ADMINISTRATOR),
-    ("get-acpi-power-state", 0x06, 0x07, USER),
-    ("get-device-guid", 0x06, 0x08, USER),
-    ("reset-watchdog-timer", 0x06, 0x22, OPERATOR),
-    ("set-watchdog-timer", 0x06, 0x24, OPERATOR),
-    ("get-watchdog-timer", 0x06, 0x25, USER),
-    ("get-bmc-global-enables", 0x06, 0x2f, USER),
-    ("send-message", 0x06, 0x34, USER),
-    ("get-system-guid", 0x06, 0x37, NO_SESSION),
-    ("get-channel-authentication-capabilities", 0x06, 0x38, NO_SESSION),
-    ("get-session-challenge", 0x06, 0x39, NO_SESSION),
-    ("activate-session", 0x06, 0x3a, NO_SESSION),
-    ("set-session-privilege-level", 0x06, 0x3b, USER),
-    ("close-session", 0x06, 0x3c, 1),
-    ("get-session-info", 0x06, 0x3d, USER),
-    ("get-channel-access", 0x06, 0x41, USER),
-    ("get-channel-info", 0x06, 0x42, USER),
-    ("set-user-access", 0x06, 0x43, ADMINISTRATOR),
-    ("get-user-access", 0x06, 0x44, OPERATOR),
-    ("set-user-name", 0x06, 0x45, ADMINISTRATOR),
-    ("get-user-name", 0x06, 0x46, OPERATOR),
-    ("set-user-password", 0x06, 0x47, ADMINISTRATOR),
-    ("get-channel-cipher-suites", 0x06, 0x54, NO_SESSION),
-    ("get-fru-inventory-area-info", 0x0a, 0x10, USER),
-    ("read-fru-data", 0x0a, 0x11, USER),
-    ("write-fru-data", 0x0a, 0x12, OPERATOR),
-    ("get-sdr-repository-info", 0x0a, 0x20, USER),
-    ("get-sdr-repository-allocation-info", 0x0a, 0x21, USER),
-    ("reserve-sdr-repository", 0x0a, 0x22, USER),
-    ("get-sdr", 0x0a, 0x23, USER),
-    ("get-sel-info", 0x0a, 0x40, USER),
-    ("get-sel-allocation-info", 0x0a, 0x41, USER),
-    ("reserve-sel", 0x0a, 0x42, USER),
-    ("get-sel-entry", 0x0a, 0x43, USER),
-    ("clear-sel", 0x0a, 0x47, OPERATOR),
-    ("get-sel-time", 0x0a, 0x48, USER),
-    ("set-sel-time", 0x0a, 0x49, OPERATOR),
-    ("set-lan-configuration-parameters", 0x0c, 0x01, ADMINISTRATOR),
-    ("get-lan-configuration-parameters", 0x0c, 0x02, OPERATOR),
+/// Name and privilege.
+const TABLE: &[(&str, u8)] = &[
+    ("get-chassis-capabilities", USER),
+    ("get-chassis-status", USER),
+    ("chassis-control", OPERATOR),
+    ("chassis-reset", OPERATOR),
+    ("chassis-identify", OPERATOR),
+    ("set-chassis-capabilities", ADMINISTRATOR),
+    ("set-power-restore-policy", OPERATOR),
+    ("get-system-restart-cause", USER),
+    ("set-system-boot-options", OPERATOR),
+    ("get-system-boot-options", OPERATOR),
+    ("set-power-cycle-interval", ADMINISTRATOR),
+    ("get-poh-counter", USER),
+    ("get-device-sdr-info", USER),
+    ("get-device-sdr", USER),
+    ("reserve-device-sdr-repository", USER),
+    ("get-sensor-reading-factors", USER),
+    ("get-sensor-hysteresis", USER),
+    ("get-sensor-threshold", USER),
+    ("get-sensor-event-enable", USER),
+    ("get-sensor-reading", USER),
+    ("get-sensor-type", USER),
+    ("get-device-id", USER),
+    ("cold-reset", ADMINISTRATOR),
+    ("warm-reset", ADMINISTRATOR),
+    ("get-self-test-results", USER),
+    ("set-acpi-power-state", ADMINISTRATOR),
+    ("get-acpi-power-state", USER),
+    ("get-device-guid", USER),
+    ("reset-watchdog-timer", OPERATOR),
+    ("set-watchdog-timer", OPERATOR),
+    ("get-watchdog-timer", USER),
+    ("get-bmc-global-enables", USER),
+    ("send-message", USER),
+    ("get-system-guid", NO_SESSION),
+    ("get-channel-authentication-capabilities", NO_SESSION),
+    ("get-session-challenge", NO_SESSION),
+    ("activate-session", NO_SESSION),
+    ("set-session-privilege-level", USER),
+    ("close-session", 1),
+    ("get-session-info", USER),
+    ("get-channel-access", USER),
+    ("get-channel-info", USER),
+    ("set-user-access", ADMINISTRATOR),
+    ("get-user-access", OPERATOR),
+    ("set-user-name", ADMINISTRATOR),
+    ("get-user-name", OPERATOR),
+    ("set-user-password", ADMINISTRATOR),
+    ("get-channel-cipher-suites", NO_SESSION),
+    ("get-fru-inventory-area-info", USER),
+    ("read-fru-data", USER),
+    ("write-fru-data", OPERATOR),
+    ("get-sdr-repository-info", USER),
+    ("get-sdr-repository-allocation-info", USER),
+    ("reserve-sdr-repository", USER),
+    ("get-sdr", USER),
+    ("get-sel-info", USER),
+    ("get-sel-allocation-info", USER),
+    ("reserve-sel", USER),
+    ("get-sel-entry", USER),
+    ("clear-sel", OPERATOR),
+    ("get-sel-time", USER),
+    ("set-sel-time", OPERATOR),
+    ("set-lan-configuration-parameters", ADMINISTRATOR),
+    ("get-lan-configuration-parameters", OPERATOR),
 ];
 
 /// The command of that name.
 pub(crate) fn command_by_name(name: &str) -> Option<CommandId> {
-    TABLE.iter().find(|row| row.0 == name).map(|row| CommandId::new(row.1, row.2))
+    numbers(name)
+        .map(|(netfn, cmd)| CommandId::new(netfn, cmd))
+        .filter(|_| command_names().any(|known| known == name))
+}
+
+fn row(id: CommandId) -> Option<&'static (&'static str, u8)> {
+    static IDS: LazyLock<Vec<Option<CommandId>>> =
+        LazyLock::new(|| command_names().map(command_by_name).collect());
+    TABLE.get(IDS.iter().position(|known| *known == Some(id))?)
 }
 
 /// Every name that `device.toml` knows.
@@ -120,7 +131,7 @@ pub(crate) fn command_names() -> impl Iterator<Item = &'static str> + Clone {
 /// The name of a command, or its numbers.
 #[must_use]
 pub(crate) fn command_name(id: CommandId) -> Cow<'static, str> {
-    match TABLE.iter().find(|row| (row.1, row.2) == (id.netfn, id.cmd)) {
+    match row(id) {
         Some(row) => Cow::Borrowed(row.0),
         None => Cow::Owned(format!("netfn {:#04x} cmd {:#04x}", id.netfn, id.cmd)),
     }
@@ -128,6 +139,18 @@ pub(crate) fn command_name(id: CommandId) -> Cow<'static, str> {
 
 /// The privilege a session needs for the command; OEM and unknown commands need a user.
 pub(crate) fn needed_privilege(id: CommandId) -> Privilege {
-    let row = TABLE.iter().find(|row| (row.1, row.2) == (id.netfn, id.cmd));
-    Privilege::from(row.map_or(USER, |row| row.3))
+    Privilege::from(row(id).map_or(USER, |row| row.1))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_name_has_its_numbers() {
+        for name in command_names() {
+            assert_eq!(command_by_name(name).map(command_name).as_deref(), Some(name));
+        }
+        assert_eq!(command_by_name("chassis-control"), Some(CommandId::CHASSIS_CONTROL));
+    }
 }

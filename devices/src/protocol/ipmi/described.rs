@@ -163,27 +163,7 @@ impl Appearance {
 /// A completion code that any command may be answered with, by the name that fault expressions use (IPMI 2.0, table 5-2).
 #[must_use]
 pub(crate) fn completion(name: &str) -> Option<Completion> {
-    Some(match name {
-        "node-busy" => Completion::NODE_BUSY,
-        "invalid-command" => Completion::INVALID_COMMAND,
-        "timeout" => Completion::TIMEOUT,
-        "out-of-space" => Completion::OUT_OF_SPACE,
-        "request-truncated" => Completion::TRUNCATED,
-        "length-invalid" => Completion::LENGTH_INVALID,
-        "out-of-range" => Completion::OUT_OF_RANGE,
-        "not-present" => Completion::NOT_PRESENT,
-        "invalid-field" => Completion::INVALID_FIELD,
-        "no-response" => Completion::NO_RESPONSE,
-        "duplicate-request" => Completion(0xcf),
-        "firmware-update" => Completion::FIRMWARE_UPDATE,
-        "initializing" => Completion(0xd2),
-        "destination-unavailable" => Completion::DESTINATION_UNAVAILABLE,
-        "insufficient-privilege" => Completion::INSUFFICIENT_PRIVILEGE,
-        "not-supported-in-present-state" => Completion::NOT_IN_PRESENT_STATE,
-        "disabled" => Completion::DISABLED,
-        "unspecified" => Completion::UNSPECIFIED,
-        _ => return None,
-    })
+    Completion::NAMED.iter().find(|(known, _)| *known == name).map(|(_, code)| *code)
 }
 
 /// A documented state of a BMC.

@@ -103,6 +103,28 @@ impl Completion {
     /// 0xFF: unspecified error.
     pub const UNSPECIFIED: Self = Self(0xff);
 
+    /// The errors that any command may be answered with, by the names that faults and rules use.
+    pub const NAMED: [(&str, Self); 18] = [
+        ("node-busy", Self::NODE_BUSY),
+        ("invalid-command", Self::INVALID_COMMAND),
+        ("timeout", Self::TIMEOUT),
+        ("out-of-space", Self::OUT_OF_SPACE),
+        ("request-truncated", Self::TRUNCATED),
+        ("length-invalid", Self::LENGTH_INVALID),
+        ("out-of-range", Self::OUT_OF_RANGE),
+        ("not-present", Self::NOT_PRESENT),
+        ("invalid-field", Self::INVALID_FIELD),
+        ("no-response", Self::NO_RESPONSE),
+        ("duplicate-request", Self(0xcf)),
+        ("firmware-update", Self::FIRMWARE_UPDATE),
+        ("initializing", Self(0xd2)),
+        ("destination-unavailable", Self::DESTINATION_UNAVAILABLE),
+        ("insufficient-privilege", Self::INSUFFICIENT_PRIVILEGE),
+        ("not-supported-in-present-state", Self::NOT_IN_PRESENT_STATE),
+        ("disabled", Self::DISABLED),
+        ("unspecified", Self::UNSPECIFIED),
+    ];
+
     /// Whether the command was carried out.
     #[must_use]
     pub fn is_ok(self) -> bool {

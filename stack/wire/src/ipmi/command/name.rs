@@ -9,7 +9,22 @@ use crate::ipmi::message::{Request, Response};
 /// `netfn` may be that of the request or of the answer. Commands of groups and of makers (network
 /// functions 2Ch and above) are numbered by their first data byte or bytes, and so have no names here.
 pub fn name(netfn: u8, command: u8) -> Cow<'static, str> {
-    let table = match netfn & !1 {
+    match table(netfn).iter().find(|(number, _)| *number == command) {
+        Some((_, name)) => Cow::Borrowed(name),
+        None => Cow::Owned(format!("{} cmd 0x{command:02x}", group(netfn))),
+    }
+}
+
+/// Returns the network function and the number of a command whose name is written like `get-chassis-status`.
+#[must_use]
+pub fn numbers(name: &str) -> Option<(u8, u8)> {
+    let name = name.replace('-', " ");
+    let find = |netfn| table(netfn).iter().find(|(_, known)| known.eq_ignore_ascii_case(&name));
+    (0..=u8::MAX).step_by(2).find_map(|netfn| Some((netfn, find(netfn)?.0)))
+}
+
+fn table(netfn: u8) -> Names {
+    match netfn & !1 {
         0x00 => CHASSIS,
         0x02 => BRIDGE,
         0x04 => SENSOR,
@@ -18,10 +33,6 @@ pub fn name(netfn: u8, command: u8) -> Cow<'static, str> {
         0x0a => STORAGE,
         0x0c => TRANSPORT,
         _ => &[],
-    };
-    match table.iter().find(|(number, _)| *number == command) {
-        Some((_, name)) => Cow::Borrowed(name),
-        None => Cow::Owned(format!("{} cmd 0x{command:02x}", group(netfn))),
     }
 }
 
