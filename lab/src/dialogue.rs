@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use fencelab_transcript::{Body, Event, Kind, Map, Mark, Side};
 use fencelab_wire::describe::{PROTOCOLS, describe};
-use fencelab_wire::ipmi::{self, LanMessage};
 use serde_json::Value;
 
 use crate::terminal::harmless;
@@ -76,23 +75,8 @@ fn screen(from: Side, text: &str, extra: &Map) -> Vec<String> {
 
 /// The power that an answer of the device claims, in the protocols known here.
 fn claimed(event: &Event) -> Option<bool> {
-    let Kind::Say { from: Side::Device, body: Body::Object { protocol, value } } = &event.kind else {
-        return None;
-    };
-    if protocol != "ipmi" {
-        return None;
-    }
-    let message: LanMessage = serde_json::from_value(value.clone()).ok()?;
-    let (netfn, command, _) = message.command();
-    match &message.body {
-        // IPMI 2.0 §28.2: Get Chassis Status, bit 0 of the first byte after the completion code.
-        ipmi::Body::Response(response)
-            if netfn.0 == 0x01 && command == 0x01 && response.completion.is_ok() =>
-        {
-            response.data.first().map(|byte| byte & 1 == 1)
-        }
-        _ => None,
-    }
+    let (protocol, value) = crate::protocol::message(event)?;
+    protocol.claim(value).filter(|_| matches!(event.kind, Kind::Say { from: Side::Device, .. }))
 }
 
 fn tell(event: &Event, before: &Map) -> (Option<Side>, String) {

@@ -74,6 +74,11 @@ impl LinkName {
         }
     }
 
+    /// Returns whether an action over this link is clear without the name of a plug.
+    pub(crate) fn has_one_plug(self) -> bool {
+        matches!(self, Self::Ipmi | Self::Redfish | Self::Ribcl)
+    }
+
     /// What such a link carries, as a person counts it.
     pub(crate) fn unit(self) -> &'static str {
         match self {

@@ -14,6 +14,7 @@ mod link;
 mod output;
 mod own_tape;
 mod progress;
+mod protocol;
 mod ready;
 mod report;
 mod signals;

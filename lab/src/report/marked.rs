@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use fencelab_devices::Power;
 use fencelab_suites::{Action, Class, Finding, Told};
-use fencelab_transcript::{Body, Event, Kind, Mark, Side};
+use fencelab_transcript::{Event, Kind, Mark, Side};
 
 use super::offence::{self, Offence};
 use crate::dialogue;
+use crate::protocol::message;
 
 /// What a line has to do with what is wrong.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -60,7 +61,7 @@ pub(crate) fn lines(finding: &Finding) -> Vec<Marked> {
                 side: line.side,
                 text: format!("{:>10.6} {who} {}", line.at.as_secs_f64(), line.text),
                 words: line.text,
-                tells: line.claims.is_some() || !is_ipmi(event),
+                tells: message(event).is_none_or(|(protocol, value)| protocol.may_tell_state(value)),
                 sign: Sign::Plain,
                 offence: None,
                 note: None,
@@ -88,21 +89,8 @@ fn is_end(event: &Event) -> bool {
     matches!(&event.kind, Kind::Mark(mark) if mark.phase == Mark::END)
 }
 
-fn is_ipmi(event: &Event) -> bool {
-    matches!(&event.kind, Kind::Say { body: Body::Object { protocol, .. }, .. } if protocol == "ipmi")
-}
-
-/// Whether an answer has to do with power at all, as far as one event shows it: with IPMI a chassis command (net function 01h).
 fn is_about_power(event: &Event) -> bool {
-    const CHASSIS_RESPONSE: u64 = 1;
-    match &event.kind {
-        Kind::Say { body: Body::Object { protocol, value }, .. } if protocol == "ipmi" => {
-            value.get("netfn").and_then(serde_json::Value::as_u64) == Some(CHASSIS_RESPONSE)
-        }
-        // What sets a session up is not about any plug.
-        Kind::Say { body: Body::Object { protocol, .. }, .. } => protocol != "rmcp+" && protocol != "asf",
-        _ => true,
-    }
+    message(event).is_none_or(|(protocol, value)| protocol.is_about_power(value))
 }
 
 fn is_answer(event: &Event) -> bool {

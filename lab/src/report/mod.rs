@@ -13,7 +13,7 @@ pub(crate) mod junit;
 mod markdown;
 mod marked;
 pub(crate) mod merge;
-mod offence;
+pub(crate) mod offence;
 mod order;
 mod page;
 mod plugs;

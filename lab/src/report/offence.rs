@@ -3,10 +3,6 @@
 use std::ops::Range;
 
 use fencelab_transcript::{Body, Event, Kind};
-use fencelab_wire::ipmi::{self, LanMessage};
-use fencelab_wire::snmp::ber::write::Writer;
-use fencelab_wire::snmp::describe::describe_value;
-use fencelab_wire::snmp::{self, Binding, Pdu, body, name};
 use serde_json::Value;
 
 /// The marked parts of one line.
@@ -30,7 +26,7 @@ pub(crate) struct Bytes {
 }
 
 impl Bytes {
-    fn new(of: &'static str, bytes: &[u8], marked: Range<usize>) -> Self {
+    pub(crate) fn new(of: &'static str, bytes: &[u8], marked: Range<usize>) -> Self {
         let hex: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
         // Three characters for each byte but the last.
         let (from, to) = (marked.start.min(bytes.len()), marked.end.min(bytes.len()));
@@ -53,17 +49,16 @@ pub(crate) fn of(event: &Event, words: &str, plug: Option<&str>) -> Offence {
     let whole = || Offence { words: said(words), bytes: None };
     let Kind::Say { body, .. } = &event.kind else { return whole() };
     match body {
-        Body::Object { protocol, value } if protocol == "ipmi" => of_ipmi(value, words).unwrap_or_else(whole),
-        Body::Object { protocol, value } if protocol == "snmp" => {
-            of_snmp(value, words, plug).unwrap_or_else(whole)
-        }
+        Body::Object { .. } => crate::protocol::message(event)
+            .and_then(|(protocol, value)| protocol.offence(value, words, plug))
+            .unwrap_or_else(whole),
         Body::Hex(_) => Offence { words: from_byte(event, words), bytes: None },
-        Body::Text(_) | Body::Object { .. } => whole(),
+        Body::Text(_) => whole(),
     }
 }
 
 /// The part of a line that is the answer's own: behind the arrow, where there is one.
-fn said(words: &str) -> Range<usize> {
+pub(crate) fn said(words: &str) -> Range<usize> {
     let from = words.find("→ ").map_or(0, |at| at + "→ ".len());
     from..words.len()
 }
@@ -79,75 +74,6 @@ fn from_byte(event: &Event, words: &str) -> Range<usize> {
         }
         None => 0..words.len(),
     }
-}
-
-/// A message of IPMI: the completion code of a refusal, else the first byte of the data, which carries the power of a
-/// chassis (IPMI 2.0 §28.2).
-fn of_ipmi(value: &Value, words: &str) -> Option<Offence> {
-    let message: LanMessage = serde_json::from_value(value.clone()).ok()?;
-    let ipmi::Body::Response(response) = &message.body else { return None };
-    let bytes = message.emit();
-    // Two addresses, a checksum, sequence and command stand before the completion code.
-    const COMPLETION: usize = 6;
-    let at =
-        if response.completion.is_ok() && !response.data.is_empty() { COMPLETION + 1 } else { COMPLETION };
-    let power = ["power on", "power off"].into_iter().find_map(|text| {
-        let from = words.find(text)?;
-        Some(from..from + text.len())
-    });
-    Some(Offence {
-        words: power.unwrap_or_else(|| said(words)),
-        bytes: Some(Bytes::new("the IPMI message", &bytes, at..at + 1)),
-    })
-}
-
-fn of_snmp(value: &Value, words: &str, plug: Option<&str>) -> Option<Offence> {
-    let (snmp::Body::Pdu(pdu), _) = body::from_json(value).ok()? else { return None };
-    if !pdu.error.is_ok() {
-        return Some(Offence { words: said(words), bytes: Some(of_error(&pdu)) });
-    }
-    let binding = about(&pdu, plug)?;
-    let told = format!("{} = ", name::display(&binding.object));
-    let mark = words.find(&told).and_then(|at| {
-        let from = at + told.len();
-        let value = crate::terminal::harmless(&describe_value(&binding.value));
-        words.get(from..)?.starts_with(&value).then(|| from..from + value.len())
-    });
-    Some(Offence { words: mark.unwrap_or_else(|| said(words)), bytes: Some(of_binding(binding)) })
-}
-
-/// The binding that is about a plug: the one whose object ends with the plug's numbers, or the only one.
-fn about<'a>(pdu: &'a Pdu, plug: Option<&str>) -> Option<&'a Binding> {
-    let numbers = |plug: &str| -> Vec<u32> {
-        plug.split(|c: char| !c.is_ascii_digit()).filter_map(|number| number.parse().ok()).collect()
-    };
-    let numbers = plug.map(numbers).filter(|numbers| !numbers.is_empty());
-    let is_it = |binding: &&Binding| {
-        numbers.as_ref().is_some_and(|numbers| binding.object.as_arcs().ends_with(numbers))
-    };
-    pdu.bindings.iter().find(is_it).or_else(|| pdu.bindings.first())
-}
-
-/// An object and its value, the value marked.
-fn of_binding(binding: &Binding) -> Bytes {
-    const SEQUENCE: u8 = 0x30;
-    let mut writer = Writer::with_capacity(64);
-    writer.value(&binding.value);
-    let value = writer.written();
-    writer.object_id(&binding.object);
-    writer.head(SEQUENCE, 0);
-    let bytes = writer.finish();
-    Bytes::new("the object and its value", &bytes, bytes.len() - value..bytes.len())
-}
-
-/// The error's number and the place that it is about.
-fn of_error(pdu: &Pdu) -> Bytes {
-    let mut writer = Writer::with_capacity(8);
-    writer.integer(pdu.index.into());
-    let index = writer.written();
-    writer.integer(pdu.error.0.into());
-    let bytes = writer.finish();
-    Bytes::new("error-status and error-index", &bytes, 0..bytes.len() - index)
 }
 
 #[cfg(test)]

@@ -88,7 +88,7 @@ pub(super) fn report(path: &Path, link: LinkName, summary: &Summary, intent: &In
     if summary.masked > 0 {
         eprintln!("fencelab: {} events contained a secret and are masked completely", summary.masked);
     }
-    let is_one = matches!(link, LinkName::Ipmi | LinkName::Redfish);
+    let is_one = link.has_one_plug();
     if intent.is_unclear(!is_one) {
         let example = if is_one { "--action off" } else { "--action off --plug 3" };
         eprintln!(

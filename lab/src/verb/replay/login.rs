@@ -3,9 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_transcript::redact::PLACEHOLDER;
-use fencelab_transcript::{Body, Bytes, Event, Kind, Side};
-use fencelab_wire::ipmi::rakp::Rakp1;
-use fencelab_wire::ipmi::rmcpplus::PayloadType;
+use fencelab_transcript::{Body, Event, Kind, Side};
 
 use crate::credentials;
 
@@ -62,13 +60,9 @@ fn password() -> String {
 fn user(event: &Event) -> Option<String> {
     match &event.kind {
         Kind::Open(details) => details.get("user")?.as_str().map(String::from),
-        // A BMC that does not know the user opens no session.
-        Kind::Say { from: Side::Agent, body: Body::Object { protocol, value } } if protocol == "rmcp+" => {
-            PayloadType::from_name(value.get("payload")?.as_str()?)
-                .filter(|kind| *kind == PayloadType::Rakp1)?;
-            let data: Bytes = value.get("data")?.as_str()?.parse().ok()?;
-            let message = Rakp1::parse(&data.to_lossy())?;
-            Some(String::from_utf8_lossy(&message.name).into_owned())
+        // A device that does not know the user opens no session.
+        Kind::Say { from: Side::Agent, .. } => {
+            crate::protocol::message(event).and_then(|(protocol, value)| protocol.user(value))
         }
         _ => None,
     }

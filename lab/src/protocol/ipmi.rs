@@ -1,0 +1,77 @@
+//! IPMI.
+
+use fencelab_wire::ipmi::rakp::Rakp1;
+use fencelab_wire::ipmi::rmcpplus::PayloadType;
+use fencelab_wire::ipmi::{self, LanMessage};
+use serde_json::Value;
+
+use super::Messages;
+use crate::report::offence::{Bytes, Offence, said};
+
+const CHASSIS_RESPONSE: u8 = ipmi::NetFn::CHASSIS.0 | 1;
+
+/// Commands and their answers.
+pub(super) struct Commands;
+
+impl Messages for Commands {
+    fn claim(&self, value: &Value) -> Option<bool> {
+        let message: LanMessage = serde_json::from_value(value.clone()).ok()?;
+        let (netfn, command, _) = message.command();
+        match &message.body {
+            // IPMI 2.0 §28.2: Get Chassis Status, bit 0 of the first byte after the completion code.
+            ipmi::Body::Response(response)
+                if netfn.0 == CHASSIS_RESPONSE && command == 0x01 && response.completion.is_ok() =>
+            {
+                response.data.first().map(|byte| byte & 1 == 1)
+            }
+            _ => None,
+        }
+    }
+
+    fn may_tell_state(&self, value: &Value) -> bool {
+        self.claim(value).is_some()
+    }
+
+    fn is_about_power(&self, value: &Value) -> bool {
+        value["netfn"] == CHASSIS_RESPONSE
+    }
+
+    /// Marks the completion code of a refusal, else the first byte of the data, which carries the power of a
+    /// chassis (IPMI 2.0 §28.2).
+    fn offence(&self, value: &Value, words: &str, _: Option<&str>) -> Option<Offence> {
+        let message: LanMessage = serde_json::from_value(value.clone()).ok()?;
+        let ipmi::Body::Response(response) = &message.body else { return None };
+        let bytes = message.emit();
+        // Two addresses, a checksum, sequence and command stand before the completion code.
+        const COMPLETION: usize = 6;
+        let at = if response.completion.is_ok() && !response.data.is_empty() {
+            COMPLETION + 1
+        } else {
+            COMPLETION
+        };
+        let power = ["power on", "power off"].into_iter().find_map(|text| {
+            let from = words.find(text)?;
+            Some(from..from + text.len())
+        });
+        Some(Offence {
+            words: power.unwrap_or_else(|| said(words)),
+            bytes: Some(Bytes::new("the IPMI message", &bytes, at..at + 1)),
+        })
+    }
+}
+
+/// The messages that come before a session.
+pub(super) struct Setup;
+
+impl Messages for Setup {
+    fn is_about_power(&self, _: &Value) -> bool {
+        false
+    }
+
+    fn user(&self, value: &Value) -> Option<String> {
+        PayloadType::from_name(value.get("payload")?.as_str()?).filter(|kind| *kind == PayloadType::Rakp1)?;
+        let data: fencelab_transcript::Bytes = value.get("data")?.as_str()?.parse().ok()?;
+        let message = Rakp1::parse(&data.to_lossy())?;
+        Some(String::from_utf8_lossy(&message.name).into_owned())
+    }
+}

@@ -1,0 +1,47 @@
+//! What reports and messages need to know about the decoded messages of a protocol. A protocol without a row in [`TABLE`] gets the
+//! defaults of [`Messages`].
+
+mod ipmi;
+mod snmp;
+
+use fencelab_transcript::{Body, Event, Kind};
+use serde_json::Value;
+
+use crate::report::offence::Offence;
+
+/// The protocols, by the key that their messages have in a transcript.
+const TABLE: [(&str, &dyn Messages); 4] =
+    [("asf", &ipmi::Setup), ("ipmi", &ipmi::Commands), ("rmcp+", &ipmi::Setup), ("snmp", &snmp::Pdus)];
+
+pub(crate) trait Messages {
+    /// Returns the power that an answer claims, if that is clear without a description of the device.
+    fn claim(&self, _: &Value) -> Option<bool> {
+        None
+    }
+
+    /// Returns whether an answer may tell the state of a plug.
+    fn may_tell_state(&self, _: &Value) -> bool {
+        true
+    }
+
+    /// Returns whether an answer may have to do with power at all.
+    fn is_about_power(&self, _: &Value) -> bool {
+        true
+    }
+
+    /// Returns the part of an answer, and of its line `words`, that is about a plug.
+    fn offence(&self, _: &Value, _words: &str, _plug: Option<&str>) -> Option<Offence> {
+        None
+    }
+
+    /// Returns the user that a request asks a session for.
+    fn user(&self, _: &Value) -> Option<String> {
+        None
+    }
+}
+
+/// Returns the message of an event with its protocol, if the table has that.
+pub(crate) fn message(event: &Event) -> Option<(&'static dyn Messages, &Value)> {
+    let Kind::Say { body: Body::Object { protocol, value }, .. } = &event.kind else { return None };
+    TABLE.iter().find(|(name, _)| name == protocol).map(|(_, messages)| (*messages, value))
+}
