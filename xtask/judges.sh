@@ -36,3 +36,14 @@ login='--user lab --password fencelab'
 grep -q 'FAIL: 0' "$folder/protocol"
 # Passed, warnings, failed, not tested.
 grep -qE '^\| +[0-9]+ +\| +[0-9]+ +\| +0 +\|' "$folder/use-cases"
+
+# No package registry has DMTF's schemas, so they come with the other files that are not ours.
+schemas=${FENCELAB_CAPTURES:-}/redfish/csdl.tar.xz
+if [ -f "$schemas" ]; then
+  tar -C "$folder" -xf "$schemas"
+  # shellcheck disable=SC2086
+  "$bin/rf_service_validator" --rhost https://127.0.0.1:4430 $login --authtype Session --skipschema \
+    --schema_directory "$folder/csdl" --logdir "$folder"
+else
+  echo 'The service validator was not run: FENCELAB_CAPTURES names no folder with redfish/csdl.tar.xz.'
+fi

@@ -9,6 +9,7 @@ use crate::step::{run, workspace_root};
 const PACKAGES: &[(&str, &str)] = &[
     ("python-hpilo", "4.4.3"),
     ("redfish-protocol-validator", "1.3.2"),
+    ("redfish-service-validator", "3.1.8"),
     ("redfish-use-case-checkers", "2.1.1"),
 ];
 

@@ -73,6 +73,8 @@ fn main() -> Result<()> {
     }
     let service = peer::emulate_corpus("generic/redfish", 1)?;
     row(&arguments, &mut table, ("fence_redfish", "Redfish", &web_options(service.address())), 20.0)?;
+    let ilo = peer::emulate_corpus("hpe/ilo2-ribcl", 1)?;
+    row(&arguments, &mut table, ("fence_ilo2", "RIBCL", &web_options(ilo.address())), 20.0)?;
     table.finish(arguments.write)
 }
 

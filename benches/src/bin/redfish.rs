@@ -1,6 +1,6 @@
-//! Redfish GETs a second: ours against OpenStack's sushy-emulator.
+//! Redfish GETs a second: ours against OpenStack's sushy-emulator, and our recorder against mitmproxy.
 
-use std::net::SocketAddr;
+use std::net::{SocketAddr, TcpStream};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use clap::Parser;
 use fencelab_benches::table::Table;
 use fencelab_benches::web::{Caller, gets};
 use fencelab_benches::{median, peer};
-use fencelab_peers::SushyEmulator;
+use fencelab_peers::Server;
 use serde_json::Value;
 
 /// GETs of one system a second, over HTTPS.
@@ -24,7 +24,10 @@ struct Options {
     /// The program of sushy-tools, as `pip install sushy-tools` puts it into a virtual environment.
     #[arg(long, env = "SUSHY_EMULATOR", default_value = "sushy-emulator")]
     sushy: PathBuf,
-    /// Put the table into benches/README.md.
+    /// The program of mitmproxy.
+    #[arg(long, env = "MITMDUMP", default_value = "mitmdump")]
+    mitmdump: PathBuf,
+    /// Put the tables into benches/README.md.
     #[arg(long)]
     write: bool,
 }
@@ -35,7 +38,10 @@ fn main() -> Result<()> {
     let options = Options::parse();
     let time = Duration::from_secs_f64(options.seconds);
     let ours = peer::emulate_corpus("generic/redfish", 1)?;
-    let sushy = SushyEmulator::start(&options.sushy);
+    let sushy = Server::start(
+        &options.sushy,
+        "--fake -i 127.0.0.1 -p {port} --ssl-certificate cert.pem --ssl-key key.pem",
+    );
     let arms = [("sushy-emulator", sushy.address), ("fencelab", ours.address())];
     let mut table = Table::new("redfish", ["service", "clients", "GETs/s", "ratio", "target"]);
     for clients in CLIENTS {
@@ -61,6 +67,42 @@ fn main() -> Result<()> {
                 target,
             ]);
         }
+    }
+    table.finish(options.write).and(overheads(&options, ours.address()))
+}
+
+/// Measures what idle clients and a recording proxy add to a GET.
+fn overheads(options: &Options, service: SocketAddr) -> Result<()> {
+    let mitmproxy = format!(
+        "--mode reverse:https://{service} --listen-host 127.0.0.1 -p {{port}} -k -q -w flows --set confdir=."
+    );
+    let mitmproxy = Server::start(&options.mitmdump, &mitmproxy);
+    let recorder =
+        format!("record --link redfish --device {service} --listen 127.0.0.1:{{port}} -o tape.jsonl");
+    let recorder = Server::start(&peer::program("fencelab")?, &recorder);
+    let arms = [(service, 0), (service, 100), (mitmproxy.address, 0), (recorder.address, 0)];
+    let (target, mut times) = (system(service)?, arms.map(|_| Vec::new()));
+    for _ in 0..options.rounds {
+        for ((address, idle), times) in arms.into_iter().zip(&mut times) {
+            let _idle: Vec<TcpStream> =
+                (0..idle).map(|_| TcpStream::connect(address)).collect::<Result<_, _>>()?;
+            times.push(1e6 / gets(address, &target, 1, Duration::from_secs_f64(options.seconds))?);
+        }
+    }
+    let [direct, crowded, theirs, own] = times.map(median);
+    let mut table = Table::new("redfish-overhead", ["a GET", "takes", "target"]);
+    let rows = [
+        ("direct", direct, String::new()),
+        ("beside 100 idle connections", crowded, table.target("≥ 80 % of the rate", direct >= 0.8 * crowded)),
+        ("through mitmproxy", theirs, String::new()),
+        (
+            "through fencelab record",
+            own,
+            table.target("adds ≤ 1/3 of what mitmproxy adds", 3.0 * (own - direct) <= theirs - direct),
+        ),
+    ];
+    for (name, time, target) in rows {
+        table.row([name.into(), format!("{time:.0} µs"), target]);
     }
     table.finish(options.write)
 }

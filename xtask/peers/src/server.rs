@@ -1,4 +1,4 @@
-//! The `sushy-emulator` of PyPI's sushy-tools: OpenStack's emulated Redfish service.
+//! Programs that listen on a TCP port which they are told.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
-/// A running service with one fake machine, over HTTPS and without a login; it ends with this value.
+/// A running program, which ends with this value.
 #[derive(Debug)]
-pub struct SushyEmulator {
+pub struct Server {
     /// Where it listens on loopback.
     pub address: SocketAddr,
     child: Child,
@@ -19,13 +19,14 @@ pub struct SushyEmulator {
 /// How long a start may take.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-impl SushyEmulator {
-    /// Starts `program`, and waits until it listens.
+impl Server {
+    /// Starts `program`, and waits until it listens. `{port}` in its arguments stands for the port, and its folder has `cert.pem` and
+    /// `key.pem`.
     ///
     /// # Panics
     /// When it does not start, or openssl makes no certificate for it.
     #[must_use]
-    pub fn start(program: &Path) -> Self {
+    pub fn start(program: &Path, arguments: &str) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1 -subj /CN=localhost \
                        -keyout key.pem -out cert.pem";
@@ -35,32 +36,30 @@ impl SushyEmulator {
         let address = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
             .and_then(|socket| socket.local_addr())
             .expect("loopback has a free port");
-        let child = Command::new(program)
-            .args(["--fake", "-i", "127.0.0.1", "--ssl-certificate", "cert.pem", "--ssl-key", "key.pem"])
-            .args(["-p", &address.port().to_string()])
+        // A relative path would be looked for in the new folder.
+        let program = program.canonicalize().unwrap_or_else(|_| program.to_owned());
+        let child = Command::new(&program)
+            .args(arguments.replace("{port}", &address.port().to_string()).split(' '))
             .current_dir(&folder)
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .spawn()
             .unwrap_or_else(|error| {
-                let program = program.display();
-                panic!(
-                    "can't run {program}: {error}; `pip install sushy-tools` in a virtual environment has it"
-                )
+                panic!("can't run {program:?}: {error}; benches/README.md says how to install it")
             });
         let mut service = Self { address, child, _folder: folder };
         let begun = Instant::now();
         while TcpStream::connect(address).is_err() {
-            assert_eq!(service.child.try_wait().expect("its status"), None, "sushy-emulator ended at once");
-            assert!(begun.elapsed() < PATIENCE, "sushy-emulator does not listen at {address}");
+            assert_eq!(service.child.try_wait().expect("its status"), None, "{program:?} ended at once");
+            assert!(begun.elapsed() < PATIENCE, "{program:?} does not listen at {address}");
             std::thread::yield_now();
         }
         service
     }
 }
 
-impl Drop for SushyEmulator {
+impl Drop for Server {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
