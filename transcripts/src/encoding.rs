@@ -20,6 +20,15 @@ pub fn to_utf8(bytes: &[u8]) -> Cow<'_, [u8]> {
     Cow::Owned(text.into_owned().into_bytes())
 }
 
+/// Adds a line feed to each carriage return, if a text has no line feed at all.
+#[must_use]
+pub fn with_line_feeds(text: Cow<'_, [u8]>) -> Cow<'_, [u8]> {
+    if text.contains(&b'\n') {
+        return text;
+    }
+    Cow::Owned(text.split(|byte| *byte == b'\r').collect::<Vec<_>>().join(&b"\r\n"[..]))
+}
+
 /// The text of a file as [`to_utf8`] reads it. What is in UTF-8 is read as it is needed, all else at once.
 ///
 /// # Errors
@@ -61,7 +70,7 @@ pub struct Decoded {
 /// Decodes a text that a person wrote, whatever editor saved it.
 #[must_use]
 pub fn decode(bytes: &[u8]) -> Decoded {
-    match String::from_utf8(to_utf8(bytes).into_owned()) {
+    match String::from_utf8(with_line_feeds(to_utf8(bytes)).into_owned()) {
         Ok(text) => Decoded { text, is_guessed: false },
         Err(error) => {
             let (text, _) = WINDOWS_1252.decode_without_bom_handling(error.as_bytes());
@@ -101,6 +110,10 @@ mod tests {
             assert_eq!(all.unwrap(), text.as_bytes(), "{}", bytes.escape_ascii());
             assert_eq!(decode(&bytes), Decoded { text: text.into(), is_guessed: false });
         }
+        assert_eq!(
+            decode(b"user=a\rpassword=b\r").text.lines().collect::<Vec<_>>(),
+            ["user=a", "password=b"]
+        );
         let latin = b"user=j\xf6rg\n";
         assert_eq!(decode(latin), Decoded { text: text.into(), is_guessed: true });
         assert_eq!(to_utf8(latin), &latin[..], "a device may have said these bytes");

@@ -118,3 +118,20 @@ fn show_tells_the_dialogue_and_no_escape_reaches_the_terminal() {
     assert!(!text.contains('\u{1b}'), "{text}");
     assert!(succeed(fencelab().args(["show", "--color", "always", &name])).contains("\u{1b}[36m"));
 }
+
+#[test]
+fn a_log_is_the_same_with_the_line_ends_of_other_systems() {
+    let folder = tempfile::tempdir().unwrap();
+    let events = |text: &str| {
+        let path = folder.path().join("a.log");
+        std::fs::write(&path, text).unwrap();
+        succeed(fencelab().args(["import", "--link", "ssh"]).arg(path)).split_once('\n').unwrap().1.to_owned()
+    };
+    let agent = "Running command: /usr/bin/ssh pdu\nReceived: pdu>\nSent: status\r\n\nReceived: status\r\nOn\r\npdu>\n";
+    let cast = "{\"version\": 2, \"width\": 80}\n[0.1, \"o\", \"On\"]\n";
+    for text in [agent, cast] {
+        for end in ["\r\n", "\r"] {
+            assert_eq!(events(&text.replace("\r\n", "\n").replace('\n', end)), events(text), "{end:?}");
+        }
+    }
+}

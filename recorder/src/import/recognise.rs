@@ -1,6 +1,6 @@
 //! What a file is, by its bytes.
 
-use fencelab_transcript::encoding::to_utf8;
+use fencelab_transcript::encoding::{to_utf8, with_line_feeds};
 use fencelab_wire::snmp::walk;
 
 use super::{console, frames, har};
@@ -35,7 +35,7 @@ pub fn recognise(bytes: &[u8]) -> Result<Kind, &'static str> {
     if MAGIC.iter().any(|magic| bytes.starts_with(magic)) {
         return Ok(Kind::Capture);
     }
-    let bytes = &*to_utf8(bytes);
+    let bytes = &*with_line_feeds(to_utf8(bytes));
     if har::is_archive(bytes) {
         return Ok(Kind::Archive);
     }

@@ -20,7 +20,7 @@ mod typescript;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use fencelab_transcript::encoding::to_utf8;
+use fencelab_transcript::encoding::{to_utf8, with_line_feeds};
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::turns::Prompts;
 use fencelab_transcript::{DeviceIdentity, Transcript, Whole};
@@ -204,7 +204,11 @@ pub fn import(sources: &Sources<'_>, options: &Options) -> Result<Imported, Impo
     let texts = [Some(sources.file), sources.timing, sources.input]
         .map(|source| source.map_or_else(Default::default, |source| to_utf8(source.bytes)));
     let [file, timing, input] = &texts;
-    let file = Source { bytes: file, ..sources.file };
+    // The formats that are recognised consist of lines. In other files, a carriage return is what the device sent.
+    let in_lines = with_line_feeds(file[..].into());
+    let has_lines =
+        sources.timing.is_none() && in_lines.len() > file.len() && Format::of(&in_lines).is_some();
+    let file = Source { bytes: if has_lines { &in_lines } else { file }, ..sources.file };
     let timing = sources.timing.map(|source| Source { bytes: timing, ..source });
     let input = sources.input.map(|source| Source { bytes: input, ..source });
     let mut warnings = Vec::new();

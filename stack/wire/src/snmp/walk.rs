@@ -98,7 +98,7 @@ fn lines(bytes: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
     let end = if bytes.contains(&b'\n') { b'\n' } else { b'\r' };
     let last_end = bytes.iter().rposition(|byte| *byte == b'\n');
     let has_returns = last_end.is_some_and(|end| bytes.get(..end).is_some_and(|line| line.ends_with(b"\r")))
-        || bytes.split(|byte| *byte == b'\n').any(|line| line.ends_with(b"\r") && is_number(line));
+        || bytes.split(|byte| *byte == b'\n').any(|line| line.ends_with(b"\r") && is_complete(line));
     let bytes = bytes.strip_suffix(&[end]).unwrap_or(bytes);
     let lines = bytes.split(move |byte| *byte == end).enumerate();
     lines.map(move |(place, line)| {
@@ -107,13 +107,19 @@ fn lines(bytes: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
     })
 }
 
-/// Whether an object with a number stands in the line.
-fn is_number(line: &[u8]) -> bool {
-    const BEFORE: [&[u8]; 6] = [b"INTEGER: ", b"Gauge32: ", b"Counter32: ", b"Counter64: ", b"|2|", b"|65|"];
-    let line = line.trim_ascii_end();
-    let digits = line.iter().rev().take_while(|byte| byte.is_ascii_digit()).count();
-    let before = line.get(..line.len() - digits).unwrap_or_default();
-    digits > 0 && BEFORE.iter().any(|end| before.ends_with(end))
+/// Returns whether a line has an object with its whole value, so that a carriage return after it cannot be part of a text.
+fn is_complete(line: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(line.trim_ascii_end());
+    let (object, value) = text.split_once(' ').unwrap_or_default();
+    let is_object =
+        object.contains("::") || [".1.", "1.3.", "iso."].iter().any(|start| object.starts_with(start));
+    let is_whole = match value.split_once('"') {
+        Some((_, quoted)) => quoted.ends_with('"') && !quoted.ends_with("\\\""),
+        None => value
+            .strip_prefix("= ")
+            .map_or(value.parse::<i64>().is_ok(), |value| !value.starts_with("STRING:")),
+    };
+    snmprec::is_record(line) || is_object && is_whole
 }
 
 /// Entries as they come.

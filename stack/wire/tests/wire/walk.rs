@@ -447,6 +447,19 @@ fn value() -> impl Strategy<Value = Value> {
     ]
 }
 
+#[test]
+fn a_file_that_was_continued_on_another_system_has_no_returns_in_its_texts() {
+    let walks = ["OID: .1.3.6", "4200", "STRING: \"b\"", "Hex-STRING: 00 "]
+        .map(|value| format!(".1.3.6.1.0 = STRING: a\r\n.1.3.6.2.0 = {value}\r\n.1.3.6.3.0 = STRING: c\n"));
+    for text in walks.iter().map(String::as_str).chain(["1.3.6.1.0|4|a\r\n1.3.6.2.0|4|c\n"]) {
+        assert_eq!(
+            *at(&fencelab_wire::snmp::walk::read(text.as_bytes()), "1.3.6.1.0"),
+            Value::text("a"),
+            "{text:?}"
+        );
+    }
+}
+
 proptest! {
     #[test]
     fn any_bytes_are_read(bytes in prop::collection::vec(any::<u8>(), 0..400)) {

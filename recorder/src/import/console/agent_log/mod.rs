@@ -54,8 +54,25 @@ pub(super) fn on_terminal(session: &Session) -> Option<Vec<u8>> {
     is_agent_log(&text).then_some(text)
 }
 
+/// Removes the carriage return at the end of each record, if the log was saved with the line ends of Windows.
+fn without_added_returns(bytes: &[u8]) -> Option<Vec<u8>> {
+    let records = records(bytes);
+    let run = records.iter().find(|record| matches!(record.says(bytes), Says::Run(_)))?;
+    lines(&bytes[run.at..]).next().filter(|(_, line)| line.ends_with(b"\r"))?;
+    let (mut text, mut from) = (Vec::with_capacity(bytes.len()), 0);
+    for to in records.iter().map(|record| record.at).chain([bytes.len()]) {
+        text.extend(&bytes[std::mem::replace(&mut from, to)..to]);
+        if text.ends_with(b"\r\n") {
+            text.remove(text.len() - 2);
+        }
+    }
+    Some(text)
+}
+
 /// Reads a log: one session for each command that was run. What is wrong goes to `warnings`, with its place.
 pub(super) fn read(source: Source<'_>, prompts: &Prompts, warnings: &mut Vec<String>) -> Vec<Session> {
+    let restored = without_added_returns(source.bytes);
+    let source = Source { bytes: restored.as_deref().unwrap_or(source.bytes), ..source };
     let records = records(source.bytes);
     if let Some(first) = records.first().filter(|first| first.at > 0) {
         warnings.push(format!(
