@@ -1,4 +1,4 @@
-//! Property cases a second in virtual time, on one core.
+//! Property cases a second in virtual time.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -9,7 +9,7 @@ use fencelab_benches::table::Table;
 use fencelab_devices::corpus;
 use fencelab_suites::{AgentChoice, Plan, Suite, run_plan};
 
-/// Our agents against the devices of the corpus, under drawn faults, by one thread.
+/// Our agents against the devices of the corpus, under drawn faults, on all cores.
 #[derive(Parser)]
 struct Options {
     /// Seconds to draw cases for.
@@ -35,7 +35,6 @@ fn main() -> Result<()> {
     plan.suites = vec![Suite::Properties];
     plan.seed = options.seed;
     plan.budget = Duration::from_secs_f64(options.seconds);
-    // The suite's own lane is one thread; the time it was really given is what this process used of a core.
     let (wall, cpu) = (Instant::now(), cpu_time()?);
     let report = run_plan(&plan, &mut |_| {});
     let (wall, cpu) = (wall.elapsed(), cpu_time()? - cpu);
