@@ -17,9 +17,10 @@ use std::time::Duration;
 
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::bridge::Carried;
+use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::server::{Config, Received, Server, User};
 use fencelab_wire::ipmi::tap::{Credential, Tap};
-use fencelab_wire::ipmi::{AuthType, Body, Completion, LanMessage, Privilege, Request, Response};
+use fencelab_wire::ipmi::{AuthType, Body, Completion, LanMessage, NetFn, Privilege, Request, Response};
 
 use crate::credentials::Credentials;
 use crate::face::control;
@@ -306,7 +307,7 @@ impl Bmc {
         let rule = self.rule(now, spec, Matched::Command(id), Some(request), context);
         // Cold and warm reset (IPMI 2.0 §20.2, §20.3) lose the sessions, which a node has none of; how long the controller is away is
         // a rule's matter.
-        if matches!(id, CommandId { netfn: 0x06, cmd: 0x02 | 0x03 })
+        if matches!((request.netfn, id.cmd), (NetFn::APP, number::COLD_RESET | number::WARM_RESET))
             && self.controller.address == LanMessage::BMC
         {
             outcome.reset = outcome.reset.or(Some(Reset::Sessions));

@@ -2,15 +2,11 @@
 
 use fencelab_transcript::{Event, Side};
 
+use super::commands::CommandId;
 use super::described::{Appearance, IpmiFace};
 use crate::plant::Power;
 use crate::spec::claims::{Answered, Claim, bodies, is_unclear};
 use crate::spec::text::hex;
-
-/// Net function of chassis responses (IPMI 2.0, table 5-1: request 00h, response 01h).
-const CHASSIS_RESPONSE: u64 = 0x01;
-/// Get Chassis Status (IPMI 2.0, 28.2).
-const GET_CHASSIS_STATUS: u64 = 0x01;
 
 /// The claims of a BMC about its own plug, which is the first, and of the nodes behind it about theirs. Answers that it
 /// documents as meaning neither on nor off are claims of nothing, whatever their power bit says.
@@ -37,7 +33,8 @@ pub(crate) fn of(face: &IpmiFace, plugs: &[(String, Power)], dialogue: &[Event])
 /// Bit 0 of the current power state byte of a complete Get Chassis Status answer.
 fn chassis_status(value: &serde_json::Value, unclear: &[&Appearance]) -> Option<Option<Power>> {
     let number = |key: &str| value.get(key).and_then(serde_json::Value::as_u64);
-    if number("netfn")? != CHASSIS_RESPONSE || number("cmd")? != GET_CHASSIS_STATUS {
+    let CommandId { netfn, cmd } = CommandId::CHASSIS_STATUS;
+    if number("netfn")? != u64::from(netfn | 1) || number("cmd")? != u64::from(cmd) {
         return None;
     }
     if number("cc")? != 0 {

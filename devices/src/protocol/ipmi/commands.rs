@@ -3,7 +3,9 @@
 use std::borrow::Cow;
 use std::sync::LazyLock;
 
+use fencelab_wire::ipmi::NetFn;
 use fencelab_wire::ipmi::command::name::numbers;
+use fencelab_wire::ipmi::command::number;
 
 use crate::protocol::ipmi::described::Privilege;
 
@@ -21,19 +23,30 @@ impl CommandId {
         Self { netfn, cmd }
     }
 
+    pub(crate) const fn of(netfn: NetFn, cmd: u8) -> Self {
+        Self::new(netfn.0, cmd)
+    }
+
     /// Whether the wire's session layer answers it before any rule is asked.
     pub(crate) fn is_session_layer(self) -> bool {
-        self.netfn == 0x06 && matches!(self.cmd, 0x38..=0x3d | 0x54)
+        self.netfn == NetFn::APP.0
+            && matches!(
+                self.cmd,
+                number::GET_CHANNEL_AUTHENTICATION_CAPABILITIES
+                    ..=number::GET_SESSION_INFO | number::GET_CHANNEL_CIPHER_SUITES
+            )
     }
 
     /// Get Chassis Status (§28.2).
-    pub const CHASSIS_STATUS: Self = Self::new(0x00, 0x01);
+    pub const CHASSIS_STATUS: Self = Self::of(NetFn::CHASSIS, number::GET_CHASSIS_STATUS);
     /// Chassis Control (§28.3).
-    pub const CHASSIS_CONTROL: Self = Self::new(0x00, 0x02);
+    pub const CHASSIS_CONTROL: Self = Self::of(NetFn::CHASSIS, number::CHASSIS_CONTROL);
+    /// Get System GUID (§22.14).
+    pub const SYSTEM_GUID: Self = Self::of(NetFn::APP, number::GET_SYSTEM_GUID);
     /// Send Message (§22.7).
-    pub const SEND_MESSAGE: Self = Self::new(0x06, 0x34);
+    pub const SEND_MESSAGE: Self = Self::of(NetFn::APP, number::SEND_MESSAGE);
     /// Get ACPI Power State (§20.7).
-    pub const ACPI_POWER_STATE: Self = Self::new(0x06, 0x07);
+    pub const ACPI_POWER_STATE: Self = Self::of(NetFn::APP, number::GET_ACPI_POWER_STATE);
 }
 
 /// Commands that need less than a session's privilege: [`NO_SESSION`] outside any.

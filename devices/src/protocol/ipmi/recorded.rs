@@ -3,6 +3,8 @@
 use std::collections::HashMap;
 
 use fencelab_transcript::{Body, Kind, Side, Transcript};
+use fencelab_wire::ipmi::NetFn;
+use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::{LanMessage, Request, Response};
 
 use crate::protocol::ipmi::commands::CommandId;
@@ -75,9 +77,9 @@ impl Recorded {
 /// A reservation is another number each time (IPMI 2.0 §33.11, §31.4); it says nothing about what is asked.
 fn without_reservation(id: CommandId, mut data: Vec<u8>) -> Vec<u8> {
     const RESERVED: [CommandId; 3] = [
-        CommandId { netfn: 0x04, cmd: 0x21 },
-        CommandId { netfn: 0x0a, cmd: 0x23 },
-        CommandId { netfn: 0x0a, cmd: 0x43 },
+        CommandId::of(NetFn::SENSOR, number::GET_DEVICE_SDR),
+        CommandId::of(NetFn::STORAGE, number::GET_SDR),
+        CommandId::of(NetFn::STORAGE, number::GET_SEL_ENTRY),
     ];
     if RESERVED.contains(&id) {
         data.iter_mut().take(2).for_each(|byte| *byte = 0);

@@ -3,6 +3,8 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use fencelab_link::Target;
+use fencelab_wire::ipmi::command::chassis::{Control, PowerState as Bits};
+use fencelab_wire::ipmi::command::number::{CHASSIS_CONTROL, GET_CHASSIS_STATUS};
 use fencelab_wire::ipmi::{Completion, NetFn, Request, Response};
 
 use super::{exchange::Session, refusal::is_busy, settings::Settings};
@@ -90,13 +92,13 @@ impl Device {
 
     /// Chassis Control (IPMI 2.0 §28.3).
     fn control(&mut self, context: &mut Context<'_>, plug: &str, control: Control) -> Result<(), Failure> {
-        let request = Request::new(NetFn::CHASSIS, CHASSIS_CONTROL, [control as u8]);
+        let request = Request::new(NetFn::CHASSIS, CHASSIS_CONTROL, [u8::from(control)]);
         let response = self.ask(context, plug, &request)?;
         let completion = response.completion;
         if completion.is_ok() {
             return Ok(());
         }
-        let what = control.name();
+        let what = control.to_string();
         let seen = match completion {
             Completion::NOT_IN_PRESENT_STATE => {
                 format!("the bmc refuses {what} in the present state of the server: {completion}")
@@ -156,37 +158,6 @@ impl Fence for Device {
     }
 }
 
-/// Chassis commands (IPMI 2.0 appendix G).
-const GET_CHASSIS_STATUS: u8 = 0x01;
-const CHASSIS_CONTROL: u8 = 0x02;
-
-/// What Chassis Control can be asked for (IPMI 2.0 §28.3).
-#[derive(Clone, Copy)]
-enum Control {
-    PowerDown = 0,
-    PowerUp = 1,
-    PowerCycle = 2,
-    Diagnostic = 4,
-}
-
-impl Control {
-    fn name(self) -> &'static str {
-        match self {
-            Self::PowerDown => "power down",
-            Self::PowerUp => "power up",
-            Self::PowerCycle => "a power cycle",
-            Self::Diagnostic => "a diagnostic interrupt",
-        }
-    }
-}
-
-/// Bits of the current power state (IPMI 2.0 §28.2, byte 2 of the answer).
-const POWER_ON: u8 = 0x01;
-const POWER_OVERLOAD: u8 = 0x02;
-const POWER_INTERLOCK: u8 = 0x04;
-const POWER_FAULT: u8 = 0x08;
-const POWER_CONTROL_FAULT: u8 = 0x10;
-
 /// The answer to Get Chassis Status has at least so many bytes after the completion code.
 const STATUS_LENGTH_MIN: usize = 3;
 
@@ -203,19 +174,19 @@ fn read_status(response: &Response) -> (PowerState, Option<String>) {
         ));
     };
     let names = [
-        (POWER_OVERLOAD, "power overload"),
-        (POWER_INTERLOCK, "interlock active"),
-        (POWER_FAULT, "power fault"),
-        (POWER_CONTROL_FAULT, "power control fault"),
+        (Bits::OVERLOAD, "power overload"),
+        (Bits::INTERLOCK, "interlock active"),
+        (Bits::FAULT, "power fault"),
+        (Bits::CONTROL_FAULT, "power control fault"),
     ];
     let faults: Vec<&str> =
         names.into_iter().filter(|(bit, _)| power & bit != 0).map(|(_, name)| name).collect();
     let note = (!faults.is_empty()).then(|| format!("the bmc reports {}", faults.join(", ")));
-    if power & POWER_ON != 0 {
+    if power & Bits::ON != 0 {
         return (PowerState::On, note);
     }
     // A BMC that reports a fault of the power, or of its own control over it, does not vouch for "off".
-    if power & (POWER_FAULT | POWER_CONTROL_FAULT) != 0 {
+    if power & (Bits::FAULT | Bits::CONTROL_FAULT) != 0 {
         return unknown(format!(
             "the bmc says off, but with {}, so its word is not enough",
             faults.join(" and ")

@@ -1,7 +1,7 @@
 //! What a BMC's refusal means for the next attempt.
 
 use fencelab_wire::ipmi::{
-    Completion, NetFn, Response, bridge::SEND_MESSAGE, client::Refused, command::completion::meaning,
+    Completion, NetFn, Response, client::Refused, command::completion::meaning, command::number::SEND_MESSAGE,
 };
 
 use crate::failure::{Failure, Step};

@@ -2,9 +2,7 @@
 //! The BMC first confirms that it has passed the request on; the answer of the other controller follows in a message of its own.
 
 use super::{Body, Completion, LanMessage, NetFn, Request};
-
-/// Send Message (network function App).
-pub const SEND_MESSAGE: u8 = 0x34;
+use crate::ipmi::command::number::SEND_MESSAGE;
 
 /// The channel of the primary IPMB (IPMI 2.0 table 6-1).
 pub const PRIMARY_IPMB: u8 = 0;

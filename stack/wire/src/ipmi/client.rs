@@ -13,6 +13,7 @@ pub use refused::Refused;
 use super::bridge::{Carried, PRIMARY_IPMB};
 use super::cipher_suite::Suite;
 use super::command::completion::meaning;
+use super::command::number as cmd;
 use super::rakp::Exchange;
 use super::{AuthType, Body, Completion, LanMessage, NetFn, Privilege, Request, Response, rmcp, session};
 use crate::Secret;
@@ -84,16 +85,6 @@ pub enum Progress {
     Ignored,
     /// The BMC has confirmed the close.
     Closed,
-}
-
-/// The commands that set a session up (network function App).
-mod cmd {
-    pub(super) const CHANNEL_AUTHENTICATION_CAPABILITIES: u8 = 0x38;
-    pub(super) const SESSION_CHALLENGE: u8 = 0x39;
-    pub(super) const ACTIVATE_SESSION: u8 = 0x3a;
-    pub(super) const SET_SESSION_PRIVILEGE: u8 = 0x3b;
-    pub(super) const CLOSE_SESSION: u8 = 0x3c;
-    pub(super) const CHANNEL_CIPHER_SUITES: u8 = 0x54;
 }
 
 /// How far a session has come, and what is needed to take the next answer.
@@ -179,7 +170,7 @@ impl Client {
         // BMCs of IPMI v1.5 do not know the bit that asks for the v2.0 part.
         let channel = if matches!(self.config.interface, Interface::LanPlus { .. }) { 0x8e } else { 0x0e };
         let privilege = u8::from(self.config.privilege);
-        self.ask_outside(cmd::CHANNEL_AUTHENTICATION_CAPABILITIES, vec![channel, privilege])
+        self.ask_outside(cmd::GET_CHANNEL_AUTHENTICATION_CAPABILITIES, vec![channel, privilege])
     }
 
     /// Takes one datagram: any bytes, never a panic.
@@ -212,7 +203,7 @@ impl Client {
     /// Empty before the session is open.
     ///
     /// With a [`Config::target`] the answer is that of the other controller, or the BMC's refusal to pass the request on, which
-    /// is an answer to [`SEND_MESSAGE`](super::bridge::SEND_MESSAGE).
+    /// is an answer to [`SEND_MESSAGE`](super::command::number::SEND_MESSAGE).
     pub fn request(&mut self, request: &Request, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
         if !self.is_established() {
             return Vec::new();
@@ -346,7 +337,9 @@ impl Client {
         }
         let level = u8::from(self.config.privilege);
         self.state = State::SetPrivilege;
-        Progress::Send(self.ask_inside(Request::new(NetFn::APP, cmd::SET_SESSION_PRIVILEGE, [level]), random))
+        Progress::Send(
+            self.ask_inside(Request::new(NetFn::APP, cmd::SET_SESSION_PRIVILEGE_LEVEL, [level]), random),
+        )
     }
 
     /// The response, if the message answers what was asked last.
@@ -438,7 +431,7 @@ impl Client {
     fn level_set(&self, response: &Response) -> Result<(), Refused> {
         let (step, completion) = ("set session privilege level", response.completion);
         if completion != Completion::OK {
-            let meaning = meaning(NetFn::APP, cmd::SET_SESSION_PRIVILEGE, completion);
+            let meaning = meaning(NetFn::APP, cmd::SET_SESSION_PRIVILEGE_LEVEL, completion);
             return Err(Refused::Completion { step, completion, meaning });
         }
         let &[level, ..] = response.data.as_slice() else {

@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-use super::bridge::{Carried, SEND_MESSAGE};
+use super::bridge::Carried;
+use super::command::number::SEND_MESSAGE;
 use super::command::{self, Malformed, Told, completion};
 use super::message::{Body, LanMessage, Request, Response};
 use super::open_session;

@@ -11,6 +11,7 @@ mod v20;
 pub use config::{Config, LevelRefused, RepeatedRakp1, User};
 
 use super::{Body, LanMessage, NetFn, Privilege, Request, Response, asf, rmcp, rmcpplus, session};
+use crate::ipmi::command::number::GET_SYSTEM_GUID;
 use session_commands::Outcome;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -253,6 +254,3 @@ impl Server {
         }
     }
 }
-
-/// Get System GUID, the one other command that is allowed outside a session (IPMI 2.0 §22.14).
-const GET_SYSTEM_GUID: u8 = 0x37;

@@ -8,6 +8,7 @@ mod watched;
 
 use super::{LanMessage, NetFn, asf, rmcp, rmcpplus, session};
 use crate::Secret;
+use crate::ipmi::command::number::{ACTIVATE_SESSION, CLOSE_SESSION};
 use crate::tap::{self, Direction, Seen};
 use watched::Watched;
 
@@ -51,10 +52,6 @@ impl tap::Tap for Tap {
 const SESSIONS_MAX: usize = 256;
 /// Unanswered challenges that are kept in mind.
 const CHALLENGES_MAX: usize = 32;
-/// Activate Session.
-const ACTIVATE_SESSION: u8 = 0x3a;
-/// Close Session.
-const CLOSE_SESSION: u8 = 0x3c;
 
 impl Tap {
     /// Knows these logins.

@@ -1,20 +1,21 @@
 //! App and transport commands (IPMI 2.0 §20, §22, §23, §27) as far as clients ask for them.
 
 use fencelab_wire::ipmi::Completion;
+use fencelab_wire::ipmi::command::number;
 
 use crate::protocol::ipmi::bmc::builtin::{Answer, Asked, Memory};
 
 /// `None`: not a command that is known here.
 pub(super) fn answer(asked: &Asked<'_>, memory: &mut Memory) -> Option<Answer> {
     Some(match asked.id.cmd {
-        0x01 => Ok(device_id(asked)),
+        number::GET_DEVICE_ID => Ok(device_id(asked)),
         // Cold and warm reset: acknowledged; what they do to sessions is a rule's matter.
-        0x02 | 0x03 => Ok(Vec::new()),
+        number::COLD_RESET | number::WARM_RESET => Ok(Vec::new()),
         // Get Self Test Results: no error (table 20-4).
-        0x04 => Ok(vec![0x55, 0x00]),
-        0x08 | 0x37 => Ok(memory.guid.to_vec()),
-        0x22 => Ok(Vec::new()),
-        0x24 => match asked.data.first_chunk::<6>() {
+        number::GET_SELF_TEST_RESULTS => Ok(vec![0x55, 0x00]),
+        number::GET_DEVICE_GUID | number::GET_SYSTEM_GUID => Ok(memory.guid.to_vec()),
+        number::RESET_WATCHDOG_TIMER => Ok(Vec::new()),
+        number::SET_WATCHDOG_TIMER => match asked.data.first_chunk::<6>() {
             Some(timer) => {
                 memory.watchdog = *timer;
                 Ok(Vec::new())
@@ -22,18 +23,20 @@ pub(super) fn answer(asked: &Asked<'_>, memory: &mut Memory) -> Option<Answer> {
             None => Err(Completion::LENGTH_INVALID),
         },
         // Get Watchdog Timer: as set; the countdown stands still.
-        0x25 => {
+        number::GET_WATCHDOG_TIMER => {
             let [.., low, high] = memory.watchdog;
             Ok([&memory.watchdog[..], &[low, high]].concat())
         }
         // Get BMC Global Enables: SEL logging on.
-        0x2f => Ok(vec![0x08]),
+        number::GET_BMC_GLOBAL_ENABLES => Ok(vec![0x08]),
         // Get Channel Access: always available, user and per-message authentication on; privilege limit.
-        0x41 => channel(asked, |face| vec![0x02, u8::from(face.privilege_limit)]),
+        number::GET_CHANNEL_ACCESS => channel(asked, |face| vec![0x02, u8::from(face.privilege_limit)]),
         // Get Channel Info: IPMB over LAN, 802.3, multi-session, IPMI's vendor id (table 22-24).
-        0x42 => channel(asked, |_| vec![0x01, 0x04, 0x01, 0x80, 0xf2, 0x1b, 0x00, 0x00, 0x00]),
-        0x44 => user_access(asked),
-        0x46 => user_name(asked),
+        number::GET_CHANNEL_INFO => {
+            channel(asked, |_| vec![0x01, 0x04, 0x01, 0x80, 0xf2, 0x1b, 0x00, 0x00, 0x00])
+        }
+        number::GET_USER_ACCESS => user_access(asked),
+        number::GET_USER_NAME => user_name(asked),
         _ => return None,
     })
 }
@@ -61,7 +64,7 @@ fn channel(
         None => Err(Completion::LENGTH_INVALID),
         Some(0x01 | 0x0e) => {
             let mut data = answer(asked.face);
-            if asked.id.cmd == 0x42
+            if asked.id.cmd == number::GET_CHANNEL_INFO
                 && let Some(number) = data.first_mut()
             {
                 *number = 0x01;
@@ -105,7 +108,7 @@ fn user_name(asked: &Asked<'_>) -> Answer {
 
 /// Get LAN Configuration Parameters (§23.2), the few that clients print. Set is refused: nothing is configured here.
 pub(super) fn transport(asked: &Asked<'_>) -> Option<Answer> {
-    if asked.id.cmd != 0x02 {
+    if asked.id.cmd != number::GET_LAN_CONFIGURATION_PARAMETERS {
         return None;
     }
     let Some(parameter) = asked.data.get(1) else { return Some(Err(Completion::LENGTH_INVALID)) };

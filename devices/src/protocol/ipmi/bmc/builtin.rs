@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fencelab_wire::ipmi::{Completion, Request, Response};
+use fencelab_wire::ipmi::{Completion, NetFn, Request, Response};
 
 use crate::face::Context;
 use crate::plant::Command;
@@ -78,19 +78,20 @@ impl Bmc {
         let recorded = face.recorded.answer(request);
         let mut command = None;
         // Handlers that carry state win over the record, and build on it where they can.
-        let answer = match id.netfn {
-            0x00 => match chassis::answer(&asked, memory, context, &mut command, recorded.as_ref()) {
+        let answer = match request.netfn {
+            NetFn::CHASSIS => match chassis::answer(&asked, memory, context, &mut command, recorded.as_ref())
+            {
                 Some(answer) => answer,
                 None => return (recorded.unwrap_or_else(|| invalid(request)), None),
             },
-            0x06 if id == CommandId::ACPI_POWER_STATE => chassis::acpi(context.plant, plug),
+            NetFn::APP if id == CommandId::ACPI_POWER_STATE => chassis::acpi(context.plant, plug),
             _ => match recorded {
                 Some(recorded) => return (recorded, None),
                 None => {
-                    let answer = match id.netfn {
-                        0x06 => app::answer(&asked, memory),
-                        0x04 | 0x0a => storage::answer(&asked, memory, context.plant),
-                        0x0c => app::transport(&asked),
+                    let answer = match request.netfn {
+                        NetFn::APP => app::answer(&asked, memory),
+                        NetFn::SENSOR | NetFn::STORAGE => storage::answer(&asked, memory, context.plant),
+                        NetFn::TRANSPORT => app::transport(&asked),
                         _ => None,
                     };
                     answer.unwrap_or(Err(Completion::INVALID_COMMAND))

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use fencelab_wire::ipmi::command::{chassis::PowerState, number};
 use fencelab_wire::ipmi::{Completion, Response};
 
 use crate::face::Context;
@@ -10,8 +11,6 @@ use crate::protocol::ipmi::bmc::builtin::{Answer, Asked, Memory};
 use crate::protocol::ipmi::bmc::op;
 use crate::protocol::ipmi::commands::CommandId;
 
-/// Table 28-3, byte 2 bit 0.
-const POWER_ON: u8 = 0x01;
 /// Table 28-3, byte 2 bits 6:5.
 const POLICY: u8 = 0x60;
 
@@ -26,9 +25,9 @@ pub(super) fn answer(
     let data = asked.data;
     Some(match asked.id.cmd {
         // Get Chassis Capabilities: nothing special, all devices at the BMC's address.
-        0x00 if recorded.is_none() => Ok(vec![0x00, 0x20, 0x20, 0x20, 0x20]),
-        0x01 => status(asked, memory, context.plant, recorded),
-        0x02 => {
+        number::GET_CHASSIS_CAPABILITIES if recorded.is_none() => Ok(vec![0x00, 0x20, 0x20, 0x20, 0x20]),
+        number::GET_CHASSIS_STATUS => status(asked, memory, context.plant, recorded),
+        number::CHASSIS_CONTROL => {
             let asked_for = op::control(data);
             let off = power(context.plant, asked.plug) == Power::Off;
             match asked_for {
@@ -46,12 +45,12 @@ pub(super) fn answer(
                 }
             }
         }
-        0x03 => {
+        number::CHASSIS_RESET => {
             *command = Some(Command::Reset);
             Ok(Vec::new())
         }
-        0x04 => identify(asked, memory),
-        0x06 => match data.first() {
+        number::CHASSIS_IDENTIFY => identify(asked, memory),
+        number::SET_POWER_RESTORE_POLICY => match data.first() {
             None => Err(Completion::LENGTH_INVALID),
             Some(policy) => {
                 if policy & 0x07 < 3 {
@@ -62,13 +61,13 @@ pub(super) fn answer(
             }
         },
         // What was recorded holds until something has changed it.
-        0x07 if recorded.is_some() && memory.restart_cause == 0 => return None,
-        0x07 => Ok(vec![memory.restart_cause, 0x01]),
-        0x08 => set_boot_options(data, memory),
-        0x09 if recorded.is_some() && !is_set(data, memory) => return None,
-        0x09 => boot_options(data, memory),
+        number::GET_SYSTEM_RESTART_CAUSE if recorded.is_some() && memory.restart_cause == 0 => return None,
+        number::GET_SYSTEM_RESTART_CAUSE => Ok(vec![memory.restart_cause, 0x01]),
+        number::SET_SYSTEM_BOOT_OPTIONS => set_boot_options(data, memory),
+        number::GET_SYSTEM_BOOT_OPTIONS if recorded.is_some() && !is_set(data, memory) => return None,
+        number::GET_SYSTEM_BOOT_OPTIONS => boot_options(data, memory),
         // POH counter: an hour a count, from the run's own time.
-        0x0f if recorded.is_none() => {
+        number::GET_POH_COUNTER if recorded.is_none() => {
             let hours = u32::try_from(asked.now.as_secs() / 3600).unwrap_or(u32::MAX);
             Ok([&[60][..], &hours.to_le_bytes()].concat())
         }
@@ -102,7 +101,7 @@ fn status(asked: &Asked<'_>, memory: &Memory, plant: &Plant, recorded: Option<&R
 
 fn set_bit(data: &mut [u8], power: Power) {
     if let Some(byte) = data.first_mut() {
-        *byte = (*byte & !POWER_ON) | u8::from(power == Power::On);
+        *byte = (*byte & !PowerState::ON) | u8::from(power == Power::On);
     }
 }
 

@@ -2,6 +2,7 @@
 
 use fencelab_wire::ipmi::Request;
 use fencelab_wire::ipmi::bridge::innermost;
+use fencelab_wire::ipmi::command::chassis::Control;
 use fencelab_wire::ipmi::server::Received;
 
 use crate::fault::Op;
@@ -17,7 +18,7 @@ pub(crate) fn of(request: &Request) -> Op {
     match id {
         CommandId::CHASSIS_STATUS | CommandId::ACPI_POWER_STATE => Op::Status,
         CommandId::CHASSIS_CONTROL => control(&request.data).map_or(Op::Control, Op::Command),
-        CommandId { netfn: 0x06, cmd: 0x37..=0x3d | 0x54 } => Op::Session,
+        _ if id.is_session_layer() || id == CommandId::SYSTEM_GUID => Op::Session,
         _ => Op::Other,
     }
 }
@@ -33,13 +34,13 @@ pub(crate) fn of_received(received: &Received) -> Op {
 
 /// What Chassis Control is told (IPMI 2.0 table 28-4, bits 3:0).
 pub(super) fn control(data: &[u8]) -> Option<Command> {
-    match data.first()? & 0x0f {
-        0 => Some(Command::Off),
-        1 => Some(Command::On),
-        2 => Some(Command::Cycle),
-        3 => Some(Command::Reset),
-        4 => Some(Command::Nmi),
-        5 => Some(Command::SoftOff),
+    match Control::from(data.first()? & 0x0f) {
+        Control::PowerDown => Some(Command::Off),
+        Control::PowerUp => Some(Command::On),
+        Control::PowerCycle => Some(Command::Cycle),
+        Control::HardReset => Some(Command::Reset),
+        Control::Diagnostic => Some(Command::Nmi),
+        Control::SoftShutdown => Some(Command::SoftOff),
         _ => None,
     }
 }

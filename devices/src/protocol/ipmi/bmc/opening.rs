@@ -1,5 +1,6 @@
 //! A session being opened, recognised before the sessions' own machinery sees it, so that rules and faults can refuse it.
 
+use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::rmcpplus::{self, PayloadType, status};
 use fencelab_wire::ipmi::{Body, Completion, LanMessage, NetFn, open_session, rmcp, session};
 
@@ -29,7 +30,7 @@ impl Opening {
         }
         let message = LanMessage::parse(session::Packet::parse(body)?.payload).ok()?;
         let (netfn, command, _) = message.command();
-        (netfn == NetFn::APP && command == 0x3a).then_some(Self::Activate(message))
+        (netfn == NetFn::APP && command == number::ACTIVATE_SESSION).then_some(Self::Activate(message))
     }
 
     /// The datagram that refuses it, with this code or, by default, for lack of resources.
@@ -61,7 +62,9 @@ impl Opening {
 /// Puts the OEM id and auxiliary byte into the answer to Get Channel Authentication Capabilities (IPMI 2.0 table 22-15,
 /// bytes 6 to 9), which the sessions leave zero. Any other datagram stays as it is.
 pub(crate) fn with_oem(datagram: Vec<u8>, asked: Option<CommandId>, (id, aux): (u32, u8)) -> Vec<u8> {
-    if (id, aux) == (0, 0) || asked != Some(CommandId { netfn: 0x06, cmd: 0x38 }) {
+    if (id, aux) == (0, 0)
+        || asked != Some(CommandId::of(NetFn::APP, number::GET_CHANNEL_AUTHENTICATION_CAPABILITIES))
+    {
         return datagram;
     }
     changed(&datagram, id, aux).unwrap_or(datagram)

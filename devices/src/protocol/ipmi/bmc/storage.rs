@@ -2,6 +2,8 @@
 //! The SEL is the plant's timeline: one event of the power unit for each change.
 
 use fencelab_wire::ipmi::Completion;
+use fencelab_wire::ipmi::NetFn;
+use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::sdr::Repository;
 
 use crate::plant::{Plant, Power};
@@ -13,12 +15,12 @@ const SEL_LIMIT: usize = 512;
 
 /// `None`: not a command that is known here.
 pub(super) fn answer(asked: &Asked<'_>, memory: &mut Memory, plant: &Plant) -> Option<Answer> {
-    if asked.id.netfn == 0x04 {
+    if asked.id.netfn == NetFn::SENSOR.0 {
         return sensor(asked);
     }
     let data = asked.data;
     Some(match asked.id.cmd {
-        0x10 => match data.first() {
+        number::GET_FRU_INVENTORY_AREA_INFO => match data.first() {
             Some(0) => {
                 let [low, high] = length(asked.face.fru.len());
                 // Accessed by bytes.
@@ -27,27 +29,27 @@ pub(super) fn answer(asked: &Asked<'_>, memory: &mut Memory, plant: &Plant) -> O
             Some(_) => Err(Completion::NOT_PRESENT),
             None => Err(Completion::LENGTH_INVALID),
         },
-        0x11 => read_fru(data, &asked.face.fru),
+        number::READ_FRU_DATA => read_fru(data, &asked.face.fru),
         // SDR repository: version 51h, no free space, non-modal (§33.9).
-        0x20 => {
+        number::GET_SDR_REPOSITORY_INFO => {
             let [low, high] = length(asked.face.sdr.records().len());
             Ok([&[0x51, low, high, 0, 0][..], &[0; 8], &[0x02]].concat())
         }
-        0x22 | 0x42 => {
+        number::RESERVE_SDR_REPOSITORY | number::RESERVE_SEL => {
             memory.reservation = memory.reservation.checked_add(1).unwrap_or(1);
             Ok(memory.reservation.to_le_bytes().to_vec())
         }
-        0x23 => read_record(data, &asked.face.sdr, memory),
+        number::GET_SDR => read_record(data, &asked.face.sdr, memory),
         // SEL info (§31.2): version 51h, entries, free space, times, reserve and no overflow.
-        0x40 => {
+        number::GET_SEL_INFO => {
             let entries = sel(memory, plant, asked.plug).records().len();
             let [low, high] = length(entries);
             let free = length((SEL_LIMIT - entries.min(SEL_LIMIT)) * 16);
             let added = sel_time(memory, plant.timeline().last().map_or(0, |change| change.at.as_secs()));
             Ok([&[0x51, low, high, free[0], free[1]][..], &added.to_le_bytes(), &[0xff; 4], &[0x02]].concat())
         }
-        0x43 => read_record(data, &sel(memory, plant, asked.plug), memory),
-        0x47 => {
+        number::GET_SEL_ENTRY => read_record(data, &sel(memory, plant, asked.plug), memory),
+        number::CLEAR_SEL => {
             // §31.9: reservation, "CLR", AAh initiates; the answer is "erasure completed".
             if data.get(2..5) != Some(b"CLR") {
                 return Some(Err(Completion::INVALID_FIELD));
@@ -57,8 +59,8 @@ pub(super) fn answer(asked: &Asked<'_>, memory: &mut Memory, plant: &Plant) -> O
             }
             Ok(vec![0x01])
         }
-        0x48 => Ok(sel_time(memory, asked.now.as_secs()).to_le_bytes().to_vec()),
-        0x49 => match data.first_chunk::<4>() {
+        number::GET_SEL_TIME => Ok(sel_time(memory, asked.now.as_secs()).to_le_bytes().to_vec()),
+        number::SET_SEL_TIME => match data.first_chunk::<4>() {
             Some(time) => {
                 let now = u32::try_from(asked.now.as_secs()).unwrap_or(u32::MAX);
                 memory.sel_clock = u32::from_le_bytes(*time).wrapping_sub(now);
@@ -131,14 +133,14 @@ fn sensor(asked: &Asked<'_>) -> Option<Answer> {
     };
     let [noncritical, critical, nonrecoverable] = inventory::UPPER;
     Some(match asked.id.cmd {
-        0x23 => known(vec![0, 1, 0, 0, 0, 0, 0]),
-        0x25 => known(vec![2, 2]),
+        number::GET_SENSOR_READING_FACTORS => known(vec![0, 1, 0, 0, 0, 0, 0]),
+        number::GET_SENSOR_HYSTERESIS => known(vec![2, 2]),
         // Upper thresholds readable (table 35-9).
-        0x27 => known(vec![0x38, 0, 0, 0, noncritical, critical, nonrecoverable]),
-        0x29 => known(vec![0xc0, 0, 0, 0, 0]),
+        number::GET_SENSOR_THRESHOLD => known(vec![0x38, 0, 0, 0, noncritical, critical, nonrecoverable]),
+        number::GET_SENSOR_EVENT_ENABLE => known(vec![0xc0, 0, 0, 0, 0]),
         // Scanning and events on, no threshold passed.
-        0x2d => known(vec![inventory::READING, 0xc0, 0xc0]),
-        0x2f => known(vec![0x01, 0x01]),
+        number::GET_SENSOR_READING => known(vec![inventory::READING, 0xc0, 0xc0]),
+        number::GET_SENSOR_TYPE => known(vec![0x01, 0x01]),
         _ => return None,
     })
 }

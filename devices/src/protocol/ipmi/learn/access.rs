@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use fencelab_wire::ipmi::NetFn;
 use fencelab_wire::ipmi::cipher_suite::{Suite, ids_in_records};
+use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::command::{Payload as _, app::DeviceId};
 
 use crate::learn::note::{Certainty, Note};
@@ -11,10 +13,11 @@ use crate::protocol::ipmi::commands::CommandId;
 use crate::protocol::ipmi::learn::read::{Login, Recording};
 
 /// Get Channel Authentication Capabilities (IPMI 2.0 §22.13).
-pub(super) const CAPABILITIES: CommandId = CommandId::new(0x06, 0x38);
+pub(super) const CAPABILITIES: CommandId =
+    CommandId::of(NetFn::APP, number::GET_CHANNEL_AUTHENTICATION_CAPABILITIES);
 /// Get Channel Cipher Suites (§22.15).
-pub(super) const CIPHER_SUITES: CommandId = CommandId::new(0x06, 0x54);
-const DEVICE_ID: CommandId = CommandId::new(0x06, 0x01);
+pub(super) const CIPHER_SUITES: CommandId = CommandId::of(NetFn::APP, number::GET_CHANNEL_CIPHER_SUITES);
+const DEVICE_ID: CommandId = CommandId::of(NetFn::APP, number::GET_DEVICE_ID);
 
 /// Authentication types by their bit in the capabilities (table 22-15), as a description names them.
 const AUTH_TYPES: [(u8, &str); 5] = [(0, "none"), (1, "md2"), (2, "md5"), (4, "password"), (5, "oem")];

@@ -12,7 +12,9 @@ use std::time::Duration;
 
 use fencelab_transcript::Transcript;
 use fencelab_wire::Secret;
+use fencelab_wire::ipmi::NetFn;
 use fencelab_wire::ipmi::bridge::{Carried, innermost};
+use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::server::{Config, Received, Server, User};
 use fencelab_wire::ipmi::{
     AuthType, Body, Completion, LanMessage, Privilege, Request, Response, rmcp, rmcpplus, session,
@@ -207,7 +209,7 @@ impl Player {
         let Body::Request(request) = &message.body else { return None };
         // A challenge is for one use, and belongs to a login that is made anew.
         let id = CommandId { netfn: request.netfn.0, cmd: request.command };
-        if id == (CommandId { netfn: 0x06, cmd: 0x39 }) {
+        if id == CommandId::of(NetFn::APP, number::GET_SESSION_CHALLENGE) {
             return None;
         }
         let recorded = self.script.outside.iter().find(|exchange| exchange.is(request))?;

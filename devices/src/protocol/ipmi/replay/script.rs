@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use fencelab_transcript::{Body, Event, Kind, Side, Transcript};
 use fencelab_wire::ipmi::bridge::Carried;
+use fencelab_wire::ipmi::command::number::ACTIVATE_SESSION;
 use fencelab_wire::ipmi::{self, LanMessage, NetFn, Request, Response};
 use serde_json::Value;
 
@@ -171,8 +172,6 @@ impl Script {
         &mut self.sessions[index]
     }
 }
-
-const ACTIVATE_SESSION: u8 = 0x3a;
 
 /// The status code in a recorded Open Session Response.
 fn open_session_status(value: &Value) -> Option<u8> {

@@ -32,7 +32,7 @@ impl Client {
         name.resize(16, 0);
         data.append(&mut name);
         self.state = State::Challenge { auth };
-        self.ask_outside(cmd::SESSION_CHALLENGE, data)
+        self.ask_outside(cmd::GET_SESSION_CHALLENGE, data)
     }
 
     /// Answers the challenge.

@@ -31,7 +31,7 @@ impl Client {
 
     fn ask_cipher_suites(&mut self, index: u8, records: Vec<u8>) -> Vec<u8> {
         self.state = State::CipherSuites { index, records, waited: false };
-        self.ask_outside(cmd::CHANNEL_CIPHER_SUITES, vec![0x0e, 0, 0x80 | index])
+        self.ask_outside(cmd::GET_CHANNEL_CIPHER_SUITES, vec![0x0e, 0, 0x80 | index])
     }
 
     /// Takes one part of the list of cipher suites.

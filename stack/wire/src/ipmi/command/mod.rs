@@ -20,6 +20,7 @@ pub mod app;
 pub mod chassis;
 pub mod completion;
 pub mod name;
+pub mod number;
 pub mod sensor;
 pub mod storage;
 #[cfg(test)]
@@ -58,29 +59,29 @@ fn told<P: Payload>(data: &[u8]) -> Result<Told, Malformed> {
 }
 
 macro_rules! commands {
-    ($($netfn:literal $command:literal $request:path => $answer:path;)*) => {
+    ($($netfn:ident $command:ident $request:path => $answer:path;)*) => {
         $(impl Command for $request {
-            const NETFN: NetFn = NetFn($netfn);
-            const COMMAND: u8 = $command;
+            const NETFN: NetFn = NetFn::$netfn;
+            const COMMAND: u8 = number::$command;
             type Answer = $answer;
         })*
 
         /// Network function of the request and command number of each command in the table.
         #[cfg(test)]
-        pub(crate) const TABLE: &[(u8, u8)] = &[$(($netfn, $command)),*];
+        pub(crate) const TABLE: &[(u8, u8)] = &[$((NetFn::$netfn.0, number::$command)),*];
 
         /// Reads the data of a request; `None` for a command that is not in the table.
         pub(crate) fn tell_request(netfn: u8, command: u8, data: &[u8]) -> Option<Result<Told, Malformed>> {
-            match (netfn, command) {
-                $(($netfn, $command) => Some(told::<$request>(data)),)*
+            match (NetFn(netfn), command) {
+                $((NetFn::$netfn, number::$command) => Some(told::<$request>(data)),)*
                 _ => None,
             }
         }
 
         /// Reads the data of an answer with completion code 00h; `netfn` is the request's, even.
         pub(crate) fn tell_answer(netfn: u8, command: u8, data: &[u8]) -> Option<Result<Told, Malformed>> {
-            match (netfn, command) {
-                $(($netfn, $command) => Some(told::<$answer>(data)),)*
+            match (NetFn(netfn), command) {
+                $((NetFn::$netfn, number::$command) => Some(told::<$answer>(data)),)*
                 _ => None,
             }
         }
@@ -89,53 +90,53 @@ macro_rules! commands {
 
 // A type is tied to one command, so requests that share a shape have a type each below.
 commands! {
-    0x00 0x00 chassis::GetCapabilities => chassis::Capabilities;
-    0x00 0x01 chassis::GetStatus => chassis::Status;
-    0x00 0x02 chassis::ChassisControl => storage::Done;
-    0x00 0x03 chassis::ChassisReset => storage::Done;
-    0x00 0x04 chassis::Identify => storage::Done;
-    0x00 0x06 chassis::SetRestorePolicy => chassis::RestorePolicySupport;
-    0x00 0x07 chassis::GetRestartCause => chassis::RestartCause;
-    0x00 0x08 chassis::SetBootOptions => storage::Done;
-    0x00 0x09 chassis::GetBootOptions => chassis::BootOptions;
-    0x00 0x0a chassis::SetFrontPanelEnables => storage::Done;
-    0x00 0x0b chassis::SetPowerCycleInterval => storage::Done;
-    0x00 0x0f chassis::GetPohCounter => chassis::PohCounter;
-    0x04 0x20 sensor::GetDeviceSdrInfo => sensor::DeviceSdrInfo;
-    0x04 0x21 sensor::GetDeviceSdr => storage::RecordPart;
-    0x04 0x22 sensor::ReserveDeviceSdr => storage::Reservation;
-    0x04 0x23 sensor::GetReadingFactors => sensor::ReadingFactors;
-    0x04 0x25 sensor::GetHysteresis => sensor::Hysteresis;
-    0x04 0x26 sensor::SetThresholds => storage::Done;
-    0x04 0x27 sensor::GetThresholds => sensor::SensorThresholds;
-    0x04 0x29 sensor::GetEventEnable => sensor::EventEnable;
-    0x04 0x2d sensor::GetReading => sensor::Reading;
-    0x04 0x2f sensor::GetSensorType => sensor::SensorType;
-    0x06 0x01 app::GetDeviceId => app::DeviceId;
-    0x06 0x02 app::ColdReset => storage::Done;
-    0x06 0x03 app::WarmReset => storage::Done;
-    0x06 0x04 app::GetSelfTest => app::SelfTest;
-    0x06 0x06 app::SetAcpi => storage::Done;
-    0x06 0x07 app::GetAcpi => app::Acpi;
-    0x06 0x08 app::GetDeviceGuid => app::Guid;
-    0x06 0x37 app::GetSystemGuid => app::Guid;
-    0x0a 0x10 storage::GetFruInfo => storage::FruInfo;
-    0x0a 0x11 storage::ReadFru => storage::FruData;
-    0x0a 0x12 storage::WriteFru => storage::FruWritten;
-    0x0a 0x20 storage::GetSdrInfo => storage::RepositoryInfo;
-    0x0a 0x21 storage::GetSdrAllocation => storage::Allocation;
-    0x0a 0x22 storage::ReserveSdr => storage::Reservation;
-    0x0a 0x23 storage::GetSdr => storage::RecordPart;
-    0x0a 0x28 storage::GetSdrTime => storage::Time;
-    0x0a 0x40 storage::GetSelInfo => storage::RepositoryInfo;
-    0x0a 0x41 storage::GetSelAllocation => storage::Allocation;
-    0x0a 0x42 storage::ReserveSel => storage::Reservation;
-    0x0a 0x43 storage::GetSelEntry => storage::RecordPart;
-    0x0a 0x44 storage::AddSelEntry => storage::RecordId;
-    0x0a 0x46 storage::DeleteSelEntry => storage::RecordId;
-    0x0a 0x47 storage::ClearSel => storage::ClearProgress;
-    0x0a 0x48 storage::GetSelTime => storage::Time;
-    0x0a 0x49 storage::SetSelTime => storage::Done;
-    0x0c 0x01 transport::SetLanParameter => storage::Done;
-    0x0c 0x02 transport::GetLanParameter => transport::LanParameter;
+    CHASSIS GET_CHASSIS_CAPABILITIES chassis::GetCapabilities => chassis::Capabilities;
+    CHASSIS GET_CHASSIS_STATUS chassis::GetStatus => chassis::Status;
+    CHASSIS CHASSIS_CONTROL chassis::ChassisControl => storage::Done;
+    CHASSIS CHASSIS_RESET chassis::ChassisReset => storage::Done;
+    CHASSIS CHASSIS_IDENTIFY chassis::Identify => storage::Done;
+    CHASSIS SET_POWER_RESTORE_POLICY chassis::SetRestorePolicy => chassis::RestorePolicySupport;
+    CHASSIS GET_SYSTEM_RESTART_CAUSE chassis::GetRestartCause => chassis::RestartCause;
+    CHASSIS SET_SYSTEM_BOOT_OPTIONS chassis::SetBootOptions => storage::Done;
+    CHASSIS GET_SYSTEM_BOOT_OPTIONS chassis::GetBootOptions => chassis::BootOptions;
+    CHASSIS SET_FRONT_PANEL_ENABLES chassis::SetFrontPanelEnables => storage::Done;
+    CHASSIS SET_POWER_CYCLE_INTERVAL chassis::SetPowerCycleInterval => storage::Done;
+    CHASSIS GET_POH_COUNTER chassis::GetPohCounter => chassis::PohCounter;
+    SENSOR GET_DEVICE_SDR_INFO sensor::GetDeviceSdrInfo => sensor::DeviceSdrInfo;
+    SENSOR GET_DEVICE_SDR sensor::GetDeviceSdr => storage::RecordPart;
+    SENSOR RESERVE_DEVICE_SDR_REPOSITORY sensor::ReserveDeviceSdr => storage::Reservation;
+    SENSOR GET_SENSOR_READING_FACTORS sensor::GetReadingFactors => sensor::ReadingFactors;
+    SENSOR GET_SENSOR_HYSTERESIS sensor::GetHysteresis => sensor::Hysteresis;
+    SENSOR SET_SENSOR_THRESHOLD sensor::SetThresholds => storage::Done;
+    SENSOR GET_SENSOR_THRESHOLD sensor::GetThresholds => sensor::SensorThresholds;
+    SENSOR GET_SENSOR_EVENT_ENABLE sensor::GetEventEnable => sensor::EventEnable;
+    SENSOR GET_SENSOR_READING sensor::GetReading => sensor::Reading;
+    SENSOR GET_SENSOR_TYPE sensor::GetSensorType => sensor::SensorType;
+    APP GET_DEVICE_ID app::GetDeviceId => app::DeviceId;
+    APP COLD_RESET app::ColdReset => storage::Done;
+    APP WARM_RESET app::WarmReset => storage::Done;
+    APP GET_SELF_TEST_RESULTS app::GetSelfTest => app::SelfTest;
+    APP SET_ACPI_POWER_STATE app::SetAcpi => storage::Done;
+    APP GET_ACPI_POWER_STATE app::GetAcpi => app::Acpi;
+    APP GET_DEVICE_GUID app::GetDeviceGuid => app::Guid;
+    APP GET_SYSTEM_GUID app::GetSystemGuid => app::Guid;
+    STORAGE GET_FRU_INVENTORY_AREA_INFO storage::GetFruInfo => storage::FruInfo;
+    STORAGE READ_FRU_DATA storage::ReadFru => storage::FruData;
+    STORAGE WRITE_FRU_DATA storage::WriteFru => storage::FruWritten;
+    STORAGE GET_SDR_REPOSITORY_INFO storage::GetSdrInfo => storage::RepositoryInfo;
+    STORAGE GET_SDR_REPOSITORY_ALLOCATION_INFO storage::GetSdrAllocation => storage::Allocation;
+    STORAGE RESERVE_SDR_REPOSITORY storage::ReserveSdr => storage::Reservation;
+    STORAGE GET_SDR storage::GetSdr => storage::RecordPart;
+    STORAGE GET_SDR_REPOSITORY_TIME storage::GetSdrTime => storage::Time;
+    STORAGE GET_SEL_INFO storage::GetSelInfo => storage::RepositoryInfo;
+    STORAGE GET_SEL_ALLOCATION_INFO storage::GetSelAllocation => storage::Allocation;
+    STORAGE RESERVE_SEL storage::ReserveSel => storage::Reservation;
+    STORAGE GET_SEL_ENTRY storage::GetSelEntry => storage::RecordPart;
+    STORAGE ADD_SEL_ENTRY storage::AddSelEntry => storage::RecordId;
+    STORAGE DELETE_SEL_ENTRY storage::DeleteSelEntry => storage::RecordId;
+    STORAGE CLEAR_SEL storage::ClearSel => storage::ClearProgress;
+    STORAGE GET_SEL_TIME storage::GetSelTime => storage::Time;
+    STORAGE SET_SEL_TIME storage::SetSelTime => storage::Done;
+    TRANSPORT SET_LAN_CONFIGURATION_PARAMETERS transport::SetLanParameter => storage::Done;
+    TRANSPORT GET_LAN_CONFIGURATION_PARAMETERS transport::GetLanParameter => transport::LanParameter;
 }

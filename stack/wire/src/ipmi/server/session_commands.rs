@@ -2,6 +2,10 @@
 
 use super::table::Link;
 use super::{Moment, Server};
+use crate::ipmi::command::number::{
+    ACTIVATE_SESSION, CLOSE_SESSION, GET_CHANNEL_AUTHENTICATION_CAPABILITIES, GET_CHANNEL_CIPHER_SUITES,
+    GET_SESSION_CHALLENGE, GET_SESSION_INFO, SET_SESSION_PRIVILEGE_LEVEL,
+};
 use crate::ipmi::{Completion, NetFn, Privilege, Request, Response};
 use std::net::IpAddr;
 
@@ -16,14 +20,6 @@ pub(super) enum Outcome {
     /// A command that the BMC has to carry out.
     NotMine,
 }
-
-const CHANNEL_AUTHENTICATION_CAPABILITIES: u8 = 0x38;
-const SESSION_CHALLENGE: u8 = 0x39;
-const ACTIVATE_SESSION: u8 = 0x3a;
-const SET_SESSION_PRIVILEGE: u8 = 0x3b;
-const CLOSE_SESSION: u8 = 0x3c;
-const SESSION_INFO: u8 = 0x3d;
-const CHANNEL_CIPHER_SUITES: u8 = 0x54;
 
 /// Set Session Privilege Level: the level is not available for this user.
 const LEVEL_NOT_AVAILABLE: Completion = Completion(0x80);
@@ -45,12 +41,12 @@ impl Server {
             return Outcome::NotMine;
         }
         match request.command {
-            CHANNEL_AUTHENTICATION_CAPABILITIES => Outcome::Answer(self.capabilities(request)),
-            CHANNEL_CIPHER_SUITES if self.config.answers_cipher_suites => {
+            GET_CHANNEL_AUTHENTICATION_CAPABILITIES => Outcome::Answer(self.capabilities(request)),
+            GET_CHANNEL_CIPHER_SUITES if self.config.answers_cipher_suites => {
                 Outcome::Answer(self.list_cipher_suites(request))
             }
-            CHANNEL_CIPHER_SUITES => Outcome::Silence,
-            SESSION_CHALLENGE => Outcome::Answer(self.challenge(moment, request)),
+            GET_CHANNEL_CIPHER_SUITES => Outcome::Silence,
+            GET_SESSION_CHALLENGE => Outcome::Answer(self.challenge(moment, request)),
             _ => Outcome::NotMine,
         }
     }
@@ -61,9 +57,9 @@ impl Server {
             return Outcome::NotMine;
         }
         match request.command {
-            SET_SESSION_PRIVILEGE => Outcome::Answer(self.set_privilege(id, request)),
+            SET_SESSION_PRIVILEGE_LEVEL => Outcome::Answer(self.set_privilege(id, request)),
             CLOSE_SESSION => self.close_session(id, request),
-            SESSION_INFO => Outcome::Answer(self.session_info(id, request)),
+            GET_SESSION_INFO => Outcome::Answer(self.session_info(id, request)),
             ACTIVATE_SESSION => Outcome::Answer(request.answer(Completion::NOT_IN_PRESENT_STATE, [])),
             _ => self.setup_command(moment, request),
         }

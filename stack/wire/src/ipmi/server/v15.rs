@@ -3,13 +3,12 @@
 use super::table::{HalfOpen, Link, Session, Stage};
 use super::{Config, LevelRefused, Moment, Received, Server, Ticket, To};
 use crate::Secret;
+use crate::ipmi::command::number::ACTIVATE_SESSION;
 use crate::ipmi::session::Packet;
 use crate::ipmi::window::{self, Window};
 use crate::ipmi::{AuthType, Body, Completion, LanMessage, NetFn, Privilege, Request, Response};
 use std::sync::Arc;
 
-/// Activate Session.
-const ACTIVATE: u8 = 0x3a;
 /// No session slot available.
 const NO_SLOT: Completion = Completion(0x81);
 /// Invalid session id in request.
@@ -73,7 +72,7 @@ impl Server {
             return self.message_outside(moment, message, To::NobodyV15);
         }
         if let Body::Request(request) = &message.body
-            && (request.netfn, request.command) == (NetFn::APP, ACTIVATE)
+            && (request.netfn, request.command) == (NetFn::APP, ACTIVATE_SESSION)
         {
             return self.activate(moment, packet, &message, request);
         }

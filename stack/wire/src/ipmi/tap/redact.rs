@@ -3,15 +3,14 @@
 
 use crate::hex::hex_redacted;
 use crate::ipmi::bridge::innermost;
+use crate::ipmi::command::number::{
+    GET_LAN_CONFIGURATION_PARAMETERS, SET_CHANNEL_SECURITY_KEYS, SET_LAN_CONFIGURATION_PARAMETERS,
+    SET_USER_PASSWORD,
+};
 use crate::ipmi::rmcpplus::PayloadType;
 use crate::ipmi::{Body, LanMessage, NetFn};
 use serde_json::{Value, json};
 
-const SET_USER_PASSWORD: u8 = 0x47;
-const SET_CHANNEL_SECURITY_KEYS: u8 = 0x56;
-/// Set LAN Configuration Parameters, and Get.
-const SET_LAN: u8 = 0x01;
-pub(super) const GET_LAN: u8 = 0x02;
 /// The LAN parameter that holds the SNMP community (IPMI 2.0 table 23-4).
 pub(super) const COMMUNITY: u8 = 16;
 
@@ -50,8 +49,12 @@ fn secret(netfn: NetFn, command: u8, data: &[u8], community: bool) -> Option<(us
         (NetFn::APP, SET_USER_PASSWORD) => Some((2, "user.password")),
         (NetFn::APP, SET_CHANNEL_SECURITY_KEYS) => Some((3, "channel.key")),
         (netfn, SET_CHANNEL_SECURITY_KEYS) if netfn == NetFn::APP.response() => Some((1, "channel.key")),
-        (NetFn::TRANSPORT, SET_LAN) if data.get(1) == Some(&COMMUNITY) => Some((2, "snmp.community")),
-        (netfn, GET_LAN) if netfn == NetFn::TRANSPORT.response() && community => Some((1, "snmp.community")),
+        (NetFn::TRANSPORT, SET_LAN_CONFIGURATION_PARAMETERS) if data.get(1) == Some(&COMMUNITY) => {
+            Some((2, "snmp.community"))
+        }
+        (netfn, GET_LAN_CONFIGURATION_PARAMETERS) if netfn == NetFn::TRANSPORT.response() && community => {
+            Some((1, "snmp.community"))
+        }
         _ => None,
     }
 }

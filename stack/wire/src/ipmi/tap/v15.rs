@@ -2,11 +2,10 @@
 
 use super::watched::{Kind, Watched};
 use super::{ACTIVATE_SESSION, CHALLENGES_MAX, Heard, Seen, Tap};
+use crate::ipmi::command::number::GET_SESSION_CHALLENGE;
 use crate::ipmi::session::Packet;
 use crate::ipmi::{AuthType, Body, Completion, LanMessage, NetFn, Privilege, Request, Response};
 use serde_json::{Map, Value};
-
-const SESSION_CHALLENGE: u8 = 0x39;
 
 impl Tap {
     pub(super) fn observe_v15(&mut self, heard: Heard<'_>, packet: &Packet<'_>) -> Vec<Seen> {
@@ -28,11 +27,13 @@ impl Tap {
         };
         let mut seen = self.say_message(heard, number, &message);
         match &message.body {
-            Body::Request(request) if (request.netfn, request.command) == (NetFn::APP, SESSION_CHALLENGE) => {
+            Body::Request(request)
+                if (request.netfn, request.command) == (NetFn::APP, GET_SESSION_CHALLENGE) =>
+            {
                 self.note_challenge(message.seq, request);
             }
             Body::Response(response) if response.netfn == NetFn::APP.response() => match response.command {
-                SESSION_CHALLENGE => seen.extend(self.challenged(message.seq, response)),
+                GET_SESSION_CHALLENGE => seen.extend(self.challenged(message.seq, response)),
                 ACTIVATE_SESSION => seen.extend(self.activated(number, packet.auth, response)),
                 _ => {}
             },

@@ -1,10 +1,11 @@
 //! What a listener knows of one session.
 
 use super::Credential;
-use super::redact::{COMMUNITY, GET_LAN};
+use super::redact::COMMUNITY;
 use crate::Secret;
 use crate::ipmi::bridge::innermost;
 use crate::ipmi::cipher_suite::{Authentication, Suite};
+use crate::ipmi::command::number;
 use crate::ipmi::crypto::Keys;
 use crate::ipmi::rakp::{Exchange, NAME_ONLY};
 use crate::ipmi::{Body, LanMessage, NetFn, Privilege};
@@ -80,7 +81,7 @@ impl Watched {
         let Body::Request(request) = &message.body else { return };
         let carried = innermost(request);
         let request = carried.as_ref().map_or(request, |(carried, _)| carried);
-        if (request.netfn, request.command) == (NetFn::TRANSPORT, GET_LAN)
+        if (request.netfn, request.command) == (NetFn::TRANSPORT, number::GET_LAN_CONFIGURATION_PARAMETERS)
             && request.data.get(1) == Some(&COMMUNITY)
         {
             self.community = Some(message.seq);
