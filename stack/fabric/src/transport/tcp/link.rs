@@ -90,8 +90,8 @@ impl Link {
         if buffer.len() < LONG || end > buffer.len() || had > AGAIN {
             return self.receive_more(buffer, flags);
         }
-        for (slot, byte) in buffer.iter_mut().zip(self.inbox.iter().skip(known)) {
-            *slot = *byte;
+        for (slot, part) in buffer.get_mut(..had).into_iter().zip(self.inbox.get(known..)) {
+            slot.copy_from_slice(part);
         }
         let parts = &mut [
             IoSliceMut::new(head.get_mut(known..).unwrap_or_default()),
@@ -173,7 +173,7 @@ impl Link {
 
     /// The same, and a short message may wait for those that follow.
     pub(super) fn send_more(&mut self, message: &[u8]) -> Result<bool, Error> {
-        if !self.is_open || self.outbox.len() + message.len() >= TOGETHER {
+        if !self.is_open || message.len() >= LONG || self.outbox.len() + message.len() >= TOGETHER {
             return self.send(message);
         }
         let length = u32::try_from(message.len()).unwrap_or(u32::MAX).to_le_bytes();
