@@ -39,6 +39,14 @@ impl<R: BufRead> Lines<R> {
                 Ok(0) => return None,
                 Ok(_) => {}
             }
+            if self.number == 1 && line.windows(3).any(|bytes| bytes == b"}\r{") {
+                self.over = true;
+                return Some(Err(self.error(
+                    1,
+                    "the lines end with CR only",
+                    "save the file with LF or CR LF",
+                )));
+            }
             if line.last() == Some(&b'\n') {
                 line.pop();
                 if line.last() == Some(&b'\r') {

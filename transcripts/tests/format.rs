@@ -368,3 +368,10 @@ fn the_examples_of_the_page_are_right() {
     }
     assert!(examples >= 2, "only {examples} examples");
 }
+
+#[test]
+fn old_line_ends_are_named_as_the_cause() {
+    let error =
+        fencelab_transcript::Reader::new("old.jsonl", &b"{\"transcript\":\"1.0\"}\r{}\r"[..]).err().unwrap();
+    assert!(error.to_string().contains("CR only"), "{error}");
+}
