@@ -330,6 +330,13 @@ impl Plant {
         self.schedule(now, plug, &[(now, power)], Cause::Control)
     }
 
+    /// Does what [`set`](Self::set) does for each plug of a new plant, in their order, without looking any of them up.
+    pub fn start_with(&mut self, powers: impl Iterator<Item = Power>) {
+        for (index, power) in powers.enumerate() {
+            self.change(index, Pending { at: self.now, power, cause: Cause::Control });
+        }
+    }
+
     /// Replaces what is pending for `plug` by changes at given instants, in order of time.
     pub(crate) fn schedule(
         &mut self,
@@ -415,19 +422,21 @@ impl Plant {
         {
             let Some(plug) = self.plugs.get_mut(index) else { return };
             let Some(due) = plug.pending.pop_front() else { return };
-            if plug.power == due.power {
-                continue;
-            }
-            plug.power = due.power;
-            match due.power {
-                Power::On => plug.last_on = Some(due.at),
-                Power::Off => plug.last_off = Some(due.at),
-            }
-            let change = Change { at: due.at, plug: plug.name.clone(), power: due.power, cause: due.cause };
-            self.timeline.push(change);
-            self.forget_old();
+            self.change(index, due);
         }
         self.quiet_until = self.next_change().unwrap_or(Duration::MAX);
+    }
+
+    fn change(&mut self, index: usize, due: Pending) {
+        let Some(plug) = self.plugs.get_mut(index).filter(|plug| plug.power != due.power) else { return };
+        plug.power = due.power;
+        match due.power {
+            Power::On => plug.last_on = Some(due.at),
+            Power::Off => plug.last_off = Some(due.at),
+        }
+        let change = Change { at: due.at, plug: plug.name.clone(), power: due.power, cause: due.cause };
+        self.timeline.push(change);
+        self.forget_old();
     }
 
     /// When the next pending change is due.

@@ -10,7 +10,6 @@ mod dialogue;
 mod exit;
 mod identity;
 mod input;
-mod link;
 mod output;
 mod own_tape;
 mod progress;

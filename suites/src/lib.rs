@@ -49,6 +49,7 @@ pub use environment::Environment;
 pub use expected::{Expected, ExpectedError};
 pub use finding::quoted;
 pub use forecast::Forecast;
+pub use link::is_secret_option;
 pub use plan::{Plan, Progress, Suite};
 pub use report::{Call, Cause, Cell, Finding, Mended, Report, Told, Trial, Verdict};
 pub use runner::{Watcher, run_plan, watch_plan};

@@ -68,10 +68,9 @@ pub(crate) fn environment(program: &Program) -> BTreeMap<String, OsString> {
         ("HOME".to_owned(), program.folder.clone().into()),
         ("TMPDIR".to_owned(), program.folder.clone().into()),
         ("LC_ALL".to_owned(), "C".into()),
-        // All of net-snmp's tools on a machine keep their engine ID in one file, and of two that end at once it may get two: then
-        // nothing of version 3 is answered any more.
-        ("SNMP_PERSISTENT_DIR".to_owned(), program.folder.clone().into()),
     ]);
+    variables
+        .extend(crate::link::FOLDER_VARIABLES.map(|name| (name.to_owned(), program.folder.clone().into())));
     variables.extend(program.env.iter().map(|(name, value)| (name.clone(), value.into())));
     variables
 }

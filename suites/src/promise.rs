@@ -19,7 +19,7 @@ pub struct Timing {
 }
 
 /// Names and defaults of the contract (page "Standard options").
-const DEFAULTS: [(&str, f64); 8] = [
+const DEFAULTS: [(&str, f64); 7] = [
     ("delay", 0.0),
     ("login_timeout", 5.0),
     ("shell_timeout", 3.0),
@@ -27,7 +27,6 @@ const DEFAULTS: [(&str, f64); 8] = [
     ("power_wait", 0.0),
     ("stonith_status_sleep", 1.0),
     ("retry_on", 1.0),
-    ("ipmitool_timeout", 2.0),
 ];
 
 /// What one action costs in questions to the device, for the promise of an agent.

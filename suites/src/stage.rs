@@ -86,7 +86,7 @@ impl Played {
         let spec = &self.spec;
         let timing = Timing::of(case, &subject.advert.defaults(), link::of(spec).effort(spec, case.by_name));
         let mut judgements = properties::judge_run(case, &timing, &self.run).to_vec();
-        let claims_a_list = is_open(case) && self.run.exit.is_success();
+        let claims_a_list = is_open(case, spec) && self.run.exit.is_success();
         if is_fair(case, spec) || claims_a_list {
             judgements.push((Property::EveryAction, properties::every_action::check(case, &self.run)));
         }
@@ -118,8 +118,7 @@ fn is_fair(case: &Case, spec: &DeviceSpec) -> bool {
             *time <= BRIEF
                 && (fault.scope.exchange.is_some() || time.saturating_mul(2).saturating_mul(plugs) <= TABLE)
         }
-        // IPMI 2.0, table 5-2, C0h: node busy; 24.3 leaves it to the asker to try again.
-        FaultKind::Error(name) => name == "node-busy" && fault.scope.exchange.is_some(),
+        FaultKind::Error(name) => link::of(spec).is_transient(name) && fault.scope.exchange.is_some(),
         // A stream loses nothing, but may come in pieces.
         FaultKind::Drop => !is_stream(spec) && fault.scope.exchange.is_some() && case.faults.len() == 1,
         FaultKind::Split(_) | FaultKind::SplitWord(_) => is_stream(spec),
@@ -159,10 +158,11 @@ pub(crate) fn often(times: u32, case: &Case, mut run: impl FnMut() -> Option<Run
     Some(last)
 }
 
-/// Whether all that is wrong is that a list is refused in plain words, at some place, for a reason that is no end of the list
-/// (RFC 3416 §3): who calls such a list complete has not listened.
-fn is_open(case: &Case) -> bool {
-    let is_plain = |fault: &Fault| matches!(&fault.kind, FaultKind::Error(name) if name == "gen-err" || name == "resource-unavailable");
+/// Whether all that is wrong is that a list is refused in plain words, at some place, for a reason that is no end of the list.
+/// An agent that calls such a list complete has ignored the error.
+fn is_open(case: &Case, spec: &DeviceSpec) -> bool {
+    let is_plain =
+        |fault: &Fault| matches!(&fault.kind, FaultKind::Error(name) if link::of(spec).interrupts_list(name));
     matches!(case.action, Action::List | Action::ListStatus)
         && case.login == Login::Right
         && case.impostor.is_none()
@@ -201,9 +201,8 @@ pub(crate) fn devices(
         Credentials { user: account.user.clone(), password: account.password.clone(), kg: None };
     let mut target = Device::new(Arc::clone(spec), &credentials, case.seed);
     let mut neighbour = Device::new(Arc::clone(spec), &credentials, case.seed ^ 0x6e65_6967);
-    for (plug, power) in states(spec, case) {
-        target.plant_mut().set(Duration::ZERO, plug, power);
-        neighbour.plant_mut().set(Duration::ZERO, plug, power);
+    for device in [&mut target, &mut neighbour] {
+        device.plant_mut().start_with(states(spec, case).map(|(_, power)| power));
     }
     target.set_faults(case.faults.clone());
     if record {

@@ -168,3 +168,28 @@ fn the_parts_of_a_device_use_only_what_is_below_them() {
         }
     }
 }
+
+#[test]
+fn the_program_and_the_suites_name_protocols_only_in_their_tables() {
+    const TABLES: [&str; 3] = ["lab/src/protocol/", "suites/src/link/", "suites/src/hunt/older/"];
+    let root = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+    let listed =
+        Command::new("git").args(["ls-files", "lab/src/*.rs", "suites/src/*.rs"]).current_dir(root).output();
+    let files = String::from_utf8(listed.expect("git starts").stdout).expect("file names are UTF-8");
+    let is_test = |file: &&str| file.ends_with("/tests.rs") || file.ends_with("/sample.rs");
+    for file in
+        files.lines().filter(|file| !is_test(file) && !TABLES.iter().any(|table| file.starts_with(table)))
+    {
+        let text = std::fs::read_to_string(format!("{root}/{file}")).expect("a listed file can be read");
+        // Comments and the examples of the help are for people.
+        let mut is_help = false;
+        for line in text.lines().map(str::trim).take_while(|line| *line != "#[cfg(test)]") {
+            is_help |= line.contains("Examples:");
+            let named = ["ipmi", "snmp", "redfish", "ribcl", "smapi", "telnet"]
+                .into_iter()
+                .find(|name| line.to_lowercase().contains(name));
+            assert!(is_help || line.starts_with("//") || named.is_none(), "{file} names {named:?}: {line}");
+            is_help &= !line.trim_end_matches([';', ')', ']']).ends_with('"');
+        }
+    }
+}

@@ -9,17 +9,17 @@ use crate::exit::{Exit, Failure};
 use crate::output;
 
 /// How such a file is written.
-pub(super) struct Shape {
+pub(crate) struct Shape {
     /// The keys that begin the next login.
-    pub(super) begin: &'static [&'static str],
+    pub(crate) begin: &'static [&'static str],
     /// All keys.
-    pub(super) keys: &'static [&'static str],
+    pub(crate) keys: &'static [&'static str],
     /// What a person should write.
-    pub(super) mend: &'static str,
+    pub(crate) mend: &'static str,
 }
 
 /// One login of a file, with the place of its first line for errors.
-pub(super) struct Lines {
+pub(crate) struct Lines {
     place: String,
     mend: &'static str,
     values: Vec<(String, String)>,
@@ -27,18 +27,18 @@ pub(super) struct Lines {
 
 impl Lines {
     /// The value of a key, if the login has it.
-    pub(super) fn get(&self, key: &str) -> Option<String> {
+    pub(crate) fn get(&self, key: &str) -> Option<String> {
         self.values.iter().rev().find(|(name, _)| name == key).map(|(_, value)| value.clone())
     }
 
     /// What is wrong with this login.
-    pub(super) fn wrong(&self, what: &str) -> Failure {
+    pub(crate) fn wrong(&self, what: &str) -> Failure {
         Failure::new(Exit::Input, format!("{}: {what}; {}", self.place, self.mend))
     }
 }
 
 /// Reads the logins of a file. The error texts never hold a value.
-pub(super) fn read(path: &Path, shape: &Shape) -> Result<Vec<Lines>, Failure> {
+pub(crate) fn read(path: &Path, shape: &Shape) -> Result<Vec<Lines>, Failure> {
     let name = path.display();
     let mend = shape.mend;
     let wrong =

@@ -1,13 +1,31 @@
-//! What reports and messages need to know about the decoded messages of a protocol. A protocol without a row in [`TABLE`] gets the
-//! defaults of [`Messages`].
+//! All that the program knows about single protocols. There are three tables: [`TABLE`] for decoded messages, [`links`] for what can be
+//! recorded, and [`formats`] for the files of other tools. A protocol without a row in [`TABLE`] gets the defaults of [`Messages`].
 
+mod console;
+pub(crate) mod formats;
 mod ipmi;
+mod links;
 mod snmp;
 
 use fencelab_transcript::{Body, Event, Kind};
 use serde_json::Value;
 
 use crate::report::offence::Offence;
+pub(crate) use links::LinkName;
+pub(crate) use snmp::share::{SharePort, shared_face};
+pub(crate) use snmp::walk::WalkArgs;
+
+/// The variables with secrets that a recording may have been made with.
+pub(crate) const SECRETS: [&str; 8] = [
+    "FENCELAB_BMC_PASSWORD",
+    "FENCELAB_BMC_KG",
+    "FENCELAB_CONSOLE_PASSWORD",
+    "FENCELAB_KG",
+    "FENCELAB_PASSWORD",
+    "FENCELAB_SNMP_COMMUNITY",
+    "FENCELAB_SNMP_PASSWORD",
+    "FENCELAB_SNMP_PRIVACY_PASSWORD",
+];
 
 /// The protocols, by the key that their messages have in a transcript.
 const TABLE: [(&str, &dyn Messages); 4] =

@@ -1,7 +1,5 @@
 //! `fencelab emulate DEVICE...`.
 
-mod share;
-
 use std::io::IsTerminal;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
@@ -26,9 +24,9 @@ use crate::credentials;
 use crate::exit::{Exit, Failure, OrExit};
 use crate::output;
 use crate::own_tape::OwnTape;
+use crate::protocol::{SharePort, shared_face};
 use crate::ready::{example, ready_line};
 use crate::signals::{Signals, raise_file_limit, runtime};
-use share::{SharePort, shared_face};
 
 /// How often recordings are written and commands passed to neighbours.
 const PULSE: Duration = Duration::from_millis(20);
@@ -316,7 +314,7 @@ fn ready(emulated: &[Emulated], control: Option<SocketAddr>, share: Option<Share
     for (number, device) in emulated.iter().enumerate() {
         for (face, place) in &device.faces {
             let mut line = ready_line(&device.id, number, face, place, control);
-            let share = share.filter(|_| face == "snmp").map(|what| what.told(number));
+            let share = share.and_then(|what| what.selector(face, number));
             line.extend(share.map(|(key, value)| (key.to_owned(), value.into())));
             lines += &format!("{}\n", Value::Object(line));
         }

@@ -6,11 +6,8 @@ use std::path::{Path, PathBuf};
 use anyhow::anyhow;
 use clap::Args;
 use fencelab_devices::learn::{self, LearnError, Learned, Named, Options};
-use fencelab_recorder::import::walk;
-use fencelab_recorder::link;
 
 use crate::exit::{Exit, Failure, OrExit};
-use crate::identity::by;
 use crate::input;
 use crate::output;
 use crate::terminal::tell;
@@ -79,13 +76,8 @@ fn read(file: &Path) -> Result<Named, Failure> {
     if is_transcript {
         return Ok(Named { name, transcript: input::transcript(file)? });
     }
-    let options = walk::Options { by: Some(by("learn")), ..walk::Options::new(link::snmp::link(Vec::new())) };
-    let imported = walk::import_file(file, &options).or_exit(Exit::Input)?;
-    for warning in &imported.warnings {
-        tell(warning);
-    }
     let name = format!("{}.jsonl", file.file_stem().unwrap_or_default().to_string_lossy());
-    Ok(Named { name, transcript: imported.transcript })
+    Ok(Named { name, transcript: crate::protocol::formats::to_learn_from(file)? })
 }
 
 /// Sorts recordings by their time: what a device shows depends on what was done before. Those without a time keep their

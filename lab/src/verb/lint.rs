@@ -57,21 +57,9 @@ pub(crate) fn run(args: LintArgs) -> Result<Exit, Failure> {
     Ok(if wrong { Exit::Findings } else { Exit::Success })
 }
 
-/// The variables with secrets that a recording may have been made with.
-const SECRETS: [&str; 8] = [
-    "FENCELAB_BMC_PASSWORD",
-    "FENCELAB_BMC_KG",
-    "FENCELAB_CONSOLE_PASSWORD",
-    "FENCELAB_KG",
-    "FENCELAB_PASSWORD",
-    "FENCELAB_SNMP_COMMUNITY",
-    "FENCELAB_SNMP_PASSWORD",
-    "FENCELAB_SNMP_PRIVACY_PASSWORD",
-];
-
-/// None of these secrets may be left in a file.
+/// None of the secrets in the environment may be left in a file.
 fn environment_secrets() -> Scan {
-    SECRETS
+    crate::protocol::SECRETS
         .iter()
         .filter_map(|name| Some((name, std::env::var(name).ok()?)))
         .fold(Scan::new(), |scan, (name, secret)| scan.with(*name, secret))

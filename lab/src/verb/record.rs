@@ -2,7 +2,6 @@
 
 mod outcome;
 mod real;
-mod walk;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -13,15 +12,14 @@ use clap::{Args, ValueEnum};
 use fencelab_recorder::run::{Intent, Run};
 use fencelab_recorder::{Link, Proxy, Tape, tape};
 use fencelab_transcript::{Header, Mark, Speaker};
-use fencelab_wire::snmp::{Oid, Version};
 use real::Real;
 use serde_json::{Map, Value, json};
 
 use crate::address;
 use crate::exit::{Exit, Failure, OrExit};
 use crate::identity::{IdentityArgs, by};
-use crate::link::LinkName;
 use crate::output;
+use crate::protocol::{LinkName, WalkArgs};
 use crate::ready::told;
 use crate::signals::{Signals, runtime};
 
@@ -91,17 +89,8 @@ pub(crate) struct RecordArgs {
     credentials: Option<PathBuf>,
     #[command(flatten)]
     identity: IdentityArgs,
-    /// Read all objects below this one from an SNMP device, for example 1.3.6.1. Can be given more than once.
-    ///
-    /// The processes of the device and their arguments are left out, unless you name their subtree.
-    #[arg(long, value_name = "OBJECT", conflicts_with = "command")]
-    walk: Vec<Oid>,
-    /// With --walk: also read what the device names out of order, as snmpwalk -Cc does. The walk ends when an object comes again.
-    #[arg(long, requires = "walk")]
-    any_order: bool,
-    /// The SNMP version for --walk. Without it, 3 if the login is a user, else 2c.
-    #[arg(long, value_name = "1|2c|3", requires = "walk")]
-    snmp_version: Option<Version>,
+    #[command(flatten)]
+    walk: WalkArgs,
     /// The command to record. {host} and {port} in its arguments are replaced by the address of the recorder; on a serial
     /// line, {path} by its terminal.
     ///
@@ -117,15 +106,20 @@ pub(crate) fn run(args: RecordArgs) -> Result<Exit, Failure> {
     address::may_listen(args.listen.ip(), args.expose)?;
     let path = args.output.clone().unwrap_or_else(|| file_name(&args));
     output::may_write(&path, args.force)?;
-    if !args.walk.is_empty() {
-        return walk::run(&args, &path);
+    if args.walk.is_wanted() {
+        return args.walk.run(args.link, &args.device, args.credentials.as_deref(), &path, |link, port| {
+            let mut header = header(&args, link, Some(port));
+            header.provenance = Some(String::from("walked live"));
+            args.identity.sign(&mut header);
+            start(&path, args.force, header, link)
+        });
     }
     if let Some(ca) = &args.ca {
         output::authority(ca, args.force)?;
     }
     let (device, link) = Real::of(&args)?;
     if !link.knows_credentials()
-        && let Some(hint) = args.link.without_login()
+        && let Some(hint) = args.link.row().without_login
     {
         eprintln!("fencelab: {hint}");
     }

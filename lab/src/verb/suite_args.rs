@@ -154,16 +154,7 @@ pub(crate) fn check_file(path: &Path) -> Result<(), Failure> {
 
 fn option(text: &str) -> Result<(String, String), String> {
     let (key, value) = text.split_once('=').ok_or("write KEY=VALUE")?;
-    let secrets = [
-        "password",
-        "passwd",
-        "password_script",
-        "passwd_script",
-        "community",
-        "snmp_priv_passwd",
-        "snmp_priv_passwd_script",
-    ];
-    if secrets.contains(&key.replace('-', "_").as_str()) {
+    if fencelab_suites::is_secret_option(&key.replace('-', "_")) {
         return Err(String::from("fencelab gives passwords and communities to the agent itself"));
     }
     Ok((key.to_owned(), value.to_owned()))

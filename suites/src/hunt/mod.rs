@@ -10,6 +10,7 @@ mod cover;
 mod field;
 mod healthy;
 mod journal;
+mod older;
 mod pieces;
 mod space;
 mod trouble;
@@ -96,8 +97,7 @@ pub(crate) fn hunt(
     tell: &mut dyn FnMut(&Progress),
     notes: Notes<'_>,
 ) -> Vec<Cell> {
-    let names =
-        || [as_it_is, before_ribcl, as_at_first].map(|described| hunt_in_words(plan, pairs, described));
+    let names = || older::DESCRIPTIONS.map(|described| hunt_in_words(plan, pairs, described));
     let journal = plan.journal.as_ref().map(|path| Journal::open(path, &names())).transpose();
     let journal = journal.unwrap_or_else(|error| {
         notes.troubles.push(error);
@@ -186,7 +186,7 @@ fn in_shard<'a>(plan: &Plan, pairs: &'a [Pair]) -> impl Iterator<Item = &'a Pair
 
 /// What makes two hunts the same: everything that decides which cases are played in which order and how they end, also what stands
 /// in the files of agents and devices: what an older version did says nothing of a newer one.
-fn hunt_in_words(plan: &Plan, pairs: &[Pair], described: fn(&str, Vec<u8>) -> Vec<u8>) -> String {
+fn hunt_in_words(plan: &Plan, pairs: &[Pair], described: older::Description) -> String {
     let about = format!(
         "{:?} {:?} {:?} {:?} {:?} {:?} {:?} {:?} {:?} {:?}",
         plan.property,
@@ -215,35 +215,6 @@ fn hunt_in_words(plan: &Plan, pairs: &[Pair], described: fn(&str, Vec<u8>) -> Ve
         }
     }
     format!("seed {}, {} agents on devices, {hash:016x}", plan.seed, pairs.len())
-}
-
-/// Lines that devices of the corpus got after the first journals had been written: the device, and what the line holds. A journal
-/// from before goes on, and keeps what it has.
-const ADDED: [(&str, &str); 3] = [
-    ("openbmc/phosphor", "command/rakp12.cpp"),
-    ("openbmc/phosphor", "repeated-rakp-1"),
-    ("openipmi/ipmi_sim", "repeated-rakp-1"),
-];
-
-fn as_it_is(_: &str, description: Vec<u8>) -> Vec<u8> {
-    description
-}
-
-/// The iLO 2 was described as a console until RIBCL became a protocol of its own. Its dialogue has the same steps.
-fn before_ribcl(device: &str, description: Vec<u8>) -> Vec<u8> {
-    let is_ribcl =
-        device == "hpe/ilo2-ribcl" && String::from_utf8_lossy(&description).contains("[face.ribcl]");
-    if is_ribcl { include_bytes!("ilo2-as-console.toml").to_vec() } else { description }
-}
-
-fn as_at_first(device: &str, description: Vec<u8>) -> Vec<u8> {
-    let was_added = |line: &str| ADDED.iter().any(|(id, part)| *id == device && line.contains(part));
-    match String::from_utf8(description) {
-        Ok(text) => {
-            text.split_inclusive('\n').filter(|line| !was_added(line)).collect::<String>().into_bytes()
-        }
-        Err(other) => other.into_bytes(),
-    }
 }
 
 /// Our agents, one after another, a slice at a time.
@@ -401,20 +372,6 @@ mod tests {
         ];
         pairs.extend((0..5).map(|_| pair(&subject(Agent::Builtin("ours".to_owned())), Extent::Full)));
         pairs
-    }
-
-    /// The hashes are those of the files with which the first journals were written.
-    #[test]
-    fn journals_from_before_a_line_was_added_go_on() {
-        let corpus = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus");
-        for (device, hash) in
-            [("openbmc/phosphor", 0xacfc_6bdd_43b8_f673), ("openipmi/ipmi_sim", 0xa287_a33e_a73b_fafb)]
-        {
-            let today = std::fs::read(corpus.join(device).join("device.toml")).unwrap();
-            let first = as_at_first(device, today.clone());
-            assert_eq!(fnv::go_on(fnv::of_words([]), &first), hash, "{device}");
-            assert_ne!(as_it_is(device, today), first);
-        }
     }
 
     #[test]

@@ -78,6 +78,11 @@ impl Protocol for Ipmi {
         Some(essence(transcript))
     }
 
+    fn is_transient(&self, error: &str) -> bool {
+        // IPMI 2.0, table 5-2, C0h; 24.3 leaves it to the client to try again.
+        error == "node-busy"
+    }
+
     fn redacted(&self) -> &'static [&'static str] {
         // Codes that prove a password can be attacked offline.
         &["rmcp+.data"]

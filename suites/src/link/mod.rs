@@ -42,6 +42,15 @@ type Find = fn(&DeviceSpec) -> Option<Link>;
 /// The protocols that need more than the defaults of [`Protocol`].
 const PROTOCOLS: [Find; 6] = [console::of, http::of, ipmi::of, redfish::of, snmp::of, virt::of];
 
+/// Variables that point the tools of a protocol at the agent's own folder.
+pub(crate) const FOLDER_VARIABLES: [&str; 1] = [snmp::STATE_FOLDER];
+
+/// Returns whether an option of an agent takes a secret, or a program that prints one.
+#[must_use]
+pub fn is_secret_option(name: &str) -> bool {
+    [PASSWORD, PASSWORD_SCRIPT].iter().chain(&snmp::SECRETS).any(|names| names.contains(&name))
+}
+
 /// The protocol of a device, as the suites see it.
 pub(crate) type Link = Box<dyn Protocol>;
 
@@ -148,6 +157,16 @@ pub(crate) trait Protocol: Debug + Send + Sync {
     /// agents of the field, so that no transcript of theirs can be repeated to the letter.
     fn essence(&self, _: &Transcript) -> Option<Transcript> {
         None
+    }
+
+    /// Returns whether an error only asks the client to try again.
+    fn is_transient(&self, _error: &str) -> bool {
+        false
+    }
+
+    /// Returns whether no client could take an error for the end of a list.
+    fn interrupts_list(&self, _error: &str) -> bool {
+        false
     }
 
     /// Parts of messages that are never written down.

@@ -26,6 +26,12 @@ const COMMUNITY: &[&str] = &["community"];
 const PRIV_PASSWORD: &[&str] = &["snmp_priv_passwd"];
 const PRIV_PASSWORD_SCRIPT: &[&str] = &["snmp_priv_passwd_script"];
 
+pub(super) const SECRETS: [&[&str]; 3] = [COMMUNITY, PRIV_PASSWORD, PRIV_PASSWORD_SCRIPT];
+
+/// All of net-snmp's tools on a machine keep their engine ID in one file. If two end at once, it may get two IDs, and version 3 stops
+/// working.
+pub(super) const STATE_FOLDER: &str = "SNMP_PERSISTENT_DIR";
+
 /// The account whose name in a description stands for the lab's own.
 const LAB: &str = "lab";
 
@@ -63,6 +69,11 @@ impl Protocol for Snmp {
 
     fn credentials(&self, case: &Case, account: &Account, script: &str) -> Credentials {
         credentials(self.0.as_deref(), case, account, script)
+    }
+
+    fn interrupts_list(&self, error: &str) -> bool {
+        // RFC 3416 §3.
+        matches!(error, "gen-err" | "resource-unavailable")
     }
 
     fn shown(&self, opened: &Map) -> Vec<(String, String)> {

@@ -9,7 +9,7 @@ use fencelab_recorder::run::{Intent, exit_code};
 use fencelab_transcript::{Body, Kind, Transcript};
 
 use crate::exit::{Exit, Failure, OrExit};
-use crate::link::LinkName;
+use crate::protocol::LinkName;
 
 /// A recording without a word of the device.
 pub(super) struct Nothing<'a> {
@@ -27,8 +27,8 @@ impl Nothing<'_> {
         let Self { device, place, link, .. } = self;
         let words = match &summary.unreachable {
             _ if summary.clients == 0 => self.nobody_came(command),
-            Some(why) => format!("{device}: {why}; {}", link.if_silent()),
-            None => format!("the device at {device} never answered; {}", link.if_silent()),
+            Some(why) => format!("{device}: {why}; {}", link.row().if_silent),
+            None => format!("the device at {device} never answered; {}", link.row().if_silent),
         };
         tracing::debug!("the recorder listened at {place}");
         Failure::new(Exit::Network, format!("{words}. No transcript was written."))
@@ -76,7 +76,7 @@ pub(super) fn report(path: &Path, link: LinkName, summary: &Summary, intent: &In
         "fencelab: {name}: {} events, {} {} to the device, {} from it{marked}",
         summary.events,
         summary.to_device,
-        link.unit(),
+        link.row().unit,
         summary.from_device
     );
     if unread > 0 {
@@ -88,7 +88,7 @@ pub(super) fn report(path: &Path, link: LinkName, summary: &Summary, intent: &In
     if summary.masked > 0 {
         eprintln!("fencelab: {} events contained a secret and are masked completely", summary.masked);
     }
-    let is_one = link.has_one_plug();
+    let is_one = link.row().has_one_plug;
     if intent.is_unclear(!is_one) {
         let example = if is_one { "--action off" } else { "--action off --plug 3" };
         eprintln!(

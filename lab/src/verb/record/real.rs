@@ -10,7 +10,7 @@ use fencelab_wire::serial::Line;
 use super::RecordArgs;
 use crate::address;
 use crate::exit::{Exit, Failure, OrExit};
-use crate::link::LinkName;
+use crate::protocol::LinkName;
 
 /// Where the device is.
 #[derive(Clone, Debug)]

@@ -5,7 +5,7 @@ use fencelab_recorder::import::fabric::{self, Fabric, Heard, Options};
 use fencelab_recorder::import::pcap::ImportError;
 use fencelab_transcript::scan::Scan;
 
-use super::ImportArgs;
+use super::Source;
 use super::capture::Capture;
 use super::imported::{Imported, Sink};
 use crate::exit::Failure;
@@ -14,7 +14,7 @@ use crate::progress::{Shown, Watched};
 use crate::terminal::{harmless, tell};
 
 /// The cluster in a packet capture.
-pub(super) fn fabric(args: &ImportArgs, capture: &Capture, fabric: Fabric) -> Result<Imported, ImportError> {
+pub(super) fn fabric(args: &Source, capture: &Capture, fabric: Fabric) -> Result<Imported, ImportError> {
     let options = Options {
         // Corosync and RoCE have ports of their own; one that is named is that of what is looked for.
         port: args.port.filter(|_| args.link.is_some()),
@@ -27,7 +27,7 @@ pub(super) fn fabric(args: &ImportArgs, capture: &Capture, fabric: Fabric) -> Re
     let capture = fabric::Capture::new(&capture.name, file, &options)?;
     // Other links are looked for before this one is written.
     shown.clear();
-    if args.output.output.is_none() {
+    if args.is_printed {
         // The progress would be mixed with the transcript.
         shown.hide();
     }

@@ -1,5 +1,7 @@
 //! IPMI.
 
+pub(super) mod logins;
+
 use fencelab_wire::ipmi::rakp::Rakp1;
 use fencelab_wire::ipmi::rmcpplus::PayloadType;
 use fencelab_wire::ipmi::{self, LanMessage};
@@ -20,7 +22,9 @@ impl Messages for Commands {
         match &message.body {
             // IPMI 2.0 §28.2: Get Chassis Status, bit 0 of the first byte after the completion code.
             ipmi::Body::Response(response)
-                if netfn.0 == CHASSIS_RESPONSE && command == 0x01 && response.completion.is_ok() =>
+                if netfn.0 == CHASSIS_RESPONSE
+                    && command == ipmi::command::number::GET_CHASSIS_STATUS
+                    && response.completion.is_ok() =>
             {
                 response.data.first().map(|byte| byte & 1 == 1)
             }

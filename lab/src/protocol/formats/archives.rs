@@ -3,12 +3,12 @@
 use fencelab_recorder::import::har;
 use fencelab_transcript::Whole;
 
-use super::{ImportArgs, Read, consoles, warn};
+use super::{Read, Source, consoles, warn};
 use crate::exit::{Exit, Failure};
 use crate::output;
 
 /// The transcript of each server that was asked.
-pub(super) fn recorded(args: &ImportArgs) -> Result<Vec<Read>, Failure> {
+pub(super) fn recorded(args: &Source) -> Result<Vec<Read>, Failure> {
     let options = consoles::options(args, None)?;
     let bytes = output::read(&args.file, Whole::Recording)?;
     let imported = har::import(&args.file.display().to_string(), &bytes, &options)

@@ -12,7 +12,7 @@ use crate::exit::{Exit, Failure};
 
 /// How a client selects one of the devices behind one port.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
-pub(super) enum SharePort {
+pub(crate) enum SharePort {
     /// SNMP v1 and v2c: @ and the number of the device after the community.
     Community,
     /// SNMP v3: the number of the device as the context. All devices have the engine id of the first one.
@@ -20,7 +20,7 @@ pub(super) enum SharePort {
 }
 
 impl SharePort {
-    pub(super) fn by(self) -> By {
+    pub(crate) fn by(self) -> By {
         match self {
             Self::Community => By::Community,
             Self::Context => By::Context,
@@ -35,17 +35,17 @@ impl SharePort {
         }
     }
 
-    /// The field of the ready line that selects device `number`.
-    pub(super) fn told(self, number: usize) -> (&'static str, String) {
-        match self {
+    /// The field of the ready line that selects device `number`, if its endpoint `face` is behind the shared port.
+    pub(crate) fn selector(self, face: &str, number: usize) -> Option<(&'static str, String)> {
+        (face == "snmp").then(|| match self {
             Self::Community => ("community-suffix", format!("@{number}")),
             Self::Context => ("context", number.to_string()),
-        }
+        })
     }
 }
 
 /// The endpoint by which devices behind one port are reached: the same in all.
-pub(super) fn shared_face(specs: &[Arc<DeviceSpec>], what: SharePort) -> Result<usize, Failure> {
+pub(crate) fn shared_face(specs: &[Arc<DeviceSpec>], what: SharePort) -> Result<usize, Failure> {
     let mut common = None;
     for spec in specs {
         let refused = |why: String| Failure::new(Exit::Usage, format!("{}: {why}", spec.id));

@@ -12,23 +12,23 @@ use crate::exit::{Exit, Failure};
 use crate::output;
 
 /// Writes one event.
-pub(super) type Sink<'a> = &'a mut dyn FnMut(&Event) -> Result<(), Failure>;
+pub(crate) type Sink<'a> = &'a mut dyn FnMut(&Event) -> Result<(), Failure>;
 /// Hands all events to a sink.
 type Events = Box<dyn FnOnce(Sink<'_>) -> Result<(), Failure>>;
 
 /// One transcript of a file.
-pub(super) struct Imported {
+pub(crate) struct Imported {
     /// The device or the cluster that it is about.
-    pub(super) of: String,
-    pub(super) header: Header,
+    pub(crate) of: String,
+    pub(crate) header: Header,
     /// The secrets that must not be in it.
-    pub(super) secrets: Scan,
-    pub(super) events: Events,
+    pub(crate) secrets: Scan,
+    pub(crate) events: Events,
 }
 
 impl Imported {
     /// Writes it to a file, and returns the number of its events.
-    pub(super) fn save(self, path: &Path) -> Result<usize, Failure> {
+    pub(crate) fn save(self, path: &Path) -> Result<usize, Failure> {
         let (mut saver, mut count) = (output::saved(Saver::new(path, &self.header, self.secrets))?, 0);
         (self.events)(&mut |event| {
             count += 1;
@@ -37,7 +37,7 @@ impl Imported {
         output::saved(saver.finish()).map(|()| count)
     }
 
-    pub(super) fn print(self) -> Result<(), Failure> {
+    pub(crate) fn print(self) -> Result<(), Failure> {
         let mut writer = output::saved(Writer::guarded(output::stdout(), &self.header, self.secrets))?;
         (self.events)(&mut |event| output::saved(writer.add(event)))?;
         output::printed(writer.into_inner().flush())

@@ -8,7 +8,7 @@ use anyhow::anyhow;
 use fencelab_devices::RedfishResources;
 use fencelab_recorder::import::mockup::{self, Mockup};
 
-use super::ImportArgs;
+use super::Source;
 use crate::exit::{Exit, Failure, OrExit};
 use crate::output;
 use crate::terminal::{harmless, tell};
@@ -23,7 +23,7 @@ pub(super) fn is_one(file: &Path) -> bool {
 }
 
 /// Makes a device of a mockup.
-pub(super) fn device(args: &ImportArgs) -> Result<Exit, Failure> {
+pub(super) fn device(args: &Source) -> Result<Exit, Failure> {
     let name = args.file.display();
     let Some(folder) = &args.folder else {
         let words = format!("{name}: a mockup becomes a device; name the folder for it with --folder");
@@ -55,7 +55,7 @@ pub(super) fn device(args: &ImportArgs) -> Result<Exit, Failure> {
 }
 
 /// The `device.toml`.
-fn described(args: &ImportArgs, resources: &RedfishResources, credit: Option<&str>) -> String {
+fn described(args: &Source, resources: &RedfishResources, credit: Option<&str>) -> String {
     let quoted = |text: &str| toml::Value::from(text).to_string();
     let told = args.identity.device();
     let own = |given: &str, property: &str| match resources.told(property) {

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use fencelab_recorder::import::{console, pcap, telnet};
 
 use super::capture::Capture;
-use super::{ImportArgs, Imported, Link, Means, Read, consoles, fabrics, warn};
+use super::{Imported, Link, Means, Read, Source, consoles, fabrics, warn};
 use crate::exit::{Exit, Failure, OrExit};
 use crate::identity::by;
 
 /// What is looked for if nothing else is said.
 const ALL: [Link; 5] = [Link::Corosync, Link::Infiniband, Link::Ipmi, Link::Snmp, Link::Telnet];
 
-pub(super) fn packets(args: &ImportArgs) -> Result<Vec<Imported>, Failure> {
+pub(super) fn packets(args: &Source) -> Result<Vec<Imported>, Failure> {
     if args.credentials.is_some() && args.link.is_none() {
         let words = "a capture may contain several protocols; name the one that --credentials is for, for example --link ipmi";
         return Err(Failure::new(Exit::Usage, words));
@@ -64,7 +64,7 @@ fn found_nothing(errors: Vec<pcap::ImportError>) -> Failure {
 }
 
 fn datagrams(
-    args: &ImportArgs,
+    args: &Source,
     capture: &Capture,
     link: fencelab_recorder::Link,
 ) -> Result<Vec<Imported>, pcap::ImportError> {

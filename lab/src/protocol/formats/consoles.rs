@@ -4,13 +4,12 @@ use fencelab_recorder::import::console::{self, Files, Format, Options};
 use fencelab_recorder::link::{self, Carries};
 use fencelab_transcript::turns::Prompts;
 
-use super::{ImportArgs, Means, Read, warn};
-use crate::credentials;
+use super::{Means, Read, Source, warn};
 use crate::exit::{Exit, Failure, OrExit};
 use crate::identity::by;
 
 /// The transcripts of a recorded session; of an agent's log there may be one for telnet and one for SSH.
-pub(super) fn recorded(args: &ImportArgs, format: Format) -> Result<Vec<Read>, Failure> {
+pub(super) fn recorded(args: &Source, format: Format) -> Result<Vec<Read>, Failure> {
     let options = options(args, Some(format))?;
     let files = Files { file: args.file.clone(), timing: args.timing.clone(), input: args.input.clone() };
     let imported = console::import_file(&files, &options).or_exit(Exit::Input)?;
@@ -24,7 +23,7 @@ pub(super) fn recorded(args: &ImportArgs, format: Format) -> Result<Vec<Read>, F
 }
 
 /// How to read a console.
-pub(super) fn options(args: &ImportArgs, format: Option<Format>) -> Result<Options, Failure> {
+pub(super) fn options(args: &Source, format: Option<Format>) -> Result<Options, Failure> {
     let protocol = match args.link.map(super::Link::means) {
         Some(Means::Console(protocol)) => Some(protocol),
         Some(Means::Datagrams(_) | Means::Fabric(_)) if format.is_some() => {
@@ -34,7 +33,7 @@ pub(super) fn options(args: &ImportArgs, format: Option<Format>) -> Result<Optio
         }
         _ => None,
     };
-    let logins = credentials::console::of_device(args.credentials.as_deref())?;
+    let logins = crate::protocol::console::of_device(args.credentials.as_deref())?;
     // What must not be written is the same for all of them.
     let link = link::console::telnet(&logins);
     let prompts = match link.carries() {

@@ -4,10 +4,11 @@ use std::path::Path;
 use std::str::FromStr;
 
 use fencelab_wire::Secret;
+use fencelab_wire::snmp::tap::Credential;
 use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, User};
 
-use super::file::{self, Shape};
-use super::variable;
+use crate::credentials::file::{self, Shape};
+use crate::credentials::variable;
 use crate::exit::{Exit, Failure};
 
 const SHAPE: Shape = Shape {
@@ -16,25 +17,16 @@ const SHAPE: Shape = Shape {
     mend: "write a line community=…, or lines user=…, auth=SHA, password=…, privacy=AES, privacy-password=…",
 };
 
-/// Who may ask.
-#[derive(Clone, Debug)]
-pub(crate) enum Login {
-    /// A community of SNMPv1 and v2c.
-    Community(Secret),
-    /// A user of SNMPv3.
-    User(User),
-}
-
 /// The logins of an agent: from a file, else from FENCELAB_SNMP_COMMUNITY, and FENCELAB_SNMP_USER with
 /// FENCELAB_SNMP_PASSWORD, FENCELAB_SNMP_AUTH (SHA if not given), FENCELAB_SNMP_PRIVACY_PASSWORD (the password if not given)
 /// and FENCELAB_SNMP_PRIVACY (AES if not given and there is a password for it).
-pub(crate) fn of_device(file: Option<&Path>) -> Result<Vec<Login>, Failure> {
+pub(crate) fn of_device(file: Option<&Path>) -> Result<Vec<Credential>, Failure> {
     if let Some(path) = file {
         let login = |lines: &file::Lines| login(&|key| lines.get(key)).map_err(|what| lines.wrong(&what));
         return file::read(path, &SHAPE)?.iter().map(login).collect();
     }
     let get = |key: &str| variable(&format!("FENCELAB_SNMP_{}", key.to_uppercase().replace('-', "_")));
-    let community = get("community").map(|name| Ok(Login::Community(Secret::from(name))));
+    let community = get("community").map(|name| Ok(Credential::Community(Secret::from(name))));
     let wrong = |what| Failure::new(Exit::Usage, format!("FENCELAB_SNMP_…: {what}"));
     let only_user = |key: &str| get(key).filter(|_| key != "community");
     let user = get("user").map(|_| login(&only_user).map_err(wrong));
@@ -42,9 +34,9 @@ pub(crate) fn of_device(file: Option<&Path>) -> Result<Vec<Login>, Failure> {
 }
 
 /// One login from its values. The error text never holds one but the name of a protocol.
-fn login(get: &dyn Fn(&str) -> Option<String>) -> Result<Login, String> {
+fn login(get: &dyn Fn(&str) -> Option<String>) -> Result<Credential, String> {
     if let Some(community) = get("community") {
-        return Ok(Login::Community(Secret::from(community)));
+        return Ok(Credential::Community(Secret::from(community)));
     }
     let name = get("user").ok_or("there is neither a community nor a user")?;
     let auth = match get("password") {
@@ -63,7 +55,7 @@ fn login(get: &dyn Fn(&str) -> Option<String>) -> Result<Login, String> {
             "there is no privacy without a password for authentication (RFC 3411 §3.4.3)",
         ));
     }
-    Ok(Login::User(User::new(name, auth, privacy)))
+    Ok(Credential::User(User::new(name, auth, privacy)))
 }
 
 fn protocol<P: FromStr>(name: Option<String>, default: &str) -> Result<P, String>
@@ -77,7 +69,7 @@ where
 mod tests {
     use super::*;
 
-    fn read(text: &str) -> Result<Vec<Login>, String> {
+    fn read(text: &str) -> Result<Vec<Credential>, String> {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), text).unwrap();
         of_device(Some(file.path())).map_err(|failure| failure.error.to_string())
@@ -89,7 +81,9 @@ mod tests {
             "community=private\nuser=lab\nauth=MD5\npassword=first one\nprivacy=DES\nprivacy-password=second\nuser=look\n",
         );
         let logins = logins.unwrap();
-        let [Login::Community(community), Login::User(lab), Login::User(look)] = logins.as_slice() else {
+        let [Credential::Community(community), Credential::User(lab), Credential::User(look)] =
+            logins.as_slice()
+        else {
             panic!("{logins:?}")
         };
         assert_eq!(community.expose(), b"private");
@@ -107,7 +101,7 @@ mod tests {
     #[test]
     fn what_is_left_out_is_what_most_devices_have() {
         let logins = read("user=lab\npassword=passphrase\nprivacy-password=other phrase\n").unwrap();
-        let [Login::User(user)] = logins.as_slice() else { panic!("{logins:?}") };
+        let [Credential::User(user)] = logins.as_slice() else { panic!("{logins:?}") };
         assert_eq!((user.auth(), user.privacy()), (Some(AuthProtocol::Sha1), Some(PrivProtocol::Aes128)));
     }
 

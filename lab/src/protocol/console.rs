@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use fencelab_recorder::link::console::Login;
 use fencelab_wire::Secret;
 
-use super::file::{self, Shape};
-use super::variable;
+use crate::credentials::file::{self, Shape};
+use crate::credentials::variable;
 use crate::exit::Failure;
 
 const SHAPE: Shape = Shape {

@@ -1,5 +1,9 @@
 //! SNMP.
 
+pub(super) mod logins;
+pub(super) mod share;
+pub(super) mod walk;
+
 use fencelab_wire::snmp::ber::write::Writer;
 use fencelab_wire::snmp::describe::describe_value;
 use fencelab_wire::snmp::{self, Binding, Pdu, body, name};

@@ -4,16 +4,18 @@ use std::path::Path;
 
 use anyhow::anyhow;
 use fencelab_recorder::import::walk;
+use fencelab_recorder::link;
+use fencelab_transcript::Transcript;
 
-use super::{ImportArgs, Read};
+use super::{Read, Source};
 use crate::exit::{Exit, Failure, OrExit};
 use crate::identity::by;
-use crate::link::LinkName;
 use crate::output;
+use crate::protocol::LinkName;
 use crate::terminal::tell;
 
 /// The one transcript of a walk.
-pub(super) fn walked(args: &ImportArgs, format: Option<walk::Format>) -> Result<Vec<Read>, Failure> {
+pub(super) fn walked(args: &Source, format: Option<walk::Format>) -> Result<Vec<Read>, Failure> {
     let link = LinkName::Snmp.of_device(args.credentials.as_deref())?;
     let secrets = link.secrets().clone();
     let options = walk::Options {
@@ -66,4 +68,14 @@ pub(super) fn device(folder: &Path, walk: &Read) -> Result<Exit, Failure> {
         folder.display()
     );
     Ok(Exit::Success)
+}
+
+/// Reads a file that `learn` was given and that is no transcript.
+pub(crate) fn to_learn_from(file: &Path) -> Result<Transcript, Failure> {
+    let options = walk::Options { by: Some(by("learn")), ..walk::Options::new(link::snmp::link(Vec::new())) };
+    let imported = walk::import_file(file, &options).or_exit(Exit::Input)?;
+    for warning in &imported.warnings {
+        tell(warning);
+    }
+    Ok(imported.transcript)
 }

@@ -1,8 +1,9 @@
-//! `fencelab import FILE`.
+//! The formats of other tools, one file for each kind.
 
 mod archives;
 mod capture;
 mod consoles;
+mod export;
 mod fabrics;
 mod imported;
 mod mockups;
@@ -17,45 +18,25 @@ use fencelab_recorder::import::fabric::Fabric;
 use fencelab_recorder::import::{self, Kind, console, walk};
 use fencelab_recorder::link::{Protocol, console as link};
 use fencelab_transcript::scan::Scan;
-use fencelab_transcript::{Saver, Transcript, Whole};
+use fencelab_transcript::{Transcript, Whole};
 
-use crate::cli::OutputArgs;
 use crate::exit::{Exit, Failure};
 use crate::identity::IdentityArgs;
-use crate::link::LinkName;
-use crate::signals;
+use crate::protocol::LinkName;
 use crate::terminal::tell;
 use crate::{input, output};
-use imported::Imported;
+pub(crate) use export::Exported;
+pub(crate) use imported::Imported;
+pub(crate) use walks::to_learn_from;
 
-/// Examples of real use.
-const EXAMPLES: &str = "\
-Examples:
-  A packet capture of a fence agent and a BMC, decrypted with the password in bmc.txt:
-    fencelab import off.pcap --link ipmi --credentials bmc.txt -o off.jsonl
-
-  The output of `snmpwalk -On`, as a device that `fencelab emulate my/pdu` serves:
-    fencelab import walk.txt --vendor APC --model AP7953 --folder my/pdu
-
-  A mockup of a Redfish service, as a device whose power works:
-    fencelab import rackmount1/ --folder my/server
-
-  The log that a fence agent wrote with --verbose --debug-file=agent.log:
-    fencelab import agent.log -o off.jsonl
-
-docs/recording.md describes what each format contains.";
-
-/// Options of `import`.
+// These options of `import` say what to read.
 #[derive(Args, Debug)]
-#[command(after_help = EXAMPLES)]
-pub(crate) struct ImportArgs {
+pub(crate) struct Source {
     /// The format of the file. Without it, the format is recognised by the contents.
     #[arg(long, value_enum)]
     from: Option<Format>,
     /// The file to import; a mockup of a Redfish service is a folder or a ZIP archive.
-    file: PathBuf,
-    #[command(flatten)]
-    output: OutputArgs,
+    pub(crate) file: PathBuf,
     /// Make a device folder of a walk, or of a mockup. Of a walk, the device answers what the walk contains; nothing switches in
     /// it until `learn`, or a few lines in its device.toml, describe how.
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["output", "force"])]
@@ -79,6 +60,9 @@ pub(crate) struct ImportArgs {
     credentials: Option<PathBuf>,
     #[command(flatten)]
     identity: IdentityArgs,
+    /// Whether the transcript goes to standard output.
+    #[arg(skip)]
+    pub(crate) is_printed: bool,
 }
 
 /// The formats that can be read.
@@ -156,51 +140,40 @@ struct Read {
     secrets: Scan,
 }
 
-pub(crate) fn run(args: ImportArgs) -> Result<Exit, Failure> {
-    args.output.check()?;
+/// Returns the transcripts in a file, or `None` if a device folder was made of it.
+pub(crate) fn import(args: &Source) -> Result<Option<Vec<Imported>>, Failure> {
     if args.from.is_none() && mockups::is_one(&args.file) {
-        return mockups::device(&args);
+        return mockups::device(args).map(|_| None);
     }
-    let kind = match kind(&args) {
+    let kind = match kind(args) {
         Ok(kind) => kind,
         Err(failure) => {
             return match input::transcript(&args.file) {
-                Ok(transcript) => imported_already(&args, transcript),
+                Ok(transcript) => imported_already(args, transcript).map(|_| None),
                 Err(_) => Err(failure),
             };
         }
     };
     if let Some(folder) = &args.folder {
         let mut walks = if kind == Kind::Walk {
-            walks::walked(&args, args.from.and_then(Format::of_walk))?
+            walks::walked(args, args.from.and_then(Format::of_walk))?
         } else {
             Vec::new()
         };
         let [walk] = walks.as_mut_slice() else { return Err(not_a_walk(&args.file, folder)) };
         args.identity.sign(&mut walk.transcript.header);
-        return walks::device(folder, walk);
+        return walks::device(folder, walk).map(|_| None);
     }
     let mut imported = match kind {
-        Kind::Capture => packets::packets(&args)?,
-        Kind::Walk => in_memory(walks::walked(&args, args.from.and_then(Format::of_walk))?),
-        Kind::Archive => in_memory(archives::recorded(&args)?),
-        Kind::Console(format) => in_memory(consoles::recorded(&args, format)?),
+        Kind::Capture => packets::packets(args)?,
+        Kind::Walk => in_memory(walks::walked(args, args.from.and_then(Format::of_walk))?),
+        Kind::Archive => in_memory(archives::recorded(args)?),
+        Kind::Console(format) => in_memory(consoles::recorded(args, format)?),
     };
     for one in &mut imported {
         args.identity.sign(&mut one.header);
     }
-    let Some(output) = &args.output.output else {
-        return print(&args, imported);
-    };
-    let paths: Vec<PathBuf> = (0..imported.len()).map(|index| numbered(output, index)).collect();
-    signals::remove_when_interrupted(paths.iter().map(|path| Saver::unfinished(path)).collect())?;
-    for (one, path) in imported.into_iter().zip(&paths) {
-        output::may_write(path, args.output.force)?;
-        let of = one.of.clone();
-        let events = one.save(path)?;
-        eprintln!("fencelab: {}: {events} events of {of}", path.display());
-    }
-    Ok(Exit::Success)
+    Ok(Some(imported))
 }
 
 fn in_memory(read: Vec<Read>) -> Vec<Imported> {
@@ -208,7 +181,7 @@ fn in_memory(read: Vec<Read>) -> Vec<Imported> {
 }
 
 /// A transcript needs no import, but a device can be made of a recorded walk.
-fn imported_already(args: &ImportArgs, transcript: Transcript) -> Result<Exit, Failure> {
+fn imported_already(args: &Source, transcript: Transcript) -> Result<Exit, Failure> {
     let name = args.file.display();
     let Some(folder) = &args.folder else {
         let words = format!(
@@ -234,7 +207,7 @@ fn not_a_walk(file: &Path, folder: &Path) -> Failure {
 }
 
 /// What the file is: as the user says, else by its bytes.
-fn kind(args: &ImportArgs) -> Result<Kind, Failure> {
+fn kind(args: &Source) -> Result<Kind, Failure> {
     if let Some(format) = args.from {
         return Ok(format.kind());
     }
@@ -271,48 +244,9 @@ impl Format {
     }
 }
 
-/// Prints the one transcript.
-fn print(args: &ImportArgs, imported: Vec<Imported>) -> Result<Exit, Failure> {
-    let [one] = <[Imported; 1]>::try_from(imported).map_err(|several| {
-        let devices: Vec<&str> = several.iter().map(|one| one.of.as_str()).collect();
-        let words = format!(
-            "{} contains dialogues of {} devices ({}); give a file with -o: the other files get the same name with a number",
-            args.file.display(),
-            devices.len(),
-            devices.join(", ")
-        );
-        Failure::new(Exit::Usage, words)
-    })?;
-    one.print()?;
-    Ok(Exit::Success)
-}
-
 /// Tells what a person should know of a file.
 fn warn(warnings: &[String]) {
     for warning in warnings {
         tell(warning);
-    }
-}
-
-/// `out.jsonl`, `out-2.jsonl`, …
-fn numbered(path: &Path, index: usize) -> PathBuf {
-    if index == 0 {
-        return path.to_owned();
-    }
-    let stem = path.file_stem().unwrap_or_default().to_string_lossy();
-    let extension =
-        path.extension().map(|extension| format!(".{}", extension.to_string_lossy())).unwrap_or_default();
-    path.with_file_name(format!("{stem}-{}{extension}", index + 1))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_second_device_gets_a_number() {
-        assert_eq!(numbered(Path::new("a/out.jsonl"), 0), Path::new("a/out.jsonl"));
-        assert_eq!(numbered(Path::new("a/out.jsonl"), 1), Path::new("a/out-2.jsonl"));
-        assert_eq!(numbered(Path::new("out"), 2), Path::new("out-3"));
     }
 }

@@ -1,0 +1,125 @@
+//! The links that can be recorded and imported, and what each wants to know.
+
+use std::path::Path;
+
+use clap::ValueEnum;
+use fencelab_recorder::{Link, link};
+use fencelab_wire::serial::Line;
+
+use super::{console, ipmi, snmp};
+use crate::exit::{Exit, Failure, OrExit};
+
+/// How a device is spoken to.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
+pub(crate) enum LinkName {
+    /// HTTP, for devices that are spoken to like web servers.
+    Http,
+    /// HTTP inside TLS.
+    Https,
+    /// IPMI over LAN (IPMI 1.5 and RMCP+), for BMCs.
+    Ipmi,
+    /// A console on bare TCP, as terminal servers offer it.
+    Raw,
+    /// Redfish, for management controllers.
+    Redfish,
+    /// A console on a serial port of this machine.
+    Serial,
+    /// SNMP v1, v2c and v3.
+    Snmp,
+    /// A console over SSH.
+    Ssh,
+    /// A console over telnet.
+    Telnet,
+    /// RIBCL inside TLS without HTTP, for iLO 1 and 2.
+    Ribcl,
+}
+
+/// What the program knows about a link.
+pub(crate) struct Row {
+    /// Makes the link, with the logins of a file or else of the environment.
+    open: fn(Option<&Path>) -> Result<Link, Failure>,
+    /// What a user should do who gave no login, if the link needs one to be read.
+    pub(crate) without_login: Option<&'static str>,
+    /// Whether an action is clear without the name of a plug.
+    pub(crate) has_one_plug: bool,
+    /// What the link carries, as a person counts it.
+    pub(crate) unit: &'static str,
+    /// What a user should check if the device never answered.
+    pub(crate) if_silent: &'static str,
+}
+
+const TELNET: Row = Row {
+    open: |file| Ok(link::console::telnet(&console::of_device(file)?)),
+    without_login: None,
+    has_one_plug: false,
+    unit: "turns",
+    if_silent: "check its address, and that its console is enabled on this port",
+};
+
+const HTTP: Row = Row {
+    open: |file| Ok(link::web::link(&link::web::HTTP, &console::of_device(file)?)),
+    unit: "messages",
+    if_silent: "check its address, and that its web server is enabled on this port",
+    ..TELNET
+};
+
+impl LinkName {
+    pub(crate) fn row(self) -> Row {
+        match self {
+            Self::Http => HTTP,
+            Self::Https => Row {
+                open: |file| Ok(link::web::link(&link::web::HTTPS, &console::of_device(file)?)),
+                ..HTTP
+            },
+            Self::Redfish => Row {
+                open: |file| Ok(link::web::link(&link::web::REDFISH, &console::of_device(file)?)),
+                has_one_plug: true,
+                ..HTTP
+            },
+            Self::Ribcl => Row {
+                open: |file| Ok(link::web::link(&link::web::TLS, &console::of_device(file)?)),
+                has_one_plug: true,
+                ..HTTP
+            },
+            Self::Telnet => TELNET,
+            Self::Raw => Row { open: |file| Ok(link::console::raw(&console::of_device(file)?)), ..TELNET },
+            Self::Serial => Row {
+                open: |file| Self::serial(Line::default(), file),
+                if_silent: "check the cable (a null modem?) and the speed, and that a console is enabled on this port",
+                ..TELNET
+            },
+            Self::Ssh => Row {
+                open: |file| link::console::ssh(&console::of_device(file)?).or_exit(Exit::Input),
+                if_silent: "check its address, that SSH is enabled on this port, and the user and password",
+                ..TELNET
+            },
+            Self::Ipmi => Row {
+                open: |file| Ok(link::ipmi::link(ipmi::logins::of_device(file)?)),
+                without_login: Some(
+                    "without the password of the device, encrypted messages cannot be read in the transcript; \
+                     give it with --credentials FILE or FENCELAB_BMC_PASSWORD",
+                ),
+                has_one_plug: true,
+                unit: "datagrams",
+                if_silent: "check its address, and that IPMI over LAN is enabled",
+            },
+            Self::Snmp => Row {
+                open: |file| Ok(link::snmp::link(snmp::logins::of_device(file)?)),
+                without_login: None,
+                has_one_plug: false,
+                unit: "datagrams",
+                if_silent: "check its address, that SNMP is enabled, and the community: a wrong one is not answered",
+            },
+        }
+    }
+
+    /// The link with the device's logins: from a file, else from the environment; a serial line at the usual speed.
+    pub(crate) fn of_device(self, file: Option<&Path>) -> Result<Link, Failure> {
+        (self.row().open)(file)
+    }
+
+    /// A serial line that is set so, with the device's logins as in [`of_device`](Self::of_device).
+    pub(crate) fn serial(line: Line, file: Option<&Path>) -> Result<Link, Failure> {
+        Ok(link::console::serial(line, &console::of_device(file)?))
+    }
+}

@@ -1,0 +1,95 @@
+//! `fencelab import FILE`.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use fencelab_transcript::Saver;
+
+use crate::cli::OutputArgs;
+use crate::exit::{Exit, Failure};
+use crate::protocol::formats::{self, Imported, Source};
+use crate::{output, signals};
+
+/// Examples of real use.
+const EXAMPLES: &str = "\
+Examples:
+  A packet capture of a fence agent and a BMC, decrypted with the password in bmc.txt:
+    fencelab import off.pcap --link ipmi --credentials bmc.txt -o off.jsonl
+
+  The output of `snmpwalk -On`, as a device that `fencelab emulate my/pdu` serves:
+    fencelab import walk.txt --vendor APC --model AP7953 --folder my/pdu
+
+  A mockup of a Redfish service, as a device whose power works:
+    fencelab import rackmount1/ --folder my/server
+
+  The log that a fence agent wrote with --verbose --debug-file=agent.log:
+    fencelab import agent.log -o off.jsonl
+
+docs/recording.md describes what each format contains.";
+
+/// Options of `import`.
+#[derive(Args, Debug)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct ImportArgs {
+    #[command(flatten)]
+    source: Source,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+pub(crate) fn run(mut args: ImportArgs) -> Result<Exit, Failure> {
+    args.source.is_printed = args.output.output.is_none();
+    args.output.check()?;
+    let Some(imported) = formats::import(&args.source)? else { return Ok(Exit::Success) };
+    let Some(output) = &args.output.output else {
+        return print(&args, imported);
+    };
+    let paths: Vec<PathBuf> = (0..imported.len()).map(|index| numbered(output, index)).collect();
+    signals::remove_when_interrupted(paths.iter().map(|path| Saver::unfinished(path)).collect())?;
+    for (one, path) in imported.into_iter().zip(&paths) {
+        output::may_write(path, args.output.force)?;
+        let of = one.of.clone();
+        let events = one.save(path)?;
+        eprintln!("fencelab: {}: {events} events of {of}", path.display());
+    }
+    Ok(Exit::Success)
+}
+
+/// Prints the one transcript.
+fn print(args: &ImportArgs, imported: Vec<Imported>) -> Result<Exit, Failure> {
+    let [one] = <[Imported; 1]>::try_from(imported).map_err(|several| {
+        let devices: Vec<&str> = several.iter().map(|one| one.of.as_str()).collect();
+        let words = format!(
+            "{} contains dialogues of {} devices ({}); give a file with -o: the other files get the same name with a number",
+            args.source.file.display(),
+            devices.len(),
+            devices.join(", ")
+        );
+        Failure::new(Exit::Usage, words)
+    })?;
+    one.print()?;
+    Ok(Exit::Success)
+}
+
+/// `out.jsonl`, `out-2.jsonl`, …
+fn numbered(path: &Path, index: usize) -> PathBuf {
+    if index == 0 {
+        return path.to_owned();
+    }
+    let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+    let extension =
+        path.extension().map(|extension| format!(".{}", extension.to_string_lossy())).unwrap_or_default();
+    path.with_file_name(format!("{stem}-{}{extension}", index + 1))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_second_device_gets_a_number() {
+        assert_eq!(numbered(Path::new("a/out.jsonl"), 0), Path::new("a/out.jsonl"));
+        assert_eq!(numbered(Path::new("a/out.jsonl"), 1), Path::new("a/out-2.jsonl"));
+        assert_eq!(numbered(Path::new("out"), 2), Path::new("out-3"));
+    }
+}
