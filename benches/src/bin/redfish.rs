@@ -42,30 +42,28 @@ fn main() -> Result<()> {
         &options.sushy,
         "--fake -i 127.0.0.1 -p {port} --ssl-certificate cert.pem --ssl-key key.pem",
     );
-    let arms = [("sushy-emulator", sushy.address), ("fencelab", ours.address())];
-    let mut table = Table::new("redfish", ["service", "clients", "GETs/s", "ratio", "target"]);
-    for clients in CLIENTS {
-        let mut rates = [Vec::new(), Vec::new()];
-        for round in 1..=options.rounds {
-            for ((name, address), rates) in arms.iter().zip(&mut rates) {
-                let rate = gets(*address, &system(*address)?, clients, time)?;
-                eprintln!("round {round}: {name}, {clients} clients: {rate:.0}/s");
-                rates.push(rate);
+    let files = tempfile::tempdir()?;
+    let target = system(ours.address())?;
+    std::fs::write(files.path().join("system"), Caller::new(ours.address())?.get(&target)?.body)?;
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/src/static_server.py");
+    let plain = Server::start("python3".as_ref(), &format!("{script} {{port}} {}", files.path().display()));
+    let peers = [
+        ("sushy-emulator", sushy.address, system(sushy.address)?, 50.0),
+        ("http.server", plain.address, "/system".to_owned(), 10.0),
+    ];
+    let mut table = Table::new("redfish", ["beside", "clients", "their GETs/s", "ours", "ratio", "target"]);
+    for (name, address, path, least) in peers {
+        for clients in CLIENTS {
+            let (mut theirs, mut own) = (Vec::new(), Vec::new());
+            for round in 1..=options.rounds {
+                eprintln!("round {round}: {name}, {clients} clients");
+                theirs.push(gets(address, &path, clients, time)?);
+                own.push(gets(ours.address(), &target, clients, time)?);
             }
-        }
-        let [theirs, own] = rates;
-        let ratio = median(own.iter().zip(&theirs).map(|(own, theirs)| own / theirs).collect());
-        let target = table.target("≥ 50 × sushy-emulator", ratio >= 50.0);
-        for ((name, _), (rates, ratio, target)) in
-            arms.iter().zip([(theirs, 1.0, String::new()), (own, ratio, target)])
-        {
-            table.row([
-                (*name).into(),
-                clients.to_string(),
-                format!("{:.0}", median(rates)),
-                format!("{ratio:.0} ×"),
-                target,
-            ]);
+            let ratio = median(own.iter().zip(&theirs).map(|(own, theirs)| own / theirs).collect());
+            let met = table.target(&format!("≥ {least} ×"), ratio >= least);
+            let [theirs, own] = [theirs, own].map(|rates| format!("{:.0}", median(rates)));
+            table.row([name.into(), clients.to_string(), theirs, own, format!("{ratio:.0} ×"), met]);
         }
     }
     table.finish(options.write).and(overheads(&options, ours.address()))

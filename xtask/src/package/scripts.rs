@@ -18,11 +18,20 @@ pub(crate) fn check_scripts() -> anyhow::Result<()> {
     run("scripts: shellcheck", shellcheck.current_dir(workspace_root()).args(shell_scripts()?))?;
     let configuration = "--config=python/pyproject.toml";
     let mut ruff = tools::python("ruff")?;
-    ruff.current_dir(workspace_root()).args(["check", configuration, "python", "suites/src/warm"]);
+    ruff.current_dir(workspace_root()).args([
+        "check",
+        configuration,
+        "python",
+        "suites/src/warm",
+        "benches/src",
+    ]);
     run("scripts: ruff", &mut ruff)?;
     let mut mypy = tools::python("mypy")?;
     mypy.current_dir(workspace_root()).args(["--config-file=python/pyproject.toml", "python/fencelab"]);
-    run("scripts: mypy", mypy.args(["suites/src/warm/plan.py", "suites/src/warm/server.py"]))
+    run(
+        "scripts: mypy",
+        mypy.args(["suites/src/warm/plan.py", "suites/src/warm/server.py", "benches/src/static_server.py"]),
+    )
 }
 
 /// The files that git has and a shell runs.
