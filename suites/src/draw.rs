@@ -120,9 +120,7 @@ pub(crate) fn base_options(
 ) -> BTreeMap<String, String> {
     let link = link::of(spec);
     let mut options = link.options(&subject.advert);
-    // Some devices are silent, or otherwise not themselves, for a while after an order: there an agent keeps its own patience.
-    let moody = spec.faces.iter().map(|face| face.longest_rule()).max().unwrap_or_default();
-    if !subject.agent.is_builtin() && moody < PATIENT {
+    if !subject.agent.is_builtin() && !needs_patience(spec) {
         let power = patience(spec.plant.timing.off.max(spec.plant.timing.on)).to_string();
         let brisk = [
             ("power_timeout", power.as_str()),
@@ -137,6 +135,11 @@ pub(crate) fn base_options(
     options.retain(|key, _| subject.advert.parameters.contains_key(key));
     options.extend(given.clone());
     options
+}
+
+/// Some devices are silent, or refuse orders, for a while after an order. A shorter `power_timeout` would make any agent fail there.
+fn needs_patience(spec: &DeviceSpec) -> bool {
+    spec.faces.iter().any(|face| face.longest_rule() >= PATIENT)
 }
 
 /// Seconds that an agent is given for a plug that takes so long: a second more, for the field's agents look for the last time a
@@ -161,7 +164,9 @@ pub(crate) fn variants(
     let of = |key: &'static str, value: &str| vec![(key, Some(value.to_owned()))];
     let mut changes = vec![of("method", "cycle"), of("power_wait", "1"), of("retry_on", "2")];
     if subject.agent.is_builtin() {
-        changes.extend([of("delay", "3"), of("power_timeout", "5"), of("shell_timeout", "1")]);
+        changes.push(of("delay", "3"));
+        changes.extend((!needs_patience(spec)).then(|| of("power_timeout", "5")));
+        changes.push(of("shell_timeout", "1"));
     }
     changes.retain(|change| change.iter().all(|(key, _)| subject.advert.parameters.contains_key(*key)));
     changes.extend(link::of(spec).variants(&subject.advert));

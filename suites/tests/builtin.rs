@@ -227,3 +227,11 @@ fn the_corpus_is_repeated_and_a_changed_verdict_is_found() {
         findings[0].evidence
     );
 }
+
+#[test]
+fn no_agent_gets_less_time_than_a_device_refuses_orders_for() {
+    let mut plan = plan(&[Suite::Properties], 2000);
+    plan.devices.retain(|device| device.id == "dell/idrac10-redfish");
+    (plan.property, plan.action) = (Some(Property::EveryAction), Some(fencelab_suites::Action::Reboot));
+    assert_clean(&run_plan(&plan, &mut |_| {}));
+}
