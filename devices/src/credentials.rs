@@ -1,5 +1,6 @@
 //! Who is let in, and by which address a device behind a shared socket is called.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 /// The lab's login: every user of an emulated device has this password. `Debug` does not show it.
@@ -42,4 +43,36 @@ pub enum Address {
         /// snmpEngineID.
         engine_id: Vec<u8>,
     },
+}
+
+/// The login of a real device, by the keys of a credentials file. It holds secrets, so it has no `Debug`.
+#[derive(Clone, Default)]
+pub struct DeviceLogin(pub BTreeMap<String, String>);
+
+impl DeviceLogin {
+    /// The keys whose values are secrets.
+    pub const SECRET_KEYS: [&str; 4] = ["password", "community", "privacy-password", "kg"];
+    /// All other keys.
+    pub const OTHER_KEYS: [&str; 3] = ["user", "auth", "privacy"];
+
+    /// Returns the value of a key.
+    #[must_use]
+    pub fn get(&self, key: &str) -> Option<&str> {
+        self.0.get(key).map(String::as_str).filter(|value| !value.is_empty())
+    }
+
+    /// Returns the values that must not be written anywhere.
+    pub fn secrets(&self) -> impl Iterator<Item = &str> {
+        Self::SECRET_KEYS.iter().filter_map(|key| self.get(key))
+    }
+
+    /// Returns the user and the password, for which a community also counts.
+    #[must_use]
+    pub fn credentials(&self) -> Credentials {
+        Credentials {
+            user: self.get("user").unwrap_or_default().to_owned(),
+            password: self.get("community").or(self.get("password")).unwrap_or_default().to_owned(),
+            kg: self.get("kg").map(str::to_owned),
+        }
+    }
 }

@@ -43,6 +43,19 @@ pub struct Device {
     secrets: Vec<String>,
     recording: Option<Box<Recording>>,
     credentials: Arc<Credentials>,
+    tally: Option<Tally>,
+    has_power: bool,
+}
+
+/// The number of requests that have reached a device.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub struct Tally {
+    /// All of them, including the steps of logins.
+    pub requests: u32,
+    /// Those that the device did not answer.
+    pub unanswered: u32,
+    /// Those that were orders, accepted or not.
+    pub orders: u32,
 }
 
 impl Device {
@@ -69,8 +82,27 @@ impl Device {
             neighbours: Vec::new(),
             secrets: Vec::new(),
             recording: None,
+            tally: None,
+            has_power: true,
             credentials: Arc::new(credentials.clone()),
         }
+    }
+
+    /// Puts another endpoint in the place of a described one. Sockets, faults of the network and the recording stay as they are.
+    pub fn replace_face(&mut self, face: usize, other: Box<dyn Face>) {
+        if let Some(own) = self.faces.get_mut(face) {
+            *own = other;
+        }
+    }
+
+    /// Sets whether the device itself has power. Without it, requests are lost.
+    pub fn set_powered(&mut self, has_power: bool) {
+        self.has_power = has_power;
+    }
+
+    /// Returns the number of requests since the last call. The first call starts the counting.
+    pub fn take_tally(&mut self) -> Tally {
+        self.tally.replace(Tally::default()).unwrap_or_default()
     }
 
     /// What it is.
@@ -305,13 +337,24 @@ impl Device {
     }
 
     fn process(&mut self, now: Duration, face: usize, peer: SocketAddr, datagram: &[u8]) {
+        if !self.has_power && !datagram.is_empty() {
+            return;
+        }
         self.plant.advance(now);
         self.network.last_processed = now;
         if let Some(recording) = &mut self.recording {
             let is_secret = self.faces.get(face).is_some_and(|face| face.awaits_secret(peer));
             recording.say(now, face, peer, datagram, is_secret);
         }
+        let is_counted =
+            self.tally.is_some() && self.faces.get(face).is_some_and(|face| face.is_request(peer, datagram));
+        let op = is_counted.then(|| self.classify(now, face, peer, datagram));
         let replies = self.with_face(face, |state, context| state.handle(now, peer, datagram, context));
+        if let (Some(tally), Some(op)) = (&mut self.tally, op) {
+            tally.requests += 1;
+            tally.unanswered += u32::from(replies.as_ref().is_none_or(Vec::is_empty));
+            tally.orders += u32::from(Op::Control.covers(op));
+        }
         let secrets = std::mem::take(&mut self.secrets);
         if let Some(recording) = &mut self.recording {
             secrets.iter().for_each(|secret| recording.know(face, peer, secret));

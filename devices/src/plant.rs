@@ -2,6 +2,8 @@
 //!
 //! Only the plant knows the truth; verdicts ask only the plant.
 
+mod driven;
+
 use std::collections::VecDeque;
 use std::fmt;
 use std::time::Duration;
@@ -187,6 +189,7 @@ pub struct Plug {
     /// Power at the beginning of the kept timeline.
     initial: Power,
     pending: VecDeque<Pending>,
+    driver: Option<Box<driven::Driver>>,
 }
 
 #[derive(Clone, Debug)]
@@ -253,6 +256,7 @@ impl Plant {
                 last_off: None,
                 initial: power,
                 pending: VecDeque::new(),
+                driver: None,
             })
             .collect();
         let (now, quiet_until) = (Duration::ZERO, Duration::ZERO);
@@ -296,6 +300,10 @@ impl Plant {
         let Some(index) = self.index(plug) else { return false };
         let timing = self.timing;
         let Some(target) = self.plugs.get_mut(index) else { return false };
+        if target.tell_driver(command) && command == Command::SoftOff {
+            // A real machine decides by itself when it has shut down.
+            return true;
+        }
         let at = now.saturating_add(delay);
         self.quiet_until = Duration::ZERO;
         let mut plan = |steps: &[(Duration, Power)]| {
@@ -348,6 +356,7 @@ impl Plant {
         self.advance(now);
         let Some(index) = self.index(plug) else { return false };
         let Some(target) = self.plugs.get_mut(index) else { return false };
+        target.wake_driver();
         self.quiet_until = Duration::ZERO;
         target.pending =
             steps.iter().map(|&(at, power)| Pending { at, power, cause: cause.clone() }).collect();
@@ -378,7 +387,7 @@ impl Plant {
         let target = self.plugs.get(self.index(plug)?)?;
         let last = self.timeline.iter().rev().find(|change| change.at <= at && change.plug == plug);
         let past = last.map_or(target.initial, |change| change.power);
-        let pending = target.pending.iter().rev().find(|pending| pending.at <= at);
+        let pending = target.pending.iter().rev().find(|pending| pending.at <= at && target.driver.is_none());
         Some(pending.map_or(past, |pending| pending.power))
     }
 
@@ -416,7 +425,7 @@ impl Plant {
             .plugs
             .iter()
             .enumerate()
-            .filter_map(|(index, plug)| Some((index, plug.pending.front()?.at)))
+            .filter_map(|(index, plug)| Some((index, plug.next_change()?)))
             .filter(|(_, at)| *at <= self.now)
             .min_by_key(|(_, at)| *at)
         {
@@ -442,7 +451,7 @@ impl Plant {
     /// When the next pending change is due.
     #[must_use]
     pub fn next_change(&self) -> Option<Duration> {
-        self.plugs.iter().filter_map(|plug| plug.pending.front().map(|pending| pending.at)).min()
+        self.plugs.iter().filter_map(Plug::next_change).min()
     }
 
     /// Every change so far, in order of time (the newest 8,192 at least).

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand};
 
 use crate::verb::{
-    bench, compare, completions, emulate, export, fmt, hunt, import, learn, lint, list, man, merge, record,
-    replay, show, test,
+    beat, bench, compare, completions, emulate, export, fmt, hunt, import, lab, learn, lint, list, man,
+    merge, record, replay, show, test,
 };
 
 /// Test fence agents against emulated devices, and judge them by what the plugs really did.
@@ -50,9 +50,13 @@ pub(crate) enum Verb {
     Replay(replay::ReplayArgs),
     /// Search for the conditions under which a fence agent reports what is not true.
     Hunt(Box<hunt::HuntArgs>),
-    /// Run all suites for fence agents on emulated devices, with a short search.
+    /// Run all suites for fence agents on emulated devices, with a short search, or on a real node.
     Test(Box<test::TestArgs>),
-    /// Measure a cluster interconnect: RDMA against IP.
+    /// Check, plan for, restore and watch a lab of real hardware.
+    Lab(lab::LabArgs),
+    /// Send the heartbeat of a node, by which the lab sees that it is alive.
+    Beat(beat::BeatArgs),
+    /// Measure how long fencing takes, or a cluster interconnect: RDMA against IP.
     Bench(bench::BenchArgs),
     /// Compare the JSON reports of two runs: what is new, what is fixed.
     Compare(compare::CompareArgs),

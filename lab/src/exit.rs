@@ -92,6 +92,19 @@ impl Failure {
     }
 }
 
+impl From<fencelab_hardware::Error> for Failure {
+    fn from(error: fencelab_hardware::Error) -> Self {
+        use fencelab_hardware::Error;
+        let exit = match error {
+            Error::Input(_) => Exit::Input,
+            Error::Refused(_) => Exit::Refused,
+            Error::Unreachable(_) => Exit::Network,
+            Error::System(_) => Exit::System,
+        };
+        Self { exit, error: error.into() }
+    }
+}
+
 /// Says which exit code an error earns.
 pub(crate) trait OrExit<T> {
     /// The same result; an error of it ends the program with `exit`.

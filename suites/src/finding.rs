@@ -208,7 +208,8 @@ pub(crate) fn transcript(spec: &DeviceSpec, agent: &Agent, case: &Case, run: &Ru
     let mut header = Header::new(device, LinkInfo::new(face.protocol(), face.transport().name(), Some(port)));
     header.speaker = Some(agent.speaker());
     header.by = Some(format!("fencelab test {}", env!("CARGO_PKG_VERSION")));
-    header.provenance = Some("emulated".to_owned());
+    header.provenance =
+        Some(if run.target.witnessed.is_some() { "recorded from hardware" } else { "emulated" }.to_owned());
 
     let action = case.action.name();
     let plugs: Vec<&str> = case.plugs().map(String::as_str).collect();

@@ -8,6 +8,7 @@
 
 pub mod agent;
 mod arena;
+mod caller;
 pub mod case;
 mod cause;
 mod condition;
@@ -18,6 +19,7 @@ pub mod expected;
 mod finding;
 mod fnv;
 mod forecast;
+pub mod hardware;
 mod hint;
 mod hunt;
 mod lanes;
@@ -38,12 +40,14 @@ mod shrink;
 mod stage;
 mod stand_in;
 mod stop;
+pub mod stopwatch;
 mod throttle;
 pub mod truth;
 pub mod verdict;
 mod warm;
 
 pub use agent::{Agent, AgentChoice, AgentError, AgentFn, Subject, agents_for, builtin_names};
+pub use caller::{Caller, Job};
 pub use case::{Action, Case, Login, Mode};
 pub use environment::Environment;
 pub use expected::{Expected, ExpectedError};
@@ -53,5 +57,6 @@ pub use link::is_secret_option;
 pub use plan::{Plan, Progress, Suite};
 pub use report::{Call, Cause, Cell, Finding, Mended, Report, Told, Trial, Verdict};
 pub use runner::{Watcher, run_plan, watch_plan};
+pub use stage::AgentEnd;
 pub use stop::Stop;
 pub use verdict::{Breach, Class, Judgement, Property};

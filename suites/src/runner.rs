@@ -110,19 +110,19 @@ pub(crate) fn small(number: usize) -> u32 {
 }
 
 /// What a run has come to so far.
-struct Work<'a> {
+pub(crate) struct Work<'a> {
     plan: &'a Plan,
     start: Instant,
     /// The time that the property suite was given.
     budget: Duration,
-    pairs: Vec<Pair>,
-    cells: Vec<Cell>,
-    troubles: Vec<String>,
-    trials: Vec<Trial>,
+    pub(crate) pairs: Vec<Pair>,
+    pub(crate) cells: Vec<Cell>,
+    pub(crate) troubles: Vec<String>,
+    pub(crate) trials: Vec<Trial>,
 }
 
 impl<'a> Work<'a> {
-    fn new(plan: &'a Plan) -> Self {
+    pub(crate) fn new(plan: &'a Plan) -> Self {
         Work {
             plan,
             start: Instant::now(),
@@ -173,7 +173,7 @@ impl<'a> Work<'a> {
     }
 
     /// The report of all that was played.
-    fn report(&self) -> Report {
+    pub(crate) fn report(&self) -> Report {
         let variables = self.plan.environment.arguments().flat_map(|variable| ["--env".to_owned(), variable]);
         let again: String = self
             .plan
@@ -215,7 +215,7 @@ impl<'a> Work<'a> {
     }
 }
 
-fn totals(cells: &[Cell]) -> (u64, u64) {
+pub(crate) fn totals(cells: &[Cell]) -> (u64, u64) {
     cells
         .iter()
         .fold((0, 0), |(cases, findings), cell| (cases + cell.cases, findings + cell.findings.len() as u64))

@@ -319,11 +319,17 @@ impl Aftermath {
 }
 
 /// The agent's side of a run.
-pub(crate) struct AgentEnd {
-    pub(crate) call: crate::report::Call,
-    pub(crate) exit: crate::run::Exit,
-    pub(crate) stdout: String,
-    pub(crate) stderr: String,
-    pub(crate) children: Vec<Vec<String>>,
-    pub(crate) secret: String,
+pub struct AgentEnd {
+    /// How it was called.
+    pub call: crate::report::Call,
+    /// How it ended.
+    pub exit: crate::run::Exit,
+    /// Its standard output.
+    pub stdout: String,
+    /// Its standard error and its log.
+    pub stderr: String,
+    /// The arguments of the tools that it ran, if they were watched.
+    pub children: Vec<Vec<String>>,
+    /// The password that it was given.
+    pub secret: String,
 }

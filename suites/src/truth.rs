@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use fencelab_devices::{Cause, Plant, Power};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// Who moved a plug.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
@@ -61,12 +61,47 @@ pub struct Truth {
     pub initial: BTreeMap<String, Power>,
     /// Every change since, in order.
     pub changes: Vec<Change>,
+    /// On hardware, what the timeline is based on.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub witnessed: Option<Witnessed>,
+}
+
+/// What was seen of a real node during a run.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub struct Witnessed {
+    /// What each witness reported.
+    pub witnesses: Vec<Testimony>,
+    /// The orders for other plugs that the guard dropped, such as `off of plug 4`.
+    pub dropped: Vec<String>,
+}
+
+/// What one witness reported over time.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct Testimony {
+    /// The name of the witness.
+    pub name: String,
+    /// The state from each time on, in milliseconds. `None` is unknown.
+    pub states: Vec<(u64, Option<Power>)>,
+}
+
+impl std::fmt::Display for Testimony {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}:", self.name)?;
+        for (at, power) in &self.states {
+            let power = power.map_or("unknown".to_owned(), |power| power.to_string());
+            match at {
+                0 => write!(f, " {power}")?,
+                _ => write!(f, ", {power} at {:.1} s", *at as f64 / 1000.0)?,
+            }
+        }
+        Ok(())
+    }
 }
 
 impl Truth {
     /// A timeline of plugs that have not moved yet.
     pub fn new(initial: impl IntoIterator<Item = (String, Power)>) -> Self {
-        Truth { initial: initial.into_iter().collect(), changes: Vec::new() }
+        Truth { initial: initial.into_iter().collect(), ..Truth::default() }
     }
 
     /// Notes a change; for timelines made by hand.
@@ -94,7 +129,7 @@ impl Truth {
             };
             changes.push(Change { at: change.at, plug: change.plug.clone(), power: change.power, by });
         }
-        Truth { initial, changes }
+        Truth { initial, changes, witnessed: None }
     }
 
     /// The state of a plug at an instant; a change counts from its own instant on. `None` for a plug that is not there.

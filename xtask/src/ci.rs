@@ -10,7 +10,8 @@ use crate::{judges, package, peers, tools};
 type Step = (&'static str, fn(&str) -> anyhow::Result<()>);
 
 /// What is built and tested.
-const FEATURES: [&str; 2] = ["--features", "fencelab/verbs,fencelab/corosync,fencelab/old-tls"];
+const FEATURES: [&str; 2] =
+    ["--features", "fencelab/verbs,fencelab/corosync,fencelab/old-tls,fencelab/labgrid"];
 
 /// Those of a row run side by side: one waits for the network while the other computes.
 const STEPS: &[&[Step]] = &[
@@ -56,6 +57,7 @@ const STEPS: &[&[Step]] = &[
             judges::install()?;
             peers::cpgbench()?;
             peers::fence_virtd()?;
+            peers::labgrid()?;
             tools::command(&tools::NEXTEST).map(drop)
         }),
     ],
@@ -75,6 +77,7 @@ const STEPS: &[&[Step]] = &[
         let threads = std::thread::available_parallelism().map_or(2, usize::from) * 3;
         command.args(["--test-threads", &threads.to_string()]);
         command.env("FENCELAB_FENCE_VIRTD", peers::fence_virtd()?);
+        command.env("FENCELAB_LABGRID", peers::labgrid()?);
         command.env("SNMPCONFPATH", workspace_root().join("xtask/net-snmp"));
         run(name, &mut command)
     })],

@@ -16,6 +16,7 @@ struct Peer {
 
 const PEERS: &[Peer] = &[
     Peer { program: "asciinema", package: "asciinema" },
+    Peer { program: "cpio", package: "cpio" },
     Peer { program: "curl", package: "curl" },
     Peer { program: "fence_ipmilan", package: "fence-agents" },
     Peer { program: "fence_virt", package: "fence-virt" },
@@ -222,4 +223,9 @@ pub(crate) fn apt_get() -> Command {
     };
     command.env("DEBIAN_FRONTEND", "noninteractive");
     command
+}
+
+/// Installs labgrid, and returns the folder of its programs. Debian 12 has a version from before its gRPC.
+pub(crate) fn labgrid() -> anyhow::Result<PathBuf> {
+    crate::package::tools::environment("labgrid", &[("labgrid", "26.0.1")])
 }

@@ -9,6 +9,10 @@ use fencelab_benches::table::Table;
 use fencelab_devices::corpus;
 use fencelab_suites::{AgentChoice, Plan, Suite, run_plan};
 
+/// The program has the same one.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// Our agents against the devices of the corpus, under drawn faults, on all cores.
 #[derive(Parser)]
 struct Options {

@@ -8,12 +8,13 @@ use fencelab_wire::ribcl::Tag;
 use serde::Deserialize;
 
 use crate::face::Reply;
-use crate::face::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule};
+use crate::face::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule, screen};
 use crate::fault::{Edge, Op};
 use crate::plant::{Command, Power};
 use crate::protocol::Protocol;
 use crate::protocol::http::service::from_xml;
-use crate::spec::{DeviceSpec, Transport};
+use crate::screen::{Intent, Screen};
+use crate::spec::{DeviceSpec, PlantSpec, Transport};
 
 pub(crate) const PROTOCOL: Protocol =
     Protocol { name: "ribcl", read: |value| Ok(Box::new(Ribcl::deserialize(value)?)), recorded: None };
@@ -54,10 +55,69 @@ impl Fixed for Ribcl {
         &self.rule
     }
 
+    fn screen(self: &Arc<Self>, _: PlantSpec) -> Box<dyn Screen> {
+        let ilo = Arc::clone(self);
+        if ilo.http {
+            return super::http::screen::of(move |request| {
+                let intents = tags(&request.body).map(|tag| ilo.intent(&tag));
+                if request.target == "/ribcl" {
+                    intents.fold(Intent::Harmless(Op::Other), Intent::and)
+                } else {
+                    Intent::Unknown
+                }
+            });
+        }
+        screen::of(move |input: &[u8]| match input.len() - input.trim_ascii_start().len() {
+            // An iLO 2 also serves its web pages here.
+            0 if *input.first()? != b'<' || input.starts_with(b"<!") => {
+                Some((input.len(), "text outside a tag".to_owned(), Intent::Unknown))
+            }
+            0 => Tag::parse(input).map(|(tag, size)| (size, tag.name.clone(), ilo.intent(&tag))),
+            blanks => Some((blanks, String::new(), Intent::Harmless(Op::Other))),
+        })
+    }
+
     fn begin(self: &Arc<Self>, device: &DeviceSpec) -> impl Conversation + Clone + 'static {
         let firmware = device.firmware.clone().unwrap_or_else(|| "2.00".to_owned());
         Script { ilo: Arc::clone(self), firmware, has_begun: false, is_logged_in: false, may_write: false }
     }
+}
+
+impl Ribcl {
+    /// Returns what a tag asks of a server that has this power.
+    fn op(&self, tag: &Tag, power: Power) -> Op {
+        let is_yes = |name| {
+            tag.get(name).is_some_and(|value| ["y", "yes", "on"].contains(&value.to_lowercase().as_str()))
+        };
+        let toggle = |off| if power == Power::On { off } else { Command::On };
+        Op::Command(match tag.name.as_str() {
+            "HOLD_PWR_BTN" if self.hold_toggles || is_yes("TOGGLE") => toggle(Command::Off),
+            "HOLD_PWR_BTN" => Command::Off,
+            "PRESS_PWR_BTN" => toggle(Command::SoftOff),
+            "SET_HOST_POWER" if is_yes("HOST_POWER") => Command::On,
+            "SET_HOST_POWER" => Command::SoftOff,
+            "COLD_BOOT_SERVER" => Command::Cycle,
+            "RESET_SERVER" | "WARM_BOOT_SERVER" => Command::Reset,
+            "GET_HOST_POWER_STATUS" => return Op::Status,
+            "?XML" | "LOGIN" => return Op::Session,
+            _ => return Op::Other,
+        })
+    }
+
+    fn intent(&self, tag: &Tag) -> Intent {
+        let is_structure = tag.name.starts_with(['/', '?'])
+            || ["RIBCL", "SERVER_INFO", "RIB_INFO"].contains(&tag.name.as_str());
+        match [Power::On, Power::Off].map(|power| self.op(tag, power)) {
+            [Op::Other, _] if !is_structure && !tag.name.starts_with("GET_") => Intent::Unknown,
+            [when_on, when_off] if when_on == when_off => Intent::of(when_on, Some(0)),
+            [when_on, when_off] => Intent::of(when_off, Some(0)).and(Intent::of(when_on, Some(0))),
+        }
+    }
+}
+
+fn tags(mut input: &[u8]) -> impl Iterator<Item = Tag> {
+    std::iter::from_fn(move || Tag::parse(input).inspect(|(_, size)| input = &input[*size..]))
+        .map(|(tag, _)| tag)
 }
 
 /// The script that a client is sending.
@@ -71,9 +131,10 @@ struct Script {
 }
 
 impl Conversation for Script {
-    fn peek(&self, mut input: &[u8]) -> Option<Op> {
-        let tags = std::iter::from_fn(|| Tag::parse(input).inspect(|(_, size)| input = &input[*size..]));
-        tags.map(|(tag, _)| self.op(&tag, Power::On)).max_by_key(|op| (*op != Op::Other, *op != Op::Session))
+    fn peek(&self, input: &[u8]) -> Option<Op> {
+        tags(input)
+            .map(|tag| self.ilo.op(&tag, Power::On))
+            .max_by_key(|op| (*op != Op::Other, *op != Op::Session))
     }
 
     fn serve(&mut self, input: &[u8], turn: &mut Turn<'_, '_>) -> Option<usize> {
@@ -120,26 +181,6 @@ impl Script {
         turn.replies.push(Reply { bytes: [&response.chunks(CHUNK), Response::LAST_CHUNK].concat(), ..whole });
     }
 
-    /// Returns what a tag asks of a server that has this power.
-    fn op(&self, tag: &Tag, power: Power) -> Op {
-        let is_yes = |name| {
-            tag.get(name).is_some_and(|value| ["y", "yes", "on"].contains(&value.to_lowercase().as_str()))
-        };
-        let toggle = |off| if power == Power::On { off } else { Command::On };
-        Op::Command(match tag.name.as_str() {
-            "HOLD_PWR_BTN" if self.ilo.hold_toggles || is_yes("TOGGLE") => toggle(Command::Off),
-            "HOLD_PWR_BTN" => Command::Off,
-            "PRESS_PWR_BTN" => toggle(Command::SoftOff),
-            "SET_HOST_POWER" if is_yes("HOST_POWER") => Command::On,
-            "SET_HOST_POWER" => Command::SoftOff,
-            "COLD_BOOT_SERVER" => Command::Cycle,
-            "RESET_SERVER" | "WARM_BOOT_SERVER" => Command::Reset,
-            "GET_HOST_POWER_STATUS" => return Op::Status,
-            "?XML" | "LOGIN" => return Op::Session,
-            _ => return Op::Other,
-        })
-    }
-
     /// Follows the structure of the script, and returns whether a tag is allowed where it stands.
     fn check(&mut self, tag: &Tag, op: Op, turn: &mut Turn<'_, '_>) -> Result<(), Refusal> {
         match tag.name.as_str() {
@@ -170,7 +211,7 @@ impl Script {
     }
 
     fn answer(&mut self, tag: &Tag, turn: &mut Turn<'_, '_>) {
-        let op = self.op(tag, turn.plant().plugs().first().map_or(Power::On, |plug| plug.power()));
+        let op = self.ilo.op(tag, turn.plant().plugs().first().map_or(Power::On, |plug| plug.power()));
         let checked = self.check(tag, op, turn);
         let result = turn.request(&tag.name, op, checked.map(|()| Some(0)));
         if tag.name == "LOGIN" {

@@ -5,11 +5,12 @@ use std::sync::Arc;
 use fencelab_wire::smapi::{Request, response};
 use serde::Deserialize;
 
-use crate::face::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule};
+use crate::face::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule, screen};
 use crate::fault::Op;
 use crate::plant::{Command, Power};
 use crate::protocol::Protocol;
-use crate::spec::{DeviceSpec, Transport};
+use crate::screen::{Intent, Screen};
+use crate::spec::{DeviceSpec, PlantSpec, Transport};
 
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: Smapi::PROTOCOL,
@@ -62,6 +63,15 @@ impl Fixed for Smapi {
 
     fn rules(&self) -> &[WrittenRule] {
         &self.rule
+    }
+
+    fn screen(self: &Arc<Self>, plant: PlantSpec) -> Box<dyn Screen> {
+        screen::of(move |input: &[u8]| {
+            let (request, size) = Request::parse(input)?;
+            let plug = plant.plugs.iter().position(|(name, _)| name.eq_ignore_ascii_case(&request.target));
+            let intent = op(&request).map_or(Intent::Unknown, |op| Intent::of(op, plug));
+            Some((size, format!("{} {}", request.function, request.target), intent))
+        })
     }
 
     fn begin(self: &Arc<Self>, _: &DeviceSpec) -> impl Conversation + Clone + 'static {

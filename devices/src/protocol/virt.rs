@@ -6,11 +6,12 @@ use std::sync::Arc;
 use fencelab_wire::virt::{FIELD, GROUP, Hash, Machine, PORT, Request, result, verb};
 use serde::Deserialize;
 
-use crate::face::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule};
+use crate::face::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule, screen};
 use crate::fault::Op;
 use crate::plant::{Command, Power};
 use crate::protocol::Protocol;
-use crate::spec::{CallBack, DeviceSpec, Transport};
+use crate::screen::{Intent, Screen};
+use crate::spec::{CallBack, DeviceSpec, PlantSpec, Transport};
 
 pub(crate) const TCP: Protocol = Daemon::<false>::TABLE;
 pub(crate) const MULTICAST: Protocol = Daemon::<true>::TABLE;
@@ -58,6 +59,29 @@ impl<const IS_MULTICAST: bool> Fixed for Daemon<IS_MULTICAST> {
 
     fn rules(&self) -> &[WrittenRule] {
         &self.0.rule
+    }
+
+    fn screen(self: &Arc<Self>, plant: PlantSpec) -> Box<dyn Screen> {
+        // A challenge and a proof follow the request, and nothing else.
+        let mut fields = None;
+        screen::of(move |input: &[u8]| {
+            if let Some(count) = &mut fields {
+                input.get(..FIELD)?;
+                *count += 1;
+                return Some((
+                    FIELD,
+                    "challenge".to_owned(),
+                    if *count <= 2 { Intent::Harmless(Op::Session) } else { Intent::Unknown },
+                ));
+            }
+            let request = Request::parse(input)?;
+            fields = Some(0);
+            let intent = match op(&request) {
+                Op::Other if request.verb != verb::MONITOR => Intent::Unknown,
+                op => Intent::of(op, plant.index(&request.machine)),
+            };
+            Some((Request::SIZE, format!("{} {}", op(&request).name(), request.machine), intent))
+        })
     }
 
     fn begin(self: &Arc<Self>, _: &DeviceSpec) -> impl Conversation + Clone + 'static {

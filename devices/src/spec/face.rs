@@ -9,12 +9,13 @@ use std::time::Duration;
 use fencelab_transcript::Event;
 use fencelab_wire::serial::Line;
 
-use crate::credentials::Credentials;
+use crate::credentials::{Credentials, DeviceLogin};
 use crate::face::{Face, Random};
+use crate::screen::Screen;
 use crate::spec::Carrier;
 use crate::spec::claims::Claim;
 use crate::spec::rule::State;
-use crate::spec::{DeviceSpec, PlantSpec};
+use crate::spec::{DeviceSpec, Labels, PlantSpec};
 
 /// What carries the bytes of an endpoint.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -81,6 +82,16 @@ pub trait FaceSpec: Any + Debug + Send + Sync {
         credentials: &Credentials,
         random: Random<'_>,
     ) -> Box<dyn Face>;
+
+    /// Returns a reader of the requests to a real device of this kind, or `None` if the protocol has none.
+    fn screen(self: Arc<Self>, _plant: &PlantSpec, _login: &DeviceLogin) -> Option<Box<dyn Screen>> {
+        None
+    }
+
+    /// Returns the same endpoint with these labels, or `None` if it has no place for any.
+    fn labelled(&self, _device: &DeviceSpec, _labels: &Labels) -> Option<Arc<dyn FaceSpec>> {
+        None
+    }
 
     /// What carries its bytes.
     fn transport(&self) -> Transport {

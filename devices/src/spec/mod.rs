@@ -99,7 +99,35 @@ pub struct PlantSpec {
     pub timing: Timing,
 }
 
+impl PlantSpec {
+    /// Returns the index of a plug.
+    #[must_use]
+    pub fn index(&self, plug: &str) -> Option<usize> {
+        self.plugs.iter().position(|(name, _)| name == plug)
+    }
+}
+
+/// What distinguishes one device from the others of its model.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct Labels {
+    /// Its serial number.
+    pub serial: Option<String>,
+    /// The names that people gave its plugs, by their index.
+    pub names: std::collections::BTreeMap<usize, String>,
+}
+
 impl DeviceSpec {
+    /// Returns the same device with these labels.
+    #[must_use]
+    pub fn labelled(self: &Arc<Self>, labels: &Labels) -> Arc<Self> {
+        if *labels == Labels::default() {
+            return Arc::clone(self);
+        }
+        let faces =
+            self.faces.iter().map(|face| face.labelled(self, labels).unwrap_or_else(|| Arc::clone(face)));
+        Arc::new(Self { faces: faces.collect(), ..Self::clone(self) })
+    }
+
     /// What the device may say of itself in its texts.
     pub(crate) fn names(&self) -> std::collections::BTreeMap<&'static str, String> {
         let firmware = self.firmware.clone().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Answers: always JSON; an error says what, where, and how to mend it.
+//! Answers are JSON, except for the live page; an error says what, where, and how to mend it.
 
 use http_body_util::Full;
 use hyper::body::Bytes;
@@ -47,6 +47,14 @@ pub(super) fn of(result: Result<Value, Refusal>) -> Answer {
             response
         }
     }
+}
+
+pub(super) fn page(text: String) -> Answer {
+    let mut response = Response::new(Full::new(Bytes::from(text)));
+    response
+        .headers_mut()
+        .insert(CONTENT_TYPE, hyper::header::HeaderValue::from_static("text/html; charset=utf-8"));
+    response
 }
 
 fn response(status: StatusCode, value: &Value) -> Answer {

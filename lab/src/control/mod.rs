@@ -1,24 +1,28 @@
-//! The control interface of `emulate`: the ground truth over HTTP, for anybody's own test. `docs/control.md` describes it.
+//! The control interface of `emulate` and `lab serve`: the ground truth over HTTP, for anybody's own test. `docs/control.md` describes it.
 
 mod address;
 mod answer;
+mod page;
 mod routes;
 mod view;
 
 use std::collections::VecDeque;
-use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use fencelab_devices::serve::Shared;
+use fencelab_hardware::Store;
+use fencelab_hardware::inventory::Node;
+use fencelab_hardware::machine::Running;
 use fencelab_recorder::Place;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
+use crate::exit::{Exit, Failure};
 pub(crate) use address::Address;
 
 /// How long a client may take for the head of a request, and then for its body.
@@ -40,10 +44,26 @@ pub(crate) struct Emulated {
     pub(crate) faulty: AtomicBool,
 }
 
+/// Everything that the interface tells about.
+#[derive(Default)]
+pub(crate) struct Site {
+    pub(crate) devices: Vec<Emulated>,
+    /// The machines behind their plugs.
+    pub(crate) machines: Vec<Running>,
+    /// Real nodes, and the folder that has their state.
+    pub(crate) lab: Option<(Vec<Arc<Node>>, Store)>,
+}
+
 /// Starts serving; answers where. It serves until the runtime ends.
-pub(crate) async fn serve(address: Address, devices: Arc<[Emulated]>) -> io::Result<SocketAddr> {
-    let listener = TcpListener::bind(address.socket).await?;
-    let bound = listener.local_addr()?;
+pub(crate) async fn serve(address: Address, site: Arc<Site>) -> Result<SocketAddr, Failure> {
+    let failure = |error| {
+        Failure::new(
+            Exit::Network,
+            format!("cannot serve the control interface on {}: {error}", address.socket),
+        )
+    };
+    let listener = TcpListener::bind(address.socket).await.map_err(failure)?;
+    let bound = listener.local_addr().map_err(failure)?;
     let address = Arc::new(address);
     tokio::spawn(async move {
         let mut connections: VecDeque<JoinHandle<()>> = VecDeque::new();
@@ -58,7 +78,7 @@ pub(crate) async fn serve(address: Address, devices: Arc<[Emulated]>) -> io::Res
             }
             match accepted {
                 Ok((stream, _)) => {
-                    connections.push_back(tokio::spawn(converse(stream, address.clone(), devices.clone())));
+                    connections.push_back(tokio::spawn(converse(stream, address.clone(), site.clone())));
                 }
                 Err(error) => {
                     tracing::warn!(%error, "a connection to the control interface was not accepted");
@@ -71,8 +91,8 @@ pub(crate) async fn serve(address: Address, devices: Arc<[Emulated]>) -> io::Res
 }
 
 /// One connection, to its end.
-async fn converse(stream: tokio::net::TcpStream, address: Arc<Address>, devices: Arc<[Emulated]>) {
-    let service = service_fn(move |request| routes::answer(request, address.clone(), devices.clone()));
+async fn converse(stream: tokio::net::TcpStream, address: Arc<Address>, site: Arc<Site>) {
+    let service = service_fn(move |request| routes::answer(request, address.clone(), site.clone()));
     let served = hyper::server::conn::http1::Builder::new()
         .timer(TokioTimer::new())
         .header_read_timeout(PATIENCE)

@@ -8,12 +8,12 @@ use fencelab_devices::Fault;
 use fencelab_devices::Power;
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
-use hyper::header::{HOST, ORIGIN};
+use hyper::header::{ACCEPT, HOST, ORIGIN};
 use hyper::{Method, Request, StatusCode};
 use serde_json::{Value, json};
 
 use super::answer::{self, Answer, Refusal};
-use super::{Address, Emulated, PATIENCE, view};
+use super::{Address, Emulated, PATIENCE, Site, view};
 
 /// A longer body is refused: the longest that makes sense is a list of fault expressions.
 const BODY_LIMIT: usize = 64 * 1024;
@@ -22,16 +22,18 @@ const BODY_LIMIT: usize = 64 * 1024;
 pub(super) async fn answer(
     request: Request<Incoming>,
     address: Arc<Address>,
-    devices: Arc<[Emulated]>,
+    site: Arc<Site>,
 ) -> Result<Answer, Infallible> {
-    Ok(answer::of(route(request, &address, &devices).await))
+    let accepted = request.headers().get(ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let wants_page = request.uri().path() == "/" && accepted.contains("text/html");
+    Ok(match route(request, &address, &site).await {
+        Ok(_) if wants_page => answer::page(site.page()),
+        result => answer::of(result),
+    })
 }
 
-async fn route(
-    request: Request<Incoming>,
-    address: &Address,
-    devices: &[Emulated],
-) -> Result<Value, Refusal> {
+async fn route(request: Request<Incoming>, address: &Address, site: &Site) -> Result<Value, Refusal> {
+    let devices = &site.devices;
     let path = request.uri().path().to_owned();
     if request.headers().contains_key(ORIGIN) {
         // Programs on this machine don't send it; a web page that was led here does.
@@ -52,6 +54,7 @@ async fn route(
     let place = Place { path: &path, method: &method };
     match *parts.as_slice() {
         [] => place.only(&[Method::GET]).map(|()| index(devices)),
+        ["nodes"] => place.only(&[Method::GET]).map(|()| json!(site.nodes())),
         ["devices"] => {
             place.only(&[Method::GET])?;
             Ok(devices.iter().enumerate().map(|(number, device)| view::device(number, device)).collect())
@@ -93,7 +96,7 @@ fn index(devices: &[Emulated]) -> Value {
         "paths": [
             "GET /devices", "GET /devices/{n}", "GET /devices/{n}/timeline", "GET /devices/{n}/requests",
             "GET /devices/{n}/plugs", "PUT /devices/{n}/plugs/{plug}",
-            "GET /devices/{n}/faults", "PUT /devices/{n}/faults", "DELETE /devices/{n}/faults",
+            "GET /devices/{n}/faults", "PUT /devices/{n}/faults", "DELETE /devices/{n}/faults", "GET /nodes",
         ],
     })
 }

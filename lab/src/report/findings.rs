@@ -30,6 +30,9 @@ pub(crate) fn render(finding: &Finding, lines: usize, width: Option<u16>, pen: P
     field("agent said", &prose(&harmless(&said(finding))));
     field("device said", &prose(&harmless(&told(finding))));
     field("true state", &prose(&harmless(&plugs::in_words(finding))));
+    for witness in finding.truth.witnessed.iter().flat_map(|witnessed| &witnessed.witnesses) {
+        field("witness", &prose(&harmless(&witness.to_string())));
+    }
     field("neighbour", &prose(&harmless(finding.neighbour.as_deref().unwrap_or_default())));
     field("agent should", &prose(advice::of(finding).should));
     field("case", &prose(&case(finding)));

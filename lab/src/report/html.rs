@@ -35,7 +35,7 @@ pub(crate) fn render(outcome: &Outcome) -> String {
                 (section(outcome, &places, cause, findings, index < UNFOLDED && !cause.expected))
             }
         }
-        h2 { "Sources of the emulated devices" }
+        h2 { "Sources of the devices" }
         div.scroll { table {
             tbody { @for device in &report.devices { tr { td { (device.id) } td.wide { (device.provenance) } } } }
         } }

@@ -8,7 +8,7 @@ use super::{Outcome, advice, common};
 
 /// The version of this shape (docs/report.md): the first number changes when a field changes its meaning or goes away, the
 /// second when one is added.
-pub(crate) const FORMAT: &str = "1.2";
+pub(crate) const FORMAT: &str = "1.3";
 
 /// The whole report. `findings` is the part that most readers want.
 pub(crate) fn render(outcome: &Outcome) -> String {
@@ -122,7 +122,7 @@ fn finding(finding: &Finding) -> Value {
         "told": told,
         "timeline": finding.timeline,
         "truth": {
-            "initial": finding.truth.initial, "changes": changes,
+            "initial": finding.truth.initial, "changes": changes, "witnessed": finding.truth.witnessed,
             "started": finding.span.0.as_secs_f64(), "ended": finding.span.1.as_secs_f64(),
         },
         "neighbour": finding.neighbour,

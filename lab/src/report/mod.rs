@@ -10,6 +10,7 @@ mod groups;
 pub(crate) mod html;
 pub(crate) mod json;
 pub(crate) mod junit;
+pub(crate) mod live;
 mod markdown;
 mod marked;
 pub(crate) mod merge;

@@ -32,19 +32,24 @@ unfold();
 
 /// A whole page.
 pub(super) fn render(title: &str, body: Markup) -> String {
+    frame(title, body, SCRIPT, "")
+}
+
+/// A whole page with a script of its own, and what that needs to be allowed.
+pub(super) fn frame(title: &str, body: Markup, code: &'static str, allowed: &str) -> String {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
             head {
                 meta charset="utf-8";
-                meta http-equiv="Content-Security-Policy" content=(POLICY);
+                meta http-equiv="Content-Security-Policy" content={ (POLICY) (allowed) };
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { (title) }
                 style { (PreEscaped(style::SHEET)) }
             }
             body {
                 main { (body) }
-                script { (PreEscaped(SCRIPT)) }
+                script { (PreEscaped(code)) }
             }
         }
     };
@@ -90,7 +95,7 @@ pub(super) fn thousands_of(value: f64) -> String {
 pub(super) fn foot() -> Markup {
     html! {
         footer {
-            "fencelab " (env!("CARGO_PKG_VERSION")) ". A verdict asks only the emulated plug: what an agent says is believed by nobody here."
+            "fencelab " (env!("CARGO_PKG_VERSION")) ". Verdicts are based on what the plug did, not on what the agent said."
         }
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, anyhow};
 use fencelab_devices::Power;
 use fencelab_suites::report::{DeviceNote, Said};
-use fencelab_suites::truth::{Change, Mover, Truth};
+use fencelab_suites::truth::{Change, Mover, Truth, Witnessed};
 use fencelab_suites::{
     Action, Call, Cell, Class, Finding, Login, Mended, Mode, Report, Suite, Told, Verdict,
 };
@@ -192,6 +192,7 @@ struct TruthRead {
     changes: Vec<ChangeRead>,
     started: f64,
     ended: f64,
+    witnessed: Option<Witnessed>,
 }
 
 #[derive(Deserialize)]
@@ -205,7 +206,7 @@ struct ChangeRead {
 /// Reads a file.
 pub(crate) fn load(path: &Path) -> Result<Outcome, Failure> {
     parse(&output::read(path, Whole::Report)?)
-        .with_context(|| format!("{} cannot be merged", path.display()))
+        .with_context(|| format!("{} cannot be used", path.display()))
         .or_exit(Exit::Input)
 }
 
@@ -340,7 +341,11 @@ impl FindingRead {
             evidence: self.evidence,
             replay: self.replay,
             timeline: self.timeline,
-            truth: Truth { initial: self.truth.initial, changes: changes.collect() },
+            truth: Truth {
+                initial: self.truth.initial,
+                changes: changes.collect(),
+                witnessed: self.truth.witnessed,
+            },
             span: (seconds(self.truth.started), seconds(self.truth.ended)),
             neighbour: self.neighbour,
             call: Call { command: self.call.command, stdin: self.call.stdin },

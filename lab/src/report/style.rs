@@ -50,6 +50,8 @@ tr.first td { border-top: 2px solid var(--line); }
 .pill { display: inline-block; border-radius: 999px; padding: 0 9px; font-weight: 650; text-decoration: none; font-size: 13px; }
 .pill.bad { background: var(--bad-soft); color: var(--bad); } .pill.odd { background: var(--odd-soft); color: var(--odd); }
 .pill.good { background: var(--good-soft); color: var(--good); }
+.pill.on { background: var(--on); color: var(--card); } .pill.off { box-shadow: inset 0 0 0 1.5px var(--off); }
+.pill.unknown { background: var(--odd-soft); color: var(--odd); } .chart .unknown { fill: var(--odd-soft); }
 .tag { font-size: 11.5px; color: var(--faint); border: 1px solid var(--line); border-radius: 5px; padding: 0 5px; margin-left: 6px; }
 .cause { margin: 28px 0; } .cause > h3 { font-size: 17px; }
 .card { background: var(--card); border: 1px solid var(--line); border-left: 4px solid var(--bad); border-radius: 10px;

@@ -3,9 +3,11 @@
 use std::time::Duration;
 
 use fencelab_devices::Power;
+use fencelab_suites::truth::Testimony;
 use fencelab_suites::{Finding, Told};
 use maud::{Markup, html};
 
+use super::live::state;
 use super::marked::{is_untrue, word};
 use super::plugs;
 
@@ -16,6 +18,8 @@ const RIGHT: f64 = 16.0;
 const TOP: f64 = 22.0;
 const LANE: f64 = 30.0;
 const GAP: f64 = 30.0;
+/// The distance between lanes that have nothing between them.
+const CLOSE: f64 = LANE + 8.0;
 const BELOW: f64 = 34.0;
 
 struct Scale {
@@ -37,24 +41,20 @@ impl Scale {
     }
 }
 
-/// One plug over a stretch of time.
-struct Stretch {
-    from: f64,
-    to: f64,
-    on: bool,
-}
-
 /// The drawing for one finding.
 pub(super) fn render(finding: &Finding) -> Markup {
     let (started, ended) = (finding.span.0.as_secs_f64(), finding.span.1.as_secs_f64());
     let last = finding.truth.changes.iter().map(|change| change.at.as_secs_f64()).fold(ended, f64::max);
+    let witnesses = finding.truth.witnessed.as_ref().map_or(&[][..], |witnessed| &witnessed.witnesses);
+    let last = witnesses.iter().flat_map(testified).map(|(at, _)| at).fold(last, f64::max);
     let scale = Scale { end: (last * 1.06).max(0.001) };
     let (lanes, left) = plugs::that_matter(finding, LANES);
     if lanes.is_empty() {
         return html! { p { (plugs::in_words(finding)) } };
     }
     let lane = |index: usize| TOP + (LANE + GAP) * index as f64;
-    let bottom = lane(lanes.len()) - GAP + 22.0;
+    let below = |index: usize| lane(lanes.len()) + CLOSE * index as f64;
+    let bottom = below(witnesses.len()) - GAP + 22.0;
     let height = bottom + BELOW;
     html! {
         @if left > 0 { p.faint { (left) " more plugs moved, or were reported wrongly." } }
@@ -66,21 +66,7 @@ pub(super) fn render(finding: &Finding) -> Markup {
             }
             @for (index, plug) in lanes.iter().enumerate() {
                 @let y = lane(index);
-                text.name x="4" y=(number(y + LANE / 2.0 + 4.0)) { (plug) }
-                @for stretch in stretches(finding, plug, scale.end) {
-                    @let x = scale.x(stretch.from);
-                    @let width = (scale.x(stretch.to) - x).max(1.0);
-                    @if stretch.on {
-                        rect.on x=(number(x)) y=(number(y)) width=(number(width)) height=(LANE) rx="3" {}
-                    } @else {
-                        rect.off x=(number(x + 0.75)) y=(number(y + 0.75)) width=(number((width - 1.5).max(0.5))) height=(LANE - 1.5) rx="3" {}
-                    }
-                    @if width > 36.0 {
-                        text class=(if stretch.on { "word" } else { "word dark" }) x=(number(x + 10.0)) y=(number(y + LANE / 2.0 + 4.0)) {
-                            (if stretch.on { "on" } else { "off" })
-                        }
-                    }
-                }
+                (band(plug, &states(finding, plug), y, &scale))
                 @let claims = claims(finding, plug);
                 @if !claims.is_empty() {
                     text x="4" y=(number(y + LANE + 16.0)) { "device says" }
@@ -92,6 +78,7 @@ pub(super) fn render(finding: &Finding) -> Markup {
                     }
                 }
             }
+            @for (index, witness) in witnesses.iter().enumerate() { (band(&witness.name, &testified(witness), below(index), &scale)) }
             line.edge x1=(number(scale.x(ended))) x2=(number(scale.x(ended))) y1="8" y2=(number(bottom)) {}
             text x=(number(label_x(scale.x(ended)))) y="18" text-anchor=(anchor(scale.x(ended))) { (finding.action) " ends: " (finding.said.exit) }
             text x="4" y=(number(bottom + 18.0)) { "seconds" }
@@ -111,19 +98,46 @@ fn label_x(x: f64) -> f64 {
     if x > WIDTH * 0.75 { x - 6.0 } else { x + 6.0 }
 }
 
-fn stretches(finding: &Finding, plug: &str, end: f64) -> Vec<Stretch> {
-    let mut on = finding.truth.at(plug, Duration::ZERO) == Some(Power::On);
-    let mut from = 0.0;
-    let mut stretches = Vec::new();
-    for change in finding.truth.of_plug(plug) {
-        let at = change.at.as_secs_f64();
-        if at > from {
-            stretches.push(Stretch { from, to: at, on });
+/// The drawing of the last seconds, for the live page.
+pub(super) fn recent(lanes: &[Testimony], span: f64) -> Markup {
+    let (scale, bottom) = (Scale { end: span }, CLOSE * lanes.len() as f64);
+    let words: Vec<String> = lanes.iter().map(ToString::to_string).collect();
+    html! {
+        @if !lanes.is_empty() {
+            svg.chart viewBox={ "0 0 " (WIDTH) " " (bottom + 16.0) } role="img" aria-label=(words.join("; ")) {
+                @for (index, lane) in lanes.iter().enumerate() { (band(&lane.name, &testified(lane), CLOSE * index as f64, &scale)) }
+                @for at in scale.ticks() { text x=(number(scale.x(at))) y=(bottom + 10.0) text-anchor="middle" { (span - at) } }
+                text x="4" y=(bottom + 10.0) { "seconds ago" }
+            }
         }
-        (from, on) = (at, change.power == Power::On);
     }
-    stretches.push(Stretch { from, to: end, on });
-    stretches
+}
+
+/// One lane. Each state lasts until the next one.
+fn band(name: &str, states: &[(f64, Option<Power>)], y: f64, scale: &Scale) -> Markup {
+    let ends = states.iter().skip(1).map(|(at, _)| *at).chain([scale.end]);
+    let middle = number(y + LANE / 2.0 + 4.0);
+    html! {
+        text.name x="4" y=(middle) { (name) }
+        @for ((from, power), to) in states.iter().zip(ends).filter(|((from, _), to)| to > from) {
+            @let (x, word) = (scale.x(*from), state(*power));
+            @let width = (scale.x(to) - x).max(1.0);
+            @let edge = if *power == Some(Power::Off) { 0.75 } else { 0.0 };
+            rect.(word) x=(number(x + edge)) y=(number(y + edge)) width=(number((width - 2.0 * edge).max(0.5))) height=(LANE - 2.0 * edge) rx="3" {}
+            @if width > 14.0 + 9.0 * word.len() as f64 {
+                text.word.dark[*power != Some(Power::On)] x=(number(x + 10.0)) y=(middle) { (word) }
+            }
+        }
+    }
+}
+
+fn states(finding: &Finding, plug: &str) -> Vec<(f64, Option<Power>)> {
+    let changes = finding.truth.of_plug(plug).map(|change| (change.at.as_secs_f64(), Some(change.power)));
+    [(0.0, finding.truth.at(plug, Duration::ZERO))].into_iter().chain(changes).collect()
+}
+
+fn testified(witness: &Testimony) -> Vec<(f64, Option<Power>)> {
+    witness.states.iter().map(|(at, power)| (*at as f64 / 1000.0, *power)).collect()
 }
 
 /// What the device reported of a plug; of many answers only those that differ from the one before, and the last.

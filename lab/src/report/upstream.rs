@@ -20,7 +20,8 @@ pub(crate) fn text(finding: &Finding, report: &Report) -> String {
     text += &format!("## What the plug did\n\n{}\n\n", block(&true_state(finding)));
     text += &format!("## Expected behaviour\n\n{}\n\n", advice::of(finding).why);
     text += &format!("## Versions\n\n- agent: {}\n", span(&finding.agent));
-    text += &format!("- device: {} (emulated", prose(&finding.device));
+    let kind = if finding.truth.witnessed.is_some() { "real" } else { "emulated" };
+    text += &format!("- device: {} ({kind}", prose(&finding.device));
     text += &note.map_or(String::from(")\n"), |note| format!("; {})\n", prose(&note.provenance)));
     text += &format!("- fencelab {}, finding {}\n", env!("CARGO_PKG_VERSION"), prose(&finding.id));
     text
@@ -80,11 +81,17 @@ fn plugs(finding: &Finding) -> String {
 }
 
 fn how_to_reproduce(finding: &Finding) -> String {
-    let mut steps = vec![format!(
-        "The device is emulated by fencelab, a fencing simulator ({}), so no hardware is needed. This command plays the case again:\n\n{}",
-        prose(&finding.device),
-        block(&finding.replay)
-    )];
+    let device = prose(&finding.device);
+    let setting = match finding.truth.witnessed {
+        Some(_) => format!(
+            "This was found with fencelab on a real device ({device}), while witnesses watched the node"
+        ),
+        None => format!(
+            "The device is emulated by fencelab, a fencing simulator ({device}), so no hardware is needed"
+        ),
+    };
+    let mut steps =
+        vec![format!("{setting}. This command plays the case again:\n\n{}", block(&finding.replay))];
     let mut facts = Vec::new();
     facts.push(if finding.fault.is_empty() {
         String::from("The device is healthy.")

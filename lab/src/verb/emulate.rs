@@ -8,20 +8,20 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use anyhow::anyhow;
 use clap::Args;
 use fencelab_devices::fault::{Fault, FaultError};
 use fencelab_devices::serve::{Pty, Rack, Served, Shared};
-use fencelab_devices::spec::Transport;
+use fencelab_devices::spec::{Labels, Transport};
 use fencelab_devices::{Device, DeviceSpec, Power};
+use fencelab_hardware::machine::Machine;
 use fencelab_recorder::Place;
 use serde_json::Value;
 
 use crate::address;
 use crate::cli::CorpusArgs;
-use crate::control::{self, Emulated};
+use crate::control::{self, Emulated, Site};
 use crate::credentials;
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{Exit, Failure};
 use crate::output;
 use crate::own_tape::OwnTape;
 use crate::protocol::{SharePort, shared_face};
@@ -41,7 +41,8 @@ Examples:
   fencelab emulate dell/idrac9 --port 6230           a BMC on port 6230 of this machine
   fencelab emulate apc/rpdu --control 8080           a PDU; port 8080 serves what its outlets really do
   fencelab emulate my/pdu --plug 3=off               a device that `fencelab learn` made, with one outlet off
-  fencelab emulate hpe/ilo4 --fault 'not-done@off'   a BMC that acknowledges `off` and does nothing"
+  fencelab emulate hpe/ilo4 --fault 'not-done@off'   a BMC that acknowledges `off` and does nothing
+  fencelab emulate generic/bmc --port 6230 --power system=libvirt:node1"
 )]
 pub(crate) struct EmulateArgs {
     /// The devices: vendor/model, as `fencelab list` shows them, or a folder with a device.toml.
@@ -70,10 +71,21 @@ pub(crate) struct EmulateArgs {
     /// The power of a plug at the start.
     #[arg(long, value_name = "PLUG=on|off")]
     plug: Vec<PlugPower>,
+    /// Let plugs power a real machine: libvirt:DOMAIN, docker:NAME, podman:NAME, run:COMMAND, or a command with {on|off} in it.
+    ///
+    /// PLUG@N is a plug of device N, counted from 0. A machine with several feeds has several plugs: 3,11=MACHINE. May be repeated.
+    #[arg(long, value_name = "PLUG=MACHINE")]
+    power: Vec<Machine>,
+    /// Read such machines from a file, with their names, delays and loads (docs/machines.md).
+    #[arg(long, value_name = "FILE")]
+    nodes: Option<PathBuf>,
+    /// The serial numbers that the devices report, in their order.
+    #[arg(long, value_name = "SERIAL", value_delimiter = ',')]
+    serial: Vec<String>,
     /// Let something go wrong, for example 'drop@from-device,status,first=2'. `fencelab list` shows all faults.
     #[arg(long, value_name = "EXPR", value_parser = faults)]
     fault: Vec<Faults>,
-    /// Serve the control interface on this port: the true state of all plugs, as JSON over HTTP (docs/control.md).
+    /// Serve the control interface on this port: the true state of all plugs, as JSON and as a live page (docs/control.md).
     ///
     /// Without an address it is 127.0.0.1. With port 0 the system chooses a free port.
     #[arg(long, value_name = "[ADDR:]PORT")]
@@ -135,15 +147,41 @@ pub(crate) fn run(args: EmulateArgs) -> Result<Exit, Failure> {
     if let Some(path) = &args.ca {
         output::authority(path, args.force)?;
     }
-    let specs = args.corpus.devices(&args.devices)?;
+    let mut machines = args.nodes.as_deref().map(Machine::load).transpose()?.unwrap_or_default();
+    machines.extend(args.power.iter().cloned());
+    let specs = labelled(&args, &mut machines)?;
     raise_file_limit();
-    runtime()?.block_on(serve(&args, &specs))
+    runtime()?.block_on(serve(&args, &specs, machines))
 }
 
-async fn serve(args: &EmulateArgs, specs: &[Arc<DeviceSpec>]) -> Result<Exit, Failure> {
+/// Returns the description of each device, with its serial number and the names of the machines at its outlets.
+fn labelled(args: &EmulateArgs, machines: &mut [Machine]) -> Result<Vec<Arc<DeviceSpec>>, Failure> {
+    let copies = |spec| std::iter::repeat_n(spec, args.count as usize);
+    let mut specs: Vec<_> = args.corpus.devices(&args.devices)?.into_iter().flat_map(copies).collect();
+    if args.serial.len() > specs.len() {
+        return Err(Failure::new(Exit::Usage, "--serial has more serial numbers than there are devices"));
+    }
+    let mut names = Machine::connect(machines, &specs)?;
+    for (number, spec) in specs.iter_mut().enumerate() {
+        *spec = spec.labelled(&Labels {
+            serial: args.serial.get(number).cloned(),
+            names: names.remove(&number).unwrap_or_default(),
+        });
+    }
+    Ok(specs)
+}
+
+async fn serve(
+    args: &EmulateArgs,
+    specs: &[Arc<DeviceSpec>],
+    machines: Vec<Machine>,
+) -> Result<Exit, Failure> {
     let mut signals = Signals::catch()?;
     let (sockets, emulated) = start(args, specs)?;
-    let emulated: Arc<[Emulated]> = emulated.into();
+    let shared: Vec<Shared> = emulated.iter().map(|device| device.shared.clone()).collect();
+    let machines = machines.into_iter().map(|machine| machine.start(&shared)).collect::<Result<_, _>>()?;
+    let site = Arc::new(Site { devices: emulated, machines, lab: None });
+    let emulated = &site.devices;
     let mut tape = match (&args.record, specs.first(), emulated.first()) {
         (Some(path), Some(spec), Some(device)) => {
             Some(OwnTape::create(path, args.force, spec, &device.shared)?)
@@ -151,17 +189,12 @@ async fn serve(args: &EmulateArgs, specs: &[Arc<DeviceSpec>]) -> Result<Exit, Fa
         _ => None,
     };
     let control = match &args.control {
-        Some(bind) => Some(
-            control::serve(bind.clone(), emulated.clone())
-                .await
-                .map_err(|error| anyhow!("cannot serve the control interface on {}: {error}", bind.socket))
-                .or_exit(Exit::Network)?,
-        ),
+        Some(bind) => Some(control::serve(bind.clone(), Arc::clone(&site)).await?),
         None => None,
     };
-    output::to_stdout(ready(&emulated, control, args.share_port).as_bytes())?;
+    output::to_stdout(ready(emulated, control, args.share_port).as_bytes())?;
     if std::io::stderr().is_terminal() {
-        eprint!("{}", examples(&emulated, control, args.share_port));
+        eprint!("{}", examples(emulated, control, args.share_port));
     }
     // Only faults send anything to a neighbour, and only the control interface brings faults later.
     let crossing = emulated.len() > 1 && (control.is_some() || !args.fault.is_empty());
@@ -176,7 +209,7 @@ async fn serve(args: &EmulateArgs, specs: &[Arc<DeviceSpec>]) -> Result<Exit, Fa
                     if let Some(tape) = &mut tape {
                         tape.write()?;
                     }
-                    pass_to_neighbours(&emulated);
+                    pass_to_neighbours(emulated);
                 }
             }
         }
@@ -206,18 +239,16 @@ fn start(args: &EmulateArgs, specs: &[Arc<DeviceSpec>]) -> Result<(Sockets, Vec<
     let login = credentials::lab();
     let mut devices = Vec::new();
     for spec in specs {
-        for _ in 0..args.count {
-            let seed = args.seed.wrapping_add(devices.len() as u64);
-            let mut device = Device::new(spec.clone(), &login, seed);
-            prepare(&mut device, args)?;
-            devices.push(device);
-        }
+        let seed = args.seed.wrapping_add(devices.len() as u64);
+        let mut device = Device::new(spec.clone(), &login, seed);
+        prepare(&mut device, args)?;
+        devices.push(device);
     }
-    let specs: Vec<Arc<DeviceSpec>> = devices.iter().map(|device| device.spec().clone()).collect();
+
     let (mut sockets, mut emulated) = (Sockets::default(), Vec::new());
     let (shared, in_rack) = match args.share_port {
         Some(what) => {
-            let face = shared_face(&specs, what)?;
+            let face = shared_face(specs, what)?;
             let names = (0..).map(|number: usize| number.to_string());
             let bind = bind_address(args, 0, 0)?;
             let rack = Rack::start(names.zip(devices).collect(), what.by(), face, bind);
@@ -336,7 +367,9 @@ fn examples(emulated: &[Emulated], control: Option<SocketAddr>, share: Option<Sh
         });
     }
     if let Some(address) = control {
-        text += &format!("  curl http://{address}/devices/0/timeline\n");
+        text += &format!(
+            "  curl http://{address}/devices/0/timeline\nA browser shows the plugs at http://{address}/\n"
+        );
     }
     text
 }

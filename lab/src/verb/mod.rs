@@ -1,5 +1,6 @@
 //! One file a verb.
 
+pub(crate) mod beat;
 pub(crate) mod bench;
 pub(crate) mod compare;
 pub(crate) mod completions;
@@ -8,6 +9,7 @@ pub(crate) mod export;
 pub(crate) mod fmt;
 pub(crate) mod hunt;
 pub(crate) mod import;
+pub(crate) mod lab;
 pub(crate) mod learn;
 pub(crate) mod lint;
 pub(crate) mod list;
@@ -39,6 +41,8 @@ pub(crate) fn run(verb: Verb) -> Result<Exit, Failure> {
         Verb::Replay(args) => replay::run(args),
         Verb::Hunt(args) => hunt::run(*args),
         Verb::Test(args) => test::run(*args),
+        Verb::Lab(args) => lab::run(args),
+        Verb::Beat(args) => beat::run(args),
         Verb::Bench(args) => bench::run(args),
         Verb::Compare(args) => compare::run(args),
         Verb::Merge(args) => merge::run(args),

@@ -27,15 +27,8 @@ pub(crate) struct SearchArgs {
     /// Try only this action.
     #[arg(long, value_name = "ACTION")]
     pub(crate) action: Option<Action>,
-    /// Give the agent this option in every case. May be repeated.
-    #[arg(long, value_name = "KEY=VALUE", value_parser = option)]
-    pub(crate) option: Vec<(String, String)>,
-    /// Give external agents this variable, or the one of this name in your environment. May be repeated.
-    ///
-    /// Agents start with an almost empty environment. Reports show values that are written here, and of other variables only the
-    /// names.
-    #[arg(long, value_name = "NAME[=VALUE]", value_parser = variable)]
-    pub(crate) env: Vec<Variable>,
+    #[command(flatten)]
+    pub(crate) given: AgentArgs,
     /// The seed of everything that is drawn.
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub(crate) seed: u64,
@@ -45,6 +38,34 @@ pub(crate) struct SearchArgs {
     /// The folder for findings: each is saved as a transcript of the dialogue, and as a text for a bug report.
     #[arg(long, value_name = "DIR", default_value = "fencelab-findings")]
     pub(crate) findings: PathBuf,
+}
+
+/// What each agent is given.
+#[derive(Args, Debug)]
+pub(crate) struct AgentArgs {
+    /// Give the agent this option in every case. May be repeated.
+    #[arg(long, value_name = "KEY=VALUE", value_parser = option)]
+    pub(crate) option: Vec<(String, String)>,
+    /// Give external agents this variable, or the one of this name in your environment. May be repeated.
+    ///
+    /// Agents start with an almost empty environment. Reports show values that are written here, and of other variables only the
+    /// names.
+    #[arg(long, value_name = "NAME[=VALUE]", value_parser = variable)]
+    pub(crate) env: Vec<Variable>,
+}
+
+impl AgentArgs {
+    pub(crate) fn environment(&self) -> Environment {
+        let mut environment = Environment::default();
+        for Variable { name, value, is_typed } in &self.env {
+            if *is_typed {
+                environment.set(name, value);
+            } else {
+                environment.set_hidden(name, value);
+            }
+        }
+        environment
+    }
 }
 
 /// A variable for external agents.
@@ -78,8 +99,8 @@ impl SearchArgs {
     pub(crate) fn fill(&self, plan: &mut Plan) {
         plan.property = self.property;
         plan.action = self.action;
-        plan.options = self.option.iter().cloned().collect::<BTreeMap<_, _>>();
-        plan.environment = self.environment();
+        plan.options = self.given.option.iter().cloned().collect::<BTreeMap<_, _>>();
+        plan.environment = self.given.environment();
         plan.seed = self.seed;
         if let Some(jobs) = self.jobs {
             plan.concurrency = jobs as usize;
@@ -87,18 +108,6 @@ impl SearchArgs {
         if let Some(corpus) = &self.corpus.corpus {
             plan.again = vec![String::from("--corpus"), corpus.display().to_string()];
         }
-    }
-
-    fn environment(&self) -> Environment {
-        let mut environment = Environment::default();
-        for Variable { name, value, is_typed } in &self.env {
-            if *is_typed {
-                environment.set(name, value);
-            } else {
-                environment.set_hidden(name, value);
-            }
-        }
-        environment
     }
 
     /// Refuses a folder for findings that cannot be written, before any work is done.

@@ -21,21 +21,26 @@ pub(crate) fn play(
     search: &SearchArgs,
     reports: &ReportArgs,
 ) -> Result<Exit, Failure> {
-    let started = jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%SZ").to_string();
-    let outcome = |report| Outcome {
-        verb,
-        report,
-        missing: missing(plan),
-        shard: plan.shard,
-        started: started.clone(),
-        command: command_line(),
-    };
+    let outcome = outcome_of(verb, plan);
     signals::ask_to_stop(plan.stop.clone())?;
     let mut screen = Screen { bar: Bar::new(), outcome: &outcome };
     let report = watch_plan(plan, &mut screen);
     screen.bar.end();
     let outcome = outcome(report);
     publish(&outcome, Some(&search.findings), reports)
+}
+
+/// Returns what makes an outcome of the report of a run that starts now.
+pub(super) fn outcome_of(verb: &'static str, plan: &Plan) -> impl Fn(Report) -> Outcome {
+    let started = jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%SZ").to_string();
+    move |report| Outcome {
+        verb,
+        report,
+        missing: missing(plan),
+        shard: plan.shard,
+        started: started.clone(),
+        command: command_line(),
+    }
 }
 
 /// Shows an outcome, and writes its files; the findings go to `folder`, if there is one. Returns the exit code for the outcome.

@@ -10,7 +10,7 @@ use fencelab_devices::{DeviceSpec, Power, Shape};
 use fencelab_suites::{AgentChoice, Expected, Login, Mode, Plan, Suite, agents_for};
 
 use super::suite_args::{ReportArgs, SearchArgs, absolute, paths, unfit};
-use super::suite_run;
+use super::{lab, suite_run};
 use crate::exit::{Exit, Failure, OrExit};
 use crate::verb::emulate::{Faults, faults};
 
@@ -19,18 +19,20 @@ use crate::verb::emulate::{Faults, faults};
 #[command(after_help = EXAMPLES)]
 pub(crate) struct TestArgs {
     /// Devices: ids such as hpe/ilo4 (`fencelab list` shows them), or folders with a device.toml. Without any: all devices.
+    ///
+    /// On real hardware, this is one node of the lab's file.
     #[arg(value_name = "DEVICE")]
-    devices: Vec<String>,
+    pub(super) devices: Vec<String>,
     /// Agents to test: a PATH, a NAME, builtin, builtin:NAME, or external (the device's agents on this machine). May be repeated.
     ///
     /// Without it: builtin and external. A NAME or PATH is tried on each of the devices.
     #[arg(long, value_name = "AGENT")]
-    agent: Vec<AgentChoice>,
+    pub(super) agent: Vec<AgentChoice>,
     /// Run only this suite: regression, conformance, properties. May be repeated.
     #[arg(long, value_name = "SUITE", value_parser = Suite::from_str)]
     suite: Vec<Suite>,
     #[command(flatten)]
-    search: SearchArgs,
+    pub(super) search: SearchArgs,
     /// Start only with the plug on, or only with it off.
     #[arg(long, value_name = "on|off", value_parser = power)]
     power: Option<Power>,
@@ -67,16 +69,19 @@ pub(crate) struct TestArgs {
     #[arg(long, value_name = "FILE")]
     expected: Option<PathBuf>,
     #[command(flatten)]
-    reports: ReportArgs,
+    pub(super) reports: ReportArgs,
+    #[command(flatten)]
+    pub(super) hardware: lab::suites::HardwareArgs,
 }
 
 const EXAMPLES: &str = "\
 Examples:
   fencelab test hpe/ilo4 --agent ./fence_mine
   fencelab test hpe/ilo4 --agent ./fence_mine --action off --fault 'drop@from-device'
-  fencelab test ./my-pdu --agent ./fence_mine --env PYTHONPATH=$PWD/lib --junit report.xml";
+  fencelab test ./my-pdu --agent ./fence_mine --env PYTHONPATH=$PWD/lib --junit report.xml
+  fencelab test node1 --lab lab.toml --agent ./fence_mine --plan ID";
 
-fn power(text: &str) -> Result<Power, String> {
+pub(super) fn power(text: &str) -> Result<Power, String> {
     match text {
         "on" => Ok(Power::On),
         "off" => Ok(Power::Off),
@@ -87,16 +92,11 @@ fn power(text: &str) -> Result<Power, String> {
 pub(crate) fn run(args: TestArgs) -> Result<Exit, Failure> {
     args.reports.check()?;
     args.search.check()?;
-    let devices = args.search.corpus.devices(&args.devices)?;
-    let plan = plan(&args, devices)?;
-    suite_run::play("test", &plan, &args.search, &args.reports)
-}
-
-fn plan(args: &TestArgs, devices: Vec<Arc<DeviceSpec>>) -> Result<Plan, Failure> {
-    let mut plan = Plan::new(devices);
-    if !args.agent.is_empty() {
-        plan.agents = args.agent.iter().cloned().map(absolute).collect();
+    if args.hardware.is_wanted()? {
+        return lab::suites::test(&args);
     }
+    let devices = args.search.corpus.devices(&args.devices)?;
+    let mut plan = plan(&args, devices)?;
     let mut tried = 0;
     for spec in &plan.devices {
         tried += agents_for(spec, &plan.agents).map_err(unfit)?.len();
@@ -105,6 +105,17 @@ fn plan(args: &TestArgs, devices: Vec<Arc<DeviceSpec>>) -> Result<Plan, Failure>
         let words = "no agent for these devices is on this machine; install one, or name one by --agent (`fencelab list` shows \
                      devices and agents)";
         return Err(Failure::new(Exit::Input, words));
+    }
+    if args.expected.is_none() {
+        plan.expected = args.search.corpus.expected()?;
+    }
+    suite_run::play("test", &plan, &args.search, &args.reports)
+}
+
+pub(super) fn plan(args: &TestArgs, devices: Vec<Arc<DeviceSpec>>) -> Result<Plan, Failure> {
+    let mut plan = Plan::new(devices);
+    if !args.agent.is_empty() {
+        plan.agents = args.agent.iter().cloned().map(absolute).collect();
     }
     if !args.suite.is_empty() {
         plan.suites.clone_from(&args.suite);
@@ -132,9 +143,8 @@ fn plan(args: &TestArgs, devices: Vec<Arc<DeviceSpec>>) -> Result<Plan, Failure>
     let mode = if args.argv { Mode::Argv } else { Mode::Stdin };
     plan.call = (mode, args.login.unwrap_or_default(), args.service);
     plan.budget = args.budget;
-    plan.expected = match &args.expected {
-        Some(file) => Expected::load(file).or_exit(Exit::Input)?,
-        None => args.search.corpus.expected()?,
-    };
+    if let Some(file) = &args.expected {
+        plan.expected = Expected::load(file).or_exit(Exit::Input)?;
+    }
     Ok(plan)
 }

@@ -17,13 +17,14 @@ const PATIENCE: Duration = Duration::from_secs(240);
 /// Printed by the shell after each command, with its exit code.
 const MARK: &str = "--- this command has ended with ";
 
-/// The reader's own agent, in two versions, and captures of the reader's cluster.
-fn brought_along() -> [(&'static str, PathBuf); 5] {
+/// The reader's own agent, in two versions, the examples of the manual, and captures of the reader's cluster.
+fn brought_along() -> [(&'static str, PathBuf); 6] {
     let agent = || PathBuf::from("/usr/sbin/fence_apc_snmp");
     [
         ("fence_mine", agent()),
         ("old/fence_mine", agent()),
         ("new/fence_mine", agent()),
+        ("docs", Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs")),
         ("corosync.pcap", captures::own("corosync/corosync3-knet-nocrypto.pcap")),
         ("ib.pcap", captures::own("infiniband/softroce-rping.pcap")),
     ]

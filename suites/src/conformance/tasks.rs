@@ -13,8 +13,8 @@ use crate::stage::{self, Needs, Stage};
 /// One thing to try.
 #[derive(Clone, Debug)]
 pub(crate) struct Task {
-    pub(super) case: Case,
-    pub(super) needs: Needs,
+    pub(crate) case: Case,
+    pub(crate) needs: Needs,
 }
 
 /// Everything to try of one agent on one device:

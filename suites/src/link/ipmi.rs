@@ -41,6 +41,10 @@ impl Protocol for Ipmi {
         &[("ipmitool_timeout", "1")]
     }
 
+    fn shortcuts(&self) -> &'static [&'static str] {
+        &["cipher"]
+    }
+
     fn variants(&self, advert: &Advert) -> Vec<Variant> {
         sayable(advert, self.0.as_deref().map(variants).unwrap_or_default())
     }

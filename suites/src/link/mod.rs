@@ -112,6 +112,11 @@ pub(crate) trait Protocol: Debug + Send + Sync {
         &[]
     }
 
+    /// Options among the usual ones that only save time, and that an operator may not know of.
+    fn shortcuts(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     /// Other ways to ask for the same, one change each; only such as the agent can say.
     fn variants(&self, _: &Advert) -> Vec<Variant> {
         Vec::new()

@@ -13,6 +13,11 @@ use crate::verdict::{Class, Judgement, Property};
 /// Some devices take the states of all plugs at once, so that an agent must write back what it has read of the others. Where the
 /// device had told it a false state of another plug, that is what it wrote.
 pub fn check(case: &Case, run: &Run) -> Judgement {
+    if let Some(order) = run.target.witnessed.as_ref().and_then(|witnessed| witnessed.dropped.first()) {
+        let evidence =
+            format!("{} of {} ordered {order}, which the guard dropped", case.action, case.plugs_in_words());
+        return Judgement::broken(Property::RightPlug, Class::WrongPlug, evidence);
+    }
     let moves =
         matches!(case.action, Action::Off | Action::On | Action::Reboot | Action::Enable | Action::Disable);
     let is_asked = |name: &String| case.plugs().any(|plug| plug == name);

@@ -95,10 +95,10 @@ fn build(profile: &str) -> anyhow::Result<Packages> {
     let mut command = cargo();
     command.args(["build", "--locked", "--profile", profile, "--bin", "fencelab", "--bin", "fence-agents"]);
     if is_trial {
-        // With a test and `old-tls`, libraries have the features that the tests' build gave them, and are not built again.
-        command.args(["--workspace", "--test", "tidy", "--features", "fencelab/old-tls"]);
+        // With a test and these features, libraries have the features that the tests' build gave them, and are not built again.
+        command.args(["--workspace", "--test", "tidy", "--features", "fencelab/old-tls,fencelab/labgrid"]);
     } else {
-        command.args(["-p", "fencelab", "-p", "fencelab-agents"]);
+        command.args(["-p", "fencelab", "-p", "fencelab-agents", "--features", "fencelab/labgrid"]);
     }
     run("package: programs", &mut command)?;
     let built = target.join(if is_trial { "debug" } else { profile });

@@ -2,6 +2,7 @@
 //! rules, faults and the log are handled here.
 
 mod rules;
+pub(crate) mod screen;
 mod spec;
 mod turn;
 

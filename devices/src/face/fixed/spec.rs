@@ -5,9 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Behaviour, Conversation, Endpoint, WrittenRule};
-use crate::credentials::Credentials;
+use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{Face, Random};
+use crate::screen::Screen;
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
 use crate::spec::{CallBack, DeviceSpec, FaceSpec, PlantSpec, State, Transport};
@@ -28,6 +29,9 @@ pub(crate) trait Fixed: Clone + Debug + Send + Sync + 'static {
     fn client(&self) -> &str;
 
     fn rules(&self) -> &[WrittenRule];
+
+    /// See [`FaceSpec::screen`].
+    fn screen(self: &Arc<Self>, plant: PlantSpec) -> Box<dyn Screen>;
 
     /// Returns a connection that has just begun.
     fn begin(self: &Arc<Self>, device: &DeviceSpec) -> impl Conversation + Clone + 'static;
@@ -82,6 +86,10 @@ impl<T: Fixed> FaceSpec for Checked<T> {
 
     fn open(self: Arc<Self>, device: &DeviceSpec, credentials: &Credentials, _: Random<'_>) -> Box<dyn Face> {
         Endpoint::open(&self.behaviour, credentials, self.table.begin(device))
+    }
+
+    fn screen(self: Arc<Self>, plant: &PlantSpec, _login: &DeviceLogin) -> Option<Box<dyn Screen>> {
+        Some(self.table.screen(plant.clone()))
     }
 
     fn states(&self) -> Vec<&State> {

@@ -4,6 +4,7 @@ pub(crate) mod described;
 pub(crate) mod learn;
 pub(crate) mod read;
 pub(crate) mod replay;
+pub(crate) mod screen;
 pub(crate) mod session;
 mod shaped;
 pub(crate) mod written;
@@ -17,13 +18,15 @@ use fencelab_wire::serial::Line;
 
 use serde::Deserialize as _;
 
-use crate::credentials::Credentials;
+use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{Face, Random};
 use crate::protocol::console::described::Console;
 use crate::protocol::{Protocol, Recorded};
+use crate::screen::Screen;
 use crate::shape::{Banner, Names};
 use crate::spec::Carrier;
+use crate::spec::Labels;
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
 use crate::spec::rule::longest_window;
@@ -38,6 +41,14 @@ pub struct ConsoleFace {
     pub carrier: Carrier,
     /// The port that agents use when told nothing.
     pub port: u16,
+}
+
+impl ConsoleFace {
+    /// Returns whether a client logs in at a prompt, as opposed to the login of SSH.
+    #[must_use]
+    pub fn asks_itself(&self) -> bool {
+        self.console.asks_itself(self.carrier)
+    }
 }
 
 impl FaceSpec for ConsoleFace {
@@ -72,6 +83,17 @@ impl FaceSpec for ConsoleFace {
 
     fn line(&self) -> Option<Line> {
         self.carrier.is_line().then_some(self.console.line)
+    }
+
+    fn screen(self: Arc<Self>, plant: &PlantSpec, login: &DeviceLogin) -> Option<Box<dyn Screen>> {
+        Some(Box::new(screen::Lines::new(self, plant, login.credentials())))
+    }
+
+    fn labelled(&self, device: &DeviceSpec, labels: &Labels) -> Option<Arc<dyn FaceSpec>> {
+        Some(Arc::new(Self {
+            console: Arc::new(self.console.with_labels(&device.plant, labels)),
+            ..self.clone()
+        }))
     }
 
     fn states(&self) -> Vec<&State> {

@@ -6,6 +6,7 @@ pub(crate) mod heard;
 mod learn;
 mod read;
 pub(crate) mod replay;
+pub(crate) mod screen;
 pub(crate) mod server;
 pub(crate) mod service;
 mod written;
@@ -19,10 +20,11 @@ use serde::Deserialize as _;
 use self::described::HttpFace;
 use self::server::Server;
 use self::service::Service;
-use crate::credentials::Credentials;
+use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{Face, Random};
 use crate::protocol::{Protocol, Recorded};
+use crate::screen::Screen;
 use crate::shape::Names;
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
@@ -64,6 +66,11 @@ impl FaceSpec for HttpFace {
 
     fn transport(&self) -> Transport {
         self.carrier.transport()
+    }
+
+    fn screen(self: Arc<Self>, plant: &PlantSpec, _login: &DeviceLogin) -> Option<Box<dyn Screen>> {
+        let plant = plant.clone();
+        Some(screen::of(move |request| screen::described(&self.console, &plant, request)))
     }
 
     fn states(&self) -> Vec<&State> {

@@ -94,9 +94,13 @@ impl Face for Bmc {
 
 /// A listener that knows the password of every user.
 pub(crate) fn listener(credentials: &Credentials) -> Listener {
+    Listener::Datagrams(Box::new(tap(credentials)))
+}
+
+pub(super) fn tap(credentials: &Credentials) -> Tap {
     let password = Secret::from(credentials.password.as_str());
     let kg = credentials.kg.as_deref().map(Secret::from);
-    Listener::Datagrams(Box::new(Tap::new(vec![Credential { username: None, password, kg }])))
+    Tap::new(vec![Credential { username: None, password, kg }])
 }
 
 /// Who asks: a session, 0 being none, at its present level.

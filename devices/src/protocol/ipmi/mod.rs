@@ -8,6 +8,7 @@ pub(crate) mod learn;
 pub(crate) mod read;
 pub(crate) mod recorded;
 pub(crate) mod replay;
+mod screen;
 pub(crate) mod written;
 
 use std::sync::Arc;
@@ -17,13 +18,15 @@ use fencelab_transcript::Event;
 
 use serde::Deserialize as _;
 
-use crate::credentials::Credentials;
+use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{Face, Random};
 use crate::protocol::ipmi::bmc::Bmc;
 use crate::protocol::ipmi::described::IpmiFace;
 use crate::protocol::{Protocol, Recorded};
+use crate::screen::Screen;
 use crate::shape::{Banner, Names};
+use crate::spec::Labels;
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
 use crate::spec::rule::longest_window;
@@ -52,6 +55,16 @@ impl FaceSpec for IpmiFace {
         random: Random<'_>,
     ) -> Box<dyn Face> {
         Box::new(Bmc::new(&self, &device.plant, credentials, random))
+    }
+
+    fn screen(self: Arc<Self>, plant: &PlantSpec, login: &DeviceLogin) -> Option<Box<dyn Screen>> {
+        Some(Box::new(screen::Commands::new(&self, plant, &login.credentials())))
+    }
+
+    fn labelled(&self, device: &DeviceSpec, labels: &Labels) -> Option<Arc<dyn FaceSpec>> {
+        let firmware = device.firmware.as_deref().unwrap_or_default();
+        let fru = bmc::inventory::fru(&device.vendor, &device.model, firmware, labels.serial.as_ref()?);
+        Some(Arc::new(Self { fru, ..self.clone() }))
     }
 
     fn states(&self) -> Vec<&State> {

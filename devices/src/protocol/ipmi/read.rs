@@ -96,7 +96,7 @@ pub(crate) fn face(
         chassis_status,
         states,
         rules,
-        fru: inventory::fru(device.vendor.get_ref(), device.model.get_ref(), firmware),
+        fru: inventory::fru(device.vendor.get_ref(), device.model.get_ref(), firmware, ""),
         sdr: Repository::new(inventory::sdr()),
         recorded: Arc::new(recorded),
     })

@@ -15,6 +15,8 @@ use crate::spec::rule::{Look, Rule};
 pub struct RedfishFace {
     /// Where agents look for it.
     pub port: u16,
+    /// The serial number of its systems, if it was given one.
+    pub serial: Option<String>,
     /// The systems in the order in which they are listed.
     pub systems: Vec<System>,
     /// Resources of a real service, by their address, in the place of those that every service has.

@@ -5,6 +5,7 @@ pub(crate) mod learn;
 mod messages;
 mod read;
 pub(crate) mod resources;
+mod screen;
 mod service;
 mod tree;
 mod written;
@@ -14,14 +15,16 @@ use std::time::Duration;
 
 use serde::Deserialize as _;
 
-use crate::credentials::Credentials;
+use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{Face, Random};
 use crate::protocol::http::server::Server;
 use crate::protocol::redfish::described::RedfishFace;
 use crate::protocol::redfish::service::Service;
 use crate::protocol::{Protocol, Recorded, http};
+use crate::screen::Screen;
 use crate::shape::{Banner, Names};
+use crate::spec::Labels;
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
 use crate::spec::rule::longest_window;
@@ -54,6 +57,14 @@ impl FaceSpec for RedfishFace {
 
     fn transport(&self) -> Transport {
         Transport::Tls
+    }
+
+    fn screen(self: Arc<Self>, _plant: &PlantSpec, _login: &DeviceLogin) -> Option<Box<dyn Screen>> {
+        Some(super::http::screen::of(move |request| screen::intent(&self, request)))
+    }
+
+    fn labelled(&self, _device: &DeviceSpec, labels: &Labels) -> Option<Arc<dyn FaceSpec>> {
+        Some(Arc::new(Self { serial: labels.serial.clone(), ..self.clone() }))
     }
 
     fn states(&self) -> Vec<&State> {

@@ -50,6 +50,7 @@ pub(crate) fn face(raw: &raw::Redfish, plant: &PlantSpec, place: &Place<'_>) -> 
         raw.rule.iter().map(|raw| rule::rule(&dialect, raw, &states, place)).collect::<Result<_, _>>()?;
     let id = |text: &Option<Text>| text.as_ref().map_or(Ok("1".to_owned()), |text| segment(text, place));
     Ok(RedfishFace {
+        serial: None,
         port: raw.port.unwrap_or(443),
         systems,
         resources: raw.resources.as_ref().map(|name| resources(name, place)).transpose()?.map(Arc::new),

@@ -193,6 +193,11 @@ pub(super) fn tree(face: &RedfishFace, device: &DeviceSpec, uuid: &str) -> Tree 
         Some(resources) => of_mockup(all, resources),
         None => all.collect(),
     };
+    for uri in &systems {
+        if let (Some(serial), Some(Value::Object(system))) = (&face.serial, tree.get_mut(uri)) {
+            system.insert("SerialNumber".to_owned(), serial.as_str().into());
+        }
+    }
     if let Some(Value::Object(chassis)) = tree.get_mut(&chassis).filter(|_| face.chassis_power) {
         chassis.insert("PowerState".to_owned(), Value::Null);
     }

@@ -3,7 +3,7 @@
 mod alter;
 mod engine;
 mod read;
-mod text;
+pub(super) mod text;
 mod write;
 
 use std::collections::HashMap;

@@ -60,7 +60,7 @@ fn snmp_said(event: &Event) -> Option<(Side, snmp::Body)> {
 }
 
 /// What a value says about which plugs.
-fn told(face: &SnmpFace, row: &Row, value: &Value) -> Vec<(usize, Option<Power>)> {
+pub(super) fn told(face: &SnmpFace, row: &Row, value: &Value) -> Vec<(usize, Option<Power>)> {
     let Cell::Described { object: index, plugs, .. } = &row.cell else { return Vec::new() };
     let Some(object) = face.objects.get(*index) else { return Vec::new() };
     let powers = match &object.content {

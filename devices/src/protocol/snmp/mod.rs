@@ -5,7 +5,9 @@ mod claims;
 pub(crate) mod described;
 pub(crate) mod learn;
 pub(crate) mod read;
+mod real;
 pub(crate) mod replay;
+mod screen;
 mod shaped;
 pub(crate) mod written;
 
@@ -18,13 +20,15 @@ use fencelab_wire::snmp::Version;
 
 use serde::Deserialize as _;
 
-use crate::credentials::Credentials;
+use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{Face, Random};
 use crate::protocol::snmp::agent::SnmpAgent;
 use crate::protocol::snmp::described::SnmpFace;
 use crate::protocol::{Protocol, Recorded};
+use crate::screen::Screen;
 use crate::shape::{Banner, Names};
+use crate::spec::Labels;
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
 use crate::spec::rule::longest_window;
@@ -60,6 +64,14 @@ impl FaceSpec for SnmpFace {
         random: Random<'_>,
     ) -> Box<dyn Face> {
         Box::new(SnmpAgent::new(&self, credentials, random))
+    }
+
+    fn screen(self: Arc<Self>, _plant: &PlantSpec, login: &DeviceLogin) -> Option<Box<dyn Screen>> {
+        Some(Box::new(screen::Pdus::new(self, login).ok()?))
+    }
+
+    fn labelled(&self, device: &DeviceSpec, labels: &Labels) -> Option<Arc<dyn FaceSpec>> {
+        Some(Arc::new(self.with_labels(&device.plant, labels)))
     }
 
     fn states(&self) -> Vec<&State> {

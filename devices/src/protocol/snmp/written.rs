@@ -80,6 +80,7 @@ pub(crate) struct Object {
     pub(crate) each: Option<Spanned<Each>>,
     pub(crate) writable: Option<Spanned<bool>>,
     pub(crate) plugs: Option<Vec<Text>>,
+    pub(crate) watts: Option<Spanned<f64>>,
     pub(crate) source: Option<Text>,
 }
 

@@ -1,11 +1,10 @@
 //! Communities and users of a real SNMP agent.
 
 use std::path::Path;
-use std::str::FromStr;
 
+use fencelab_devices::DeviceLogin;
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::tap::Credential;
-use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, User};
 
 use crate::credentials::file::{self, Shape};
 use crate::credentials::variable;
@@ -38,35 +37,14 @@ fn login(get: &dyn Fn(&str) -> Option<String>) -> Result<Credential, String> {
     if let Some(community) = get("community") {
         return Ok(Credential::Community(Secret::from(community)));
     }
-    let name = get("user").ok_or("there is neither a community nor a user")?;
-    let auth = match get("password") {
-        Some(password) => Some((protocol::<AuthProtocol>(get("auth"), "SHA")?, Secret::from(password))),
-        None => None,
-    };
-    let asked = get("privacy").or_else(|| get("privacy-password").map(|_| String::from("AES")));
-    let privacy = match (asked, get("privacy-password").or_else(|| get("password"))) {
-        (Some(asked), Some(password)) => {
-            Some((protocol::<PrivProtocol>(Some(asked), "AES")?, Secret::from(password)))
-        }
-        _ => None,
-    };
-    if privacy.is_some() && auth.is_none() {
-        return Err(String::from(
-            "there is no privacy without a password for authentication (RFC 3411 §3.4.3)",
-        ));
-    }
-    Ok(Credential::User(User::new(name, auth, privacy)))
-}
-
-fn protocol<P: FromStr>(name: Option<String>, default: &str) -> Result<P, String>
-where
-    P::Err: std::fmt::Display,
-{
-    name.as_deref().unwrap_or(default).parse().map_err(|error: P::Err| error.to_string())
+    let values = SHAPE.keys.iter().filter_map(|key| Some(((*key).to_owned(), get(key)?)));
+    DeviceLogin(values.collect()).snmp_user().map(Credential::User)
 }
 
 #[cfg(test)]
 mod tests {
+    use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol};
+
     use super::*;
 
     fn read(text: &str) -> Result<Vec<Credential>, String> {

@@ -1,5 +1,6 @@
-//! `fencelab bench`: what an interconnect gives a cluster.
+//! `fencelab bench`: how long fencing takes, and what an interconnect gives a cluster.
 
+mod agent;
 mod fabric;
 mod node;
 mod recorded;
@@ -20,6 +21,9 @@ pub(crate) struct BenchArgs {
 
 #[derive(Debug, Subcommand)]
 enum What {
+    /// Measure how long an agent takes to fence, and compare it with another one or with an earlier run.
+    #[command(after_help = agent::EXAMPLES)]
+    Agent(Box<agent::AgentBenchArgs>),
     /// Compare transports for a cluster's interconnect: which token timeout is safe, and how soon a failed node is detected.
     #[command(after_help = fabric::EXAMPLES)]
     Fabric(Box<fabric::FabricArgs>),
@@ -33,6 +37,7 @@ enum What {
 
 pub(crate) fn run(args: BenchArgs) -> Result<Exit, Failure> {
     match args.what {
+        What::Agent(args) => agent::run(&args),
         What::Fabric(args) => fabric::run(&args),
         What::Node(args) => node::serve(&args),
         What::Worker(args) => node::work(&args),

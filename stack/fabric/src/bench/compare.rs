@@ -119,28 +119,48 @@ fn same_kind(kind: Kind, before: Option<String>, now: Option<String>) -> Result<
 /// The percentile bootstrap (B. Efron, Annals of Statistics 7(1), 1979): both sets of runs are drawn from again and again. The same
 /// runs give the same interval.
 fn bootstrap(before: &[f64], now: &[f64]) -> Interval {
-    let mut random = Random(0x2545_F491_4F6C_DD1D);
+    let mut random = Random(SEED);
     let ratio = |before: Vec<f64>, now: Vec<f64>| match (median(before), median(now)) {
         (Some(before), Some(now)) if before != 0.0 => Some(now / before),
         _ => None,
     };
-    let mut ratios: Vec<f64> =
-        (0..SAMPLES).filter_map(|_| ratio(random.draw(before), random.draw(now))).collect();
-    ratios.sort_by(f64::total_cmp);
-    #[expect(
-        clippy::cast_possible_truncation,
-        clippy::cast_sign_loss,
-        clippy::cast_precision_loss,
-        reason = "a place in a list"
-    )]
-    let at = |part: f64| ratios.get((ratios.len().saturating_sub(1) as f64 * part).round() as usize).copied();
-    let tail = (1.0 - CONFIDENCE) / 2.0;
-    Interval {
-        ratio: ratio(before.to_vec(), now.to_vec()).unwrap_or(1.0),
-        low: at(tail).unwrap_or(0.0),
-        high: at(1.0 - tail).unwrap_or(f64::INFINITY),
+    let ratios = (0..SAMPLES).filter_map(|_| ratio(random.draw(before), random.draw(now))).collect();
+    Interval::around(ratio(before.to_vec(), now.to_vec()), ratios, CONFIDENCE)
+}
+
+impl Interval {
+    /// Returns the median of the ratios of paired runs, with its interval of 99 %. With few runs, an interval of 95 % misses the true
+    /// ratio more often than once in twenty times.
+    #[must_use]
+    pub fn of_pairs(ratios: &[f64]) -> Self {
+        let mut random = Random(SEED);
+        Self::around(
+            median(ratios.to_vec()),
+            (0..SAMPLES).filter_map(|_| median(random.draw(ratios))).collect(),
+            0.99,
+        )
+    }
+
+    fn around(ratio: Option<f64>, mut drawn: Vec<f64>, confidence: f64) -> Self {
+        drawn.sort_by(f64::total_cmp);
+        #[expect(
+            clippy::cast_possible_truncation,
+            clippy::cast_sign_loss,
+            clippy::cast_precision_loss,
+            reason = "a place in a list"
+        )]
+        let at =
+            |part: f64| drawn.get((drawn.len().saturating_sub(1) as f64 * part).round() as usize).copied();
+        let tail = (1.0 - confidence) / 2.0;
+        Self {
+            ratio: ratio.unwrap_or(1.0),
+            low: at(tail).unwrap_or(0.0),
+            high: at(1.0 - tail).unwrap_or(f64::INFINITY),
+        }
     }
 }
+
+const SEED: u64 = 0x2545_F491_4F6C_DD1D;
 
 /// xorshift64* (S. Vigna, ACM Transactions on Mathematical Software 42(4), 2016).
 struct Random(u64);

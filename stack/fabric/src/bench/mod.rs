@@ -22,7 +22,7 @@ use crate::transport::{Error, Kind, Waiting};
 
 pub use compare::{Comparison, Interval, compare};
 pub use figures::{FIGURES, Figure, figure};
-pub use report::{Case, Detection, How, Load, Report, Run, SafeTimeout, Settings, Tested};
+pub use report::{Case, Detection, How, Load, Report, Run, SafeTimeout, Settings, Tested, median};
 
 pub use verdict::{Difference, Estimate, Headline, headlines};
 

@@ -371,7 +371,8 @@ impl Case {
 }
 
 /// The median; of two in the middle their mean.
-pub(super) fn median(mut values: Vec<f64>) -> Option<f64> {
+#[must_use]
+pub fn median(mut values: Vec<f64>) -> Option<f64> {
     values.sort_by(f64::total_cmp);
     let high = values.get(values.len() / 2).copied()?;
     let low = values.get((values.len() - 1) / 2).copied()?;

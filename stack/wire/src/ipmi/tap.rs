@@ -24,7 +24,7 @@ pub struct Credential {
 }
 
 /// The listener.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Tap {
     credentials: Vec<Credential>,
     sessions: Vec<Watched>,

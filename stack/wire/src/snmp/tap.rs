@@ -27,7 +27,7 @@ pub enum Credential {
 pub type Decoder = fn(&[u8]) -> Result<Message, String>;
 
 /// The listener.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Tap {
     communities: Vec<Secret>,
     users: Vec<User>,

@@ -8,8 +8,10 @@ use std::time::Duration;
 use fencelab_wire::serial::Line;
 use regex::Regex;
 
+use crate::fault::Op;
 use crate::plant::{Command as Order, Power};
 use crate::spec::rule::longest_window;
+use crate::spec::{Carrier, Labels, PlantSpec};
 
 pub(crate) use text::{Column, PlugView, Tells, Text, Texts, View};
 
@@ -276,6 +278,54 @@ impl Console {
     #[must_use]
     pub fn mode(&self, index: usize) -> Option<&Mode> {
         self.modes.get(index).or_else(|| self.modes.first())
+    }
+
+    /// Returns what a command is about.
+    pub(crate) fn op_of(&self, command: &Command) -> Op {
+        let leads_to = command.go.and_then(|mode| self.mode(mode)).and_then(|mode| mode.text.as_ref());
+        match command.orders {
+            Some(order) => Op::Command(order),
+            None if command.login || command.ends => Op::Session,
+            None if command.say.iter().chain(leads_to).any(Text::tells) => Op::Status,
+            None => Op::Other,
+        }
+    }
+
+    /// Returns the plug that is called so: by its name, or by what a column says of it alone.
+    pub(crate) fn index_of<'a>(
+        &self,
+        name: &str,
+        plugs: impl ExactSizeIterator<Item = &'a str> + Clone,
+    ) -> Option<usize> {
+        let count = plugs.len();
+        plugs.clone().position(|plug| plug == name).or_else(|| {
+            let is_called = |(index, plug): &(usize, &str)| {
+                self.columns_of.iter().any(|(_, column)| column.of(*index, plug, count) == name)
+            };
+            let mut called = plugs.enumerate().filter(is_called).map(|(index, _)| index);
+            called.next().filter(|_| called.next().is_none())
+        })
+    }
+
+    pub(crate) fn asks_itself(&self, carrier: Carrier) -> bool {
+        carrier != Carrier::Ssh || self.login.as_ref().is_none_or(|login| login.asks_over_ssh)
+    }
+
+    /// Returns the same console with other names of plugs, and with the serial number in its greeting.
+    pub(crate) fn with_labels(&self, plant: &PlantSpec, labels: &Labels) -> Self {
+        let mut console = self.clone();
+        for (_, column) in console.columns_of.iter_mut().filter(|(name, _)| name == "name") {
+            let name = |(index, (plug, _)): (usize, &(String, Power))| {
+                labels.names.get(&index).cloned().unwrap_or_else(|| column.of(index, plug, plant.plugs.len()))
+            };
+            *column = Column::List(plant.plugs.iter().enumerate().map(name).collect());
+        }
+        if let Some(serial) = &labels.serial
+            && let Text::Plain(greeting) = console.greeting.get_or_insert(Text::Plain(String::new()))
+        {
+            greeting.insert_str(0, &format!("Serial number {serial}\n"));
+        }
+        console
     }
 
     /// An error in the device's words.

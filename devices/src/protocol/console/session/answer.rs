@@ -138,17 +138,7 @@ impl Console {
     /// What is asked by what was typed.
     pub(super) fn op(&self, line: &Line, typed: &Typed) -> Op {
         let mode = self.spec.mode(line.mode);
-        mode.and_then(|mode| find(mode, typed)).map_or(Op::Other, |(command, _)| self.op_of(command))
-    }
-
-    pub(super) fn op_of(&self, command: &Command) -> Op {
-        let leads_to = command.go.and_then(|mode| self.spec.mode(mode)).and_then(|mode| mode.text.as_ref());
-        match command.orders {
-            Some(order) => Op::Command(order),
-            None if command.login || command.ends => Op::Session,
-            None if command.say.iter().chain(leads_to).any(Text::tells) => Op::Status,
-            None => Op::Other,
-        }
+        mode.and_then(|mode| find(mode, typed)).map_or(Op::Other, |(command, _)| self.spec.op_of(command))
     }
 
     pub(super) fn command(&mut self, typed: &Typed, talk: &mut Talk<'_, '_>) -> Vec<(SocketAddr, Reply)> {
@@ -184,7 +174,7 @@ impl Console {
         said: String,
         talk: &mut Talk<'_, '_>,
     ) -> Vec<(SocketAddr, Reply)> {
-        let op = self.op_of(command);
+        let op = self.spec.op_of(command);
         // A login in one line holds a password, which may be wrong, and a secret elsewhere.
         let said = if command.login {
             let passwords = caught.iter().filter(|(name, _)| name == "password");
@@ -244,7 +234,8 @@ impl Console {
     ) -> Step {
         let named = caught.iter().find(|(name, _)| name == "plug").map(|(_, plug)| plug.clone());
         talk.line.typed.extend(caught);
-        let index = named.map(|name| self.index_of(&name, talk.context.plant));
+        let index =
+            named.map(|name| spec.index_of(&name, talk.context.plant.plugs().iter().map(|plug| plug.name())));
         if let Some(Some(index)) = index {
             talk.line.plug = Some(index);
         }
@@ -381,20 +372,6 @@ impl Console {
 
     fn text_of(&self, text: Option<&Text>, line: &Line, plant: &Plant) -> String {
         text.map_or_else(String::new, |text| self.make(text, line, plant))
-    }
-
-    /// The plug that is called so: by its name, or by what a column says of it alone.
-    fn index_of(&self, name: &str, plant: &Plant) -> Option<usize> {
-        if let Some(index) = plant.index(name) {
-            return Some(index);
-        }
-        let plugs = plant.plugs();
-        let is_called = |(index, plug): &(usize, &crate::plant::Plug)| {
-            let columns = &self.spec.columns_of;
-            columns.iter().any(|(_, column)| column.of(*index, plug.name(), plugs.len()) == name)
-        };
-        let mut called = plugs.iter().enumerate().filter(is_called).map(|(index, _)| index);
-        called.next().filter(|_| called.next().is_none())
     }
 
     pub(super) fn log(&self, request: String, answer: &str, effect: Vec<String>, talk: &mut Talk<'_, '_>) {

@@ -325,11 +325,7 @@ impl Face for Console {
     }
 
     fn asks_itself(&self) -> bool {
-        match (&self.spec.login, self.carrier) {
-            (None, _) => true,
-            (Some(login), Carrier::Ssh) => login.asks_over_ssh,
-            (Some(_), _) => true,
-        }
+        self.spec.asks_itself(self.carrier)
     }
 
     fn awaits_secret(&self, peer: SocketAddr) -> bool {

@@ -62,7 +62,7 @@ impl Console {
     pub(crate) fn is_about(&self, request: String) -> Op {
         let mode = self.spec.mode(0);
         let found = mode.and_then(|mode| find(mode, &Typed::Line(request)));
-        found.map_or(Op::Other, |(command, _)| self.op_of(command))
+        found.map_or(Op::Other, |(command, _)| self.spec.op_of(command))
     }
 
     /// Whether the device is silent because it restarts.
@@ -109,7 +109,8 @@ impl Console {
             Typed::Line(text) => text.split_whitespace().next().unwrap_or_default(),
             Typed::Key(_) => "",
         };
-        let is_about_plug = self.op_of(command) != Op::Other || caught.iter().any(|(name, _)| name == "plug");
+        let is_about_plug =
+            self.spec.op_of(command) != Op::Other || caught.iter().any(|(name, _)| name == "plug");
         !takes(NONSENSE.to_owned()) && (is_about_plug || !takes(format!("{program} {NONSENSE}")))
     }
 

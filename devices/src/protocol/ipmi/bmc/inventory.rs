@@ -13,7 +13,7 @@ pub(super) const READING: u8 = 24;
 pub(super) const UPPER: [u8; 3] = [40, 45, 50];
 
 /// The FRU image: product info (FRU Information Storage Definition §12), English.
-pub(crate) fn fru(vendor: &str, model: &str, firmware: &str) -> Vec<u8> {
+pub(crate) fn fru(vendor: &str, model: &str, firmware: &str, serial: &str) -> Vec<u8> {
     let text = |text: &str| {
         let short: String = text.chars().filter(|c| c.is_ascii() && !c.is_control()).take(60).collect();
         TypedText::latin1(&short)
@@ -21,7 +21,7 @@ pub(crate) fn fru(vendor: &str, model: &str, firmware: &str) -> Vec<u8> {
     let product = Area::new(
         Kind::Product,
         &[0x19],
-        vec![text(vendor), text(model), text(""), text(firmware), text(""), text(""), text("")],
+        vec![text(vendor), text(model), text(""), text(firmware), text(serial), text(""), text("")],
     );
     let board = Area::new(
         Kind::Board,

@@ -178,6 +178,12 @@ pub(super) fn value(
         Cell::Kept => written.get(&index).unwrap_or(&row.value).clone(),
         Cell::UpTime => Value::TimeTicks(ticks(now.saturating_sub(started))),
         Cell::Described { object, plugs, .. } => {
+            if let (Some(Object { watts: Some(unit), kind, .. }), [plug]) =
+                (spec.objects.get(*object), &**plugs)
+            {
+                let watts = plant.plugs().get(*plug)?.watts();
+                return Some(kind.of_number((f64::from(watts) / unit).round() as i64));
+            }
             match spec.objects.get(*object).map(|object| &object.content) {
                 Some(Content::Power(shows)) => {
                     let plug = plugs.first().copied().unwrap_or_default();

@@ -11,7 +11,7 @@ use crate::protocol::snmp::described::{Cell, Content, Object};
 /// More bindings than this are counted, not named: a walk has thousands.
 const NAMED: usize = 4;
 
-pub(super) fn request(spec: &SnmpFace, pdu: &Pdu) -> String {
+pub(crate) fn request(spec: &SnmpFace, pdu: &Pdu) -> String {
     let mut text = pdu.kind.name().into_owned();
     if pdu.kind == PduKind::GetBulk {
         let _ = write!(text, "({},{})", pdu.non_repeaters(), pdu.max_repetitions());

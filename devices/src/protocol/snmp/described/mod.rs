@@ -128,6 +128,8 @@ pub struct Object {
     pub accepts: Vec<Value>,
     /// Whether what is written is kept (or, for [`Content::Each`], done).
     pub writable: bool,
+    /// The watts of one unit, if the value is the load of the plug.
+    pub watts: Option<f64>,
     /// Document and section, MIB, or transcript.
     pub source: Option<String>,
 }

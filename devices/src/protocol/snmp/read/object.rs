@@ -106,7 +106,13 @@ fn object(raw: &raw::Object, place: &Place<'_>) -> Result<Object, Error> {
     };
     let prefix = prefix(raw, &oid, place)?;
     let source = raw.source.as_ref().map(|text| not_empty(text, place)).transpose()?;
-    Ok(Object { name, oid, prefix, kind, content, orders, accepts, writable, source })
+    if let Some(watts) =
+        raw.watts.as_ref().filter(|watts| !watts.get_ref().is_normal() || *watts.get_ref() < 0.0)
+    {
+        return Err(place.error(watts, "the watts of one unit must be above 0", None));
+    }
+    let watts = raw.watts.as_ref().map(|watts| *watts.get_ref());
+    Ok(Object { watts, name, oid, prefix, kind, content, orders, accepts, writable, source })
 }
 
 /// `type`, or what the rest makes likely.

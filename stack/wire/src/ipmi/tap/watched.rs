@@ -12,7 +12,7 @@ use crate::ipmi::{Body, LanMessage, NetFn, Privilege};
 use serde_json::{Map, Value, json};
 
 /// One session.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Watched {
     pub(super) number: u32,
     /// The id that the client addresses the BMC by.
@@ -30,7 +30,7 @@ pub(super) struct Watched {
 }
 
 /// What is known besides.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum Kind {
     /// An IPMI v1.5 session of this user.
     V15 { user: String },
@@ -50,7 +50,7 @@ pub(super) enum Kind {
 }
 
 /// Keys that fit what was heard so far.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Candidate {
     /// RAKP 4's integrity check value with these keys.
     pub(super) check_value: Vec<u8>,

@@ -22,21 +22,21 @@ pub(super) enum Key {
     },
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Session {
     number: u32,
     key: Key,
 }
 
 /// Who asked something that could not be read.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Who {
     name: Vec<u8>,
     level: Level,
 }
 
 /// A request of v3 that may still be answered.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Asked {
     message_id: i32,
     /// Its session, which may not be open yet.

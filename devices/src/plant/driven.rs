@@ -1,0 +1,97 @@
+//! Plugs that power something real. Such a plug changes only after its driver has started or stopped that thing, so the device never
+//! reports "off" for a machine that still runs.
+
+use std::task::Waker;
+use std::time::Duration;
+
+use super::{Cause, Command, Pending, Plant, Plug, Power};
+
+/// The load of a plug that is on and has no driver: a small server.
+const USUAL_WATTS: u32 = 96;
+
+#[derive(Clone, Debug)]
+pub(super) struct Driver {
+    waker: Waker,
+    watts: u32,
+    /// Commands for the machine that do not cut its power.
+    signals: Vec<Command>,
+}
+
+impl Plug {
+    /// Returns its load.
+    #[must_use]
+    pub fn watts(&self) -> u32 {
+        if self.power == Power::On {
+            self.driver.as_ref().map_or(USUAL_WATTS, |driver| driver.watts)
+        } else {
+            0
+        }
+    }
+
+    /// Returns when its next change is due, and to what.
+    #[must_use]
+    pub fn ordered(&self) -> Option<(Duration, Power)> {
+        self.pending.front().map(|pending| (pending.at, pending.power))
+    }
+
+    /// Returns when it changes without the help of a driver.
+    pub(super) fn next_change(&self) -> Option<Duration> {
+        self.ordered().filter(|_| self.driver.is_none()).map(|(at, _)| at)
+    }
+
+    pub(super) fn wake_driver(&self) {
+        self.driver.iter().for_each(|driver| driver.waker.wake_by_ref());
+    }
+
+    /// Returns whether there is a driver.
+    pub(super) fn tell_driver(&mut self, command: Command) -> bool {
+        let Some(driver) = &mut self.driver else { return false };
+        if matches!(command, Command::SoftOff | Command::Reset | Command::Nmi)
+            && !driver.signals.contains(&command)
+        {
+            driver.signals.push(command);
+        }
+        driver.waker.wake_by_ref();
+        true
+    }
+}
+
+impl Plant {
+    /// Gives a plug a driver, which is woken by each order.
+    pub fn drive(&mut self, plug: usize, waker: Waker) {
+        if let Some(plug) = self.plugs.get_mut(plug) {
+            plug.driver = Some(Box::new(Driver { waker, watts: 0, signals: Vec::new() }));
+        }
+    }
+
+    fn driver(&mut self, plug: usize) -> Option<&mut Driver> {
+        self.plugs.get_mut(plug)?.driver.as_deref_mut()
+    }
+
+    /// Sets the load that a driven plug has while it is on.
+    pub fn set_watts(&mut self, plug: usize, watts: u32) {
+        self.driver(plug).into_iter().for_each(|driver| driver.watts = watts);
+    }
+
+    /// Returns the resets, interrupts and shutdowns that were ordered since the last call.
+    pub fn take_signals(&mut self, plug: usize) -> Vec<Command> {
+        self.driver(plug).map(|driver| std::mem::take(&mut driver.signals)).unwrap_or_default()
+    }
+
+    /// Records that a driven plug really has this power now, ordered or not.
+    pub fn confirm(&mut self, plug: usize, power: Power) {
+        let order = self
+            .plugs
+            .get_mut(plug)
+            .and_then(|plug| plug.pending.pop_front_if(|pending| pending.power == power));
+        self.change(
+            plug,
+            Pending { at: self.now, power, cause: order.map_or(Cause::Control, |order| order.cause) },
+        );
+    }
+
+    /// Forgets the orders for a driven plug, because they could not be carried out.
+    pub fn give_up(&mut self, plug: usize) {
+        self.plugs.get_mut(plug).into_iter().for_each(|plug| plug.pending.clear());
+    }
+}

@@ -1,0 +1,110 @@
+//! One device of a model: how to log in, and where it has its serial number, the names of its outlets and their load.
+
+use std::sync::Arc;
+
+use fencelab_wire::Secret;
+use fencelab_wire::snmp::manager::Config;
+use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol, User};
+use fencelab_wire::snmp::{Oid, Value, Version};
+
+use super::described::{Cell, Object, Row, SnmpFace, Table};
+use crate::credentials::DeviceLogin;
+use crate::spec::{Labels, PlantSpec};
+
+/// entPhysicalSerialNum of the first entity (RFC 6933), for a device whose own MIB has no serial number.
+const ENTITY_SERIAL: [u32; 13] = [1, 3, 6, 1, 2, 1, 47, 1, 1, 1, 1, 11, 1];
+
+impl DeviceLogin {
+    /// Returns the login as a user of SNMPv3.
+    ///
+    /// # Errors
+    /// It has no user, or names an unknown algorithm.
+    pub fn snmp_user(&self) -> Result<User, String> {
+        let name = self.get("user").ok_or("there is neither a community nor a user")?;
+        let auth =
+            self.get("auth").unwrap_or("SHA").parse::<AuthProtocol>().map_err(|error| error.to_string())?;
+        let privacy = self
+            .get("privacy")
+            .unwrap_or("AES")
+            .parse::<PrivProtocol>()
+            .map_err(|error| error.to_string())?;
+        let password = self.get("password");
+        let second = self.get("privacy-password").or(self.get("privacy").and(password));
+        if second.is_some() && password.is_none() {
+            return Err(
+                "there is no privacy without a password for authentication (RFC 3411 §3.4.3)".to_owned()
+            );
+        }
+        Ok(User::new(
+            name,
+            password.map(|password| (auth, password.into())),
+            second.map(|second| (privacy, second.into())),
+        ))
+    }
+}
+
+impl SnmpFace {
+    /// Returns how a client logs in.
+    ///
+    /// # Errors
+    /// The login is not one for SNMP.
+    pub fn manager(&self, login: &DeviceLogin) -> Result<Config, String> {
+        let community = login.get("community").map(Secret::from);
+        let user = community.is_none().then(|| login.snmp_user()).transpose()?;
+        let older = if self.versions.contains(&Version::V2c) { Version::V2c } else { Version::V1 };
+        let (version, level) =
+            user.as_ref().map_or((older, Level::NoAuthNoPriv), |user| (Version::V3, user.level()));
+        Ok(Config { version, community, user, level, context: self.context.clone() })
+    }
+
+    fn described(&self) -> impl Iterator<Item = (&Row, &Object, &[usize])> {
+        self.table.rows().iter().filter_map(|row| match &row.cell {
+            Cell::Described { object, plugs, .. } => Some((row, self.objects.get(*object)?, &**plugs)),
+            _ => None,
+        })
+    }
+
+    /// Returns the objects that hold the serial number.
+    #[must_use]
+    pub fn serial_objects(&self) -> Vec<Oid> {
+        let own = self.described().filter(|(_, object, _)| object.name.to_lowercase().contains("serialnum"));
+        let own: Vec<Oid> = own.map(|(row, ..)| row.oid.clone()).collect();
+        if own.is_empty() { vec![Oid::from(ENTITY_SERIAL)] } else { own }
+    }
+
+    /// Returns the object that holds the load of a plug, and the watts of one of its units.
+    #[must_use]
+    pub fn load_object(&self, plug: usize) -> Option<(Oid, f64)> {
+        self.described()
+            .filter(|(.., plugs)| *plugs == [plug])
+            .find_map(|(row, object, _)| Some((row.oid.clone(), object.watts?)))
+    }
+
+    pub(super) fn with_labels(&self, plant: &PlantSpec, labels: &Labels) -> Self {
+        // Of two rows for one object, a table keeps the first.
+        let mut rows = Vec::new();
+        if let Some(serial) = &labels.serial {
+            rows.extend(self.serial_objects().into_iter().map(|oid| Row {
+                oid,
+                value: Value::text(serial),
+                cell: Cell::Recorded,
+            }));
+        }
+        let described = self.names_of(&plant.plugs);
+        for (row, object, plugs) in self.described() {
+            let [plug] = plugs else { continue };
+            let is_name = object.name.contains("OutletName")
+                || described.get(&plant.plugs[*plug].0).is_some_and(|name| Value::text(name) == row.value);
+            rows.extend(
+                labels
+                    .names
+                    .get(plug)
+                    .filter(|_| is_name)
+                    .map(|name| Row { value: Value::text(name), ..row.clone() }),
+            );
+        }
+        rows.extend_from_slice(self.table.rows());
+        let prefixes = self.objects.iter().map(|object| object.prefix.clone()).collect();
+        Self { table: Arc::new(Table::new(rows, prefixes)), ..self.clone() }
+    }
+}

@@ -1,0 +1,133 @@
+//! What requests would do at a real SNMP agent.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use fencelab_wire::Secret;
+use fencelab_wire::snmp::tap::{Credential, Tap};
+use fencelab_wire::snmp::{Binding, Message, Pdu, PduKind, Value, body};
+use fencelab_wire::tap::{Direction, Seen, Tap as _};
+
+use super::agent::text;
+use super::claims;
+use super::described::{Cell, Content, Object, Row, SnmpFace};
+use crate::credentials::{Credentials, DeviceLogin};
+use crate::face::Listener;
+use crate::fault::Op;
+use crate::plant::{Command, Power};
+use crate::screen::{Intent, Screen, Screened};
+
+#[derive(Clone)]
+pub(super) struct Pdus {
+    face: Arc<SnmpFace>,
+    tap: Tap,
+    community: Option<Secret>,
+    /// What the device last reported. Where one string sets all plugs, writing this back is no order.
+    reported: BTreeMap<usize, Option<Power>>,
+}
+
+impl Pdus {
+    pub(super) fn new(face: Arc<SnmpFace>, login: &DeviceLogin) -> Result<Self, String> {
+        let config = face.manager(login)?;
+        let known = config
+            .community
+            .clone()
+            .map(Credential::Community)
+            .into_iter()
+            .chain(config.user.map(Credential::User));
+        Ok(Self {
+            face,
+            tap: Tap::new(known.collect()),
+            community: config.community,
+            reported: BTreeMap::new(),
+        })
+    }
+
+    /// Returns the PDU in a datagram, and its context.
+    fn read(&mut self, direction: Direction, bytes: &[u8]) -> Option<(Pdu, Vec<u8>)> {
+        self.tap.observe(direction, bytes).into_iter().find_map(|seen| {
+            let Seen::Say { value, .. } = seen else { return None };
+            let (body, context) = body::from_json(&value).ok()?;
+            Some((body.pdu()?.clone(), context))
+        })
+    }
+
+    fn object(&self, row: usize) -> Option<(&Row, &Object, &[usize])> {
+        let row = self.face.table.row(row)?;
+        let Cell::Described { object, plugs, .. } = &row.cell else { return None };
+        Some((row, self.face.objects.get(*object)?, plugs))
+    }
+
+    fn orders(&self, binding: &Binding) -> Option<Vec<(usize, Command)>> {
+        let (row, object, plugs) = self.object(self.face.table.find(&binding.object)?)?;
+        let (Content::Each(each), Value::OctetString(text)) = (&object.content, &binding.value) else {
+            let (_, command) = object.orders.iter().find(|(value, _)| *value == binding.value)?;
+            return (!plugs.is_empty()).then(|| plugs.iter().map(|plug| (*plug, *command)).collect());
+        };
+        if each.elements(std::str::from_utf8(text).ok()?).len() != plugs.len() {
+            return None;
+        }
+        let wanted = claims::told(&self.face, row, &binding.value).into_iter();
+        let changed =
+            wanted.filter(|(plug, power)| power.is_none() || self.reported.get(plug) != Some(power));
+        changed
+            .map(|(plug, power)| Some((plug, if power? == Power::On { Command::On } else { Command::Off })))
+            .collect()
+    }
+
+    fn intent(&self, pdu: &Pdu, is_for_this_device: bool) -> Intent {
+        let table = &self.face.table;
+        let is_status = |binding: &Binding| {
+            let row = if pdu.kind == PduKind::Get {
+                table.find(&binding.object)
+            } else {
+                Some(table.after(&binding.object))
+            };
+            row.and_then(|row| self.object(row)).is_some_and(|(_, object, _)| object.tells_power())
+        };
+        match pdu.kind {
+            PduKind::Get | PduKind::GetNext | PduKind::GetBulk => {
+                Intent::Harmless(if pdu.bindings.iter().any(is_status) { Op::Status } else { Op::Other })
+            }
+            PduKind::Set if is_for_this_device => {
+                let orders: Option<Vec<_>> =
+                    pdu.bindings.iter().map(|binding| self.orders(binding)).collect();
+                orders.map_or(Intent::Unknown, |orders| Intent::Orders(orders.concat()))
+            }
+            _ => Intent::Unknown,
+        }
+    }
+}
+
+impl Screen for Pdus {
+    fn requests(&mut self, bytes: &[u8]) -> Vec<Screened> {
+        let read = self.read(Direction::ToDevice, bytes).map(|(pdu, context)| {
+            // Another community or context may select another device behind the same port.
+            let is_for_this_device = match Message::parse(bytes) {
+                Ok(Message::Community { community, .. }) => self.community == Some(community),
+                _ => context == self.face.context.as_bytes(),
+            };
+            (text::request(&self.face, &pdu), self.intent(&pdu, is_for_this_device))
+        });
+        let (name, intent) = read.unwrap_or(("an unreadable datagram".to_owned(), Intent::Unknown));
+        vec![Screened { bytes: bytes.to_vec(), name, intent }]
+    }
+
+    fn answer(&mut self, bytes: &[u8]) {
+        let answer = self.read(Direction::FromDevice, bytes).filter(|(pdu, _)| pdu.error.is_ok());
+        for binding in answer.iter().flat_map(|(pdu, _)| &pdu.bindings) {
+            if let Some(row) = self.face.table.find(&binding.object).and_then(|row| self.face.table.row(row))
+            {
+                self.reported.extend(claims::told(&self.face, row, &binding.value));
+            }
+        }
+    }
+
+    fn copy(&self) -> Box<dyn Screen> {
+        Box::new(self.clone())
+    }
+
+    fn listener(&self, _: &Credentials) -> Listener {
+        Listener::Datagrams(Box::new(self.tap.clone()))
+    }
+}

@@ -1,0 +1,83 @@
+//! Reads what a client sends to a real device, and says what each request would do there according to the device's description.
+//!
+//! A screen decides nothing. It only has to be careful: whatever it cannot explain is [`Intent::Unknown`].
+
+use crate::credentials::Credentials;
+use crate::face::Listener;
+use crate::fault::Op;
+use crate::plant::Command;
+
+/// What a request would do.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum Intent {
+    /// It is a question, or part of a login.
+    Harmless(Op),
+    /// It may give these commands to these plugs, by their index.
+    Orders(Vec<(usize, Command)>),
+    /// The description does not explain it.
+    Unknown,
+}
+
+impl Intent {
+    /// Returns the intent of a request about one plug, which is `None` if the description does not have it.
+    pub(crate) fn of(op: Op, plug: Option<usize>) -> Self {
+        match (op, plug) {
+            (Op::Command(command), Some(plug)) => Self::Orders(vec![(plug, command)]),
+            (Op::Command(_) | Op::Control, _) => Self::Unknown,
+            (Op::Session | Op::Status | Op::Other, _) => Self::Harmless(op),
+        }
+    }
+
+    /// Returns the intent of a request that does both.
+    pub(crate) fn and(self, other: Self) -> Self {
+        match (self, other) {
+            (Self::Unknown, _) | (_, Self::Unknown) => Self::Unknown,
+            (Self::Orders(one), Self::Orders(other)) => Self::Orders([one, other].concat()),
+            (Self::Harmless(Op::Other | Op::Session), other @ Self::Harmless(Op::Status)) => other,
+            (own, Self::Harmless(_)) | (Self::Harmless(_), own) => own,
+        }
+    }
+
+    /// Returns the intent of a press of the power button, whose effect depends on the state.
+    pub(crate) fn of_button(plug: Option<usize>) -> Self {
+        Self::of(Op::Command(Command::On), plug).and(Self::of(Op::Command(Command::SoftOff), plug))
+    }
+
+    /// Returns what the request is about, for the scope of faults.
+    #[must_use]
+    pub fn op(&self) -> Op {
+        match self {
+            Self::Harmless(op) => *op,
+            Self::Orders(orders) => orders.first().map_or(Op::Control, |(_, command)| Op::Command(*command)),
+            Self::Unknown => Op::Other,
+        }
+    }
+}
+
+/// A complete request. It may hold a password, so it has no `Debug`.
+#[derive(Clone)]
+pub struct Screened {
+    /// What to send to the device if the request may pass.
+    pub bytes: Vec<u8>,
+    /// Its name for logs. It is empty for bytes between requests, such as line ends.
+    pub name: String,
+    /// What it would do.
+    pub intent: Intent,
+}
+
+/// The reader of one connection, or of all datagrams to an endpoint.
+pub trait Screen: Send {
+    /// Takes a datagram or the next bytes of a stream, and returns the requests that are complete now. The rest is held back.
+    fn requests(&mut self, bytes: &[u8]) -> Vec<Screened>;
+
+    /// Takes what the device has sent.
+    fn answer(&mut self, _bytes: &[u8]) {}
+
+    /// Returns a copy, with which bytes can be read without any effect.
+    fn copy(&self) -> Box<dyn Screen>;
+
+    /// Returns a listener for a recording of the same traffic.
+    fn listener(&self, credentials: &Credentials) -> Listener {
+        Listener::of_streams(false, credentials)
+    }
+}

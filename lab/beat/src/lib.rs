@@ -1,0 +1,115 @@
+//! The heartbeat of a node. Each beat is a line of text, and the lab answers it with a line that holds a new nonce. A beat repeats the
+//! last nonce, which proves that the node was alive after the lab had sent that.
+
+use std::fmt;
+use std::hash::{BuildHasher, RandomState};
+use std::io::{self, Write};
+use std::net::{SocketAddr, ToSocketAddrs, UdpSocket};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, SystemTime};
+
+/// The time between two beats.
+pub const INTERVAL: Duration = Duration::from_millis(100);
+
+/// One beat.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct Beat<'a> {
+    /// The name of the node in the lab's file.
+    pub node: &'a str,
+    /// A random number that is drawn when the heartbeat starts.
+    pub boot: u64,
+    /// The number of earlier beats.
+    pub counter: u64,
+    /// The last nonce of the lab, or 0.
+    pub nonce: u64,
+}
+
+impl<'a> Beat<'a> {
+    /// Reads a line. On a serial console, other text may come before the beat.
+    #[must_use]
+    pub fn parse(line: &'a str) -> Option<Self> {
+        let words: Vec<&str> = line.rsplit_once("fencelab-beat ")?.1.split_whitespace().collect();
+        let [node, boot, counter, nonce] = words[..] else { return None };
+        Some(Self { node, boot: number(boot)?, counter: counter.parse().ok()?, nonce: number(nonce)? })
+    }
+}
+
+impl fmt::Display for Beat<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "fencelab-beat {} {:016x} {} {:016x}", self.node, self.boot, self.counter, self.nonce)
+    }
+}
+
+/// A number that has lost a digit must not pass for another one.
+fn number(text: &str) -> Option<u64> {
+    u64::from_str_radix(text, 16).ok().filter(|_| text.len() == 16)
+}
+
+/// Returns a new random number, and the line that sends it as a nonce.
+#[must_use]
+pub fn nonce() -> (u64, String) {
+    // Early in a boot the kernel has little randomness, so the time counts too.
+    let nonce = RandomState::new().hash_one(SystemTime::now());
+    (nonce, format!("{nonce:016x}\n"))
+}
+
+/// Sends beats until the process ends: to `HOST:PORT` by UDP, or with `-` on standard input and output.
+///
+/// # Errors
+/// The name of the node is not one word, or the address cannot be used.
+pub fn run(to: &str, node: &str) -> io::Result<()> {
+    static NONCE: AtomicU64 = AtomicU64::new(0);
+    if node.is_empty() || node.contains(char::is_whitespace) {
+        return Err(io::Error::other("the name of a node must be one word"));
+    }
+    let hear =
+        |line: &str| number(line.trim()).into_iter().for_each(|nonce| NONCE.store(nonce, Ordering::Relaxed));
+    let lab = (to != "-").then(|| open(to)).transpose()?;
+    match &lab {
+        None => {
+            std::thread::spawn(move || io::stdin().lines().for_each(|line| hear(&line.unwrap_or_default())))
+        }
+        Some((socket, _)) => {
+            let (socket, mut buffer) = (socket.try_clone()?, [0; 64]);
+            std::thread::spawn(move || {
+                loop {
+                    let length = socket.recv(&mut buffer).unwrap_or_default();
+                    hear(&String::from_utf8_lossy(&buffer[..length]));
+                }
+            })
+        }
+    };
+    let (boot, _) = nonce();
+    for counter in 0.. {
+        let line = Beat { node, boot, counter, nonce: NONCE.load(Ordering::Relaxed) }.to_string();
+        match &lab {
+            // The network may not be up yet.
+            Some((socket, address)) => drop(socket.send_to(line.as_bytes(), address)),
+            None => io::stdout().write_all(line.as_bytes())?,
+        }
+        std::thread::sleep(INTERVAL);
+    }
+    Ok(())
+}
+
+fn open(to: &str) -> io::Result<(UdpSocket, SocketAddr)> {
+    let address = to.to_socket_addrs()?.next().ok_or_else(|| io::Error::other("the name has no address"))?;
+    let own = match address {
+        _ if address.ip().is_loopback() => SocketAddr::new(address.ip(), 0),
+        SocketAddr::V4(_) => SocketAddr::from(([0; 4], 0)),
+        SocketAddr::V6(_) => SocketAddr::from(([0_u16; 8], 0)),
+    };
+    Ok((UdpSocket::bind(own)?, address))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_beat_is_read_only_if_it_is_whole() {
+        let beat = Beat { node: "node1", boot: 7, counter: 12, nonce: 9 };
+        assert_eq!(Beat::parse(&format!("[ 1.5] kernel{beat}")), Some(beat));
+        assert_eq!(Beat::parse(&beat.to_string().replacen('0', "", 1)), None);
+    }
+}

@@ -1,0 +1,250 @@
+//! Calls of agents behind the guard: of the agent under test, and of those with which the lab itself reads and restores.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use fencelab_devices::Power;
+use fencelab_suites::options::Account;
+use fencelab_suites::run::Exit;
+use fencelab_suites::{
+    Action, AgentChoice, AgentEnd, Caller, Case, Environment, Job, Login, Stop, Subject, agents_for, hardware,
+};
+
+use crate::guard::{Guard, Permit, Traffic, veiled};
+use crate::inventory::{Node, Outlet, RealDevice};
+use crate::{Error, clock, lock, protocol};
+
+/// The way to all devices.
+pub struct Access {
+    caller: Caller,
+    /// The lab's own agent for each device.
+    agents: Mutex<BTreeMap<String, Arc<Subject>>>,
+}
+
+/// A call that has ended.
+pub struct Called {
+    /// The agent's side.
+    pub end: AgentEnd,
+    /// The guard's side.
+    pub traffic: Traffic,
+    /// When the guard started.
+    pub(crate) origin: f64,
+    /// When the agent ended, from then on.
+    pub(crate) ended: Duration,
+}
+
+impl Called {
+    fn failure(&self, device: &RealDevice, doing: &str) -> Error {
+        let why = self.traffic.dropped.first().map_or_else(
+            || veiled(self.end.stderr.trim().lines().last().unwrap_or_default(), device),
+            ToString::to_string,
+        );
+        Error::Unreachable(format!("cannot {doing} at {}: {why}", device.target))
+    }
+}
+
+/// Returns the options with which an agent reaches a device.
+#[must_use]
+pub fn options(device: &RealDevice, subject: &Subject) -> BTreeMap<String, String> {
+    let mut options = hardware::options(&device.spec, subject);
+    options.extend(protocol::of(device).options(device).unwrap_or_default());
+    options.extend(device.options.clone());
+    options
+}
+
+impl Access {
+    /// Starts what guards and agents run on.
+    ///
+    /// # Errors
+    /// The system refuses threads or a temporary folder.
+    pub fn new() -> Result<Arc<Self>, Error> {
+        let caller =
+            Caller::new(false).map_err(|error| Error::System(format!("cannot run agents: {error}")))?;
+        Ok(Arc::new(Self { caller, agents: Mutex::default() }))
+    }
+
+    /// Runs an agent behind a guard of its own.
+    ///
+    /// # Errors
+    /// The guard cannot start, or `stop` was asked.
+    pub fn call(
+        &self,
+        device: &RealDevice,
+        subject: &Subject,
+        case: &Case,
+        permit: Permit,
+        watches_tools: bool,
+        stop: &Stop,
+    ) -> Result<Called, Error> {
+        let login = device.login.credentials();
+        // A wrong password must not give the right one away.
+        let password =
+            if case.login == Login::WrongPassword { "Zq-not-the-one".to_owned() } else { login.password };
+        let account = Account { user: login.user, password };
+        // The guard has to read what the agent sends, also with a wrong login.
+        let (mut known, given) = (device.clone(), account.as_told(case.login));
+        for (key, value) in
+            [("user", &given.user), ("password", &given.password), ("community", &given.password)]
+        {
+            known.login.0.entry(key.to_owned()).and_modify(|own| own.clone_from(value));
+        }
+        let guard = self.caller.runtime.block_on(async { Guard::start(&known, permit, case.faults.clone()) });
+        let guard = guard
+            .map_err(|error| Error::System(format!("cannot start the guard for {}: {error}", device.name)))?;
+        let origin = clock::now() - guard.now().as_secs_f64();
+        let secret_options = protocol::of(device).secret_options(device);
+        let job = Job {
+            subject,
+            spec: &device.spec,
+            case,
+            place: guard.place.clone(),
+            account,
+            secret_options,
+            watches_tools,
+        };
+        let ended =
+            self.caller.call(&job, stop).map(|(end, at)| (end, guard.now().saturating_sub(at.elapsed())));
+        let traffic = guard.finish();
+        let (end, ended) = ended.ok_or_else(|| Error::System("interrupted".to_owned()))?;
+        Ok(Called { end, traffic, origin, ended })
+    }
+
+    fn own_agent(&self, device: &RealDevice) -> Result<Arc<Subject>, Error> {
+        if let Some(subject) = lock(&self.agents).get(&device.name) {
+            return Ok(Arc::clone(subject));
+        }
+        let wrong = |what: String| Error::Input(format!("[device.{}]: {what}", device.name));
+        let choice =
+            device.agent.as_ref().and_then(|agent| agent.parse().ok()).unwrap_or(AgentChoice::Builtin);
+        let agent =
+            agents_for(&device.spec, &[choice]).map_err(|error| wrong(error.to_string()))?.into_iter().next();
+        let agent = agent.ok_or_else(|| {
+            wrong(format!(
+                "no built-in agent knows {}; set `agent` to one that you trust to restore it",
+                device.spec.id
+            ))
+        })?;
+        let subject = Arc::new(
+            Subject::meet(agent, &Environment::default()).map_err(|error| wrong(error.to_string()))?,
+        );
+        lock(&self.agents).insert(device.name.clone(), Arc::clone(&subject));
+        Ok(subject)
+    }
+
+    fn own_call(
+        &self,
+        outlet: &Outlet,
+        action: Action,
+        permit: Permit,
+        stop: &Stop,
+    ) -> Result<Called, Error> {
+        let (device, subject) = (&outlet.device, self.own_agent(&outlet.device)?);
+        let mut options = options(device, &subject);
+        // The agent asks until the plug has moved, so it need not wait first.
+        options.entry("power_wait".to_owned()).or_insert("0".to_owned());
+        let case = hardware::case(&device.spec, &subject, action, std::slice::from_ref(outlet.id()), options);
+        self.call(device, &subject, &case, permit, false, stop)
+    }
+
+    /// Returns the state that the device reports for an outlet.
+    pub(crate) fn status(&self, outlet: &Outlet, stop: &Stop) -> Result<Power, Error> {
+        let called = self.own_call(outlet, Action::Status, Permit::questions(), stop)?;
+        match called.end.exit {
+            Exit::Code(0) => Ok(Power::On),
+            Exit::Code(2) => Ok(Power::Off),
+            _ => Err(called.failure(&outlet.device, &format!("read {outlet}"))),
+        }
+    }
+
+    pub(crate) fn switch(
+        &self,
+        outlet: &Outlet,
+        power: Power,
+        permit: Permit,
+        stop: &Stop,
+    ) -> Result<(), Error> {
+        let called =
+            self.own_call(outlet, if power == Power::On { Action::On } else { Action::Off }, permit, stop)?;
+        if called.end.exit.is_success() {
+            Ok(())
+        } else {
+            Err(called.failure(&outlet.device, &format!("switch {outlet} {power}")))
+        }
+    }
+
+    /// Checks that an outlet is the one that the lab's file means: by the serial number of its device, and by its name.
+    pub(crate) fn verify(&self, node: &Node, outlet: &Outlet, stop: &Stop) -> Result<(), Error> {
+        let device = &outlet.device;
+        let asked = protocol::of(device).identity(device);
+        let asked = asked.map_err(|error| {
+            Error::Unreachable(format!(
+                "cannot read the serial number of {} at {}: {error}",
+                device.name, device.target
+            ))
+        })?;
+        let action = if outlet.is_feed() { Action::List } else { Action::Monitor };
+        let listed = (asked.is_none() || outlet.is_feed())
+            .then(|| self.own_call(outlet, action, Permit::questions(), stop))
+            .transpose()?;
+        if let Some(called) = listed.as_ref().filter(|called| !called.end.exit.is_success()) {
+            return Err(called.failure(device, &format!("read the outlets of {}", device.name)));
+        }
+        let texts = asked.unwrap_or_else(|| {
+            Vec::from_iter(
+                listed.as_ref().map(|called| String::from_utf8_lossy(&called.traffic.answers).into_owned()),
+            )
+        });
+        check_serial(node, device, texts)?;
+        let (Some(wanted), Some(listed)) = (&outlet.name, listed) else { return Ok(()) };
+        let names = listed.end.stdout.lines().map(|line| line.split_once([',', ' ']).unwrap_or((line, "")));
+        match names.filter(|(plug, _)| plug == outlet.id()).map(|(_, name)| name.trim()).collect::<Vec<_>>()[..]
+        {
+            // Virtual machines have no number besides their name.
+            [name] if name == wanted || outlet.id() == wanted => Ok(()),
+            [name] => Err(Error::Refused(format!(
+                "{outlet} is called {name:?} on the device, and {wanted:?} in the lab's file; check the cables and both names"
+            ))),
+            _ => Err(Error::Refused(format!(
+                "{} does not list outlet {} exactly once; check `like` and `outlet`",
+                device.name,
+                outlet.id()
+            ))),
+        }
+    }
+}
+
+fn check_serial(node: &Node, device: &RealDevice, mut texts: Vec<String>) -> Result<(), Error> {
+    let reports = |serial: &&String| texts.iter().any(|text| has_word(text, serial));
+    let (name, target) = (&device.name, &device.target);
+    if let Some(serial) = node.protected_serials.iter().filter(|_| !node.allow.is_empty()).find(reports) {
+        return Err(Error::Refused(format!(
+            "{name} at {target} reports the protected serial number {serial}; check its address"
+        )));
+    }
+    if reports(&&device.serial) {
+        return Ok(());
+    }
+    // A whole dialogue would not help, and may hold tokens.
+    texts.retain(|text| (1..=64).contains(&text.trim().len()));
+    texts.dedup();
+    let reported = if texts.is_empty() {
+        "another serial number or none (see `serial-at`)".to_owned()
+    } else {
+        veiled(&texts.join(" and "), device)
+    };
+    Err(Error::Refused(format!(
+        "{name} at {target} reports {reported}, and the lab's file has `serial = {:?}`; check its address",
+        device.serial
+    )))
+}
+
+/// Returns whether a word is in a text, and not only as a part of a longer one.
+fn has_word(text: &str, word: &str) -> bool {
+    let (text, word) = (text.to_uppercase(), word.trim().to_uppercase());
+    let goes_on = |c: char| c.is_alphanumeric() || "-_".contains(c);
+    !word.is_empty()
+        && text
+            .match_indices(&word)
+            .any(|(at, _)| !text[..at].ends_with(goes_on) && !text[at + word.len()..].starts_with(goes_on))
+}

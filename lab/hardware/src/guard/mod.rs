@@ -1,0 +1,160 @@
+//! The guard: a relay that reads each request before it passes it on.
+//!
+//! Towards the agent it is an emulated device whose endpoint has been replaced, so it has the same sockets, network faults and recording.
+//! Towards the real device it is a client like our agents. The device's description says what a request would do.
+
+mod relay;
+mod upstream;
+
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use fencelab_devices::serve::{Pty, Served, Shared};
+use fencelab_devices::spec::Transport;
+use fencelab_devices::{Command, Device, Fault};
+use fencelab_suites::options::Place;
+use fencelab_suites::run::Request;
+use fencelab_transcript::Event;
+use fencelab_transcript::redact::Redactor;
+use fencelab_transcript::scan::Scan;
+
+use crate::inventory::RealDevice;
+use crate::lock;
+use relay::{Endpoint, Relay};
+pub(crate) use upstream::way;
+
+/// Why the guard has dropped a request.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum Dropped {
+    /// It is an order for a plug that the caller may not switch, such as `off of plug 4`.
+    NotReserved(String),
+    /// The description of the device does not explain the request of this name.
+    Unexplained(String),
+    /// An interlock forbids it now, for this reason.
+    Forbidden(String),
+}
+
+impl std::fmt::Display for Dropped {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::NotReserved(order) => write!(f, "the guard dropped {order}, which is not reserved"),
+            Self::Unexplained(name) => {
+                write!(f, "the guard dropped {name}, which the device folder does not explain")
+            }
+            Self::Forbidden(why) => write!(f, "the guard dropped an order: {why}"),
+        }
+    }
+}
+
+/// Decides about the orders in one request, which pass if it returns `Ok`.
+pub type Decide = Box<dyn FnMut(&[(usize, Command)]) -> Result<(), String> + Send>;
+
+/// What may pass besides questions.
+pub struct Permit {
+    /// The plugs that may be switched, by their index.
+    pub plugs: Vec<usize>,
+    /// This is asked before each order for them.
+    pub decide: Decide,
+}
+
+impl Permit {
+    /// Lets no order pass.
+    #[must_use]
+    pub fn questions() -> Self {
+        Self { plugs: Vec::new(), decide: Box::new(|_| Err("the device may only be read".to_owned())) }
+    }
+}
+
+/// What has come to the guard. Times count from its start.
+#[derive(Default)]
+pub struct Traffic {
+    /// Every request, passed or not.
+    pub requests: Vec<Request>,
+    /// The orders that have passed.
+    pub orders: Vec<(Duration, Command)>,
+    /// What has not passed.
+    pub dropped: Vec<Dropped>,
+    /// The dialogue as the agent saw it, without secrets.
+    pub dialogue: Vec<Event>,
+    /// The first megabyte that the device has sent.
+    pub(crate) answers: Vec<u8>,
+}
+
+/// A running guard for one call of an agent.
+pub struct Guard {
+    /// Where the agent finds it.
+    pub place: Place,
+    device: Shared,
+    relay: Arc<Mutex<Relay>>,
+    _socket: Box<dyn Send>,
+}
+
+impl Guard {
+    /// Starts a guard on loopback. It needs a tokio runtime.
+    ///
+    /// # Errors
+    /// The protocol cannot be read, or there is no socket.
+    pub fn start(real: &RealDevice, permit: Permit, faults: Vec<Fault>) -> io::Result<Self> {
+        let face = &real.spec.faces[0];
+        let screen = Arc::clone(face).screen(&real.spec.plant, &real.login);
+        let screen = screen.ok_or_else(|| {
+            io::Error::other(format!("the guard cannot read {} with this login", face.protocol()))
+        })?;
+        let device = Shared::new(Device::new(Arc::clone(&real.spec), &real.login.credentials(), 0));
+        let relay = Relay::new(real, screen, permit, device.clone());
+        device.with(|device, _| {
+            device.replace_face(0, Box::new(Endpoint(Arc::downgrade(&relay))));
+            device.set_faults(faults);
+            device.record();
+        });
+        let line = face.line().map(|line| line.to_string());
+        let (place, socket): (Place, Box<dyn Send>) = if face.transport() == Transport::Serial {
+            let pty = Pty::share(&device, 0)?;
+            (
+                Place { host: format!("{},{}", pty.path.display(), line.unwrap_or_default()), port: 0 },
+                Box::new(pty),
+            )
+        } else {
+            let served = Served::share(&device, 0, SocketAddr::from((Ipv4Addr::LOCALHOST, 0)))?;
+            let ip = face.call_back().map_or(Ipv4Addr::LOCALHOST, |how| how.group);
+            let host = line.map_or(ip.to_string(), |line| format!("rfc2217://{ip},{line}"));
+            (Place { host, port: served.address.port() }, Box::new(served))
+        };
+        Ok(Self { place, device, relay, _socket: socket })
+    }
+
+    /// Returns the time since its start.
+    #[must_use]
+    pub fn now(&self) -> Duration {
+        self.device.now()
+    }
+
+    /// Ends it. Nothing is sent to the device after this has returned.
+    #[must_use]
+    pub fn finish(self) -> Traffic {
+        // An agent does not wait for the answer to its logout, which may still be on its way to us.
+        let until = Instant::now() + Duration::from_millis(200);
+        while lock(&self.relay).has_connections() && Instant::now() < until {
+            std::thread::sleep(Duration::from_millis(2));
+        }
+        let threads = lock(&self.relay).close();
+        threads.into_iter().for_each(|thread| drop(thread.join()));
+        let mut dialogue = self.device.with(|device, _| device.take_events());
+        let mut relay = lock(&self.relay);
+        let redactor = Redactor::new(
+            relay.secrets.iter().fold(Scan::new(), |scan, secret| scan.with("password", secret)),
+        );
+        dialogue.iter_mut().for_each(|event| drop(redactor.redact(event)));
+        Traffic { dialogue, ..std::mem::take(&mut relay.traffic) }
+    }
+}
+
+/// Returns a text without the secrets of a device.
+pub(crate) fn veiled(text: &str, device: &RealDevice) -> String {
+    let options = crate::protocol::of(device).secret_options(device);
+    let secrets = device.login.secrets().chain(options.iter().map(|(_, secret)| secret.as_str()));
+    secrets
+        .fold(text.to_owned(), |text, secret| text.replace(secret, fencelab_transcript::redact::PLACEHOLDER))
+}

@@ -1,0 +1,309 @@
+//! What the guard does with each request and each answer.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex, Weak, mpsc};
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+use fencelab_devices::fault::Op;
+use fencelab_devices::screen::{Intent, Screen, Screened};
+use fencelab_devices::serve::Shared;
+use fencelab_devices::{ConsoleFace, Context, Credentials, Face, Listener, Plant, Random, Replies, Reply};
+use fencelab_link::Way;
+use fencelab_suites::run::Request;
+use fencelab_wire::http::{Named, values};
+use fencelab_wire::telnet::{Config, Telnet};
+
+use super::{Dropped, Permit, Traffic, upstream, veiled};
+use crate::inventory::RealDevice;
+use crate::lock;
+
+const ANSWERS_MAX: usize = 1 << 20;
+/// net-snmp's tools use a new port for each request, and never say that they are done with it.
+const CLIENTS_MAX: usize = 32;
+
+pub(super) struct Relay {
+    this: Weak<Mutex<Self>>,
+    real: RealDevice,
+    device: Shared,
+    permit: Permit,
+    /// It reads all datagrams. Each connection gets a copy.
+    screen: Box<dyn Screen>,
+    clients: BTreeMap<SocketAddr, Client>,
+    threads: Vec<JoinHandle<()>>,
+    due: Option<(Duration, Replies)>,
+    is_closed: bool,
+    pub(super) traffic: Traffic,
+    pub(super) secrets: BTreeSet<Vec<u8>>,
+}
+
+struct Client {
+    to_device: mpsc::Sender<Vec<u8>>,
+    screen: Option<Box<dyn Screen>>,
+    telnet: Option<Telnet>,
+    /// When the last request came, and what it was about.
+    last: (Duration, Op),
+}
+
+impl Relay {
+    pub(super) fn new(
+        real: &RealDevice,
+        screen: Box<dyn Screen>,
+        permit: Permit,
+        device: Shared,
+    ) -> Arc<Mutex<Self>> {
+        Arc::new_cyclic(|this| {
+            Mutex::new(Self {
+                this: this.clone(),
+                real: real.clone(),
+                device,
+                permit,
+                screen,
+                clients: BTreeMap::new(),
+                threads: Vec::new(),
+                due: None,
+                is_closed: false,
+                traffic: Traffic::default(),
+                secrets: real.login.secrets().map(Vec::from).collect(),
+            })
+        })
+    }
+
+    fn is_stream(&self) -> bool {
+        self.real.spec.faces[0].transport().is_stream()
+    }
+
+    pub(super) fn has_connections(&self) -> bool {
+        self.is_stream() && !self.clients.is_empty()
+    }
+
+    /// Lets nothing more pass, and returns the threads that may still be sending.
+    pub(super) fn close(&mut self) -> Vec<JoinHandle<()>> {
+        self.is_closed = true;
+        self.clients.clear();
+        std::mem::take(&mut self.threads)
+    }
+
+    fn open(&mut self, now: Duration, peer: SocketAddr) -> Replies {
+        if self.is_closed {
+            return Vec::new();
+        }
+        if self.clients.len() >= CLIENTS_MAX
+            && let Some(oldest) =
+                self.clients.iter().min_by_key(|(_, client)| client.last.0).map(|(peer, _)| *peer)
+        {
+            self.clients.remove(&oldest);
+        }
+        let (to_device, requests) = mpsc::channel();
+        let (real, device, this) = (self.real.clone(), self.device.clone(), Endpoint(self.this.clone()));
+        // `Shared::with` also wakes the sockets, which then fetch the answer.
+        let answer = move |bytes| device.with(|_, now| this.with(|relay| relay.answer(now, peer, bytes)));
+        self.threads.retain(|thread| !thread.is_finished());
+        self.threads.push(std::thread::spawn(move || upstream::run(&real, &requests, &answer)));
+        let mut telnet = (upstream::way(&self.real) == Way::Telnet).then(|| Telnet::new(Config::device()));
+        let opening = telnet.as_mut().map(Telnet::open).unwrap_or_default();
+        let screen = self.is_stream().then(|| self.screen.copy());
+        self.clients.insert(peer, Client { to_device, screen, telnet, last: (now, Op::Session) });
+        said(peer, opening)
+    }
+
+    fn hear(&mut self, now: Duration, peer: SocketAddr, bytes: &[u8]) -> Replies {
+        if bytes.is_empty() {
+            self.clients.remove(&peer);
+            return Vec::new();
+        }
+        // Datagrams and serial lines come without a connection.
+        let is_line = self.real.spec.faces[0].line().is_some();
+        if !self.clients.contains_key(&peer)
+            && (!self.is_stream() || is_line && self.traffic.dropped.is_empty())
+        {
+            self.open(now, peer);
+        }
+        let Some(mut client) = self.clients.remove(&peer) else { return Vec::new() };
+        let (data, reply) = decoded(client.telnet.as_mut(), bytes);
+        let mut replies = said(peer, reply);
+        for request in client.screen.as_mut().unwrap_or(&mut self.screen).requests(&data) {
+            if !request.name.is_empty() {
+                client.last = (now, request.intent.op());
+            }
+            if self.lets_pass(now, &request) {
+                // If the thread has ended, it has hung up on the agent.
+                let _ = client.to_device.send(request.bytes);
+            } else if self.is_stream() {
+                // After a gap, the device would read what follows in another way than we do.
+                replies.push((peer, Reply::new(Vec::new(), Duration::ZERO, Op::Other)));
+                return replies;
+            }
+        }
+        self.clients.insert(peer, client);
+        replies
+    }
+
+    fn lets_pass(&mut self, now: Duration, request: &Screened) -> bool {
+        self.note_secrets(&request.bytes);
+        let name = veiled(&request.name, &self.real);
+        let decision = self.decide(now, &name, &request.intent);
+        if !name.is_empty() {
+            self.traffic.requests.push(Request {
+                exchange: u32::try_from(self.traffic.requests.len() + 1).unwrap_or(u32::MAX),
+                at: now,
+                request: name,
+                answer: decision.as_ref().map_or_else(ToString::to_string, |_| "ok".to_owned()),
+                effect: decision.clone().unwrap_or_default(),
+            });
+        }
+        decision.map_err(|why| self.traffic.dropped.push(why)).is_ok()
+    }
+
+    /// Returns the effect of a request that may pass.
+    fn decide(&mut self, now: Duration, name: &str, intent: &Intent) -> Result<Option<String>, Dropped> {
+        let orders = match intent {
+            Intent::Harmless(_) => return Ok(None),
+            Intent::Unknown => return Err(Dropped::Unexplained(name.to_owned())),
+            Intent::Orders(orders) => orders,
+        };
+        let words = |(plug, command): &(usize, _)| {
+            format!("{command} of plug {}", self.real.spec.plant.plugs[*plug].0)
+        };
+        if let Some(order) = orders.iter().find(|(plug, _)| !self.permit.plugs.contains(plug)) {
+            return Err(Dropped::NotReserved(words(order)));
+        }
+        (self.permit.decide)(orders).map_err(Dropped::Forbidden)?;
+        self.traffic.orders.extend(orders.iter().map(|(_, command)| (now, *command)));
+        Ok(Some(orders.iter().map(words).collect::<Vec<_>>().join("; ")))
+    }
+
+    /// Takes what the device has sent. On a stream, no bytes are its end.
+    fn answer(&mut self, now: Duration, peer: SocketAddr, mut bytes: Vec<u8>) {
+        self.note_secrets(&bytes);
+        if self.traffic.answers.len() < ANSWERS_MAX {
+            self.traffic.answers.extend(&bytes);
+        }
+        if self.is_stream() {
+            hide_address(&mut bytes, &self.real);
+        }
+        let Some(client) = self.clients.get_mut(&peer) else { return };
+        client.screen.as_mut().unwrap_or(&mut self.screen).answer(&bytes);
+        let reply = Reply::new(
+            client.telnet.as_ref().map_or_else(|| bytes.clone(), |telnet| telnet.send(&bytes)),
+            Duration::ZERO,
+            client.last.1,
+        );
+        self.due.get_or_insert((now, Vec::new())).1.push((peer, reply));
+        if bytes.is_empty() {
+            self.clients.remove(&peer);
+        }
+    }
+
+    /// Remembers tokens, cookies and encoded logins, which must not be recorded.
+    fn note_secrets(&mut self, bytes: &[u8]) {
+        if self.is_stream() && self.real.spec.faces[0].carrier().is_none() {
+            let secrets = values(bytes).into_iter().filter(|(named, _)| *named == Named::Secret);
+            self.secrets.extend(secrets.filter_map(|(_, range)| bytes.get(range)).map(Vec::from));
+        }
+    }
+
+    /// Returns the requests that these bytes would complete, without any effect.
+    fn peek(&self, peer: SocketAddr, bytes: &[u8]) -> Vec<Screened> {
+        let client = self.clients.get(&peer);
+        let (data, _) = decoded(client.and_then(|client| client.telnet.clone()).as_mut(), bytes);
+        client.and_then(|client| client.screen.as_ref()).unwrap_or(&self.screen).copy().requests(&data)
+    }
+}
+
+/// Returns the data in some bytes, and what telnet answers to them by itself.
+fn decoded(telnet: Option<&mut Telnet>, bytes: &[u8]) -> (Vec<u8>, Vec<u8>) {
+    telnet
+        .map(|telnet| telnet.receive(bytes))
+        .map_or_else(|| (bytes.to_vec(), Vec::new()), |received| (received.data, received.reply))
+}
+
+fn said(peer: SocketAddr, bytes: Vec<u8>) -> Replies {
+    Vec::from_iter((!bytes.is_empty()).then(|| (peer, Reply::new(bytes, Duration::ZERO, Op::Session))))
+}
+
+/// Overwrites URLs of the device itself, which would lead an agent past the guard. The length stays the same.
+fn hide_address(bytes: &mut [u8], real: &RealDevice) {
+    for url in [format!("://{}/", real.target), format!("://{}/", real.target.host)] {
+        while let Some(at) = bytes.windows(url.len()).position(|part| part == url.as_bytes()) {
+            bytes[at..at + url.len()].fill(b'*');
+        }
+    }
+}
+
+/// The relay as the endpoint of a device.
+#[derive(Debug)]
+pub(super) struct Endpoint(pub(super) Weak<Mutex<Relay>>);
+
+impl Endpoint {
+    fn with<T: Default>(&self, act: impl FnOnce(&mut Relay) -> T) -> T {
+        self.0.upgrade().map(|relay| act(&mut lock(&relay))).unwrap_or_default()
+    }
+}
+
+impl Face for Endpoint {
+    fn handle(&mut self, now: Duration, peer: SocketAddr, bytes: &[u8], _: &mut Context<'_>) -> Replies {
+        self.with(|relay| relay.hear(now, peer, bytes))
+    }
+
+    fn classify(&self, _: Duration, peer: SocketAddr, _: &Plant, _: Random<'_>, bytes: &[u8]) -> Op {
+        let requests = self.with(|relay| relay.peek(peer, bytes));
+        requests
+            .iter()
+            .map(|request| request.intent.op())
+            .max_by_key(|op| (*op != Op::Other, *op != Op::Session))
+            .unwrap_or(Op::Other)
+    }
+
+    fn is_request(&self, peer: SocketAddr, bytes: &[u8]) -> bool {
+        self.with(|relay| relay.peek(peer, bytes).iter().any(|request| !request.name.is_empty()))
+    }
+
+    fn listener(&self, credentials: &Credentials) -> Listener {
+        self.with(|relay| Some(relay.screen.listener(credentials)))
+            .unwrap_or_else(|| Listener::of_streams(false, credentials))
+    }
+
+    fn next_wake(&self) -> Option<Duration> {
+        self.with(|relay| relay.due.as_ref().map(|(at, _)| *at))
+    }
+
+    fn wake(&mut self, _: Duration, _: &mut Context<'_>) -> Replies {
+        self.with(|relay| relay.due.take().unwrap_or_default().1)
+    }
+
+    fn connect(&mut self, now: Duration, peer: SocketAddr, _: Option<&str>, _: &mut Context<'_>) -> Replies {
+        self.with(|relay| relay.open(now, peer))
+    }
+
+    fn takes_commands(&self) -> bool {
+        !self.asks_itself()
+    }
+
+    // The exit status would be needed before the device has answered.
+    fn run(
+        &mut self,
+        _: Duration,
+        peer: SocketAddr,
+        _: Option<&str>,
+        _: &str,
+        _: &mut Context<'_>,
+    ) -> (Replies, Option<u32>) {
+        self.with(|relay| {
+            relay.traffic.dropped.push(Dropped::Forbidden("it does not relay `ssh HOST COMMAND`".to_owned()))
+        });
+        (vec![(peer, Reply::new(Vec::new(), Duration::ZERO, Op::Other))], None)
+    }
+
+    fn admits(&mut self, _: Duration, user: &str, password: Option<&str>, _: &mut Context<'_>) -> bool {
+        self.with(|relay| {
+            let login = relay.real.login.credentials();
+            user == login.user && password == Some(&login.password)
+        })
+    }
+
+    fn asks_itself(&self) -> bool {
+        self.with(|relay| relay.real.spec.faces[0].of().is_some_and(ConsoleFace::asks_itself))
+    }
+}

@@ -1,0 +1,109 @@
+//! The guard's connection to the real device, for one client.
+
+use std::sync::mpsc::{Receiver, TryRecvError};
+use std::time::{Duration, Instant};
+
+use fencelab_devices::spec::Transport;
+use fencelab_devices::{Carrier, ConsoleFace};
+use fencelab_link::live::LiveWorld;
+use fencelab_link::{Datagrams, Heard, LinkError, SshLogin, Stream, Way, World};
+use fencelab_wire::virt::{self, Hash};
+
+use crate::inventory::RealDevice;
+
+/// How long opening a connection may take.
+const PATIENCE: Duration = Duration::from_secs(20);
+
+/// Returns how a stream to the device is opened.
+pub(crate) fn way(device: &RealDevice) -> Way {
+    let face = &device.spec.faces[0];
+    let is_telnet = face
+        .of::<ConsoleFace>()
+        .is_some_and(|face| face.carrier == Carrier::Telnet && face.console.negotiates);
+    let login = device.login.credentials();
+    match face.transport() {
+        Transport::Tcp if is_telnet => Way::Telnet,
+        Transport::Tcp | Transport::Udp => face.line().map_or(Way::Tcp, Way::PortServer),
+        // The certificates of such devices are self-signed. The lab knows a device by its serial number.
+        Transport::Tls => Way::Tls { is_checked: false },
+        Transport::Ssh => Way::Ssh(SshLogin {
+            user: login.user,
+            password: Some(login.password.into()),
+            ..SshLogin::default()
+        }),
+        Transport::Serial => Way::Serial(face.line().unwrap_or_default()),
+    }
+}
+
+/// Passes on `requests` until their sender is gone or the device hangs up.
+pub(super) fn run(device: &RealDevice, requests: &Receiver<Vec<u8>>, answer: &dyn Fn(Vec<u8>)) {
+    if let Err(error) = open(device, requests).and_then(|mut link| relay(&mut *link, requests, answer)) {
+        tracing::debug!("the guard lost {}: {error}", device.name);
+    }
+    if device.spec.faces[0].transport().is_stream() {
+        answer(Vec::new());
+    }
+}
+
+fn open(device: &RealDevice, requests: &Receiver<Vec<u8>>) -> Result<Box<dyn Stream>, LinkError> {
+    let (face, mut world) = (&device.spec.faces[0], LiveWorld::quiet());
+    if !face.transport().is_stream() {
+        return Ok(Box::new(Unconnected(world.datagrams(&device.target)?)));
+    }
+    if face.call_back().is_none() {
+        return world.stream(&device.target, &way(device), PATIENCE);
+    }
+    // The daemon connects to the address in the request, which must be ours.
+    let request = requests.recv().ok().and_then(|bytes| virt::Request::parse(&bytes));
+    let request = request.ok_or_else(|| LinkError::Io {
+        target: device.target.clone(),
+        why: "no request has passed".to_owned(),
+    })?;
+    let key = device.login.credentials().password;
+    let signed = |address| {
+        virt::Request { call_back: Some(address), ..request.clone() }.bytes(Hash::Sha256, key.as_bytes())
+    };
+    world.call_back(&device.target, &signed, Duration::from_secs(2), PATIENCE)
+}
+
+fn relay(
+    link: &mut dyn Stream,
+    requests: &Receiver<Vec<u8>>,
+    answer: &dyn Fn(Vec<u8>),
+) -> Result<(), LinkError> {
+    let mut last = Instant::now();
+    loop {
+        match requests.try_recv() {
+            Ok(request) => link.send(&request)?,
+            Err(TryRecvError::Disconnected) => return Ok(()),
+            Err(TryRecvError::Empty) => {
+                // A link cannot be woken, so it waits briefly, and longer while nothing happens.
+                let wait = (last.elapsed() / 4).clamp(Duration::from_micros(300), Duration::from_millis(20));
+                match link.receive(link.now() + wait)? {
+                    Heard::Bytes(bytes) => answer(bytes),
+                    Heard::Silence => continue,
+                    Heard::End => return Ok(()),
+                }
+            }
+        }
+        last = Instant::now();
+    }
+}
+
+/// Datagrams with the interface of a stream. A closed port is silence, because the device may come back.
+struct Unconnected(Box<dyn Datagrams>);
+
+impl Stream for Unconnected {
+    fn now(&self) -> Duration {
+        self.0.now()
+    }
+
+    fn send(&mut self, bytes: &[u8]) -> Result<(), LinkError> {
+        let _ = self.0.send(bytes);
+        Ok(())
+    }
+
+    fn receive(&mut self, until: Duration) -> Result<Heard, LinkError> {
+        Ok(self.0.receive(until).unwrap_or_default().map_or(Heard::Silence, Heard::Bytes))
+    }
+}

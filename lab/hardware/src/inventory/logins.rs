@@ -1,0 +1,40 @@
+//! The credentials file of a lab: a `[section]` for each login, with lines `key = value`.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use fencelab_devices::DeviceLogin;
+
+use crate::{Error, settings};
+
+/// Reads the logins. Errors never quote the file.
+pub(super) fn read(path: &Path) -> Result<BTreeMap<String, DeviceLogin>, Error> {
+    let keys = [&DeviceLogin::OTHER_KEYS[..], &DeviceLogin::SECRET_KEYS].concat();
+    let (mut logins, mut section) = (BTreeMap::<String, DeviceLogin>::new(), None);
+    for (number, line) in (1..).zip(settings::read(path)?.lines().map(str::trim)) {
+        if line.is_empty() || line.starts_with('#') {
+            continue;
+        }
+        if let Some(name) = line.strip_prefix('[').and_then(|line| line.strip_suffix(']')) {
+            section = Some(logins.entry(unquoted(name).to_owned()).or_default());
+            continue;
+        }
+        let pair = line.split_once('=').map(|(key, value)| (key.trim().to_lowercase(), unquoted(value)));
+        let (Some(login), Some((key, value))) =
+            (&mut section, pair.filter(|(key, _)| keys.contains(&key.as_str())))
+        else {
+            return Err(Error::Input(format!(
+                "{}:{number}:1: write [NAME], and below it lines KEY = VALUE; the keys are {}",
+                path.display(),
+                keys.join(", ")
+            )));
+        };
+        login.0.insert(key, value.to_owned());
+    }
+    Ok(logins)
+}
+
+fn unquoted(text: &str) -> &str {
+    let text = text.trim();
+    ['"', '\''].iter().find_map(|quote| text.strip_prefix(*quote)?.strip_suffix(*quote)).unwrap_or(text)
+}

@@ -1,0 +1,174 @@
+//! The devices and nodes of a lab, and what may be done with them.
+
+mod logins;
+mod read;
+mod written;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use fencelab_devices::{DeviceLogin, DeviceSpec, Power};
+use fencelab_link::Target;
+use fencelab_suites::Action;
+
+use crate::Error;
+pub(crate) use written::Load;
+
+/// A lab's file, checked.
+pub struct Lab {
+    /// Its devices, in the order of their names.
+    pub devices: Vec<Arc<RealDevice>>,
+    /// Its nodes, in the order of their names.
+    pub nodes: Vec<Arc<Node>>,
+    pub(crate) text: String,
+}
+
+impl Lab {
+    /// Returns a node.
+    ///
+    /// # Errors
+    /// There is none of this name.
+    pub fn node(&self, name: &str) -> Result<&Arc<Node>, Error> {
+        self.nodes.iter().find(|node| node.name == name).ok_or_else(|| {
+            let known: Vec<&str> = self.nodes.iter().map(|node| node.name.as_str()).collect();
+            Error::Input(format!("the lab has no node `{name}`; its nodes are: {}", known.join(", ")))
+        })
+    }
+}
+
+/// A device at an address.
+#[derive(Clone)]
+pub struct RealDevice {
+    /// Its name in the lab's file.
+    pub name: String,
+    /// Its description, with only the endpoint that is used.
+    pub spec: Arc<DeviceSpec>,
+    /// The serial number that it must report.
+    pub serial: String,
+    pub(crate) target: Target,
+    pub(crate) login: DeviceLogin,
+    pub(crate) serial_at: Vec<String>,
+    /// The agent with which the lab itself reads and restores, if not the built-in one.
+    pub(crate) agent: Option<String>,
+    pub(crate) options: BTreeMap<String, String>,
+}
+
+impl RealDevice {
+    /// Returns a device that is reached by one of the endpoints of a description.
+    #[must_use]
+    pub fn new(spec: &DeviceSpec, face: usize, target: Target, login: DeviceLogin) -> Self {
+        let spec = Arc::new(DeviceSpec { faces: vec![Arc::clone(&spec.faces[face])], ..spec.clone() });
+        Self {
+            name: spec.id.clone(),
+            spec,
+            serial: String::new(),
+            target,
+            login,
+            serial_at: Vec::new(),
+            agent: None,
+            options: BTreeMap::new(),
+        }
+    }
+}
+
+/// A plug that powers a node: an outlet of a PDU, or the plug of a BMC.
+#[derive(Clone)]
+pub(crate) struct Outlet {
+    pub(crate) device: Arc<RealDevice>,
+    pub(crate) index: usize,
+    /// The name that the device must report for it. The plug of a BMC has none.
+    pub(crate) name: Option<String>,
+}
+
+impl Outlet {
+    pub(crate) fn id(&self) -> &String {
+        &self.device.spec.plant.plugs[self.index].0
+    }
+
+    pub(crate) fn is_feed(&self) -> bool {
+        self.name.is_some()
+    }
+
+    /// Returns a name for files that is the same in every lab's file that has this outlet.
+    pub(crate) fn key(&self) -> String {
+        let identity = if self.device.serial.is_empty() {
+            self.device.target.to_string()
+        } else {
+            self.device.serial.to_uppercase()
+        };
+        format!("{}.{}", identity.replace(|c: char| !c.is_ascii_alphanumeric(), "-"), self.index + 1)
+    }
+}
+
+impl fmt::Display for Outlet {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.is_feed() {
+            write!(f, "outlet {} of {}", self.id(), self.device.name)
+        } else {
+            f.write_str(&self.device.name)
+        }
+    }
+}
+
+/// The limits of a node. Times are in seconds.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Limits {
+    pub(crate) cycles_per_hour: usize,
+    pub(crate) wrong_logins: usize,
+    pub(crate) off_at_least: f64,
+    pub(crate) rest: f64,
+    pub(crate) off_within: f64,
+    pub(crate) up_within: f64,
+}
+
+/// A machine whose power the lab knows about.
+pub struct Node {
+    /// Its name in the lab's file.
+    pub name: String,
+    /// The lab's file.
+    pub(crate) file: PathBuf,
+    /// What may be ordered. It is empty if the node is protected.
+    pub(crate) allow: Vec<Action>,
+    pub(crate) is_protected: bool,
+    /// No device that reports one of these is ever switched.
+    pub(crate) protected_serials: Vec<String>,
+    /// Its feeds, and then its BMC. There is at least one.
+    pub(crate) outlets: Vec<Outlet>,
+    pub(crate) afterwards: Option<Power>,
+    pub(crate) limits: Limits,
+    /// The address of labgrid's coordinator, and a place there.
+    pub(crate) place: Option<(String, String)>,
+    pub(crate) beats: Option<SocketAddr>,
+    pub(crate) load: Option<Load>,
+    /// Its BMC with the second login.
+    pub(crate) reader: Option<Outlet>,
+}
+
+impl Node {
+    pub(crate) fn feeds(&self) -> impl Iterator<Item = &Outlet> {
+        self.outlets.iter().filter(|outlet| outlet.is_feed())
+    }
+
+    /// Returns whether the node and its BMC have power, if the outlets have these states.
+    pub(crate) fn is_fed(&self, states: &[Option<Power>]) -> bool {
+        let feeds = self.feeds().count();
+        feeds == 0 || states.iter().take(feeds).any(|power| *power != Some(Power::Off))
+    }
+
+    /// Returns what the node should be, if the outlets have these states.
+    pub(crate) fn power(&self, states: &[Option<Power>]) -> Power {
+        if self.is_fed(states) && states.get(self.feeds().count()) != Some(&Some(Power::Off)) {
+            Power::On
+        } else {
+            Power::Off
+        }
+    }
+
+    /// Returns a name for files.
+    pub(crate) fn key(&self) -> String {
+        self.outlets[0].key()
+    }
+}

@@ -1,0 +1,301 @@
+//! Checks a lab's file.
+
+use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::Path;
+use std::sync::Arc;
+
+use fencelab_devices::corpus::Corpus;
+use fencelab_devices::{DeviceLogin, DeviceSpec, Labels, Shape};
+use fencelab_link::Target;
+use fencelab_suites::{Action, is_secret_option};
+
+use super::written::{self, Feed, File};
+use super::{Lab, Limits, Node, Outlet, RealDevice, logins};
+use crate::settings::{self, Seconds};
+use crate::{Error, protocol};
+
+/// The letters in the names that outlets have from the factory.
+const DEFAULT_NAMES: [&str; 11] =
+    ["", "outlet", "output", "port", "plug", "receptacle", "socket", "relay", "load", "undefined", "unnamed"];
+/// Anything shorter could be found by chance in what another device says.
+const SERIAL_MIN: usize = 4;
+
+impl Lab {
+    /// Reads a lab's file and its credentials file. Paths in it are relative to its folder.
+    ///
+    /// # Errors
+    /// The first thing that is wrong.
+    pub fn load(path: &Path, corpus: &Corpus) -> Result<Self, Error> {
+        let text = settings::read(path)?;
+        let file: File = settings::parse(path, &text)?;
+        let wrong =
+            |table: String, what: String| Error::Input(format!("{}: [{table}]: {what}", path.display()));
+        let credentials =
+            path.with_file_name("").join(file.credentials.as_deref().unwrap_or("lab.credentials".as_ref()));
+        let logins = if credentials.exists() { logins::read(&credentials)? } else { BTreeMap::new() };
+        let mut reader = Reader { path, file: &file, credentials: &credentials, logins, devices: Vec::new() };
+        for (name, device) in &file.device {
+            let device =
+                reader.device(name, device, corpus).map_err(|what| wrong(format!("device.{name}"), what))?;
+            reader.devices.push(Arc::new(device));
+        }
+        let protected = file.protect.outlets.iter().map(|feed| Ok(reader.feed(feed)?.key()));
+        let protected =
+            protected.collect::<Result<Vec<_>, _>>().map_err(|what| wrong("protect".to_owned(), what))?;
+        let (mut nodes, mut owners) = (Vec::new(), BTreeMap::new());
+        for (name, node) in &file.node {
+            let wrong = |what| wrong(format!("node.{name}"), what);
+            let node = reader.node(name, node, &protected).map_err(wrong)?;
+            let beats = node.beats.map(|address| (address.to_string(), format!("port {}", address.port())));
+            for (key, what) in
+                node.outlets.iter().map(|outlet| (outlet.key(), outlet.to_string())).chain(beats)
+            {
+                if let Some(other) = owners.insert(key, name) {
+                    return Err(wrong(format!("{what} already belongs to {other}")));
+                }
+            }
+            nodes.push(Arc::new(node));
+        }
+        if nodes.is_empty() {
+            return Err(wrong("node".to_owned(), "there is no node; docs/lab.md has an example".to_owned()));
+        }
+        Ok(Self { devices: reader.devices, nodes, text })
+    }
+}
+
+struct Reader<'a> {
+    path: &'a Path,
+    file: &'a File,
+    credentials: &'a Path,
+    logins: BTreeMap<String, DeviceLogin>,
+    devices: Vec<Arc<RealDevice>>,
+}
+
+impl Reader<'_> {
+    fn login(&self, name: &str) -> Result<DeviceLogin, String> {
+        self.logins.get(name).cloned().ok_or_else(|| {
+            format!("its login is missing; add a section [{name}] to {}", self.credentials.display())
+        })
+    }
+
+    fn device(&self, name: &str, written: &written::Device, corpus: &Corpus) -> Result<RealDevice, String> {
+        if written.like.is_empty() {
+            return Err("`like` is empty; name a device that `fencelab list` shows, or a folder that `fencelab learn` made".to_owned());
+        }
+        let beside = |path: &str| self.path.with_file_name("").join(path);
+        let folder = beside(&written.like);
+        let spec = if folder.join("device.toml").is_file() {
+            DeviceSpec::load(folder.as_path())
+        } else {
+            corpus.find(&written.like)
+        };
+        let mut spec = spec.map_err(|error| error.to_string())?;
+        if let Some(shape) = &written.shape {
+            let shape = shape.parse::<Shape>().map_err(|error| error.to_string())?;
+            spec = DeviceSpec::load_shaped(&spec.folder, &shape).map_err(|error| error.to_string())?;
+        }
+        let feeds = self
+            .file
+            .node
+            .values()
+            .flat_map(|node| &node.feeds)
+            .filter(|feed| feed.device == name && !feed.name.is_empty());
+        let names =
+            feeds.filter_map(|feed| Some((spec.plant.index(&feed.outlet)?, feed.name.clone()))).collect();
+        let spec = spec.labelled(&Labels { serial: None, names });
+        let protocols: Vec<&str> = spec.faces.iter().map(|face| face.protocol()).collect();
+        let has_its_port =
+            |face: &usize| written.address.ends_with(&format!(":{}", spec.faces[*face].default_port()));
+        let face = match &written.protocol {
+            Some(wanted) => protocols.iter().position(|own| wanted.eq_ignore_ascii_case(own)),
+            None => (0..protocols.len()).find(has_its_port).or(Some(0)),
+        };
+        let face =
+            face.ok_or_else(|| format!("`protocol` must be one of these: {}", protocols.join(", ")))?;
+        if let Some(option) = written.options.keys().find(|option| is_secret_option(option)) {
+            return Err(format!("`{option}` is a secret; it belongs into {}", self.credentials.display()));
+        }
+        let target = target(&written.address, spec.faces[face].default_port())
+            .ok_or("write `address` as HOST, HOST:PORT, or the path of a serial port")?;
+        let agent = |agent: &String| match std::path::absolute(beside(agent)) {
+            Ok(path) if agent.contains('/') => path.display().to_string(),
+            _ => agent.clone(),
+        };
+        let device = RealDevice {
+            name: name.to_owned(),
+            serial: written.serial.trim().to_owned(),
+            serial_at: written.serial_at.clone(),
+            agent: written.agent.as_ref().map(agent),
+            options: written.options.clone(),
+            ..RealDevice::new(&spec, face, target, self.login(written.login.as_deref().unwrap_or(name))?)
+        };
+        protocol::of(&device).options(&device).map_err(|what| format!("its login cannot be used: {what}"))?;
+        Ok(device)
+    }
+
+    fn outlet(&self, device: &str, plug: Option<&str>, name: Option<String>) -> Result<Outlet, String> {
+        let device = self
+            .devices
+            .iter()
+            .find(|known| known.name == device)
+            .ok_or_else(|| format!("there is no [device.{device}]"))?;
+        let plant = &device.spec.plant;
+        let index = plug.map_or((plant.plugs.len() == 1).then_some(0), |plug| plant.index(plug)).ok_or_else(
+            || {
+                let (first, last) = (&plant.plugs[0].0, &plant.plugs[plant.plugs.len() - 1].0);
+                let what = plug.map_or("name one by `bmc-plug`".to_owned(), |plug| {
+                    format!("`{plug}` is not among them")
+                });
+                format!("the plugs of {} are `{first}` to `{last}`; {what}", device.name)
+            },
+        )?;
+        Ok(Outlet { device: Arc::clone(device), index, name })
+    }
+
+    fn feed(&self, feed: &Feed) -> Result<Outlet, String> {
+        self.outlet(&feed.device, Some(&feed.outlet), Some(feed.name.clone()))
+    }
+
+    fn limits(&self, own: &written::Limits) -> Limits {
+        let all = &self.file.limits;
+        let time = |of: fn(&written::Limits) -> Option<Seconds>, default| {
+            of(own).or(of(all)).map_or(default, |time| time.0)
+        };
+        Limits {
+            cycles_per_hour: own.cycles_per_hour.or(all.cycles_per_hour).map_or(12, usize::from),
+            wrong_logins: own.wrong_logins.or(all.wrong_logins).unwrap_or(1),
+            off_at_least: time(|limits| limits.off_at_least, 10.0),
+            rest: time(|limits| limits.rest, 2.0),
+            off_within: time(|limits| limits.off_within, 30.0),
+            up_within: time(|limits| limits.up_within, 600.0),
+        }
+    }
+
+    /// Returns the BMC with its second login.
+    fn reader(&self, bmc: Option<&Outlet>, login: &str) -> Result<Outlet, String> {
+        let bmc = bmc.ok_or("the witness `bmc` needs the node's `bmc`")?;
+        if self.file.device[&bmc.device.name].login.as_ref().unwrap_or(&bmc.device.name) == login {
+            return Err("the witness `bmc` must be another login than the one that agents get".to_owned());
+        }
+        let mut device = RealDevice { login: self.login(login)?, ..RealDevice::clone(&bmc.device) };
+        device.options.extend(protocol::of(&device).reader_options());
+        Ok(Outlet { device: Arc::new(device), ..bmc.clone() })
+    }
+
+    fn node(&self, name: &str, written: &written::Node, protected: &[String]) -> Result<Node, String> {
+        let bmc = written
+            .bmc
+            .as_ref()
+            .map(|bmc| self.outlet(bmc, written.bmc_plug.as_deref(), None))
+            .transpose()?;
+        let reader =
+            written.witness.bmc.as_ref().map(|login| self.reader(bmc.as_ref(), login)).transpose()?;
+        let outlets: Vec<Outlet> =
+            written.feeds.iter().map(|feed| self.feed(feed)).chain(bmc.map(Ok)).collect::<Result<_, _>>()?;
+        let serials = &self.file.protect.serials;
+        let is_protected = outlets.iter().any(|outlet| {
+            protected.contains(&outlet.key())
+                || serials.iter().any(|serial| serial.trim().eq_ignore_ascii_case(&outlet.device.serial))
+        });
+        let place = written
+            .reserve
+            .as_ref()
+            .map(|text| text.strip_prefix("labgrid:").ok_or("write `reserve` as \"labgrid:PLACE\""))
+            .transpose()?;
+        let coordinator = self.file.coordinator.clone().or_else(|| std::env::var("LG_COORDINATOR").ok());
+        let node = Node {
+            name: name.to_owned(),
+            file: self.path.canonicalize().unwrap_or_else(|_| self.path.to_owned()),
+            allow: if is_protected { Vec::new() } else { written.allow.clone() },
+            is_protected,
+            protected_serials: serials.clone(),
+            outlets,
+            afterwards: written.afterwards,
+            limits: self.limits(&written.limits),
+            place: place.map(|place| (coordinator.unwrap_or("127.0.0.1:20408".to_owned()), place.to_owned())),
+            beats: written
+                .witness
+                .beats
+                .as_ref()
+                .map(|text| beats(text).ok_or("write `beats` as \"udp:PORT\" or \"udp:ADDRESS:PORT\""))
+                .transpose()?,
+            load: written.witness.load,
+            reader,
+        };
+        check(&node)?;
+        if !node.allow.is_empty() {
+            check_switching(&node)?;
+        }
+        Ok(node)
+    }
+}
+
+fn check(node: &Node) -> Result<(), String> {
+    if node.outlets.is_empty() {
+        return Err("a node needs `feeds`, a `bmc`, or both".to_owned());
+    }
+    let Some(load) = node.load else { return Ok(()) };
+    if load.off_below.0 > load.on_above.0 || node.feeds().next().is_none() {
+        return Err(
+            "the witness `load` needs `feeds`, and `off-below` must not be above `on-above`".to_owned()
+        );
+    }
+    let blind = node.feeds().find(|feed| !protocol::of(&feed.device).measures(feed));
+    blind.map_or(Ok(()), |feed| {
+        Err(format!(
+            "{} describes no load for {feed}; use the witness `bmc`, or add `watts` to a copy of the folder",
+            feed.device.spec.id
+        ))
+    })
+}
+
+/// Checks what only a node that may be switched needs.
+fn check_switching(node: &Node) -> Result<(), String> {
+    let [off, on, reboot] =
+        [Action::Off, Action::On, Action::Reboot].map(|action| node.allow.contains(&action));
+    if !(off && on) || node.allow.len() != 2 + usize::from(reboot) {
+        return Err(
+            "`allow` must have \"off\" and \"on\", so that the node can be restored, and may have \"reboot\""
+                .to_owned(),
+        );
+    }
+    if node.beats.is_none() || (node.load.is_none() && node.reader.is_none()) {
+        return Err("a node that is switched needs the witness `beats`, and `load` or `bmc`; nothing else can prove that it is off".to_owned());
+    }
+    for outlet in &node.outlets {
+        if outlet.device.serial.len() < SERIAL_MIN {
+            return Err(format!(
+                "{} needs a `serial` of at least {SERIAL_MIN} characters; without `allow`, `fencelab lab check` shows it",
+                outlet.device.name
+            ));
+        }
+        if outlet.name.as_deref().is_some_and(is_default) {
+            return Err(format!(
+                "{outlet} has no `name`, or a default name; give it a name of its own, on the device and here"
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Returns whether a name is like `Outlet 3` or `Outlet A3`.
+fn is_default(name: &str) -> bool {
+    let letters = name.to_lowercase().replace(|c: char| !c.is_alphabetic(), "");
+    DEFAULT_NAMES.iter().any(|word| letters.strip_prefix(word).is_some_and(|bank| bank.len() <= 1))
+}
+
+fn beats(text: &str) -> Option<SocketAddr> {
+    let text = text.strip_prefix("udp:")?;
+    text.parse().ok().or_else(|| Some((Ipv4Addr::UNSPECIFIED, text.parse().ok()?).into()))
+}
+
+fn target(address: &str, usual: u16) -> Option<Target> {
+    let (host, port) = match address.rsplit_once(':') {
+        Some((host, port)) if !address.starts_with('/') && (!host.contains(':') || host.ends_with(']')) => {
+            (host, port.parse().ok()?)
+        }
+        _ => (address, usual),
+    };
+    (!host.is_empty()).then(|| Target::new(host.trim_matches(['[', ']']), port))
+}

@@ -1,0 +1,127 @@
+//! Places at a coordinator of labgrid 25.0 or later, by its gRPC. The messages have only the fields that are used here.
+
+use std::time::Duration;
+
+use prost::Message;
+use tonic::client::Grpc;
+use tonic::codegen::http::uri::PathAndQuery;
+use tonic::codegen::tokio_stream::{self, StreamExt};
+use tonic::transport::{Channel, Endpoint};
+use tonic::{Request, Status};
+use tonic_prost::ProstCodec;
+
+use crate::Error;
+
+const PATIENCE: Duration = Duration::from_secs(10);
+
+#[derive(Clone, Message)]
+struct Greeting {
+    /// Asks for an echo.
+    #[prost(message, optional, tag = 1)]
+    sync: Option<()>,
+    #[prost(message, optional, tag = 2)]
+    client: Option<Client>,
+}
+
+#[derive(Clone, Message)]
+struct Client {
+    #[prost(string, tag = 1)]
+    version: String,
+    #[prost(string, tag = 2)]
+    user: String,
+}
+
+#[derive(Message)]
+struct Places {
+    #[prost(message, repeated, tag = 1)]
+    all: Vec<Place>,
+}
+
+#[derive(Message)]
+struct Place {
+    #[prost(string, tag = 1)]
+    name: String,
+    #[prost(string, tag = 6)]
+    holder: String,
+}
+
+/// Names a place, and for a release the only user who may lose it.
+#[derive(Message)]
+struct Wanted {
+    #[prost(string, tag = 1)]
+    place: String,
+    #[prost(string, optional, tag = 2)]
+    user: Option<String>,
+}
+
+/// Makes sure that `user` holds a place, and returns whether it had to be acquired.
+pub(crate) fn hold(coordinator: &str, place: &str, user: &str) -> Result<bool, Error> {
+    let holder = converse(coordinator, async |grpc| {
+        let places: Places = call(grpc, "/labgrid.Coordinator/GetPlaces", ()).await?;
+        if let Some(held) =
+            places.all.into_iter().find(|known| known.name == place && !known.holder.is_empty())
+        {
+            return Ok(Some(held.holder));
+        }
+        // The coordinator knows a user only while this stream is open on the same connection.
+        let client =
+            Client { version: format!("fencelab {}", env!("CARGO_PKG_VERSION")), user: user.to_owned() };
+        let greeting =
+            [Greeting { sync: None, client: Some(client) }, Greeting { sync: Some(()), client: None }];
+        let greeting = Request::new(tokio_stream::iter(greeting).chain(tokio_stream::pending()));
+        grpc.ready().await.map_err(unavailable)?;
+        let path = PathAndQuery::from_static("/labgrid.Coordinator/ClientStream");
+        let mut echoes =
+            grpc.streaming(greeting, path, ProstCodec::<Greeting, ()>::default()).await?.into_inner();
+        echoes.message().await?;
+        call(grpc, "/labgrid.Coordinator/AcquirePlace", Wanted { place: place.to_owned(), user: None })
+            .await
+            .map(|()| None)
+    })?;
+    match holder {
+        Some(other) if other != user => Err(Error::Refused(format!(
+            "labgrid's place {place} is held by {other}; try again when it is released"
+        ))),
+        holder => Ok(holder.is_none()),
+    }
+}
+
+/// Releases a place, if `user` still holds it.
+pub(crate) fn release(coordinator: &str, place: &str, user: &str) -> Result<(), Error> {
+    let wanted = Wanted { place: place.to_owned(), user: Some(user.to_owned()) };
+    converse(coordinator, async |grpc| call(grpc, "/labgrid.Coordinator/ReleasePlace", wanted).await)
+}
+
+async fn call<A: Message + Default + 'static>(
+    grpc: &mut Grpc<Channel>,
+    path: &'static str,
+    request: impl Message + 'static,
+) -> Result<A, Status> {
+    grpc.ready().await.map_err(unavailable)?;
+    Ok(grpc
+        .unary(Request::new(request), PathAndQuery::from_static(path), ProstCodec::default())
+        .await?
+        .into_inner())
+}
+
+fn unavailable<E>(_: E) -> Status {
+    Status::unavailable("it does not answer; check `coordinator` in the lab's file, or LG_COORDINATOR")
+}
+
+/// Has one conversation on a new connection. It gets a thread, because the guard asks from inside another runtime.
+fn converse<T: Send>(
+    coordinator: &str,
+    talk: impl AsyncFnOnce(&mut Grpc<Channel>) -> Result<T, Status> + Send,
+) -> Result<T, Error> {
+    let run = || {
+        let port = if coordinator.contains(':') { "" } else { ":20408" };
+        let endpoint = Endpoint::from_shared(format!("http://{coordinator}{port}")).map_err(unavailable)?;
+        let talk = async { talk(&mut Grpc::new(endpoint.connect().await.map_err(unavailable)?)).await };
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        runtime.block_on(async { tokio::time::timeout(PATIENCE, talk).await }).map_err(unavailable)?
+    };
+    let result = std::thread::scope(|scope| scope.spawn(run).join()).map_err(unavailable).flatten();
+    result.map_err(|status| {
+        Error::Unreachable(format!("labgrid's coordinator at {coordinator}: {}", status.message()))
+    })
+}

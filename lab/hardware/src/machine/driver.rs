@@ -1,0 +1,245 @@
+//! Keeps one machine and its plugs in step. A plug changes after the machine, never before it.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Wake, Waker};
+use std::thread::{self, Thread};
+use std::time::{Duration, Instant};
+
+use fencelab_devices::serve::Shared;
+use fencelab_devices::{Command, Plant, Power};
+
+use super::Machine;
+use super::backend::Backend;
+use crate::{Error, clock};
+
+/// How often a machine is asked for its state, which others may change.
+const POLL: Duration = Duration::from_secs(1);
+
+/// A machine that follows its plugs until the program ends.
+#[derive(Debug)]
+pub struct Running {
+    /// Its name.
+    pub name: String,
+    /// The number of each plug's device, and its index there.
+    pub plugs: Vec<(usize, usize)>,
+    runs: Arc<AtomicBool>,
+}
+
+impl Running {
+    /// Returns its state.
+    #[must_use]
+    pub fn power(&self) -> Power {
+        if self.runs.load(Ordering::Relaxed) { Power::On } else { Power::Off }
+    }
+}
+
+impl Machine {
+    /// Starts to follow the plugs. If the machine can be asked for its state, the plugs take that; otherwise it takes theirs.
+    ///
+    /// # Errors
+    /// The machine cannot be asked or switched.
+    pub fn start(self, devices: &[Shared]) -> Result<Running, Error> {
+        let running = Running { name: self.title(), plugs: self.places.clone(), runs: Arc::default() };
+        let wrong = |what: String| Error::Input(format!("{}: {what}", running.name));
+        let mut backend: Backend = self.power.parse().map_err(wrong)?;
+        backend.status = self.status.clone().or(backend.status.take());
+        let wire = |(number, index): &(usize, usize)| {
+            let device = devices[*number].clone();
+            Cord {
+                is_switch: self.places.len() == 1
+                    || device.with(|device, _| device.plant().plugs().len() == 1),
+                device,
+                index: *index,
+            }
+        };
+        let cords: Vec<Cord> = self.places.iter().map(wire).collect();
+        let mut driver = Driver {
+            cords: cords.clone(),
+            machine: self,
+            backend,
+            runs: Arc::clone(&running.runs),
+            boots_at: None,
+        };
+        if driver.backend.status.is_some() { driver.follow() } else { driver.set(driver.supply(None)) }
+            .map_err(wrong)?;
+        let thread = thread::spawn(move || driver.run());
+        let waker = Waker::from(Arc::new(Unpark(thread.thread().clone())));
+        cords.iter().for_each(|cord| cord.with(|plant| plant.drive(cord.index, waker.clone())));
+        waker.wake();
+        Ok(running)
+    }
+}
+
+struct Unpark(Thread);
+
+impl Wake for Unpark {
+    fn wake(self: Arc<Self>) {
+        self.0.unpark();
+    }
+}
+
+/// A plug of a machine.
+#[derive(Clone)]
+struct Cord {
+    device: Shared,
+    index: usize,
+    /// It is the BMC or the only plug, and shows the state of the machine. The others are feeds, of which one is enough.
+    is_switch: bool,
+}
+
+impl Cord {
+    fn with<T>(&self, act: impl FnOnce(&mut Plant) -> T) -> T {
+        self.device.with(|device, _| act(device.plant_mut()))
+    }
+
+    fn power(&self) -> Power {
+        self.with(|plant| plant.plugs()[self.index].power())
+    }
+
+    /// Returns how long it is until its next order is due, and that order.
+    fn ordered(&self) -> Option<(Duration, Power)> {
+        self.with(|plant| plant.plugs()[self.index].ordered())
+            .map(|(at, power)| (at.saturating_sub(self.device.now()), power))
+    }
+
+    fn confirm(&self, power: Power) {
+        self.with(|plant| plant.confirm(self.index, power));
+    }
+}
+
+struct Driver {
+    machine: Machine,
+    cords: Vec<Cord>,
+    backend: Backend,
+    runs: Arc<AtomicBool>,
+    /// The machine has power, and starts then.
+    boots_at: Option<Instant>,
+}
+
+impl Driver {
+    fn run(mut self) {
+        let (mut polled, mut last_error) = (Instant::now(), None);
+        loop {
+            let mut result = (0..self.cords.len()).try_for_each(|cord| self.obey(cord));
+            if self.boots_at.take_if(|at| *at <= Instant::now()).is_some() {
+                result = result.and(self.set(Power::On));
+            }
+            if polled.elapsed() >= POLL {
+                if self.backend.may_have_changed() || last_error.is_some() {
+                    result = result.and(self.follow());
+                }
+                polled = Instant::now();
+            }
+            if let Err(why) = &result
+                && last_error.as_ref() != Some(why)
+            {
+                tracing::error!("{}: {why}", self.machine.title());
+            }
+            last_error = result.err();
+            self.show_load();
+            let boot = self.boots_at.map(|at| at.saturating_duration_since(Instant::now()));
+            let orders = self.cords.iter().filter_map(Cord::ordered).map(|(wait, _)| wait);
+            thread::park_timeout(
+                orders.chain(boot).fold(POLL.saturating_sub(polled.elapsed()), Duration::min),
+            );
+        }
+    }
+
+    fn feeds(&self) -> impl Iterator<Item = &Cord> {
+        self.cords.iter().filter(|cord| !cord.is_switch)
+    }
+
+    fn is_fed(&self) -> bool {
+        self.feeds().next().is_none() || self.feeds().any(|feed| feed.power() == Power::On)
+    }
+
+    /// Returns whether the machine gets power, perhaps after one of its plugs has changed.
+    fn supply(&self, change: Option<(usize, Power)>) -> Power {
+        let power = |at: usize| {
+            change.filter(|(cord, _)| *cord == at).map_or_else(|| self.cords[at].power(), |(_, power)| power)
+        };
+        let any_is_on = |is_switch| {
+            (0..self.cords.len())
+                .filter(|at| self.cords[*at].is_switch == is_switch)
+                .map(|at| power(at) == Power::On)
+                .max()
+        };
+        if any_is_on(true) == Some(false) || any_is_on(false) == Some(false) { Power::Off } else { Power::On }
+    }
+
+    fn set(&mut self, power: Power) -> Result<(), String> {
+        self.boots_at = None;
+        self.backend.set(power)?;
+        self.runs.store(power == Power::On, Ordering::Relaxed);
+        Ok(())
+    }
+
+    fn boot(&mut self) -> Result<(), String> {
+        self.boots_at = Some(Instant::now() + clock::span(self.machine.boot.0));
+        if self.machine.boot.0 == 0.0 { self.set(Power::On) } else { Ok(()) }
+    }
+
+    /// Carries out what is due at one plug.
+    fn obey(&mut self, at: usize) -> Result<(), String> {
+        let cord = self.cords[at].clone();
+        if let Some((Duration::ZERO, power)) = cord.ordered() {
+            let done = match (self.supply(None), self.supply(Some((at, power)))) {
+                (Power::On, Power::Off) => {
+                    thread::sleep(clock::span(self.machine.shutdown.0));
+                    self.set(Power::Off)
+                }
+                (Power::Off, Power::On) => self.boot(),
+                // Somebody else may have started it since the last poll.
+                (Power::Off, Power::Off) if self.backend.power() == Ok(Some(Power::On)) => {
+                    self.set(Power::Off)
+                }
+                _ => Ok(()),
+            };
+            done.inspect_err(|_| cord.with(|plant| plant.give_up(cord.index)))?;
+            cord.confirm(power);
+        }
+        for signal in cord.with(|plant| plant.take_signals(cord.index)) {
+            match signal {
+                _ if !self.runs.load(Ordering::Relaxed) => {}
+                Command::Reset => self.set(Power::Off).and_then(|()| self.boot())?,
+                Command::Nmi => self.backend.interrupt()?,
+                _ if self.backend.shut_down()? => {}
+                _ => self.set(Power::Off).map(|()| cord.confirm(Power::Off))?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes the plugs show what the machine has done without an order.
+    fn follow(&mut self) -> Result<(), String> {
+        let Some(power) = self.backend.power()?.filter(|_| self.boots_at.is_none()) else { return Ok(()) };
+        self.runs.store(power == Power::On, Ordering::Relaxed);
+        if power != self.supply(None) {
+            let needs_feeds = !self.is_fed();
+            self.cords
+                .iter()
+                .filter(|cord| cord.is_switch || needs_feeds)
+                .for_each(|cord| cord.confirm(power));
+        }
+        Ok(())
+    }
+
+    /// Shares the load among the feeds that are on. Without any, the BMC falls silent.
+    fn show_load(&self) {
+        let is_busy = self.runs.load(Ordering::Relaxed) || self.boots_at.is_some();
+        let watts = if is_busy {
+            self.machine.load.map_or(200.0, |load| load.0)
+        } else {
+            self.machine.standby.map_or(10.0, |load| load.0)
+        };
+        let (feeds, is_fed) = (self.feeds().filter(|feed| feed.power() == Power::On).count(), self.is_fed());
+        for cord in &self.cords {
+            let share = if cord.is_switch { watts } else { watts / feeds.max(1) as f64 };
+            cord.with(|plant| plant.set_watts(cord.index, share as u32));
+            if cord.is_switch {
+                cord.device.with(|device, _| device.set_powered(is_fed));
+            }
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! Real machines behind the plugs of emulated devices: libvirt domains, containers, processes, or whatever a command switches.
+
+mod backend;
+mod driver;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+
+use fencelab_devices::DeviceSpec;
+use serde::Deserialize;
+
+use crate::Error;
+use crate::settings::{self, Seconds, Watts};
+pub use driver::Running;
+
+/// A machine as `--power` or a file describes it.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Machine {
+    /// Only those of a file have a name.
+    #[serde(skip)]
+    name: Option<String>,
+    power: String,
+    plugs: Vec<String>,
+    status: Option<String>,
+    #[serde(default)]
+    boot: Seconds,
+    #[serde(default)]
+    shutdown: Seconds,
+    load: Option<Watts>,
+    standby: Option<Watts>,
+    /// The number of each plug's device, and its index there.
+    #[serde(skip)]
+    places: Vec<(usize, usize)>,
+}
+
+impl std::str::FromStr for Machine {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (plugs, power) = text.split_once('=').ok_or("write PLUG=MACHINE, for example 3=libvirt:node1")?;
+        power.parse::<backend::Backend>()?;
+        Ok(Self {
+            power: power.to_owned(),
+            plugs: plugs.split(',').map(str::to_owned).collect(),
+            ..Self::default()
+        })
+    }
+}
+
+impl Machine {
+    /// Reads the machines of a file.
+    ///
+    /// # Errors
+    /// The first thing that is wrong in it.
+    pub fn load(path: &Path) -> Result<Vec<Self>, Error> {
+        #[derive(Deserialize)]
+        #[serde(deny_unknown_fields)]
+        struct File {
+            node: BTreeMap<String, Machine>,
+        }
+        let file: File = settings::parse(path, &settings::read(path)?)?;
+        Ok(file.node.into_iter().map(|(name, machine)| Self { name: Some(name), ..machine }).collect())
+    }
+
+    fn title(&self) -> String {
+        self.name.clone().unwrap_or_else(|| format!("the machine at plug {}", self.plugs.join(",")))
+    }
+
+    /// Finds the plugs of all machines among these devices. Returns the names of outlets by the number of their device and their index:
+    /// `node1-a`, `node1-b` and so on.
+    ///
+    /// # Errors
+    /// A plug does not exist or is named twice, or `power` is wrong.
+    pub fn connect(
+        machines: &mut [Self],
+        devices: &[Arc<DeviceSpec>],
+    ) -> Result<BTreeMap<usize, BTreeMap<usize, String>>, Error> {
+        let (mut names, mut taken) =
+            (BTreeMap::<_, BTreeMap<_, _>>::new(), std::collections::BTreeSet::new());
+        for machine in machines {
+            let title = machine.title();
+            let wrong = |what: String| Error::Input(format!("{title}: {what}"));
+            machine.power.parse::<backend::Backend>().map_err(wrong)?;
+            let mut letters = 'a'..='z';
+            for text in &machine.plugs {
+                let (plug, number) = text.trim().rsplit_once('@').unwrap_or((text.trim(), "0"));
+                let number = number.parse().ok().filter(|number: &usize| *number < devices.len());
+                let number = number.ok_or_else(|| {
+                    wrong(format!(
+                        "`{text}` names no device; they are numbered from 0 to {}",
+                        devices.len() - 1
+                    ))
+                })?;
+                let DeviceSpec { id, plant, .. } = &*devices[number];
+                let index = plant.index(plug).ok_or_else(|| {
+                    wrong(format!("{id} has no plug `{plug}`; its first plug is `{}`", plant.plugs[0].0))
+                })?;
+                if !taken.insert((number, index)) {
+                    return Err(wrong(format!("plug `{text}` is named twice")));
+                }
+                machine.places.push((number, index));
+                if let Some(name) = machine.name.as_ref().filter(|_| plant.plugs.len() > 1) {
+                    names
+                        .entry(number)
+                        .or_default()
+                        .extend(letters.next().map(|letter| (index, format!("{name}-{letter}"))));
+                }
+            }
+            if machine.places.is_empty()
+                || machine.places.iter().filter(|(number, _)| devices[*number].plant.plugs.len() == 1).count()
+                    > 1
+            {
+                return Err(wrong("it needs at least one plug, and may have one BMC".to_owned()));
+            }
+        }
+        Ok(names)
+    }
+}

@@ -1,0 +1,259 @@
+//! A plan says what a run would do to a node. Its id is the permission to do exactly that.
+
+use std::fmt::Write as _;
+use std::sync::Arc;
+
+use fencelab_devices::Power;
+use fencelab_suites::hardware::{self, Allowed, Schedule};
+use fencelab_suites::{Action, Agent, Login, Plan, Subject, agents_for};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+
+use crate::clock::{self, HOUR};
+use crate::interlock::Journal;
+use crate::inventory::{Lab, Node};
+use crate::{Error, Store, access, protocol};
+
+/// Options with which an agent would not come to the guard, or would ask for other plugs than the case says.
+const RESERVED_OPTIONS: [&str; 7] = ["ip", "ipaddr", "ipport", "port_as_ip", "plug", "port", "action"];
+
+/// The test of one agent on one node.
+pub struct TestPlan {
+    node: Arc<Node>,
+    /// The outlets that the agent is asked for, by their index in the node. They belong to one device.
+    pub(crate) outlets: Vec<usize>,
+    pub(crate) agent: String,
+    pub(crate) schedule: Schedule,
+    /// The digest of the files that the plan depends on.
+    sources: Sha256,
+}
+
+/// A plan in the state folder.
+#[derive(Deserialize, Serialize)]
+struct Ticket {
+    digest: String,
+    made: f64,
+}
+
+impl TestPlan {
+    /// Plans the suites of `plan`, and fills in its device and plugs. `via` names the device, if the agent does not make that clear.
+    ///
+    /// # Errors
+    /// Something is asked for that cannot be done safely on hardware.
+    pub fn new(lab: &Lab, node: &Arc<Node>, via: Option<&str>, plan: &mut Plan) -> Result<Self, Error> {
+        if let Some(fault) = plan.faults.iter().flatten().find(|fault| !hardware::is_safe(fault)) {
+            return Err(Error::Refused(format!(
+                "the guard cannot make the fault `{fault}`; it makes drop, delay, duplicate and reorder, and cut and split with @from-device"
+            )));
+        }
+        if node.beats.is_none() {
+            return Err(Error::Input(format!(
+                "{} has no witness `beats`, so nothing can be judged",
+                node.name
+            )));
+        }
+        let (first, agent) = choose(node, via, plan)?;
+        let subject = Arc::new(
+            Subject::meet(agent, &plan.environment).map_err(|error| Error::Input(error.to_string()))?,
+        );
+        let device = &node.outlets[first].device;
+        let bypasses = |(name, value): &(&String, &String)| {
+            RESERVED_OPTIONS.contains(&name.replace('-', "_").as_str())
+                || value.contains(&format!("//{}", device.target.host))
+        };
+        if let Some((name, _)) = plan
+            .options
+            .iter()
+            .chain(&device.options)
+            .filter(|(_, value)| !value.contains("{host}"))
+            .find(bypasses)
+        {
+            return Err(Error::Refused(format!(
+                "the option `{name}` could lead the agent past the guard; leave it out"
+            )));
+        }
+        let own = |index: &usize| node.outlets[*index].device.name == device.name;
+        let mut outlets: Vec<usize> = (first..node.outlets.len()).filter(own).collect();
+        if let Some(plug) =
+            plan.plugs.iter().find(|plug| outlets.iter().all(|index| node.outlets[*index].id() != *plug))
+        {
+            return Err(Error::Refused(format!(
+                "plug {plug} of {} does not belong to {}",
+                device.name, node.name
+            )));
+        }
+        outlets.retain(|index| plan.plugs.is_empty() || plan.plugs.contains(node.outlets[*index].id()));
+        if !hardware::takes_several(&device.spec, &subject, node.outlets[first].id()) {
+            outlets.truncate(1);
+        }
+        plan.plugs = outlets.iter().map(|index| node.outlets[*index].id().clone()).collect();
+        // An agent is asked about one switch of a stack at a time.
+        plan.plugs = hardware::case(&device.spec, &subject, Action::Off, &plan.plugs, plan.options.clone())
+            .plugs()
+            .cloned()
+            .collect();
+        outlets.retain(|index| plan.plugs.contains(node.outlets[*index].id()));
+        plan.devices = vec![Arc::clone(&device.spec)];
+        plan.paths.insert(device.spec.id.clone(), node.name.clone());
+        plan.again.extend(["--via".to_owned(), device.name.clone()]);
+
+        // In a reboot the node must stay off for as long as the limits and the witnesses need.
+        let pause = node.limits.off_at_least.max(node.load.map_or(0.0, |load| load.lag.0) + 2.0)
+            + device.spec.plant.timing.off.as_secs_f64();
+        let options = |action| {
+            let mut options = access::options(device, &subject);
+            options.extend(
+                (action == Action::Reboot).then(|| ("power_wait".to_owned(), pause.ceil().to_string())),
+            );
+            options.extend(plan.options.clone());
+            options
+        };
+        let allowed = Allowed {
+            actions: node.allow.clone(),
+            wrong_logins: node.limits.wrong_logins,
+            arguments: protocol::of(device).secret_options(device).is_empty(),
+        };
+        let mut schedule =
+            Schedule::new(plan, Arc::clone(&device.spec), Arc::clone(&subject), &allowed, &options);
+        if node.allow.is_empty() {
+            schedule.keep_only(plan.power.unwrap_or(Power::On));
+        }
+        if schedule.runs().next().is_none() {
+            return Err(Error::Refused(format!(
+                "none of these cases can run on {} ({})",
+                node.name,
+                crate::Status::new(node).allowed
+            )));
+        }
+        let mut sources = Sha256::new()
+            .chain_update(&lab.text)
+            .chain_update(format!("{:?}", (&node.name, &outlets, &plan.environment)));
+        node.outlets.iter().for_each(|outlet| {
+            sources.update(outlet.device.spec.folder.read("device.toml").unwrap_or_default())
+        });
+        if let Agent::External(path) = &subject.agent {
+            sources.update(std::fs::read(path).unwrap_or_default());
+        }
+        Ok(Self { node: Arc::clone(node), outlets, agent: subject.agent.to_string(), schedule, sources })
+    }
+
+    fn digest(&self) -> String {
+        let cases = format!("{:?}", self.schedule.runs().collect::<Vec<_>>());
+        data_encoding::HEXLOWER.encode(&self.sources.clone().chain_update(cases).finalize())
+    }
+
+    /// Allows the plan for one hour, and returns its id.
+    ///
+    /// # Errors
+    /// The state folder cannot be written.
+    pub fn issue(&self, store: &Store) -> Result<String, Error> {
+        let ticket = Ticket { digest: self.digest(), made: clock::now() };
+        let id = ticket.digest[..8].to_owned();
+        store.write(&format!("{id}.plan"), &ticket, false).map(|()| id)
+    }
+
+    /// Checks that an id allows this very plan.
+    ///
+    /// # Errors
+    /// It does not, or not any more.
+    pub fn redeem(&self, store: &Store, id: &str) -> Result<(), Error> {
+        let ticket = if id.chars().all(|c| c.is_ascii_hexdigit()) {
+            store.read::<Ticket>(&format!("{}.plan", id.to_lowercase()))?
+        } else {
+            None
+        };
+        let why = match ticket {
+            None => "does not exist",
+            Some(ticket) if ticket.digest != self.digest() => {
+                "was made for other options, or the lab's file, a device folder or the agent has changed"
+            }
+            Some(ticket) if (clock::now() - ticket.made).abs() > HOUR => "is older than an hour",
+            Some(_) => return Ok(()),
+        };
+        Err(Error::Refused(format!("plan {id} {why}; make a new one with `fencelab lab plan`")))
+    }
+
+    /// Describes each step, the number of cycles and the duration.
+    ///
+    /// # Errors
+    /// A journal cannot be read.
+    pub fn describe(&self, store: &Store) -> Result<String, Error> {
+        let node = &self.node;
+        let names = |outlets: &[usize]| {
+            outlets.iter().map(|index| node.outlets[*index].to_string()).collect::<Vec<_>>().join(" and ")
+        };
+        let first = &node.outlets[self.outlets[0]];
+        let mut text = format!("Plan: {} on {}, through {}\n", self.agent, node.name, names(&self.outlets));
+        let others: Vec<usize> = (0..node.feeds().count())
+            .filter(|index| first.is_feed() && !node.allow.is_empty() && !self.outlets.contains(index))
+            .collect();
+        if !others.is_empty() {
+            let _ = writeln!(text, "       the lab switches {} off until the end", names(&others));
+        }
+        let (mut power, mut cycles, mut runs) = (Power::On, 0, 0);
+        for case in self.schedule.runs() {
+            if case.power != power && !node.allow.is_empty() {
+                let _ = writeln!(text, "       the lab switches the node {}", case.power);
+                cycles += usize::from(case.power == Power::Off);
+            }
+            cycles += usize::from(
+                case.power == Power::On && case.login == Login::Right && case.action.promises_off(),
+            );
+            (power, runs) = (hardware::afterwards(&case), runs + 1);
+            let _ = writeln!(text, "  {runs:3}  {}", hardware::in_words(&case));
+        }
+        if node.allow.is_empty() {
+            return Ok(text + "Nothing is switched.\n");
+        }
+        let end = node.afterwards.map_or("restores the state that it found".to_owned(), |power| {
+            format!("leaves the node {power}")
+        });
+        let (limits, used) = (node.limits, Journal::of(store, first)?.recent_cycles());
+        let minutes =
+            (cycles as f64 * (limits.off_at_least + 2.0 * limits.rest + 3.0) + f64::from(runs) * 3.0) / 60.0;
+        let _ = writeln!(
+            text,
+            "       the lab {end}\nPower cycles: {cycles}. The limit is {} an hour, of which {used} are used.",
+            limits.cycles_per_hour
+        );
+        let hours = if cycles == 0 { 0 } else { (used + cycles - 1) / limits.cycles_per_hour };
+        let waiting = if hours > 0 {
+            format!(", and up to {hours} h of waiting for that limit")
+        } else {
+            String::new()
+        };
+        Ok(text
+            + &format!(
+                "Duration: about {} min, plus one boot of the node for each cycle{waiting}.\n",
+                minutes.ceil()
+            ))
+    }
+}
+
+/// Returns the first outlet of the device under test, and the agent.
+fn choose(node: &Node, via: Option<&str>, plan: &Plan) -> Result<(usize, Agent), Error> {
+    let mut choices = Vec::new();
+    for (index, outlet) in
+        node.outlets.iter().enumerate().filter(|(_, outlet)| via.is_none_or(|via| via == outlet.device.name))
+    {
+        let agents =
+            agents_for(&outlet.device.spec, &plan.agents).map_err(|error| Error::Input(error.to_string()))?;
+        let is_only =
+            via.is_some() || node.outlets.iter().all(|other| other.device.spec.id == outlet.device.spec.id);
+        choices.extend(
+            agents
+                .into_iter()
+                .filter(|agent| is_only || outlet.device.spec.agents.iter().any(|name| name == agent.name()))
+                .map(|agent| (index, agent)),
+        );
+    }
+    choices.into_iter().next().ok_or_else(|| {
+        let mut devices: Vec<&str> = node.outlets.iter().map(|outlet| outlet.device.name.as_str()).collect();
+        devices.dedup();
+        Error::Input(format!(
+            "name the device that the agent is for with --via; those of {} are: {}",
+            node.name,
+            devices.join(", ")
+        ))
+    })
+}

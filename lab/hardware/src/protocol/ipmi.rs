@@ -1,0 +1,116 @@
+//! IPMI: the serial numbers of the FRU inventory, and the system's GUID.
+
+use data_encoding::HEXLOWER;
+use fencelab_devices::{IpmiFace, Privilege};
+use fencelab_link::live::LiveWorld;
+use fencelab_link::{Datagrams, World};
+use fencelab_wire::Secret;
+use fencelab_wire::ipmi::client::{Client, Config, Interface, Progress};
+use fencelab_wire::ipmi::command::number::{GET_SYSTEM_GUID, READ_FRU_DATA};
+use fencelab_wire::ipmi::fru::{Area, Kind};
+use fencelab_wire::ipmi::{NetFn, Request};
+
+use super::{Answer, Next, Options, Protocol, exchange, random};
+use crate::inventory::RealDevice;
+
+pub(super) struct Ipmi;
+
+impl Protocol for Ipmi {
+    fn identity(&self, device: &RealDevice) -> Answer<Option<Vec<String>>> {
+        let mut session = Session::open(device)?;
+        let texts = session.serials();
+        // A BMC has few sessions.
+        session.link.send(&session.client.close(&mut random))?;
+        texts.map(Some)
+    }
+
+    fn secret_options(&self, device: &RealDevice) -> Options {
+        Vec::from_iter(
+            device.login.get("kg").map(|key| ("hexadecimal_kg".to_owned(), HEXLOWER.encode(key.as_bytes()))),
+        )
+    }
+
+    fn reader_options(&self) -> Options {
+        vec![("privlvl".to_owned(), "user".to_owned())]
+    }
+}
+
+struct Session {
+    link: Box<dyn Datagrams>,
+    client: Client,
+}
+
+impl Session {
+    fn open(device: &RealDevice) -> Answer<Self> {
+        let face: &IpmiFace = device.spec.faces[0].of().ok_or("the BMC is not described")?;
+        let known = [17, 3]
+            .into_iter()
+            .find(|suite| !face.answers_cipher_suites && face.cipher_suites.contains(suite));
+        let cipher = device.options.get("cipher").and_then(|suite| suite.parse().ok()).or(known);
+        let interface = if face.v20 { Interface::LanPlus { cipher } } else { Interface::Lan { auth: None } };
+        let login = device.login.credentials();
+        let config = Config {
+            privilege: Privilege::User,
+            kg: login.kg.map(Secret::from),
+            ..Config::new(login.user, login.password, interface)
+        };
+        let mut session =
+            Self { link: LiveWorld::quiet().datagrams(&device.target)?, client: Client::new(config) };
+        let first = session.client.start(&mut random);
+        session.say(&first)?;
+        Ok(session)
+    }
+
+    fn say(&mut self, first: &[u8]) -> Answer<Progress> {
+        let client = &mut self.client;
+        exchange(&mut *self.link, first, |datagram| {
+            Ok(match datagram.map(|datagram| client.receive(&datagram, &mut random)).transpose()? {
+                None => {
+                    Next::Send(client.skip(&mut random).unwrap_or_else(|| client.retransmit(&mut random)))
+                }
+                Some(Progress::Send(next)) => Next::Send(next),
+                Some(Progress::Ignored) => Next::Wait,
+                Some(done) => Next::Done(done),
+            })
+        })
+    }
+
+    /// Returns the data of an answer, which are empty if the BMC refuses.
+    fn ask(&mut self, request: &Request) -> Answer<Vec<u8>> {
+        let datagram = self.client.request(request, &mut random);
+        Ok(match self.say(&datagram)? {
+            Progress::Answer(response) if response.completion.is_ok() => response.data,
+            _ => Vec::new(),
+        })
+    }
+
+    /// Reads eight bytes of the inventory, which is the unit of its offsets and lengths.
+    fn block(&mut self, number: u16) -> Answer<Vec<u8>> {
+        let [low, high] = (number * 8).to_le_bytes();
+        Ok(self
+            .ask(&Request::new(NetFn::STORAGE, READ_FRU_DATA, [0, low, high, 8]))?
+            .into_iter()
+            .skip(1)
+            .collect())
+    }
+
+    fn serials(&mut self) -> Answer<Vec<String>> {
+        let mut texts = Vec::new();
+        let header = self.block(0)?;
+        for (kind, start) in Kind::ALL
+            .into_iter()
+            .zip(header.into_iter().skip(2).map(u16::from))
+            .filter(|(_, start)| *start != 0)
+        {
+            let mut bytes = self.block(start)?;
+            for next in 1..bytes.get(1).map_or(0, |length| u16::from(*length)) {
+                bytes.extend(self.block(start + next)?);
+            }
+            let fields =
+                Area::parse(kind, &bytes).into_iter().flat_map(|area| area.texts).zip(kind.field_names());
+            texts.extend(fields.filter(|(_, name)| **name == "serial number").map(|(text, _)| text.text()));
+        }
+        texts.push(HEXLOWER.encode(&self.ask(&Request::new(NetFn::APP, GET_SYSTEM_GUID, []))?));
+        Ok(texts)
+    }
+}

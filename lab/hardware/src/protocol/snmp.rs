@@ -1,0 +1,92 @@
+//! SNMP: the device's description names the objects.
+
+use fencelab_devices::SnmpFace;
+use fencelab_link::World;
+use fencelab_link::live::LiveWorld;
+use fencelab_wire::snmp::manager::{Manager, Progress};
+use fencelab_wire::snmp::{Binding, Oid, PduKind, Value};
+
+use super::{Answer, Next, Options, Protocol, exchange, random};
+use crate::inventory::{Outlet, RealDevice};
+
+pub(super) struct Snmp;
+
+impl Protocol for Snmp {
+    fn identity(&self, device: &RealDevice) -> Answer<Option<Vec<String>>> {
+        let named: Vec<Oid> = device.serial_at.iter().map(|text| text.parse()).collect::<Result<_, _>>()?;
+        let mut texts = Vec::new();
+        for object in if named.is_empty() { face(device)?.serial_objects() } else { named } {
+            if let Some(Value::OctetString(bytes)) = get(device, object)? {
+                texts.push(
+                    String::from_utf8(bytes)
+                        .unwrap_or_else(|other| data_encoding::HEXLOWER.encode(other.as_bytes())),
+                );
+            }
+        }
+        Ok(Some(texts))
+    }
+
+    fn options(&self, device: &RealDevice) -> Answer<Options> {
+        let (config, login) = (face(device)?.manager(&device.login)?, &device.login);
+        let mut options = vec![("snmp_version", config.version.to_string())];
+        if config.user.is_some() {
+            options.extend([
+                ("username", login.credentials().user),
+                ("snmp_sec_level", config.level.to_string()),
+                ("snmp_auth_prot", login.get("auth").unwrap_or("SHA").to_uppercase()),
+                ("snmp_priv_prot", login.get("privacy").unwrap_or("AES").to_uppercase()),
+            ]);
+        }
+        Ok(options.into_iter().map(|(name, value)| (name.to_owned(), value)).collect())
+    }
+
+    fn secret_options(&self, device: &RealDevice) -> Options {
+        Vec::from_iter(
+            device
+                .login
+                .get("privacy-password")
+                .map(|secret| ("snmp_priv_passwd".to_owned(), secret.to_owned())),
+        )
+    }
+
+    fn measures(&self, outlet: &Outlet) -> bool {
+        face(&outlet.device).is_ok_and(|face| face.load_object(outlet.index).is_some())
+    }
+
+    fn watts(&self, outlet: &Outlet) -> Answer<f64> {
+        let (object, unit) =
+            face(&outlet.device)?.load_object(outlet.index).ok_or("the device measures no load")?;
+        match get(&outlet.device, object)? {
+            Some(Value::Gauge32(number)) => Ok(f64::from(number) * unit),
+            // Devices without a meter answer -1.
+            Some(Value::Integer(number @ 0..)) => Ok(number as f64 * unit),
+            _ => Err("the device reports no load".into()),
+        }
+    }
+}
+
+fn face(device: &RealDevice) -> Answer<&SnmpFace> {
+    Ok(device.spec.faces[0].of().ok_or("its objects are not described")?)
+}
+
+fn get(device: &RealDevice, object: Oid) -> Answer<Option<Value>> {
+    let mut world = LiveWorld::quiet();
+    let mut link = world.datagrams(&device.target)?;
+    let mut manager = Manager::new(face(device)?.manager(&device.login)?)?;
+    let first = manager.request(world.now(), PduKind::Get, vec![Binding::ask(object.clone())], &mut random);
+    let answer = exchange(&mut *link, &first, |datagram| {
+        let Some(datagram) = datagram else {
+            return Ok(Next::Send(manager.retransmit(world.now(), &mut random)));
+        };
+        Ok(match manager.receive(world.now(), &datagram, &mut random)? {
+            Progress::Send(next) => Next::Send(next),
+            Progress::Answer(answer) => Next::Done(answer),
+            _ => Next::Wait,
+        })
+    })?;
+    Ok(answer
+        .bindings
+        .iter()
+        .find(|binding| answer.error.is_ok() && binding.object == object)
+        .map(|binding| binding.value.clone()))
+}

@@ -1,0 +1,201 @@
+//! Plays the cases of a plan on a node.
+
+use std::time::Duration;
+
+use fencelab_devices::Power;
+use fencelab_suites::hardware::{Hardware, Unjudged, in_words};
+use fencelab_suites::run::{Exit, Run};
+use fencelab_suites::truth::{Change, Truth, Witnessed};
+use fencelab_suites::{Case, Plan, Progress, Report, Stop, Subject};
+
+use super::truth::Course;
+use super::{Session, States};
+use crate::access::Called;
+use crate::guard::{Dropped, Permit, veiled};
+use crate::witness::evidence::HOLD;
+use crate::{Error, TestPlan, clock, lock};
+
+/// A shorter password, such as `apc` or `admin`, may appear in any output by chance.
+const TELLING_PASSWORD: usize = 8;
+
+impl Session<'_> {
+    /// Runs a plan. Call [`restore`](Self::restore) afterwards.
+    ///
+    /// # Errors
+    /// An identity does not match, or the witnesses do not confirm the state of the node. Nothing was switched then.
+    pub fn run(
+        &self,
+        test: &TestPlan,
+        plan: &Plan,
+        progress: &mut dyn FnMut(&Progress),
+    ) -> Result<Report, Error> {
+        let (node, stop) = (&self.node, &plan.stop);
+        let found = self.read_all(stop)?;
+        for (outlet, _) in node.outlets.iter().zip(&found).filter(|(_, power)| power.is_some()) {
+            self.access.verify(node, outlet, stop)?;
+        }
+        self.confirm(node.power(&found), clock::now(), stop)?;
+        let has_bmc = node.feeds().count() < node.outlets.len();
+        lock(&self.interlock).found = match node.afterwards {
+            None => found,
+            Some(power) => node
+                .outlets
+                .iter()
+                .map(|outlet| Some(if outlet.is_feed() && has_bmc { Power::On } else { power }))
+                .collect(),
+        };
+        let mut report = test.schedule.run(plan, &Player { session: self, test, stop }, &mut |now| {
+            lock(&self.status).doing = Some(format!(
+                "{} suite of {}, {:.0} % done: {}",
+                now.suite,
+                test.agent,
+                now.done * 100.0,
+                now.doing
+            ));
+            progress(now);
+        });
+        let device = &node.outlets[test.outlets[0]].device;
+        report
+            .devices
+            .iter_mut()
+            .for_each(|note| note.provenance = format!("hardware: {}, {}", device.name, device.serial));
+        Ok(report)
+    }
+}
+
+struct Player<'a> {
+    session: &'a Session<'a>,
+    test: &'a TestPlan,
+    stop: &'a Stop,
+}
+
+impl From<Error> for Unjudged {
+    fn from(error: Error) -> Self {
+        Self::Rest(error.to_string())
+    }
+}
+
+impl Player<'_> {
+    /// Returns the states in which the agent's outlets alone decide whether the node runs.
+    fn wanted(&self, power: Power) -> States {
+        let node = &self.session.node;
+        let by_feeds = node.outlets[self.test.outlets[0]].is_feed();
+        let wanted = |index: usize| match node.outlets[index].is_feed() {
+            _ if node.allow.is_empty() => None,
+            _ if self.test.outlets.contains(&index) => Some(power),
+            true => Some(if by_feeds { Power::Off } else { Power::On }),
+            false => (power == Power::On).then_some(Power::On),
+        };
+        (0..node.outlets.len()).map(wanted).collect()
+    }
+
+    /// Prepares the node for a case, and returns a time after which it was in the state of the case.
+    fn prepare(&self, case: &Case) -> Result<f64, Error> {
+        let (session, stop) = (self.session, self.stop);
+        let (power, since) = session.bring(&self.wanted(case.power), false, stop)?;
+        if power != case.power {
+            return Err(Error::Refused(format!(
+                "{} is {power}, which is not the state for {}",
+                session.node.name,
+                in_words(case)
+            )));
+        }
+        for outlet in &self.test.outlets {
+            if case.action.promises_off() || case.action.leaves().is_some_and(|left| left != power) {
+                session.wait_for_limits(*outlet, power.opposite(), stop)?;
+            }
+        }
+        for outlet in &self.test.outlets {
+            session.access.verify(&session.node, &session.node.outlets[*outlet], stop)?;
+        }
+        Ok(since)
+    }
+
+    /// Waits until the node has come to rest, and returns what it did.
+    fn truth(&self, case: &Case, called: &Called, since: f64) -> Result<Truth, Unjudged> {
+        let session = self.session;
+        let ended = called.origin + called.ended.as_secs_f64();
+        let power = if called.traffic.orders.is_empty() {
+            case.power
+        } else {
+            session.node.power(&session.read_all(self.stop)?)
+        };
+        session.confirm(power, clock::now().max(ended + HOLD), self.stop)?;
+        let evidence = lock(&session.watch.seen).evidence.clone();
+        let orders = called
+            .traffic
+            .orders
+            .iter()
+            .map(|(at, command)| (called.origin + at.as_secs_f64(), *command))
+            .collect();
+        let changes = Course { before: case.power, since, ended, orders }
+            .changes(&evidence)
+            .map_err(|why| Unjudged::Case(why.to_owned()))?;
+        let mut truth = Truth::new(case.plugs().map(|plug| (plug.clone(), case.power)));
+        for (at, power, by) in changes {
+            // Rounding must not move a change past the agent's end.
+            let at = if at <= ended {
+                clock::span(at - called.origin).min(called.ended)
+            } else {
+                clock::span(at - called.origin)
+            };
+            truth.changes.extend(case.plugs().map(|plug| Change { at, plug: plug.clone(), power, by }));
+        }
+        let dropped =
+            called.traffic.dropped.iter().filter_map(|why| {
+                if let Dropped::NotReserved(order) = why { Some(order.clone()) } else { None }
+            });
+        truth.witnessed = Some(Witnessed {
+            witnesses: evidence.testimonies(called.origin, clock::now(), session.watch.valid),
+            dropped: dropped.collect(),
+        });
+        Ok(truth)
+    }
+}
+
+impl Hardware for Player<'_> {
+    fn play(&self, subject: &Subject, case: &Case, watches_tools: bool) -> Result<Run, Unjudged> {
+        let session = self.session;
+        let device = &session.node.outlets[self.test.outlets[0]].device;
+        let since = (!case.action.is_offline()).then(|| self.prepare(case)).transpose()?;
+        let permit = since.map_or_else(Permit::questions, |_| session.permit(&self.test.outlets, false));
+        let called = session.access.call(device, subject, case, permit, watches_tools, self.stop)?;
+        let target = since.map(|since| self.truth(case, &called, since)).transpose()?.unwrap_or_default();
+        let Called { mut end, traffic, ended, .. } = called;
+        // An agent that fails because of the guard has done nothing wrong.
+        let has_failed = !matches!(end.exit, Exit::Code(0 | 2));
+        let is_our_doing = |why: &&Dropped| {
+            matches!(why, Dropped::Forbidden(_)) || (has_failed && matches!(why, Dropped::Unexplained(_)))
+        };
+        if let Some(why) = traffic.dropped.iter().find(is_our_doing) {
+            return Err(Unjudged::Case(why.to_string()));
+        }
+        // Reports hide the password after the check for leaks, so only the other secrets are hidden here.
+        let secret = if end.secret.len() < TELLING_PASSWORD { String::new() } else { end.secret };
+        for text in [&mut end.stdout, &mut end.stderr] {
+            *text = if secret.is_empty() {
+                veiled(text, device)
+            } else {
+                text.split(&secret).map(|part| veiled(part, device)).collect::<Vec<_>>().join(&secret)
+            };
+        }
+        Ok(Run {
+            call: end.call,
+            exit: end.exit,
+            stdout: end.stdout,
+            stderr: end.stderr,
+            started: Duration::ZERO,
+            ended,
+            target,
+            neighbour: Truth::default(),
+            pulses: 0,
+            requests: traffic.requests,
+            strayed: Vec::new(),
+            claims: device.spec.claims(&traffic.dialogue),
+            recorded: true,
+            dialogue: traffic.dialogue,
+            children: end.children,
+            secret,
+        })
+    }
+}

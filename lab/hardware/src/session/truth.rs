@@ -1,0 +1,99 @@
+//! Turns evidence into the timeline that the checkers read. Where a time is not known exactly, the agent gets the benefit of the doubt.
+
+use fencelab_devices::{Command, Power};
+use fencelab_suites::truth::Mover;
+
+use crate::witness::evidence::{Evidence, HOLD};
+
+/// What is known about a run besides the evidence.
+pub(super) struct Course {
+    /// The state that was proven for some time after `since`, before the agent started.
+    pub(super) before: Power,
+    pub(super) since: f64,
+    pub(super) ended: f64,
+    /// The orders that passed the guard.
+    pub(super) orders: Vec<(f64, Command)>,
+}
+
+impl Course {
+    /// Returns the changes of the node's power, or why they are unknown.
+    pub(super) fn changes(&self, evidence: &Evidence) -> Result<Vec<(f64, Power, Mover)>, &'static str> {
+        let (mut changes, mut power, mut off_at) = (Vec::new(), self.before, f64::MIN);
+        let limit = self.ended + HOLD;
+        let start = match self.before {
+            Power::On => evidence.beats().find(|(at, _)| *at > self.since).map_or(self.since, |(at, _)| at),
+            Power::Off => self.since,
+        };
+        for outage in evidence.outages().into_iter().filter(|outage| outage.until > start) {
+            let (first_order, _) = match self.orders.first() {
+                Some(order) => *order,
+                None if power == Power::Off && outage.back.is_none() => break,
+                None => return Err("the node has changed its state without an order"),
+            };
+            if power == Power::On {
+                if outage.last_life <= limit && outage.from > limit {
+                    return Err(
+                        "the state of the node at the agent's end is unknown: it was silent, but not yet reported off",
+                    );
+                }
+                off_at = outage.from.max(first_order);
+                off_at = if off_at <= limit { off_at.min(self.ended) } else { off_at };
+                changes.push((off_at, Power::Off, Mover::Command));
+            }
+            let Some(back) = outage.back else { break };
+            // A server shows no life for a while after it gets power.
+            let (at, by) = match self
+                .orders
+                .iter()
+                .rfind(|(_, command)| !matches!(command, Command::Off | Command::SoftOff))
+            {
+                Some((at, Command::On)) => (at.min(back), Mover::Command),
+                Some(_) => (outage.until, Mover::Command),
+                None => (back, Mover::Device),
+            };
+            power = Power::On;
+            changes.push((at.max(off_at), power, by));
+        }
+        let mut boots: Vec<u64> =
+            evidence.beats().filter(|(at, _)| *at >= start).map(|(_, boot)| boot).collect();
+        boots.dedup();
+        if boots.len() > 1 && changes.is_empty() {
+            return Err("the node has restarted, but no witness has seen it without power");
+        }
+        Ok(changes)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::witness::evidence::tests::evidence;
+
+    fn changes(signs: &str, ended: f64, orders: &[(f64, Command)]) -> Option<Vec<(f64, Power)>> {
+        let course = Course { before: Power::On, since: -1.0, ended, orders: orders.to_vec() };
+        Some(course.changes(&evidence(signs)).ok()?.into_iter().map(|(at, power, _)| (at, power)).collect())
+    }
+
+    const OFF: (f64, Command) = (0.1, Command::Off);
+
+    #[test]
+    fn life_counts_against_an_agent_only_after_a_quarter_of_a_second() {
+        assert_eq!(changes("111lll", 0.8, &[OFF]), Some(vec![(0.8, Power::Off)]));
+        assert_eq!(changes("111lll", 0.7, &[OFF]), Some(vec![(1.0, Power::Off)]));
+    }
+
+    #[test]
+    fn a_reboot_is_on_again_from_its_order() {
+        assert_eq!(
+            changes("11lll  2", 2.5, &[OFF, (2.25, Command::On)]),
+            Some(vec![(0.5, Power::Off), (2.25, Power::On)])
+        );
+    }
+
+    #[test]
+    fn what_is_not_proven_judges_nobody() {
+        assert_eq!(changes("1+++--", 0.5, &[OFF]), None, "the node may have hung");
+        assert_eq!(changes("1HHH2", 0.5, &[(0.1, Command::Reset)]), None, "power was never gone");
+        assert_eq!(changes("1lll2", 0.5, &[]), None, "somebody else has switched");
+    }
+}

@@ -1,0 +1,58 @@
+//! Files that people write.
+
+use std::path::Path;
+
+use fencelab_transcript::{Whole, encoding};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+
+use crate::Error;
+
+/// Reads a text in whatever encoding it was saved.
+pub(crate) fn read(path: &Path) -> Result<String, Error> {
+    let bytes = Whole::Settings
+        .read(path)
+        .map_err(|error| Error::Input(format!("cannot read {}: {error}", path.display())))?;
+    Ok(encoding::decode(&bytes).text.replace("\r\n", "\n").replace('\r', "\n"))
+}
+
+/// Reads TOML. An error does not quote its line, where somebody may have put a password.
+pub(crate) fn parse<T: DeserializeOwned>(path: &Path, text: &str) -> Result<T, Error> {
+    toml::from_str(text).map_err(|error| {
+        let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
+        let column = before.rsplit('\n').next().unwrap_or_default().chars().count() + 1;
+        Error::Input(format!(
+            "{}:{}:{column}: {}",
+            path.display(),
+            before.split('\n').count(),
+            error.message().trim()
+        ))
+    })
+}
+
+/// A duration such as `10s`.
+#[derive(Clone, Copy, Debug, Default, Deserialize)]
+#[serde(try_from = "String")]
+pub(crate) struct Seconds(pub(crate) f64);
+
+impl TryFrom<String> for Seconds {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        fencelab_devices::duration::parse(&text).map(|time| Self(time.as_secs_f64()))
+    }
+}
+
+/// A load such as `60W`.
+#[derive(Clone, Copy, Debug, Deserialize)]
+#[serde(try_from = "String")]
+pub(crate) struct Watts(pub(crate) f64);
+
+impl TryFrom<String> for Watts {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        let number = text.trim().strip_suffix(['W', 'w']).and_then(|number| number.trim().parse().ok());
+        number.filter(|watts| (0.0..1e6).contains(watts)).map(Self).ok_or("write a load such as \"60W\"")
+    }
+}

@@ -1,0 +1,223 @@
+//! What is known about a node right now. The process that watches a node writes it into the state folder, where others read it.
+
+use std::sync::{Arc, Mutex};
+
+use fencelab_devices::Power;
+use fencelab_suites::Stop;
+use fencelab_suites::truth::Testimony;
+use serde::{Deserialize, Serialize};
+
+use crate::access::Access;
+use crate::interlock::Journal;
+use crate::inventory::Node;
+use crate::witness::{BRISK, Seen, Watch};
+use crate::{Error, Store, clock, lock};
+
+/// The seconds between two questions to the devices of a node that nobody uses.
+const IDLE: f64 = 5.0;
+
+/// The state of a node.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "kebab-case")]
+pub struct Status {
+    /// Its name.
+    pub node: String,
+    /// When this was written, in seconds since 1970.
+    pub at: f64,
+    /// What its witnesses say together. `None` is unknown.
+    pub power: Option<Power>,
+    /// What may be done with it, in words.
+    pub allowed: String,
+    /// Who has reserved it.
+    pub holder: Option<String>,
+    /// What the holder is doing.
+    pub doing: Option<String>,
+    /// Its feeds and its BMC.
+    pub plugs: Vec<PlugStatus>,
+    /// What each witness has reported in the last [`Status::HISTORY`] seconds.
+    pub witnesses: Vec<Testimony>,
+    /// What needs attention.
+    pub problems: Vec<String>,
+}
+
+/// The state of a feed or a BMC.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+pub struct PlugStatus {
+    /// The outlet and its device.
+    pub plug: String,
+    /// The name of the outlet.
+    pub name: Option<String>,
+    /// What the device last reported.
+    pub power: Option<Power>,
+    /// Its load.
+    pub watts: Option<f64>,
+}
+
+impl Status {
+    /// The seconds that the timelines cover.
+    pub const HISTORY: f64 = 120.0;
+
+    pub(crate) fn new(node: &Node) -> Self {
+        let actions: Vec<&str> = node.allow.iter().map(|action| action.name()).collect();
+        let allowed = match actions[..] {
+            _ if node.is_protected => "protected, never switched".to_owned(),
+            [] => "only read".to_owned(),
+            _ => format!("may be switched: {}", actions.join(", ")),
+        };
+        let plugs = node.outlets.iter().map(|outlet| PlugStatus {
+            plug: outlet.to_string(),
+            name: outlet.name.clone(),
+            ..PlugStatus::default()
+        });
+        Self { node: node.name.clone(), allowed, plugs: plugs.collect(), ..Self::default() }
+    }
+
+    /// Returns what the state folder has about a node. Nothing is known if nobody watches it.
+    #[must_use]
+    pub fn read(node: &Node, store: &Store) -> Self {
+        let written = store.read::<Self>(&format!("{}.status", node.key())).unwrap_or_default();
+        written
+            .filter(|status| status.at > clock::now() - 3.0)
+            .unwrap_or_else(|| Self::new(node))
+            .with_journal(node, store)
+    }
+
+    fn with_journal(mut self, node: &Node, store: &Store) -> Self {
+        match node
+            .outlets
+            .iter()
+            .find_map(|outlet| Journal::of(store, outlet).map(|journal| journal.unfinished).transpose())
+        {
+            Some(Err(error)) => self.problems.push(error.to_string()),
+            Some(Ok(run)) if self.holder.is_none() => {
+                let what = run
+                    .broken
+                    .map_or("a run has not finished".to_owned(), |why| format!("it is broken: {why}"));
+                self.problems.push(format!("{what}; run `fencelab lab restore {}`", node.name));
+                self.holder = Some(run.user);
+            }
+            _ => {}
+        }
+        self
+    }
+
+    fn with_witnesses(mut self, seen: &Seen, valid: f64) -> Self {
+        self.at = clock::now();
+        self.power = seen.evidence.after(self.at - valid);
+        self.witnesses = seen.evidence.testimonies(self.at - Self::HISTORY, self.at, valid);
+        self.plugs.iter_mut().zip(&seen.watts).for_each(|(plug, watts)| plug.watts = *watts);
+        // A BMC loses its power together with its node.
+        let errors = seen.errors.iter().filter(|_| self.power != Some(Power::Off));
+        self.problems.extend(errors.map(|(witness, why)| format!("the witness {witness} fails: {why}")));
+        self.problems
+            .extend(seen.evidence.has_twins.then(|| format!("two machines send beats as {}", self.node)));
+        self
+    }
+
+    /// Writes the status twice a second, for as long as the node is watched. Returns it, for the caller to keep up to date.
+    pub(crate) fn publish(self, node: &Node, watch: &mut Watch, store: &Store) -> Arc<Mutex<Self>> {
+        let status = Arc::new(Mutex::new(self));
+        let (own, store, name, valid) =
+            (Arc::clone(&status), store.clone(), format!("{}.status", node.key()), watch.valid);
+        watch.repeat(0.5, move |seen, _| {
+            let status = lock(&own).clone();
+            let status = status.with_witnesses(&lock(seen), valid);
+            // Only pages depend on it, and they show that they know nothing.
+            let _ = store.write(&name, &status, false);
+        });
+        status
+    }
+
+    /// Asks the devices about the outlets, and with `verifies` about their identities.
+    fn ask(node: &Node, access: &Access, verifies: bool, stop: &Stop) -> Self {
+        let (mut status, mut states) = (Self::new(node), Vec::new());
+        for (outlet, plug) in node.outlets.iter().zip(&mut status.plugs) {
+            if outlet.is_feed() || node.is_fed(&states) {
+                let verified = if verifies { access.verify(node, outlet, stop) } else { Ok(()) };
+                plug.power = verified
+                    .and_then(|()| access.status(outlet, stop))
+                    .map_err(|error| status.problems.push(error.to_string()))
+                    .ok();
+            }
+            states.push(plug.power);
+        }
+        status.problems.dedup();
+        status
+    }
+}
+
+/// Reads the identities, outlets and witnesses of a node, and changes nothing. A node that is in use is not disturbed.
+///
+/// # Errors
+/// The state folder or the port for beats cannot be used.
+pub fn check(node: &Arc<Node>, access: &Arc<Access>, store: &Store) -> Result<Status, Error> {
+    let Some(_wanted) = store.try_lock(&format!("{}.wanted", node.key()))? else {
+        return Ok(Status::read(node, store));
+    };
+    let (watch, stop, start) = (Watch::start(node, access, store, BRISK)?, Stop::default(), clock::now());
+    let status = Status::ask(node, access, true, &stop);
+    let states: Vec<_> = status.plugs.iter().map(|plug| plug.power).collect();
+    let expected = node.power(&states);
+    let needed = [
+        ("heartbeat", node.beats.is_some() && expected == Power::On),
+        ("load", node.load.is_some()),
+        ("BMC", node.reader.is_some() && node.is_fed(&states)),
+    ];
+    let dissenters = |seen: &Seen| -> Vec<&str> {
+        let lanes = seen.evidence.testimonies(start, start, watch.valid);
+        let agrees = |name: &str| {
+            lanes.iter().any(|lane| {
+                lane.name == name && lane.states.last().is_some_and(|(_, power)| *power == Some(expected))
+            })
+        };
+        let together = ("together", node.beats.is_some() && (node.load.is_some() || node.reader.is_some()));
+        needed
+            .into_iter()
+            .chain([together])
+            .filter(|(name, is_needed)| *is_needed && !agrees(name))
+            .map(|(name, _)| name)
+            .collect()
+    };
+    let is_read = status.problems.is_empty();
+    watch.wait(watch.valid + 3.0, &stop, |seen| !is_read || dissenters(seen).is_empty());
+    let seen = lock(&watch.seen);
+    let mut status = status.with_witnesses(&seen, watch.valid).with_journal(node, store);
+    if let Some(witness) = dissenters(&seen).first().filter(|_| is_read) {
+        let who = if *witness == "together" {
+            "the witnesses do".to_owned()
+        } else {
+            format!("the witness {witness} does")
+        };
+        status
+            .problems
+            .push(format!("the devices report that the node is {expected}, and {who} not confirm it"));
+    }
+    Ok(status)
+}
+
+/// Watches a node whenever no other process wants to, until `stop` is asked.
+///
+/// # Errors
+/// The state folder or the port for beats cannot be used.
+pub fn keep_watching(
+    node: &Arc<Node>,
+    access: &Arc<Access>,
+    store: &Store,
+    stop: &Stop,
+) -> Result<(), Error> {
+    let mut watching = None;
+    while clock::wait_until(clock::now() + 0.2, stop) {
+        if store.try_lock(&format!("{}.wanted", node.key()))?.is_none() {
+            watching = None;
+        } else if watching.is_none() {
+            let watch = watching.insert(Watch::start(node, access, store, IDLE)?);
+            let status = Status::new(node).publish(node, watch, store);
+            let (node, access) = (Arc::clone(node), Arc::clone(access));
+            watch.repeat(IDLE, move |_, stop| {
+                let asked = Status::ask(&node, &access, false, stop);
+                *lock(&status) = asked;
+            });
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,80 @@
+//! The folder in which all runs on this machine keep their locks, journals and plans.
+
+use std::fs::{File, Permissions, TryLockError};
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::Error;
+
+/// The state folder.
+#[derive(Clone, Debug)]
+pub struct Store(PathBuf);
+
+impl Store {
+    /// Opens the folder, which is made if it is missing.
+    ///
+    /// # Errors
+    /// It cannot be written.
+    pub fn open(folder: &Path) -> Result<Self, Error> {
+        std::fs::create_dir_all(folder).and_then(|()| tempfile::tempfile_in(folder)).map(|_| Self(folder.to_owned())).map_err(|error| {
+            let folder = folder.display();
+            Error::System(format!("cannot use {folder} for locks and journals: {error}; make it for all users of the lab: sudo install -d -m 2775 -g GROUP {folder}"))
+        })
+    }
+
+    fn failure(&self, doing: &str, name: &str) -> impl Fn(io::Error) -> Error {
+        move |error| Error::System(format!("cannot {doing} {}: {error}", self.0.join(name).display()))
+    }
+
+    pub(crate) fn read<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>, Error> {
+        match std::fs::read(self.0.join(name)) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            read => {
+                read.and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)).map_err(self.failure("read", name))
+            }
+        }
+    }
+
+    /// Replaces a file in one step. If it is `durable`, it is on the disk when this returns.
+    pub(crate) fn write(&self, name: &str, value: &impl Serialize, durable: bool) -> Result<(), Error> {
+        let sync = |file: &File| if durable { file.sync_all() } else { Ok(()) };
+        let write = || {
+            let file = tempfile::NamedTempFile::new_in(&self.0)?;
+            std::fs::write(&file, serde_json::to_vec(value)?)?;
+            file.as_file().set_permissions(Permissions::from_mode(0o664))?;
+            sync(file.as_file())?;
+            file.persist(self.0.join(name))?;
+            sync(&File::open(&self.0)?)
+        };
+        write().map_err(self.failure("write", name))
+    }
+
+    fn lock_file(&self, name: &str) -> Result<File, Error> {
+        // Other users need only read a file to lock it.
+        let path = self.0.join(name);
+        let create =
+            |_| File::create(&path).inspect(|file| drop(file.set_permissions(Permissions::from_mode(0o664))));
+        File::open(&path).or_else(create).map_err(self.failure("open", name))
+    }
+
+    /// Takes a lock, which ends with the file or with the process. Returns `None` if another process has it.
+    pub(crate) fn try_lock(&self, name: &str) -> Result<Option<File>, Error> {
+        let file = self.lock_file(name)?;
+        match file.try_lock() {
+            Ok(()) => Ok(Some(file)),
+            Err(TryLockError::WouldBlock) => Ok(None),
+            Err(TryLockError::Error(error)) => Err(self.failure("lock", name)(error)),
+        }
+    }
+
+    /// Waits for a lock.
+    pub(crate) fn lock(&self, name: &str) -> Result<File, Error> {
+        let file = self.lock_file(name)?;
+        file.lock().map_err(self.failure("lock", name))?;
+        Ok(file)
+    }
+}

@@ -1,0 +1,181 @@
+//! Witnesses at work: a thread for each collects the evidence about one node.
+
+pub(crate) mod evidence;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::fs::File;
+use std::net::{SocketAddr, UdpSocket};
+use std::sync::{Arc, Mutex};
+use std::thread::JoinHandle;
+
+use fencelab_beat::{Beat, INTERVAL};
+use fencelab_devices::Power;
+use fencelab_suites::Stop;
+
+use crate::access::Access;
+use crate::inventory::{Load, Node};
+use crate::{Error, Store, clock, lock, protocol};
+use evidence::{Evidence, Sign};
+
+/// The seconds between two questions to a device during a run.
+pub(crate) const BRISK: f64 = 0.25;
+/// The number of nonces, of senders, and of bytes of a line that are remembered.
+const KEPT: usize = 256;
+
+/// What the witnesses know.
+#[derive(Default)]
+pub(crate) struct Seen {
+    pub(crate) evidence: Evidence,
+    /// The last load of each feed.
+    pub(crate) watts: Vec<Option<f64>>,
+    /// Why a witness has not answered, by its name.
+    pub(crate) errors: BTreeMap<&'static str, String>,
+}
+
+/// The witnesses of a node. They end with this value.
+pub(crate) struct Watch {
+    pub(crate) seen: Arc<Mutex<Seen>>,
+    /// How long a report of a device counts.
+    pub(crate) valid: f64,
+    stop: Stop,
+    threads: Vec<JoinHandle<()>>,
+    _lock: File,
+}
+
+impl Watch {
+    /// Starts the witnesses, which ask their devices every `period` seconds. It waits until no other process watches the node.
+    pub(crate) fn start(
+        node: &Arc<Node>,
+        access: &Arc<Access>,
+        store: &Store,
+        period: f64,
+    ) -> Result<Self, Error> {
+        let only = store.lock(&format!("{}.watched", node.key()))?;
+        // Without a heartbeat, nothing can be called silent.
+        let evidence = Evidence::since(if node.beats.is_some() { clock::now() } else { f64::MAX });
+        let valid = period + node.load.map_or(0.0, |load| load.lag.0) + 2.0;
+        let mut watch = Self {
+            seen: Arc::new(Mutex::new(Seen { evidence, ..Seen::default() })),
+            valid,
+            stop: Stop::default(),
+            threads: Vec::new(),
+            _lock: only,
+        };
+        if let Some(address) = node.beats {
+            let socket = UdpSocket::bind(address)
+                .and_then(|socket| socket.set_read_timeout(Some(INTERVAL)).map(|()| socket));
+            let socket = socket.map_err(|error| {
+                Error::System(format!("cannot listen for the beats of {} on {address}: {error}", node.name))
+            })?;
+            let mut ear =
+                Ear { socket, node: node.name.clone(), lines: BTreeMap::new(), nonces: VecDeque::new() };
+            watch.repeat(0.0, move |seen, _| ear.listen(seen));
+        }
+        if let Some(load) = node.load {
+            let node = Arc::clone(node);
+            watch.repeat(period, move |seen, _| measure(&node, load, seen));
+        }
+        if let Some(bmc) = node.reader.clone() {
+            let access = Arc::clone(access);
+            watch.repeat(period, move |seen, stop| {
+                let (asked, power) = (clock::now(), access.status(&bmc, stop));
+                let has_failed = power.is_err();
+                lock(seen).note("BMC", asked, power.map(Sign::Bmc).map_err(|error| error.to_string()));
+                // Some BMCs block a client after a burst of failed logins.
+                clock::wait_until(if has_failed { asked + 5.0 } else { asked }, stop);
+            });
+        }
+        Ok(watch)
+    }
+
+    /// Runs `work` in a thread, with pauses of `period` seconds, until the watch ends.
+    pub(crate) fn repeat(&mut self, period: f64, mut work: impl FnMut(&Mutex<Seen>, &Stop) + Send + 'static) {
+        let (seen, stop) = (Arc::clone(&self.seen), self.stop.clone());
+        self.threads.push(std::thread::spawn(move || {
+            while !stop.is_asked() {
+                work(&seen, &stop);
+                clock::wait_until(clock::now() + period, &stop);
+            }
+        }));
+    }
+
+    /// Waits until `is_enough` holds for the evidence, and returns whether it did within `patience` seconds.
+    pub(crate) fn wait(&self, patience: f64, stop: &Stop, is_enough: impl Fn(&Seen) -> bool) -> bool {
+        let until = clock::now() + patience;
+        while !is_enough(&lock(&self.seen)) {
+            if clock::now() > until || !clock::wait_until(clock::now() + 0.03, stop) {
+                return false;
+            }
+        }
+        true
+    }
+}
+
+impl Drop for Watch {
+    fn drop(&mut self) {
+        self.stop.ask();
+        self.threads.drain(..).for_each(|thread| drop(thread.join()));
+    }
+}
+
+impl Seen {
+    fn note(&mut self, witness: &'static str, at: f64, sign: Result<Sign, String>) {
+        self.errors.remove(witness);
+        match sign {
+            Ok(sign) => self.evidence.add(at, sign),
+            Err(why) => drop(self.errors.insert(witness, why)),
+        }
+    }
+}
+
+fn measure(node: &Node, load: Load, seen: &Mutex<Seen>) {
+    let at = clock::now() - load.lag.0;
+    let readings: Vec<_> = node
+        .feeds()
+        .map(|feed| protocol::of(&feed.device).watts(feed).map_err(|error| format!("{feed}: {error}")))
+        .collect();
+    let highest = readings.iter().flatten().copied().fold(0.0, f64::max);
+    let power = match readings.iter().find_map(|reading| reading.clone().err()) {
+        _ if highest > load.on_above.0 => Ok(Some(Power::On)),
+        Some(why) => Err(why),
+        None => Ok((highest < load.off_below.0).then_some(Power::Off)),
+    };
+    let mut seen = lock(seen);
+    seen.note("load", at, power.map(Sign::Load));
+    seen.watts = readings.into_iter().map(Result::ok).collect();
+}
+
+/// The lab's end of a heartbeat.
+struct Ear {
+    socket: UdpSocket,
+    node: String,
+    /// What each sender has sent of a line. QEMU sends a serial line byte by byte.
+    lines: BTreeMap<SocketAddr, Vec<u8>>,
+    /// The last nonces, and when each was sent.
+    nonces: VecDeque<(u64, f64)>,
+}
+
+impl Ear {
+    fn listen(&mut self, seen: &Mutex<Seen>) {
+        let mut buffer = [0; 1024];
+        let Ok((length, sender)) = self.socket.recv_from(&mut buffer) else { return };
+        let mut text = self.lines.remove(&sender).unwrap_or_default();
+        text.extend(&buffer[..length]);
+        while let Some(end) = text.iter().position(|byte| *byte == b'\n') {
+            let line = String::from_utf8_lossy(text.drain(..=end).as_slice()).into_owned();
+            let Some(beat) = Beat::parse(&line).filter(|beat| beat.node == self.node) else { continue };
+            if let Some((_, sent)) = self.nonces.iter().find(|(nonce, _)| *nonce == beat.nonce) {
+                lock(seen).evidence.add(*sent, Sign::Beat(beat.boot));
+            }
+            let (nonce, answer) = fencelab_beat::nonce();
+            self.nonces.truncate(KEPT);
+            self.nonces.push_front((nonce, clock::now()));
+            // If it is lost, the next beat gets another one.
+            let _ = self.socket.send_to(answer.as_bytes(), sender);
+        }
+        if self.lines.len() >= KEPT {
+            self.lines.clear();
+        }
+        self.lines.extend((1..KEPT).contains(&text.len()).then_some((sender, text)));
+    }
+}

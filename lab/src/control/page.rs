@@ -1,0 +1,83 @@
+//! Collects what the live page shows.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fencelab_devices::{Device, Plant};
+use fencelab_hardware::{PlugStatus, Status};
+use fencelab_suites::truth::Testimony;
+
+use super::{Emulated, Site};
+use crate::report::live::{self, Card};
+
+/// The page is made each second by the thread that also answers for the devices, so its size is limited.
+const DEVICES: usize = 50;
+const CHANGES: usize = 200;
+
+impl Site {
+    /// Returns the nodes of the lab, and the machines behind emulated plugs.
+    pub(super) fn nodes(&self) -> Vec<Status> {
+        let plug = |(number, index): &(usize, usize)| {
+            self.devices[*number].shared.with(|device, _| {
+                let plug = &device.plant().plugs()[*index];
+                let title = format!("plug {} of device {number}", plug.name());
+                PlugStatus {
+                    plug: title,
+                    name: None,
+                    power: Some(plug.power()),
+                    watts: Some(plug.watts().into()),
+                }
+            })
+        };
+        let machines = self.machines.iter().map(|machine| Status {
+            node: machine.name.clone(),
+            power: Some(machine.power()),
+            plugs: machine.plugs.iter().map(plug).collect(),
+            ..Status::default()
+        });
+        self.lab
+            .iter()
+            .flat_map(|(nodes, store)| nodes.iter().map(|node| Status::read(node, store)))
+            .chain(machines)
+            .collect()
+    }
+
+    pub(super) fn page(&self) -> String {
+        let shown = self.devices.iter().take(DEVICES).enumerate();
+        let cards: Vec<Card> = shown
+            .map(|(number, emulated)| emulated.shared.with(|device, now| card(number, emulated, device, now)))
+            .collect();
+        live::render(&self.nodes(), &cards, self.devices.len() - cards.len())
+    }
+}
+
+fn card(number: usize, emulated: &Emulated, device: &Device, now: Duration) -> Card {
+    let endpoints = emulated.faces.iter().map(|(protocol, place)| (protocol.clone(), place.to_string()));
+    Card {
+        title: format!("Device {number}: {}", emulated.id),
+        facts: endpoints
+            .chain(device.faults().map(|fault| ("fault".to_owned(), fault.to_string())))
+            .collect(),
+        plugs: device.plant().plugs().iter().map(|plug| (plug.name().to_owned(), plug.power())).collect(),
+        lanes: lanes(device.plant(), now),
+    }
+}
+
+fn lanes(plant: &Plant, now: Duration) -> Vec<Testimony> {
+    let offset = |at: Duration| ((at.as_secs_f64() - now.as_secs_f64() + Status::HISTORY) * 1000.0) as u64;
+    let (earlier, changes) = plant.timeline().split_at(plant.timeline().len().saturating_sub(CHANGES));
+    let start = earlier.last().map_or(Duration::ZERO, |change| change.at);
+    let mut lanes = BTreeMap::new();
+    for change in changes.iter().filter(|change| offset(change.at) > 0) {
+        let first = || Testimony {
+            name: change.plug.clone(),
+            states: vec![(offset(start), Some(change.power.opposite()))],
+        };
+        lanes
+            .entry(plant.index(&change.plug))
+            .or_insert_with(first)
+            .states
+            .push((offset(change.at), Some(change.power)));
+    }
+    lanes.into_values().collect()
+}

@@ -1,0 +1,22 @@
+//! `fencelab beat`.
+
+use clap::Args;
+
+use crate::exit::{Exit, Failure};
+
+/// Options of `beat`.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:\n  fencelab beat --to 10.1.0.1:7700 --node node1")]
+pub(crate) struct BeatArgs {
+    /// The lab's machine and the port of the witness `beats`, or - for standard input and output.
+    #[arg(long, value_name = "HOST:PORT")]
+    to: String,
+    /// The name of this node in the lab's file.
+    #[arg(long, value_name = "NAME")]
+    node: String,
+}
+
+pub(crate) fn run(BeatArgs { to, node }: BeatArgs) -> Result<Exit, Failure> {
+    let failure = |error| Failure::new(Exit::Network, format!("cannot send beats to {to}: {error}"));
+    fencelab_beat::run(&to, &node).map(|()| Exit::Success).map_err(failure)
+}

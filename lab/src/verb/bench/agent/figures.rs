@@ -1,0 +1,170 @@
+//! What was measured, and whether it is worse than before.
+
+use fencelab_fabric::bench::{Interval, median};
+use fencelab_suites::stopwatch::Lap;
+use serde::{Deserialize, Serialize};
+
+pub(super) const FORMAT: &str = "1.0";
+/// A time is worse if the lower end of its interval is above this ratio.
+const TOLERANCE: f64 = 1.05;
+/// A smaller difference in seconds is the scheduler's, and does not matter to a cluster.
+const NEGLIGIBLE: f64 = 0.01;
+/// With fewer rounds, an interval of a median means little.
+pub(super) const ROUNDS_MIN: usize = 6;
+
+/// How a figure is compared.
+#[derive(Clone, Copy, Eq, PartialEq)]
+pub(super) enum Kind {
+    /// It is exact, and worse if each run has more than each earlier run.
+    Count,
+    /// It is compared by its interval.
+    Time,
+    /// It is only shown.
+    Shown,
+}
+
+/// A column of the table.
+pub(super) struct Figure {
+    pub(super) name: &'static str,
+    pub(super) kind: Kind,
+    of: fn(&Lap) -> Option<f64>,
+}
+
+/// When the agent reported success.
+pub(super) const SAID: Figure = Figure { name: "said", kind: Kind::Time, of: |lap| Some(lap.said) };
+
+/// All figures, in the order in which they are compared.
+pub(super) const FIGURES: [Figure; 8] = [
+    Figure { name: "requests", kind: Kind::Count, of: |lap| Some(lap.requests.into()) },
+    Figure { name: "unanswered", kind: Kind::Count, of: |lap| Some(lap.unanswered.into()) },
+    Figure { name: "attempts", kind: Kind::Count, of: |lap| Some(lap.attempts.into()) },
+    Figure { name: "truly off", kind: Kind::Time, of: |lap| lap.truly_off },
+    SAID,
+    Figure { name: "margin", kind: Kind::Shown, of: |lap| Some(lap.said - lap.truly_off?) },
+    Figure { name: "node back", kind: Kind::Time, of: |lap| lap.node_back },
+    Figure { name: "processor", kind: Kind::Shown, of: |lap| lap.processor },
+];
+
+/// The file of `--json`.
+#[derive(Deserialize, Serialize)]
+pub(super) struct Sheet {
+    pub(super) format: String,
+    pub(super) action: String,
+    pub(super) rows: Vec<Row>,
+}
+
+/// One agent on one device.
+#[derive(Deserialize, Serialize)]
+pub(super) struct Row {
+    pub(super) device: String,
+    #[serde(flatten)]
+    pub(super) series: Series,
+    pub(super) against: Option<Series>,
+}
+
+/// The runs of one agent, up to its first failure.
+#[derive(Clone, Default, Deserialize, Serialize)]
+pub(super) struct Series {
+    pub(super) agent: String,
+    #[serde(rename = "runs")]
+    pub(super) laps: Vec<Lap>,
+    pub(super) failure: Option<String>,
+}
+
+impl Sheet {
+    /// Returns the runs of the same agent on the same device. A checkout may have moved since, so the agent's folder does not count.
+    pub(super) fn series_for(&self, row: &Row) -> Option<Series> {
+        let old = self
+            .rows
+            .iter()
+            .find(|old| old.device == row.device && old.series.name() == row.series.name())?;
+        Some(Series { agent: "baseline".to_owned(), ..old.series.clone() })
+    }
+}
+
+impl Series {
+    pub(super) fn name(&self) -> &str {
+        self.agent.rsplit('/').next().unwrap_or_default()
+    }
+
+    pub(super) fn is_whole(&self) -> bool {
+        self.failure.is_none() && !self.laps.is_empty()
+    }
+
+    fn values(&self, figure: &Figure) -> impl Iterator<Item = f64> {
+        self.laps.iter().filter_map(figure.of)
+    }
+
+    pub(super) fn median(&self, figure: &Figure) -> Option<f64> {
+        median(self.values(figure).collect())
+    }
+}
+
+impl Row {
+    /// Returns the median of the ratios of all rounds, with its interval.
+    pub(super) fn ratio(&self, figure: &Figure) -> Option<Interval> {
+        let pairs = self.series.values(figure).zip(self.against.as_ref()?.values(figure));
+        let ratios: Vec<f64> = pairs.filter(|(_, old)| *old > 0.0).map(|(new, old)| new / old).collect();
+        (figure.kind != Kind::Count && ratios.len() >= ROUNDS_MIN).then(|| Interval::of_pairs(&ratios))
+    }
+
+    /// Returns what is worse than in the runs that the row is compared with.
+    pub(super) fn regressions(&self) -> Vec<String> {
+        let Some(old) = self.against.as_ref().filter(|old| old.is_whole()) else { return Vec::new() };
+        let worse = |figure: &Figure| {
+            let (now, before) = (self.series.median(figure)?, old.median(figure)?);
+            if figure.kind == Kind::Count {
+                let is_more =
+                    self.series.values(figure).reduce(f64::min) > old.values(figure).reduce(f64::max);
+                return is_more.then(|| format!("{}: {now} instead of {before}", figure.name));
+            }
+            let is_slower =
+                figure.kind == Kind::Time && self.ratio(figure)?.low > TOLERANCE && now - before > NEGLIGIBLE;
+            is_slower.then(|| format!("{}: {now:.2} s instead of {before:.2} s", figure.name))
+        };
+        self.series.failure.iter().cloned().chain(FIGURES.iter().filter_map(worse)).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rand_chacha::ChaCha8Rng;
+    use rand_chacha::rand_core::{Rng, SeedableRng};
+
+    use super::*;
+
+    /// Returns 15 rounds whose times scatter by 3 %, on a machine that becomes slower with each round.
+    fn row(seed: u64, factor: f64) -> Row {
+        let mut random = ChaCha8Rng::seed_from_u64(seed);
+        let mut series = |factor: f64| {
+            let time = |round: u8| {
+                factor
+                    * f64::from(10 + round)
+                    * (0.97 + 0.06 * f64::from(random.next_u32()) / f64::from(u32::MAX))
+            };
+            Series {
+                laps: (0..15).map(time).map(|said| Lap { said, requests: 8, ..Lap::default() }).collect(),
+                ..Series::default()
+            }
+        };
+        Row { device: String::new(), series: series(factor), against: Some(series(1.0)) }
+    }
+
+    #[test]
+    fn equal_agents_are_equal_and_a_tenth_more_is_found_in_19_of_20_runs() {
+        let has_one =
+            |seed: &u64| row(*seed, 1.0).ratio(&SAID).is_some_and(|it| (it.low..=it.high).contains(&1.0));
+        assert!((0..20).filter(has_one).count() >= 19);
+        assert!((0..20).filter(|seed| !row(*seed, 1.1).regressions().is_empty()).count() >= 19);
+        assert!(row(0, 1.03).regressions().is_empty() && row(0, 0.5).regressions().is_empty());
+    }
+
+    #[test]
+    fn a_count_is_worse_only_if_it_is_so_in_each_run_and_is_named_first() {
+        let mut row = row(0, 2.0);
+        row.series.laps[1..].iter_mut().for_each(|lap| lap.requests = 9);
+        assert!(row.regressions()[0].starts_with("said: "));
+        row.series.laps[0].requests = 9;
+        assert_eq!(row.regressions()[0], "requests: 9 instead of 8");
+    }
+}

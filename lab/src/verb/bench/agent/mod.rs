@@ -1,0 +1,199 @@
+//! `fencelab bench agent`: how long fencing takes.
+
+mod figures;
+mod table;
+
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, mpsc};
+
+use clap::Args;
+use fencelab_devices::DeviceSpec;
+use fencelab_suites::{Action, Agent, AgentChoice, Caller, Stop, Subject, agents_for, stopwatch};
+use fencelab_transcript::Whole;
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::{Rng, SeedableRng};
+
+use crate::cli::CorpusArgs;
+use crate::exit::{Exit, Failure, OrExit};
+use crate::verb::suite_args::{AgentArgs, absolute, check_file, unfit};
+use crate::{output, signals};
+use figures::{FORMAT, Row, Series, Sheet};
+
+pub(super) const EXAMPLES: &str = "\
+Examples:
+  fencelab bench agent                                     all agents on all devices, once
+  fencelab bench agent ./new/fence_mine --against fence_mine --device apc/rpdu
+  fencelab bench agent fence_ilo4 --device hpe/ilo4 --option cipher=3 --json before.json
+  fencelab bench agent fence_ilo4 --device hpe/ilo4 --option cipher=3 --baseline before.json";
+
+/// Options of `bench agent`.
+#[derive(Args, Debug)]
+pub(super) struct AgentBenchArgs {
+    /// The agent: a PATH, a NAME, builtin, builtin:NAME, or external. Without it: builtin and external.
+    agent: Option<AgentChoice>,
+    /// Run this agent too in each round. The exit code is 1 if AGENT is slower than it.
+    #[arg(long, value_name = "OTHER", requires = "agent", conflicts_with = "baseline")]
+    against: Option<AgentChoice>,
+    /// Compare with the --json file of an earlier run. The exit code is 1 if this run is slower.
+    #[arg(long, value_name = "FILE")]
+    baseline: Option<PathBuf>,
+    /// The emulated device. May be repeated. Without it: all devices that list the agent.
+    #[arg(long, value_name = "DEVICE")]
+    device: Vec<String>,
+    #[command(flatten)]
+    corpus: CorpusArgs,
+    /// The action to measure.
+    #[arg(long, default_value = "reboot")]
+    action: Action,
+    #[command(flatten)]
+    given: AgentArgs,
+    /// The number of runs of each agent. Without it: 15 with --against, --baseline or --json, and otherwise 1.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1000))]
+    rounds: Option<u16>,
+    /// The number of rows that are measured at the same time. The processor time of external agents needs 1.
+    #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u16).range(1..=256))]
+    jobs: u16,
+    /// Write the figures of each run to this file (docs/timing.md).
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+}
+
+/// A device, the agent, and perhaps the one to compare it with.
+type Task = (Arc<DeviceSpec>, Vec<Agent>);
+
+pub(super) fn run(args: &AgentBenchArgs) -> Result<Exit, Failure> {
+    args.json.as_deref().map(check_file).transpose()?;
+    let baseline = args.baseline.as_deref().map(|path| read(path, args.action)).transpose()?;
+    let tasks = tasks(args)?;
+    let compares = args.against.is_some() || baseline.is_some();
+    let bench = Bench {
+        args,
+        rounds: args.rounds.unwrap_or(if compares || args.json.is_some() { 15 } else { 1 }),
+        jobs: tasks.len().min(args.jobs.into()),
+        caller: Caller::new(false).or_exit(Exit::System)?,
+        stop: Stop::default(),
+    };
+    signals::ask_to_stop(bench.stop.clone())?;
+    let mut rows = bench.all(&tasks);
+    if let Some(baseline) = &baseline {
+        rows.iter_mut().for_each(|row| row.against = baseline.series_for(row));
+    }
+    let sheet = Sheet { format: FORMAT.to_owned(), action: args.action.to_string(), rows };
+    output::to_stdout(table::render(&sheet, compares).as_bytes())?;
+    if let Some(path) = &args.json {
+        output::to_file(path, &serde_json::to_vec_pretty(&sheet).or_exit(Exit::System)?)?;
+    }
+    let is_measured = |row: &Row| {
+        row.series.is_whole() && (!compares || row.against.as_ref().is_some_and(Series::is_whole))
+    };
+    Ok(if sheet.rows.iter().any(|row| !row.regressions().is_empty()) {
+        Exit::Findings
+    } else if bench.stop.is_asked() || !sheet.rows.iter().any(is_measured) {
+        Exit::Untested
+    } else {
+        Exit::Success
+    })
+}
+
+fn read(path: &Path, action: Action) -> Result<Sheet, Failure> {
+    let wrong = |what: String| Failure::new(Exit::Input, format!("{}: {what}", path.display()));
+    let sheet: Sheet = serde_json::from_slice(&output::read(path, Whole::Report)?)
+        .map_err(|error| wrong(format!("this is not a file of `fencelab bench agent --json`: {error}")))?;
+    if !sheet.format.starts_with("1.") {
+        return Err(wrong(format!("it has format {}, and this fencelab reads 1.x", sheet.format)));
+    }
+    if sheet.action != action.name() {
+        return Err(wrong(format!("it is about another action; add --action {}", sheet.action)));
+    }
+    Ok(sheet)
+}
+
+fn tasks(args: &AgentBenchArgs) -> Result<Vec<Task>, Failure> {
+    let choices = args.agent.clone().map_or_else(AgentChoice::defaults, |choice| vec![absolute(choice)]);
+    let mut tasks = Vec::new();
+    for spec in args.corpus.devices(&args.device)? {
+        let others = agents_for(&spec, args.against.clone().map(absolute).as_slice()).map_err(unfit)?;
+        for agent in agents_for(&spec, &choices).map_err(unfit)? {
+            let other = others.iter().find(|other| other.name() == agent.name()).or(others.first());
+            let agents: Vec<Agent> = [agent].into_iter().chain(other.cloned()).collect();
+            if !args.device.is_empty()
+                || agents.iter().any(|agent| spec.agents.iter().any(|name| name == agent.name()))
+            {
+                tasks.push((Arc::clone(&spec), agents));
+            }
+        }
+    }
+    if tasks.is_empty() {
+        return Err(Failure::new(
+            Exit::Input,
+            "no device lists this agent; name an agent and a --device (`fencelab list` shows both)",
+        ));
+    }
+    Ok(tasks)
+}
+
+struct Bench<'a> {
+    args: &'a AgentBenchArgs,
+    rounds: u16,
+    jobs: usize,
+    caller: Caller,
+    stop: Stop,
+}
+
+impl Bench<'_> {
+    /// Measures all rows, and shows the progress.
+    fn all(&self, tasks: &[Task]) -> Vec<Row> {
+        let bar = indicatif::ProgressBar::new(tasks.len() as u64 * u64::from(self.rounds));
+        eprintln!("Measuring {} in real time. Ctrl-C ends it and shows what was measured.", self.args.action);
+        let (next, (sender, measured)) = (AtomicUsize::new(0), mpsc::channel());
+        let work = || {
+            while let Some(task) =
+                tasks.get(next.fetch_add(1, Ordering::Relaxed)).filter(|_| !self.stop.is_asked())
+            {
+                let _ = sender.send(self.row(task, &bar));
+            }
+        };
+        std::thread::scope(|scope| (0..self.jobs).for_each(|_| drop(scope.spawn(work))));
+        bar.finish_and_clear();
+        let mut rows: Vec<Row> = measured.try_iter().collect();
+        rows.sort_by_key(|row| (row.device.clone(), row.series.agent.clone()));
+        rows
+    }
+
+    fn row(&self, (spec, agents): &Task, bar: &indicatif::ProgressBar) -> Row {
+        let (environment, options) =
+            (self.args.given.environment(), self.args.given.option.iter().cloned().collect());
+        let meet =
+            |agent: &Agent| Subject::meet(agent.clone(), &environment).map_err(|error| error.to_string());
+        let subjects: Vec<_> = agents.iter().map(meet).collect();
+        let mut all: Vec<Series> =
+            agents.iter().map(|agent| Series { agent: agent.to_string(), ..Series::default() }).collect();
+        let mut random = ChaCha8Rng::seed_from_u64(1);
+        for _ in 0..self.rounds {
+            // The order is drawn, because the second run of a round finds warm caches.
+            let first = random.next_u32() as usize % agents.len();
+            for at in (first..agents.len()).chain(0..first) {
+                if all[at].failure.is_some() || self.stop.is_asked() {
+                    continue;
+                }
+                let lap = |subject| {
+                    stopwatch::lap(&self.caller, subject, spec, self.args.action, &options, &self.stop)
+                };
+                match subjects[at].as_ref().map_err(String::clone).and_then(lap) {
+                    Ok(mut lap) => {
+                        lap.processor.take_if(|_| self.jobs > 1 && !agents[at].is_builtin());
+                        all[at].laps.push(lap);
+                    }
+                    Err(why) => all[at].failure = Some(why).filter(|_| !self.stop.is_asked()),
+                }
+            }
+            bar.inc(1);
+            let total = bar.length().unwrap_or(1);
+            if bar.is_hidden() && !self.stop.is_asked() && bar.position().is_multiple_of(total.div_ceil(10)) {
+                eprintln!("{} of {total} rounds", bar.position());
+            }
+        }
+        Row { device: spec.id.clone(), series: all.remove(0), against: all.pop() }
+    }
+}

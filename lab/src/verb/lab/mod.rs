@@ -1,0 +1,207 @@
+//! `fencelab lab`: real hardware.
+
+pub(super) mod suites;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use clap::{Args, Subcommand};
+use fencelab_hardware::access::Access;
+use fencelab_hardware::inventory::{Lab, Node};
+use fencelab_hardware::{Session, Status, Store};
+use fencelab_suites::Stop;
+
+use super::test::TestArgs;
+use crate::cli::{CorpusArgs, OutputArgs};
+use crate::control::{self, Site};
+use crate::exit::{Exit, Failure, OrExit};
+use crate::report::live::state;
+use crate::signals::{self, Signals};
+use crate::terminal::{harmless, tell};
+use crate::{address, output};
+
+/// Options of `lab`.
+#[derive(Args, Debug)]
+pub(crate) struct LabArgs {
+    #[command(subcommand)]
+    what: What,
+}
+
+#[derive(Debug, Subcommand)]
+enum What {
+    /// Draft a lab's file from labgrid's exporter YAML or SONiC's PDU links.
+    #[command(
+        after_help = "Examples:\n  fencelab lab import exporter.yaml -o lab.toml\n  fencelab lab import sonic_lab_pdu_links.csv"
+    )]
+    Import {
+        /// The YAML or CSV file.
+        file: PathBuf,
+        #[command(flatten)]
+        output: OutputArgs,
+    },
+    /// Read the identities, outlets and witnesses of nodes. Nothing is switched.
+    #[command(after_help = "Examples:\n  fencelab lab check\n  fencelab lab check node1 --lab rack2.toml")]
+    Check(NodeArgs),
+    /// Show what `fencelab test NODE --lab FILE` would do with the same options, and print the id that allows it.
+    #[command(
+        after_help = "Examples:\n  fencelab lab plan node1 --agent fence_mine\n  fencelab test node1 --lab lab.toml --agent fence_mine --plan ID"
+    )]
+    Plan(Box<TestArgs>),
+    /// Restore the nodes that a killed or failed run has left.
+    #[command(after_help = "Examples:\n  fencelab lab restore\n  fencelab lab restore node1 --forget")]
+    Restore {
+        #[command(flatten)]
+        nodes: NodeArgs,
+        /// Release the nodes without switching anything, because you have looked after them yourself.
+        #[arg(long, requires = "names")]
+        forget: bool,
+    },
+    /// Serve a live page of the lab for browsers. Nothing is switched.
+    #[command(after_help = "Examples:\n  fencelab lab serve --control 8080")]
+    Serve {
+        #[command(flatten)]
+        nodes: NodeArgs,
+        /// The port of the page. Without an address it is on 127.0.0.1.
+        #[arg(long, value_name = "[ADDR:]PORT", default_value = "8080")]
+        control: control::Address,
+        /// Allow an address that other machines can reach.
+        #[arg(long)]
+        expose: bool,
+    },
+}
+
+/// Where a lab is described, and where its state is kept.
+#[derive(Args, Debug)]
+pub(super) struct Files {
+    /// The lab's file (docs/lab.md). `fencelab lab` uses ./lab.toml without it.
+    #[arg(long, value_name = "FILE")]
+    pub(super) lab: Option<PathBuf>,
+    /// The folder for locks, journals and plans. All users of a lab on this machine must use the same one.
+    #[arg(long, value_name = "DIR", env = "FENCELAB_STATE", default_value = STATE)]
+    state: PathBuf,
+}
+
+const STATE: &str = "/var/lib/fencelab";
+
+impl Files {
+    fn path(&self) -> PathBuf {
+        self.lab.clone().unwrap_or_else(|| "lab.toml".into())
+    }
+
+    fn open(&self, corpus: &CorpusArgs) -> Result<(Lab, Store), Failure> {
+        Ok((Lab::load(&self.path(), &corpus.all()?)?, Store::open(&self.state)?))
+    }
+}
+
+#[derive(Args, Debug)]
+struct NodeArgs {
+    /// Nodes of the lab's file. Without any: all nodes.
+    #[arg(value_name = "NODE")]
+    names: Vec<String>,
+    #[command(flatten)]
+    files: Files,
+    #[command(flatten)]
+    corpus: CorpusArgs,
+}
+
+impl NodeArgs {
+    fn open(&self) -> Result<(Vec<Arc<Node>>, Store), Failure> {
+        let (lab, store) = self.files.open(&self.corpus)?;
+        let named = self.names.iter().map(|name| lab.node(name).cloned()).collect::<Result<Vec<_>, _>>()?;
+        Ok((if named.is_empty() { lab.nodes } else { named }, store))
+    }
+}
+
+pub(crate) fn run(args: LabArgs) -> Result<Exit, Failure> {
+    match args.what {
+        What::Import { file, output } => {
+            output.check()?;
+            let draft = fencelab_hardware::import::draft(&file)?;
+            match output.output {
+                Some(path) => output::to_file(&path, draft.as_bytes())?,
+                None => output::to_stdout(draft.as_bytes())?,
+            }
+            Ok(Exit::Success)
+        }
+        What::Check(nodes) => check(&nodes),
+        What::Plan(args) => suites::plan(&args),
+        What::Restore { nodes, forget } => restore(&nodes, forget),
+        What::Serve { nodes, control, expose } => {
+            address::may_listen(control.socket.ip(), expose)?;
+            serve(&nodes, control)
+        }
+    }
+}
+
+fn check(args: &NodeArgs) -> Result<Exit, Failure> {
+    let ((nodes, store), access) = (args.open()?, Access::new()?);
+    let mut exit = Exit::Success;
+    for node in &nodes {
+        let status = fencelab_hardware::check(node, &access, &store)?;
+        lines(&status).iter().try_for_each(|line| output::line(harmless(line)))?;
+        if !status.problems.is_empty() {
+            exit = Exit::Findings;
+        }
+    }
+    Ok(exit)
+}
+
+fn lines(status: &Status) -> Vec<String> {
+    let mut lines = vec![format!("{}: {} ({})", status.node, state(status.power), status.allowed)];
+    lines.extend(status.holder.iter().map(|holder| format!("  reserved by {holder}")));
+    for plug in &status.plugs {
+        let load = plug.watts.map(|watts| format!(", {watts:.0} W")).unwrap_or_default();
+        lines.push(format!("  {}: {}{load}", plug.plug, state(plug.power)));
+    }
+    for witness in status.witnesses.iter().filter(|witness| witness.name != "together") {
+        lines.push(format!(
+            "  witness {}: {}",
+            witness.name,
+            state(witness.states.last().and_then(|(_, power)| *power))
+        ));
+    }
+    lines.extend(status.problems.iter().map(|problem| format!("  problem: {problem}")));
+    lines
+}
+
+fn restore(args: &NodeArgs, forgets: bool) -> Result<Exit, Failure> {
+    let ((nodes, store), access) = (args.open()?, Access::new()?);
+    let restore = |node: &Arc<Node>| -> Result<(), Failure> {
+        if !Session::is_unfinished(node, &store)? {
+            return output::line(format!("{} has nothing to restore.", harmless(&node.name)));
+        }
+        let session = Session::open(node, &access, &store, &|words| eprintln!("{}", harmless(words)))?;
+        Ok(if forgets { session.forget() } else { session.restore() }?)
+    };
+    let mut exit = Exit::Success;
+    // One broken node must not keep the others off.
+    for failure in nodes.iter().filter_map(|node| restore(node).err()) {
+        tell(failure.error);
+        exit = failure.exit;
+    }
+    Ok(exit)
+}
+
+fn serve(args: &NodeArgs, address: control::Address) -> Result<Exit, Failure> {
+    let ((nodes, store), access) = (args.open()?, Access::new()?);
+    let stop = Stop::default();
+    // The runtime of `access` must not end inside another runtime, so `access` outlives this one.
+    signals::runtime()?.block_on(async {
+        let mut signals = Signals::catch()?;
+        let site = Site { lab: Some((nodes.clone(), store.clone())), ..Site::default() };
+        let bound = control::serve(address, Arc::new(site)).await?;
+        output::line(serde_json::json!({"control": format!("http://{bound}")}))?;
+        let mut watchers = tokio::task::JoinSet::new();
+        for node in nodes {
+            let (access, store, stop) = (Arc::clone(&access), store.clone(), stop.clone());
+            watchers.spawn_blocking(move || fencelab_hardware::keep_watching(&node, &access, &store, &stop));
+        }
+        let ended = tokio::select! {
+            () = signals.wait() => Ok(Ok(())),
+            Some(ended) = watchers.join_next() => ended,
+        };
+        stop.ask();
+        ended.or_exit(Exit::System)??;
+        Ok(Exit::Success)
+    })
+}

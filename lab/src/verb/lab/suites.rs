@@ -1,0 +1,187 @@
+//! The suites on a real node: `fencelab lab plan`, and `fencelab test --lab`.
+
+use std::cell::RefCell;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use clap::Args;
+use fencelab_devices::Fault;
+use fencelab_hardware::access::Access;
+use fencelab_hardware::inventory::{Lab, Node};
+use fencelab_hardware::{Session, Store, TestPlan};
+use fencelab_suites::{Finding, Plan, Report, Suite};
+
+use super::{Files, STATE};
+use crate::exit::{Exit, Failure, OrExit};
+use crate::progress::Bar;
+use crate::terminal::{harmless, harmless_lines};
+use crate::verb::suite_run;
+use crate::verb::test::{self, TestArgs};
+use crate::{output, report, signals};
+
+/// The options of `test` for real hardware.
+#[derive(Args, Debug)]
+#[command(next_help_heading = "Real hardware")]
+pub(in crate::verb) struct HardwareArgs {
+    #[command(flatten)]
+    files: Files,
+    /// The id that `fencelab lab plan` has printed. Without it, the plan is only shown.
+    #[arg(long, value_name = "ID")]
+    plan: Option<String>,
+    /// The device of the node that the agent talks to, if the agent does not make that clear.
+    #[arg(long, value_name = "DEVICE")]
+    via: Option<String>,
+    /// Confirm this finding from emulation: run only its case.
+    #[arg(long, value_name = "ID", requires = "report", conflicts_with_all = ["fault", "action", "power", "suite", "property"])]
+    finding: Option<String>,
+    /// The JSON report that has the finding.
+    #[arg(long, value_name = "FILE", requires = "finding")]
+    report: Option<PathBuf>,
+}
+
+impl HardwareArgs {
+    /// Returns whether the test is to run on hardware.
+    pub(in crate::verb) fn is_wanted(&self) -> Result<bool, Failure> {
+        if self.files.lab.is_none()
+            && [&self.plan, &self.via, &self.finding].iter().any(|option| option.is_some())
+        {
+            return Err(Failure::new(
+                Exit::Usage,
+                "--plan, --via and --finding are for real hardware; add --lab FILE",
+            ));
+        }
+        Ok(self.files.lab.is_some())
+    }
+}
+
+/// Everything that the options ask for.
+struct Prepared {
+    node: Arc<Node>,
+    store: Store,
+    plan: Plan,
+    test: TestPlan,
+    finding: Option<Finding>,
+}
+
+fn prepare(args: &TestArgs) -> Result<Prepared, Failure> {
+    let HardwareArgs { files, via, finding, report, .. } = &args.hardware;
+    let ([name], [_]) = (&args.devices[..], &args.agent[..]) else {
+        return Err(Failure::new(Exit::Usage, "a test on hardware needs one node and one --agent"));
+    };
+    let (lab, store): (Lab, Store) = files.open(&args.search.corpus)?;
+    let (node, mut plan) = (Arc::clone(lab.node(name)?), test::plan(args, Vec::new())?);
+    if !plan.shape.is_empty() || plan.impostor.is_some() || plan.by_name {
+        return Err(Failure::new(
+            Exit::Usage,
+            "--shape, --impostor and --by-name work only with emulated devices",
+        ));
+    }
+    let finding =
+        finding.as_ref().zip(report.as_ref()).map(|(id, file)| narrow(&mut plan, id, file)).transpose()?;
+    plan.again.extend(["--lab".to_owned(), files.path().display().to_string()]);
+    if files.state != Path::new(STATE) {
+        plan.again.extend(["--state".to_owned(), files.state.display().to_string()]);
+    }
+    let test = TestPlan::new(&lab, &node, via.as_deref(), &mut plan)?;
+    if let Some(finding) = finding.as_ref().filter(|finding| finding.plugs.len() > 1 && plan.plugs.len() < 2)
+    {
+        let words = format!(
+            "finding {} needs a node with several outlets on one device, and {name} has one",
+            finding.id
+        );
+        return Err(Failure::new(Exit::Input, words));
+    }
+    Ok(Prepared { node, store, plan, test, finding })
+}
+
+/// Narrows a plan to the case of a finding. The plugs are those of the node.
+fn narrow(plan: &mut Plan, id: &str, file: &Path) -> Result<Finding, Failure> {
+    let wrong = |what: &str| Failure::new(Exit::Input, format!("{}: finding {id} {what}", file.display()));
+    let report = report::read::load(file)?.report;
+    let found = report.findings().into_iter().find(|finding| finding.id.eq_ignore_ascii_case(id));
+    let finding = found.ok_or_else(|| wrong("is not in this report"))?;
+    if finding.impostor.is_some() {
+        return Err(wrong("needs another kind of device at the address, which only emulation can do"));
+    }
+    plan.property = finding.check.parse().ok();
+    // Checks that are no properties belong to the conformance suite.
+    plan.suites = vec![plan.property.map_or(Suite::Conformance, |_| Suite::Properties)];
+    plan.faults = Some(Fault::parse_all(&finding.fault).or_exit(Exit::Input)?);
+    (plan.action, plan.power, plan.seed) =
+        (Some(finding.action), test::power(&finding.power).ok(), finding.seed);
+    plan.call = (finding.mode, finding.login, finding.service);
+    for (name, value) in finding.options.iter().filter_map(|option| option.split_once('=')) {
+        plan.options.entry(name.to_owned()).or_insert(value.to_owned());
+    }
+    Ok(finding.clone())
+}
+
+impl Prepared {
+    /// Prints the plan and its id.
+    fn show(&self) -> Result<String, Failure> {
+        let id = self.test.issue(&self.store)?;
+        output::line(format!(
+            "{}Plan id: {id} (valid for one hour)",
+            harmless_lines(&self.test.describe(&self.store)?)
+        ))?;
+        Ok(id)
+    }
+}
+
+/// `fencelab lab plan`.
+pub(super) fn plan(args: &TestArgs) -> Result<Exit, Failure> {
+    let id = prepare(args)?.show()?;
+    let lab = if args.hardware.files.lab.is_none() { " --lab lab.toml" } else { "" };
+    output::line(format!(
+        "Run it with: {}{lab} --plan {id}",
+        suite_run::command_line().replacen("lab plan", "test", 1)
+    ))?;
+    Ok(Exit::Success)
+}
+
+/// `fencelab test --lab`.
+pub(in crate::verb) fn test(args: &TestArgs) -> Result<Exit, Failure> {
+    let prepared = prepare(args)?;
+    let Prepared { node, store, plan, test, finding } = &prepared;
+    let (access, bar) = (Access::new()?, RefCell::new(Bar::new()));
+    let say = |words: &str| bar.borrow().say(&harmless(words));
+    signals::ask_to_stop(plan.stop.clone())?;
+    // The plan of the earlier run has allowed this, so it needs no new one.
+    if Session::is_unfinished(node, store)? {
+        Session::open(node, &access, store, &say)?.resume()?;
+    }
+    let Some(id) = &args.hardware.plan else {
+        let words = format!("this plan was not run; to run it, add --plan {}", prepared.show()?);
+        return Err(Failure::new(Exit::Refused, words));
+    };
+    test.redeem(store, id)?;
+    let (session, outcome) =
+        (Session::open(node, &access, store, &say)?, suite_run::outcome_of("test", plan));
+    session.resume()?;
+    let report = session.run(test, plan, &mut |progress| bar.borrow_mut().show(progress));
+    let restored = session.restore();
+    bar.borrow().end();
+    let mut report = report?;
+    report.troubles.extend(restored.as_ref().err().map(ToString::to_string));
+    let outcome = outcome(report);
+    let exit = suite_run::publish(&outcome, Some(&args.search.findings), &args.reports)?;
+    if let Some(finding) = finding {
+        output::line(harmless(&format!(
+            "Finding {} {} on {}.",
+            finding.id,
+            fate(finding, &outcome.report),
+            node.name
+        )))?;
+    }
+    Ok(restored.map(|()| exit)?)
+}
+
+fn fate(finding: &Finding, report: &Report) -> &'static str {
+    if report.findings().iter().any(|found| found.check == finding.check && found.class == finding.class) {
+        "is confirmed"
+    } else if report.cells.iter().any(|cell| cell.check == finding.check && cell.judged > 0) {
+        "did not occur"
+    } else {
+        "could not be judged"
+    }
+}

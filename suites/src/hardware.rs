@@ -1,0 +1,346 @@
+//! The suites on real hardware. Cases and checkers are the usual ones; [`Hardware`] plays each case and supplies the truth.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use fencelab_devices::fault::{Direction, FaultKind};
+use fencelab_devices::{DeviceSpec, Fault, Power};
+
+use crate::agent::Subject;
+use crate::case::{Action, Case, Login, Mode, SWITCH};
+use crate::conformance::{self, Task};
+use crate::finding::{self, Facts};
+use crate::link;
+use crate::memory::MemoryStage;
+use crate::options::{Account, Place, Words};
+use crate::pair::{Extent, Pair};
+use crate::plan::{Plan, Progress, Suite};
+use crate::report::{Cell, Report, Verdict};
+use crate::run::Run;
+use crate::runner::{Work, totals};
+use crate::stage::{self, Needs, Played, Stage};
+use crate::stand_in::StandIns;
+use crate::verdict::Judgement;
+
+/// The cases of the search that a relay can make safely.
+const FAULTS: [(Action, &str); 9] = [
+    (Action::Status, "drop@from-device,status"),
+    (Action::Status, "cut(20)@from-device,status"),
+    (Action::Off, "drop@to-device,control"),
+    (Action::Off, "drop@from-device,control,first=1"),
+    (Action::Off, "drop@from-device,status"),
+    (Action::Off, "delay(2s)@to-device,control"),
+    (Action::Off, "duplicate"),
+    (Action::Off, "reorder@from-device,status"),
+    (Action::Off, "cut(20)@from-device,status"),
+];
+
+/// A real node behind a real device.
+pub trait Hardware {
+    /// Brings the node into the state of the case, and runs the agent.
+    ///
+    /// # Errors
+    /// The run says nothing about the agent.
+    fn play(&self, subject: &Subject, case: &Case, watches_tools: bool) -> Result<Run, Unjudged>;
+}
+
+/// Why a case judges nobody. A report with such a case does not hold.
+#[derive(Clone, Debug)]
+pub enum Unjudged {
+    /// The next case may be played.
+    Case(String),
+    /// No further case may be played.
+    Rest(String),
+}
+
+/// Returns whether a relay can make a fault without sending damaged requests to a device.
+#[must_use]
+pub fn is_safe(fault: &Fault) -> bool {
+    match fault.kind {
+        FaultKind::Drop | FaultKind::Delay(_) | FaultKind::Duplicate | FaultKind::Reorder => true,
+        FaultKind::Cut(_) | FaultKind::Split(_) => fault.scope.direction == Some(Direction::FromDevice),
+        _ => false,
+    }
+}
+
+/// Returns the options with which an agent reaches the first endpoint of a device.
+#[must_use]
+pub fn options(spec: &DeviceSpec, subject: &Subject) -> BTreeMap<String, String> {
+    link::of(spec).options(&subject.advert)
+}
+
+/// Returns the endpoint of a device that an agent uses by default.
+#[must_use]
+pub fn face(spec: &DeviceSpec, subject: &Subject) -> usize {
+    link::of(spec).face(spec, &options(spec, subject))
+}
+
+/// Returns whether one call of an agent may be about this plug and others.
+#[must_use]
+pub fn takes_several(spec: &DeviceSpec, subject: &Subject, plug: &str) -> bool {
+    link::of(spec).takes_several(&subject.advert, plug)
+}
+
+/// Returns a case for these plugs on a healthy device.
+#[must_use]
+pub fn case(
+    spec: &DeviceSpec,
+    subject: &Subject,
+    action: Action,
+    plugs: &[String],
+    options: BTreeMap<String, String>,
+) -> Case {
+    let first = plugs.first().map_or("", String::as_str);
+    let healthy = Case::healthy(&spec.id, &subject.agent.to_string(), action, first, Power::On);
+    let mut case = Case { also: plugs.iter().skip(1).cloned().collect(), options, ..healthy };
+    if subject.advert.parameters.contains_key(SWITCH) {
+        case.name_the_switch();
+    }
+    case
+}
+
+/// What a lab allows.
+#[derive(Clone, Debug)]
+pub struct Allowed {
+    /// The actions that may move the power.
+    pub actions: Vec<Action>,
+    /// The number of cases with a wrong login.
+    pub wrong_logins: usize,
+    /// Whether the login can be given with the options as arguments.
+    pub arguments: bool,
+}
+
+/// All cases of one agent on one device, in the order in which they are played.
+pub struct Schedule {
+    pair: Pair,
+    steps: Vec<(Suite, Task)>,
+}
+
+impl Schedule {
+    /// Chooses the cases. `options` are those for each action.
+    #[must_use]
+    pub fn new(
+        plan: &Plan,
+        spec: Arc<DeviceSpec>,
+        subject: Arc<Subject>,
+        allowed: &Allowed,
+        options: &dyn Fn(Action) -> BTreeMap<String, String>,
+    ) -> Self {
+        let healthy =
+            |action| Case { seed: plan.seed, ..case(&spec, &subject, action, &plan.plugs, options(action)) };
+        let can_be_argued = allowed.arguments && !shows_password(&spec, &subject, &healthy(Action::Off));
+        let stage = MemoryStage::new(Arc::clone(&subject), Arc::new(StandIns::of(Arc::clone(&spec))));
+        let mut steps: Vec<(Suite, Task)> = Vec::new();
+        for Task { case, needs } in conformance::tasks(plan, &stage, &Extent::Full) {
+            // A real device is reached in one way only.
+            let case =
+                Case { power: case.power, login: case.login, unsaid: case.unsaid, ..healthy(case.action) };
+            let needs = if needs == Needs::Other && !can_be_argued { Needs::One } else { needs };
+            let wrong = steps.iter().filter(|(_, task)| task.case.login != Login::Right).count();
+            let may_log_in = case.login == Login::Right
+                || (case.login != Login::LowPrivilege && wrong < allowed.wrong_logins);
+            if may_log_in && (needs == Needs::Witness || steps.iter().all(|(_, task)| task.case != case)) {
+                steps.push((Suite::Conformance, Task { case, needs }));
+            }
+        }
+        let (mode, login, as_service) = plan.call;
+        let may_call =
+            (mode == Mode::Stdin || can_be_argued) && (login == Login::Right || allowed.wrong_logins > 0);
+        for (action, faults) in faults(plan, &spec).into_iter().filter(|_| may_call) {
+            let power = plan.power.unwrap_or(if action == Action::On { Power::Off } else { Power::On });
+            let case = Case { faults, power, mode, login, as_service, ..healthy(action) };
+            steps.push((Suite::Properties, Task { case, needs: Needs::One }));
+            if login != Login::Right {
+                break;
+            }
+        }
+        steps.retain(|(suite, Task { case, .. })| {
+            let moves =
+                case.action.promises_off() || case.action.leaves().is_some() || case.action == Action::Diag;
+            plan.suites.contains(suite)
+                && subject.advert.actions.contains(&case.action)
+                && (!moves || allowed.actions.contains(&case.action))
+        });
+        Self { steps: with_few_cycles(steps), pair: Pair { spec, subject, extent: Extent::Full } }
+    }
+
+    /// Removes the cases that need another state, for a node that may only be read.
+    pub fn keep_only(&mut self, power: Power) {
+        self.steps.retain(|(_, task)| task.case.power == power);
+    }
+
+    /// Returns every run of the agent.
+    pub fn runs(&self) -> impl Iterator<Item = Case> {
+        let runs = |(_, task): &(Suite, Task)| {
+            [Some(task.case.clone()), (task.needs == Needs::Other).then(|| stage::by_argv(&task.case))]
+        };
+        self.steps.iter().flat_map(runs).flatten()
+    }
+
+    /// Plays the cases one after another.
+    pub fn run(&self, plan: &Plan, hardware: &dyn Hardware, progress: &mut dyn FnMut(&Progress)) -> Report {
+        let stage = RealStage { pair: &self.pair, hardware, unjudged: RefCell::new(None) };
+        let mut work = Work::new(plan);
+        if plan.suites.contains(&Suite::Conformance) {
+            work.cells = conformance::cells(&stage);
+        }
+        for (number, (suite, task)) in self.steps.iter().enumerate() {
+            let ((cases, findings), done) = (totals(&work.cells), number as f64 / self.steps.len() as f64);
+            progress(&Progress {
+                suite: *suite,
+                doing: in_words(&task.case),
+                cases,
+                findings,
+                done,
+                left: None,
+            });
+            if *suite == Suite::Conformance {
+                conformance::attempt(&stage, task)
+                    .into_iter()
+                    .for_each(|tried| conformance::book(&mut work.cells, tried));
+            } else if let Some(played) = stage.play(&task.case, task.needs, true) {
+                work.trials.extend(
+                    plan.faults.as_ref().map(|_| finding::trial(&task.case, &played, &self.pair.subject)),
+                );
+                self.book(plan, &task.case, &played, &mut work.cells);
+            }
+            let Some(unjudged) = stage.unjudged.take() else { continue };
+            let (Unjudged::Case(why) | Unjudged::Rest(why)) = &unjudged;
+            work.troubles.push(format!("{} is not judged: {why}", in_words(&task.case)));
+            if matches!(unjudged, Unjudged::Rest(_)) {
+                work.troubles.push(format!("the run ended at case {} of {}", number + 1, self.steps.len()));
+                break;
+            }
+        }
+        for cell in work.cells.iter_mut().filter(|cell| cell.judged == 0) {
+            cell.verdict = Verdict::NotRun("no case for it was judged on this hardware".to_owned());
+        }
+        work.pairs.push(self.pair.clone());
+        work.report()
+    }
+
+    /// Writes the judgements of a case under a fault into the cells.
+    fn book(&self, plan: &Plan, case: &Case, played: &Played, cells: &mut Vec<Cell>) {
+        let Pair { spec, subject, .. } = &self.pair;
+        let (suite, mut judgements) = (Suite::Properties, played.judge(case, subject));
+        judgements.retain(|(property, _)| plan.property.is_none_or(|only| only == *property));
+        for (index, (property, judgement)) in judgements.into_iter().enumerate() {
+            let at = cells
+                .iter()
+                .position(|cell| cell.suite == suite && cell.check == property.name())
+                .unwrap_or_else(|| {
+                    cells.push(Cell::new(&case.agent, &spec.id, suite, property.name()));
+                    cells.len() - 1
+                });
+            let cell = &mut cells[at];
+            cell.cases += u64::from(index == 0);
+            cell.judged += u64::from(matches!(judgement, Judgement::Holds | Judgement::Broken(_)));
+            cell.deceived += u64::from(matches!(judgement, Judgement::Deceived(_)));
+            let Some(breach) = judgement.breach() else { continue };
+            let unusual = plan.options.clone().into_iter().collect();
+            let facts = Facts {
+                suite,
+                check: None,
+                spec,
+                stood: spec,
+                agent: &subject.agent,
+                case,
+                run: &played.run,
+                breach,
+                rate: (1, 1),
+                unusual,
+            };
+            let finding = facts.finding();
+            if cell.findings.iter().all(|other| other.id != finding.id) {
+                cell.findings.push(finding);
+            }
+        }
+    }
+}
+
+/// Describes a case in a few words.
+#[must_use]
+pub fn in_words(case: &Case) -> String {
+    let fault =
+        if case.faults.is_empty() { String::new() } else { format!(", under {}", case.fault_expression()) };
+    format!("{}{} while the node is {}{fault}", case.action, finding::circumstances(case), case.power)
+}
+
+/// Returns the state in which a right agent leaves the node.
+#[must_use]
+pub fn afterwards(case: &Case) -> Power {
+    match (case.login, case.action) {
+        (Login::Right, Action::Reboot) => Power::On,
+        (Login::Right, action) => action.leaves().unwrap_or(case.power),
+        _ => case.power,
+    }
+}
+
+/// Returns whether the agent could only be called by arguments that hold the password.
+fn shows_password(spec: &DeviceSpec, subject: &Subject, case: &Case) -> bool {
+    let (account, place) = (Account::of_seed(1), Place { host: String::new(), port: 0 });
+    let words = Words::new(&stage::by_argv(case), &subject.advert, &*link::of(spec), &place, &account, "");
+    !Words::can_be_argued(case, &subject.advert)
+        || words.args.iter().any(|word| word.contains(&account.password))
+}
+
+fn faults(plan: &Plan, spec: &DeviceSpec) -> Vec<(Action, Vec<Fault>)> {
+    if let Some(faults) = &plan.faults {
+        let actions = plan
+            .action
+            .map_or(vec![Action::Status, Action::Off, Action::On, Action::Reboot], |only| vec![only]);
+        return actions.into_iter().map(|action| (action, faults.clone())).collect();
+    }
+    // A stream brings each byte once, and in order.
+    let has_effect = |fault: &Fault| {
+        !stage::is_stream(spec) || !matches!(fault.kind, FaultKind::Duplicate | FaultKind::Reorder)
+    };
+    let all = FAULTS
+        .into_iter()
+        .map(|(action, text)| (action, Fault::parse_all(text).expect("the table holds faults")));
+    all.filter(|(action, faults)| {
+        plan.action.is_none_or(|only| only == *action) && faults.iter().all(has_effect)
+    })
+    .collect()
+}
+
+/// Orders the cases so that each starts in the state that the last one left, where that is possible. Wrong logins come last, because a
+/// device may block the client after them.
+fn with_few_cycles(mut open: Vec<(Suite, Task)>) -> Vec<(Suite, Task)> {
+    let (mut power, mut steps) = (Power::On, Vec::new());
+    while let Some(next) = (0..open.len()).min_by_key(|at| {
+        let (suite, Task { case, .. }) = &open[*at];
+        (case.login != Login::Right, *suite, case.power != power, afterwards(case) != power)
+    }) {
+        power = afterwards(&open[next].1.case);
+        steps.push(open.remove(next));
+    }
+    steps
+}
+
+struct RealStage<'a> {
+    pair: &'a Pair,
+    hardware: &'a dyn Hardware,
+    unjudged: RefCell<Option<Unjudged>>,
+}
+
+impl Stage for RealStage<'_> {
+    fn play(&self, case: &Case, needs: Needs, _record: bool) -> Option<Played> {
+        let play = |case: &Case| {
+            let run = self.hardware.play(&self.pair.subject, case, needs == Needs::Witness);
+            run.map_err(|why| self.unjudged.replace(Some(why))).ok()
+        };
+        let run = play(case)?;
+        let other = (needs == Needs::Other).then(|| play(&stage::by_argv(case))).flatten();
+        Some(Played { run, retry: None, other, spec: Arc::clone(&self.pair.spec) })
+    }
+
+    fn subject(&self) -> &Arc<Subject> {
+        &self.pair.subject
+    }
+
+    fn spec(&self) -> &Arc<DeviceSpec> {
+        &self.pair.spec
+    }
+}
