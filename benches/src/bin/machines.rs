@@ -1,0 +1,110 @@
+//! BMCs for libvirt domains: ours against virtualbmc. `benches/machines.sh` prepares both, and ends them.
+
+use std::net::SocketAddr;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use clap::Parser;
+use fencelab_benches::load::{self, Caller};
+use fencelab_benches::table::Table;
+use fencelab_benches::{PASSWORD, USER, median};
+use fencelab_wire::ipmi::client::Interface;
+use fencelab_wire::ipmi::command::chassis::Control;
+
+/// Start time, memory and rates of ten BMCs.
+#[derive(Parser)]
+struct Options {
+    /// Put the table into benches/README.md.
+    #[arg(long)]
+    write: bool,
+}
+
+const INTERFACE: Interface = Interface::LanPlus { cipher: Some(3) };
+const COUNT: u16 = 10;
+const PATIENCE: Duration = Duration::from_secs(60);
+/// The command of each, and its first port. The other BMCs are at every second port.
+const SERVERS: [(&str, u16); 2] = [
+    ("vbmcd --foreground", 7230),
+    ("fencelab emulate generic/bmc --count 10 --port 6230 --nodes nodes.toml", 6230),
+];
+
+fn main() -> Result<()> {
+    let options = Options::parse();
+    let (mut starts, mut sizes) = ([0.0; 2], [0.0; 2]);
+    for (at, (line, port)) in SERVERS.into_iter().enumerate() {
+        let begun = Instant::now();
+        let process = Command::new("env").args(line.split(' ')).stdout(Stdio::null()).spawn()?.id();
+        for port in (0..COUNT).map(|number| port + 2 * number) {
+            until(|| Ok(caller(port)?.session(None).is_ok()))?;
+        }
+        (starts[at], sizes[at]) =
+            (begun.elapsed().as_secs_f64(), megabytes(&process.to_string())? / f64::from(COUNT));
+    }
+    let rate = |port| {
+        Ok(load::run(address(port), (USER, PASSWORD), (INTERFACE, false), 1, Duration::from_secs(1))?
+            .per_second())
+    };
+    let mut table = Table::new("machines", ["what", "virtualbmc", "fencelab", "better by", "target"]);
+    for (what, [theirs, ours], is_rate) in [
+        ("seconds until all BMCs answer", starts, false),
+        ("MB for each BMC", sizes, false),
+        ("sessions a second that read the power", in_turn(rate)?, true),
+        ("seconds to switch a guest on and off", in_turn(cycle)?, false),
+    ] {
+        let ratio = if is_rate { ours / theirs } else { theirs / ours };
+        let target = if is_rate { table.target("≥ 10 ×", ratio >= 10.0) } else { String::new() };
+        table.row([
+            what.to_owned(),
+            format!("{theirs:.2}"),
+            format!("{ours:.2}"),
+            format!("{ratio:.1} ×"),
+            target,
+        ]);
+    }
+    table.finish(options.write)
+}
+
+fn in_turn(measure: impl Fn(u16) -> Result<f64>) -> Result<[f64; 2]> {
+    let mut values = [Vec::new(), Vec::new()];
+    for at in [0, 1].repeat(5) {
+        values[at].push(measure(SERVERS[at].1)?);
+    }
+    Ok(values.map(median))
+}
+
+fn cycle(port: u16) -> Result<f64> {
+    // Each has a guest of its own, so that neither sees what the other does.
+    let (mut caller, begun) = (caller(if port == SERVERS[0].1 { port + 2 } else { port })?, Instant::now());
+    for (control, is_on) in [(Control::PowerUp, true), (Control::PowerDown, false)] {
+        caller.session(Some(control))?;
+        until(|| Ok(caller.session(None)? == is_on))?;
+    }
+    Ok(begun.elapsed().as_secs_f64())
+}
+
+fn address(port: u16) -> SocketAddr {
+    ([127, 0, 0, 1], port).into()
+}
+
+fn caller(port: u16) -> Result<Caller> {
+    Caller::new(address(port), USER, PASSWORD, INTERFACE, 1)
+}
+
+fn until(mut holds: impl FnMut() -> Result<bool>) -> Result<()> {
+    let begun = Instant::now();
+    while !holds()? {
+        ensure!(begun.elapsed() < PATIENCE, "a BMC does not answer as it should");
+        std::thread::sleep(Duration::from_millis(5));
+    }
+    Ok(())
+}
+
+/// Returns the proportional set size of a process and its children.
+fn megabytes(process: &str) -> Result<f64> {
+    let sizes = std::fs::read_to_string(format!("/proc/{process}/smaps_rollup"))?;
+    let own: f64 =
+        sizes.split_whitespace().skip_while(|word| *word != "Pss:").nth(1).context("no Pss")?.parse()?;
+    let children = String::from_utf8(Command::new("pgrep").args(["-P", process]).output()?.stdout)?;
+    Ok(own / 1024.0 + children.lines().flat_map(megabytes).sum::<f64>())
+}

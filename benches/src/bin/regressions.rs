@@ -1,0 +1,61 @@
+//! How often `fencelab bench agent` is right about an equal agent, and about one that sleeps a tenth longer.
+
+use std::os::unix::fs::{PermissionsExt, symlink};
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, Result};
+use clap::Parser;
+use fencelab_benches::peer;
+use fencelab_benches::table::Table;
+
+/// Twenty comparisons of each kind, ten at a time.
+#[derive(Parser)]
+struct Options {
+    /// Put the table into benches/README.md.
+    #[arg(long)]
+    write: bool,
+}
+
+fn main() -> Result<()> {
+    let (options, folder, program) = (Options::parse(), tempfile::tempdir()?, peer::program("fencelab")?);
+    let agent = folder.path().join("fence_ipmilan");
+    symlink(peer::program("fence-agents")?, &agent)?;
+    for (name, seconds) in [("same", 0.5), ("slower", 0.55)] {
+        std::fs::write(
+            folder.path().join(name),
+            format!("#!/bin/sh\nsleep {seconds}\nexec {} \"$@\"\n", agent.display()),
+        )?;
+        std::fs::set_permissions(folder.path().join(name), PermissionsExt::from_mode(0o755))?;
+    }
+    let start = |name: &str| {
+        let line = format!("bench agent ./{name} --against ./same --device generic/bmc --action status");
+        Command::new(&program)
+            .args(line.split(' '))
+            .current_dir(&folder)
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null())
+            .spawn()
+    };
+    let mut table = Table::new("regressions", ["agent", "the interval contains 1", "exit 1", "target"]);
+    for name in ["same", "slower"] {
+        let (mut equal, mut failed) = (0, 0);
+        for _ in 0..2 {
+            for child in [name; 10].map(start) {
+                let output = child?.wait_with_output()?;
+                let interval = |word: &str| {
+                    word.split_once('-')
+                        .and_then(|(low, high)| Some(low.parse::<f64>().ok()?..=high.parse().ok()?))
+                };
+                let said = String::from_utf8(output.stdout)?
+                    .split_whitespace()
+                    .find_map(interval)
+                    .context("no interval was printed")?;
+                equal += u32::from(said.contains(&1.0));
+                failed += u32::from(output.status.code() == Some(1));
+            }
+        }
+        let target = table.target("right in 19 of 20", (if name == "same" { equal } else { failed }) >= 19);
+        table.row([name.to_owned(), format!("{equal} of 20"), format!("{failed} of 20"), target]);
+    }
+    table.finish(options.write)
+}
