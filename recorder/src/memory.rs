@@ -47,9 +47,9 @@ impl Room {
     }
 }
 
-/// The size of the data of this process.
+/// The data that this process has written to. The allocator reserves far more than that at once.
 fn size() -> Option<u64> {
-    in_kilobytes(&fs::read_to_string("/proc/self/status").ok()?, "VmData:")
+    in_kilobytes(&fs::read_to_string("/proc/self/status").ok()?, "RssAnon:")
 }
 
 /// What the system has left (proc_meminfo(5)).

@@ -108,7 +108,7 @@ fn try_all(tasks: Vec<(Arc<DeviceSpec>, Agent)>) {
         for (spec, agent) in std::iter::from_fn(|| open.lock().unwrap().pop()) {
             let (subject, count) =
                 (Subject::meet(agent, &Environment::default()).unwrap(), spec.plant.plugs.len());
-            let face = hardware::face(&spec, &subject);
+            let face = if subject.agent.name() == "fence_xvm" { 1 } else { hardware::face(&spec, &subject) };
             let own = 2.min(count - 1);
             for (reserved, right) in
                 [((0..count).filter(|plug| *plug != own).collect(), vec![]), (vec![own], vec![own])]

@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use fencelab_peers::{Server, run};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 
 use crate::rack::{FENCELAB, ONE_OFF, Rack, ends, moves};
 
@@ -28,9 +30,13 @@ fn a_place_is_held_for_the_run_and_checked_before_each_order() {
     let (run, held) = rack.wire.hold(0, || {
         rack.spawn(&rack.plan(&format!("{ONE_OFF} --option shell_timeout=1 --option power_timeout=1")))
     });
+    // The run would acquire a free place again, as it must after a restart of the coordinator.
+    let signal = |signal| kill(Pid::from_raw(run.id().cast_signed()), signal).unwrap();
+    signal(Signal::SIGSTOP);
     assert!(client("release --kick").contains("desk/tester"));
     client("acquire");
     held.deliver();
+    signal(Signal::SIGCONT);
     ends(run, 4, "is held by far/colleague");
     rack.expect("lab restore", 4, "is held by far/colleague");
     assert_eq!(moves(&rack.devices), ["11 off"]);

@@ -99,7 +99,9 @@ fn every_action_over_both_interfaces_and_both_inputs() {
             let (exit, stdout, stderr) = run(&[("action", "diag")]);
             assert_eq!((exit, stdout.as_str()), (1, ""));
             assert!(
-                stderr.contains("command: the bmc refuses a diagnostic interrupt: 0xcc (invalid data field"),
+                stderr.contains(
+                    "command: the bmc refuses pulse diagnostic interrupt: 0xcc (invalid data field"
+                ),
                 "{stderr}"
             );
         }

@@ -144,7 +144,8 @@ fn perftest_measures_and_the_capture_shows_roce(lab: &Lab, folder: &Path) {
     let pcap = folder.join("roce.pcap");
     lab.switch().capture(&pcap).unwrap();
     // -C: what it makes of a busy machine's clock may be infinite microseconds.
-    let perftest = ["ib_send_lat", "-d", "rxe0", "-F", "-e", "-C", "-n", "100", "-s", "64"];
+    // It polls, because with events (-e) it has been seen to hang in these guests.
+    let perftest = ["ib_send_lat", "-d", "rxe0", "-F", "-C", "-n", "100", "-s", "64"];
     let server = server(lab, 18515, &perftest);
     let client = succeeds(lab, 2, &[&perftest[..], &["node1"]].concat());
     assert!(server.wait(SOON).unwrap().is_success(), "{}", server.output());

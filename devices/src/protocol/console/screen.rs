@@ -66,7 +66,7 @@ impl Lines {
         self.line.push(byte);
         // A telnet client offers its options even to a device that does not negotiate.
         match self.line[..] {
-            _ if self.is_logged_in => {}
+            _ if console.negotiates => {}
             [255] | [255, 251..=254] => return None,
             [255, 251..=254, _] => return Some((String::new(), Intent::Harmless(Op::Other))),
             _ => {}
