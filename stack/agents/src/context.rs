@@ -6,6 +6,9 @@ use fencelab_link::{Datagrams, Level, LinkError, Stream, Target, Way, World};
 
 use crate::{log::Log, timing::Timing};
 
+/// How long a plain connection may take, which only shows whether a device is there.
+const PROBE: Duration = Duration::from_millis(500);
+
 /// The outside, as one run sees it.
 pub(crate) struct Context<'a> {
     pub(crate) world: &'a mut dyn World,
@@ -14,11 +17,13 @@ pub(crate) struct Context<'a> {
     pub(crate) timing: Timing,
     /// Until when a single exchange may last at most, if the action around it has an end.
     pub(crate) deadline: Option<Duration>,
+    /// When the run gives up, for as long as the device has shown no sign of life.
+    pub(crate) unheard_until: Option<Duration>,
 }
 
 impl<'a> Context<'a> {
     pub(crate) fn new(world: &'a mut dyn World, log: Log<'a>, timing: Timing) -> Self {
-        Self { world, log, timing, deadline: None }
+        Self { world, log, timing, deadline: None, unheard_until: None }
     }
 
     /// The log, at the end of the run.
@@ -55,11 +60,27 @@ impl<'a> Context<'a> {
         way: &Way,
         until: Duration,
     ) -> Result<Box<dyn Stream>, LinkError> {
-        self.world.stream(target, way, until)
+        let limit = self.unless_unheard(until);
+        let mut opened = self.world.stream(target, way, limit);
+        // A device that takes a connection is there, and only slow with its keys.
+        if opened.is_err()
+            && limit < until
+            && self.now() >= limit
+            && matches!(way, Way::Ssh(_) | Way::Tls { .. })
+            && self.world.stream(target, &Way::Tcp, self.now() + PROBE).is_ok()
+        {
+            opened = self.world.stream(target, way, until);
+        }
+        opened.inspect(|_| self.unheard_until = None)
+    }
+
+    /// `until`, or an earlier time if the device has shown no sign of life yet.
+    pub(crate) fn unless_unheard(&self, until: Duration) -> Duration {
+        self.unheard_until.map_or(until, |limit| until.min(limit))
     }
 
     pub(crate) fn cancelled(&self) -> bool {
-        self.world.cancelled()
+        self.world.cancelled() || self.unheard_until.is_some_and(|limit| self.now() >= limit)
     }
 
     /// `limit` from now, or the deadline of the action if that comes first.

@@ -352,6 +352,10 @@ impl Driver<'_, '_> {
             other => other?,
         };
         match &state {
+            // After our own order, a plug that is on its way is no reason for a warning.
+            PowerState::Unknown(why) if self.context.deadline.is_some() => {
+                self.context.info(&format!("{} is UNKNOWN: {why}", name(plug)))
+            }
             PowerState::Unknown(why) => self.context.warn(&format!("{} is UNKNOWN: {why}", name(plug))),
             known => self.context.info(&format!("{} is {}", name(plug), known.word())),
         }

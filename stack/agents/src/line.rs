@@ -45,13 +45,15 @@ pub(crate) struct Silence {
 pub(crate) struct Line {
     link: Box<dyn Datagrams>,
     pub(crate) target: Target,
+    /// How long the first try of the next question waits.
+    pub(crate) first_try: Duration,
 }
 
 impl Line {
     /// Opens the link. Nothing is said yet.
     pub(crate) fn open(context: &mut Context<'_>, target: &Target) -> Result<Self, Failure> {
         let link = context.datagrams(target).map_err(|error| unreachable(&error))?;
-        Ok(Self { link, target: target.clone() })
+        Ok(Self { link, target: target.clone(), first_try: FIRST_TRY })
     }
 
     /// Sends a datagram, again and again with growing patience, until the protocol has got somewhere.
@@ -65,16 +67,17 @@ impl Line {
     ) -> Result<Waited<D::Progress>, Failure> {
         let mut refused = self.send(datagram)?;
         let mut tried = 1;
-        let mut patience = FIRST_TRY;
+        let first_try = std::mem::replace(&mut self.first_try, FIRST_TRY);
+        let mut patience = first_try;
         let mut next_try = context.now().saturating_add(patience);
         loop {
             let now = context.now();
             let received = if refused {
                 // Nothing listens at the moment: no answer will come, but a device that restarts may listen soon.
-                context.sleep_until(until.min(next_try));
+                context.sleep_until(context.unless_unheard(until.min(next_try)));
                 Ok(None)
             } else {
-                self.link.receive(until.min(next_try))
+                self.link.receive(context.unless_unheard(until.min(next_try)))
             };
             let bytes = match received {
                 Ok(Some(bytes)) => bytes,
@@ -83,7 +86,7 @@ impl Line {
                 }
                 Ok(None) => {
                     tried += 1;
-                    patience = patience.saturating_add(FIRST_TRY);
+                    patience = if tried == 2 { first_try * 2 } else { FIRST_TRY.saturating_mul(tried) };
                     next_try = context.now().saturating_add(patience);
                     let again = dialogue.again(context);
                     refused = self.send(&again)?;
@@ -95,6 +98,7 @@ impl Line {
                 }
                 Err(error) => return Err(unreachable(&error)),
             };
+            context.unheard_until = None;
             if let Some(progress) = dialogue.hear(context, &bytes)? {
                 return Ok(Waited::Progress(progress));
             }

@@ -209,6 +209,7 @@ fn act(agent: &Agent, ready: &Ready, context: &mut Context<'_>) -> Result<Done, 
         context.info(&format!("waiting {} s, as delay asks", context.timing.delay.as_secs()));
         context.sleep(context.timing.delay);
     }
+    context.unheard_until = context.timing.first_sign.map(|time| context.now() + time);
     let mut fence = (agent.build)(values)?;
     let done = drive(&job, fence.as_mut(), context);
     fence.close(context);

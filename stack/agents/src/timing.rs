@@ -18,6 +18,8 @@ pub(crate) struct Timing {
     /// What `power_timeout` says even where it is lifted, for steps that must end for the sake of what was already
     /// reached. 0 means the usual 20 s.
     pub(crate) power_given: Duration,
+    /// How long a device may be silent from the start where timeouts are lifted. Every later level of a topology waits for this.
+    pub(crate) first_sign: Option<Duration>,
     pub(crate) power_wait: Duration,
     pub(crate) status_sleep: Duration,
     pub(crate) retry_on: u32,
@@ -32,6 +34,7 @@ impl Timing {
             .text("disable_timeout")
             .map_or(under_fencer, |text| crate::options::boolean(text) == Some(true));
         let seconds = |name| Duration::from_secs(u64::from(values.number(name)));
+        let [login, shell] = ["login_timeout", "shell_timeout"].map(seconds);
         let limit = |name| Some(seconds(name)).filter(|limit| !lifted && !limit.is_zero());
         Self {
             delay: seconds("delay"),
@@ -39,6 +42,7 @@ impl Timing {
             shell: limit("shell_timeout"),
             power: limit("power_timeout"),
             power_given: Some(seconds("power_timeout")).filter(|limit| !limit.is_zero()).unwrap_or(LIFTED),
+            first_sign: (lifted && !login.is_zero() && !shell.is_zero()).then_some(login + shell),
             power_wait: seconds("power_wait"),
             status_sleep: seconds("stonith_status_sleep"),
             retry_on: values.number("retry_on"),

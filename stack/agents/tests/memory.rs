@@ -94,6 +94,18 @@ fn cipher_suites_and_authentication_types() {
     expect(&ran, 0, "Status: ON\n");
     // It is asked twice, for the answer may have been lost, and then done without.
     assert!(ran.seconds < 4.0, "two unanswered questions: {}", ran.seconds);
+    let ran = play(&silent, "fence_ilo4", &["-o", "status"]);
+    expect(&ran, 0, "Status: ON\n");
+    assert!(ran.seconds < 0.5, "{}", ran.seconds);
+}
+
+#[test]
+fn lifted_timeouts_stay_lifted_for_a_bmc_that_has_answered() {
+    let slow = healthy();
+    slow.borrow_mut().latency = ms(2500);
+    let ran = play(&slow, "fence_ipmilan", &["-P", "-o", "status", "--disable-timeout=1"]);
+    expect(&ran, 0, "Status: ON\n");
+    assert!(ran.seconds > 8.0, "{}", ran.seconds);
 }
 
 #[test]
@@ -144,7 +156,7 @@ fn silence_ends_at_the_login_timeout() {
         (&[][..], 5.0),
         (&["--login-timeout=9"], 9.0),
         (&["--login-timeout=0"], 20.0),
-        (&["--disable-timeout=1"], 20.0),
+        (&["--disable-timeout=1"], 8.0),
     ] {
         let bmc = healthy();
         bmc.borrow_mut().lose = Some(Box::new(|_, _| true));

@@ -20,13 +20,19 @@ const BACK_OFF: Duration = Duration::from_millis(500);
 /// One BMC, or several under `port_as_ip`.
 pub(crate) struct Device {
     settings: Settings,
+    /// iLO 3 and 4 never answer the question for their cipher suites.
+    lists_suites: bool,
     /// The open sessions by host.
     sessions: BTreeMap<String, Session>,
 }
 
 impl Device {
-    pub(crate) fn new(settings: Settings) -> Self {
-        Self { settings, sessions: BTreeMap::new() }
+    pub(crate) fn new(settings: Settings, agent: &str) -> Self {
+        Self {
+            settings,
+            lists_suites: !matches!(agent, "fence_ilo3" | "fence_ilo4"),
+            sessions: BTreeMap::new(),
+        }
     }
 
     /// The BMC of a plug: the plug is its address, or the device has one.
@@ -81,7 +87,7 @@ impl Device {
     ) -> Result<Response, Failure> {
         let mut session = match self.sessions.remove(&target.host) {
             Some(session) => session,
-            None => Session::open(context, target, &self.settings.login, login_until)?,
+            None => Session::open(context, target, &self.settings.login, self.lists_suites, login_until)?,
         };
         context.debug(&format!("{target}: {}", request.name()));
         let until = until.min(context.until(context.timing.shell()));

@@ -21,6 +21,9 @@ const CLOSE_TRY: Duration = Duration::from_millis(500);
 /// After so many tries without an answer in the middle of a login, the BMC has probably forgotten it.
 const LOGIN_TRIES: u32 = 3;
 
+/// How long the first try waits for an answer that this kind of BMC is not known to give.
+const UNLIKELY: Duration = Duration::from_millis(100);
+
 /// An open session.
 pub(crate) struct Session {
     line: Line,
@@ -50,6 +53,7 @@ impl Session {
         context: &mut Context<'_>,
         target: &Target,
         login: &Config,
+        lists_suites: bool,
         until: Duration,
     ) -> Result<Self, Failure> {
         let mut session = Self { line: Line::open(context, target)?, client: Client::new(login.clone()) };
@@ -58,6 +62,9 @@ impl Session {
         loop {
             // Before anything is heard the same first question is asked until the end.
             let tries = if heard { LOGIN_TRIES } else { u32::MAX };
+            if !lists_suites && session.client.waits_for().ends_with("cipher suites") {
+                session.line.first_try = UNLIKELY;
+            }
             match session.say(context, &datagram, until, tries)? {
                 Waited::Progress(Progress::Established) => {
                     context.debug(&format!("{target}: logged in"));

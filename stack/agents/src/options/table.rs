@@ -163,7 +163,7 @@ const STANDARD: &[Opt] = &[
         .default(",")
         .value("char")
         .order(100),
-    Opt::new("delay", Kind::Seconds, "Wait before off and reboot").default("0").order(200),
+    Opt::new("delay", Kind::Seconds, "Seconds to wait before off and reboot").default("0").order(200),
     Opt::new(
         "disable_timeout",
         Kind::Text,
@@ -171,17 +171,23 @@ const STANDARD: &[Opt] = &[
     )
     .value("true/false")
     .order(200),
-    Opt::new("login_timeout", Kind::Seconds, "Longest time to log in").default("5").order(200),
+    Opt::new("login_timeout", Kind::Seconds, "Longest time in seconds to log in").default("5").order(200),
     Opt::new("missing_as_off", Kind::Flag, "Take a plug that the device does not know for off").order(200),
     Opt::new("port_as_ip", Kind::Flag, "The plug is the address of the device").order(200),
-    Opt::new("power_timeout", Kind::Seconds, "Longest time for a plug to reach the state asked for")
-        .default("20")
+    Opt::new(
+        "power_timeout",
+        Kind::Seconds,
+        "Longest time in seconds for a plug to reach the state asked for",
+    )
+    .default("20")
+    .order(200),
+    Opt::new("power_wait", Kind::Seconds, "Seconds to wait after each order to a plug")
+        .default("0")
         .order(200),
-    Opt::new("power_wait", Kind::Seconds, "Wait after each order to a plug").default("0").order(200),
-    Opt::new("shell_timeout", Kind::Seconds, "Longest time for a command to be answered")
+    Opt::new("shell_timeout", Kind::Seconds, "Longest time in seconds for a command to be answered")
         .default("3")
         .order(200),
-    Opt::new("stonith_status_sleep", Kind::Seconds, "Wait between two looks at a plug")
+    Opt::new("stonith_status_sleep", Kind::Seconds, "Seconds to wait between two looks at a plug")
         .default("1")
         .order(200),
     Opt::new("retry_on", Kind::Integer, "How often to try again to switch on")

@@ -97,7 +97,9 @@ fn version(values: &Values, password: bool, privacy: bool) -> Version {
     match values.filled("snmp_version") {
         Some("1") => Version::V1,
         Some("2c") => Version::V2c,
-        Some(_) => Version::V3,
+        Some("3") => Version::V3,
+        // The check of the choices reports this.
+        Some(_) => Version::V2c,
         None if values.filled("community").is_some()
             && values.filled("username").is_none()
             && !password

@@ -70,6 +70,7 @@ impl Device {
                 .stream(&self.target, &Way::Tcp, until)
                 .and_then(|mut stream| stream.send(&request(None)).map(|()| stream)),
         };
+        context.unheard_until.take_if(|_| stream.is_ok());
         let mut connection =
             Connection { stream: stream.map_err(|error| unreachable(&error))?, input: Vec::new(), until };
         if self.auth != Hash::None {

@@ -34,7 +34,7 @@ const OWN: &[Opt] = &[
     Opt::new("key_file", Kind::Text, "File with the key of the daemon")
         .short('k')
         .default("/etc/cluster/fence_xvm.key"),
-    Opt::new("timeout", Kind::Seconds, "Longest time for one request, if power_timeout allows it")
+    Opt::new("timeout", Kind::Seconds, "Longest time in seconds for one request, if power_timeout allows it")
         .short('t')
         .default("30"),
 ];

@@ -187,7 +187,7 @@ fn silence_ends_in_time() {
         (&[][..], 8.0),
         (&["--login-timeout=9"], 12.0),
         (&["--shell-timeout=0"], 20.0),
-        (&["--disable-timeout=1"], 20.0),
+        (&["--disable-timeout=1"], 8.0),
     ] {
         for version in ["2c", "3"] {
             for action in ["status", "off", "list"] {
