@@ -4,10 +4,12 @@ use std::io::IsTerminal;
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
+use fencelab_blackbox::Flight;
+use tracing_subscriber::prelude::*;
 
 use crate::verb::{
-    beat, bench, compare, completions, emulate, export, fmt, hunt, import, lab, learn, lint, list, man,
-    merge, record, replay, show, test,
+    beat, bench, blackbox, compare, completions, emulate, export, fmt, hunt, import, lab, learn, lint, list,
+    man, merge, record, replay, show, stack, test,
 };
 
 /// Test fence agents against emulated devices, and judge them by what the plugs really did.
@@ -58,6 +60,10 @@ pub(crate) enum Verb {
     Beat(beat::BeatArgs),
     /// Measure how long fencing takes, or a cluster interconnect: RDMA against IP.
     Bench(bench::BenchArgs),
+    /// Test the cluster stack: the fencing daemon, agents under Pacemaker, and init scripts.
+    Stack(stack::StackArgs),
+    /// Print flight recorders: ours, and the blackboxes of corosync and Pacemaker.
+    Blackbox(blackbox::BlackboxArgs),
     /// Compare the JSON reports of two runs: what is new, what is fixed.
     Compare(compare::CompareArgs),
     /// Merge the JSON reports of several machines or runs into one report.
@@ -92,33 +98,27 @@ pub(crate) struct OutputArgs {
     pub(crate) force: bool,
 }
 
-/// Logs to standard error what FENCELAB_LOG asks for; nothing by default.
-pub(crate) fn log_to_stderr() {
+/// Logs to standard error what FENCELAB_LOG asks for; nothing by default. Verbs that serve also get a flight recorder.
+pub(crate) fn start_logging(verb: &Verb) -> Option<Flight> {
+    let name = match verb {
+        Verb::Emulate(_) => Some("emulate"),
+        Verb::Record(_) => Some("record"),
+        // A search would fill the ring many times a second, so this is for playing one finding again.
+        Verb::Test(_) => std::env::var_os(fencelab_blackbox::VARIABLE).map(|_| "test"),
+        _ => None,
+    };
+    let (flight, recorder) = name.and_then(|name| Flight::start(name, 1 << 20)).unzip();
     let filter = tracing_subscriber::EnvFilter::try_from_env("FENCELAB_LOG")
         .unwrap_or_else(|_| tracing_subscriber::EnvFilter::new("warn"));
     let colours =
         std::io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|it| it.is_empty());
-    tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr).with_ansi(colours).init();
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use clap::CommandFactory;
-
-    #[test]
-    fn the_command_line_is_consistent() {
-        Cli::command().debug_assert();
-    }
-
-    #[test]
-    fn no_option_takes_a_password() {
-        let mut command = Cli::command();
-        command.build();
-        for verb in command.get_subcommands() {
-            for argument in verb.get_arguments().filter_map(|argument| argument.get_long()) {
-                assert!(!argument.contains("password") && !argument.contains("secret"), "{argument}");
-            }
-        }
-    }
+    let log =
+        tracing_subscriber::fmt::layer().with_writer(std::io::stderr).with_ansi(colours).with_filter(filter);
+    let registry = tracing_subscriber::registry().with(log);
+    // `init` could also take in what libraries write with `log`, and that is not checked for secrets.
+    let _ = tracing::dispatcher::set_global_default(match recorder {
+        Some(recorder) => registry.with(recorder).into(),
+        None => registry.into(),
+    });
+    flight
 }

@@ -29,9 +29,15 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     let cli = cli::Cli::parse();
-    cli::log_to_stderr();
+    let flight = cli::start_logging(&cli.verb);
     match verb::run(cli.verb) {
-        Ok(exit) => exit.into(),
+        Ok(exit) => {
+            flight
+                .filter(|_| exit == exit::Exit::Success)
+                .into_iter()
+                .for_each(fencelab_blackbox::Flight::discard);
+            exit.into()
+        }
         Err(failure) => {
             eprintln!("fencelab: {}", words(&failure.error));
             failure.exit.into()

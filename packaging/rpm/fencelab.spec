@@ -26,6 +26,10 @@ cp -a %{tree}/. %{buildroot}
 %license /usr/share/licenses/fencelab
 /usr/bin/fence-agents
 /usr/bin/fencelab
+/usr/bin/fencelab-fenced
+/usr/bin/fencelab-kdump
+/usr/lib/systemd/system/fencelab-*.service
+/usr/share/fencelab
 /usr/share/bash-completion/completions/fencelab
 /usr/share/fish/vendor_completions.d/fencelab.fish
 /usr/share/zsh/site-functions/_fencelab

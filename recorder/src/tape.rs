@@ -100,6 +100,7 @@ impl Tape {
         }
         self.last = event.at;
         self.events += 1;
+        tracing::trace!(events = self.events, session = event.session, masked = self.masked, "recorded");
         Ok(())
     }
 

@@ -5,7 +5,7 @@ use std::thread;
 use anyhow::{anyhow, bail};
 
 use crate::step::{cargo, run, workspace_root};
-use crate::{judges, package, peers, tools};
+use crate::{judges, package, peers, stack, tools};
 
 type Step = (&'static str, fn(&str) -> anyhow::Result<()>);
 
@@ -58,14 +58,8 @@ const STEPS: &[&[Step]] = &[
             peers::cpgbench()?;
             peers::fence_virtd()?;
             peers::labgrid()?;
+            stack::crash_packages()?;
             tools::command(&tools::NEXTEST).map(drop)
-        }),
-    ],
-    &[
-        ("judges", judges::judge),
-        ("doctests", |name| {
-            // With other features cargo would build our crates a second time.
-            run(name, cargo().args(["test", "--workspace", "--doc", "--locked"]).args(FEATURES))
         }),
     ],
     &[("tests", |name| {
@@ -81,7 +75,16 @@ const STEPS: &[&[Step]] = &[
         command.env("SNMPCONFPATH", workspace_root().join("xtask/net-snmp"));
         run(name, &mut command)
     })],
-    &[("packages", |_| package::try_out())],
+    &[
+        ("packages", |_| package::try_out()),
+        ("kdump", stack::kdump),
+        ("pacemaker", stack::pacemaker),
+        ("judges", judges::judge),
+        ("doctests", |name| {
+            // With other features cargo would build our crates a second time.
+            run(name, cargo().args(["test", "--workspace", "--doc", "--locked"]).args(FEATURES))
+        }),
+    ],
 ];
 
 /// Runs every step, or the one that is called `only`, or those whose name contains it.

@@ -5,6 +5,7 @@ mod guest;
 mod judges;
 mod package;
 mod peers;
+mod stack;
 mod step;
 mod tools;
 
@@ -28,6 +29,12 @@ enum Chore {
     },
     /// Install the real peers that the tests talk to (Debian, apt-get), and make the guests' image.
     Peers,
+    /// Run Pacemaker's own tests of its fencing daemon against ours. It needs root.
+    Cts {
+        /// Options for cts-fencing, such as `--run-only-pattern remap`.
+        #[arg(allow_hyphen_values = true)]
+        options: Vec<String>,
+    },
     Guest(guest::Guest),
     Package(package::Package),
 }
@@ -36,6 +43,7 @@ fn main() -> anyhow::Result<()> {
     match Cli::parse().chore {
         Chore::Ci { only } => ci::run_steps(only.as_deref()),
         Chore::Peers => peers::install(),
+        Chore::Cts { options } => stack::cts(&options),
         Chore::Guest(guest) => guest.run(),
         Chore::Package(package) => package.run(),
     }

@@ -26,6 +26,9 @@ const PEERS: &[Peer] = &[
     Peer { program: "ipmi_sim", package: "openipmi" },
     Peer { program: "ipmipower", package: "freeipmi-tools" },
     Peer { program: "ipmitool", package: "ipmitool" },
+    Peer { program: "pacemakerd", package: "pacemaker" },
+    Peer { program: "stonith_admin", package: "pacemaker-cli-utils" },
+    Peer { program: "qb-blackbox", package: "libqb-tools" },
     Peer { program: "picocom", package: "picocom" },
     Peer { program: "pyserial-miniterm", package: "python3-serial" },
     Peer { program: "python3", package: "python3" },
@@ -157,33 +160,7 @@ pub(crate) fn cpgbench() -> anyhow::Result<PathBuf> {
     if program.is_file() {
         return Ok(program);
     }
-    std::fs::create_dir_all(folder.join("lists/partial")).context("corosync: a folder for its source")?;
-    // The machine's own lists need not have sources, and stay as they are.
-    let list = folder.join("sources.list");
-    std::fs::write(&list, source_list()?).context("corosync: a list of sources")?;
-    let apt = |args: &[&str]| {
-        let mut command = Command::new("apt-get");
-        command.current_dir(&folder).arg("-q");
-        for (name, value) in [
-            ("Etc::sourcelist", list.as_path()),
-            ("State::lists", &folder.join("lists")),
-            ("Cache", &folder.join("cache")),
-        ] {
-            command.arg("-o").arg(format!("Dir::{name}={}", value.display()));
-        }
-        command.args(["-o", "Dir::Etc::sourceparts=/dev/null"]).args(args);
-        command
-    };
-    step::run("corosync: list of sources", &mut apt(&["update"]))?;
-    step::run("corosync: source", &mut apt(&["source", "--download-only", "--tar-only", "corosync"]))?;
-    let is_source = |path: &PathBuf| {
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        name.starts_with("corosync_") && name.contains(".orig.tar")
-    };
-    let archive = std::fs::read_dir(&folder)?
-        .filter_map(|entry| Some(entry.ok()?.path()))
-        .find(is_source)
-        .context("corosync: apt-get source has brought no archive")?;
+    let archive = source("corosync", &folder)?;
     let mut unpack = Command::new("tar");
     unpack.arg("-C").arg(&folder).arg("-xf").arg(archive);
     step::run(
@@ -213,19 +190,51 @@ pub(crate) fn source_list() -> anyhow::Result<String> {
 
 /// apt-get as it must be called: without questions, and through sudo where we are not root.
 pub(crate) fn apt_get() -> Command {
-    let root = std::env::var_os("USER").is_some_and(|user| user == "root") || find("sudo").is_none();
-    let mut command = if root {
-        Command::new("apt-get")
-    } else {
-        let mut sudo = Command::new("sudo");
-        sudo.args(["--preserve-env=DEBIAN_FRONTEND", "apt-get"]);
-        sudo
-    };
-    command.env("DEBIAN_FRONTEND", "noninteractive");
+    let mut command = as_root("env");
+    command.args(["DEBIAN_FRONTEND=noninteractive", "apt-get"]);
+    command
+}
+
+/// A program as root, by sudo if that is needed.
+pub(crate) fn as_root(program: impl AsRef<std::ffi::OsStr>) -> Command {
+    let is_root = std::env::var_os("USER").is_some_and(|user| user == "root") || find("sudo").is_none();
+    let mut command = Command::new(if is_root { "env" } else { "sudo" });
+    command.arg(program);
     command
 }
 
 /// Installs labgrid, and returns the folder of its programs. Debian 12 has a version from before its gRPC.
 pub(crate) fn labgrid() -> anyhow::Result<PathBuf> {
     crate::package::tools::environment("labgrid", &[("labgrid", "26.0.1")])
+}
+
+/// Downloads the source of a Debian package into a folder, and returns the archive.
+pub(crate) fn source(package: &str, folder: &Path) -> anyhow::Result<PathBuf> {
+    std::fs::create_dir_all(folder.join("lists/partial")).context("a folder for its source")?;
+    // The machine's own lists need not have sources, and stay as they are.
+    let list = folder.join("sources.list");
+    std::fs::write(&list, source_list()?).context("a list of sources")?;
+    let apt = |args: &[&str]| {
+        let mut command = Command::new("apt-get");
+        command.current_dir(folder).arg("-q");
+        for (name, value) in [
+            ("Etc::sourcelist", list.as_path()),
+            ("State::lists", &folder.join("lists")),
+            ("Cache", &folder.join("cache")),
+        ] {
+            command.arg("-o").arg(format!("Dir::{name}={}", value.display()));
+        }
+        command.args(["-o", "Dir::Etc::sourceparts=/dev/null"]).args(args);
+        command
+    };
+    step::run("list of sources", &mut apt(&["update"]))?;
+    step::run("source", &mut apt(&["source", "--download-only", "--tar-only", package]))?;
+    let is_source = |path: &PathBuf| {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        name.starts_with(package) && name.contains(".orig.tar")
+    };
+    std::fs::read_dir(folder)?
+        .filter_map(|entry| Some(entry.ok()?.path()))
+        .find(is_source)
+        .context("apt-get source has brought no archive")
 }

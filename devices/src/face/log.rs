@@ -63,6 +63,11 @@ impl Log {
     }
 
     pub(crate) fn push(&mut self, mut entry: RequestLog) {
+        // What follows the name of a request may be a new password.
+        let name = || {
+            entry.request.match_indices(' ').nth(1).map_or(&*entry.request, |(end, _)| &entry.request[..end])
+        };
+        tracing::trace!(request = name(), session = entry.session, effect = entry.effect);
         entry.number = self.next;
         self.next += 1;
         // Half as much again is kept before the surplus goes, so that dropping it is rare.

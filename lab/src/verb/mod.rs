@@ -2,6 +2,7 @@
 
 pub(crate) mod beat;
 pub(crate) mod bench;
+pub(crate) mod blackbox;
 pub(crate) mod compare;
 pub(crate) mod completions;
 pub(crate) mod emulate;
@@ -19,6 +20,7 @@ pub(crate) mod record;
 pub(crate) mod replay;
 mod shard;
 pub(crate) mod show;
+pub(crate) mod stack;
 mod suite_args;
 mod suite_run;
 pub(crate) mod test;
@@ -44,6 +46,8 @@ pub(crate) fn run(verb: Verb) -> Result<Exit, Failure> {
         Verb::Lab(args) => lab::run(args),
         Verb::Beat(args) => beat::run(args),
         Verb::Bench(args) => bench::run(args),
+        Verb::Stack(args) => stack::run(args),
+        Verb::Blackbox(args) => blackbox::run(&args),
         Verb::Compare(args) => compare::run(args),
         Verb::Merge(args) => merge::run(args),
         Verb::List(args) => list::run(args),

@@ -15,6 +15,7 @@ mod process;
 mod record;
 mod sessions;
 mod snmp;
+mod stack;
 mod terminal;
 mod texts;
 mod verdicts;

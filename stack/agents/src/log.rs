@@ -55,10 +55,11 @@ impl<'a> Log<'a> {
     /// Writes a line.
     pub(crate) fn write(&mut self, world: &mut dyn World, level: Level, text: &str) {
         let wanted = level <= self.threshold;
-        if !wanted && self.debug_file.is_none() {
+        if !wanted && self.debug_file.is_none() && !tracing::enabled!(tracing::Level::DEBUG) {
             return;
         }
         let text = self.clean(text);
+        tracing::debug!("{}: {text}", level.name());
         if let Some(path) = &self.debug_file {
             let now = world.now();
             let line = format!("{:>10.6} {}: {text}", now.as_secs_f64(), level.name());

@@ -20,7 +20,15 @@ use crate::step::{self, cargo, run};
 use crate::tools::own_root;
 
 /// What the packages install into `/usr/bin`.
-const PROGRAMS: [&str; 2] = ["fencelab", "fence-agents"];
+const PROGRAMS: [&str; 4] = ["fencelab", "fence-agents", "fencelab-fenced", "fencelab-kdump"];
+/// Their crates, as options of cargo.
+const CRATES: [&str; 5] = [
+    "-pfencelab",
+    "-pfencelab-agents",
+    "-pfencelab-fenced",
+    "-pfencelab-kdump",
+    "--features=fencelab/labgrid",
+];
 
 /// Build a .deb, an .rpm and a Python wheel into target/package.
 #[derive(Args)]
@@ -93,12 +101,14 @@ fn build(profile: &str) -> anyhow::Result<Packages> {
     fs::create_dir_all(&programs)?;
     let is_trial = profile == "dev";
     let mut command = cargo();
-    command.args(["build", "--locked", "--profile", profile, "--bin", "fencelab", "--bin", "fence-agents"]);
+    command
+        .args(["build", "--locked", "--profile", profile])
+        .args(PROGRAMS.map(|program| format!("--bin={program}")));
     if is_trial {
         // With a test and these features, libraries have the features that the tests' build gave them, and are not built again.
         command.args(["--workspace", "--test", "tidy", "--features", "fencelab/old-tls,fencelab/labgrid"]);
     } else {
-        command.args(["-p", "fencelab", "-p", "fencelab-agents", "--features", "fencelab/labgrid"]);
+        command.args(CRATES);
     }
     run("package: programs", &mut command)?;
     let built = target.join(if is_trial { "debug" } else { profile });

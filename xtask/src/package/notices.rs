@@ -19,7 +19,7 @@ const NAMES: [&str; 5] = ["LICENSE", "LICENCE", "COPYING", "COPYRIGHT", "NOTICE"
 /// # Errors
 /// When cargo can't say what the programs are made of.
 pub(super) fn collect() -> anyhow::Result<String> {
-    let tree = ["tree", "--locked", "-p", "fencelab", "-p", "fencelab-agents", "-e", "normal,no-proc-macro"];
+    let tree = ["tree", "--locked", "-e", "normal,no-proc-macro"].into_iter().chain(super::CRATES);
     let tree = output(cargo().args(tree).args(["--prefix", "none", "--format", "{p}"]))?;
     let tree = String::from_utf8(tree)?;
     // Such as `serde v1.0.229`; what is ours, or shown a second time, has more words.

@@ -28,7 +28,7 @@ pub(super) fn install(programs: &[(&str, &str)]) -> anyhow::Result<()> {
     if missing.is_empty() { Ok(()) } else { apt_install(&missing) }
 }
 
-fn apt_install(packages: &[&str]) -> anyhow::Result<()> {
+pub(crate) fn apt_install(packages: &[&str]) -> anyhow::Result<()> {
     run("package: apt-get update", peers::apt_get().args(["update", "-q"]))?;
     let install = ["install", "-q", "-y", "--no-install-recommends"];
     run("package: apt-get install", peers::apt_get().args(install).args(packages))

@@ -28,7 +28,21 @@ impl Tree {
         let fencelab = build.programs.join("fencelab");
         let man = tree.root.join("usr/share/man/man1");
         output(Command::new(&fencelab).arg("man").arg(&man))?;
-        fs::copy(workspace_root().join("packaging/fence-agents.1"), man.join("fence-agents.1"))?;
+        let packaging = workspace_root().join("packaging");
+        for page in PROGRAMS[1..].iter().map(|program| format!("{program}.1")) {
+            fs::copy(packaging.join(&page), man.join(page))?;
+        }
+        for daemon in &PROGRAMS[2..] {
+            tree.put_program(
+                &format!("usr/share/fencelab/init.d/{daemon}"),
+                &packaging.join("init.d").join(daemon),
+            )?;
+            tree.put(
+                &format!("usr/lib/systemd/system/{daemon}.service"),
+                fs::read(packaging.join(format!("systemd/{daemon}.service")))?,
+            )?;
+        }
+        tree.put("usr/share/fencelab/init.d/functions", fs::read(packaging.join("init.d/functions"))?)?;
         for page in fs::read_dir(&man)? {
             gzip(&page?.path())?;
         }

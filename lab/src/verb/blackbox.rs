@@ -1,0 +1,96 @@
+//! `fencelab blackbox [FILE...]`.
+
+use std::io::Write;
+use std::path::PathBuf;
+use std::time::{Duration, UNIX_EPOCH};
+
+use clap::Args;
+use fencelab_blackbox::{PRIORITIES, Record};
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+
+use crate::exit::{Exit, Failure};
+use crate::output;
+use crate::terminal::{harmless, harmless_lines, tell};
+
+/// Options of `blackbox`.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  fencelab blackbox --last 5s
+  fencelab blackbox /dev/shm/qb-corosync-*-blackbox-data
+  fencelab blackbox node1/fdata node2/fdata --level notice")]
+pub(crate) struct BlackboxArgs {
+    /// Dumps, rings, or folders that have some. They are merged by time. Without any: the rings of our own programs.
+    #[arg(value_name = "FILE")]
+    files: Vec<PathBuf>,
+    /// Show only this much time before the last record.
+    #[arg(long, value_name = "DURATION", value_parser = fencelab_devices::duration::parse)]
+    last: Option<Duration>,
+    /// Show only records of this priority or a higher one.
+    #[arg(long, default_value = "trace", value_parser = PRIORITIES)]
+    level: String,
+    /// Print each record as a line of JSON.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Returns a file, or the blackboxes in a folder.
+fn expand(path: PathBuf) -> Vec<PathBuf> {
+    let Ok(entries) = path.read_dir() else { return vec![path] };
+    let is_blackbox = |name: &str| {
+        name.ends_with(".blackbox")
+            || name.ends_with("blackbox-data")
+            || name.starts_with("fdata-")
+            || name.starts_with("pacemaker")
+    };
+    entries
+        .flatten()
+        .filter(|entry| is_blackbox(&entry.file_name().to_string_lossy()))
+        .map(|entry| entry.path())
+        .collect()
+}
+
+pub(crate) fn run(args: &BlackboxArgs) -> Result<Exit, Failure> {
+    let own = fencelab_blackbox::folder().filter(|folder| args.files.is_empty() && folder.exists());
+    let files: Vec<PathBuf> = args.files.iter().cloned().chain(own).flat_map(expand).collect();
+    if files.is_empty() {
+        return Err(Failure::new(
+            Exit::Input,
+            "no flight recorder was found; a program removes its ring when it ends well",
+        ));
+    }
+    let (mut records, mut exit) = (Vec::new(), Exit::Success);
+    for file in &files {
+        let dump = fencelab_blackbox::read(file).unwrap_or_else(|error| {
+            tell(format!("{}: {error}", file.display()));
+            exit = Exit::Input;
+            fencelab_blackbox::Dump::default()
+        });
+        if dump.damaged > 0 {
+            tell(format!(
+                "{}: {} bytes are damaged or missing; the rest is shown",
+                file.display(),
+                dump.damaged
+            ));
+        }
+        records.extend(dump.records.into_iter().map(|record| (file.display(), record)));
+    }
+    if files.len() > 1 {
+        records.sort_by_key(|(_, record)| record.at);
+    }
+    let since = records.last().zip(args.last).map(|((_, last), span)| last.at.saturating_sub(span));
+    records.retain(|(_, record)| {
+        Some(record.at) >= since && PRIORITIES[record.priority..].contains(&args.level.as_str())
+    });
+    let (mut out, zone) = (output::stdout(), TimeZone::system());
+    let printed = records.into_iter().try_for_each(|(file, Record { at, priority, function, line, tags, message })| {
+        let (at, priority, file) = (Timestamp::try_from(UNIX_EPOCH + at).unwrap_or_default(), PRIORITIES[priority], file.to_string());
+        if args.json {
+            return writeln!(out, "{}", serde_json::json!({"file": file, "at": at, "priority": priority, "function": function, "line": line, "tags": tags, "message": message}));
+        }
+        let source = if files.len() > 1 { harmless(&file) + " " } else { String::new() };
+        let text: Vec<String> = message.split('\t').map(harmless_lines).collect();
+        writeln!(out, "{source}{priority:7} {} {}({line}):{tags}: {}", zone.to_datetime(at).strftime("%b %d %T%.3f"), harmless(&function), text.join("\t"))
+    });
+    output::printed(printed.and_then(|()| out.flush())).map(|()| exit)
+}

@@ -1,0 +1,43 @@
+//! `fencelab stack`: tests of the cluster stack.
+
+mod init;
+mod pacemaker;
+mod search;
+
+use clap::{Args, Subcommand};
+
+use crate::exit::{Exit, Failure};
+
+/// Options of `stack`.
+#[derive(Args, Debug)]
+pub(crate) struct StackArgs {
+    #[command(subcommand)]
+    what: What,
+}
+
+#[derive(Debug, Subcommand)]
+enum What {
+    /// Search our fencing daemon for false successes and conflicting orders, in virtual time.
+    #[command(
+        after_help = "Examples:\n  fencelab stack search --scenarios 100000\n  fencelab stack search --seed 4711 --scenarios 1"
+    )]
+    Search(search::SearchArgs),
+    /// Fence the nodes of a real Pacemaker cluster in namespaces, through emulated devices. It needs root.
+    #[command(
+        after_help = "Examples:\n  fencelab stack pacemaker\n  fencelab stack pacemaker --installed-agents\n  fencelab stack pacemaker --our-fencer n1 --keep logs"
+    )]
+    Pacemaker(pacemaker::PacemakerArgs),
+    /// Check the exit codes of an init script against LSB. It starts, kills and stops the service.
+    #[command(
+        after_help = "Examples:\n  fencelab stack init /etc/init.d/fencelab-kdump --pidfile /run/fencelab-kdump.pid"
+    )]
+    Init(init::InitArgs),
+}
+
+pub(crate) fn run(args: StackArgs) -> Result<Exit, Failure> {
+    match args.what {
+        What::Search(args) => search::run(&args),
+        What::Pacemaker(args) => pacemaker::run(&args),
+        What::Init(args) => init::run(&args),
+    }
+}

@@ -1,0 +1,62 @@
+//! `fencelab stack pacemaker`. The suite consists of an administrator's commands, so it is a shell script.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::Context;
+
+use crate::exit::{Exit, Failure, OrExit};
+
+const CLUSTER: &str = include_str!("../../../../suites/pacemaker/cluster.sh");
+const SCENARIOS: &str = include_str!("../../../../suites/pacemaker/scenarios.sh");
+
+#[derive(clap::Args, Debug)]
+pub(super) struct PacemakerArgs {
+    /// Use the agents in /usr/sbin instead of ours.
+    #[arg(long)]
+    installed_agents: bool,
+    /// Run our fencing daemon instead of Pacemaker's on these nodes.
+    #[arg(long, value_name = "NODE", value_delimiter = ',', value_parser = ["n1", "n2", "n3"])]
+    our_fencer: Vec<String>,
+    /// Copy the logs and flight recorders of the nodes into this folder.
+    #[arg(long, value_name = "DIR")]
+    keep: Option<PathBuf>,
+}
+
+pub(super) fn run(args: &PacemakerArgs) -> Result<Exit, Failure> {
+    let program = std::env::current_exe().or_exit(Exit::System)?;
+    let ours = [("fence-agents", !args.installed_agents), ("fencelab-fenced", !args.our_fencer.is_empty())];
+    let ours =
+        ours.into_iter().filter(|(_, is_needed)| *is_needed).map(|(name, _)| program.with_file_name(name));
+    let theirs = ["corosync", "pacemakerd", "stonith_admin", "fence_ilo4"]
+        .map(|name| Path::new("/usr/sbin").join(name));
+    if let Some(missing) = ours.chain(theirs).find(|path| !path.exists()) {
+        return Err(Failure::new(
+            Exit::Untested,
+            format!("{} is missing; docs/stack/pacemaker.md says what to install", missing.display()),
+        ));
+    }
+    if !nix::unistd::geteuid().is_root() {
+        return Err(Failure::new(Exit::Untested, "Pacemaker runs as two users, so this needs root"));
+    }
+    let status = Command::new("setpriv")
+        .args(
+            "--pdeathsig KILL unshare --mount --net --pid --fork --kill-child --mount-proc bash -c"
+                .split(' '),
+        )
+        .arg([CLUSTER, SCENARIOS].concat())
+        .env_clear()
+        .env("PROGRAMS", program.with_file_name(""))
+        .env("AGENTS", if args.installed_agents { "installed" } else { "ours" })
+        .env("OUR_FENCER", args.our_fencer.join(" "))
+        .env(
+            "KEEP",
+            args.keep.as_ref().map(std::path::absolute).transpose().or_exit(Exit::Input)?.unwrap_or_default(),
+        )
+        .status();
+    match status.context("cannot run setpriv of util-linux").or_exit(Exit::Command)?.code() {
+        Some(0) => Ok(Exit::Success),
+        Some(99) => Ok(Exit::Findings),
+        _ => Err(Failure::new(Exit::Untested, "the cluster did not work; --keep DIR saves its logs")),
+    }
+}

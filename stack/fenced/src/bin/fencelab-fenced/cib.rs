@@ -1,0 +1,90 @@
+//! Follows the CIB. The whole configuration is fetched after each change of it, which spares applying patches.
+
+use std::process::Command;
+use std::sync::mpsc;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use fencelab_fenced::frame::Ipc;
+use fencelab_fenced::{Configuration, Element, Input, cib};
+
+use crate::daemon::Inbox;
+use crate::sys::client::Connection;
+
+/// The call is answered at once, and from the copy of this node.
+const SYNCHRONOUS_AND_LOCAL: u32 = 0x1100;
+
+/// Returns the present configuration, and sends later ones to the inbox.
+pub(crate) fn follow(node: String, inbox: Inbox) -> Result<Configuration> {
+    let (sender, received) = mpsc::channel();
+    std::thread::spawn(move || {
+        let (mut first, has_parts) = (Some(sender), has_parts());
+        while let Err(error) = watch(has_parts, |root| match first.take() {
+            Some(first) => drop(first.send(cib::read(root, &node))),
+            None => inbox.send(Some(Input::Configured(cib::read(root, &node)))),
+        }) {
+            tracing::debug!("The CIB is not available: {error:#}");
+            std::thread::sleep(Duration::from_millis(200));
+        }
+    });
+    received
+        .recv_timeout(Duration::from_secs(30))
+        .context("the CIB does not answer; start Pacemaker, or use --devices FILE")
+}
+
+/// A client speaks first, so it has to know the header beforehand.
+fn has_parts() -> bool {
+    let said = Command::new("/usr/sbin/cibadmin")
+        .arg("--version")
+        .output()
+        .map(|output| output.stdout)
+        .unwrap_or_default();
+    String::from_utf8_lossy(&said)
+        .split(|c: char| !c.is_ascii_digit())
+        .flat_map(str::parse::<u32>)
+        .take(3)
+        .ge([3, 0, 1])
+}
+
+fn watch(has_parts: bool, mut take: impl FnMut(&Element)) -> Result<()> {
+    let (connection, mut codec) = (Connection::open(c"cib_rw")?, Ipc::default());
+    codec.has_parts = has_parts;
+    let receive = |is_event| -> Result<Element> {
+        let mut codec = Ipc::default();
+        loop {
+            if let Some((_, message)) = codec.read(&connection.receive(is_event)?) {
+                return Ok(message);
+            }
+        }
+    };
+    let ask = |request: Element| {
+        codec
+            .write(1, true, &request)
+            .iter()
+            .try_for_each(|frame| connection.send(frame))
+            .and_then(|()| receive(false))
+    };
+    let command = |name| {
+        Element::new("cib_command")
+            .with("t", "cib")
+            .with("cib_op", name)
+            .with("cib_clientname", "pacemaker-fenced")
+    };
+    ask(command("register"))?;
+    ask(command("cib_notify").with("cib_notify_type", "cib_diff_notify").with("cib_notify_activate", 1))?;
+    loop {
+        let answer = ask(command("cib_query")
+            .with("cib_section", "configuration")
+            .with("cib_callid", 1)
+            .with("cib_callopt", SYNCHRONOUS_AND_LOCAL))?;
+        take(answer.all("configuration").first().context("the answer has no configuration")?);
+        let is_relevant = |notice: Element| {
+            !notice.all("configuration").is_empty()
+                || notice
+                    .all("change")
+                    .iter()
+                    .any(|change| change.get("path").starts_with("/cib/configuration"))
+        };
+        while !is_relevant(receive(true)?) {}
+    }
+}

@@ -1,0 +1,84 @@
+//! The connections of local clients.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::os::fd::RawFd;
+use std::time::Duration;
+
+use anyhow::Result;
+use fencelab_fenced::frame::Ipc;
+use fencelab_fenced::{Element, Input};
+use nix::unistd::{User, geteuid};
+
+use crate::sys::server::{Event, Server};
+
+/// A client that has this many unread frames is disconnected.
+const BACKLOG_MAX: usize = 5000;
+
+#[derive(Default)]
+struct Client {
+    codec: Ipc,
+    /// The unsent responses and events. A client that waits for a response reads no events.
+    backlogs: [VecDeque<Vec<u8>>; 2],
+}
+
+pub(crate) struct Clients {
+    server: Server,
+    privileged: Vec<u32>,
+    all: BTreeMap<u64, Client>,
+}
+
+impl Clients {
+    pub(crate) fn listen() -> Result<Self> {
+        let cluster = User::from_name("hacluster").unwrap_or_default();
+        let privileged =
+            cluster.iter().map(|user| user.uid.as_raw()).chain([0, geteuid().as_raw()]).collect();
+        Ok(Self {
+            server: Server::start(c"stonith-ng", cluster.map(|user| user.gid.as_raw()))?,
+            privileged,
+            all: BTreeMap::new(),
+        })
+    }
+
+    /// Waits for clients, for one of the other descriptors, or until the time is over.
+    pub(crate) fn wait(&mut self, others: &[RawFd], time: Duration) -> Vec<Input> {
+        let events = self.server.wait(others, time);
+        let input = |(number, event)| match event {
+            Event::Connected { user, process } => {
+                self.all.insert(number, Client::default());
+                Some(Input::Connected(number, process, self.privileged.contains(&user)))
+            }
+            Event::Frame(frame) => self
+                .all
+                .get_mut(&number)?
+                .codec
+                .read(&frame)
+                .map(|(id, request)| Input::Request(number, id, request)),
+            Event::Closed => self.all.remove(&number).map(|_| Input::Disconnected(number)),
+        };
+        events.into_iter().filter_map(input).collect()
+    }
+
+    pub(crate) fn send(&mut self, number: u64, id: Option<u32>, message: &Element) {
+        if let Some(client) = self.all.get_mut(&number) {
+            client.backlogs[usize::from(id.is_none())].extend(client.codec.write(
+                id.unwrap_or(0),
+                false,
+                message,
+            ));
+        }
+    }
+
+    /// Sends what fits, and returns whether that was all.
+    pub(crate) fn flush(&mut self) -> bool {
+        for (number, client) in &mut self.all {
+            for (backlog, is_event) in client.backlogs.iter_mut().zip([false, true]).rev() {
+                while backlog.pop_front_if(|frame| self.server.send(*number, is_event, frame)).is_some() {}
+                if backlog.len() > BACKLOG_MAX {
+                    tracing::warn!("A client reads nothing, and is disconnected");
+                    self.server.disconnect(*number);
+                }
+            }
+        }
+        self.all.values().flat_map(|client| &client.backlogs).all(VecDeque::is_empty)
+    }
+}

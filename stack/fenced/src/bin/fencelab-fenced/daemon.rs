@@ -1,0 +1,98 @@
+//! The loop that feeds the core. Clients and peers are served here, and all that may block runs in other threads.
+
+use std::collections::VecDeque;
+use std::hash::{BuildHasher, RandomState};
+use std::os::fd::AsRawFd;
+use std::os::unix::net::UnixDatagram;
+use std::sync::{Arc, mpsc};
+use std::time::{Duration, Instant, UNIX_EPOCH};
+
+use anyhow::Result;
+use fencelab_fenced::{Fencer, Input, Output};
+use tokio::signal::unix::{SignalKind, signal};
+
+use crate::clients::Clients;
+use crate::cluster::{Cluster, host_name};
+use crate::{Options, agents, cib, file};
+
+/// How soon a full buffer is tried again.
+const RETRY: Duration = Duration::from_millis(10);
+
+/// The way from other threads into the loop.
+#[derive(Clone)]
+pub(crate) struct Inbox(mpsc::Sender<Option<Input>>, Arc<UnixDatagram>);
+
+impl Inbox {
+    /// Hands over an input. `None` ends the daemon.
+    pub(crate) fn send(&self, input: Option<Input>) {
+        // These fail if the loop has ended, or is about to wake anyway.
+        let _ = (self.0.send(input), self.1.send(&[0]));
+    }
+}
+
+pub(crate) fn run(options: &Options) -> Result<()> {
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
+    let ((sender, received), (bell, woken), _inside) =
+        (mpsc::channel(), UnixDatagram::pair()?, runtime.enter());
+    [&bell, &woken].into_iter().try_for_each(|socket| socket.set_nonblocking(true))?;
+    let (inbox, mut inputs) = (Inbox(sender, Arc::new(bell)), VecDeque::new());
+    let mut cluster = (!options.stand_alone).then(Cluster::join).transpose()?;
+    let name = cluster.as_ref().map_or_else(host_name, Cluster::name);
+    // Without the levels, one feed of two could pass for fencing. So nobody is served before they are known.
+    if let Some(path) = &options.devices {
+        inputs.push_back(Input::Configured(file::read(path)?));
+    } else if !options.stand_alone && !options.stand_alone_w_cpg {
+        inputs.push_back(Input::Configured(cib::follow(name.clone(), inbox.clone())?));
+    }
+    catch_signals(options, inbox.clone())?;
+    let (mut clients, mut fencer, start) =
+        (Clients::listen()?, Fencer::new(&name, RandomState::new().hash_one(&name)), Instant::now());
+    tracing::info!("The fencing daemon of {name} has successfully started");
+    loop {
+        inputs.extend(cluster.as_mut().map(Cluster::receive).transpose()?.into_iter().flatten());
+        inputs.push_back(Input::Tick);
+        while let Some(input) = inputs.pop_front() {
+            for output in fencer.handle(start.elapsed(), UNIX_EPOCH.elapsed().unwrap_or_default(), input) {
+                match (output, &mut cluster) {
+                    (Output::Client(client, id, message), _) => clients.send(client, id, &message),
+                    (Output::Peer(to, message), Some(cluster)) => cluster.send(to, message),
+                    (Output::Peer(_, message), None) => inputs.push_back(Input::Peer(name.clone(), message)),
+                    (Output::Run(run), _) => agents::start(&options.agents, run, inbox.clone()),
+                }
+            }
+        }
+        let is_flushed = clients.flush() & cluster.as_mut().map_or(Ok(true), Cluster::flush)?;
+        let tick = fencer.next_tick().unwrap_or(Duration::MAX).saturating_sub(start.elapsed());
+        let others: Vec<_> = cluster.iter().map(Cluster::descriptor).chain([woken.as_raw_fd()]).collect();
+        inputs.extend(clients.wait(&others, if is_flushed { tick } else { tick.min(RETRY) }));
+        while woken.recv(&mut [0]).is_ok() {}
+        for input in received.try_iter() {
+            let Some(input) = input else { return Ok(()) };
+            inputs.push_back(input);
+        }
+    }
+}
+
+fn catch_signals(options: &Options, inbox: Inbox) -> Result<()> {
+    // Administrators send these to all daemons of Pacemaker to get their blackboxes. Ours is always readable.
+    for kind in
+        [SignalKind::user_defined1(), SignalKind::user_defined2(), SignalKind::from_raw(nix::libc::SIGTRAP)]
+    {
+        drop(signal(kind)?);
+    }
+    let (mut terminate, mut interrupt, mut hangup) =
+        (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?, signal(SignalKind::hangup())?);
+    let path = options.devices.clone();
+    tokio::spawn(async move {
+        while tokio::select! { _ = hangup.recv() => true, _ = terminate.recv() => false, _ = interrupt.recv() => false }
+        {
+            match path.as_deref().map(file::read) {
+                Some(Ok(configuration)) => inbox.send(Some(Input::Configured(configuration))),
+                Some(Err(error)) => tracing::error!("The devices stay as they were: {error:#}"),
+                None => {}
+            }
+        }
+        inbox.send(None);
+    });
+    Ok(())
+}

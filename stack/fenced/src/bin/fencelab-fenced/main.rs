@@ -1,0 +1,91 @@
+//! The fencing daemon: the shell around [`fencelab_fenced::Fencer`]. `docs/stack/fenced.md` describes it.
+
+mod agents;
+mod cib;
+mod clients;
+mod cluster;
+mod daemon;
+mod file;
+#[expect(unsafe_code)]
+mod sys;
+
+use std::fs::File;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use anyhow::{Context, Result};
+use clap::Parser;
+use fencelab_blackbox::Flight;
+use tracing::level_filters::LevelFilter;
+use tracing_subscriber::fmt::writer::BoxMakeWriter;
+use tracing_subscriber::prelude::*;
+
+/// A fencing daemon that can take the place of pacemaker-fenced. By default it joins corosync and takes its devices from the CIB.
+#[derive(Parser)]
+#[command(
+    version,
+    disable_version_flag = true,
+    after_help = "Examples:\n  fencelab-fenced --stand-alone --devices /etc/fencelab/fenced.toml"
+)]
+struct Options {
+    /// Print the options that all devices have, as XML.
+    #[arg(value_parser = ["metadata"])]
+    metadata: Option<String>,
+    /// Run without corosync and without the CIB.
+    #[arg(short, long)]
+    stand_alone: bool,
+    /// Run with corosync, but without the CIB.
+    #[arg(short = 'c', long, conflicts_with = "stand_alone")]
+    stand_alone_w_cpg: bool,
+    /// Take devices and levels from this TOML file instead of the CIB. SIGHUP reads it again.
+    #[arg(long, value_name = "FILE")]
+    devices: Option<PathBuf>,
+    /// The folder of the fence agents.
+    #[arg(long, value_name = "DIR", default_value = "/usr/sbin")]
+    agents: PathBuf,
+    /// Append the log to this file instead of standard error.
+    #[arg(short, long, value_name = "FILE", env = "PCMK_logfile")]
+    logfile: Option<PathBuf>,
+    /// Log more. The flight recorder always has everything.
+    #[arg(short = 'V', long, action = clap::ArgAction::Count)]
+    verbose: u8,
+    /// Print the version.
+    #[arg(long, action = clap::ArgAction::Version)]
+    version: (),
+}
+
+fn main() -> ExitCode {
+    let options = Options::parse();
+    if options.metadata.is_some() {
+        println!("{}", fencelab_fenced::device::metadata());
+    } else if let Err(error) = run(&options) {
+        eprintln!("fencelab-fenced: {error:#}");
+        return ExitCode::FAILURE;
+    }
+    ExitCode::SUCCESS
+}
+
+fn run(options: &Options) -> Result<()> {
+    let writer = match options.logfile.as_ref().filter(|path| path.as_os_str() != "none") {
+        Some(path) => BoxMakeWriter::new(
+            File::options()
+                .create(true)
+                .append(true)
+                .mode(0o660)
+                .open(path)
+                .with_context(|| format!("cannot open {}", path.display()))?,
+        ),
+        None => BoxMakeWriter::new(std::io::stderr),
+    };
+    let level =
+        [LevelFilter::INFO, LevelFilter::DEBUG, LevelFilter::TRACE][usize::from(options.verbose.min(2))];
+    let (flight, recorder) = Flight::start("fenced", 2 << 20).unzip();
+    tracing_subscriber::registry()
+        .with(recorder)
+        .with(tracing_subscriber::fmt::layer().with_ansi(false).with_writer(writer).with_filter(level))
+        .init();
+    daemon::run(options).inspect_err(|error| tracing::error!("{error:#}"))?;
+    flight.into_iter().for_each(Flight::discard);
+    Ok(())
+}

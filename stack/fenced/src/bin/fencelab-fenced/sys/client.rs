@@ -1,0 +1,72 @@
+//! A client of libqb's IPC (`qbipcc.h`).
+
+use std::ffi::{CStr, c_char};
+use std::io::Error;
+
+use anyhow::{Result, ensure};
+use nix::libc::{EAGAIN, EINTR, ETIMEDOUT};
+
+use super::Pointer;
+
+api! {
+    "libqb.so.100":
+    fn qb_ipcc_connect(*const c_char, usize) -> Pointer;
+    fn qb_ipcc_disconnect(Pointer);
+    fn qb_ipcc_auth_get(Pointer, *mut i32, *mut u32, *mut u32) -> i32;
+    fn qb_ipcc_get_buffer_size(Pointer) -> i32;
+    fn qb_ipcc_send(Pointer, *const u8, usize) -> isize;
+    fn qb_ipcc_recv(Pointer, *mut u8, usize, i32) -> isize;
+    fn qb_ipcc_event_recv(Pointer, *mut u8, usize, i32) -> isize;
+}
+
+pub(crate) struct Connection(Api, Pointer);
+
+impl Connection {
+    pub(crate) fn open(name: &CStr) -> Result<Self> {
+        let (api, mut user) = (Api::load()?, u32::MAX);
+        // SAFETY: the name is a C string.
+        let pointer = unsafe { (api.qb_ipcc_connect)(name.as_ptr(), 4 * fencelab_fenced::frame::BUFFER) };
+        ensure!(!pointer.is_null(), Error::last_os_error());
+        let connection = Self(api, pointer);
+        // SAFETY: the connection is open, and the three numbers are ours.
+        unsafe { (api.qb_ipcc_auth_get)(pointer, &mut 0, &mut user, &mut 0) };
+        // Any user can listen under this name, and could then configure what root runs.
+        ensure!(
+            user == 0
+                || nix::unistd::User::from_name("hacluster")?.is_some_and(|known| known.uid.as_raw() == user),
+            "user {user} serves {name:?}"
+        );
+        Ok(connection)
+    }
+
+    pub(crate) fn send(&self, frame: &[u8]) -> Result<()> {
+        // SAFETY: the connection is open, and the length is that of the frame.
+        let sent = unsafe { (self.0.qb_ipcc_send)(self.1, frame.as_ptr(), frame.len()) };
+        ensure!(sent >= 0, Error::from_raw_os_error(-sent as i32));
+        Ok(())
+    }
+
+    /// Waits for a response for half a minute, or for an event without a limit.
+    pub(crate) fn receive(&self, is_event: bool) -> Result<Vec<u8>> {
+        let receive = if is_event { self.0.qb_ipcc_event_recv } else { self.0.qb_ipcc_recv };
+        // SAFETY: the connection is open.
+        let mut frame = vec![0; unsafe { (self.0.qb_ipcc_get_buffer_size)(self.1) }.try_into()?];
+        loop {
+            // SAFETY: the length is that of the buffer.
+            match unsafe { receive(self.1, frame.as_mut_ptr(), frame.len(), 30_000) } as i32 {
+                length @ 0.. => return Ok(frame[..length as usize].to_vec()),
+                error => ensure!(
+                    is_event && [EAGAIN, EINTR, ETIMEDOUT].contains(&-error),
+                    Error::from_raw_os_error(-error)
+                ),
+            }
+        }
+    }
+}
+
+impl Drop for Connection {
+    fn drop(&mut self) {
+        // SAFETY: the connection is open, and is not used again.
+        unsafe { (self.0.qb_ipcc_disconnect)(self.1) }
+    }
+}

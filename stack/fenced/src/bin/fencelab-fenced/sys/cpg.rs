@@ -1,0 +1,113 @@
+//! A closed process group of corosync (`cpg.h`).
+
+use std::cell::RefCell;
+use std::ffi::CStr;
+use std::io::IoSlice;
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+
+use super::copied;
+
+const OK: i32 = 1;
+const TRY_AGAIN: i32 = 6;
+const DISPATCH_ALL: i32 = 2;
+const AGREED_ORDER: i32 = 2;
+
+#[repr(C)]
+struct Name(u32, [u8; 128]);
+/// Each has a node, a process and a reason.
+type Addresses = *const [u32; 3];
+#[repr(C)]
+struct Callbacks {
+    deliver: unsafe extern "C" fn(u64, *const Name, u32, u32, *const u8, usize),
+    change: unsafe extern "C" fn(u64, *const Name, Addresses, usize, Addresses, usize, Addresses, usize),
+}
+
+api! {
+    "libcpg.so.4":
+    fn cpg_initialize(*mut u64, *const Callbacks) -> i32;
+    fn cpg_fd_get(u64, *mut i32) -> i32;
+    fn cpg_local_get(u64, *mut u32) -> i32;
+    fn cpg_join(u64, *const Name) -> i32;
+    fn cpg_dispatch(u64, i32) -> i32;
+    fn cpg_mcast_joined(u64, i32, *const IoSlice<'_>, u32) -> i32;
+}
+
+pub(crate) enum Event {
+    Message(u32, Vec<u8>),
+    Members(Vec<u32>),
+}
+
+thread_local!(static EVENTS: RefCell<Vec<Event>> = RefCell::default());
+
+unsafe extern "C" fn deliver(_: u64, _: *const Name, node: u32, _: u32, bytes: *const u8, length: usize) {
+    // SAFETY: libcpg passes a message with its length.
+    EVENTS.with_borrow_mut(|events| events.push(Event::Message(node, unsafe { copied(bytes, length) })));
+}
+
+unsafe extern "C" fn change(
+    _: u64,
+    _: *const Name,
+    members: Addresses,
+    count: usize,
+    _: Addresses,
+    _: usize,
+    _: Addresses,
+    _: usize,
+) {
+    // SAFETY: libcpg passes the members with their number.
+    let nodes = unsafe { copied(members, count) }.iter().map(|[node, ..]| *node).collect();
+    EVENTS.with_borrow_mut(|events| events.push(Event::Members(nodes)));
+}
+
+/// Returns whether a call was carried out, or has to be made again.
+fn is_done(code: i32) -> Result<bool> {
+    ensure!([OK, TRY_AGAIN].contains(&code), "libcpg reports error {code}");
+    Ok(code == OK)
+}
+
+fn insist(mut call: impl FnMut() -> i32) -> Result<()> {
+    while !is_done(call())? {
+        std::thread::sleep(Duration::from_millis(100));
+    }
+    Ok(())
+}
+
+/// A membership, which ends with the process.
+pub(crate) struct Group {
+    api: Api,
+    handle: u64,
+    pub(crate) node: u32,
+    pub(crate) descriptor: i32,
+}
+
+impl Group {
+    /// Joins a group. For Pacemaker, the NUL is a part of the name.
+    pub(crate) fn join(name: &CStr) -> Result<Self> {
+        let (api, bytes, mut handle, mut node, mut descriptor) =
+            (Api::load()?, name.to_bytes_with_nul(), 0, 0, 0);
+        let mut name = Name(bytes.len() as u32, [0; 128]);
+        name.1[..bytes.len()].copy_from_slice(bytes);
+        // SAFETY: all pointers are to our own values, and libcpg copies what it keeps.
+        unsafe {
+            insist(|| (api.cpg_initialize)(&mut handle, &Callbacks { deliver, change }))?;
+            insist(|| (api.cpg_fd_get)(handle, &mut descriptor))?;
+            insist(|| (api.cpg_local_get)(handle, &mut node))?;
+            insist(|| (api.cpg_join)(handle, &name))?;
+        }
+        Ok(Self { api, handle, node, descriptor })
+    }
+
+    /// Returns what has come, without waiting.
+    pub(crate) fn receive(&self) -> Result<Vec<Event>> {
+        // SAFETY: the handle is open.
+        is_done(unsafe { (self.api.cpg_dispatch)(self.handle, DISPATCH_ALL) }).map(|_| EVENTS.take())
+    }
+
+    /// Returns whether corosync has taken the message.
+    pub(crate) fn send(&self, bytes: &[u8]) -> Result<bool> {
+        // SAFETY: an `IoSlice` is an iovec.
+        is_done(unsafe { (self.api.cpg_mcast_joined)(self.handle, AGREED_ORDER, &IoSlice::new(bytes), 1) })
+    }
+}

@@ -1,0 +1,216 @@
+//! A server of libqb's IPC (`qbipcs.h`).
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::ffi::{CStr, c_char};
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use nix::libc::{self, pollfd};
+
+use super::{Pointer, copied};
+
+const SHARED_MEMORY: i32 = 1;
+
+type Dispatch = unsafe extern "C" fn(i32, i32, Pointer) -> i32;
+type Watch = extern "C" fn(i32, i32, i32, Pointer, Dispatch) -> i32;
+
+#[repr(C)]
+struct PollHandlers {
+    /// libqb needs jobs only to repeat a `closed` that has failed.
+    add_job: Option<extern "C" fn()>,
+    add: Watch,
+    change: Watch,
+    remove: extern "C" fn(i32) -> i32,
+}
+
+#[repr(C)]
+struct Handlers {
+    accept: unsafe extern "C" fn(Pointer, u32, u32) -> i32,
+    created: Option<extern "C" fn(Pointer)>,
+    process: unsafe extern "C" fn(Pointer, *const u8, usize) -> i32,
+    closed: extern "C" fn(Pointer) -> i32,
+    destroyed: extern "C" fn(Pointer),
+}
+
+/// The process of a client, followed by counters.
+#[derive(Default)]
+#[repr(C)]
+struct Statistics(u32, [u64; 7]);
+
+api! {
+    "libqb.so.100":
+    fn qb_ipcs_create(*const c_char, i32, i32, *const Handlers) -> Pointer;
+    fn qb_ipcs_poll_handlers_set(Pointer, *const PollHandlers);
+    fn qb_ipcs_run(Pointer) -> i32;
+    fn qb_ipcs_destroy(Pointer);
+    fn qb_ipcs_connection_auth_set(Pointer, u32, u32, u32);
+    fn qb_ipcs_connection_stats_get(Pointer, *mut Statistics, i32) -> i32;
+    fn qb_ipcs_response_send(Pointer, *const u8, usize) -> isize;
+    fn qb_ipcs_event_send(Pointer, *const u8, usize) -> isize;
+    fn qb_ipcs_disconnect(Pointer);
+}
+
+pub(crate) enum Event {
+    Connected { user: u32, process: u32 },
+    Frame(Vec<u8>),
+    Closed,
+}
+
+#[derive(Default)]
+struct State {
+    api: Option<Api>,
+    group: Option<u32>,
+    watched: BTreeMap<i32, (i16, Pointer, Dispatch)>,
+    /// The open connections with their numbers, which are never used twice.
+    connections: BTreeMap<Pointer, u64>,
+    count: u64,
+    events: Vec<(u64, Event)>,
+}
+
+thread_local!(static STATE: RefCell<State> = RefCell::default());
+
+extern "C" fn watch(_: i32, descriptor: i32, events: i32, data: Pointer, dispatch: Dispatch) -> i32 {
+    STATE.with_borrow_mut(|state| state.watched.insert(descriptor, (events as i16, data, dispatch)));
+    0
+}
+
+extern "C" fn remove(descriptor: i32) -> i32 {
+    STATE.with_borrow_mut(|state| state.watched.remove(&descriptor));
+    0
+}
+
+fn note(connection: Pointer, event: Event) {
+    STATE.with_borrow_mut(|state| {
+        state.events.extend(state.connections.get(&connection).map(|number| (*number, event)))
+    });
+}
+
+/// Whether a user is in the group is left to the permissions of the buffers, as in Pacemaker.
+unsafe extern "C" fn accept(connection: Pointer, user: u32, _: u32) -> i32 {
+    let (Some(api), group) = STATE.with_borrow(|state| (state.api, state.group)) else {
+        return -libc::EACCES;
+    };
+    let mut statistics = Statistics::default();
+    if ![0, nix::unistd::geteuid().as_raw()].contains(&user) {
+        let Some(group) = group else { return -libc::EACCES };
+        // SAFETY: libqb passes an open connection.
+        unsafe { (api.qb_ipcs_connection_auth_set)(connection, u32::MAX, group, 0o660) };
+    }
+    // SAFETY: the same, and the statistics have the size of libqb's.
+    unsafe { (api.qb_ipcs_connection_stats_get)(connection, &mut statistics, 0) };
+    STATE.with_borrow_mut(|state| {
+        state.count += 1;
+        state.connections.insert(connection, state.count);
+    });
+    note(connection, Event::Connected { user, process: statistics.0 });
+    0
+}
+
+unsafe extern "C" fn process(connection: Pointer, bytes: *const u8, length: usize) -> i32 {
+    // SAFETY: libqb passes a frame with its length.
+    note(connection, Event::Frame(unsafe { copied(bytes, length) }));
+    0
+}
+
+extern "C" fn closed(connection: Pointer) -> i32 {
+    destroyed(connection);
+    0
+}
+
+extern "C" fn destroyed(connection: Pointer) {
+    note(connection, Event::Closed);
+    STATE.with_borrow_mut(|state| state.connections.remove(&connection));
+}
+
+fn connection(number: u64) -> Option<Pointer> {
+    STATE.with_borrow(|state| {
+        state.connections.iter().find(|(_, own)| **own == number).map(|(pointer, _)| *pointer)
+    })
+}
+
+/// The only server of its thread.
+pub(crate) struct Server(Api, Pointer);
+
+impl Server {
+    /// Serves root, our own user, and the members of `group`.
+    pub(crate) fn start(name: &CStr, group: Option<u32>) -> Result<Self> {
+        let api = Api::load()?;
+        STATE.set(State { api: Some(api), group, ..State::default() });
+        // SAFETY: libqb copies the name and both tables.
+        unsafe {
+            let service = (api.qb_ipcs_create)(
+                name.as_ptr(),
+                0,
+                SHARED_MEMORY,
+                &Handlers { accept, created: None, process, closed, destroyed },
+            );
+            ensure!(!service.is_null(), "libqb has no memory for a server");
+            (api.qb_ipcs_poll_handlers_set)(
+                service,
+                &PollHandlers { add_job: None, add: watch, change: watch, remove },
+            );
+            let code = (api.qb_ipcs_run)(service);
+            ensure!(
+                code == 0,
+                "cannot serve {name:?}: {}; is another fencing daemon running?",
+                std::io::Error::from_raw_os_error(-code)
+            );
+            Ok(Self(api, service))
+        }
+    }
+
+    /// Waits until a client or one of the other descriptors is ready, and returns what clients have done.
+    pub(crate) fn wait(&self, others: &[i32], time: Duration) -> Vec<(u64, Event)> {
+        let watched = STATE.with_borrow(|state| state.watched.clone());
+        let all = watched
+            .iter()
+            .map(|(fd, (events, ..))| (*fd, *events))
+            .chain(others.iter().map(|fd| (*fd, libc::POLLIN)));
+        let mut polled: Vec<pollfd> = all.map(|(fd, events)| pollfd { fd, events, revents: 0 }).collect();
+        // SAFETY: the length is that of the array.
+        unsafe {
+            libc::poll(
+                polled.as_mut_ptr(),
+                polled.len() as _,
+                time.as_micros().div_ceil(1000).try_into().unwrap_or(-1),
+            )
+        };
+        for ((fd, (_, data, dispatch)), ready) in watched.into_iter().zip(polled) {
+            let is_watched =
+                || STATE.with_borrow(|state| state.watched.get(&fd).is_some_and(|(_, own, _)| *own == data));
+            // SAFETY: libqb has registered the function with this data, and has not removed it since.
+            if ready.revents != 0
+                && is_watched()
+                && unsafe { dispatch(fd, ready.revents.into(), data) } < 0
+                && is_watched()
+            {
+                remove(fd);
+            }
+        }
+        STATE.with_borrow_mut(|state| std::mem::take(&mut state.events))
+    }
+
+    /// Returns false if the frame has to be sent again later.
+    pub(crate) fn send(&self, number: u64, is_event: bool, frame: &[u8]) -> bool {
+        let send = if is_event { self.0.qb_ipcs_event_send } else { self.0.qb_ipcs_response_send };
+        // SAFETY: the connection is open, and the length is that of the frame.
+        connection(number).is_none_or(
+            |connection| unsafe { send(connection, frame.as_ptr(), frame.len()) } != -libc::EAGAIN as isize,
+        )
+    }
+
+    pub(crate) fn disconnect(&self, number: u64) {
+        // SAFETY: the connection is open.
+        connection(number)
+            .into_iter()
+            .for_each(|connection| unsafe { (self.0.qb_ipcs_disconnect)(connection) });
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        // SAFETY: the server runs, and is not used again.
+        unsafe { (self.0.qb_ipcs_destroy)(self.1) }
+    }
+}

@@ -1,0 +1,249 @@
+//! Daemons, their network and their agents, on one queue of events.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::scenario::{DEVICES, Dice, Event, Request, Scenario, TIMEOUT};
+use crate::device::Device;
+use crate::fencer::command;
+use crate::history::rank;
+use crate::{Configuration, Element, Fencer, Input, Outcome, Output, Run};
+
+const METADATA: &str = "<agent><action name='on'/><action name='off'/><action name='reboot'/></agent>";
+/// All requests must have ended this long after the last event.
+const SETTLING: Duration = Duration::from_secs(30 * TIMEOUT);
+
+/// A request as its client saw it.
+pub(super) struct Asked {
+    pub(super) request: Request,
+    pub(super) at: Duration,
+    pub(super) answers: Vec<(Duration, bool)>,
+    /// Its daemon was restarted before it answered.
+    pub(super) is_orphan: bool,
+}
+
+/// A run of an agent as the device saw it.
+pub(super) struct Order {
+    pub(super) peer: usize,
+    pub(super) run: Run,
+    pub(super) from: Duration,
+    pub(super) until: Duration,
+    pub(super) is_ok: bool,
+    pub(super) is_lie: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Observed {
+    pub(super) asked: Vec<Asked>,
+    pub(super) orders: Vec<Order>,
+    /// The rank of each entry at each peer, at the end.
+    pub(super) histories: Vec<Vec<(String, u8)>>,
+}
+
+struct Cluster<'a> {
+    scenario: &'a Scenario,
+    dice: Dice,
+    now: Duration,
+    fencers: Vec<Fencer>,
+    due: BTreeMap<(Duration, usize), (usize, Input)>,
+    count: usize,
+    /// When the last message arrives. Later ones arrive later, as in corosync.
+    wire: Duration,
+    split: u64,
+    loss: u64,
+    seen: Observed,
+}
+
+pub(super) fn name(node: usize) -> String {
+    format!("n{node}")
+}
+
+pub(super) fn run(scenario: &Scenario) -> Observed {
+    let (now, fencers) =
+        (Duration::ZERO, (0..scenario.peers).map(|peer| Fencer::new(&name(peer), 0)).collect());
+    let mut cluster = Cluster {
+        scenario,
+        dice: Dice::new(scenario.seed),
+        now,
+        fencers,
+        due: BTreeMap::new(),
+        count: 0,
+        wire: now,
+        split: 0,
+        loss: 0,
+        seen: Observed::default(),
+    };
+    (0..scenario.peers).for_each(|peer| cluster.boot(peer));
+    cluster.regroup(0);
+    for (at, event) in &scenario.events {
+        cluster.run_until(*at);
+        cluster.apply(*event);
+    }
+    cluster.run_until(cluster.now + SETTLING);
+    // corosync reports the loss of messages as a change of the members.
+    if !scenario.is_calm() {
+        [Event::Lose(0), Event::Split(1), Event::Split(0)].into_iter().for_each(|event| cluster.apply(event));
+        cluster.run_until(cluster.now + Duration::from_secs(5));
+    }
+    let history =
+        |fencer: &Fencer| fencer.history.0.iter().map(|(id, entry)| (id.clone(), rank(entry))).collect();
+    Observed { histories: cluster.fencers.iter().map(history).collect(), ..cluster.seen }
+}
+
+impl Cluster<'_> {
+    fn boot(&mut self, peer: usize) {
+        let mut configuration = Configuration::default();
+        // Each device is banned from one peer.
+        for (_, id) in DEVICES.into_iter().enumerate().filter(|(at, _)| *at != peer) {
+            let options = [("pcmk_delay_base".to_owned(), self.scenario.delay.to_string())].into();
+            configuration.devices.insert(
+                id.to_owned(),
+                Device { agent: "fence_virtual".to_owned(), options, provides_unfencing: false },
+            );
+        }
+        for (index, devices) in (1..).zip(self.scenario.levels) {
+            let level = Element::new("fencing-level")
+                .with("target-pattern", "n")
+                .with("index", index)
+                .with("devices", devices);
+            configuration.topology.add(&level).expect("the scenario has valid levels");
+        }
+        self.fencers[peer] = Fencer::new(&name(peer), self.dice.below(u64::MAX));
+        self.feed(peer, Input::Configured(configuration));
+    }
+
+    fn side(&self, peer: usize) -> Vec<usize> {
+        (0..self.scenario.peers).filter(|other| (self.split >> other ^ self.split >> peer) & 1 == 0).collect()
+    }
+
+    fn regroup(&mut self, split: u64) {
+        self.split = split;
+        for peer in 0..self.scenario.peers {
+            self.schedule(
+                self.wire.max(self.now),
+                peer,
+                Input::Members(self.side(peer).into_iter().map(name).collect()),
+            );
+        }
+    }
+
+    fn apply(&mut self, event: Event) {
+        match event {
+            Event::Ask(request @ Request { peer, action, target, delay }) => {
+                let client = self.seen.asked.len() as u64;
+                self.seen.asked.push(Asked { request, at: self.now, answers: Vec::new(), is_orphan: false });
+                let data =
+                    Element::new("data").with("st_target", name(target)).with("st_device_action", action);
+                self.feed(peer, Input::Connected(client, 0, false));
+                self.feed(
+                    peer,
+                    Input::Request(
+                        client,
+                        Some(1),
+                        command("st_fence")
+                            .with("st_timeout", TIMEOUT)
+                            .with("st_delay", delay)
+                            .with_data(data),
+                    ),
+                );
+            }
+            Event::Split(split) => self.regroup(split),
+            Event::Lose(loss) => self.loss = loss,
+            Event::Restart(peer) => {
+                self.due.retain(|_, (receiver, _)| *receiver != peer);
+                self.seen
+                    .asked
+                    .iter_mut()
+                    .filter(|asked| asked.request.peer == peer)
+                    .for_each(|asked| asked.is_orphan = asked.answers.is_empty());
+                for order in
+                    self.seen.orders.iter_mut().filter(|order| order.peer == peer && order.until > self.now)
+                {
+                    (order.until, order.is_ok) = (self.now, false);
+                }
+                self.boot(peer);
+                [self.split ^ 1 << peer, self.split].into_iter().for_each(|split| self.regroup(split));
+            }
+        }
+    }
+
+    fn schedule(&mut self, at: Duration, peer: usize, input: Input) {
+        self.count += 1;
+        self.due.insert((at, self.count), (peer, input));
+    }
+
+    fn run_until(&mut self, end: Duration) {
+        loop {
+            let tick = self
+                .fencers
+                .iter()
+                .enumerate()
+                .filter_map(|(peer, fencer)| Some((fencer.next_tick()?, peer)))
+                .min()
+                .filter(|(at, _)| *at <= end);
+            let (at, (peer, input)) = match (self.due.first_entry(), tick) {
+                (Some(entry), _) if entry.key().0 <= tick.map_or(end, |(at, _)| at) => {
+                    (entry.key().0, entry.remove())
+                }
+                (_, Some((at, peer))) => (at, (peer, Input::Tick)),
+                _ => break,
+            };
+            self.now = at;
+            self.feed(peer, input);
+        }
+        self.now = end;
+    }
+
+    fn feed(&mut self, peer: usize, input: Input) {
+        for output in self.fencers[peer].handle(self.now, self.now, input) {
+            match output {
+                Output::Client(client, _, reply) => {
+                    self.seen.asked[client as usize].answers.push((self.now, Outcome::read(&reply).is_ok()))
+                }
+                Output::Run(run) => self.start(peer, run),
+                Output::Peer(to, message) => {
+                    self.wire = self.wire.max(self.now + Duration::from_millis(1 + self.dice.below(20)));
+                    for other in self.side(peer) {
+                        if to.as_ref().is_none_or(|to| *to == name(other))
+                            && self.dice.below(100) >= self.loss
+                        {
+                            self.schedule(self.wire, other, Input::Peer(name(peer), message.clone()));
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    fn start(&mut self, peer: usize, run: Run) {
+        if run.device.is_empty() {
+            return self.schedule(
+                self.now,
+                peer,
+                Input::Ended(run.id, Outcome::exited(0, METADATA.to_owned())),
+            );
+        }
+        let troubles = [
+            (40_000, 0, false),
+            (u32::MAX.into(), 0, false),
+            (5000, 1, false),
+            (500, 2, false),
+            (500, 0, true),
+        ];
+        let (longest, code, is_lie) = if self.dice.below(100) < self.scenario.trouble {
+            self.dice.pick(&troubles)
+        } else {
+            (1000, 0, false)
+        };
+        let takes = Duration::from_millis(1 + self.dice.below(longest));
+        // What an agent prints must not count.
+        let outcome = if takes > run.timeout {
+            Outcome::failed(Outcome::TIMEOUT, "killed")
+        } else {
+            Outcome::exited(code, "Success".to_owned())
+        };
+        let (until, is_ok) = (self.now + takes.min(run.timeout), takes <= run.timeout && code == 0);
+        self.schedule(until, peer, Input::Ended(run.id, outcome));
+        self.seen.orders.push(Order { peer, run, from: self.now, until, is_ok, is_lie });
+    }
+}

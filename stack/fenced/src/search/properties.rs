@@ -1,0 +1,112 @@
+//! The properties. They use only what clients and devices have seen.
+
+use std::time::Duration;
+
+use super::cluster::{Asked, Observed, Order, name};
+use super::scenario::{DEVICES, Request, Scenario};
+use super::{Finding, Tally};
+
+impl Order {
+    fn action(&self) -> &str {
+        &self.run.input["action"]
+    }
+
+    fn target(&self) -> &str {
+        &self.run.input["nodename"]
+    }
+}
+
+pub(super) fn check(scenario: &Scenario, seen: &Observed, tally: &mut Tally) -> Result<(), Finding> {
+    let require = |holds: bool, property, at: Duration| {
+        if holds {
+            Ok(())
+        } else {
+            Err(Finding { property, scenario: format!("{scenario:?}"), story: story(seen, at) })
+        }
+    };
+    for asked in seen.asked.iter().filter(|asked| !asked.is_orphan) {
+        require(asked.answers.len() == 1, "each-request-ends", Duration::MAX)?;
+        let (at, is_ok) = asked.answers[0];
+        require(!is_ok || is_backed(scenario, seen, asked, |order| order.is_ok), "no-false-success", at)?;
+        require(
+            is_ok || !scenario.is_calm() || scenario.trouble > 0 || seen.asked.len() > 4,
+            "healthy-succeeds",
+            at,
+        )?;
+        tally.requests += 1;
+        tally.successes += usize::from(is_ok);
+        tally.deceived +=
+            usize::from(is_ok && !is_backed(scenario, seen, asked, |order| order.is_ok && !order.is_lie));
+    }
+    for (index, order) in seen.orders.iter().enumerate() {
+        let own = if order.action() == "on" { 0 } else { scenario.delay };
+        let is_due = |asked: &Asked| {
+            name(asked.request.target) == order.target()
+                && asked.at + Duration::from_secs(own + asked.request.delay) <= order.from
+        };
+        require(seen.asked.iter().any(is_due), "delays-hold", order.from)?;
+        // Peers that do not hear each other cannot take turns.
+        let overlaps = |other: &Order| {
+            other.target() == order.target()
+                && other.until > order.from
+                && (scenario.is_calm() || other.peer == order.peer)
+        };
+        require(!seen.orders[..index].iter().any(overlaps), "one-order-at-a-time", order.from)?;
+    }
+    require(
+        seen.histories
+            .iter()
+            .all(|history| *history == seen.histories[0] && history.iter().all(|(_, rank)| *rank > 0)),
+        "histories-agree",
+        Duration::MAX,
+    )
+}
+
+/// Returns whether all devices of a level have done what a request asks for, while it or an equal one before it was open.
+fn is_backed(scenario: &Scenario, seen: &Observed, asked: &Asked, counts: impl Fn(&Order) -> bool) -> bool {
+    let Request { action, target, .. } = asked.request;
+    let equal = seen
+        .asked
+        .iter()
+        .rev()
+        .filter(|other| (other.request.action, other.request.target) == (action, target));
+    let since = equal.fold(asked.at, |since, other| {
+        if other.answers.iter().all(|(at, _)| *at >= since) { since.min(other.at) } else { since }
+    });
+    let orders: Vec<&Order> = seen
+        .orders
+        .iter()
+        .filter(|order| {
+            order.target() == name(target)
+                && order.from >= since
+                && order.until <= asked.answers[0].0
+                && counts(order)
+        })
+        .collect();
+    if scenario.levels.is_empty() { &DEVICES } else { scenario.levels }.iter().any(|level| {
+        let needed = if action == "reboot" && level.contains(',') { "off" } else { action };
+        level
+            .split(',')
+            .all(|device| orders.iter().any(|order| order.run.device == device && order.action() == needed))
+    })
+}
+
+fn story(seen: &Observed, until: Duration) -> Vec<(Duration, String)> {
+    let (mut story, word) = (Vec::new(), |is_ok| if is_ok { "succeeded" } else { "failed" });
+    for Asked { request: Request { peer, action, target, .. }, at, answers, .. } in &seen.asked {
+        story.push((*at, format!("n{peer} is asked for {action} of n{target}")));
+        story.extend(answers.iter().map(|(at, is_ok)| {
+            (*at, format!("n{peer} answers that {action} of n{target} has {}", word(*is_ok)))
+        }));
+    }
+    for order in &seen.orders {
+        let what = format!("{} of {} at {}", order.action(), order.target(), order.run.device);
+        story.extend([
+            (order.from, format!("n{} starts {what}", order.peer)),
+            (order.until, format!("{what} has {}", word(order.is_ok))),
+        ]);
+    }
+    story.retain(|(at, _)| *at <= until);
+    story.sort_by_key(|(at, _)| *at);
+    story
+}

@@ -1,0 +1,94 @@
+//! What a cluster is made of, and what happens to it.
+
+use std::time::Duration;
+
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::{Rng, SeedableRng};
+
+pub(super) const DEVICES: [&str; 3] = ["bmc", "pdu-a", "pdu-b"];
+/// The timeout of each request, in seconds.
+pub(super) const TIMEOUT: u64 = 20;
+
+pub(super) struct Dice(ChaCha8Rng);
+
+impl Dice {
+    pub(super) fn new(seed: u64) -> Self {
+        Self(ChaCha8Rng::seed_from_u64(seed))
+    }
+
+    pub(super) fn below(&mut self, limit: u64) -> u64 {
+        self.0.next_u64() % limit
+    }
+
+    pub(super) fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
+        choices[self.below(choices.len() as u64) as usize]
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Request {
+    pub(super) peer: usize,
+    pub(super) action: &'static str,
+    /// The number of a peer, or of a node that runs no daemon.
+    pub(super) target: usize,
+    pub(super) delay: u64,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Event {
+    Ask(Request),
+    /// The peers whose bits are set are cut off from the others.
+    Split(u64),
+    Restart(usize),
+    /// This percentage of messages is lost from now on.
+    Lose(u64),
+}
+
+#[derive(Debug)]
+pub(super) struct Scenario {
+    pub(super) seed: u64,
+    pub(super) peers: usize,
+    pub(super) levels: &'static [&'static str],
+    /// The `pcmk_delay_base` of all devices.
+    pub(super) delay: u64,
+    /// The percentage of runs in which an agent is slow, hangs, fails or lies.
+    pub(super) trouble: u64,
+    pub(super) events: Vec<(Duration, Event)>,
+}
+
+impl Scenario {
+    pub(super) fn draw(seed: u64) -> Self {
+        let mut dice = Dice::new(seed);
+        let (peers, kinds, mut at) = (dice.pick(&[3, 5]), dice.pick(&[4, 8]), Duration::from_secs(1));
+        let event = |_| {
+            let (peer, gap) = (dice.below(peers as u64) as usize, dice.pick(&[5, 3000, 40_000]));
+            at += Duration::from_millis(dice.below(gap));
+            let event = match dice.below(kinds) {
+                0..4 => Event::Ask(Request {
+                    peer,
+                    action: dice.pick(&["off", "reboot", "on"]),
+                    target: dice.pick(&[0, 1, 9, 9]),
+                    delay: dice.pick(&[0, 0, 4]),
+                }),
+                4 => Event::Split(dice.below(1 << peers)),
+                5 => Event::Split(0),
+                6 => Event::Restart(peer),
+                _ => Event::Lose(dice.pick(&[0, 5, 30])),
+            };
+            (at, event)
+        };
+        let events = (0..2 + seed % 11).map(event).collect();
+        let levels = dice.pick(&[
+            &[][..],
+            &["bmc", "pdu-a,pdu-b"],
+            &["pdu-a,pdu-b", "bmc"],
+            &["pdu-a,missing", "pdu-a,pdu-b"],
+        ]);
+        Self { seed, peers, levels, delay: dice.pick(&[0, 3]), trouble: dice.pick(&[0, 30, 70]), events }
+    }
+
+    /// Returns whether all peers hear all messages all the time.
+    pub(super) fn is_calm(&self) -> bool {
+        self.events.iter().all(|(_, event)| matches!(event, Event::Ask(_)))
+    }
+}

@@ -1,0 +1,100 @@
+//! The fence agent.
+
+use std::net::{IpAddr, SocketAddr};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, anyhow};
+use clap::Args;
+
+use crate::listen::{self, Receiver};
+use crate::memory::Patience;
+use crate::net::Port;
+
+const ACTIONS: [&str; 4] = ["off", "monitor", "metadata", "validate-all"];
+
+#[derive(Args)]
+pub(crate) struct Options {
+    /// The names or addresses of the node, separated by commas.
+    #[arg(short, long, default_value = "")]
+    nodename: String,
+    /// Use these names or addresses instead. Pacemaker fills this in from pcmk_host_map.
+    #[arg(long)]
+    plug: Option<String>,
+    /// The action.
+    #[arg(short = 'o', long, default_value = "off", value_parser = ACTIONS, ignore_case = true)]
+    action: String,
+    #[command(flatten)]
+    port: Port,
+    #[command(flatten)]
+    patience: Patience,
+    /// Print what the agent waits for.
+    #[arg(short, long, num_args = 0..=1, default_missing_value = "1", default_value = "0")]
+    verbose: String,
+}
+
+fn described() -> clap::Command {
+    Options::augment_args(clap::Command::new("fence_kdump"))
+}
+
+/// Turns a line of standard input into an argument. A fencing daemon also sends options that an agent does not know.
+pub(crate) fn argument(line: &str) -> Option<String> {
+    let (name, value) = line.split_once('=')?;
+    let name = name.trim().to_lowercase();
+    described()
+        .get_arguments()
+        .any(|known| known.get_id() == &name)
+        .then(|| format!("--{name}={}", value.trim()))
+}
+
+fn metadata() -> String {
+    let parameter = |option: &clap::Arg| {
+        let (name, help) = (option.get_id(), option.get_help().cloned().unwrap_or_default());
+        let default = option
+            .get_default_values()
+            .first()
+            .map(|value| format!(" default=\"{}\"", value.display()))
+            .unwrap_or_default();
+        format!(
+            "<parameter name=\"{name}\" unique=\"0\" required=\"0\"><getopt mixed=\"--{name}=[value]\"/><content type=\"string\"{default}/><shortdesc lang=\"en\">{help}</shortdesc></parameter>\n"
+        )
+    };
+    format!(
+        "<?xml version=\"1.0\"?>\n<resource-agent name=\"fence_kdump\" shortdesc=\"Fence agent for nodes that write a crash dump\">\n\
+         <longdesc>Waits for a node to report from its crash kernel. Use it as the first level, before power fencing.</longdesc>\n\
+         <vendor-url>https://docs.kernel.org/admin-guide/kdump/</vendor-url>\n<parameters>\n{}</parameters>\n<actions>{}</actions>\n</resource-agent>",
+        described().get_arguments().map(parameter).collect::<String>(),
+        ACTIONS.map(|action| format!("<action name=\"{action}\"/>")).concat()
+    )
+}
+
+pub(crate) fn run(options: &Options) -> Result<()> {
+    match options.action.to_lowercase().as_str() {
+        "off" => return off(options),
+        // Whether this node can dump says nothing about the nodes that it fences.
+        "monitor" if listen::ask(options.port, &[]).is_err() => drop(options.port.bind()?),
+        "metadata" => println!("{}", metadata()),
+        _ => {}
+    }
+    Ok(())
+}
+
+fn off(Options { nodename, plug, port, patience, verbose, .. }: &Options) -> Result<()> {
+    let name = plug.as_ref().unwrap_or(nodename);
+    let names: Vec<String> = name.split(',').map(str::to_owned).collect();
+    let node: Vec<IpAddr> = port.resolve(&names)?.iter().map(SocketAddr::ip).collect();
+    let (own, begun) =
+        (listen::ask(*port, &node).is_err().then(|| Receiver::start(*port)).transpose()?, Instant::now());
+    if verbose != "0" {
+        println!("Waiting for a message from {node:?}.");
+    }
+    loop {
+        let crash = match &own {
+            Some(receiver) => receiver.with(|memory, now| memory.ask(now, &node)),
+            None => listen::ask(*port, &node).context("the listener does not answer any more")?,
+        };
+        if let Some(result) = patience.decide(begun.elapsed().as_secs_f64(), crash) {
+            return result.map_err(|why| anyhow!("{name} is left to the next level, because {why}"));
+        }
+        std::thread::sleep(Duration::from_millis(50));
+    }
+}

@@ -1,0 +1,66 @@
+//! Fencing that waits for crash dumps. `docs/stack/kdump.md` describes it.
+
+mod agent;
+mod check;
+mod listen;
+mod memory;
+mod message;
+mod net;
+mod send;
+
+use std::process::ExitCode;
+
+use clap::Parser;
+use fencelab_blackbox::Flight;
+use tracing_subscriber::prelude::*;
+
+/// Fencing that waits for crash dumps. A link named fence_kdump runs `agent`, and one named fence_kdump_send runs `send`.
+#[derive(Parser)]
+#[command(name = "fencelab-kdump", version, propagate_version = true, args_override_self = true)]
+enum Verb {
+    /// Wait for a node to report from its crash kernel. Without options, they are read from standard input.
+    Agent(agent::Options),
+    /// Report from a crash kernel to the other nodes.
+    Send(send::Options),
+    /// Receive reports all the time, and remember them for agents.
+    Listen(net::Port),
+    /// Check that this node could report after a crash.
+    Check(check::Options),
+}
+
+fn main() -> ExitCode {
+    let mut words: Vec<String> =
+        std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
+    match words.first().and_then(|path| path.rsplit('/').next()) {
+        Some("fence_kdump") => words.insert(1, "agent".to_owned()),
+        Some("fence_kdump_send") => words.insert(1, "send".to_owned()),
+        _ => {}
+    }
+    if words.len() == 2 && words[1] == "agent" {
+        words
+            .extend(std::io::stdin().lines().map_while(Result::ok).filter_map(|line| agent::argument(&line)));
+    }
+    let verb = match Verb::try_parse_from(words) {
+        Ok(verb) => verb,
+        Err(error) => {
+            let _ = error.print();
+            // For a fence agent, the usual 2 means "off".
+            return ExitCode::from(u8::from(error.use_stderr()));
+        }
+    };
+    let (flight, recorder) = Flight::start("kdump", 1 << 16).unzip();
+    tracing_subscriber::registry().with(recorder).init();
+    let result = match verb {
+        Verb::Agent(options) => agent::run(&options),
+        Verb::Send(options) => send::run(&options),
+        Verb::Listen(port) => listen::run(port),
+        Verb::Check(options) => check::run(&options),
+    };
+    if let Err(error) = result {
+        tracing::error!("{error:#}");
+        eprintln!("fencelab-kdump: {error:#}");
+        return ExitCode::FAILURE;
+    }
+    flight.into_iter().for_each(Flight::discard);
+    ExitCode::SUCCESS
+}

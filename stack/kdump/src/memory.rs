@@ -1,0 +1,132 @@
+//! What has been heard of each node, and what an agent makes of it. No clock is read here; times are seconds.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use serde::{Deserialize, Serialize};
+
+use crate::message::Message;
+
+/// After this much silence, a message belongs to another crash.
+const SAME_CRASH: f64 = 120.0;
+const NODES_MAX: usize = 1024;
+
+/// A crash. In [`Memory`] its times are instants, and in an answer they are ages.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
+pub(crate) struct Crash {
+    begun: f64,
+    heard: f64,
+    grown: f64,
+    bytes: Option<u64>,
+    is_done: bool,
+}
+
+#[derive(Default)]
+pub(crate) struct Memory(BTreeMap<IpAddr, Crash>);
+
+impl Memory {
+    pub(crate) fn hear(&mut self, now: f64, node: IpAddr, message: Message) {
+        self.0.retain(|_, crash| now - crash.heard < SAME_CRASH);
+        let known = self.0.remove(&node).filter(|crash| !crash.is_done);
+        let mut crash = known.unwrap_or(Crash { begun: now, ..Crash::default() });
+        match message {
+            // A sender that tells no size makes progress for as long as it sends.
+            Message::Crashed if crash.bytes.is_none() => crash.grown = now,
+            Message::Progress(bytes) if crash.bytes.replace(bytes) != Some(bytes) => crash.grown = now,
+            message => crash.is_done = message == Message::Done,
+        }
+        if self.0.len() < NODES_MAX {
+            self.0.insert(node, Crash { heard: now, ..crash });
+        }
+    }
+
+    /// Returns the last crash of a node with these addresses.
+    pub(crate) fn ask(&self, now: f64, node: &[IpAddr]) -> Option<Crash> {
+        let crash = node
+            .iter()
+            .filter_map(|address| self.0.get(address))
+            .max_by(|a, b| a.heard.total_cmp(&b.heard))?;
+        Some(Crash { begun: now - crash.begun, heard: now - crash.heard, grown: now - crash.grown, ..*crash })
+    }
+}
+
+/// How long an agent waits.
+#[derive(clap::Args)]
+pub(crate) struct Patience {
+    /// Seconds to wait for the first message.
+    #[arg(short, long, default_value_t = 60)]
+    timeout: u32,
+    /// Seconds for which an earlier message counts. It must be less than a node needs to boot.
+    #[arg(long, default_value_t = 10)]
+    remember: u32,
+    /// Seconds for which a dump may hold power fencing. With it the agent fails when the dump ends, so that the next level runs.
+    #[arg(long, default_value_t = 0)]
+    hold: u32,
+    /// Seconds without progress that end a hold.
+    #[arg(long, default_value_t = 30)]
+    stall: u32,
+}
+
+impl Patience {
+    /// Returns the result of an agent that has waited this long, or `None` if it has to wait on.
+    pub(crate) fn decide(&self, waited: f64, crash: Option<Crash>) -> Option<Result<(), &'static str>> {
+        Some(Err(match crash.filter(|crash| crash.heard <= waited + f64::from(self.remember)) {
+            None if waited >= self.timeout.into() => "no message has come from its crash kernel",
+            Some(crash) if crash.is_done => "its dump has ended",
+            Some(_) if self.hold == 0 => return Some(Ok(())),
+            Some(crash) if crash.begun >= self.hold.into() => "its dump has reached the limit of `hold`",
+            Some(crash) if crash.grown >= self.stall.into() => "its dump makes no progress",
+            _ => return None,
+        }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns when an agent that starts at second 20 ends, and whether it succeeds.
+    fn end(hold: u32, sent: impl Fn(u32) -> Option<Message>) -> (u32, bool) {
+        let (mut memory, node, patience) = (
+            Memory::default(),
+            IpAddr::from([192, 0, 2, 1]),
+            Patience { timeout: 60, remember: 10, hold, stall: 30 },
+        );
+        let step = |second: u32| {
+            memory.hear(second.into(), [192, 0, 2, 2].into(), Message::Crashed);
+            sent(second).into_iter().for_each(|message| {
+                memory.hear(second.into(), node, Message::parse(&message.bytes()).unwrap())
+            });
+            Some((
+                second,
+                patience.decide(second.checked_sub(20)?.into(), memory.ask(second.into(), &[node]))?.is_ok(),
+            ))
+        };
+        (0..1000).find_map(step).unwrap()
+    }
+
+    #[test]
+    fn only_a_recent_message_of_the_node_itself_counts() {
+        assert_eq!(end(0, |at| (at == 19).then_some(Message::Crashed)), (20, true));
+        assert_eq!(end(0, |at| (at == 50).then_some(Message::Crashed)), (50, true));
+        assert_eq!(end(0, |at| (at == 9).then_some(Message::Crashed)), (80, false));
+        assert_eq!(end(0, |at| Some(if at < 19 { Message::Crashed } else { Message::Done })), (20, false));
+    }
+
+    #[test]
+    fn a_hold_ends_with_the_dump_with_its_progress_or_at_the_limit() {
+        assert_eq!(
+            end(300, |at| Some(if at < 200 { Message::Progress(at.into()) } else { Message::Done })),
+            (200, false)
+        );
+        assert_eq!(
+            end(300, |at| Some(if at % 2 == 0 {
+                Message::Progress(at.min(100).into())
+            } else {
+                Message::Crashed
+            })),
+            (130, false)
+        );
+        assert_eq!(end(300, |_| Some(Message::Crashed)), (300, false));
+    }
+}

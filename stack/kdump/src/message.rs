@@ -1,0 +1,29 @@
+//! The datagrams. Version 1 is that of ClusterLabs' fence_kdump, which ignores the other versions.
+
+const MAGIC: u32 = 0x1b30_2a40;
+
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Message {
+    /// The node runs its crash kernel.
+    Crashed,
+    /// The dump has this many bytes.
+    Progress(u64),
+    /// The dump has ended, so the node is about to reboot.
+    Done,
+}
+
+impl Message {
+    pub(crate) fn bytes(self) -> Vec<u8> {
+        let (version, rest) = match self {
+            Self::Crashed => (1_u32, Vec::new()),
+            Self::Progress(bytes) => (2, bytes.to_be_bytes().to_vec()),
+            Self::Done => (2, Vec::new()),
+        };
+        [&MAGIC.to_ne_bytes()[..], &version.to_ne_bytes(), &rest].concat()
+    }
+
+    pub(crate) fn parse(bytes: &[u8]) -> Option<Self> {
+        let progress = bytes.last_chunk().map(|last| Self::Progress(u64::from_be_bytes(*last)))?;
+        [Self::Crashed, Self::Done, progress].into_iter().find(|message| message.bytes() == bytes)
+    }
+}

@@ -1,0 +1,80 @@
+//! The sender, which runs in the crash kernel.
+
+use std::net::UdpSocket;
+use std::path::PathBuf;
+use std::process::Command;
+use std::sync::mpsc;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+
+use crate::message::Message;
+use crate::net::Port;
+
+#[derive(clap::Args)]
+pub(crate) struct Options {
+    /// The other nodes of the cluster.
+    #[arg(required = true)]
+    nodes: Vec<String>,
+    #[command(flatten)]
+    port: Port,
+    /// The number of messages. With 0 there is no end.
+    #[arg(short, long, default_value_t = 0, conflicts_with = "command")]
+    count: u64,
+    /// Seconds between two messages.
+    #[arg(short, long, default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..))]
+    interval: u32,
+    /// Report the size of this file as the progress of the dump.
+    #[arg(long, value_name = "FILE")]
+    watch: Option<PathBuf>,
+    /// Print each message.
+    #[arg(short, long)]
+    verbose: bool,
+    /// Run this command, which writes the dump, and report when it has ended.
+    #[arg(last = true)]
+    command: Vec<String>,
+}
+
+pub(crate) fn run(options: &Options) -> Result<()> {
+    let (sender, ended) = mpsc::channel();
+    let nodes = options.port.resolve(&options.nodes);
+    let nodes = if let [program, arguments @ ..] = &options.command[..] {
+        let (mut dump, sender) = (
+            Command::new(program).args(arguments).spawn().with_context(|| format!("cannot run {program}"))?,
+            sender.clone(),
+        );
+        std::thread::spawn(move || sender.send(dump.wait()));
+        // The dump must be written even if nobody can be told.
+        nodes.inspect_err(|error| eprintln!("{error}")).unwrap_or_default()
+    } else {
+        nodes?
+    };
+    let send = |message: Message| {
+        for node in &nodes {
+            let socket = UdpSocket::bind(if node.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" });
+            match socket.and_then(|socket| socket.send_to(&message.bytes(), node)) {
+                Err(error) => eprintln!("cannot send to {node}: {error}"),
+                Ok(_) if options.verbose => println!("Sent {message:?} to {node}."),
+                Ok(_) => {}
+            }
+        }
+    };
+    for number in 1.. {
+        send(Message::Crashed);
+        options
+            .watch
+            .iter()
+            .for_each(|file| send(Message::Progress(file.metadata().map_or(0, |about| about.len()))));
+        if number == options.count {
+            break;
+        }
+        if let Ok(status) = ended.recv_timeout(Duration::from_secs(options.interval.into())) {
+            // The power may go as soon as this is heard.
+            nix::unistd::sync();
+            send(Message::Done);
+            ensure!(status?.success(), "{} has failed", options.command[0]);
+            break;
+        }
+    }
+    Ok(())
+}
