@@ -30,6 +30,7 @@ auth_unix_ro = "none"' >/etc/libvirt/libvirtd.conf
 { cat /etc/group; echo 'libvirt-qemu:x:64055:'; } >group
 mount --bind passwd /etc/passwd
 mount --bind group /etc/group
+mkdir /var/log/libvirt
 libvirtd --daemon
 await virsh list
 for n in $(seq 0 9); do

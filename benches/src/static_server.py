@@ -10,11 +10,15 @@ import sys
 
 
 class Server(http.server.HTTPServer):
+    """A server that answers one client at a time."""
+
     # With the default of 5, clients would wait for TCP to retransmit, which would flatter us.
     request_queue_size = 128
 
 
 class Handler(http.server.SimpleHTTPRequestHandler):
+    """Sends files without waiting for more to send."""
+
     disable_nagle_algorithm = True
 
 

@@ -14,7 +14,7 @@ level() { echo "<fencing-level id='$1-$2' target='$1' index='$2' devices='$3'/>"
 # Only one node may use each BMC, so that requests have to travel between the daemons.
 only() { echo "<rsc_location id='only-$1' rsc='$1'><rule id='rule-$1' score='-INFINITY'><expression id='not-$1' attribute='#uname' operation='ne' value='$2'/></rule></rsc_location>"; }
 
-successes() { on "$1" stonith_admin --history '*' --output-as xml | grep 'status="success"' | sed 's/ completed="[^"]*"//' | sort; }
+successes() { on "$1" stonith_admin --history '*' --verbose --output-as xml | grep 'status="success"' | sed 's/ completed="[^"]*"//' | sort; }
 histories_agree() { [ "$(successes n1)" = "$(successes n2)" ] && [ "$(successes n1)" = "$(successes n3)" ]; }
 has_devices() { [[ $(on "$1" stonith_admin --list-registered) == *pdu-b* ]]; }
 has_more_than() { [ "$(successes n1 | wc -l)" -gt "$1" ]; }

@@ -108,7 +108,9 @@ pub(crate) fn user() -> String {
     format!(
         "{}/{}",
         host.unwrap_or_default().trim(),
-        variable(&["LG_USERNAME", "LOGNAME", "USER"]).unwrap_or("unknown".to_owned())
+        variable(&["LG_USERNAME", "LOGNAME", "USER"])
+            .or_else(|| Some(nix::unistd::User::from_uid(nix::unistd::getuid()).ok()??.name))
+            .unwrap_or("unknown".to_owned())
     )
 }
 

@@ -22,7 +22,12 @@ fn the_agent_that_switches_one_of_two_feeds_is_found_in_emulation_and_confirmed_
         1,
         "is confirmed on node1",
     );
-    assert!(told.contains("heartbeat: on"), "{told}");
+    assert!(
+        told.contains("heartbeat: on")
+            && told.contains("plug 11 was on all the time")
+            && !told.contains("but plug 3 is on"),
+        "{told}"
+    );
     assert_eq!(moves(&rack.devices), ["3 off", "3 on"]);
     rack.expect("merge real.json --html real.html", 1, "");
     assert!(rack.read("real.html").contains(">heartbeat</text>"));

@@ -58,8 +58,8 @@ fn the_dump_of_libqb_and_the_ring_of_a_killed_process_give_the_text_of_printf() 
     );
     let printed = run(folder.path(), &script);
     for name in ["dump", "blackbox-header", "blackbox-data"] {
-        let (read, lines) = (messages(&folder.path().join(name)), printed.lines().collect::<Vec<_>>());
-        assert!(read.len() > 300);
+        let (mut read, lines) = (messages(&folder.path().join(name)), printed.lines().collect::<Vec<_>>());
+        assert!(read.len() > 300 && read.pop().unwrap().contains("too long"));
         assert_eq!(read, lines[lines.len() - read.len()..]);
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use fencelab_devices::Power;
 use fencelab_suites::hardware::{Hardware, Unjudged, in_words};
 use fencelab_suites::run::{Exit, Run};
-use fencelab_suites::truth::{Change, Truth, Witnessed};
+use fencelab_suites::truth::{Change, Mover, Truth, Witnessed};
 use fencelab_suites::{Case, Plan, Progress, Report, Stop, Subject};
 
 use super::truth::Course;
@@ -111,15 +111,37 @@ impl Player<'_> {
         Ok(since)
     }
 
+    /// Witnesses see only the node, which runs on any one feed. As long as one feed explains that, the device is believed about the others.
+    fn tell_feeds_apart(&self, truth: &mut Truth, case: &Case, called: &Called, states: &States) {
+        let outlets = &self.session.node.outlets;
+        let is_off = |plug: &String| {
+            self.test.outlets.iter().any(|at| outlets[*at].id() == plug && states[*at] == Some(Power::Off))
+        };
+        let claims = outlets[self.test.outlets[0]].device.spec.claims(&called.traffic.dialogue);
+        let has_stayed_on = |plug: &String| {
+            !is_off(plug) && claims.iter().all(|claim| claim.plug != *plug || claim.power != Some(Power::Off))
+        };
+        if case.power == Power::On && truth.changes.is_empty() && case.plugs().any(has_stayed_on) {
+            for claim in &claims {
+                let news =
+                    claim.power.filter(|power| truth.at(&claim.plug, claim.at) == Some(power.opposite()));
+                truth.changes.extend(news.map(|power| Change {
+                    at: claim.at,
+                    plug: claim.plug.clone(),
+                    power,
+                    by: Mover::Command,
+                }));
+            }
+        }
+        truth.changes.retain(|change| change.power == Power::Off || !is_off(&change.plug));
+    }
+
     /// Waits until the node has come to rest, and returns what it did.
     fn truth(&self, case: &Case, called: &Called, since: f64) -> Result<Truth, Unjudged> {
         let session = self.session;
         let ended = called.origin + called.ended.as_secs_f64();
-        let power = if called.traffic.orders.is_empty() {
-            case.power
-        } else {
-            session.node.power(&session.read_all(self.stop)?)
-        };
+        let states = (!called.traffic.orders.is_empty()).then(|| session.read_all(self.stop)).transpose()?;
+        let power = states.as_ref().map_or(case.power, |states| session.node.power(states));
         session.confirm(power, clock::now().max(ended + HOLD), self.stop)?;
         let evidence = lock(&session.watch.seen).evidence.clone();
         let orders = called
@@ -140,6 +162,9 @@ impl Player<'_> {
                 clock::span(at - called.origin)
             };
             truth.changes.extend(case.plugs().map(|plug| Change { at, plug: plug.clone(), power, by }));
+        }
+        if let Some(states) = states.filter(|_| power == Power::On) {
+            self.tell_feeds_apart(&mut truth, case, called, &states);
         }
         let dropped =
             called.traffic.dropped.iter().filter_map(|why| {
