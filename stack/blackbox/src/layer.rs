@@ -4,10 +4,10 @@ use std::cell::RefCell;
 use std::fmt::{self, Write};
 use std::fs::File;
 use std::sync::{Mutex, PoisonError};
-use std::time::UNIX_EPOCH;
 
+use rustix::time::{ClockId, clock_gettime};
 use tracing::field::{Field, Visit};
-use tracing::{Event, Level, Subscriber};
+use tracing::{Event, Level, Metadata, Subscriber};
 use tracing_subscriber::layer::{Context, Layer};
 
 use crate::ring::Ring;
@@ -16,6 +16,22 @@ use crate::ring::Ring;
 const MESSAGE_MAX: usize = 480;
 /// What a number and the signs around it may need of that.
 const NUMBER: usize = 24;
+
+/// The number of places in the source whose records a thread keeps ready.
+const DRAFTS: usize = 16;
+/// Further fields of an event are left out.
+const FIELDS_MAX: usize = 21;
+
+/// How a field is stored. Each is an index of [`CONVERSIONS`].
+#[derive(Clone, Copy)]
+enum Kind {
+    Text = 1,
+    Signed,
+    Unsigned,
+    Real,
+}
+
+const CONVERSIONS: [&str; 5] = ["", "%s", "%lld", "%llu", "%g"];
 
 /// The layer that writes the ring.
 pub struct Recorder(Mutex<Ring>);
@@ -30,10 +46,11 @@ impl Recorder {
     }
 
     fn record(&self, event: &Event<'_>) {
-        thread_local!(static DRAFT: RefCell<Draft> = const { RefCell::new(Draft { record: Vec::new(), arguments: Vec::new(), room: 0 }) });
+        thread_local!(static ALL: RefCell<[Draft; DRAFTS]> = RefCell::default());
         // An event is lost if it comes from the formatting of another one, or while its thread ends.
-        let _ = DRAFT.try_with(|draft| {
-            if let Ok(mut draft) = draft.try_borrow_mut() {
+        let _ = ALL.try_with(|drafts| {
+            if let Ok(mut drafts) = drafts.try_borrow_mut() {
+                let draft = &mut drafts[event.metadata().line().unwrap_or(0) as usize % DRAFTS];
                 draft.fill(event);
                 self.0.lock().unwrap_or_else(PoisonError::into_inner).push(&draft.record);
             }
@@ -47,15 +64,38 @@ impl<S: Subscriber> Layer<S> for Recorder {
     }
 }
 
+/// A record whose start, up to the end of the format, serves the next event of the same place again.
+#[derive(Default)]
 struct Draft {
     record: Vec<u8>,
-    arguments: Vec<u8>,
+    /// The address of the metadata, and the kinds, that the start was made for.
+    made_for: (usize, u64),
+    format: std::ops::Range<usize>,
+    /// The kinds of the fields of this event, in three bits each.
+    kinds: u64,
     room: usize,
 }
 
 impl Draft {
     fn fill(&mut self, event: &Event<'_>) {
-        let (about, now) = (event.metadata(), UNIX_EPOCH.elapsed().unwrap_or_default());
+        self.record.truncate(self.format.end);
+        (self.kinds, self.room) = (0, MESSAGE_MAX);
+        event.record(self);
+        let key = (std::ptr::from_ref(event.metadata()).addr(), self.kinds);
+        if std::mem::replace(&mut self.made_for, key) != key {
+            self.make_start(event.metadata());
+        }
+        // The exact clock would cost a third of an event.
+        let (now, length) =
+            (clock_gettime(ClockId::RealtimeCoarse), (self.record.len() - self.format.start) as u32);
+        let stamp = &mut self.record[self.format.start - 20..][..20];
+        stamp[..8].copy_from_slice(&now.tv_sec.to_le_bytes());
+        stamp[8..12].copy_from_slice(&(now.tv_nsec as u32).to_le_bytes());
+        stamp[16..].copy_from_slice(&length.to_le_bytes());
+    }
+
+    #[cold]
+    fn make_start(&mut self, about: &Metadata<'_>) {
         let target = &about.target().as_bytes()[..about.target().len().min(128)];
         let priority = match *about.level() {
             Level::ERROR => 3,
@@ -64,53 +104,48 @@ impl Draft {
             Level::DEBUG => 7,
             Level::TRACE => 8,
         };
-        let record = &mut self.record;
-        record.clear();
-        // The line is followed by tags, of which there are none.
-        record.extend_from_slice(&u64::from(about.line().unwrap_or(0)).to_le_bytes());
-        record.extend_from_slice(&[priority, target.len() as u8 + 1, 0, 0, 0]);
-        record.extend_from_slice(target);
-        let mut time = [0; 21];
-        time[1..9].copy_from_slice(&now.as_secs().to_le_bytes());
-        time[9..13].copy_from_slice(&now.subsec_nanos().to_le_bytes());
-        record.extend_from_slice(&time);
-        let start = record.len();
-        self.arguments.clear();
-        self.room = MESSAGE_MAX;
-        event.record(self);
-        self.record.push(0);
-        self.record.extend_from_slice(&self.arguments);
-        let length = (self.record.len() - start) as u32;
-        self.record[start - 4..start].copy_from_slice(&length.to_le_bytes());
+        let part = |field: Field| match (
+            field.name(),
+            CONVERSIONS[(self.kinds >> (3 * field.index()) & 7) as usize],
+        ) {
+            (_, "") => None,
+            ("message", conversion) => Some(conversion.to_owned()),
+            (name, conversion) => Some(format!("{}={conversion}", name.replace('%', "_"))),
+        };
+        let format =
+            about.fields().iter().take(FIELDS_MAX).filter_map(part).collect::<Vec<_>>().join(" ") + "\0";
+        // The line is followed by tags, of which there are none. The zeros end the target, and are for the time and the length.
+        let line = u64::from(about.line().unwrap_or(0)).to_le_bytes();
+        let start =
+            [&line[..], &[priority, target.len() as u8 + 1, 0, 0, 0], target, &[0; 21], format.as_bytes()]
+                .concat();
+        let old = std::mem::replace(&mut self.format, start.len() - format.len()..start.len());
+        self.record.splice(..old.end, start);
     }
 
-    /// Adds a field to the format, and returns whether there was room.
+    /// Notes a field, and returns whether there is room for it. Fields must come once and in their order.
     #[inline]
-    fn begin(&mut self, field: &Field, conversion: &[u8]) -> bool {
-        let name = field.name();
-        let Some(room) = self.room.checked_sub(name.len() + NUMBER) else { return false };
-        if std::mem::replace(&mut self.room, room) < MESSAGE_MAX {
-            self.record.push(b' ');
+    fn begin(&mut self, field: &Field, kind: Kind) -> bool {
+        let size = field.name().len() + NUMBER;
+        let fits = size <= self.room && field.index() < FIELDS_MAX && self.kinds >> (3 * field.index()) == 0;
+        if fits {
+            self.room -= size;
+            self.kinds |= (kind as u64) << (3 * field.index());
         }
-        if name != "message" {
-            self.record.extend(name.bytes().map(|byte| if byte == b'%' { b'_' } else { byte }));
-            self.record.push(b'=');
-        }
-        self.record.extend_from_slice(conversion);
-        true
+        fits
     }
 
     #[inline]
-    fn number(&mut self, field: &Field, conversion: &[u8], bytes: [u8; 8]) {
-        if self.begin(field, conversion) {
-            self.arguments.extend_from_slice(&bytes);
+    fn number(&mut self, field: &Field, kind: Kind, bytes: [u8; 8]) {
+        if self.begin(field, kind) {
+            self.record.extend_from_slice(&bytes);
         }
     }
 
     fn text(&mut self, field: &Field, write: impl FnOnce(&mut Self) -> fmt::Result) {
-        if self.begin(field, b"%s") {
+        if self.begin(field, Kind::Text) {
             let _ = write(self);
-            self.arguments.push(0);
+            self.record.push(0);
         }
     }
 }
@@ -119,22 +154,22 @@ impl Write for Draft {
     fn write_str(&mut self, text: &str) -> fmt::Result {
         let kept = &text[..text.floor_char_boundary(self.room)];
         self.room -= kept.len();
-        self.arguments.extend(kept.bytes().map(|byte| if byte == 0 { b' ' } else { byte }));
+        self.record.extend(kept.bytes().map(|byte| if byte == 0 { b' ' } else { byte }));
         Ok(())
     }
 }
 
 impl Visit for Draft {
     fn record_i64(&mut self, field: &Field, value: i64) {
-        self.number(field, b"%lld", value.to_le_bytes());
+        self.number(field, Kind::Signed, value.to_le_bytes());
     }
 
     fn record_u64(&mut self, field: &Field, value: u64) {
-        self.number(field, b"%llu", value.to_le_bytes());
+        self.number(field, Kind::Unsigned, value.to_le_bytes());
     }
 
     fn record_f64(&mut self, field: &Field, value: f64) {
-        self.number(field, b"%g", value.to_le_bytes());
+        self.number(field, Kind::Real, value.to_le_bytes());
     }
 
     fn record_str(&mut self, field: &Field, value: &str) {
