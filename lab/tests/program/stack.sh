@@ -30,6 +30,10 @@ fencelab stack init faulty | grep 'wrong  stop while stopped: exit 1'
 mkfifo ready
 fencelab emulate apc/rpdu --port 1161 --power '3,11=echo {on|off} >>power' >ready &
 read -r _ <ready
+agent=(fence-agents fence_apc_snmp -a 127.0.0.1 -u 1161 --login-timeout 1 --shell-timeout 1 -o list -c)
+snmpset -v1 -c $FENCELAB_PASSWORD 127.0.0.1:1161 1.3.6.1.4.1.318.1.1.12.3.4.1.1.2.3 s node1
+"${agent[@]}" $FENCELAB_PASSWORD | grep -x 3,node1
+"${agent[@]}" wrong 2>&1 | grep 'a wrong community'
 "$scripts/fencelab-fenced" start
 stonith_admin --reboot node1
 stonith_admin --reboot node1 --tolerance 600

@@ -8,6 +8,9 @@ const SECRET_LENGTH_MIN: usize = 3;
 /// Fixed width, so that the length of a secret does not show.
 const HIDDEN: &str = "********";
 
+/// This ends a line and never comes from outside. If a secret were hidden in it, the gap would give that secret away.
+pub(crate) const COMMUNITY_HINT: &str = "; a wrong community or version looks so";
+
 /// The log.
 pub(crate) struct Log<'a> {
     stream: &'a mut dyn FnMut(&str),
@@ -85,6 +88,9 @@ impl<'a> Log<'a> {
 
     /// One line without secrets.
     fn clean(&self, text: &str) -> String {
+        if let Some(start) = text.strip_suffix(COMMUNITY_HINT) {
+            return self.clean(start) + COMMUNITY_HINT;
+        }
         let mut text = text.replace(|c: char| c.is_control(), " ");
         for secret in &self.secrets {
             if text.contains(secret.as_str()) {

@@ -17,7 +17,7 @@ pub(crate) struct Options {
     /// The names or addresses of the node, separated by commas.
     #[arg(short, long, default_value = "")]
     nodename: String,
-    /// Use these names or addresses instead. Pacemaker fills this in from pcmk_host_map.
+    /// Further names or addresses. Pacemaker fills this in from pcmk_host_map.
     #[arg(long)]
     plug: Option<String>,
     /// The action.
@@ -79,8 +79,13 @@ pub(crate) fn run(options: &Options) -> Result<()> {
 }
 
 fn off(Options { nodename, plug, port, patience, verbose, .. }: &Options) -> Result<()> {
-    let name = plug.as_ref().unwrap_or(nodename);
-    let names: Vec<String> = name.split(',').map(str::to_owned).collect();
+    let names: Vec<String> = plug
+        .iter()
+        .chain([nodename])
+        .flat_map(|list| list.split(','))
+        .filter(|name| !name.is_empty())
+        .map(str::to_owned)
+        .collect();
     let node: Vec<IpAddr> = port.resolve(&names)?.iter().map(SocketAddr::ip).collect();
     let (own, begun) =
         (listen::ask(*port, &node).is_err().then(|| Receiver::start(*port)).transpose()?, Instant::now());
@@ -93,7 +98,7 @@ fn off(Options { nodename, plug, port, patience, verbose, .. }: &Options) -> Res
             None => listen::ask(*port, &node).context("the listener does not answer any more")?,
         };
         if let Some(result) = patience.decide(begun.elapsed().as_secs_f64(), crash) {
-            return result.map_err(|why| anyhow!("{name} is left to the next level, because {why}"));
+            return result.map_err(|why| anyhow!("{nodename} is left to the next level, because {why}"));
         }
         std::thread::sleep(Duration::from_millis(50));
     }

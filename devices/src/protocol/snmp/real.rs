@@ -14,6 +14,9 @@ use crate::spec::{Labels, PlantSpec};
 /// entPhysicalSerialNum of the first entity (RFC 6933), for a device whose own MIB has no serial number.
 const ENTITY_SERIAL: [u32; 13] = [1, 3, 6, 1, 2, 1, 47, 1, 1, 1, 1, 11, 1];
 
+/// An object with this in its name holds the name of an outlet.
+const OUTLET_NAME: &str = "OutletName";
+
 impl DeviceLogin {
     /// Returns the login as a user of SNMPv3.
     ///
@@ -80,6 +83,21 @@ impl SnmpFace {
             .find_map(|(row, object, _)| Some((row.oid.clone(), object.watts?)))
     }
 
+    /// If a row holds the name of an outlet, returns all rows that do. A MIB repeats it in each of its tables.
+    pub(super) fn same_names(&self, row: usize) -> Vec<usize> {
+        let outlet = |row: usize| match &self.table.row(row)?.cell {
+            Cell::Described { object, plugs, .. }
+                if self.objects.get(*object)?.name.contains(OUTLET_NAME) =>
+            {
+                Some(plugs)
+            }
+            _ => None,
+        };
+        outlet(row)
+            .map(|own| (0..self.table.rows().len()).filter(|other| outlet(*other) == Some(own)).collect())
+            .unwrap_or_default()
+    }
+
     pub(super) fn with_labels(&self, plant: &PlantSpec, labels: &Labels) -> Self {
         // Of two rows for one object, a table keeps the first.
         let mut rows = Vec::new();
@@ -93,7 +111,7 @@ impl SnmpFace {
         let described = self.names_of(&plant.plugs);
         for (row, object, plugs) in self.described() {
             let [plug] = plugs else { continue };
-            let is_name = object.name.contains("OutletName")
+            let is_name = object.name.contains(OUTLET_NAME)
                 || described.get(&plant.plugs[*plug].0).is_some_and(|name| Value::text(name) == row.value);
             rows.extend(
                 labels

@@ -173,7 +173,7 @@ impl Session {
                 "; a wrong password for the encryption looks so"
             }
             Version::V3 => "",
-            _ => "; a wrong community or version looks so",
+            _ => crate::log::COMMUNITY_HINT,
         }
     }
 }

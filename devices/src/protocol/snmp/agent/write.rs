@@ -91,6 +91,8 @@ impl SnmpAgent {
                 control::act(now, plug, command, plan.doing, context, &mut outcome.effect, order);
             }
             if let (Some(row), Some(value), false) = (plan.row, plan.deed.keep, fails) {
+                self.written
+                    .extend(self.spec.same_names(row).into_iter().map(|other| (other, value.clone())));
                 self.written.insert(row, value);
             }
         }
