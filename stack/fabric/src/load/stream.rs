@@ -68,13 +68,16 @@ pub(crate) fn stream(
 
 fn send(transport: &mut dyn Transport, load: &Stream, wishes: &Wishes) -> Result<StreamResult, Error> {
     let message = vec![0x5A; load.bytes];
+    // A whole burst must fit into the socket, or its rest would be copied once more.
+    let is_stream = transport.limits().piece.is_none() && load.bytes <= 32 << 10;
     let (start, usage) = (Instant::now(), Usage::now());
     let mut result = StreamResult::default();
     let end = Duration::try_from_secs_f64(load.seconds).unwrap_or_default();
     while start.elapsed() < end && !wishes.is_stopped() {
         for _ in 0..BURST {
             transport.send_more(To::Node(load.peer), &message)?;
-            if message.len() > PIECE {
+            // Without pieces, a flush after each message would leave segments half empty.
+            if message.len() > PIECE && !is_stream {
                 transport.flush(PATIENCE)?;
             }
         }

@@ -42,6 +42,8 @@ pub(super) struct Link {
     piece: Vec<u8>,
     /// What the kernel did not take yet.
     pub(super) outbox: Vec<u8>,
+    /// The kernel was told that more follows, and may hold back the end of the last message.
+    is_held: bool,
     pub(super) is_open: bool,
 }
 
@@ -52,7 +54,7 @@ impl Link {
         rustix::net::sockopt::set_socket_send_buffer_size(&stream, SEND_BUFFER)?;
         let (reading, writing) = (Patience::receiving(), Patience::sending());
         let (inbox, piece, outbox) = (Vec::with_capacity(PIECE), vec![0; PIECE], Vec::new());
-        Ok(Self { stream, reading, writing, inbox, start: 0, piece, outbox, is_open: true })
+        Ok(Self { stream, reading, writing, inbox, start: 0, piece, outbox, is_held: false, is_open: true })
     }
 
     /// The next whole message of what was read.
@@ -151,6 +153,18 @@ impl Link {
 
     /// Sends a message, or keeps what the kernel does not take. Answers whether it found a place.
     pub(super) fn send(&mut self, message: &[u8]) -> Result<bool, Error> {
+        self.send_with(message, SendFlags::empty())
+    }
+
+    /// Makes the kernel send what it has held back.
+    pub(super) fn push(&mut self) {
+        if std::mem::take(&mut self.is_held) {
+            // Setting the option again pushes (tcp(7)). It fails only on a connection that is lost.
+            let _ = self.stream.set_nodelay(true);
+        }
+    }
+
+    fn send_with(&mut self, message: &[u8], flags: SendFlags) -> Result<bool, Error> {
         self.flush()?;
         if !self.is_open || self.outbox.len() + message.len() > KEPT.max(message.len()) {
             return Ok(false);
@@ -159,7 +173,8 @@ impl Link {
         let mut taken = 0;
         if self.outbox.is_empty() && message.len() >= LONG {
             let parts = [IoSlice::new(&length), IoSlice::new(message)];
-            let flags = SendFlags::DONTWAIT | SendFlags::NOSIGNAL;
+            self.is_held = flags.contains(SendFlags::MORE);
+            let flags = flags | SendFlags::DONTWAIT | SendFlags::NOSIGNAL;
             let sent = rustix::net::sendmsg(&self.stream, &parts, &mut SendAncillaryBuffer::default(), flags);
             taken = self.taken(sent)?;
         }
@@ -171,10 +186,10 @@ impl Link {
         Ok(true)
     }
 
-    /// The same, and a short message may wait for those that follow.
+    /// The same as `send`, but the message may wait for those that follow.
     pub(super) fn send_more(&mut self, message: &[u8]) -> Result<bool, Error> {
         if !self.is_open || message.len() >= LONG || self.outbox.len() + message.len() >= TOGETHER {
-            return self.send(message);
+            return self.send_with(message, SendFlags::MORE);
         }
         let length = u32::try_from(message.len()).unwrap_or(u32::MAX).to_le_bytes();
         self.outbox.extend_from_slice(&length);

@@ -168,6 +168,7 @@ impl Transport for Tcp {
     }
 
     fn flush(&mut self, patience: Duration) -> Result<(), Error> {
+        self.links.iter_mut().flatten().for_each(Link::push);
         if self.links.iter().flatten().all(|link| link.outbox.is_empty()) {
             return Ok(());
         }
