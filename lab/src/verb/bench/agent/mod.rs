@@ -164,8 +164,16 @@ impl Bench<'_> {
     fn row(&self, (spec, agents): &Task, bar: &indicatif::ProgressBar) -> Row {
         let (environment, options) =
             (self.args.given.environment(), self.args.given.option.iter().cloned().collect());
-        let meet =
-            |agent: &Agent| Subject::meet(agent.clone(), &environment).map_err(|error| error.to_string());
+        let meet = |agent: &Agent| {
+            let subject = Subject::meet(agent.clone(), &environment).map_err(|error| error.to_string())?;
+            let action = self.args.action;
+            subject
+                .advert
+                .actions
+                .contains(&action)
+                .then_some(subject)
+                .ok_or(format!("it has no {action}; choose another --action"))
+        };
         let subjects: Vec<_> = agents.iter().map(meet).collect();
         let mut all: Vec<Series> =
             agents.iter().map(|agent| Series { agent: agent.to_string(), ..Series::default() }).collect();
