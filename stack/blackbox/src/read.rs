@@ -123,9 +123,9 @@ fn record(mut bytes: &[u8], has_nanoseconds: bool) -> Option<Record> {
     let seconds = u64::from_le_bytes(take(&mut bytes)?);
     let nanoseconds = if has_nanoseconds { u64::from_le_bytes(take(&mut bytes)?) } else { 0 };
     let [length] = words(&mut bytes)?;
-    // libqb replaces a long message by a notice, and keeps the length of the message.
-    let fits =
-        length as usize == bytes.len() || (bytes.starts_with(b"Log message too long") && bytes.len() < 128);
+    // libqb replaces a long message by a notice, and counts that twice in the size of the record.
+    let fits = bytes.len() == length as usize
+        || (bytes.len() / 2 == length as usize && bytes.starts_with(b"Log message too long"));
     (fits && nanoseconds < 1_000_000_000 && seconds < 1 << 36).then(|| Record {
         at: Duration::new(seconds, nanoseconds as u32),
         priority: usize::from(priority).min(PRIORITIES.len() - 1),

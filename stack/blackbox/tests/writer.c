@@ -17,8 +17,8 @@ int main(void)
         SAY("%f %8.2f %e %g %g %p", n / 7.0, n / 7.0, n * 1e9, n / 7.0, n * 1e-7, (void *)(long)n);
         SAY("%s %8s %-8s| %*d %.*s", "one", "two", "three", 6, n, 4, "fourteen");
     }
-    char text[2000];
-    sprintf(text, "%1999d", 1);
+    char text[510];
+    sprintf(text, "%509d", 1);
     qb_log(LOG_DEBUG, "%s", text);
     fflush(stdout);
     qb_log_blackbox_write_to_file("dump");
