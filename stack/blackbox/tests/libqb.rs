@@ -57,9 +57,10 @@ fn the_dump_of_libqb_and_the_ring_of_a_killed_process_give_the_text_of_printf() 
         "cc '{source}' -lqb && ./a.out; for part in header data; do cp /dev/shm/qb-*-$part blackbox-$part; done"
     );
     let printed = run(folder.path(), &script);
+    assert!(messages(&folder.path().join("long"))[0].contains("too long"));
     for name in ["dump", "blackbox-header", "blackbox-data"] {
-        let (mut read, lines) = (messages(&folder.path().join(name)), printed.lines().collect::<Vec<_>>());
-        assert!(read.len() > 300 && read.pop().unwrap().contains("too long"));
+        let (read, lines) = (messages(&folder.path().join(name)), printed.lines().collect::<Vec<_>>());
+        assert!(read.len() > 300);
         assert_eq!(read, lines[lines.len() - read.len()..]);
     }
 }
