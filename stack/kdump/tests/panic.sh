@@ -56,9 +56,10 @@ pack boot.cpio
 
 fencelab-kdump listen >ready &
 read -r _ <ready
+# A kernel at a random address may leave no room for the crash kernel in one piece.
 fencelab emulate generic/bmc --port 6230 --power "system=run:qemu-system-x86_64 -m 512 -nodefaults -display none -no-reboot \
   -serial file:console.log -nic user,model=virtio-net-pci -kernel root/vmlinuz -initrd boot.cpio \
-  -append 'console=ttyS0 quiet no_timer_check cryptomgr.notests initcall_blacklist=crypto_kdf108_init crashkernel=256M'" >ready &
+  -append 'console=ttyS0 quiet nokaslr no_timer_check cryptomgr.notests initcall_blacklist=crypto_kdf108_init crashkernel=256M'" >ready &
 read -r _ <ready
 # These are the two levels of a topology.
 fencelab-kdump agent -n 127.0.0.1 --timeout 150 --hold 80 2>agent.log ||
