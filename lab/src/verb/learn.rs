@@ -71,13 +71,14 @@ pub(crate) fn run(args: LearnArgs) -> Result<Exit, Failure> {
 
 /// A transcript; or a walk in another format, made into one.
 fn read(file: &Path) -> Result<Named, Failure> {
-    let is_transcript = file.extension().is_some_and(|extension| extension == "jsonl");
-    let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    if is_transcript {
-        return Ok(Named { name, transcript: input::transcript(file)? });
-    }
-    let name = format!("{}.jsonl", file.file_stem().unwrap_or_default().to_string_lossy());
-    Ok(Named { name, transcript: crate::protocol::formats::to_learn_from(file)? })
+    let is_transcript = file.extension().is_some_and(|extension| extension == "jsonl")
+        || file.is_file() && input::events(file).is_ok();
+    let transcript =
+        if is_transcript { input::transcript(file)? } else { crate::protocol::formats::to_learn_from(file)? };
+    Ok(Named {
+        name: format!("{}.jsonl", file.file_stem().unwrap_or_default().to_string_lossy()),
+        transcript,
+    })
 }
 
 /// Sorts recordings by their time: what a device shows depends on what was done before. Those without a time keep their
