@@ -9,7 +9,7 @@ use tracing_subscriber::prelude::*;
 
 use crate::verb::{
     beat, bench, blackbox, compare, completions, emulate, export, fmt, hunt, import, lab, learn, lint, list,
-    man, merge, record, replay, show, stack, test,
+    man, merge, ocf, quorum, record, replay, show, stack, test,
 };
 
 /// Test fence agents against emulated devices, and judge them by what the plugs really did.
@@ -60,7 +60,11 @@ pub(crate) enum Verb {
     Beat(beat::BeatArgs),
     /// Measure how long fencing takes, or a cluster interconnect: RDMA against IP.
     Bench(bench::BenchArgs),
-    /// Test the cluster stack: the fencing daemon, agents under Pacemaker, and init scripts.
+    /// Test OCF and LSB resource agents in sandboxes, and judge them by what their service really does. It needs root.
+    Ocf(Box<ocf::OcfArgs>),
+    /// Show from a corosync.conf who stays quorate after splits and failures, and why.
+    Quorum(quorum::QuorumArgs),
+    /// Test the cluster stack: fencing, quorum, tickets, agents under Pacemaker, and init scripts.
     Stack(stack::StackArgs),
     /// Print flight recorders: ours, and the blackboxes of corosync and Pacemaker.
     Blackbox(blackbox::BlackboxArgs),

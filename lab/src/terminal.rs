@@ -2,9 +2,9 @@
 
 use std::fmt;
 use std::io::IsTerminal;
-use std::ops::RangeInclusive;
 
 use comfy_table::{ContentArrangement, Table, presets};
+pub(crate) use fencelab_host::terminal::{harmless, harmless_lines};
 
 /// Whether to colour.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq, clap::ValueEnum)]
@@ -132,27 +132,6 @@ pub(crate) fn wrapped(text: &str, indent: usize, width: Option<u16>) -> String {
 pub(crate) fn quoted(text: &str, indent: usize, width: Option<u16>) -> String {
     let lines: Vec<String> = text.lines().map(|line| wrapped(&harmless(line), indent, width)).collect();
     lines.join(&format!("\n{}", " ".repeat(indent)))
-}
-
-/// Characters that nobody sees but that change the order or the lines of what is around them (Unicode's bidirectional controls and
-/// separators). Text could look like another one with them.
-const UNSEEN: [RangeInclusive<char>; 5] = [
-    '\u{61c}'..='\u{61c}',
-    '\u{200e}'..='\u{200f}',
-    '\u{2028}'..='\u{202e}',
-    '\u{2066}'..='\u{2069}',
-    '\u{feff}'..='\u{feff}',
-];
-
-/// Text that came from outside, made safe for a terminal: control characters and unseen ones are spelled out.
-pub(crate) fn harmless(text: &str) -> String {
-    let is_harmful = |c: char| c.is_control() || UNSEEN.iter().any(|range| range.contains(&c));
-    text.chars().map(|c| if is_harmful(c) { c.escape_default().to_string() } else { c.to_string() }).collect()
-}
-
-/// The same for several lines, which stay lines.
-pub(crate) fn harmless_lines(text: &str) -> String {
-    text.split('\n').map(harmless).collect::<Vec<_>>().join("\n")
 }
 
 /// Says something on standard error, where names and words from files may be in it.

@@ -199,7 +199,8 @@ fn is_lie_about_pieces(finding: &Finding) -> bool {
 }
 
 /// Whether `text` fits a pattern in which `*` stands for any characters.
-fn like(pattern: &str, text: &str) -> bool {
+#[must_use]
+pub fn like(pattern: &str, text: &str) -> bool {
     let mut parts = pattern.split('*');
     let Some(rest) = parts.next().and_then(|first| text.strip_prefix(first)) else { return false };
     let parts: Vec<&str> = parts.collect();

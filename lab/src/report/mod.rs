@@ -14,10 +14,12 @@ pub(crate) mod live;
 mod markdown;
 mod marked;
 pub(crate) mod merge;
+pub(crate) mod ocf;
 pub(crate) mod offence;
 mod order;
 mod page;
 mod plugs;
+pub(crate) mod quorum;
 pub(crate) mod read;
 #[cfg(test)]
 mod sample;

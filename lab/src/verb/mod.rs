@@ -16,6 +16,8 @@ pub(crate) mod lint;
 pub(crate) mod list;
 pub(crate) mod man;
 pub(crate) mod merge;
+pub(crate) mod ocf;
+pub(crate) mod quorum;
 pub(crate) mod record;
 pub(crate) mod replay;
 mod shard;
@@ -46,6 +48,8 @@ pub(crate) fn run(verb: Verb) -> Result<Exit, Failure> {
         Verb::Lab(args) => lab::run(args),
         Verb::Beat(args) => beat::run(args),
         Verb::Bench(args) => bench::run(args),
+        Verb::Ocf(args) => ocf::run(&args),
+        Verb::Quorum(args) => quorum::run(&args),
         Verb::Stack(args) => stack::run(args),
         Verb::Blackbox(args) => blackbox::run(&args),
         Verb::Compare(args) => compare::run(args),

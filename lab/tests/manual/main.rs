@@ -46,6 +46,8 @@ pages! {
     machines: "docs/machines.md",
     timing: "docs/timing.md",
     learning: "docs/learning.md",
+    cib: "docs/stack/cib.md",
+    quorum: "docs/stack/quorum.md",
     quirks: "docs/quirks.md",
     recording: "docs/recording.md",
     report: "docs/report.md",
@@ -56,7 +58,7 @@ pages! {
 fn every_page_with_commands_is_followed() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut pages = vec!["README.md".to_owned()];
-    for folder in ["docs", "docs/fabric"] {
+    for folder in ["docs", "docs/fabric", "docs/stack"] {
         let entries = std::fs::read_dir(root.join(folder)).unwrap();
         let names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
         pages.extend(names.filter(|name| name.ends_with(".md")).map(|name| format!("{folder}/{name}")));

@@ -4,8 +4,8 @@ use regex::Regex;
 
 use crate::device::Device;
 use crate::topology::Attributes;
-use crate::xml::is_true;
 use crate::{Configuration, Element};
+use fencelab_cib::is_true;
 
 const INFINITY: i64 = 1_000_000;
 

@@ -37,7 +37,7 @@ fn unpack(body: &[u8], is_compressed: bool) -> Option<Element> {
     if is_compressed {
         bzip2::read::BzDecoder::new(body).take(MESSAGE_MAX as u64).read_to_end(&mut plain).ok()?;
     }
-    Element::parse(&String::from_utf8_lossy(until_nul(if is_compressed { &plain } else { body })))
+    Element::parse(&String::from_utf8_lossy(until_nul(if is_compressed { &plain } else { body }))).ok()
 }
 
 /// One end of an IPC connection.
@@ -187,6 +187,6 @@ mod tests {
                 .all(|end| Letter::read(&bytes[..end]).is_none()
                     && Ipc::default().read(&bytes[..end]).is_none())
         );
-        assert_eq!(Element::parse(&("<a>".repeat(100_000) + &"</a>".repeat(100_000))), None);
+        assert_eq!(Element::parse(&("<a>".repeat(100_000) + &"</a>".repeat(100_000))).ok(), None);
     }
 }

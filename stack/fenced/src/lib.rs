@@ -16,7 +16,7 @@ pub mod search;
 pub mod topology;
 mod xml;
 
+pub use fencelab_cib::Element;
 pub use fencer::{Configuration, Fencer, Input, Output};
 pub use outcome::Outcome;
 pub use runner::Run;
-pub use xml::Element;

@@ -3,6 +3,7 @@
 mod init;
 mod pacemaker;
 mod search;
+mod vqsim;
 
 use clap::{Args, Subcommand};
 
@@ -17,11 +18,14 @@ pub(crate) struct StackArgs {
 
 #[derive(Debug, Subcommand)]
 enum What {
-    /// Search our fencing daemon for false successes and conflicting orders, in virtual time.
+    /// Search fencing, quorum or tickets for faults under splits, loss and restarts, in virtual time.
     #[command(
-        after_help = "Examples:\n  fencelab stack search --scenarios 100000\n  fencelab stack search --seed 4711 --scenarios 1"
+        after_help = "Examples:\n  fencelab stack search --scenarios 100000\n  fencelab stack search tickets --seed 4711 --scenarios 1"
     )]
     Search(search::SearchArgs),
+    /// Compare the engine of `fencelab quorum` with the installed corosync-vqsim on random sequences.
+    #[command(after_help = "Examples:\n  fencelab stack vqsim --scenarios 500")]
+    Vqsim(vqsim::VqsimArgs),
     /// Fence the nodes of a real Pacemaker cluster in namespaces, through emulated devices. It needs root.
     #[command(
         after_help = "Examples:\n  fencelab stack pacemaker\n  fencelab stack pacemaker --installed-agents\n  fencelab stack pacemaker --our-fencer n1 --keep logs"
@@ -38,6 +42,7 @@ pub(crate) fn run(args: StackArgs) -> Result<Exit, Failure> {
     match args.what {
         What::Search(args) => search::run(&args),
         What::Pacemaker(args) => pacemaker::run(&args),
+        What::Vqsim(args) => vqsim::run(&args),
         What::Init(args) => init::run(&args),
     }
 }

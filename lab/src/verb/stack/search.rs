@@ -1,14 +1,38 @@
 //! `fencelab stack search`.
 
+use std::collections::BTreeSet;
+
 use fencelab_fenced::search::{Tally, play};
+use fencelab_splits::{Finding, Subject};
 use fencelab_suites::Stop;
 use indicatif::ProgressBar;
 
 use crate::exit::{Exit, Failure};
 use crate::{output, signals};
 
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+enum Part {
+    /// Our fencing daemon.
+    Fencing,
+    /// The rules of votequorum, with our quorum device and arbiter.
+    Quorum,
+    /// Our ticket daemon.
+    Tickets,
+    /// A model of booth.
+    Booth,
+}
+
 #[derive(clap::Args, Debug)]
 pub(super) struct SearchArgs {
+    /// What to search.
+    #[arg(value_enum, default_value = "fencing")]
+    part: Part,
+    #[command(flatten)]
+    seeds: Seeds,
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct Seeds {
     /// The number of scenarios.
     #[arg(long, value_name = "N", default_value_t = 10_000, value_parser = clap::value_parser!(u64).range(1..))]
     scenarios: u64,
@@ -17,32 +41,62 @@ pub(super) struct SearchArgs {
     seed: u64,
 }
 
+impl Seeds {
+    /// Returns the seeds, which end at Ctrl-C, and the bar that counts them.
+    pub(super) fn start(&self, stop: &Stop) -> Result<(impl Iterator<Item = u64>, ProgressBar), Failure> {
+        signals::ask_to_stop(stop.clone())?;
+        let bar = ProgressBar::new(self.scenarios);
+        let counter = bar.clone();
+        Ok((
+            (0..self.scenarios)
+                .take_while(|_| !stop.is_asked())
+                .inspect(move |_| counter.inc(1))
+                .map(|number| self.seed.wrapping_add(number)),
+            bar,
+        ))
+    }
+}
+
 pub(super) fn run(args: &SearchArgs) -> Result<Exit, Failure> {
-    let (stop, bar, mut tally) = (Stop::default(), ProgressBar::new(args.scenarios), Tally::default());
-    signals::ask_to_stop(stop.clone())?;
+    let (stop, mut tally, mut gains, mut broken) = (Stop::default(), Tally::default(), 0, BTreeSet::new());
+    let ((seeds, bar), name) = (args.seeds.start(&stop)?, format!("{:?}", args.part).to_lowercase());
     // The daemons warn of the trouble that the scenarios make.
     let _quiet = std::env::var_os("FENCELAB_LOG")
         .is_none()
         .then(|| tracing::dispatcher::set_default(&tracing::Dispatch::none()));
-    let mut seeds = (0..args.scenarios)
-        .take_while(|_| !stop.is_asked())
-        .inspect(|_| bar.inc(1))
-        .map(|number| args.seed.wrapping_add(number));
-    let (found, played) =
-        (seeds.find_map(|seed| Some((seed, play(seed, &mut tally).err()?))), bar.position());
+    for seed in seeds {
+        let result = match args.part {
+            Part::Fencing => play(seed, &mut tally).map(|()| 0).map_err(|it| Finding {
+                property: it.property,
+                scenario: it.scenario,
+                story: it.story,
+            }),
+            Part::Quorum => Subject::Quorum.play(seed),
+            Part::Tickets => Subject::Tickets.play(seed),
+            Part::Booth => Subject::Booth.play(seed),
+        };
+        gains += result.as_ref().unwrap_or(&0);
+        if let Some(Finding { property, scenario, story }) =
+            result.err().filter(|finding| broken.insert(finding.property))
+        {
+            let story: String =
+                story.iter().map(|(at, what)| format!("{:9.3} s  {what}\n", at.as_secs_f64())).collect();
+            bar.suspend(|| output::line(format!("{property} is broken in {scenario}\n{story}again: fencelab stack search {name} --seed {seed} --scenarios 1\n")))?;
+        }
+    }
+    let played = bar.position();
     bar.finish_and_clear();
-    if let Some((seed, finding)) = found {
-        let story: String =
-            finding.story.iter().map(|(at, what)| format!("{:9.3} s  {what}\n", at.as_secs_f64())).collect();
-        output::line(format!(
-            "{} is broken in {}\n{story}again: fencelab stack search --seed {seed} --scenarios 1",
-            finding.property, finding.scenario
-        ))?;
+    if !broken.is_empty() {
         return Ok(Exit::Findings);
     }
     let Tally { requests, successes, deceived } = tally;
-    output::line(format!(
-        "All holds in {played} scenarios. Of {requests} requests, {successes} succeeded, {deceived} of them because an agent lied."
-    ))?;
+    let figures = match args.part {
+        Part::Fencing => format!(
+            "Of {requests} requests, {successes} succeeded, {deceived} of them because an agent lied."
+        ),
+        Part::Quorum => format!("A partition became quorate {gains} times."),
+        Part::Tickets | Part::Booth => format!("The ticket was granted {gains} times."),
+    };
+    output::line(format!("All holds in {played} scenarios. {figures}"))?;
     Ok(if stop.is_asked() { Exit::Untested } else { Exit::Success })
 }

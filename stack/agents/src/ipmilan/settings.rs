@@ -107,8 +107,7 @@ fn cipher(values: &Values) -> Result<Option<u8>, Failure> {
         .parse()
         .map_err(|_| wrong("--cipher must be the number of a cipher suite, such as 3 or 17"))?;
     match Suite::from_id(id) {
-        Some(suite) if suite.is_supported() => Ok(Some(id)),
-        Some(_) => Err(wrong(&format!("--cipher: suite {id} encrypts with xRC4, which is not supported"))),
+        Some(_) => Ok(Some(id)),
         None => Err(wrong(&format!("--cipher: there is no suite {id}"))),
     }
 }
@@ -184,10 +183,6 @@ mod tests {
 
     #[test]
     fn cipher_suites_that_cannot_be_spoken_are_refused_before_any_contact() {
-        assert_eq!(
-            wrong(&["-P", "-C", "4"]),
-            ["--cipher: suite 4 encrypts with xRC4, which is not supported"]
-        );
         assert_eq!(wrong(&["-P", "-C", "200"]), ["--cipher: there is no suite 200"]);
         assert!(wrong(&["-P", "-C", "three"])[0].contains("must be the number"));
         assert!(wrong(&["-P", "-C", "17"]).is_empty());

@@ -6,6 +6,7 @@ use rand_chacha::rand_core::Rng;
 
 use super::{Asker, Fencer, Output, option, reply};
 use crate::device::Device;
+use crate::xml::Envelope;
 use crate::{Element, Outcome};
 
 #[derive(Default)]

@@ -9,6 +9,7 @@ use super::{Asker, Fencer, command, option, reply, timeout};
 use crate::offer::{Attempt, Offers, SUPPORTS_ON, Step, terms};
 use crate::runner::is_order;
 use crate::search::Defect;
+use crate::xml::Envelope;
 use crate::{Element, Outcome};
 
 /// How long a silent peer is waited for, if the others have offered all that is needed. Messages get the same time to travel.

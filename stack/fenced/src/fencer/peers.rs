@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::{Asker, Fencer, command, option, timeout};
 use crate::history::{self, REQUEST, rank};
+use crate::xml::Envelope;
 use crate::{Element, Outcome};
 
 /// An operation of a peer that hangs holds up others for at most this many times its timeout.

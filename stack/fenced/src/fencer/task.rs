@@ -10,6 +10,7 @@ use crate::device::{Abilities, Device, lists};
 use crate::offer::SUPPORTS_ON;
 use crate::runner::{Call, is_order};
 use crate::search::Defect;
+use crate::xml::Envelope;
 use crate::{Element, Outcome, Run};
 
 const METADATA_TIMEOUT: Duration = Duration::from_secs(10);

@@ -7,6 +7,7 @@ use super::scenario::{DEVICES, Dice, Event, Request, Scenario, TIMEOUT};
 use crate::device::Device;
 use crate::fencer::command;
 use crate::history::rank;
+use crate::xml::Envelope;
 use crate::{Configuration, Element, Fencer, Input, Outcome, Output, Run};
 
 const METADATA: &str = "<agent><action name='on'/><action name='off'/><action name='reboot'/></agent>";

@@ -78,9 +78,9 @@ algorithms! {
         None = 0, "none";
         /// 1: AES-CBC with 128-bit keys.
         AesCbc128 = 1, "aes-cbc-128";
-        /// 2: xRC4 with 128-bit keys; not supported here.
+        /// 2: xRC4 with 128-bit keys.
         Xrc4_128 = 2, "xrc4-128";
-        /// 3: xRC4 with 40-bit keys; not supported here.
+        /// 3: xRC4 with 40-bit keys.
         Xrc4_40 = 3, "xrc4-40";
     }
 }
@@ -124,7 +124,7 @@ const TABLE: [(A, I, C); 20] = [
     (A::HmacSha256, I::HmacSha256, C::Xrc4_40),
 ];
 
-/// Ids that both [`super::server`] and [`super::client`] can speak, best first: all but those with xRC4.
+/// The ids that [`super::client`] chooses from, best first. BMCs list xRC4 without having it, so that has to be asked for.
 pub const SUPPORTED: [u8; 12] = [17, 3, 16, 2, 15, 1, 8, 12, 7, 11, 6, 0];
 
 impl Suite {
@@ -145,12 +145,12 @@ impl Suite {
         TABLE.iter().position(|&row| row == wanted).and_then(|id| u8::try_from(id).ok())
     }
 
-    /// Whether this crate has all three algorithms: all but xRC4 and unknown ones.
+    /// Whether this crate has all three algorithms: all but unknown ones.
     #[must_use]
     pub fn is_supported(self) -> bool {
         !matches!(self.authentication, A::Unknown(_))
             && !matches!(self.integrity, I::Unknown(_))
-            && matches!(self.confidentiality, C::None | C::AesCbc128)
+            && !matches!(self.confidentiality, C::Unknown(_))
     }
 
     /// Appends the record of this suite (IPMI 2.0 §22.15.1): start byte, id, one tagged byte an algorithm.

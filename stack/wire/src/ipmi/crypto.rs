@@ -2,6 +2,7 @@
 //! (§13.28.4), AES-CBC-128 (§13.29.2), and the keys made from the session integrity key (§13.32).
 
 use super::cipher_suite::{Authentication, Confidentiality, Integrity, Suite};
+use super::xrc4::Xrc4;
 use crate::Secret;
 use aes::Aes128;
 use aes::cipher::{Array, InnerIvInit};
@@ -11,6 +12,7 @@ use md5::{Digest as _, Md5};
 use sha1::Sha1;
 use sha2::Sha256;
 use std::fmt;
+use std::sync::Arc;
 
 /// A digest of up to 32 bytes, on the stack.
 #[derive(Clone, Copy)]
@@ -117,11 +119,17 @@ enum Signer {
     Sha256(Hmac<Sha256>),
 }
 
+#[derive(Clone)]
+enum Cipher {
+    Aes(Box<Aes128>),
+    Xrc4(Arc<Xrc4>),
+}
+
 /// The keys of one RMCP+ session, ready for use.
 #[derive(Clone)]
 pub struct Keys {
     signer: Signer,
-    cipher: Option<Box<Aes128>>,
+    cipher: Option<Cipher>,
 }
 
 /// Shows nothing of the keys.
@@ -144,7 +152,7 @@ impl Keys {
     }
 
     /// K1 and K2 from the session integrity key (IPMI 2.0 §13.32); the password is needed by MD5-128 alone.
-    /// `None` for algorithms that are not supported (xRC4, unknown ones), or for integrity or confidentiality
+    /// `None` for algorithms that are unknown, or for integrity or confidentiality
     /// without authentication, which would have no key.
     #[must_use]
     pub fn derive(suite: Suite, sik: &[u8], password: &Secret) -> Option<Self> {
@@ -158,13 +166,13 @@ impl Keys {
             Integrity::HmacSha256 if keyed => Signer::Sha256(Hmac::new_from_slice(key(1)?.as_slice()).ok()?),
             _ => return None,
         };
+        let k2 = || key(2)?.as_slice().first_chunk::<BLOCK>().copied();
         let cipher = match suite.confidentiality {
             Confidentiality::None => None,
-            Confidentiality::AesCbc128 if keyed => {
-                let k2 = key(2)?;
-                Some(Box::new(Aes128::new(k2.as_slice().first_chunk::<BLOCK>()?.into())))
-            }
-            _ => return None,
+            Confidentiality::AesCbc128 => Some(Cipher::Aes(Aes128::new(&k2()?.into()).into())),
+            Confidentiality::Xrc4_128 => Some(Cipher::Xrc4(Xrc4::new(k2()?, 128).into())),
+            Confidentiality::Xrc4_40 => Some(Cipher::Xrc4(Xrc4::new(k2()?, 40).into())),
+            Confidentiality::Unknown(_) => return None,
         };
         Some(Self { signer, cipher })
     }
@@ -217,9 +225,10 @@ impl Keys {
     /// Appends IV and ciphertext of `plain` (IPMI 2.0 §13.29.2): padded with 1, 2, 3 … and the pad's length.
     /// Without confidentiality appends `plain` itself.
     pub fn encrypt_into(&self, iv: &[u8; BLOCK], plain: &[u8], out: &mut Vec<u8>) {
-        let Some(cipher) = &self.cipher else {
-            out.extend_from_slice(plain);
-            return;
+        let cipher = match &self.cipher {
+            Some(Cipher::Aes(cipher)) => cipher,
+            Some(Cipher::Xrc4(cipher)) => return out.extend(cipher.encrypt(iv, plain)),
+            None => return out.extend_from_slice(plain),
         };
         out.extend_from_slice(iv);
         let start = out.len();
@@ -236,7 +245,11 @@ impl Keys {
     /// padding is wrong. Without confidentiality the payload itself.
     #[must_use]
     pub fn decrypt(&self, payload: &[u8]) -> Option<Vec<u8>> {
-        let Some(cipher) = &self.cipher else { return Some(payload.to_vec()) };
+        let cipher = match &self.cipher {
+            Some(Cipher::Aes(cipher)) => cipher,
+            Some(Cipher::Xrc4(cipher)) => return cipher.decrypt(payload),
+            None => return Some(payload.to_vec()),
+        };
         let (iv, text) = payload.split_first_chunk::<BLOCK>()?;
         if text.is_empty() || !text.len().is_multiple_of(BLOCK) {
             return None;

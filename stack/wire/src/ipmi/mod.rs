@@ -36,6 +36,7 @@ pub mod session;
 pub mod tap;
 pub mod typed_text;
 mod window;
+mod xrc4;
 
 pub use auth::AuthType;
 pub use message::{Body, Completion, LanMessage, MessageError, NetFn, Request, Response};

@@ -35,9 +35,10 @@ fn whole_session(bmc: &mut Bmc, talk: &mut Talk, credentials: Vec<Credential>) {
 
 #[test]
 fn every_suite() {
-    for suite in SUITES {
-        let mut talk = Talk::new(login("admin", "secret", lanplus(suite)), 1);
-        whole_session(&mut Bmc::new(config()), &mut talk, vec![credential("admin", "secret")]);
+    for suite in 0..=19 {
+        let (mut talk, mut config) = (Talk::new(login("admin", "secret", lanplus(suite)), 1), config());
+        config.cipher_suites = (0..=19).collect();
+        whole_session(&mut Bmc::new(config), &mut talk, vec![credential("admin", "secret")]);
         assert_eq!(talk.client.cipher_suite(), Some(suite));
     }
 }
@@ -193,7 +194,7 @@ fn refusals_of_rmcp_plus() {
             Talk::new(login("admin", "secret", lanplus(suite)), 1).open(&mut Bmc::new(config.clone()));
         assert_eq!(ended, status("open session", code), "suite {suite}");
     }
-    let ended = refusal("admin", "secret", lanplus(4));
+    let ended = refusal("admin", "secret", lanplus(20));
     assert!(matches!(ended, Ended::Refused(Refused::CipherSuite(_))), "{ended:?}");
     assert_eq!(
         status("rakp 2", 0x0d),

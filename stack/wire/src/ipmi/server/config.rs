@@ -56,7 +56,7 @@ pub struct Config {
     /// Authentication types of IPMI v1.5 sessions.
     pub auth_types: Vec<AuthType>,
     /// Cipher suite ids of RMCP+ sessions, in the order in which they are listed to clients; those that cannot
-    /// be spoken here (xRC4, unknown ids) are left out.
+    /// be spoken here (unknown ids) are left out.
     pub cipher_suites: Vec<u8>,
     /// The highest level that anybody gets over this channel.
     pub privilege_limit: Privilege,

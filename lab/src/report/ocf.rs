@@ -1,0 +1,142 @@
+//! The reports of `fencelab ocf`.
+
+use fencelab_ocf::{Finding, Outcome, PROPERTIES};
+use maud::html;
+use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+
+use super::page;
+use crate::exit::Exit;
+use crate::terminal::{self, harmless, harmless_lines};
+
+const COLUMNS: [&str; 4] = ["agent", "service", "cases", "result"];
+
+pub(crate) fn verdict(outcomes: &[Outcome]) -> (Exit, String) {
+    let (expected, new): (Vec<_>, Vec<_>) =
+        outcomes.iter().flat_map(|it| &it.findings).partition(|it| it.expected.is_some());
+    let tested = outcomes.iter().filter(|it| it.untested.is_none()).count();
+    let exit = if !new.is_empty() {
+        Exit::Findings
+    } else if tested < outcomes.len() {
+        Exit::Untested
+    } else {
+        Exit::Success
+    };
+    (
+        exit,
+        format!(
+            "findings: {} new, {} expected; agents tested: {tested} of {}",
+            new.len(),
+            expected.len(),
+            outcomes.len()
+        ),
+    )
+}
+
+fn row(outcome: &Outcome) -> [String; 4] {
+    let mut results: Vec<_> = outcome.findings.iter().map(|it| it.property.to_owned()).collect();
+    results.dedup();
+    results.extend(outcome.untested.iter().map(|why| format!("not tested: {why}")));
+    let result = if results.is_empty() { "all holds".to_owned() } else { results.join(", ") };
+    [
+        outcome.agent.clone(),
+        Vec::from_iter(outcome.service.clone()).join(", "),
+        outcome.cases.to_string(),
+        result,
+    ]
+    .map(|cell| harmless(&cell))
+}
+
+fn title(outcome: &Outcome, finding: &Finding) -> String {
+    harmless(&format!(
+        "{}: {} ({}, condition: {})",
+        outcome.agent, finding.what, finding.property, finding.condition
+    ))
+}
+
+fn story(finding: &Finding) -> String {
+    let steps = finding.story.iter().map(|[step, codes, state, printed]| {
+        format!("  {step:13} {codes:7} really {state}  {printed}").trim_end().to_owned()
+    });
+    let expected = finding.expected.iter().map(|reason| format!("  expected: {reason}"));
+    harmless_lines(
+        &steps
+            .chain(expected)
+            .chain([format!("  again: --steps {}", finding.steps)])
+            .collect::<Vec<_>>()
+            .join("\n"),
+    )
+}
+
+pub(crate) fn text(outcomes: &[Outcome]) -> String {
+    let findings = outcomes.iter().flat_map(|outcome| {
+        outcome.findings.iter().map(|it| format!("{}\n{}\n\n", title(outcome, it), story(it)))
+    });
+    let mut table = terminal::table(COLUMNS, terminal::width());
+    format!(
+        "{}{}\n{}",
+        findings.collect::<String>(),
+        table.add_rows(outcomes.iter().map(row)),
+        verdict(outcomes).1
+    )
+}
+
+pub(crate) fn json(seed: u64, outcomes: &[Outcome]) -> String {
+    format!(
+        "{:#}\n",
+        serde_json::json!({"ocf_report": "1.0", "seed": seed, "agents": serde_json::to_value(outcomes).ok()})
+    )
+}
+
+/// An expected finding is a skipped case, as for fence agents.
+pub(crate) fn junit(outcomes: &[Outcome]) -> String {
+    let mut report = Report::new("fencelab ocf");
+    for outcome in outcomes {
+        let mut suite = TestSuite::new(&outcome.agent);
+        for (property, _) in PROPERTIES {
+            let findings: Vec<_> = outcome.findings.iter().filter(|it| it.property == property).collect();
+            let is_new = findings.iter().any(|it| it.expected.is_none());
+            let mut status = if is_new {
+                TestCaseStatus::non_success(NonSuccessKind::Failure)
+            } else {
+                TestCaseStatus::skipped()
+            };
+            status.set_description(
+                findings
+                    .iter()
+                    .map(|it| format!("{}\n{}\n", title(outcome, it), story(it)))
+                    .collect::<String>(),
+            );
+            match findings.first().map(|it| &it.what).or(outcome.untested.as_ref()) {
+                Some(message) => _ = status.set_message(message),
+                None => status = TestCaseStatus::success(),
+            }
+            suite.add_test_case(TestCase::new(property, status));
+        }
+        report.add_test_suite(suite);
+    }
+    report.to_string().unwrap_or_default()
+}
+
+pub(crate) fn page(seed: u64, outcomes: &[Outcome]) -> String {
+    let (exit, sum) = verdict(outcomes);
+    let body = html! {
+        (page::head("fencelab ocf", &html! { "Resource agents, judged by what their service did. Seed " (seed) "." }, (if exit == Exit::Success { "good" } else { "bad" }, &sum)))
+        h2 { "Agents" }
+        div.scroll { table {
+            thead { tr { @for name in COLUMNS { th { (name) } } } }
+            @for (at, [agent, service, cases, result]) in outcomes.iter().map(row).enumerate() {
+                tr.faint[outcomes[at].untested.is_some()] {
+                    td { (agent) } td.wide { (service) } td { (cases) }
+                    td.wide { @if outcomes[at].findings.is_empty() { (result) } @else { a href={ "#agent" (at) } { (result) } } }
+                }
+            }
+        } }
+        @for (at, outcome) in outcomes.iter().enumerate().filter(|(_, it)| !it.findings.is_empty()) {
+            h2 id={ "agent" (at) } { (harmless(&outcome.agent)) }
+            @for finding in &outcome.findings {
+                div.card.odd[finding.expected.is_some()] { p { b { (title(outcome, finding)) } } (page::copied("command", &story(finding))) }
+            }
+        }
+    };
+    page::render("fencelab ocf", body)
+}

@@ -1,0 +1,91 @@
+//! The steps of `fencelab quorum` as text, JSON and a picture.
+
+use fencelab_quorum::cluster::Cluster;
+use fencelab_quorum::rules::Rules;
+use fencelab_quorum::{Nodes, list};
+use maud::html;
+use serde_json::json;
+
+use crate::terminal::harmless;
+
+const WARNING: &str = "SPLIT BRAIN: more than one partition is quorate";
+/// The size of a cell of the picture, in pixels.
+const CELL: usize = 32;
+
+/// Nodes of one partition that decide alike, or the nodes that are down.
+struct Row {
+    nodes: Nodes,
+    text: String,
+    colour: &'static str,
+}
+
+fn rows(rules: &Rules, cluster: &Cluster<'_>) -> Vec<Row> {
+    let mut rows = Vec::new();
+    for ring in cluster.rings() {
+        for (nodes, decision) in cluster.decisions(&ring) {
+            let (verdict, colour) = match decision.is_quorate() {
+                true => ("quorate", if cluster.has_split_brain() { "#c1272d" } else { "#0b7a55" }),
+                false => ("not quorate", "#8a5a00"),
+            };
+            let within = if nodes == ring { String::new() } else { format!(" in {}", list(&ring)) };
+            rows.push(Row { nodes, text: format!("{verdict}{within}: {decision}"), colour });
+        }
+    }
+    let down: Nodes = rules.votes.keys().filter(|id| !cluster.voters.contains_key(id)).copied().collect();
+    rows.extend((!down.is_empty()).then(|| Row { nodes: down, text: "down".to_owned(), colour: "#5d6b7c" }));
+    rows
+}
+
+pub(crate) fn text(rules: &Rules, step: &str, cluster: &Cluster<'_>) -> String {
+    let width = list(&rules.votes.keys().copied().collect()).len().min(24);
+    let rows =
+        rows(rules, cluster).into_iter().map(|row| format!("{:width$}  {}", list(&row.nodes), row.text));
+    rows.chain(cluster.has_split_brain().then(|| WARNING.to_owned()))
+        .fold(step.to_owned(), |text, row| text + "\n  " + &row)
+}
+
+pub(crate) fn json(step: &str, cluster: &Cluster<'_>) -> String {
+    let nodes = cluster.voters.iter().map(|(id, voter)| {
+        let it = voter.decision();
+        json!({"id": id, "partition": voter.ring(), "quorate": it.is_quorate(), "votes": it.votes, "needed": it.needed, "expected": it.expected, "reason": it.to_string()})
+    });
+    json!({"step": step, "split_brain": cluster.has_split_brain(), "nodes": nodes.collect::<Vec<_>>()})
+        .to_string()
+}
+
+/// Draws a column for each node, and a line through the nodes of each partition.
+pub(crate) fn picture(rules: &Rules, stages: &[(String, Cluster<'_>)]) -> String {
+    let column = CELL.max(16 + 9 * rules.votes.keys().last().map_or(0, |id| id.to_string().len()));
+    let x =
+        |id: Option<&u32>| column * (1 + rules.votes.keys().take_while(|other| Some(*other) != id).count());
+    let (mut drawn, mut y, width) = (Vec::new(), 0, x(None) + 640);
+    for (step, cluster) in stages {
+        y += CELL;
+        drawn.push(html! {
+            path d={ "M0 " (y - 16) "H" (width) } stroke="#dde3ea" {}
+            text x="16" y=(y + 5) font-weight="bold" { (step) @if cluster.has_split_brain() { tspan dx="24" fill="#c1272d" { (WARNING) } } }
+        });
+        for Row { nodes, text, colour } in rows(rules, cluster) {
+            y += CELL;
+            drawn.push(html! {
+                @if text != "down" { path d={ "M" (x(nodes.first())) " " (y) "H" (x(nodes.last())) } stroke=(colour) stroke-width="4" {} }
+                @for id in &nodes {
+                    g {
+                        @if let Some((name, _)) = rules.names.iter().find(|(_, own)| *own == id) { title { (harmless(name)) } }
+                        ellipse cx=(x(Some(id))) cy=(y) rx=(column / 2 - 4) ry="12" fill=(colour) {}
+                        text x=(x(Some(id))) y=(y + 5) fill="white" text-anchor="middle" { (id) }
+                    }
+                }
+                text x=(x(None)) y=(y + 5) fill=(colour) { (text) }
+            });
+        }
+        y += 8;
+    }
+    let picture = html! {
+        svg xmlns="http://www.w3.org/2000/svg" width=(width) height=(y + CELL) font-family="sans-serif" font-size="14" {
+            rect width="100%" height="100%" fill="white" {}
+            @for part in drawn { (part) }
+        }
+    };
+    picture.into_string()
+}

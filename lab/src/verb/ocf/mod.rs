@@ -1,0 +1,163 @@
+//! `fencelab ocf`: tests of resource agents.
+
+mod expected;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::Context;
+use fencelab_ocf::{Recipe, Search, Step};
+use fencelab_suites::Stop;
+use indicatif::ProgressBar;
+
+use crate::exit::{Exit, Failure, OrExit};
+use crate::report::ocf as report;
+use crate::terminal::tell;
+use crate::{output, signals};
+
+/// Options of `ocf`.
+#[derive(clap::Args, Debug)]
+#[command(
+    after_help = "Examples:\n  fencelab ocf IPaddr2\n  fencelab ocf ./my-agent -o port=8080 --junit agent.xml\n  \
+    fencelab ocf lsb:ssh --steps start,crash,monitor\n  fencelab ocf ocf:heartbeat --html agents.html"
+)]
+pub(crate) struct OcfArgs {
+    /// A path, a folder, a name in ocf:heartbeat, ocf:PROVIDER, ocf:PROVIDER:NAME, lsb:NAME or lsb:PATH.
+    #[arg(value_name = "AGENT", required_unless_present = "inside")]
+    agents: Vec<String>,
+    /// A parameter of the agent. Passwords belong in --recipes.
+    #[arg(short = 'o', long = "option", value_name = "NAME=VALUE", value_parser = parameter)]
+    options: Vec<(String, String)>,
+    /// A command that sets up what the service needs, in each sandbox.
+    #[arg(long, value_name = "COMMAND")]
+    prepare: Option<String>,
+    /// A command that succeeds while the service runs. By default, the service is what `start` adds to the sandbox.
+    #[arg(long, value_name = "COMMAND")]
+    alive: Option<String>,
+    /// A command that destroys the service.
+    #[arg(long, value_name = "COMMAND")]
+    crash: Option<String>,
+    /// A TOML file with the parameters and commands of each agent.
+    #[arg(long, value_name = "FILE")]
+    recipes: Option<PathBuf>,
+    /// Play only this case.
+    #[arg(long, value_name = "STEP,…", value_delimiter = ',')]
+    steps: Vec<Step>,
+    /// Run a command in a prepared sandbox instead, where $AGENT is the agent.
+    #[arg(long, value_name = "COMMAND")]
+    shell: Option<String>,
+    /// The number of random cases after the fixed ones.
+    #[arg(long, value_name = "N", default_value_t = 8)]
+    cases: u16,
+    /// Their seed.
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    seed: u64,
+    /// The timeout of each action.
+    #[arg(long, value_name = "DURATION", default_value = "20s", value_parser = fencelab_devices::duration::parse)]
+    timeout: Duration,
+    /// The number of sandboxes at the same time.
+    #[arg(long, value_name = "N", default_value_t = 6, value_parser = clap::value_parser!(u8).range(1..))]
+    jobs: u8,
+    /// A file of known findings, which are shown but do not fail the run.
+    #[arg(long, value_name = "FILE")]
+    expected: Option<PathBuf>,
+    /// Write a JUnit report to this file.
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
+    /// Write the report as an HTML page to this file.
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+    /// Write the report as JSON to this file.
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+    #[arg(long, hide = true)]
+    inside: bool,
+}
+
+fn parameter(text: &str) -> anyhow::Result<(String, String)> {
+    text.split_once('=')
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .context("write it as NAME=VALUE")
+}
+
+impl OcfArgs {
+    fn recipes(&self) -> anyhow::Result<Vec<Recipe>> {
+        let mut recipes = self
+            .agents
+            .iter()
+            .map(|agent| Recipe::find(agent, self.recipes.as_deref()))
+            .collect::<anyhow::Result<Vec<_>>>()?
+            .concat();
+        for recipe in &mut recipes {
+            recipe.parameters.extend(self.options.clone());
+            recipe.prepare =
+                format!("({}\n:)\n{}", recipe.prepare, self.prepare.as_deref().unwrap_or_default());
+            recipe.alive = self.alive.clone().or(recipe.alive.take());
+            recipe.crash = self.crash.clone().or(recipe.crash.take());
+            recipe.needs.take_if(|_| !self.options.is_empty());
+        }
+        Ok(recipes)
+    }
+}
+
+pub(crate) fn run(args: &OcfArgs) -> Result<Exit, Failure> {
+    if args.inside {
+        return fencelab_ocf::play_from_stdin().map(|()| Exit::Success).or_exit(Exit::Command);
+    }
+    let recipes = args.recipes().or_exit(Exit::Input)?;
+    let expected =
+        args.expected.as_deref().map(expected::read).transpose().or_exit(Exit::Input)?.unwrap_or_default();
+    let files = [&args.json, &args.junit, &args.html];
+    files.into_iter().flatten().try_for_each(|path| output::may_write(path, true))?;
+    if !nix::unistd::geteuid().is_root() {
+        return Err(Failure::new(
+            Exit::Untested,
+            "resource agents run as root, so this needs root, too; use sudo",
+        ));
+    }
+    if let Some(text) = &args.shell {
+        let ended: Result<Vec<_>, _> =
+            recipes.iter().map(|recipe| fencelab_ocf::shell(recipe, text).status()).collect();
+        return Ok(if ended.or_exit(Exit::Command)?.iter().all(|status| status.success()) {
+            Exit::Success
+        } else {
+            Exit::Findings
+        });
+    }
+    let (stop, bar, jobs) = (Stop::default(), ProgressBar::new_spinner(), usize::from(args.jobs));
+    signals::ask_to_stop(stop.clone())?;
+    let progress = || {
+        bar.inc(1);
+        bar.set_message(format!(
+            "{} sandboxes are done. Ctrl-C ends the run and reports what was found.",
+            bar.position()
+        ));
+    };
+    let OcfArgs { timeout, seed, .. } = *args;
+    let search = Search {
+        timeout,
+        seed,
+        steps: &args.steps,
+        random: args.cases.into(),
+        jobs: jobs.div_ceil(recipes.len()),
+        is_stopped: &|| stop.is_asked(),
+        progress: &progress,
+    };
+    let mut outcomes = fencelab_host::side_by_side(jobs, (1..).zip(&recipes), |(number, recipe)| {
+        if !stop.is_asked() {
+            bar.suspend(|| tell(format!("testing {} ({number} of {})", recipe.name(), recipes.len())));
+        }
+        search.test(recipe)
+    });
+    bar.finish_and_clear();
+    expected.mark(&mut outcomes).into_iter().filter(|_| args.steps.is_empty()).for_each(tell);
+    output::line(report::text(&outcomes))?;
+    for (path, content) in files.into_iter().zip([
+        report::json(seed, &outcomes),
+        report::junit(&outcomes),
+        report::page(seed, &outcomes),
+    ]) {
+        path.iter().try_for_each(|path| output::to_file(path, content.as_bytes()))?;
+    }
+    Ok(report::verdict(&outcomes).0)
+}

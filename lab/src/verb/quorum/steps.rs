@@ -1,0 +1,106 @@
+//! The steps on the command line, whose order matters.
+
+use anyhow::Context;
+use clap::{Arg, ArgAction, ArgMatches, Command};
+use fencelab_quorum::cluster::Step;
+use fencelab_quorum::rules::Rules;
+use fencelab_quorum::{Nodes, list};
+
+type Reader = fn(&Rules, &str) -> anyhow::Result<Step>;
+
+/// The name, value, help and meaning of each option.
+const OPTIONS: [(&str, &str, &str, Reader); 8] = [
+    (
+        "split",
+        "NODES/NODES",
+        "Make each group a partition, such as 1,2/3. Its nodes start if they are down",
+        |rules, text| {
+            Ok(Step::Split(text.split('/').map(|part| nodes(rules, part)).collect::<anyhow::Result<_>>()?))
+        },
+    ),
+    ("heal", "", "Join all partitions", |_, _| Ok(Step::Heal)),
+    ("down", "NODES", "Have these nodes fail at the same moment", |rules, text| {
+        nodes(rules, text).map(Step::Down)
+    }),
+    ("leave", "NODES", "Shut these nodes down, which matters for allow_downscale", |rules, text| {
+        nodes(rules, text).map(Step::Leave)
+    }),
+    ("up", "NODES", "Start these nodes in the largest partition", |rules, text| {
+        nodes(rules, text).map(Step::Up)
+    }),
+    ("vote", "NODES", "Have the quorum device vote for these nodes only, or for `none`", |rules, text| {
+        Ok(Step::Vote(if text == "none" { Nodes::new() } else { nodes(rules, text)? }))
+    }),
+    ("wait", "", "Let the window of last_man_standing pass", |_, _| Ok(Step::Wait)),
+    ("expect", "VOTES@NODE", "Set the expected votes at a node", |rules, text| {
+        let (votes, at) = text.split_once('@').context("name the node, too, as in 2@1")?;
+        Ok(Step::Expect(votes.parse::<u32>()?.into(), node(rules, at)?))
+    }),
+];
+
+fn node(rules: &Rules, text: &str) -> anyhow::Result<u32> {
+    let id = text.parse().ok().filter(|id| rules.votes.contains_key(id)).or(rules.names.get(text).copied());
+    id.with_context(|| {
+        format!("there is no node {text:?}; the ids are {}", list(&rules.votes.keys().copied().collect()))
+    })
+}
+
+fn nodes(rules: &Rules, text: &str) -> anyhow::Result<Nodes> {
+    text.split(',').map(|text| node(rules, text.trim())).collect()
+}
+
+/// The position on the command line, the row of `OPTIONS` and the value of each step.
+#[derive(Debug)]
+pub(super) struct Steps(Vec<(usize, usize, String)>);
+
+impl Steps {
+    pub(super) fn read(&self, rules: &Rules) -> anyhow::Result<Vec<Step>> {
+        self.0
+            .iter()
+            .map(|(_, row, text)| {
+                OPTIONS[*row].3(rules, text).with_context(|| format!("--{} {text}", OPTIONS[*row].0))
+            })
+            .collect()
+    }
+}
+
+impl clap::Args for Steps {
+    fn augment_args(command: Command) -> Command {
+        command.args(OPTIONS.map(|(name, value, help, _)| {
+            let option = Arg::new(name)
+                .long(name)
+                .help(help)
+                .help_heading("Steps, in their order, with ids or names of nodes")
+                .action(ArgAction::Append);
+            if value.is_empty() {
+                option.num_args(0).default_missing_value("")
+            } else {
+                option.value_name(value)
+            }
+        }))
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        Self::augment_args(command)
+    }
+}
+
+impl clap::FromArgMatches for Steps {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let mut steps = Vec::new();
+        for (row, (name, ..)) in OPTIONS.iter().enumerate() {
+            let given = matches
+                .indices_of(name)
+                .into_iter()
+                .flatten()
+                .zip(matches.get_many::<String>(name).into_iter().flatten());
+            steps.extend(given.map(|(position, text)| (position, row, text.clone())));
+        }
+        steps.sort();
+        Ok(Self(steps))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        Self::from_arg_matches(matches).map(|steps| *self = steps)
+    }
+}

@@ -1,0 +1,62 @@
+//! `fencelab stack vqsim`.
+
+use anyhow::Context;
+use fencelab_splits::vqsim::{Comparison, compare};
+use fencelab_suites::Stop;
+
+use super::search::Seeds;
+use crate::exit::{Exit, Failure, OrExit};
+use crate::output;
+
+#[derive(clap::Args, Debug)]
+pub(super) struct VqsimArgs {
+    #[command(flatten)]
+    seeds: Seeds,
+    /// The number of sequences that run at the same time. They mostly wait.
+    #[arg(long, value_name = "N", default_value_t = 24, value_parser = clap::value_parser!(u8).range(1..))]
+    jobs: u8,
+    /// Leave out last_man_standing and the quorum device, whose timers a busy machine can disturb.
+    #[arg(long)]
+    no_timers: bool,
+    /// Also print the sequences that depend on the order of messages, or that have two quorate partitions.
+    #[arg(long)]
+    verbose: bool,
+}
+
+pub(super) fn run(args: &VqsimArgs) -> Result<Exit, Failure> {
+    let stop = Stop::default();
+    let (seeds, bar) = args.seeds.start(&stop)?;
+    let results = fencelab_host::side_by_side(args.jobs.into(), seeds, |seed| {
+        compare(seed, !args.no_timers)
+            .map(|it| (seed, it))
+            .inspect_err(|_| stop.ask())
+            .with_context(|| format!("seed {seed}"))
+    });
+    bar.finish_and_clear();
+    let all: Vec<_> = results.into_iter().collect::<anyhow::Result<_>>().or_exit(Exit::Untested)?;
+    for (seed, it) in &all {
+        let kind = match it {
+            Comparison { is_explained: false, .. } => "differs",
+            Comparison { has_split_brain: true, .. } if args.verbose => "has two quorate partitions",
+            Comparison { is_same: false, .. } if args.verbose => "depends on the order",
+            _ => continue,
+        };
+        output::line(format!("seed {seed} {kind}: {}\n{}", it.options, it.story))?;
+    }
+    let count = |fits: fn(&Comparison) -> bool| all.iter().filter(|(_, it)| fits(it)).count();
+    let different = count(|it| !it.is_explained);
+    output::line(format!(
+        "Of {} sequences, {} give the same result, {} do so with another order of messages, and {different} differ.\nIn {}, votequorum had two quorate partitions.",
+        all.len(),
+        count(|it| it.is_same),
+        count(|it| it.is_explained && !it.is_same),
+        count(|it| it.has_split_brain),
+    ))?;
+    Ok(if different > 0 {
+        Exit::Findings
+    } else if stop.is_asked() {
+        Exit::Untested
+    } else {
+        Exit::Success
+    })
+}

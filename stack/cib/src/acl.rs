@@ -1,0 +1,191 @@
+//! Access rules, in the syntax of schema 2.0 and in the one before.
+
+use std::collections::{HashMap, VecDeque};
+
+use crate::{Element, Kind, Place, Result, xpath};
+
+/// What a user may do with an element. Of two rules for the same element, the later variant wins.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub enum Access {
+    /// Read it.
+    Read,
+    /// Read and change it.
+    Write,
+    /// Nothing.
+    Deny,
+}
+
+/// The rules for one user.
+pub struct Acl {
+    user: String,
+    rules: Vec<(Access, String)>,
+}
+
+/// A document, with the elements that the rules name.
+pub struct Marked<'a> {
+    root: &'a Element,
+    marks: HashMap<Place, Access>,
+}
+
+impl Acl {
+    /// Returns the rules for a user, unless that user may do everything.
+    pub fn of(cib: &Element, user: &str, is_in_group: impl Fn(&str) -> bool) -> Option<Self> {
+        let mut options = cib.all("crm_config").into_iter().flat_map(|options| options.all("nvpair"));
+        if ["", "root", "hacluster"].contains(&user)
+            || !options.any(|option| option.get("name") == "enable-acl" && option.is("value"))
+        {
+            return None;
+        }
+        let entries: Vec<_> = cib.all("acls").into_iter().flat_map(|acls| &acls.children).collect();
+        let applies = |entry: &&&Element| match (
+            entry.name.as_str(),
+            entry.attribute("name").unwrap_or(entry.get("id")),
+        ) {
+            ("acl_target" | "acl_user", name) => name == user,
+            ("acl_group", name) => is_in_group(name),
+            _ => false,
+        };
+        let own: Vec<_> = entries.iter().filter(applies).flat_map(|entry| &entry.children).collect();
+        let roles = entries.iter().filter(|role| {
+            role.name == "acl_role"
+                && own.iter().any(|it| it.name.starts_with("role") && it.get("id") == role.get("id"))
+        });
+        Some(Self {
+            user: user.to_owned(),
+            rules: roles
+                .flat_map(|role| &role.children)
+                .chain(own.iter().copied())
+                .filter_map(rule)
+                .collect(),
+        })
+    }
+
+    /// Applies the rules to a document.
+    ///
+    /// # Errors
+    /// A rule has an XPath that is not supported. Ignoring it could grant too much.
+    pub fn mark<'a>(&self, root: &'a Element) -> Result<Marked<'a>> {
+        let mut marks = HashMap::new();
+        for (access, xpath) in &self.rules {
+            for place in xpath::select(root, xpath)? {
+                marks
+                    .entry(place)
+                    .and_modify(|mark: &mut Access| *mark = (*mark).max(*access))
+                    .or_insert(*access);
+            }
+        }
+        Ok(Marked { root, marks })
+    }
+
+    /// Returns what the user may read.
+    ///
+    /// # Errors
+    /// That is nothing.
+    pub fn readable(&self, cib: &Element) -> Result<Element> {
+        self.mark(cib)?
+            .readable(&[])
+            .ok_or_else(|| Kind::Denied.because(format!("{} may not read the CIB", self.user)))
+    }
+
+    /// Checks a change.
+    ///
+    /// # Errors
+    /// The user may not make it.
+    pub fn check(&self, old: &Element, new: &Element) -> Result<()> {
+        let result = if self.rules.is_empty() {
+            Err(old.step())
+        } else {
+            check(&self.mark(old)?, &[], &self.mark(new)?, &[])
+        };
+        result.map_err(|path| Kind::Denied.because(format!("{} may not change {path}", self.user)))
+    }
+}
+
+fn rule(element: &Element) -> Option<(Access, String)> {
+    let access = match element.attribute("kind").unwrap_or(&element.name) {
+        "read" => Access::Read,
+        "write" => Access::Write,
+        "deny" => Access::Deny,
+        _ => return None,
+    };
+    if let Some(xpath) = element.attribute("xpath") {
+        return Some((access, xpath.to_owned()));
+    }
+    let [tag, id] = [("object-type", "tag"), ("reference", "ref")]
+        .map(|(name, old)| element.attribute(name).or(element.attribute(old)));
+    let tests = [
+        id.map(|id| format!("[@id='{id}']")),
+        element.attribute("attribute").map(|name| format!("[@{name}]")),
+    ];
+    tag.or(id).map(|_| {
+        (access, format!("//{}{}", tag.unwrap_or("*"), tests.into_iter().flatten().collect::<String>()))
+    })
+}
+
+fn below(place: &[usize], at: usize) -> Place {
+    [place, &[at]].concat()
+}
+
+/// A check that fails with the path of what is forbidden.
+type Check = std::result::Result<(), String>;
+
+impl Marked<'_> {
+    /// Returns what the user may do at a place: the most that is granted below the nearest denial.
+    #[must_use]
+    pub fn access(&self, place: &[usize]) -> Access {
+        let upwards = (0..=place.len()).rev().filter_map(|depth| self.marks.get(&place[..depth]).copied());
+        upwards.take_while(|access| *access != Access::Deny).max().unwrap_or(Access::Deny)
+    }
+
+    fn readable(&self, place: &[usize]) -> Option<Element> {
+        let element = self.root.at(place);
+        let children: Vec<_> =
+            (0..element.children.len()).filter_map(|at| self.readable(&below(place, at))).collect();
+        match self.access(place) {
+            Access::Deny => (!children.is_empty())
+                .then(|| Element::new(&element.name).copying(element, &["id"]).holding(children)),
+            Access::Read | Access::Write => Some(element.shallow().holding(children)),
+        }
+    }
+
+    fn may_write(&self, place: &[usize]) -> Check {
+        if self.access(place) == Access::Write { Ok(()) } else { Err(self.root.path(place)) }
+    }
+
+    fn may_create(&self, place: &[usize]) -> Check {
+        let element = self.root.at(place);
+        // A user who may set an option must be able to create the set around it.
+        let is_container = element.attributes.iter().all(|(name, _)| name == "id")
+            && !self.root.path(place).contains("/acls/");
+        if !is_container {
+            self.may_write(place)?;
+        }
+        (0..element.children.len()).try_for_each(|at| self.may_create(&below(place, at)))
+    }
+}
+
+fn check(old: &Marked<'_>, old_place: &[usize], new: &Marked<'_>, new_place: &[usize]) -> Check {
+    let (before, after) = (old.root.at(old_place), new.root.at(new_place));
+    if before.attributes != after.attributes {
+        old.may_write(old_place)?;
+    }
+    let (mut unmatched, mut last_in_place) = (HashMap::<_, VecDeque<usize>>::new(), 0);
+    before
+        .children
+        .iter()
+        .enumerate()
+        .for_each(|(at, child)| unmatched.entry(child.key()).or_default().push_back(at));
+    for (position, child) in after.children.iter().enumerate() {
+        let Some(at) = unmatched.get_mut(&child.key()).and_then(VecDeque::pop_front) else {
+            new.may_create(&below(new_place, position))?;
+            continue;
+        };
+        if at < last_in_place {
+            old.may_write(&below(old_place, at))
+                .or_else(|_| old.may_write(&below(old_place, last_in_place)))?;
+        }
+        last_in_place = last_in_place.max(at);
+        check(old, &below(old_place, at), new, &below(new_place, position))?;
+    }
+    unmatched.into_values().flatten().try_for_each(|at| old.may_write(&below(old_place, at)))
+}

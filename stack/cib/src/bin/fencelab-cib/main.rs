@@ -1,0 +1,159 @@
+//! Works on files of Pacemaker's configuration.
+
+mod admin;
+mod files;
+mod schema;
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use anyhow::{Context, bail, ensure};
+use clap::Parser;
+use fencelab_cib::edit::COUNTERS;
+use fencelab_cib::{Error, Kind, cman, ldap, patch};
+use fencelab_host::file;
+use fencelab_host::terminal::{harmless, harmless_lines};
+
+use files::{print, read};
+
+/// Query, change and convert files of Pacemaker's configuration. `-` is standard input. A link named cibadmin runs `admin`.
+#[derive(Parser)]
+#[command(
+    name = "fencelab-cib",
+    version,
+    propagate_version = true,
+    args_override_self = true,
+    infer_long_args = true
+)]
+enum Verb {
+    /// Do what cibadmin does, to the file that CIB_file or CIB_shadow names.
+    #[command(
+        after_help = "Example:\n  CIB_file=cib.xml fencelab-cib admin --query --xpath \"//primitive[@type='IPaddr2']\""
+    )]
+    Admin(Box<admin::Options>),
+    /// Print the patch from one file to another. The exit code is 1 if they differ.
+    Diff {
+        /// The original.
+        old: PathBuf,
+        /// The changed file.
+        new: PathBuf,
+        /// Leave out the versions and the digest, so that the patch applies to a CIB that has changed elsewhere.
+        #[arg(long)]
+        no_version: bool,
+    },
+    /// Print a file with a patch applied, whatever its version and schema.
+    Patch {
+        /// The original.
+        file: PathBuf,
+        /// The output of `diff` or crm_diff.
+        patch: PathBuf,
+    },
+    /// Make cib.xml and corosync.conf from a cluster.conf, and say what became of each line. The exit code is 1 if something is lost.
+    Convert {
+        /// The cluster.conf.
+        file: PathBuf,
+        /// The folder to write into.
+        #[arg(short, long, value_name = "DIR")]
+        output: PathBuf,
+        /// Use agents that do nothing, and no fencing, to try out where the services run.
+        #[arg(long)]
+        dummies: bool,
+        /// Overwrite the two files.
+        #[arg(long)]
+        force: bool,
+    },
+    /// Print a CIB or cluster.conf as input for ldapadd. It includes the passwords.
+    ToLdif {
+        /// The CIB or cluster.conf.
+        file: PathBuf,
+        /// The entry that cn=cluster is put below.
+        #[arg(long, value_name = "DN")]
+        base: String,
+    },
+    /// Print the CIB or cluster.conf that is in the output of ldapsearch.
+    FromLdif {
+        /// The LDIF.
+        #[arg(default_value = "-")]
+        file: PathBuf,
+    },
+}
+
+fn main() -> ExitCode {
+    let mut words: Vec<OsString> = std::env::args_os().collect();
+    if words.first().is_some_and(|program| Path::new(program).ends_with("cibadmin")) {
+        words.insert(1, "admin".into());
+    }
+    match Verb::try_parse_from(words).map(run) {
+        Ok(Ok(differs)) => u8::from(differs).into(),
+        Ok(Err(error)) => {
+            eprintln!("fencelab-cib: {}", harmless_lines(&format!("{error:#}")));
+            (error.downcast_ref::<Error>().map_or(Kind::Invalid, |error| error.kind) as u8).into()
+        }
+        Err(usage) => {
+            let _ = usage.print();
+            if usage.use_stderr() { (Kind::Usage as u8).into() } else { ExitCode::SUCCESS }
+        }
+    }
+}
+
+/// Returns whether there is a difference or a loss.
+fn run(verb: Verb) -> anyhow::Result<bool> {
+    match verb {
+        Verb::Admin(options) => print(options.run()?)?,
+        Verb::Diff { old, new, no_version } => {
+            let (old, new) = (read(&old)?, read(&new)?);
+            ensure!(old.path(&[]) == new.path(&[]), "the two files have different roots");
+            let new = if no_version { new.copying(&old, &COUNTERS) } else { new };
+            let Some(mut patch) = patch::diff(&old, &new) else { return Ok(false) };
+            if no_version {
+                patch = patch.with("digest", "");
+                patch.children.remove(0);
+            }
+            return print(patch).map(|()| true);
+        }
+        Verb::Patch { file, patch } => print(patch::apply(&read(&file)?, &read(&patch)?)?)?,
+        Verb::Convert { file, output, dummies, force } => return convert(&file, &output, dummies, force),
+        Verb::ToLdif { file, base } => print(ldap::export(&read(&file)?, &base))?,
+        Verb::FromLdif { file } => {
+            print(ldap::import(&files::text(&file)?).with_context(|| file.display().to_string())?)?
+        }
+    }
+    Ok(false)
+}
+
+fn convert(source: &Path, folder: &Path, with_dummies: bool, force: bool) -> anyhow::Result<bool> {
+    let converted =
+        cman::convert(&read(source)?, with_dummies).with_context(|| source.display().to_string())?;
+    let files = [
+        (folder.join("cib.xml"), format!("{:#}", converted.cib)),
+        (folder.join("corosync.conf"), converted.corosync),
+    ];
+    if let Some((path, _)) = files.iter().find(|(path, _)| !force && path.exists()) {
+        bail!(Kind::Unsafe.because(format!("{} exists; --force overwrites it", path.display())));
+    }
+    std::fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
+    files.iter().try_for_each(|(path, content)| file::replace(path, content))?;
+    for fate in &converted.fates {
+        let parts = [("becomes", &fate.results), ("LOSES", &fate.losses)]
+            .into_iter()
+            .filter(|(_, list)| !list.is_empty());
+        let text = parts
+            .map(|(verb, list)| format!("{verb} {}", list.join(", ")))
+            .reduce(|a, b| format!("{a}; {b}"));
+        print(
+            harmless(&format!(
+                "{:4}  <{}> {}",
+                fate.line,
+                fate.element,
+                text.as_deref().unwrap_or("has no settings of its own")
+            )) + "\n",
+        )?;
+    }
+    let losses = converted.fates.iter().filter(|fate| !fate.losses.is_empty()).count();
+    print(format!(
+        "Wrote cib.xml and corosync.conf into {}. Lines that lose something: {losses}.\n",
+        folder.display()
+    ))?;
+    Ok(losses > 0)
+}

@@ -1,0 +1,104 @@
+//! The counterparts of rgmanager's agents.
+
+use super::{Pairs, Source};
+
+/// rgmanager starts these kinds in this order, and then all others.
+pub(super) const START_ORDER: [&str; 9] =
+    ["lvm", "fs", "clusterfs", "netfs", "nfsexport", "nfsclient", "ip", "smb", "script"];
+
+/// An agent of rgmanager, the one of ocf:heartbeat, and the parameters that carry over.
+const AGENTS: [(&str, &str, &str); 15] = [
+    ("ip", "IPaddr2", "prefer_interface:nic"),
+    ("fs", "Filesystem", "device mountpoint:directory fstype options force_unmount"),
+    ("clusterfs", "Filesystem", "device mountpoint:directory fstype options force_unmount"),
+    ("netfs", "Filesystem", "mountpoint:directory options force_unmount"),
+    ("lvm", "LVM-activate", "vg_name:vgname lv_name:lvname"),
+    ("nfsserver", "nfsserver", ""),
+    ("nfsclient", "exportfs", "target:clientspec options"),
+    ("apache", "apache", "httpd httpd_options:options"),
+    ("mysql", "mysql", "config_file:config mysqld_options:additional_parameters"),
+    ("postgres-8", "pgsql", "config_file:config postmaster_user:pgdba postmaster_options:start_opt"),
+    ("named", "named", "config_file:named_config named_options"),
+    ("openldap", "slapd", "config_file:config url_list:services slapd_options:parameters"),
+    ("orainstance", "oracle", "name:sid home user"),
+    ("SAPInstance", "SAPInstance", "InstanceName DIR_EXECUTABLE DIR_PROFILE START_PROFILE AUTOMATIC_RECOVER"),
+    ("vm", "VirtualDomain", "hypervisor_uri:hypervisor"),
+];
+
+/// Returns the agent and parameters of a resource, which inherits from the resources around it.
+pub(super) fn translate<'a>(
+    resource: &Source<'a>,
+    parents: &[&Source<'a>],
+) -> anyhow::Result<Option<(String, Pairs<'a>)>> {
+    match resource.tag() {
+        "script" => {
+            let file = resource.require("file")?;
+            let name = file
+                .rsplit_once("/init.d/")
+                .filter(|_| file.starts_with("/etc/"))
+                .map_or(file, |(_, name)| name);
+            return Ok(Some((format!("lsb:{name}"), Vec::new())));
+        }
+        "smb" | "samba" => return Ok(Some(("service:smb".to_owned(), Vec::new()))),
+        _ => {}
+    }
+    let Some((tag, agent, names)) = AGENTS.iter().find(|agent| agent.0 == resource.tag()) else {
+        return Ok(None);
+    };
+    let mut parameters = resource.renamed(names);
+    let mut add = |name, value: &str| parameters.push((name, value.to_owned()));
+    match *tag {
+        "ip" => ["ip", "cidr_netmask"]
+            .into_iter()
+            .zip(resource.require("address")?.split('/'))
+            .for_each(|(name, value)| add(name, value)),
+        "fs" | "clusterfs" if resource.take("fstype").is_none() => {
+            resource.loses("the detection of the type (set the parameter fstype)")
+        }
+        "netfs" => {
+            let (host, export) = (
+                resource.require("host")?,
+                resource.take("exportpath").map_or_else(|| resource.require("export"), Ok)?,
+            );
+            let kind = resource.take("fstype").unwrap_or("nfs");
+            add("fstype", kind);
+            add(
+                "device",
+                &if kind == "cifs" {
+                    format!("//{host}/{}", export.trim_start_matches('/'))
+                } else {
+                    format!("{host}:{export}")
+                },
+            );
+        }
+        "lvm" => add("vg_access_mode", "tagging"),
+        "nfsclient" => {
+            for (name, old_names) in [("directory", &["path", "mountpoint"][..]), ("fsid", &["fsid"])] {
+                match parents
+                    .iter()
+                    .chain([&resource])
+                    .rev()
+                    .find_map(|it| old_names.iter().find_map(|old| it.take(old)))
+                {
+                    Some(value) => add(name, value),
+                    None => resource.loses(format!("the default of {name} (set that parameter)")),
+                }
+            }
+        }
+        "apache" => {
+            let root = std::path::Path::new(resource.take("server_root").unwrap_or("/etc/httpd"));
+            add(
+                "configfile",
+                &root.join(resource.take("config_file").unwrap_or("conf/httpd.conf")).to_string_lossy(),
+            );
+        }
+        "vm" => add(
+            "config",
+            resource
+                .take("xmlfile")
+                .unwrap_or(&format!("/etc/libvirt/qemu/{}.xml", resource.require("name")?)),
+        ),
+        _ => {}
+    }
+    Ok(Some((format!("ocf:heartbeat:{agent}"), parameters)))
+}

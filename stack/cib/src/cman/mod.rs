@@ -1,0 +1,117 @@
+//! Converts the `cluster.conf` of cman and rgmanager into a CIB and a `corosync.conf`.
+
+mod agents;
+mod corosync;
+mod fencing;
+mod services;
+mod source;
+
+use std::collections::HashSet;
+
+use anyhow::{Context, ensure};
+
+use crate::{Element, edit};
+pub use source::Fate;
+use source::Source;
+
+/// What a `cluster.conf` becomes.
+pub struct Converted {
+    /// The CIB.
+    pub cib: Element,
+    /// The content of `corosync.conf`.
+    pub corosync: String,
+    /// What became of each element, in the order of the file.
+    pub fates: Vec<Fate>,
+}
+
+/// Converts a file. `with_dummies` replaces each agent of a service by one that does nothing, and turns fencing off.
+///
+/// # Errors
+/// It is no `cluster.conf`, or refers to something that it does not define.
+pub fn convert(root: &Element, with_dummies: bool) -> anyhow::Result<Converted> {
+    ensure!(root.name == "cluster", "the root is <{}>, but that of a cluster.conf is <cluster>", root.name);
+    let (source, mut output) =
+        (Source::new(root), Output { cib: edit::empty("pacemaker-3.0"), ids: HashSet::new() });
+    let corosync = corosync::convert(&source, &mut output)?;
+    services::convert(&source, &mut output, with_dummies)?;
+    let fences = fencing::convert(&source, &mut output)? && !with_dummies;
+    let mut options =
+        vec![("cluster-name", source.require("name")?.to_owned()), ("stonith-enabled", fences.to_string())];
+    for daemon in source.below("fence_daemon") {
+        if let Some(clean) = daemon.take("clean_start") {
+            options.push(("startup-fencing", (!crate::is_true(clean)).to_string()));
+            daemon.becomes("the option startup-fencing");
+        }
+    }
+    let options = output
+        .pairs("cluster_property_set", "cib-bootstrap-options", options)
+        .context("there are no options")?;
+    output.add("crm_config", options);
+    Ok(Converted { cib: output.cib, corosync, fates: source.fates() })
+}
+
+type Pairs<'a> = Vec<(&'a str, String)>;
+
+/// The CIB while it is built.
+struct Output {
+    cib: Element,
+    ids: HashSet<String>,
+}
+
+impl Output {
+    /// Returns an element with an id that is valid, unique, and like `wish`.
+    fn element(&mut self, tag: &str, wish: &str) -> Element {
+        let mut id = wish.replace(|c: char| !c.is_ascii_alphanumeric() && !"-.".contains(c), "_");
+        if !crate::is_name(&id) {
+            id.insert(0, '_');
+        }
+        let mut candidates = std::iter::once(id.clone()).chain((2..).map(|number| format!("{id}-{number}")));
+        Element::new(tag).with("id", candidates.find(|id| self.ids.insert(id.clone())).unwrap_or_default())
+    }
+
+    /// Returns a set of options, unless it would be empty.
+    fn pairs(&mut self, tag: &str, id: &str, pairs: Pairs<'_>) -> Option<Element> {
+        let set = self.element(tag, id);
+        let set = set.holding(pairs.into_iter().map(|(name, value)| {
+            self.element("nvpair", &format!("{id}-{name}")).with("name", name).with("value", value)
+        }));
+        (!set.children.is_empty()).then_some(set)
+    }
+
+    /// Returns a resource. The agent is written like `ocf:heartbeat:IPaddr2`.
+    fn primitive(
+        &mut self,
+        wish: &str,
+        agent: &str,
+        parameters: Pairs<'_>,
+        meta: Pairs<'_>,
+        operations: Vec<Element>,
+    ) -> Element {
+        let (class, rest) = agent.split_once(':').unwrap_or_default();
+        let (provider, kind) = rest.split_once(':').filter(|_| class == "ocf").unwrap_or(("", rest));
+        let primitive = self
+            .element("primitive", wish)
+            .with("class", class)
+            .with("provider", provider)
+            .with("type", kind);
+        let sets = [
+            self.pairs("instance_attributes", &format!("{wish}-parameters"), parameters),
+            self.pairs("meta_attributes", &format!("{wish}-meta"), meta),
+        ];
+        let operations = operations.iter().map(|op| {
+            self.element("op", &format!("{wish}-{}", op.get("name")))
+                .copying(op, &["name", "interval", "timeout", "on-fail"])
+        });
+        primitive
+            .holding(sets.into_iter().flatten())
+            .holding([Element::new("operations").holding(operations)])
+    }
+
+    fn add(&mut self, section: &str, element: Element) {
+        self.cib.children[0].child_or(|child| child.name == section, section).children.push(element);
+    }
+}
+
+fn monitor() -> Element {
+    Element::new("op").with("name", "monitor").with("interval", "60s")
+}

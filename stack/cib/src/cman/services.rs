@@ -1,0 +1,192 @@
+//! Each service becomes a group, and its failover domain becomes location constraints.
+
+use super::agents::{START_ORDER, translate};
+use super::{Output, Pairs, Source, monitor};
+use crate::{Element, is_true};
+
+/// The score between two priorities. It outweighs the stickiness of a group, which is 1 for each member.
+const STEP: usize = 1000;
+
+struct Group<'a, 'o> {
+    cluster: &'a Source<'a>,
+    output: &'o mut Output,
+    with_dummies: bool,
+    on_fail: &'a str,
+    element: Element,
+}
+
+pub(super) fn convert<'a>(
+    cluster: &'a Source<'a>,
+    output: &mut Output,
+    with_dummies: bool,
+) -> anyhow::Result<()> {
+    let mut groups = Vec::new();
+    for service in [cluster.below("rm/service"), cluster.below("rm/vm")].concat() {
+        let on_fail = if service.take("recovery") == Some("disable") { "stop" } else { "" };
+        let mut group = Group {
+            cluster,
+            element: output.element("group", service.require("name")?),
+            output,
+            with_dummies,
+            on_fail,
+        };
+        if service.tag() == "vm" {
+            group.add(service, &[])?
+        } else {
+            group.add_children(service, &[])?
+        }
+        let (element, id) = (group.element.clone(), group.element.get("id").to_owned());
+        if element.children.is_empty() {
+            service.loses("the service, because none of its resources is converted");
+            continue;
+        }
+        let mut meta = recovery(service);
+        let stays = service
+            .take("domain")
+            .map(|name| group.place(cluster.lookup("rm/failoverdomains/failoverdomain", name, service)?))
+            .transpose()?;
+        meta.push(("resource-stickiness", if stays == Some(true) { "INFINITY" } else { "1" }.to_owned()));
+        if service.take("autostart").is_some_and(|starts| !is_true(starts)) {
+            meta.push(("target-role", "Stopped".to_owned()));
+        }
+        let meta = output.pairs("meta_attributes", &format!("{id}-meta"), meta);
+        output.add("resources", element.holding(meta));
+        service.becomes(format!("the group {id}"));
+        groups.push((service, id));
+    }
+    for (at, (service, id)) in groups.iter().enumerate() {
+        let is_exclusive = service.is("exclusive");
+        for (_, other) in groups[..at].iter().filter(|(other, _)| is_exclusive || other.is("exclusive")) {
+            let apart = output.element("rsc_colocation", &format!("{id}-without-{other}"));
+            output
+                .add("constraints", apart.with("rsc", id).with("with-rsc", other).with("score", "-INFINITY"));
+        }
+        let needed = service.element.get("depend");
+        if let Some((_, first)) = groups.iter().find(|(it, _)| {
+            needed.strip_prefix(&format!("{}:", it.tag())).unwrap_or(needed) == it.element.get("name")
+        }) {
+            service.take("depend");
+            let kind = if service.take("depend_mode") == Some("soft") { "Optional" } else { "Mandatory" };
+            let order = output.element("rsc_order", &format!("{id}-after-{first}"));
+            output.add("constraints", order.with("first", first).with("then", id).with("kind", kind));
+        }
+    }
+    Ok(())
+}
+
+fn recovery<'a>(service: &Source<'a>) -> Pairs<'a> {
+    let mut restarts = service
+        .take("max_restarts")
+        .and_then(|number| number.parse::<u16>().ok())
+        .filter(|number| *number > 0);
+    match service.take("recovery") {
+        Some("relocate") => restarts = Some(0),
+        Some("restart" | "disable") | None => {}
+        Some(_) => service.loses("recovery (the service is restarted, and then moved)"),
+    }
+    let threshold = restarts.map(|number| ("migration-threshold", (u32::from(number) + 1).to_string()));
+    threshold.into_iter().chain(service.renamed("restart_expire_time:failure-timeout")).collect()
+}
+
+impl<'a> Group<'a, '_> {
+    fn add_children(&mut self, parent: &'a Source<'a>, parents: &[&'a Source<'a>]) -> anyhow::Result<()> {
+        let mut children: Vec<_> = parent
+            .children
+            .iter()
+            .filter(|child| child.tag() != "action" && !child.element.is_comment())
+            .collect();
+        if matches!(parent.tag(), "service" | "fs" | "clusterfs") {
+            let is_ordered =
+                |kind: &str| parent.tag() == "service" || ["fs", "clusterfs", "nfsexport"].contains(&kind);
+            children.sort_by_key(|child| {
+                START_ORDER
+                    .iter()
+                    .position(|kind| *kind == child.tag() && is_ordered(kind))
+                    .unwrap_or(usize::MAX)
+            });
+        }
+        children.into_iter().try_for_each(|child| self.add(child, parents))
+    }
+
+    fn add(&mut self, source: &'a Source<'a>, parents: &[&'a Source<'a>]) -> anyhow::Result<()> {
+        let tag = source.tag();
+        let resource = source
+            .take("ref")
+            .map_or(Ok(source), |name| self.cluster.lookup(&format!("rm/resources/{tag}"), name, source))?;
+        let (name, both) =
+            (resource.take("name").or(resource.take("address")).unwrap_or_default(), [source, resource]);
+        if let Some((mut agent, mut parameters)) = translate(resource, parents)? {
+            if self.with_dummies {
+                (agent, parameters) = ("ocf:pacemaker:Dummy".to_owned(), Vec::new());
+            }
+            let meta = (tag == "vm")
+                .then(|| ("allow-migrate", (resource.take("migrate") != Some("pause")).to_string()));
+            let operations = self.operations([resource.below("action"), source.below("action")].concat());
+            let primitive = self.output.primitive(
+                &format!("{tag}-{name}"),
+                &agent,
+                parameters,
+                meta.into_iter().collect(),
+                operations,
+            );
+            both.iter().for_each(|it| it.becomes(format!("the resource {} ({agent})", primitive.get("id"))));
+            self.element.children.push(primitive);
+            if tag == "clusterfs" {
+                source
+                    .loses("sharing between services (make it a clone, after one of ocf:pacemaker:controld)");
+            }
+        } else if tag == "nfsexport" {
+            both.iter().for_each(|it| it.becomes("part of the exports to its clients"));
+        } else {
+            both.iter().for_each(|it| it.loses("the resource, because no counterpart of its agent is known"));
+        }
+        self.add_children(source, &[parents, &[resource]].concat())
+    }
+
+    fn operations(&self, actions: Vec<&Source<'_>>) -> Vec<Element> {
+        // rgmanager has no time limits by default, and Pacemaker fences after a stop that takes 20 s.
+        let [start, stop] =
+            ["start", "stop"].map(|name| Element::new("op").with("name", name).with("interval", 0));
+        let mut operations =
+            [monitor().with("on-fail", self.on_fail), start, stop].map(|op| op.with("timeout", "120s"));
+        for action in actions {
+            let name = action.element.get("name").replace("status", "monitor");
+            if let Some(operation) = operations.iter_mut().find(|op| op.get("name") == name) {
+                action.take("name");
+                action
+                    .renamed("interval timeout")
+                    .into_iter()
+                    .for_each(|(name, value)| operation.set(name, value));
+                action.becomes(format!("the operation {name}"));
+            }
+        }
+        operations.into()
+    }
+
+    /// Adds the constraints of a failover domain, and returns whether the group stays where it is when a better node returns.
+    fn place(&mut self, domain: &Source<'_>) -> anyhow::Result<bool> {
+        let (id, members) = (self.element.get("id"), domain.below("failoverdomainnode"));
+        let (is_ordered, is_restricted) = (domain.is("ordered"), domain.is("restricted"));
+        let priority = |member: &Source<'_>| {
+            member.take("priority").and_then(|it| it.parse::<u32>().ok()).filter(|_| is_ordered)
+        };
+        for node in self.cluster.below("clusternodes/clusternode") {
+            let name = node.require("name")?;
+            let score = match members.iter().find(|member| member.element.get("name") == name) {
+                Some(member) => {
+                    let score = STEP
+                        * (1 + members.iter().filter(|other| priority(other) > priority(member)).count());
+                    member.take("name");
+                    member.becomes(format!("the score {score} for {id}"));
+                    score.to_string()
+                }
+                None if is_restricted => "-INFINITY".to_owned(),
+                None => continue,
+            };
+            let location = self.output.element("rsc_location", &format!("{id}-on-{name}"));
+            self.output.add("constraints", location.with("rsc", id).with("node", name).with("score", score));
+        }
+        domain.becomes(format!("the location constraints of {id}"));
+        Ok(domain.is("nofailback"))
+    }
+}

@@ -1,0 +1,48 @@
+//! The digests of Pacemaker 2.1.
+
+use md5::{Digest, Md5};
+
+use crate::Element;
+
+/// These differ between the nodes of a cluster.
+const LOCAL: [&str; 5] =
+    ["crm-debug-origin", "cib-last-written", "update-origin", "update-client", "update-user"];
+
+impl Element {
+    /// Returns the digest of `cib.xml.sig`.
+    #[must_use]
+    pub fn file_digest(&self) -> String {
+        md5(&format!(" {}\n", self.digested(&[])))
+    }
+
+    /// Returns the digest that nodes compare, and that a patch names.
+    #[must_use]
+    pub fn digest(&self) -> String {
+        let version = self.get("crm_feature_set").split('.').map(|part| part.parse().unwrap_or(0));
+        if version.lt([3_u32, 0, 5]) { self.file_digest() } else { md5(&self.digested(&LOCAL)) }
+    }
+
+    fn digested(&self, left_out: &[&str]) -> String {
+        let mut text = String::new();
+        let _ = self.write(&mut text, None, &|out, name, value| {
+            if left_out.contains(&name) {
+                return Ok(());
+            }
+            // Pacemaker stops escaping at the first character that is not ASCII.
+            let (ascii, rest) = value.split_at(value.find(|c: char| !c.is_ascii()).unwrap_or(value.len()));
+            write!(out, " {name}=\"")?;
+            ascii.chars().try_for_each(|c| match c {
+                '\t' => out.write_str("    "),
+                '\n' | '\r' => write!(out, "{}", c.escape_default()),
+                _ if c.is_control() => write!(out, "\\{:03o}", u32::from(c)),
+                _ => crate::text::escape(out, c),
+            })?;
+            write!(out, "{rest}\"")
+        });
+        text
+    }
+}
+
+fn md5(text: &str) -> String {
+    data_encoding::HEXLOWER.encode(&Md5::digest(text))
+}

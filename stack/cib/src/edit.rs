@@ -1,0 +1,290 @@
+//! The changes of `cibadmin`.
+
+use crate::{Element, Error, Kind, Place, Result, patch, xpath};
+
+/// The attributes that make up the version of a CIB.
+pub const COUNTERS: [&str; 3] = ["admin_epoch", "epoch", "num_updates"];
+const SECTIONS: [&str; 10] = [
+    "crm_config",
+    "nodes",
+    "resources",
+    "constraints",
+    "rsc_defaults",
+    "op_defaults",
+    "acls",
+    "fencing-topology",
+    "tags",
+    "alerts",
+];
+const INFINITY: i64 = 1_000_000;
+
+/// The part of the CIB that a request is about.
+#[derive(Clone, Copy, Eq, PartialEq)]
+pub enum Scope<'a> {
+    /// A section such as `resources`, or `cib` for all.
+    Section(&'a str),
+    /// What an XPath matches.
+    Matches(&'a str),
+}
+
+impl Scope<'_> {
+    /// Returns its elements.
+    ///
+    /// # Errors
+    /// There are none, or the XPath is wrong.
+    pub fn places(self, cib: &Element) -> Result<Vec<Place>> {
+        let xpath = match self {
+            Self::Matches(xpath) => xpath.to_owned(),
+            Self::Section(name) => format!("{}/{name}", parent_of(name)?),
+        };
+        Some(xpath::select(cib, &xpath)?)
+            .filter(|places| !places.is_empty())
+            .ok_or_else(|| Kind::Missing.because(format!("nothing matches {xpath}")))
+    }
+}
+
+/// Returns the path of the element that holds a section.
+///
+/// # Errors
+/// There is no such section.
+pub fn parent_of(section: &str) -> Result<&'static str> {
+    match section {
+        "cib" => Ok(""),
+        "configuration" | "status" => Ok("/cib"),
+        "tickets" => Ok("/cib/status"),
+        _ if SECTIONS.contains(&section) => Ok("/cib/configuration"),
+        _ => Err(Kind::Missing.because(format!(
+            "there is no scope {section:?}; use configuration, status, {}",
+            SECTIONS.join(", ")
+        ))),
+    }
+}
+
+/// A change.
+#[derive(Clone, Copy, Eq, PartialEq)]
+pub enum Change {
+    /// Add the input.
+    Create,
+    /// Merge the input into the element of the same kind and id.
+    Modify,
+    /// Do the same, but add the input if there is no such element.
+    ModifyOrCreate,
+    /// Put the input in the place of the element of the same kind and id.
+    Replace,
+    /// Remove the first match.
+    Delete,
+    /// Remove all matches of an XPath.
+    DeleteAll,
+    /// Apply a patch.
+    Patch,
+    /// Raise the epoch.
+    Bump,
+    /// Remove everything.
+    Erase,
+}
+
+/// Returns a CIB with nothing in it.
+#[must_use]
+pub fn empty(schema: &str) -> Element {
+    let configuration =
+        Element::new("configuration").holding(SECTIONS[..4].iter().copied().map(Element::new));
+    // This is the oldest feature set with patches of format 2. Pacemaker refuses one that is newer than its own.
+    let root = Element::new("cib").with("crm_feature_set", "3.0.9").with("validate-with", schema);
+    root.with("epoch", 1)
+        .with("num_updates", 0)
+        .with("admin_epoch", 0)
+        .holding([configuration, Element::new("status")])
+}
+
+pub(crate) fn version(cib: &Element) -> [u64; 3] {
+    COUNTERS.map(|name| cib.number(name))
+}
+
+/// Adds 1 to a counter.
+pub fn raise(cib: &mut Element, counter: &str) {
+    cib.set(counter, cib.number::<u64>(counter).saturating_add(1));
+}
+
+/// Adds the status section, which files often lack.
+pub fn complete(cib: &mut Element) {
+    cib.child_or(|child| child.name == "status", "status");
+}
+
+/// Gives a changed CIB its next version.
+///
+/// # Errors
+/// The change has lowered the version.
+pub fn count(old: &Element, new: &mut Element) -> Result<()> {
+    if version(new)[..2] < version(old)[..2] {
+        return Err(outdated(old, new));
+    }
+    if old.named("configuration").ne(new.named("configuration")) {
+        new.set("num_updates", 0);
+        raise(new, "epoch");
+    } else if old != new {
+        raise(new, "num_updates");
+    }
+    Ok(())
+}
+
+fn outdated(old: &Element, new: &Element) -> Error {
+    Kind::Old.because(format!(
+        "the update has version {:?}, but the CIB has {:?}; query it again, or use --scope configuration",
+        version(new),
+        version(old)
+    ))
+}
+
+fn missing(input: &Element) -> Error {
+    Kind::Missing.because(format!("there is no /{} in this scope", input.step()))
+}
+
+impl Change {
+    /// Returns the changed CIB, whose version has yet to be [counted](count).
+    ///
+    /// # Errors
+    /// The input is missing, or does not fit the CIB.
+    pub fn apply(self, old: &Element, scope: Scope<'_>, input: Option<&Element>) -> Result<Element> {
+        let input = match (input, scope) {
+            (Some(whole), Scope::Section(_)) if whole.name == "cib" => {
+                scope.places(whole).map(|places| whole.at(&places[0]))
+            }
+            _ => input.ok_or_else(|| {
+                Kind::Argument.because("the input is missing; use --xml-text, --xml-file or --xml-pipe")
+            }),
+        };
+        let mut cib = old.clone();
+        match (self, scope) {
+            (Self::Bump, _) => raise(&mut cib, "epoch"),
+            (Self::Erase, _) => {
+                cib.children = empty("").children;
+                raise(&mut cib, "admin_epoch");
+            }
+            (Self::Patch, _) => {
+                cib = input.and_then(|input| {
+                    patch::check_version(old, input).and_then(|()| patch::apply(old, input))
+                })?
+            }
+            (Self::Delete | Self::DeleteAll, Scope::Matches(xpath)) => {
+                for place in xpath::select(old, xpath)?
+                    .iter()
+                    .take(if self == Self::Delete { 1 } else { usize::MAX })
+                    .rev()
+                {
+                    cib.remove(place)
+                        .ok_or_else(|| Kind::Argument.because("the root cannot be deleted; use --erase"))?;
+                }
+            }
+            (Self::Delete | Self::DeleteAll, Scope::Section(_)) => {
+                let input = input?;
+                scope.places(old).iter().for_each(|places| delete(cib.at_mut(&places[0]), input));
+            }
+            (Self::Replace, _) => replace(&mut cib, scope, input?)?,
+            (Self::Modify | Self::ModifyOrCreate, _) | (Self::Create, Scope::Section("cib")) => {
+                modify(&mut cib, scope, input?, self == Self::ModifyOrCreate)?
+            }
+            (Self::Create, Scope::Matches(_)) => {
+                cib.at_mut(&scope.places(old)?[0]).children.push(input?.clone())
+            }
+            (Self::Create, Scope::Section(_)) => create(
+                cib.at_mut(&scope.places(old).map_err(|error| Kind::Argument.because(error))?[0]),
+                input?,
+            )?,
+        }
+        complete(&mut cib);
+        cib.visit(&mut |element| {
+            element.attributes.iter_mut().for_each(|(name, value)| *value = expanded(name, "0", value))
+        });
+        Ok(cib)
+    }
+}
+
+/// Returns the input, or its children if it is the section itself.
+fn items<'a>(section: &Element, input: &'a Element) -> &'a [Element] {
+    if input.name == section.name && section.name != "cib" {
+        &input.children
+    } else {
+        std::slice::from_ref(input)
+    }
+}
+
+fn create(section: &mut Element, input: &Element) -> Result<()> {
+    for item in items(section, input) {
+        if section.children.iter().any(|child| child.is_named_by(item)) {
+            return Err(Kind::Exists.because(format!(
+                "{}{} exists already; use --modify or --replace",
+                section.name,
+                item.step()
+            )));
+        }
+        section.children.push(item.clone());
+    }
+    Ok(())
+}
+
+fn delete(section: &mut Element, input: &Element) {
+    for item in items(section, input) {
+        let fits = |element: &Element| {
+            element.is_named_by(item)
+                && item.attributes.iter().all(|(name, value)| element.get(name).eq_ignore_ascii_case(value))
+        };
+        if let Some(place) = section.find_below(&fits) {
+            section.remove(&place);
+        }
+    }
+}
+
+fn replace(cib: &mut Element, scope: Scope<'_>, input: &Element) -> Result<()> {
+    let place = scope.places(cib)?.remove(0);
+    if input.name == "cib" && version(input) < version(cib) {
+        return Err(outdated(cib, input));
+    }
+    if matches!(scope, Scope::Matches(_)) && cib.remove(&place).is_some() {
+        // Pacemaker puts it after its siblings.
+        cib.at_mut(&place[..place.len() - 1]).children.push(input.clone());
+    } else {
+        let inner =
+            cib.at(&place).find(&|element| element.is_named_by(input)).ok_or_else(|| missing(input))?;
+        *cib.at_mut(&place).at_mut(&inner) = input.clone();
+    }
+    Ok(())
+}
+
+fn modify(cib: &mut Element, scope: Scope<'_>, input: &Element, may_create: bool) -> Result<()> {
+    if let (Scope::Section(name), Err(_)) = (scope, scope.places(cib)) {
+        let parent = Scope::Matches(parent_of(name)?).places(cib)?;
+        cib.at_mut(&parent[0]).children.push(Element::new(name));
+    }
+    let section = cib.at_mut(&scope.places(cib)?[0]);
+    match section.find(&|element| element.key() == input.key()) {
+        Some(place) => merge(section.at_mut(&place), input),
+        None if may_create && matches!(scope, Scope::Section(_)) => section.children.push(input.clone()),
+        None => return Err(missing(input)),
+    }
+    Ok(())
+}
+
+fn merge(target: &mut Element, input: &Element) {
+    for (name, value) in &input.attributes {
+        target.set(name, expanded(name, target.get(name), value));
+    }
+    for item in &input.children {
+        let fits = |child: &Element| {
+            child.is_named_by(item)
+                && (item.key().1.is_some()
+                    || item.attribute("id-ref").is_none_or(|id| id == child.get("id-ref")))
+        };
+        merge(target.child_or(fits, &item.name), item);
+    }
+}
+
+/// Computes values such as `epoch++` and `value+=2`.
+fn expanded(name: &str, old: &str, new: &str) -> String {
+    let score = |text: &str| {
+        text.replace("INFINITY", &INFINITY.to_string()).parse().unwrap_or(0_i64).clamp(-INFINITY, INFINITY)
+    };
+    let step = new
+        .strip_prefix(name)
+        .and_then(|rest| if rest == "++" { Some("1") } else { rest.strip_prefix("+=") });
+    step.map_or_else(|| new.to_owned(), |step| (score(old) + score(step)).min(INFINITY).to_string())
+}

@@ -1,0 +1,193 @@
+//! Pacemaker's kind of XML: elements with ordered attributes and without text.
+
+use std::str::FromStr;
+
+/// A comment is an element of this name, with one attribute of this name.
+pub(crate) const COMMENT: &str = "!--";
+
+/// Where an element is: the position among its siblings at each level below the root.
+pub type Place = Vec<usize>;
+
+/// An element. `{}` displays it in one line, and `{:#}` indented.
+#[derive(Clone, Debug, Default, Eq)]
+pub struct Element {
+    /// Its name.
+    pub name: String,
+    /// Its attributes.
+    pub attributes: Vec<(String, String)>,
+    /// Its children.
+    pub children: Vec<Element>,
+    /// The line on which it starts, if it was read from a text.
+    pub line: usize,
+}
+
+impl PartialEq for Element {
+    fn eq(&self, other: &Self) -> bool {
+        (&self.name, &self.attributes, &self.children) == (&other.name, &other.attributes, &other.children)
+    }
+}
+
+impl Element {
+    /// Returns an empty element.
+    #[must_use]
+    pub fn new(name: &str) -> Self {
+        Self { name: name.to_owned(), ..Self::default() }
+    }
+
+    /// Sets an attribute, which keeps its position.
+    pub fn set(&mut self, name: &str, value: impl ToString) {
+        match self.attributes.iter_mut().find(|(own, _)| own == name) {
+            Some((_, own)) => *own = value.to_string(),
+            None => self.attributes.push((name.to_owned(), value.to_string())),
+        }
+    }
+
+    /// Sets an attribute, or removes it if the value is empty.
+    #[must_use]
+    pub fn with(mut self, name: &str, value: impl ToString) -> Self {
+        self.set(name, value);
+        self.attributes.retain(|(own, value)| own != name || !value.is_empty());
+        self
+    }
+
+    /// Takes over attributes of another element.
+    #[must_use]
+    pub fn copying(self, other: &Self, names: &[&str]) -> Self {
+        names.iter().fold(self, |element, name| element.with(name, other.get(name)))
+    }
+
+    /// Adds children.
+    #[must_use]
+    pub fn holding(mut self, children: impl IntoIterator<Item = Self>) -> Self {
+        self.children.extend(children);
+        self
+    }
+
+    /// Returns a copy without the children.
+    #[must_use]
+    pub fn shallow(&self) -> Self {
+        Self { attributes: self.attributes.clone(), ..Self::new(&self.name) }
+    }
+
+    /// Returns an attribute.
+    #[must_use]
+    pub fn attribute(&self, name: &str) -> Option<&str> {
+        self.attributes.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
+    }
+
+    /// Returns an attribute. A missing one is empty.
+    #[must_use]
+    pub fn get(&self, name: &str) -> &str {
+        self.attribute(name).unwrap_or_default()
+    }
+
+    /// Returns an attribute as a number, or 0.
+    #[must_use]
+    pub fn number<T: FromStr + Default>(&self, name: &str) -> T {
+        self.get(name).parse().unwrap_or_default()
+    }
+
+    /// Returns whether an attribute is true.
+    #[must_use]
+    pub fn is(&self, name: &str) -> bool {
+        is_true(self.get(name))
+    }
+
+    /// Returns whether this is a comment.
+    #[must_use]
+    pub fn is_comment(&self) -> bool {
+        self.name == COMMENT
+    }
+
+    /// Returns the children of this name.
+    pub fn named<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Self> {
+        self.children.iter().filter(move |child| child.name == name)
+    }
+
+    /// Returns the elements of this name at any depth.
+    #[must_use]
+    pub fn all(&self, name: &str) -> Vec<&Self> {
+        (self.name == name)
+            .then_some(self)
+            .into_iter()
+            .chain(self.children.iter().flat_map(|child| child.all(name)))
+            .collect()
+    }
+
+    /// Calls a function for this element and all below it.
+    pub fn visit(&mut self, change: &mut impl FnMut(&mut Self)) {
+        change(self);
+        self.children.iter_mut().for_each(|child| child.visit(change));
+    }
+
+    /// Returns the element at a place that was found in this one.
+    #[must_use]
+    pub fn at(&self, place: &[usize]) -> &Self {
+        place.iter().fold(self, |element, at| &element.children[*at])
+    }
+
+    /// Does what [`at`](Self::at) does, for changes.
+    pub fn at_mut(&mut self, place: &[usize]) -> &mut Self {
+        place.iter().fold(self, |element, at| &mut element.children[*at])
+    }
+
+    /// Returns a place as XPath.
+    #[must_use]
+    pub fn path(&self, place: &[usize]) -> String {
+        (0..=place.len()).map(|depth| self.at(&place[..depth]).step()).collect()
+    }
+
+    pub(crate) fn step(&self) -> String {
+        match self.attribute("id") {
+            Some(id) => format!("/{}[@id='{id}']", self.name),
+            None if self.is_comment() => "/comment".to_owned(),
+            None => format!("/{}", self.name),
+        }
+    }
+
+    /// Returns what distinguishes an element from its siblings.
+    pub(crate) fn key(&self) -> (&str, Option<&str>) {
+        (&self.name, self.attribute("id").or(self.attribute(COMMENT)))
+    }
+
+    /// Returns whether a pattern names this element. Without an id, it names every element of its kind.
+    pub(crate) fn is_named_by(&self, pattern: &Self) -> bool {
+        self.name == pattern.name && (pattern.key().1.is_none() || self.key() == pattern.key())
+    }
+
+    /// Returns the first element at or below this one that fits.
+    pub(crate) fn find(&self, fits: &impl Fn(&Self) -> bool) -> Option<Place> {
+        fits(self).then(Vec::new).or_else(|| self.find_below(fits))
+    }
+
+    pub(crate) fn find_below(&self, fits: &impl Fn(&Self) -> bool) -> Option<Place> {
+        self.children.iter().enumerate().find_map(|(at, child)| Some([vec![at], child.find(fits)?].concat()))
+    }
+
+    /// Removes an element, unless it is the root.
+    pub(crate) fn remove(&mut self, place: &[usize]) -> Option<Self> {
+        place.split_last().map(|(at, parent)| self.at_mut(parent).children.remove(*at))
+    }
+
+    /// Returns the first child that fits, after adding `new` if there is none.
+    pub(crate) fn child_or(&mut self, fits: impl Fn(&Self) -> bool, new: &str) -> &mut Self {
+        let at = self.children.iter().position(fits).unwrap_or_else(|| {
+            self.children.push(Self::new(new));
+            self.children.len() - 1
+        });
+        &mut self.children[at]
+    }
+}
+
+/// Returns whether Pacemaker reads a text as true.
+#[must_use]
+pub fn is_true(text: &str) -> bool {
+    ["true", "on", "yes", "y", "1"].iter().any(|word| word.eq_ignore_ascii_case(text))
+}
+
+/// Returns whether a text can be the name of an element or attribute.
+#[must_use]
+pub fn is_name(text: &str) -> bool {
+    text.starts_with(|c: char| c.is_alphabetic() || c == '_')
+        && text.chars().all(|c| c.is_alphanumeric() || "_-.:".contains(c))
+}

@@ -1,0 +1,80 @@
+//! LDIF (RFC 2849), as ldapadd reads and ldapsearch writes it.
+
+use std::fmt;
+
+use anyhow::{Context, bail};
+use data_encoding::BASE64;
+
+/// An entry. Its first attribute is `dn`.
+#[derive(Default)]
+pub(super) struct Entry(pub(super) Vec<(String, String)>);
+
+impl Entry {
+    pub(super) fn add(&mut self, name: &str, value: impl ToString) {
+        self.0.push((name.to_owned(), value.to_string()));
+    }
+
+    pub(super) fn values<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
+        self.0.iter().filter(move |(own, _)| own.eq_ignore_ascii_case(name)).map(|(_, value)| value.as_str())
+    }
+
+    /// Returns the parts of its name in lower case, from the entry upwards.
+    pub(super) fn name(&self) -> Vec<String> {
+        self.0[0]
+            .1
+            .replace("\\\\", "\\5c")
+            .replace("\\,", "\\2c")
+            .split(',')
+            .map(|part| part.trim().to_lowercase())
+            .collect()
+    }
+}
+
+impl fmt::Display for Entry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (name, value) in &self.0 {
+            if value.bytes().all(|byte| matches!(byte, b' '..=b'~'))
+                && value.trim() == value
+                && !value.starts_with([':', '<'])
+            {
+                writeln!(f, "{name}: {value}")?;
+            } else {
+                writeln!(f, "{name}:: {}", BASE64.encode(value.as_bytes()))?;
+            }
+        }
+        writeln!(f)
+    }
+}
+
+pub(super) fn parse(text: &str) -> anyhow::Result<Vec<Entry>> {
+    let (mut entries, mut lines) = (Vec::<Entry>::new(), (1..).zip(text.lines()).peekable());
+    while let Some((number, first)) = lines.next() {
+        let mut line = first.to_owned();
+        while let Some((_, folded)) = lines.next_if(|(_, next)| next.starts_with(' ')) {
+            line += &folded[1..];
+        }
+        if line.trim().is_empty() || line.starts_with('#') {
+            continue;
+        }
+        let (name, value) =
+            line.split_once(':').with_context(|| format!("line {number}: expected `name: value` of LDIF"))?;
+        let value = match value.strip_prefix(':') {
+            Some(encoded) => String::from_utf8_lossy(
+                &BASE64
+                    .decode(encoded.trim().as_bytes())
+                    .with_context(|| format!("line {number}: wrong base64"))?,
+            )
+            .into_owned(),
+            None if value.starts_with('<') => bail!("line {number}: values from files are not supported"),
+            None => value.trim().to_owned(),
+        };
+        if name == "result" && !value.starts_with('0') {
+            bail!("line {number}: the search has failed with {value}");
+        }
+        if name.eq_ignore_ascii_case("dn") {
+            entries.push(Entry::default());
+        }
+        entries.last_mut().into_iter().for_each(|entry| entry.add(name, &value));
+    }
+    Ok(entries)
+}

@@ -1,0 +1,215 @@
+//! Pacemaker's patches. Format 2 is written, and both formats are applied.
+
+use std::cmp::Ordering;
+use std::collections::{HashMap, HashSet};
+
+use crate::edit::{COUNTERS, version};
+use crate::{Element, Kind, Place, Result};
+
+const MARKER: &str = "__crm_diff_marker__";
+
+/// Returns the patch from one document to another with the same kind of root, unless they are equal.
+#[must_use]
+pub fn diff(old: &Element, new: &Element) -> Option<Element> {
+    let versions =
+        [("source", old), ("target", new)].map(|(name, cib)| Element::new(name).copying(cib, &COUNTERS));
+    let mut patch = Element::new("diff")
+        .with("format", 2)
+        .with("digest", new.digest())
+        .holding([Element::new("version").holding(versions)]);
+    compare(old, new, &old.step(), &mut patch.children);
+    (old != new).then_some(patch)
+}
+
+/// Returns whether a path could not tell some of the children apart.
+fn is_ambiguous(parent: &Element) -> bool {
+    let (mut names, mut keys) = (HashSet::new(), HashSet::new());
+    let mut children = parent.children.iter().filter(|child| !child.is_comment());
+    children.any(|child| {
+        let is_first = names.insert(&child.name);
+        !keys.insert(child.key()) || !is_first && keys.contains(&(child.name.as_str(), None))
+    })
+}
+
+fn compare(old: &Element, new: &Element, path: &str, changes: &mut Vec<Element>) {
+    let change = |operation: &str, step: &str| {
+        Element::new("change").with("operation", operation).with("path", format!("{path}{step}"))
+    };
+    if old.attributes != new.attributes {
+        let entry =
+            |name, operation| Element::new("change-attr").with("name", name).with("operation", operation);
+        let set = new
+            .attributes
+            .iter()
+            .filter(|it| !old.attributes.contains(it))
+            .map(|(name, value)| entry(name, "set").with("value", value));
+        let unset = old
+            .attributes
+            .iter()
+            .filter(|(name, _)| new.attribute(name).is_none())
+            .map(|(name, _)| entry(name, "unset"));
+        let parts = [
+            Element::new("change-list").holding(set.chain(unset)),
+            Element::new("change-result").holding([new.shallow()]),
+        ];
+        changes.push(change("modify", "").holding(parts));
+    }
+    if old.children == new.children {
+        return;
+    }
+    // What has no path of its own is deleted and created again.
+    let is_rebuilt = is_ambiguous(old) || is_ambiguous(new);
+    if !is_rebuilt && old.children.iter().map(Element::key).eq(new.children.iter().map(Element::key)) {
+        return old
+            .children
+            .iter()
+            .zip(&new.children)
+            .for_each(|(old, new)| compare(old, new, &format!("{path}{}", old.step()), changes));
+    }
+    let wanted: HashSet<_> =
+        new.children.iter().filter(|child| !is_rebuilt && !child.is_comment()).map(Element::key).collect();
+    let mut kept = HashMap::new();
+    for (at, child) in old.children.iter().enumerate() {
+        if wanted.contains(&child.key()) {
+            kept.insert(child.key(), at);
+        } else {
+            changes.push(change("delete", &child.step()));
+        }
+    }
+    let mut last_in_place = 0;
+    for (position, child) in new.children.iter().enumerate() {
+        let Some(&at) = kept.get(&child.key()) else {
+            changes.push(change("create", "").with("position", position).holding([child.clone()]));
+            continue;
+        };
+        compare(&old.children[at], child, &format!("{path}{}", child.step()), changes);
+        if at < last_in_place {
+            changes.push(change("move", &child.step()).with("position", position));
+        }
+        last_in_place = last_in_place.max(at);
+    }
+}
+
+/// Checks that a patch starts from the version of a CIB, and raises it.
+pub(crate) fn check_version(cib: &Element, patch: &Element) -> Result<()> {
+    let named = |name, old_name| {
+        let of_format_1 = patch.named(old_name).flat_map(|part| part.named("cib").chain([part]));
+        patch
+            .named("version")
+            .flat_map(|versions| versions.named(name))
+            .chain(of_format_1)
+            .find(|it| it.attribute("epoch").is_some())
+            .map(version)
+    };
+    let (own, source) = (version(cib), named("source", "diff-removed").unwrap_or(version(cib)));
+    let kind = match own.cmp(&source) {
+        Ordering::Equal if named("target", "diff-added").is_none_or(|target| target > own) => return Ok(()),
+        Ordering::Equal => return Err(Kind::Old.because("the patch does not raise the version; raise the epoch of the new file, or use `diff --no-version`")),
+        Ordering::Less => Kind::Failed,
+        Ordering::Greater => Kind::Old,
+    };
+    Err(kind.because(format!("the patch is for version {source:?}, but the CIB has {own:?}; make it again")))
+}
+
+/// Returns a document with a patch applied, whatever its version.
+///
+/// # Errors
+/// An element is missing, or the result has another digest than the patch names.
+pub fn apply(document: &Element, patch: &Element) -> Result<Element> {
+    let mut outer = Element::default().holding([document.clone()]);
+    match (patch.name.as_str(), patch.get("format")) {
+        ("diff", "2") => apply_changes(&mut outer, patch)?,
+        ("diff", "1" | "") => {
+            patch.named("diff-removed").for_each(|removed| subtract(&mut outer, removed));
+            patch.named("diff-added").for_each(|added| add(&mut outer, added));
+        }
+        _ => return Err(Kind::Argument.because("a patch is a <diff> of format 1 or 2")),
+    }
+    let result = outer
+        .children
+        .pop()
+        .filter(|result| patch.attribute("digest").is_none_or(|digest| digest == result.digest()));
+    result.ok_or_else(|| {
+        Kind::Failed
+            .because("the result has another digest than the patch names; it was made for another CIB")
+    })
+}
+
+fn locate(outer: &Element, change: &Element) -> Result<Place> {
+    let (mut place, mut rest) = (Place::new(), change.get("path"));
+    let position = change.get("position").parse().ok().filter(|_| change.get("operation") == "delete");
+    while !rest.is_empty() {
+        let follow = |(at, child): (usize, &Element)| {
+            let tail = rest
+                .strip_prefix(&child.step())
+                .or_else(|| rest.strip_prefix('/')?.strip_prefix(&child.name))?;
+            let is_other_comment =
+                child.is_comment() && position.is_some_and(|position: usize| position != at);
+            ((tail.is_empty() || tail.starts_with('/')) && !is_other_comment).then_some((at, tail))
+        };
+        let found = outer.at(&place).children.iter().enumerate().find_map(follow);
+        let (at, tail) = found.ok_or_else(|| {
+            Kind::Failed.because(format!("the patch changes {}, which does not exist", change.get("path")))
+        })?;
+        place.push(at);
+        rest = tail;
+    }
+    Ok(place)
+}
+
+fn apply_changes(outer: &mut Element, patch: &Element) -> Result<()> {
+    let insert = |parent: &mut Element, position: usize, child| {
+        parent.children.insert(position.min(parent.children.len()), child)
+    };
+    let shift = |outer: &mut Element, place: Place, position| {
+        if let Some(child) = outer.remove(&place) {
+            insert(outer.at_mut(&place[..place.len() - 1]), position, child);
+        }
+    };
+    let mut placed = Vec::new();
+    for change in patch.named("change") {
+        let (place, result) =
+            (locate(outer, change), change.named("change-result").find_map(|result| result.children.first()));
+        match (change.get("operation"), result, change.children.first()) {
+            ("delete", ..) => drop(place.map(|place| outer.remove(&place))),
+            ("modify", Some(result), _) => outer.at_mut(&place?).attributes.clone_from(&result.attributes),
+            ("create", _, Some(child)) => placed.push((change, place.map(|_| Some(child))?)),
+            ("move", ..) => {
+                shift(outer, place?, usize::MAX);
+                placed.push((change, None));
+            }
+            _ => {
+                return Err(Kind::Failed
+                    .because(format!("line {}: the change is unknown or incomplete", change.line)));
+            }
+        }
+    }
+    // Positions count in the result, so the lowest are filled first.
+    placed.sort_by_key(|(change, _)| change.number::<usize>("position"));
+    for (change, created) in placed {
+        let (place, position) = (locate(outer, change)?, change.number("position"));
+        match created {
+            Some(child) => insert(outer.at_mut(&place), position, child.clone()),
+            None => shift(outer, place, position),
+        }
+    }
+    Ok(())
+}
+
+fn subtract(parent: &mut Element, removed: &Element) {
+    parent.children.retain_mut(|child| {
+        let Some(part) = removed.children.iter().find(|part| part.is_named_by(child)) else { return true };
+        child.attributes.retain(|(name, _)| name == "id" || part.attribute(name).is_none());
+        subtract(child, part);
+        part.attribute(MARKER).is_none() && !part.is_comment()
+    });
+}
+
+fn add(parent: &mut Element, added: &Element) {
+    for part in &added.children {
+        let child = parent.child_or(|child| child.is_named_by(part), &part.name);
+        child.attributes.retain(|(name, _)| part.attribute(name).is_none());
+        child.attributes.extend(part.attributes.iter().filter(|(name, _)| name != MARKER).cloned());
+        add(child, part);
+    }
+}

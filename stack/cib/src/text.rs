@@ -1,0 +1,135 @@
+//! Reads and writes elements.
+
+use std::fmt::{self, Write};
+
+use quick_xml::XmlVersion;
+use quick_xml::events::{BytesStart, Event};
+
+use crate::element::COMMENT;
+use crate::{Element, Kind, Result};
+
+pub(crate) const DEPTH_MAX: usize = 64;
+
+/// Writes an attribute.
+pub(crate) type Writer<'a> = &'a dyn Fn(&mut dyn Write, &str, &str) -> fmt::Result;
+
+impl Element {
+    /// Reads the first element of a text, without comments.
+    ///
+    /// # Errors
+    /// It is malformed, or nested deeper than 64.
+    pub fn parse(text: &str) -> Result<Self> {
+        read(text, false)
+    }
+
+    /// Reads a document with its comments, which count for digests and positions.
+    ///
+    /// # Errors
+    /// See [`parse`](Self::parse). A second root is an error, too.
+    pub fn parse_document(text: &str) -> Result<Self> {
+        read(text, true)
+    }
+
+    pub(crate) fn write(
+        &self,
+        out: &mut dyn Write,
+        indent: Option<usize>,
+        attribute: Writer<'_>,
+    ) -> fmt::Result {
+        let (margin, end) = indent.map_or((String::new(), ""), |width| (" ".repeat(width), "\n"));
+        if self.is_comment() {
+            return write!(out, "{margin}<!--{}-->{end}", self.get(COMMENT));
+        }
+        write!(out, "{margin}<{}", self.name)?;
+        self.attributes.iter().try_for_each(|(name, value)| attribute(out, name, value))?;
+        if self.children.is_empty() {
+            return write!(out, "/>{end}");
+        }
+        write!(out, ">{end}")?;
+        self.children
+            .iter()
+            .try_for_each(|child| child.write(out, indent.map(|width| width + 2), attribute))?;
+        write!(out, "{margin}</{}>{end}", self.name)
+    }
+}
+
+fn start(tag: &BytesStart<'_>, line: usize, is_strict: bool) -> quick_xml::Result<Element> {
+    let mut element = Element { line, ..Element::new(&String::from_utf8_lossy(tag.name().0)) };
+    for attribute in tag.attributes().with_checks(is_strict) {
+        let attribute = attribute?;
+        let value = attribute.normalized_value(XmlVersion::Implicit1_0)?;
+        element.attributes.push((String::from_utf8_lossy(attribute.key.0).into_owned(), value.into_owned()));
+    }
+    Ok(element)
+}
+
+fn read(text: &str, is_document: bool) -> Result<Element> {
+    let (mut reader, mut open, mut root) = (quick_xml::Reader::from_str(text), Vec::<Element>::new(), None);
+    reader.config_mut().expand_empty_elements = true;
+    let (mut line, mut counted) = (1, 0);
+    loop {
+        let position = reader.buffer_position() as usize;
+        line += text
+            .as_bytes()
+            .get(counted..position)
+            .unwrap_or_default()
+            .iter()
+            .filter(|byte| **byte == b'\n')
+            .count();
+        counted = position;
+        let wrong = |what: &dyn fmt::Display| Kind::Invalid.because(format!("line {line}: {what}"));
+        let complete = match reader.read_event().map_err(|error| wrong(&error))? {
+            Event::Start(_) if root.is_some() => {
+                return Err(wrong(&"there is a second root; put one element around both"));
+            }
+            Event::Start(_) if open.len() == DEPTH_MAX => {
+                return Err(wrong(&format!("elements are nested deeper than {DEPTH_MAX}")));
+            }
+            Event::Start(tag) => {
+                open.push(start(&tag, line, is_document).map_err(|error| wrong(&error))?);
+                continue;
+            }
+            Event::Comment(text) if is_document && !open.is_empty() => {
+                Element { line, ..Element::new(COMMENT).with(COMMENT, String::from_utf8_lossy(&text)) }
+            }
+            Event::End(_) => open.pop().unwrap_or_default(),
+            Event::Eof => {
+                let unclosed = open
+                    .last()
+                    .map(|element| format!("<{}> of line {} is not closed", element.name, element.line));
+                return root.ok_or_else(|| wrong(&unclosed.as_deref().unwrap_or("there is no XML element")));
+            }
+            _ => continue,
+        };
+        match open.last_mut() {
+            Some(parent) => parent.children.push(complete),
+            None if is_document => root = Some(complete),
+            None => return Ok(complete),
+        }
+    }
+}
+
+pub(crate) fn escape(out: &mut dyn Write, c: char) -> fmt::Result {
+    match c {
+        '<' => out.write_str("&lt;"),
+        '>' => out.write_str("&gt;"),
+        '&' => out.write_str("&amp;"),
+        '"' => out.write_str("&quot;"),
+        '\'' => out.write_str("&apos;"),
+        '\n' | '\r' | '\t' | '\u{7f}'..='\u{9f}' => write!(out, "&#{};", u32::from(c)),
+        // XML cannot hold these, and agents may print them.
+        '\0'..' ' | '\u{fffe}' | '\u{ffff}' => out.write_char('?'),
+        _ => out.write_char(c),
+    }
+}
+
+impl fmt::Display for Element {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let indent = f.alternate().then_some(0);
+        self.write(f, indent, &|out, name, value| {
+            write!(out, " {name}=\"")?;
+            value.chars().try_for_each(|c| escape(out, c))?;
+            out.write_char('"')
+        })
+    }
+}

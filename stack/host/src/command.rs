@@ -1,0 +1,103 @@
+//! Commands that cannot hold up their caller.
+
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::FileExt;
+use std::os::unix::process::CommandExt;
+use std::process::{Child, Command};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, bail};
+use nix::sys::memfd::{MFdFlags, memfd_create};
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
+
+/// A command that prints more is ended.
+const OUTPUT_MAX: u64 = 256 << 20;
+
+/// A command that has been started in a process group of its own.
+pub struct Running {
+    child: Child,
+    started: Instant,
+    /// These are files because a daemon that the command starts would keep a pipe open.
+    outputs: [File; 2],
+}
+
+/// What a command has done.
+pub struct Ended {
+    /// Its exit code, or `None` if it was killed.
+    pub code: Option<i32>,
+    /// Its standard output.
+    pub output: Vec<u8>,
+    /// Its standard error.
+    pub errors: String,
+}
+
+/// Starts a command with this standard input.
+///
+/// # Errors
+/// It cannot be started.
+pub fn start(command: &mut Command, input: &[u8]) -> anyhow::Result<Running> {
+    let mut spawn = || -> io::Result<Running> {
+        let file = || memfd_create("command", MFdFlags::MFD_CLOEXEC).map(File::from);
+        let (stdin, outputs) = (file()?, [file()?, file()?]);
+        stdin.write_all_at(input, 0)?;
+        command.process_group(0).stdin(stdin).stdout(outputs[0].try_clone()?).stderr(outputs[1].try_clone()?);
+        Ok(Running { child: command.spawn()?, started: Instant::now(), outputs })
+    };
+    spawn().with_context(|| format!("cannot run {}", command.get_program().display()))
+}
+
+/// Runs a command, and returns its standard output.
+///
+/// # Errors
+/// It fails, or does not end in time.
+pub fn output(command: &mut Command, input: &[u8], limit: Duration) -> anyhow::Result<String> {
+    let (ended, name) = (start(command, input)?.end(limit), command.get_program().display());
+    match ended.code {
+        Some(0) => Ok(String::from_utf8_lossy(&ended.output).into_owned()),
+        Some(code) => bail!("{name} has failed with exit code {code}: {}", ended.errors.trim()),
+        None => bail!("{name} was killed, or did not end within {limit:?}"),
+    }
+}
+
+impl Running {
+    /// Waits until `limit` after the start, and then kills the process group.
+    #[must_use]
+    pub fn end(self, limit: Duration) -> Ended {
+        self.end_when(|elapsed| elapsed >= limit)
+    }
+
+    /// Waits, and kills the process group as soon as `is_over` says so. That gets the time since the start.
+    #[must_use]
+    pub fn end_when(mut self, mut is_over: impl FnMut(Duration) -> bool) -> Ended {
+        let size = |file: &File| file.metadata().map_or(0, |metadata| metadata.len());
+        let code = loop {
+            let elapsed = self.started.elapsed();
+            if let Ok(Some(status)) = self.child.try_wait() {
+                break status.code();
+            }
+            if is_over(elapsed) || self.outputs.iter().any(|file| size(file) > OUTPUT_MAX) {
+                let _ = killpg(Pid::from_raw(self.child.id().cast_signed()), Signal::SIGKILL);
+                // A process that waits for a dead disk does not even end now.
+                thread::spawn(move || self.child.wait());
+                break None;
+            }
+            thread::sleep((elapsed / 20).clamp(Duration::from_millis(1), Duration::from_millis(50)));
+        };
+        let [output, errors] = self.outputs.map(|file| {
+            let mut bytes = vec![0; size(&file).min(OUTPUT_MAX) as usize];
+            file.read_exact_at(&mut bytes, 0).map(|()| bytes).unwrap_or_default()
+        });
+        Ended { code, output, errors: String::from_utf8_lossy(&errors).into_owned() }
+    }
+}
+
+/// Returns a command that has `sh` run a text.
+#[must_use]
+pub fn shell(text: &str) -> Command {
+    let mut command = Command::new("sh");
+    command.args(["-c", text, "sh"]);
+    command
+}

@@ -1,0 +1,10 @@
+//! What the programs of the stack need from their machine: a log, files, and commands with a time limit.
+
+pub mod command;
+pub mod file;
+mod program;
+pub mod terminal;
+mod threads;
+
+pub use program::{daemon, exit_code};
+pub use threads::side_by_side;

@@ -1,0 +1,27 @@
+//! The start and the end of a program.
+
+use std::process::ExitCode;
+
+use fencelab_blackbox::Flight;
+use tracing_subscriber::EnvFilter;
+use tracing_subscriber::prelude::*;
+
+use crate::terminal::harmless_lines;
+
+/// Runs a daemon with a flight recorder, and logs to standard error what `FENCELAB_LOG` asks for.
+pub fn daemon(name: &str, run: impl FnOnce() -> anyhow::Result<()>) -> ExitCode {
+    let (_flight, recorder) = Flight::start(name, 1 << 20).unzip();
+    let filter = EnvFilter::try_from_env("FENCELAB_LOG").unwrap_or_else(|_| EnvFilter::new("info"));
+    let log =
+        tracing_subscriber::fmt::layer().with_writer(std::io::stderr).with_ansi(false).with_target(false);
+    tracing_subscriber::registry().with(log.with_filter(filter)).with(recorder).init();
+    exit_code(name, run().inspect_err(|error| tracing::debug!("{error:#}")))
+}
+
+/// Prints the error with which a program ends, if there is one.
+#[must_use]
+pub fn exit_code(name: &str, result: anyhow::Result<()>) -> ExitCode {
+    let Err(error) = result else { return ExitCode::SUCCESS };
+    eprintln!("fencelab-{name}: {}", harmless_lines(&format!("{error:#}")));
+    ExitCode::FAILURE
+}

@@ -1,0 +1,18 @@
+//! Decides who may run after a split. Nothing in this library does I/O; `docs/stack/quorum.md` describes the programs.
+
+pub mod arbiter;
+pub mod client;
+pub mod cluster;
+pub mod conf;
+pub mod qnet;
+pub mod rules;
+pub mod voter;
+
+/// A set of node ids.
+pub type Nodes = std::collections::BTreeSet<u32>;
+
+/// Writes node ids as `1,2,3`.
+#[must_use]
+pub fn list(nodes: &Nodes) -> String {
+    nodes.iter().map(u32::to_string).collect::<Vec<_>>().join(",")
+}

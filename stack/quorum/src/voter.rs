@@ -1,0 +1,290 @@
+//! One node's view of quorum. It decides as votequorum of corosync 3.1 does, including its faults.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use crate::Nodes;
+use crate::rules::{Rules, TieBreaker};
+
+/// What a node sends to all members, itself included.
+#[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
+pub struct Status {
+    id: u32,
+    expected: u64,
+    is_quorate: bool,
+    is_waiting: bool,
+    has_device_vote: bool,
+}
+
+/// What happens to a node.
+#[derive(Clone, Debug)]
+pub enum Event {
+    /// It is now in a ring with these members.
+    Ring(Nodes),
+    /// The status of a member arrives.
+    Status(Status),
+    /// The synchronization of the ring has ended.
+    Synchronized,
+    /// A member says that it shuts down.
+    Leaves(u32),
+    /// The window of `last_man_standing` has passed.
+    WindowPassed,
+    /// The quorum device gives or withdraws its vote.
+    Device(bool),
+    /// An administrator sets the expected votes.
+    Expect(u64),
+}
+
+/// The rule that has decided.
+#[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
+enum Reason {
+    #[default]
+    TooFew,
+    Waiting,
+    TieLost,
+    Enough,
+    TwoNode,
+    TieWon,
+    MasterWins,
+}
+
+/// Whether a node is quorate. It is displayed as the reason.
+#[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
+pub struct Decision {
+    /// The votes that the node counts.
+    pub votes: u64,
+    /// The votes that it needs.
+    pub needed: u64,
+    /// The votes of the whole cluster, as it believes.
+    pub expected: u64,
+    pub(crate) of_device: u64,
+    reason: Reason,
+}
+
+impl Decision {
+    /// Returns whether the node may run.
+    #[must_use]
+    pub fn is_quorate(&self) -> bool {
+        !matches!(self.reason, Reason::TooFew | Reason::Waiting | Reason::TieLost)
+    }
+}
+
+impl fmt::Display for Decision {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} of {} votes", self.votes, self.expected)?;
+        if self.of_device > 0 {
+            write!(f, " ({} from the device)", self.of_device)?;
+        }
+        match self.reason {
+            Reason::TooFew | Reason::Enough => write!(f, ", {} needed", self.needed),
+            Reason::Waiting => f.write_str(", and wait_for_all waits for all of them"),
+            Reason::TwoNode => f.write_str(", and two_node needs only 1"),
+            Reason::TieWon => f.write_str(", and auto_tie_breaker chooses this half"),
+            Reason::TieLost => f.write_str(", and auto_tie_breaker does not choose this half"),
+            Reason::MasterWins => {
+                f.write_str(", and master_wins follows a member that has the device's vote")
+            }
+        }
+    }
+}
+
+/// How the number of needed votes may change.
+#[derive(Clone, Copy, PartialEq)]
+enum Threshold {
+    Rises,
+    Follows,
+    /// The cluster now consists of the members.
+    Shrinks,
+}
+
+/// The quorum service of one node.
+#[derive(Clone, Debug, Eq, Hash, PartialEq)]
+pub struct Voter<'a> {
+    rules: &'a Rules,
+    own: Status,
+    others: BTreeMap<u32, Status>,
+    ring: Nodes,
+    previous_ring: Nodes,
+    /// The members when the votes last sufficed.
+    last_majority: Nodes,
+    /// This differs from `own` after the node has received an outdated status of itself.
+    is_waiting: bool,
+    is_window_open: bool,
+    has_met_heavy_node: bool,
+    /// `allow_downscale` does not go below this.
+    floor: u64,
+    /// The highest expected votes, which a node with `expected_votes_tracking` stores.
+    pub(crate) tracked: u64,
+    decision: Decision,
+}
+
+impl<'a> Voter<'a> {
+    /// Starts a node of the rules, which has stored `tracked` expected votes or 0.
+    #[must_use]
+    pub fn new(rules: &'a Rules, id: u32, tracked: u64) -> Self {
+        let expected = if tracked > 0 { tracked } else { rules.expected };
+        let mut voter = Self {
+            rules,
+            own: Status { id, expected, is_waiting: rules.wait_for_all, ..Status::default() },
+            others: BTreeMap::new(),
+            ring: Nodes::new(),
+            previous_ring: Nodes::new(),
+            last_majority: Nodes::new(),
+            is_waiting: rules.wait_for_all,
+            is_window_open: false,
+            has_met_heavy_node: false,
+            floor: expected,
+            tracked,
+            decision: Decision::default(),
+        };
+        voter.count(Threshold::Rises);
+        voter
+    }
+
+    /// Returns what the node sends in each new ring, and when the vote of its device has changed.
+    #[must_use]
+    pub fn status(&self) -> Status {
+        self.own
+    }
+
+    /// Returns the members of its ring.
+    #[must_use]
+    pub fn ring(&self) -> &Nodes {
+        &self.ring
+    }
+
+    /// Returns the current decision.
+    #[must_use]
+    pub fn decision(&self) -> Decision {
+        self.decision
+    }
+
+    /// Takes in an event.
+    pub fn handle(&mut self, event: Event) {
+        match event {
+            Event::Ring(ring) => self.enter(ring),
+            Event::Status(status) => self.hear(status),
+            Event::Synchronized => self.count(Threshold::Rises),
+            Event::Device(vote) => self.own.has_device_vote = vote,
+            Event::Leaves(id) => {
+                if self.rules.allow_downscale && self.others.remove(&id).is_some() {
+                    self.count(Threshold::Shrinks);
+                }
+            }
+            Event::WindowPassed => {
+                if std::mem::take(&mut self.is_window_open)
+                    && !self.has_met_heavy_node
+                    && self.decision.is_quorate()
+                {
+                    self.count(Threshold::Shrinks);
+                }
+            }
+            Event::Expect(votes) => {
+                self.expect(votes);
+                (self.floor, self.own.expected) = (votes, votes.max(self.tracked));
+                self.count(Threshold::Follows);
+            }
+        }
+    }
+
+    fn members(&self) -> impl Iterator<Item = &Status> {
+        self.others.values().chain([&self.own])
+    }
+
+    fn counts(&self, id: Option<&u32>) -> bool {
+        self.members().any(|member| Some(&member.id) == id)
+    }
+
+    fn expect(&mut self, votes: u64) {
+        self.others.values_mut().chain([&mut self.own]).for_each(|member| member.expected = votes);
+    }
+
+    fn wait(&mut self, is_waiting: bool) {
+        (self.is_waiting, self.own.is_waiting) = (is_waiting, is_waiting);
+    }
+
+    fn enter(&mut self, ring: Nodes) {
+        self.others.retain(|id, _| ring.contains(id));
+        let (size, needed) = (ring.len() as u64, self.decision.needed);
+        let survives = size >= needed && !self.ring.is_subset(&ring);
+        let may_win_tie =
+            size <= needed && self.rules.tie_breaker.is_some() && self.counts(self.last_majority.first());
+        self.is_window_open |= self.rules.last_man_standing && (survives || may_win_tie);
+        self.previous_ring = std::mem::replace(&mut self.ring, ring);
+    }
+
+    fn hear(&mut self, mut status: Status) {
+        let joins_quorum = status.is_quorate && !self.decision.is_quorate();
+        let threshold = if joins_quorum { Threshold::Follows } else { Threshold::Rises };
+        if joins_quorum {
+            self.own.expected = status.expected;
+        } else if !status.is_quorate && !self.rules.tracks_expected {
+            status.expected = self.own.expected;
+        }
+        self.has_met_heavy_node |= self.rules.votes[&status.id] > 1;
+        if status.id == self.own.id {
+            self.own = status;
+            self.count(threshold);
+            status = self.own;
+        } else if self.others.insert(status.id, status) != Some(status) {
+            self.count(threshold);
+        }
+        if status.is_quorate && !status.is_waiting {
+            self.wait(false);
+        }
+    }
+
+    fn count(&mut self, threshold: Threshold) {
+        let rules = self.rules;
+        let size = self.members().count() as u64;
+        let of_nodes: u64 = self.members().map(|member| rules.votes[&member.id]).sum();
+        let of_device = if self.own.has_device_vote { rules.device_votes } else { 0 };
+        let votes = of_nodes + of_device;
+        self.own.expected = self.own.expected.max(of_nodes + rules.device_votes);
+        if rules.tracks_expected {
+            self.tracked = self.tracked.max(self.own.expected);
+        }
+        if threshold == Threshold::Shrinks {
+            self.expect(size);
+        }
+        let expected = self.members().map(|member| member.expected).max().unwrap_or_default();
+        let at_least = match threshold {
+            Threshold::Rises => self.decision.needed,
+            Threshold::Shrinks if rules.allow_downscale => self.floor / 2 + 1,
+            Threshold::Shrinks | Threshold::Follows => 0,
+        };
+        let is_pair = rules.two_node && size <= 2;
+        // votequorum keeps this number in one byte.
+        let needed = if is_pair { 1 } else { at_least.max(expected.max(votes) / 2 + 1) % 256 };
+        let reason = if self.is_waiting && votes != self.own.expected {
+            Reason::Waiting
+        } else if votes >= needed {
+            self.last_majority = self.members().map(|member| member.id).collect();
+            if is_pair { Reason::TwoNode } else { Reason::Enough }
+        } else if let Some(breaker) = rules.tie_breaker.as_ref().filter(|_| votes == self.own.expected / 2) {
+            if self.wins_tie(breaker, needed) { Reason::TieWon } else { Reason::TieLost }
+        } else if rules.master_wins && self.members().any(|member| member.has_device_vote) {
+            Reason::MasterWins
+        } else {
+            Reason::TooFew
+        };
+        self.decision = Decision { votes, needed, expected, of_device, reason };
+        if reason != Reason::Waiting {
+            self.own.is_quorate = self.decision.is_quorate();
+            self.wait(rules.wait_for_all && !self.own.is_quorate);
+        }
+    }
+
+    fn wins_tie(&self, breaker: &TieBreaker, needed: u64) -> bool {
+        // A ring does not win if it has shrunk by enough nodes for a quorum.
+        (self.previous_ring.len() as u64) < self.ring.len() as u64 + needed
+            && match breaker {
+                TieBreaker::Lowest => self.counts(self.last_majority.first()),
+                TieBreaker::Highest => self.counts(self.last_majority.last()),
+                TieBreaker::FirstOf(ids) => ids
+                    .iter()
+                    .find(|id| self.ring.contains(id) || self.previous_ring.contains(id))
+                    .is_some_and(|id| self.ring.contains(id)),
+            }
+    }
+}

@@ -1,0 +1,109 @@
+//! Tar files. They are only read into memory, so no name in one can reach the file system.
+
+use std::collections::BTreeMap;
+use std::io::{BufRead, BufReader, Cursor, Read, Write};
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use fencelab_host::command;
+use flate2::Compression;
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+
+use crate::Files;
+use crate::node::{CLOCK, PROBLEMS, blackbox};
+
+const SIZE_MAX: u64 = 1 << 30;
+
+pub(crate) fn write(out: impl Write, folder: &str, files: &Files) -> anyhow::Result<()> {
+    let mut tar = tar::Builder::new(flate2::write::GzEncoder::new(out, Compression::fast()));
+    for (path, text) in files {
+        let mut header = tar::Header::new_gnu();
+        header.set_size(text.len() as u64);
+        header.set_mode(0o600);
+        header.set_uid(0);
+        header.set_gid(0);
+        header.set_mtime(Timestamp::now().as_second().unsigned_abs());
+        tar.append_data(&mut header, format!("{folder}{path}"), text.as_bytes())?;
+    }
+    Ok(tar.into_inner()?.finish()?.flush()?)
+}
+
+pub(crate) fn unpacked<'a>(stream: impl Read + 'a) -> anyhow::Result<Box<dyn Read + 'a>> {
+    let mut stream = BufReader::new(stream);
+    Ok(match stream.fill_buf()? {
+        [0x1f, 0x8b, ..] => Box::new(flate2::read::MultiGzDecoder::new(stream)),
+        [b'B', b'Z', b'h', ..] => Box::new(bzip2::read::MultiBzDecoder::new(stream)),
+        [0xfd, b'7', b'z', ..] => {
+            let mut bytes = Vec::new();
+            stream.take(SIZE_MAX).read_to_end(&mut bytes)?;
+            let ended = command::start(Command::new("xz").arg("-dc"), &bytes)?.end(Duration::from_secs(60));
+            ensure!(ended.code == Some(0), "it is damaged or too large; unpack it with xz first");
+            Box::new(Cursor::new(ended.output))
+        }
+        _ => Box::new(stream),
+    })
+}
+
+/// Adds the files of an archive until it ends or breaks off, and returns the time of the newest.
+pub(crate) fn read(stream: impl Read, files: &mut Files) -> anyhow::Result<Timestamp> {
+    let (mut newest, mut size, mut links) = (0, 0_u64, Vec::new());
+    for entry in tar::Archive::new(unpacked(stream)?.take(2 * SIZE_MAX)).entries()? {
+        let (mut entry, mut bytes) = (entry.ok().context("it is no tar file, or it is damaged")?, Vec::new());
+        size = size.saturating_add(entry.size());
+        ensure!(size <= SIZE_MAX, "it holds more than the limit of 1 GiB");
+        newest = newest.max(entry.header().mtime().unwrap_or(0));
+        let path = entry.path()?.into_owned();
+        if let Some(target) = entry.link_name()? {
+            links.push((normal(&path), normal(&path.with_file_name("").join(target))));
+        } else if entry.header().entry_type().is_file() {
+            entry.read_to_end(&mut bytes).context("it is cut short")?;
+            let text = String::from_utf8(bytes).unwrap_or_else(|error| {
+                fencelab_blackbox::parse(error.as_bytes()).map_or_else(
+                    || String::from_utf8_lossy(error.as_bytes()).into_owned(),
+                    |dump| blackbox(&dump),
+                )
+            });
+            files.insert(normal(&path), text);
+        }
+    }
+    // crm_report keeps one copy of a configuration that all nodes share.
+    for (path, target) in
+        links.into_iter().filter(|(path, _)| path.ends_with(".xml") || path.ends_with(".conf")).take(256)
+    {
+        files.extend(files.get(&target).filter(|text| text.len() < 1 << 23).map(|text| (path, text.clone())));
+    }
+    Ok(Timestamp::from_second(newest.cast_signed()).unwrap_or_default())
+}
+
+fn normal(path: &Path) -> String {
+    let (text, mut parts) = (path.to_string_lossy(), Vec::new());
+    for part in text.split('/') {
+        match part {
+            "" | "." => {}
+            ".." => _ = parts.pop(),
+            _ => parts.push(part),
+        }
+    }
+    parts.join("/")
+}
+
+/// Returns the files of each node in a report.
+pub(crate) fn open(path: &Path) -> anyhow::Result<BTreeMap<String, Files>> {
+    let (mut files, mut nodes) = (Files::new(), BTreeMap::<String, Files>::new());
+    let written = read(std::fs::File::open(path)?, &mut files)?.to_zoned(TimeZone::system());
+    for (path, text) in files {
+        if let [_, node, name] = path.splitn(3, '/').collect::<Vec<_>>()[..] {
+            nodes.entry(node.to_owned()).or_default().insert(name.to_owned(), text);
+        }
+    }
+    ensure!(!nodes.is_empty(), "it has no folders of nodes, so it is no report");
+    // crm_report does not note the zone.
+    nodes
+        .values_mut()
+        .filter(|files| !files.contains_key(PROBLEMS))
+        .for_each(|files| drop(files.insert(CLOCK.to_owned(), written.to_string())));
+    Ok(nodes)
+}

@@ -1,0 +1,131 @@
+//! Asks all nodes at the same time, and writes the archive.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::{Context, bail, ensure};
+use fencelab_host::command;
+use fencelab_quorum::conf::Section;
+use nix::sys::signal::{SigSet, Signal};
+
+use crate::node::{self, PROBLEMS};
+use crate::{Files, archive, summary, timeline};
+
+#[derive(clap::Args)]
+pub(crate) struct Options {
+    /// The .tar.gz to write. It must not exist.
+    archive: PathBuf,
+    /// The nodes. By default they are those of corosync.conf.
+    #[arg(short, long, value_name = "NODE,…", value_delimiter = ',', value_parser = node::word)]
+    nodes: Vec<String>,
+    /// The command that runs a program on another node. The node and the program are added to it.
+    #[arg(
+        short = 'e',
+        long,
+        value_name = "COMMAND",
+        default_value = "ssh -T -o BatchMode=yes -o ConnectTimeout=10"
+    )]
+    rsh: String,
+    /// How to call this program on the other nodes, such as "sudo -n fencelab-report".
+    #[arg(long, value_name = "COMMAND", default_value = "fencelab-report")]
+    remote: String,
+    #[command(flatten)]
+    node: node::Options,
+}
+
+fn configured_nodes() -> anyhow::Result<Vec<String>> {
+    let path = Path::new("/etc/corosync/corosync.conf");
+    ensure!(path.is_file(), "there is no such file");
+    let file = Section::parse(&fencelab_host::file::text(path)?)?;
+    let nodes = file.sections("nodelist.node");
+    ensure!(!nodes.is_empty(), "it lists none");
+    nodes
+        .into_iter()
+        .map(|node| node::word(node.get("name").or(node.get("ring0_addr")).unwrap_or_default()))
+        .collect()
+}
+
+/// Returns the summary.
+pub(crate) fn run(options: &Options) -> anyhow::Result<String> {
+    let names = if options.nodes.is_empty() {
+        configured_nodes()
+            .context("name the nodes with --nodes, because /etc/corosync/corosync.conf cannot be used")?
+    } else {
+        options.nodes.clone()
+    };
+    ensure!(
+        options.node.to.is_none_or(|to| to > options.node.from),
+        "--to must be after --from, which is 12 hours ago by default"
+    );
+    let cannot_write = || format!("cannot write {}", options.archive.display());
+    let out = File::options()
+        .write(true)
+        .create_new(true)
+        .mode(0o600)
+        .open(&options.archive)
+        .with_context(cannot_write)?;
+    // The rest is for logging in, masking and sending.
+    let limit = Duration::from_secs(options.node.limit * 2 + 20);
+    eprintln!("Asking {} for at most {limit:?}. Ctrl-C keeps what has arrived.", names.join(", "));
+    let interrupt = SigSet::from(Signal::SIGINT);
+    interrupt.thread_block()?;
+    let interrupted = std::thread::spawn(move || interrupt.wait());
+    let nodes = BTreeMap::from_iter(fencelab_host::side_by_side(names.len(), names.into_iter(), |name| {
+        let mut files = Files::new();
+        let result = ask(options, &name, &mut files, |elapsed| elapsed > limit || interrupted.is_finished());
+        eprintln!("{name} has sent {} files.", files.len());
+        files
+            .entry(PROBLEMS.to_owned())
+            .or_default()
+            .extend(result.err().map(|error| format!("{error:#}\n")));
+        (name, files)
+    }));
+    let timeline = timeline::merge(&nodes);
+    let (summary, is_empty) =
+        (summary::write(&nodes, &timeline), nodes.values().all(|files| files.len() == 1));
+    let files = nodes.into_iter().flat_map(|(node, files)| {
+        files.into_iter().map(move |(path, text)| (format!("{node}/{path}"), text))
+    });
+    let own = [("summary.txt".to_owned(), summary.clone()), ("timeline.txt".to_owned(), timeline)];
+    if is_empty {
+        std::fs::remove_file(&options.archive)?;
+        bail!("no node has answered, so no archive was written\n{summary}");
+    }
+    archive::write(out, "report/", &files.chain(own).collect()).with_context(cannot_write)?;
+    Ok(summary)
+}
+
+fn ask(
+    options: &Options,
+    name: &str,
+    files: &mut Files,
+    is_over: impl Fn(Duration) -> bool,
+) -> anyhow::Result<()> {
+    let host = std::fs::read_to_string("/proc/sys/kernel/hostname")?;
+    let mut command = Command::new(std::env::current_exe()?);
+    if !["localhost", host.trim(), host.split('.').next().unwrap_or_default()].contains(&name) {
+        command = command::shell(&format!("{} \"$@\"", options.rsh));
+        command.arg(name).args(options.remote.split_whitespace());
+    }
+    let node::Options { from, to, limit, secret } = &options.node;
+    command
+        .args(["node", &format!("--from={from}"), &format!("--limit={limit}")])
+        .args(to.map(|to| format!("--to={to}")));
+    let ended = command::start(command.args(secret.iter().map(|word| format!("--secret={word}"))), &[])?
+        .end_when(is_over);
+    // A login script may print something before the archive.
+    let start = ended.output.windows(2).position(|bytes| bytes == [0x1f, 0x8b]).unwrap_or(0);
+    let read = archive::read(&ended.output[start..], files);
+    match ended.code {
+        Some(0) => read.map(drop),
+        Some(127) => {
+            bail!("install fencelab-report there, or name it with --remote: {}", ended.errors.trim())
+        }
+        Some(code) => bail!("exit code {code}: {}", ended.errors.trim()),
+        None => bail!("it has not answered in time"),
+    }
+}

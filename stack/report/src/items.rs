@@ -1,0 +1,56 @@
+//! What is collected on each node.
+
+/// The file that each command fills. `$1` and `$2` are the start and the end of the time span, in seconds since 1970.
+pub(crate) const COMMANDS: [(&str, &str); 18] = [
+    ("cib.xml", "cibadmin --query"),
+    ("crm_mon.txt", "crm_mon --one-shot --inactive --failcounts --show-node-attributes"),
+    ("crm_verify.txt", "crm_verify --verbose --xml-file /var/lib/pacemaker/cib/cib.xml"),
+    ("members.txt", "crm_node --partition"),
+    ("fencing.txt", "stonith_admin --history '*' --verbose"),
+    ("tickets.txt", "crm_ticket --details"),
+    ("corosync.dump", "corosync-cmapctl"),
+    ("corosync.quorum", "corosync-quorumtool -s || test $? = 2"),
+    ("corosync.links", "corosync-cfgtool -s"),
+    ("qdevice.txt", "test ! -d /run/corosync-qdevice || corosync-qdevice-tool -sv"),
+    ("dlm_dump.txt", "dlm_tool dump"),
+    ("drbd_info.txt", "drbdsetup status --verbose"),
+    ("journal.log", "journalctl --quiet --output short-iso-precise --since @$1 --until @$2 --lines 200000"),
+    ("backtraces.txt", "coredumpctl info --since @$1 --until @$2 2>/dev/null || true"),
+    ("permissions.txt", "ls -ld /var/lib/pacemaker /var/lib/pacemaker/*; ls -lR /var/lib/pacemaker/cores"),
+    (
+        "sysinfo.txt",
+        "uname -a; cat /etc/os-release; { dpkg-query -W; rpm -qa; } 2>/dev/null | grep -E 'pacemaker|corosync|libqb|knet|agents|booth|sbd|dlm|drbd|fencelab'",
+    ),
+    // The arguments of processes are left out, because they can hold any secret.
+    (
+        "sysstats.txt",
+        "cat /proc/loadavg /proc/meminfo /proc/mounts; ip address; ip route; ps -eo pid,ppid,user,stat,lstart,time,rss,comm",
+    ),
+    ("disks.txt", "df -h"),
+];
+
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Kind {
+    /// It is taken whatever its age.
+    Settings,
+    /// It is taken if it was written in the time span.
+    Input,
+    /// Its lines in the time span are taken.
+    Log,
+    /// It is taken as a log, because secrets cannot be masked in its binary form.
+    Blackbox,
+}
+
+/// Folders, and a pattern for the files in each. Keys match none of them.
+pub(crate) const FILES: [(&str, &str, Kind); 10] = [
+    ("/etc/corosync /etc/booth /etc/cluster /etc/ctdb", r"\.conf$", Kind::Settings),
+    ("/etc/default /etc/sysconfig", "^(pacemaker|corosync|sbd|fencelab)", Kind::Settings),
+    ("/etc/fencelab", r"^fenced\.toml$", Kind::Settings),
+    ("/var/lib/pacemaker/cib", r"^cib\.xml$", Kind::Settings),
+    ("/var/lib/pacemaker/pengine", r"\.bz2$", Kind::Input),
+    ("/var/log", "^(messages|syslog|pacemaker.|ha-log|fencelab)", Kind::Log),
+    ("/var/log/pacemaker /var/log/cluster /var/log/corosync /var/log/ctdb", "", Kind::Log),
+    ("/var/lib/pacemaker/blackbox /var/lib/corosync", "^(pacemaker|fdata-)", Kind::Blackbox),
+    ("/dev/shm", "blackbox-data$", Kind::Blackbox),
+    ("/dev/shm/fencelab-0", r"\.blackbox$", Kind::Blackbox),
+];

@@ -1,0 +1,206 @@
+//! Collects the items of this node. Each has a thread, which is left behind if it hangs in a dead file system.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::{Read, Seek, SeekFrom};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{Sender, channel};
+use std::time::{Duration, Instant, UNIX_EPOCH};
+
+use anyhow::{Context, bail, ensure};
+use fencelab_host::command;
+use jiff::{Span, Timestamp, Zoned, civil};
+use regex::Regex;
+
+use crate::items::{COMMANDS, FILES, Kind};
+use crate::{Files, archive, mask, timeline};
+
+/// This file of a node lists what is missing, and why.
+pub(crate) const PROBLEMS: &str = "problems.txt";
+pub(crate) const CLOCK: &str = "clock.txt";
+const FILE_MAX: u64 = 64 << 20;
+/// Of each folder, only this number of the newest files is taken.
+const FILES_MAX: usize = 100;
+const NOT_INSTALLED: i32 = 127;
+
+#[derive(clap::Args, Clone)]
+#[group(id = "span")]
+pub(crate) struct Options {
+    /// The start of the time span: a time such as "2026-03-01 14:00", or an age such as 2h.
+    #[arg(short, long, value_name = "TIME", default_value = "12h", value_parser = time)]
+    pub(crate) from: Timestamp,
+    /// Its end. By default there is none.
+    #[arg(short, long, value_name = "TIME", value_parser = time)]
+    pub(crate) to: Option<Timestamp>,
+    /// The time limit for each item. All run at the same time.
+    #[arg(long, value_name = "SECONDS", default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=3600))]
+    pub(crate) limit: u64,
+    /// Also mask the values of parameters whose name contains this.
+    #[arg(short = 'p', long, value_name = "WORD", value_parser = word)]
+    pub(crate) secret: Vec<String>,
+}
+
+fn time(text: &str) -> anyhow::Result<Timestamp> {
+    let now = Zoned::now();
+    let local = text
+        .parse::<civil::DateTime>()
+        .and_then(|time| time.to_zoned(now.time_zone().clone()))
+        .or_else(|_| now.checked_sub(text.parse::<Span>()?.abs()));
+    text.parse()
+        .or(local.map(|time| time.timestamp()))
+        .ok()
+        .context("write a time such as \"2026-03-01 14:00\", or an age such as 2h")
+}
+
+/// Accepts what is safe in a command line and in a file name.
+pub(crate) fn word(text: &str) -> anyhow::Result<String> {
+    let is_plain = text.starts_with(char::is_alphanumeric)
+        && text.chars().all(|c| c.is_alphanumeric() || "-_.:@".contains(c));
+    ensure!(is_plain, "{text:?} must start with a letter or digit, and may only have those and - _ . : @");
+    Ok(text.to_owned())
+}
+
+enum News {
+    Started(String),
+    File(String, String),
+    Ended(String, anyhow::Result<()>),
+}
+
+#[derive(Clone)]
+struct Collector {
+    news: Sender<News>,
+    from: Timestamp,
+    to: Timestamp,
+    limit: Duration,
+}
+
+pub(crate) fn collect(options: &Options) -> Files {
+    let ((news, inbox), limit, now) = (channel(), Duration::from_secs(options.limit), Zoned::now());
+    let collector =
+        Collector { news, from: options.from, to: options.to.unwrap_or(now.timestamp() + limit), limit };
+    let deadline = Instant::now() + limit + Duration::from_secs(1);
+    COMMANDS.into_iter().for_each(|(name, script)| collector.spawn(name, move |it| it.command(name, script)));
+    for (folders, pattern, kind) in FILES {
+        folders
+            .split(' ')
+            .for_each(|folder| collector.spawn(folder, move |it| it.folder(folder.as_ref(), pattern, kind)));
+    }
+    drop(collector);
+    let (mut files, mut open, mut problems) = (Files::new(), BTreeSet::new(), BTreeSet::new());
+    while let Ok(news) = inbox.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
+        match news {
+            News::Started(item) => open.extend([item]),
+            News::File(name, text) => files.extend((!text.is_empty()).then_some((name, text))),
+            News::Ended(item, result) => {
+                open.remove(&item);
+                problems.extend(result.err().map(|error| format!("{item}: {error:#}\n")));
+            }
+        }
+    }
+    problems.extend(open.iter().map(|item| format!("{item}: it could not be read within {limit:?}\n")));
+    files.insert(PROBLEMS.to_owned(), problems.into_iter().collect());
+    mask::all(files.values_mut().collect(), &options.secret);
+    files.insert(CLOCK.to_owned(), format!("{now:.0}\n"));
+    files
+}
+
+impl Collector {
+    fn spawn(&self, item: &str, work: impl FnOnce(&Self) -> anyhow::Result<()> + Send + 'static) {
+        let (own, item) = (self.clone(), item.to_owned());
+        let _ = self.news.send(News::Started(item.clone()));
+        let _ = std::thread::Builder::new().spawn(move || drop(own.news.send(News::Ended(item, work(&own)))));
+    }
+
+    fn keep(&self, name: &str, text: String) {
+        let _ = self.news.send(News::File(name.trim_start_matches('/').to_owned(), text));
+    }
+
+    fn command(&self, name: &str, script: &str) -> anyhow::Result<()> {
+        let mut shell = command::shell(&format!("PATH=$PATH:/usr/sbin:/sbin; {script}"));
+        let ended =
+            command::start(shell.args([self.from, self.to].map(|time| time.as_second().to_string())), &[])?
+                .end(self.limit);
+        self.keep(name, String::from_utf8_lossy(&ended.output).into_owned());
+        if ended.code != Some(NOT_INSTALLED) {
+            self.keep(&format!("{name}.errors"), ended.errors.clone());
+        }
+        match ended.code {
+            Some(0 | NOT_INSTALLED) => Ok(()),
+            Some(code) => {
+                bail!("exit code {code}: {}", ended.errors.trim().lines().last().unwrap_or_default())
+            }
+            None => bail!("the command did not end within {:?}", self.limit),
+        }
+    }
+
+    fn folder(&self, folder: &Path, pattern: &str, kind: Kind) -> anyhow::Result<()> {
+        let (pattern, mut paths) = (Regex::new(pattern)?, Vec::<(i64, PathBuf)>::new());
+        for entry in
+            folder.try_exists()?.then(|| folder.read_dir()).transpose()?.into_iter().flatten().flatten()
+        {
+            let Ok(file) = entry.metadata() else { continue };
+            let is_in_span = match kind {
+                Kind::Input => (self.from.as_second()..=self.to.as_second()).contains(&file.mtime()),
+                Kind::Log => file.is_symlink() || file.mtime() >= self.from.as_second(),
+                // Writing to a mapped file need not change its time.
+                Kind::Settings | Kind::Blackbox => true,
+            };
+            if is_in_span && !file.is_dir() && pattern.is_match(&entry.file_name().to_string_lossy()) {
+                paths.push((file.mtime(), entry.path()));
+            }
+        }
+        paths.sort();
+        for (_, path) in paths.iter().rev().take(FILES_MAX) {
+            let path = path.clone();
+            self.spawn(&path.display().to_string(), move |it| it.file(&path, kind));
+        }
+        ensure!(
+            paths.len() <= FILES_MAX,
+            "only the newest {FILES_MAX} of {} files were taken; choose a shorter time span",
+            paths.len()
+        );
+        Ok(())
+    }
+
+    fn file(&self, path: &Path, kind: Kind) -> anyhow::Result<()> {
+        let (metadata, mut name, mut is_cut) = (path.metadata()?, path.display().to_string(), false);
+        ensure!(metadata.is_file(), "it is not a regular file, so it was not opened");
+        let mut text = if kind == Kind::Blackbox {
+            name += ".txt";
+            blackbox(&fencelab_blackbox::read(path)?)
+        } else {
+            let (mut file, mut bytes) =
+                (File::options().read(true).custom_flags(nix::libc::O_NONBLOCK).open(path)?, Vec::new());
+            match [".gz", ".bz2", ".xz"].iter().find_map(|end| name.strip_suffix(end)) {
+                Some(plain) => name = plain.to_owned(),
+                None => _ = file.seek(SeekFrom::Start(metadata.len().saturating_sub(FILE_MAX)))?,
+            }
+            is_cut = archive::unpacked(file)?.take(FILE_MAX).read_to_end(&mut bytes)? as u64 == FILE_MAX;
+            String::from_utf8_lossy(&bytes).into_owned()
+        };
+        if matches!(kind, Kind::Log | Kind::Blackbox) {
+            let now = Zoned::now();
+            let lines = timeline::lines(&text, &now)
+                .filter(|line| line.at.is_none_or(|at| (self.from..=self.to).contains(&at)));
+            text = lines.flat_map(|line| [line.whole, "\n"]).collect();
+        }
+        self.keep(&name, text);
+        ensure!(!is_cut, "only {} MiB of it were read", FILE_MAX >> 20);
+        Ok(())
+    }
+}
+
+/// Returns a flight recorder as a log.
+pub(crate) fn blackbox(dump: &fencelab_blackbox::Dump) -> String {
+    let lines = dump.records.iter().map(|record| {
+        let at = Timestamp::try_from(UNIX_EPOCH + record.at).unwrap_or_default();
+        format!(
+            "{at:.6} ({}) {}: {}\n",
+            record.function,
+            fencelab_blackbox::PRIORITIES[record.priority],
+            record.message
+        )
+    });
+    lines.collect()
+}

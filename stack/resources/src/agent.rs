@@ -1,0 +1,180 @@
+//! What all agents share: metadata, parameters, exit codes and the time limit.
+
+use std::fs::File;
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, anyhow};
+use fencelab_blackbox::Flight;
+use fencelab_host::command;
+use tracing_subscriber::prelude::*;
+
+const FAILED: u8 = 1;
+const UNIMPLEMENTED: u8 = 3;
+const NOT_INSTALLED: u8 = 5;
+const MISCONFIGURED: u8 = 6;
+const STOPPED: u8 = 7;
+
+/// The name, default and description of a parameter. One without a default is required.
+pub(crate) type Parameter = (&'static str, Option<&'static str>, &'static str);
+
+pub(crate) struct Agent {
+    pub(crate) name: &'static str,
+    pub(crate) about: &'static str,
+    pub(crate) parameters: &'static [Parameter],
+    pub(crate) open: fn(Call) -> anyhow::Result<Box<dyn Service>>,
+}
+
+pub(crate) trait Service {
+    /// Returns the programs that a start needs.
+    fn programs(&self) -> Vec<&str>;
+    /// Returns whether it runs here, or an error if it is neither healthy nor gone. This changes nothing.
+    fn runs(&self) -> anyhow::Result<bool>;
+    fn start(&self) -> anyhow::Result<()>;
+    fn stop(&self) -> anyhow::Result<()>;
+}
+
+/// One call of an agent.
+#[derive(Clone, Copy)]
+pub(crate) struct Call {
+    parameters: &'static [Parameter],
+    /// This is before the cluster's timeout, so that the agent can still say what went wrong.
+    deadline: Instant,
+}
+
+impl Call {
+    pub(crate) fn get<T: std::str::FromStr>(&self, name: &str) -> anyhow::Result<T> {
+        let default =
+            self.parameters.iter().find(|parameter| parameter.0 == name).and_then(|parameter| parameter.1);
+        let given = std::env::var(format!("OCF_RESKEY_{name}")).ok().filter(|value| !value.is_empty());
+        let value =
+            given.as_deref().or(default).with_context(|| format!("the parameter {name} is missing"))?;
+        value.parse().ok().with_context(|| format!("the parameter {name} cannot be {value:?}"))
+    }
+
+    pub(crate) fn left(&self) -> Duration {
+        self.deadline.saturating_duration_since(Instant::now())
+    }
+
+    /// Returns the same call with half of the remaining time.
+    pub(crate) fn halved(self) -> Self {
+        Self { deadline: self.deadline - self.left() / 2, ..self }
+    }
+
+    pub(crate) fn run(&self, words: &[&str], input: &str) -> anyhow::Result<String> {
+        let result = command::output(Command::new(words[0]).args(&words[1..]), input.as_bytes(), self.left());
+        tracing::debug!("{words:?}: {result:?}");
+        result
+    }
+
+    /// Repeats a check until it passes, and otherwise returns its last error.
+    pub(crate) fn wait(&self, check: impl Fn() -> anyhow::Result<()>) -> anyhow::Result<()> {
+        loop {
+            match check() {
+                Err(_) if self.left() > Duration::from_millis(500) => {
+                    std::thread::sleep(Duration::from_millis(100))
+                }
+                result => return result,
+            }
+        }
+    }
+}
+
+pub(crate) fn is_installed(program: &str) -> bool {
+    std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default())
+        .any(|folder| folder.join(program).is_file())
+}
+
+impl Agent {
+    pub(crate) fn run(&self, action: &str) -> u8 {
+        if action == "meta-data" {
+            print!("{}", self.metadata());
+            return 0;
+        }
+        let (flight, recorder) = Flight::start(self.name, 1 << 16).unzip();
+        tracing_subscriber::registry().with(recorder).init();
+        self.act(action).inspect(|_| flight.into_iter().for_each(Flight::discard)).unwrap_or_else(
+            |(code, error)| {
+                tracing::error!("{action}: {error:#}");
+                eprintln!("ocf-exit-reason:{}", fencelab_host::terminal::harmless(&format!("{error:#}")));
+                code
+            },
+        )
+    }
+
+    fn act(&self, action: &str) -> Result<u8, (u8, anyhow::Error)> {
+        if !["start", "stop", "monitor", "validate-all"].contains(&action) {
+            return Err((
+                UNIMPLEMENTED,
+                anyhow!("the actions are start, stop, monitor, validate-all and meta-data"),
+            ));
+        }
+        let mut call = Call { parameters: self.parameters, deadline: Instant::now() };
+        call.deadline += Duration::from_micros(900) * call.get("CRM_meta_timeout").unwrap_or(20_000);
+        let service = match (self.open)(call) {
+            // Nothing can have started with these parameters, and a failed stop would fence the node.
+            Err(_) if action == "stop" => return Ok(0),
+            result => result.map_err(|error| (MISCONFIGURED, error))?,
+        };
+        if let Some(missing) = service
+            .programs()
+            .into_iter()
+            .find(|program| matches!(action, "start" | "validate-all") && !is_installed(program))
+        {
+            return Err((NOT_INSTALLED, anyhow!("{missing} is not installed")));
+        }
+        let instance = std::env::var("OCF_RESOURCE_INSTANCE").unwrap_or_default().replace('/', "_");
+        let alone = |change: &dyn Fn() -> anyhow::Result<()>| {
+            let lock = File::create(format!("/run/{}-{instance}.lock", self.name))
+                .context("cannot write to /run; run the agent as root")?;
+            call.wait(|| lock.try_lock().context("another action is still running"))
+                .and_then(|()| change())
+                .map(|()| 0)
+        };
+        let result = match action {
+            "start" => alone(&|| {
+                service
+                    .start()
+                    .and_then(|()| call.wait(|| service.runs()?.then_some(()).context("it has not started")))
+            }),
+            "stop" => alone(&|| service.stop()),
+            "monitor" => service.runs().map(|runs| if runs { 0 } else { STOPPED }),
+            _ => Ok(0),
+        };
+        result.map_err(|error| (FAILED, error))
+    }
+
+    fn metadata(&self) -> String {
+        let describe = |text: &str| {
+            format!(
+                "<longdesc lang=\"en\">{text}</longdesc><shortdesc lang=\"en\">{}</shortdesc>",
+                text.split(". ").next().unwrap_or(text)
+            )
+        };
+        let parameters = self.parameters.iter().map(|(name, default, about)| {
+            let (required, default) = (u8::from(default.is_none()), default.unwrap_or_default());
+            format!("<parameter name=\"{name}\" required=\"{required}\">{}<content type=\"string\" default=\"{default}\"/></parameter>\n", describe(about))
+        });
+        format!(
+            r#"<?xml version="1.0"?>
+<!DOCTYPE resource-agent SYSTEM "ra-api-1.dtd">
+<resource-agent name="{}" version="{}">
+<version>1.0</version>{}
+<parameters>
+{}</parameters>
+<actions>
+<action name="start" timeout="90s"/>
+<action name="stop" timeout="60s"/>
+<action name="monitor" timeout="20s" interval="10s"/>
+<action name="validate-all" timeout="5s"/>
+<action name="meta-data" timeout="5s"/>
+</actions>
+</resource-agent>
+"#,
+            self.name,
+            env!("CARGO_PKG_VERSION"),
+            describe(self.about),
+            parameters.collect::<String>(),
+        )
+    }
+}

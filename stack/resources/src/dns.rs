@@ -1,0 +1,178 @@
+//! A name that points to the active site, by dynamic updates (RFC 2136).
+//!
+//! Every node sees the same address, so a TXT record names the node that has set it. Each update requires that the records are
+//! still what the agent has read: a late stop at the old site cannot remove the record of the new one.
+
+use std::net::IpAddr;
+
+use anyhow::{Context, bail, ensure};
+
+use crate::agent::{Agent, Call, Service, is_installed};
+
+pub(crate) const AGENT: Agent = Agent {
+    name: "dns-switch",
+    about: "Points a name in the DNS to an address.",
+    parameters: &[
+        ("hostname", None, "The full name."),
+        ("ip", None, "The address."),
+        ("server", None, "The primary server of the zone."),
+        ("serverport", Some("53"), "Its port."),
+        ("keyfile", Some(""), "The file with the TSIG key."),
+        ("ttl", Some("30"), "For how many seconds clients may keep the address."),
+        (
+            "replaces",
+            Some(""),
+            "The addresses of the other sites. A name that has any other address is left alone.",
+        ),
+    ],
+    open,
+};
+
+/// A name and a type.
+struct Set(String, &'static str);
+
+struct Record {
+    call: Call,
+    /// The sets of the address and of the owner, and this node's value for each.
+    sets: [Set; 2],
+    own: [String; 2],
+    replaces: Vec<String>,
+    server: String,
+    port: u16,
+    keyfile: String,
+    ttl: u32,
+}
+
+fn open(call: Call) -> anyhow::Result<Box<dyn Service>> {
+    // These become words of nsupdate's language.
+    let word = |text: String| {
+        ensure!(
+            !text.starts_with('-')
+                && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.:".contains(&byte)),
+            "{text:?} is no host name"
+        );
+        Ok(text)
+    };
+    let (name, ip): (_, IpAddr) = (word(call.get("hostname")?)?, call.get("ip")?);
+    let node = word(
+        call.get("CRM_meta_on_node")
+            .or_else(|_| std::fs::read_to_string("/proc/sys/kernel/hostname"))?
+            .trim()
+            .to_owned(),
+    )?;
+    let (kind, replaces) =
+        (if ip.is_ipv4() { "A" } else { "AAAA" }, call.get::<String>("replaces")?.replace(',', " "));
+    let replaces = replaces
+        .split_whitespace()
+        .map(|text| text.parse().map(|ip: IpAddr| ip.to_string()))
+        .collect::<Result<_, _>>();
+    Ok(Box::new(Record {
+        call,
+        sets: [Set(name.clone(), kind), Set(format!("_owner-{}.{name}", kind.to_lowercase()), "TXT")],
+        own: [ip.to_string(), format!("\"{node} {ip}\"")],
+        replaces: replaces.context("the parameter replaces must be a list of addresses")?,
+        server: word(call.get("server")?)?,
+        port: call.get("serverport")?,
+        keyfile: call.get("keyfile")?,
+        ttl: call.get("ttl")?,
+    }))
+}
+
+impl Record {
+    fn run(&self, words: &[&str], input: &str) -> anyhow::Result<String> {
+        let key = ["-k", &self.keyfile];
+        let result =
+            self.call.run(&[words, if self.keyfile.is_empty() { &[] } else { &key }].concat(), input);
+        result.with_context(|| format!("cannot use the server {}", self.server))
+    }
+
+    fn values(&self, Set(name, kind): &Set) -> anyhow::Result<Vec<String>> {
+        let (server, port) = (format!("@{}", self.server), self.port.to_string());
+        let answer = self.run(
+            &[
+                "dig",
+                "+tcp",
+                "+norecurse",
+                "+noall",
+                "+comments",
+                "+answer",
+                &server,
+                "-p",
+                &port,
+                "-q",
+                name,
+                "-t",
+                kind,
+            ],
+            "",
+        )?;
+        ensure!(
+            answer.contains("flags: qr aa"),
+            "{} is not authoritative for {name}, or refuses the key",
+            self.server
+        );
+        let records = answer
+            .lines()
+            .filter(|line| !line.starts_with(';'))
+            .map(|line| line.split_whitespace().collect::<Vec<_>>());
+        Ok(records
+            .filter(|words| words.len() > 4 && words[3] != "TSIG")
+            .map(|words| words[4..].join(" "))
+            .collect())
+    }
+
+    fn read(&self) -> anyhow::Result<[Vec<String>; 2]> {
+        Ok([self.values(&self.sets[0])?, self.values(&self.sets[1])?])
+    }
+
+    fn update(&self, seen: &[Vec<String>; 2], change: impl Fn(&Set, &str) -> String) -> anyhow::Result<()> {
+        let mut script = format!("server {} {}\n", self.server, self.port);
+        for ((set @ Set(name, kind), values), own) in self.sets.iter().zip(seen).zip(&self.own) {
+            script.extend(values.is_empty().then(|| format!("prereq nxrrset {name} {kind}\n")));
+            script.extend(values.iter().map(|value| format!("prereq yxrrset {name} {kind} {value}\n")));
+            script += &change(set, own);
+        }
+        self.run(&["nsupdate", "-v"], &(script + "send\n")).map(drop)
+    }
+}
+
+impl Service for Record {
+    fn programs(&self) -> Vec<&str> {
+        vec!["dig", "nsupdate"]
+    }
+
+    fn runs(&self) -> anyhow::Result<bool> {
+        let [addresses, owners] = if is_installed("dig") { self.read()? } else { Default::default() };
+        let is_own = owners.contains(&self.own[1]);
+        ensure!(
+            !is_own || addresses == self.own[..1],
+            "somebody has changed {} to {addresses:?}",
+            self.sets[0].0
+        );
+        Ok(is_own)
+    }
+
+    fn start(&self) -> anyhow::Result<()> {
+        let seen = self.read()?;
+        if let Some(foreign) =
+            seen[0].iter().find(|address| **address != self.own[0] && !self.replaces.contains(address))
+        {
+            bail!(
+                "{} points to {foreign}; add that to the parameter replaces if it is another site",
+                self.sets[0].0
+            );
+        }
+        self.update(&seen, |Set(name, kind), own| {
+            format!("update delete {name} {kind}\nupdate add {name} {} {kind} {own}\n", self.ttl)
+        })
+    }
+
+    fn stop(&self) -> anyhow::Result<()> {
+        self.call.wait(|| match is_installed("dig").then(|| self.read()).transpose()? {
+            Some(seen) if seen[1].contains(&self.own[1]) => {
+                self.update(&seen, |Set(name, kind), own| format!("update delete {name} {kind} {own}\n"))
+            }
+            _ => Ok(()),
+        })
+    }
+}

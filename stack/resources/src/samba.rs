@@ -1,0 +1,123 @@
+//! Clustered Samba on one node.
+//!
+//! The monitor only asks the local ctdbd. A question to the whole cluster waits for a node that has lost its power, and then the
+//! monitors of all healthy nodes time out.
+
+use std::fs;
+
+use anyhow::{Context, ensure};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
+use crate::agent::{Agent, Call, Service};
+
+pub(crate) const AGENT: Agent = Agent {
+    name: "ctdb-samba",
+    about: "Runs CTDB and Samba. Use it as a clone.",
+    parameters: &[(
+        "daemons",
+        Some("smbd"),
+        "Those of winbindd, nmbd and smbd that start after CTDB, or none. Their event scripts in CTDB must be off.",
+    )],
+    open: |call| {
+        let daemons: Vec<_> = call
+            .get::<String>("daemons")?
+            .split_whitespace()
+            .filter(|name| *name != "none")
+            .map(str::to_owned)
+            .collect();
+        ensure!(
+            daemons.iter().all(|name| ["winbindd", "nmbd", "smbd"].contains(&name.as_str())),
+            "the daemons can be winbindd, nmbd and smbd, or none"
+        );
+        Ok(Box::new(Samba { call, daemons }))
+    },
+};
+
+struct Samba {
+    call: Call,
+    daemons: Vec<String>,
+}
+
+/// Returns the processes of a program, without those in containers. A file with a process id could be stale or missing.
+fn processes(program: &str) -> Vec<Pid> {
+    let namespace = fs::read_link("/proc/self/ns/pid").ok();
+    let read = |entry: fs::DirEntry| {
+        let path = fs::read_link(entry.path().join("exe")).ok()?;
+        let fits = path.file_name()?.to_str()?.trim_end_matches(" (deleted)") == program
+            && fs::read_link(entry.path().join("ns/pid")).ok() == namespace;
+        entry.file_name().to_str()?.parse().ok().filter(|_| fits).map(Pid::from_raw)
+    };
+    fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(read).collect()
+}
+
+impl Samba {
+    fn all(&self) -> impl DoubleEndedIterator<Item = &str> {
+        std::iter::once("ctdbd").chain(self.daemons.iter().map(String::as_str))
+    }
+
+    fn check_ctdb(&self) -> anyhow::Result<()> {
+        let state = self.call.run(&["ctdb", "runstate"], "")?;
+        ensure!(state.trim() == "RUNNING", "ctdbd is in the state {}", state.trim());
+        Ok(())
+    }
+}
+
+impl Service for Samba {
+    fn programs(&self) -> Vec<&str> {
+        self.all().chain(["ctdb"]).collect()
+    }
+
+    fn runs(&self) -> anyhow::Result<bool> {
+        let (missing, running): (Vec<_>, Vec<_>) =
+            self.all().partition(|program| processes(program).is_empty());
+        if running.is_empty() {
+            return Ok(false);
+        }
+        ensure!(missing.is_empty(), "{} has ended", missing.join(" and "));
+        self.check_ctdb().map(|()| true)
+    }
+
+    fn start(&self) -> anyhow::Result<()> {
+        fs::create_dir_all("/run/ctdb").context("cannot make /run/ctdb")?;
+        for program in self.all() {
+            if processes(program).is_empty() {
+                self.call.run(&[program], "")?;
+            }
+            self.call.wait(|| {
+                if program == "ctdbd" {
+                    self.check_ctdb()
+                } else {
+                    self.call.run(&["smbcontrol", "--timeout=1", program, "ping"], "").map(drop)
+                }
+            })?;
+        }
+        Ok(())
+    }
+
+    fn stop(&self) -> anyhow::Result<()> {
+        for program in self.all().rev() {
+            let signal =
+                |signal| processes(program).into_iter().for_each(|process| _ = kill(process, signal));
+            let is_gone = || {
+                processes(program).is_empty().then_some(()).with_context(|| format!("{program} does not end"))
+            };
+            let gentle = self.call.halved();
+            // This also gives up the public addresses.
+            if is_gone().is_err() && (program != "ctdbd" || gentle.run(&["ctdb", "shutdown"], "").is_err()) {
+                signal(Signal::SIGTERM);
+            }
+            if gentle.wait(is_gone).is_err() {
+                signal(Signal::SIGKILL);
+                self.call.wait(is_gone)?;
+            }
+        }
+        // A ctdbd that was killed leaves its public addresses, which another node now takes.
+        let listed = fs::read_to_string("/etc/ctdb/public_addresses").unwrap_or_default();
+        let mut addresses =
+            listed.lines().filter_map(|line| line.trim().split('/').next()?.parse::<std::net::IpAddr>().ok());
+        addresses.try_for_each(|address| {
+            self.call.run(&["ip", "address", "flush", "to", &address.to_string()], "").map(drop)
+        })
+    }
+}

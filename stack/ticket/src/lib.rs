@@ -1,0 +1,5 @@
+//! Tickets between sites, in the protocol of booth. Nothing in this library does I/O; `docs/stack/tickets.md` describes the daemon.
+
+pub mod config;
+pub mod lease;
+pub mod wire;

@@ -1,0 +1,117 @@
+//! What is true in a sandbox, whatever the agent says.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::time::Duration;
+
+use fencelab_host::command;
+use serde::{Deserialize, Serialize};
+
+use crate::Recipe;
+
+/// Facts such as `port 0.0.0.0:80`. The first word is the kind.
+pub(crate) type Facts = BTreeSet<String>;
+
+/// Each kind, the command that lists its facts, and the one that destroys the fact `$1`.
+const KINDS: [(&str, &str, &str); 7] = [
+    ("port", "ss -Hltn | awk '{print $4}'", ""),
+    ("address", "ip -o address show scope global | awk '{print $4, \"dev\", $2}'", "ip address delete $1"),
+    ("route", "{ ip route; ip -6 route; } | grep -v 'proto kernel'", "ip route delete $1"),
+    ("link", "ls /sys/class/net", "ip link delete $1"),
+    ("mount", "cut -d ' ' -f 2 /proc/mounts", "umount -l \"$1\""),
+    (
+        "rule",
+        "{ iptables -S; iptables-legacy -S; } | sed -n 's/^-A //p'",
+        "iptables -D $1; iptables-legacy -D $1",
+    ),
+    (
+        "file",
+        "find /run -type f,l; while read -r n at; do find /dev/.lab/changes/$n -type f,l -printf \"$at/%P\\n\"; done </dev/.lab/layers",
+        "rm -f \"$1\"",
+    ),
+];
+const ALIVE: &str = "what the command `alive` tests";
+
+/// The true state of a service.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) enum State {
+    Stopped,
+    Partial,
+    Running,
+}
+
+impl State {
+    pub(crate) fn of(service: &Facts, facts: &Facts) -> Self {
+        if service.is_disjoint(facts) {
+            Self::Stopped
+        } else if service.is_subset(facts) {
+            Self::Running
+        } else {
+            Self::Partial
+        }
+    }
+}
+
+pub(crate) struct Process {
+    pub(crate) id: i32,
+    pub(crate) is_daemon: bool,
+    pub(crate) fact: String,
+}
+
+pub(crate) fn processes() -> Vec<Process> {
+    let read = |entry: fs::DirEntry| {
+        let (id, status) =
+            (entry.file_name().to_str()?.parse().ok()?, fs::read_to_string(entry.path().join("stat")).ok()?);
+        let (name, rest) = status.split_once('(')?.1.rsplit_once(") ")?;
+        (!rest.starts_with('Z')).then(|| Process {
+            id,
+            is_daemon: rest.split(' ').nth(1) == Some("1"),
+            fact: format!("process {name}"),
+        })
+    };
+    fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(read).collect()
+}
+
+pub(crate) fn run(script: &str, argument: &str) -> anyhow::Result<String> {
+    command::output(command::shell(script).arg(argument), &[], Duration::from_secs(20))
+}
+
+pub(crate) fn has(facts: &Facts, kind: &str) -> bool {
+    facts.iter().any(|fact| fact.starts_with(kind))
+}
+
+/// Returns the facts of the kinds that a service has, or of all kinds if it is not known yet.
+pub(crate) fn observe(recipe: &Recipe, service: &Facts, processes: &[Process]) -> Facts {
+    if let Some(alive) = &recipe.alive {
+        return run(alive, "").map(|_| ALIVE.to_owned()).into_iter().collect();
+    }
+    let mut facts: Facts =
+        processes.iter().filter(|process| process.is_daemon).map(|process| process.fact.clone()).collect();
+    for (kind, list, _) in KINDS.iter().filter(|(kind, ..)| service.is_empty() || has(service, kind)) {
+        facts.extend(run(list, "").unwrap_or_default().lines().map(|line| format!("{kind} {}", line.trim())));
+    }
+    facts
+}
+
+pub(crate) fn destroy(service: &Facts) {
+    for (kind, what) in service.iter().filter_map(|fact| fact.split_once(' ')) {
+        KINDS.iter().filter(|known| known.0 == kind).for_each(|(.., destroy)| drop(run(destroy, what)));
+    }
+}
+
+/// Returns what a service consists of, from the facts before a start, after it, after a stop, and after a second start.
+pub(crate) fn service([before, first, stopped, second]: [&Facts; 4]) -> Facts {
+    let gained = &(if (second - stopped).is_empty() { first.clone() } else { first & second }) - before;
+    let (files, others): (Facts, Facts) = gained.into_iter().partition(|fact| fact.starts_with("file"));
+    let (daemons, objects): (Facts, Facts) =
+        others.iter().cloned().partition(|fact| fact.starts_with("process") || fact.starts_with("port"));
+    let (attributes, files): (Facts, Facts) =
+        (&files - stopped).into_iter().partition(|file| file.starts_with("file /run/attribute-"));
+    // Beside an address, a process only announces it. Files count for agents that manage nothing else.
+    let candidates = [&objects - stopped, daemons.clone(), objects, files, attributes];
+    if has(&daemons, "port") {
+        daemons
+    } else {
+        candidates.into_iter().find(|facts| !facts.is_empty()).unwrap_or_default()
+    }
+}

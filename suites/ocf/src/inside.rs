@@ -1,0 +1,214 @@
+//! Plays one case inside its sandbox.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+use std::{fs, thread};
+
+use anyhow::ensure;
+use fencelab_host::command::{self, Running};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use serde::{Deserialize, Serialize};
+
+use crate::facts::{self, Facts, Process, State};
+use crate::{Recipe, Step};
+
+const LAST_ID: &str = "/dev/.lab/proc/sys/kernel/ns_last_pid";
+/// How long a service may take to become what its agent has said.
+const GRACE: Duration = Duration::from_secs(1);
+const NOBODY: u32 = 65534;
+
+#[derive(Clone, Default, Deserialize, Serialize)]
+pub(crate) struct Case {
+    pub(crate) recipe: Recipe,
+    pub(crate) steps: Vec<Step>,
+    pub(crate) timeout: Duration,
+    /// This and the following are empty until a first case has shown them.
+    pub(crate) service: Facts,
+    pub(crate) programs: BTreeSet<PathBuf>,
+    /// The number of processes that each action starts.
+    pub(crate) forks: BTreeMap<String, u32>,
+}
+
+/// What is true before the first step, or after a step.
+#[derive(Default, Deserialize, Serialize)]
+pub(crate) struct Seen {
+    /// The exit code of each action, or `None` if it has not ended.
+    pub(crate) codes: Vec<Option<i32>>,
+    pub(crate) reason: String,
+    pub(crate) metadata: String,
+    pub(crate) facts: Facts,
+    /// The id and program of each daemon.
+    pub(crate) daemons: BTreeMap<i32, PathBuf>,
+    pub(crate) forks: u32,
+    pub(crate) has_killed_other: bool,
+}
+
+struct Player {
+    case: Case,
+    /// The processes of the preparation, and this one.
+    given: Vec<i32>,
+    /// The processes that have taken over the ids of the service.
+    others: Vec<Child>,
+    is_uninstalled: bool,
+}
+
+/// Reads a case, plays it, and prints what was seen.
+///
+/// # Errors
+/// This is no sandbox, or the agent cannot be run.
+pub fn play_from_stdin() -> anyhow::Result<()> {
+    ensure!(Path::new(LAST_ID).exists(), "this only works in a sandbox of `fencelab ocf`");
+    let given = facts::processes().iter().map(|process| process.id).collect();
+    let mut player = Player {
+        case: serde_json::from_reader(std::io::stdin())?,
+        given,
+        others: Vec::new(),
+        is_uninstalled: false,
+    };
+    let mut all = vec![player.look(Seen::default(), None)];
+    for step in player.case.steps.clone() {
+        all.push(player.play(&step)?);
+    }
+    Ok(serde_json::to_writer(std::io::stdout(), &all)?)
+}
+
+fn last_id() -> u32 {
+    fs::read_to_string(LAST_ID).ok().and_then(|text| text.trim().parse().ok()).unwrap_or(0)
+}
+
+impl Player {
+    fn processes(&self) -> Vec<Process> {
+        let is_foreign = |id: i32| {
+            self.given.contains(&id) || self.others.iter().any(|other| other.id() == id.cast_unsigned())
+        };
+        facts::processes().into_iter().filter(|process| !is_foreign(process.id)).collect()
+    }
+
+    fn signal(&self, signal: Signal) {
+        self.processes().iter().for_each(|process| _ = kill(Pid::from_raw(process.id), signal));
+    }
+
+    fn start(&self, action: &str) -> anyhow::Result<Running> {
+        let (recipe, mut command) = (&self.case.recipe, Command::new(&self.case.recipe.path));
+        command.arg(match action {
+            "monitor" | "probe" if recipe.lsb => "status",
+            "probe" => "monitor",
+            "unconfigured" => "validate-all",
+            other => other,
+        });
+        command.env("OCF_RESKEY_CRM_meta_interval", if action == "monitor" { "10000" } else { "0" });
+        command.env("OCF_RESKEY_CRM_meta_timeout", self.case.timeout.as_millis().to_string());
+        command.envs(self.is_uninstalled.then_some(("OCF_TESTER_FAIL_HAVE_BINARY", "1")));
+        if matches!(action, "unconfigured" | "meta-data") {
+            recipe.variables().for_each(|(name, _)| _ = command.env_remove(name));
+        }
+        if action == "meta-data" && self.is_uninstalled {
+            // Tools ask as any user. The folder of an agent that is not installed yet may be private.
+            recipe
+                .path
+                .ancestors()
+                .skip(1)
+                .for_each(|folder| drop(facts::run("chmod o+x \"$1\"", &folder.to_string_lossy())));
+            command = command::shell("\"$AGENT\" meta-data");
+            command.uid(NOBODY).gid(NOBODY).env("OCF_TESTER_FAIL_HAVE_BINARY", "1").current_dir("/");
+        }
+        command::start(&mut command, &[])
+            .map_err(|error| error.context("check the first line and the line ends of the agent"))
+    }
+
+    fn play(&mut self, step: &Step) -> anyhow::Result<Seen> {
+        let (mut seen, mut claim, first_id) = (Seen::default(), None, last_id());
+        match step {
+            Step::Call(actions) => {
+                let running =
+                    actions.iter().map(|action| self.start(action)).collect::<anyhow::Result<Vec<_>>>()?;
+                for (action, ended) in
+                    actions.iter().zip(running.into_iter().map(|it| it.end(self.case.timeout)))
+                {
+                    let output = String::from_utf8_lossy(&ended.output);
+                    match (action.as_str(), ended.code) {
+                        ("start" | "reload", Some(0)) => claim = Some(State::Running),
+                        ("stop", Some(0)) => claim = Some(State::Stopped),
+                        ("meta-data", _) => seen.metadata = output.to_string(),
+                        _ => {}
+                    }
+                    seen.reason = self.case.recipe.reason(&format!(
+                        "{}\n{}",
+                        if seen.metadata.is_empty() { &output } else { "" },
+                        ended.errors
+                    ));
+                    seen.codes.push(ended.code);
+                }
+                seen.forks = last_id().saturating_sub(first_id);
+            }
+            Step::Kill(action, percent) => {
+                let end = first_id + self.case.forks.get(action).unwrap_or(&1) * percent / 100;
+                let _ =
+                    self.start(action)?.end_when(|elapsed| last_id() >= end || elapsed > self.case.timeout);
+                // What the action has set in motion is not the work of the next one.
+                thread::sleep(GRACE / 2);
+            }
+            Step::Crash | Step::Reuse => {
+                self.crash(*step == Step::Reuse)?;
+                claim = Some(State::Stopped);
+            }
+            Step::Freeze => self.signal(Signal::SIGSTOP),
+            Step::Uninstall => {
+                self.is_uninstalled = true;
+                self.case.programs.iter().for_each(|program| drop(fs::remove_file(program)));
+            }
+        }
+        Ok(self.look(seen, claim))
+    }
+
+    fn crash(&mut self, reuses_ids: bool) -> anyhow::Result<()> {
+        let victims = self.processes();
+        if let Some(crash) = &self.case.recipe.crash {
+            let _ = facts::run(crash, "");
+        } else {
+            self.signal(Signal::SIGSTOP);
+            self.signal(Signal::SIGKILL);
+            facts::destroy(&self.case.service);
+        }
+        let (started, last) = (Instant::now(), last_id());
+        while started.elapsed() < GRACE * 5
+            && victims.iter().any(|it| kill(Pid::from_raw(it.id), None).is_ok())
+        {
+            thread::sleep(GRACE / 200);
+        }
+        for victim in victims.iter().filter(|_| reuses_ids).take(8) {
+            fs::write(LAST_ID, (victim.id - 1).to_string())?;
+            self.others.push(Command::new("tail").args(["-f", "/dev/null"]).stdout(Stdio::null()).spawn()?);
+        }
+        Ok(fs::write(LAST_ID, last.max(last_id()).to_string())?)
+    }
+
+    fn look(&mut self, mut seen: Seen, claim: Option<State>) -> Seen {
+        let (service, started) = (&self.case.service, Instant::now());
+        if service.is_empty() && claim == Some(State::Running) {
+            // This shows a service that comes late, and leaves out helpers that end soon.
+            thread::sleep(GRACE * 3);
+        }
+        loop {
+            let (is_last, processes) = (service.is_empty() || started.elapsed() > GRACE, self.processes());
+            seen.facts = facts::observe(&self.case.recipe, service, &processes);
+            let daemons = processes
+                .iter()
+                .filter(|it| it.is_daemon && (service.is_empty() || service.contains(&it.fact)));
+            seen.daemons = daemons
+                .map(|it| (it.id, fs::read_link(format!("/proc/{}/exe", it.id)).unwrap_or_default()))
+                .collect();
+            if is_last || claim.is_none_or(|claim| claim == State::of(service, &seen.facts)) {
+                break;
+            }
+            thread::sleep(GRACE / 10);
+        }
+        seen.has_killed_other =
+            self.others.extract_if(.., |other| !matches!(other.try_wait(), Ok(None))).count() > 0;
+        seen
+    }
+}

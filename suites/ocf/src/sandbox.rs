@@ -1,0 +1,60 @@
+//! Starts a sandbox: new namespaces, in which changes to files go to memory.
+
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::{Context, bail};
+use fencelab_host::command;
+
+use crate::Recipe;
+use crate::inside::{Case, Seen};
+use crate::recipe::ocf_root;
+
+fn sandbox(recipe: &Recipe) -> Command {
+    let mut command = Command::new("setpriv");
+    command.args(
+        "--pdeathsig KILL unshare --mount --net --pid --ipc --uts --fork --kill-child sh -euc".split(' '),
+    );
+    command.args([include_str!("sandbox.sh"), "sh"]).env_clear().envs(recipe.variables());
+    command
+        .env("PATH", std::env::var("PATH").unwrap_or_default() + ":/usr/sbin:/usr/bin:/sbin:/bin")
+        .env("OCF_ROOT", ocf_root());
+    command
+        .env("PREPARE", &recipe.prepare)
+        .env("ATTRIBUTES", include_str!("attributes.sh"))
+        .env("AGENT", &recipe.path);
+    command.env("OCF_RESOURCE_TYPE", recipe.name()).envs([
+        ("HOME", "/root"),
+        ("SHELL", "/bin/bash"),
+        ("HA_LOGFACILITY", "none"),
+        ("OCF_RA_VERSION_MAJOR", "1"),
+        ("OCF_RA_VERSION_MINOR", "1"),
+        ("OCF_RESOURCE_INSTANCE", "lab"),
+        ("OCF_RESKEY_CRM_meta_on_node", "node1"),
+        ("OCF_RESKEY_CRM_meta_timeout", "20000"),
+        ("OCF_RESKEY_crm_feature_set", "3.16.1"),
+    ]);
+    command
+}
+
+/// Returns a command that runs a text in a prepared sandbox, where `$AGENT` is the agent.
+#[must_use]
+pub fn shell(recipe: &Recipe, text: &str) -> Command {
+    let mut command = sandbox(recipe);
+    command.args(["sh", "-c", text]);
+    command
+}
+
+pub(crate) fn play(case: &Case, is_stopped: &dyn Fn() -> bool) -> anyhow::Result<Vec<Seen>> {
+    let limit = Duration::from_secs(120) + case.timeout * case.steps.len() as u32;
+    let running = command::start(
+        sandbox(&case.recipe).arg(std::env::current_exe()?).args(["ocf", "--inside"]),
+        &serde_json::to_vec(case)?,
+    )?;
+    let ended = running.end_when(|elapsed| elapsed > limit || is_stopped());
+    match ended.code {
+        Some(0) => serde_json::from_slice(&ended.output).context("the sandbox has given no result"),
+        Some(_) => bail!("the preparation has failed: {}", case.recipe.reason(&ended.errors)),
+        None => bail!("the run was interrupted, or the sandbox hangs"),
+    }
+}

@@ -1,0 +1,47 @@
+#!/bin/sh
+# Runs as the first process of new namespaces. It builds a throw-away machine, and runs $PREPARE and its arguments there.
+[ $$ = 1 ]
+others=$(findmnt --list --noheadings --output TARGET | grep -vE '^/((proc|sys|dev|run)(/|$)|$)' | sort -u)
+mount -t tmpfs tmpfs /dev/shm
+lab=/dev/shm root=/dev/shm/root layer=0
+
+overlay() {
+  layer=$((layer + 1))
+  mkdir -p $root $lab/changes/$layer $lab/work/$layer &&
+    chmod --reference="$1" $lab/changes/$layer &&
+    mount -t overlay -o "lowerdir=$1,upperdir=$lab/changes/$layer,workdir=$lab/work/$layer" overlay "$root$1" &&
+    echo "$layer ${1%/}" >>$lab/layers
+}
+
+overlay /
+echo "$others" | while read -r folder; do [ ! -d "$folder" ] || overlay "$folder" 2>/dev/null || true; done
+mount -t tmpfs -o mode=755 tmpfs $root/dev
+mount -t tmpfs -o mode=755 tmpfs $root/run
+mkdir -m 1777 $root/dev/shm $root/dev/.lab $root/run/lock $root/run/resource-agents $lab/proc
+cp -a /dev/null /dev/zero /dev/random /dev/urandom $root/dev
+ln -s /proc/self/fd $root/dev/fd
+for link in 0:stdin 1:stdout 2:stderr; do ln -s "fd/${link%:*}" "$root/dev/${link#*:}"; done
+mount --bind $lab $root/dev/.lab
+# Of the kernel's settings, only those of this network can be changed at the usual place.
+mount -t proc proc $root/dev/.lab/proc
+mount -t proc -o ro proc $root/proc
+mount --bind $root/dev/.lab/proc/sys/net $root/proc/sys/net
+mount -t sysfs -o ro sysfs $root/sys
+echo node1 >/proc/sys/kernel/hostname
+echo 0 2>/dev/null >/proc/sys/net/ipv6/conf/default/accept_dad || true
+printf '%s\n' 'link set lo up' 'link add eth0 up type veth peer name eth1' 'link set eth1 up' 'address add 192.0.2.1/24 brd + dev eth0' | ip -batch -
+
+exec setpriv --bounding-set=-sys_module,-sys_time,-sys_rawio,-sys_boot,-mknod,-syslog chroot $root sh -ec '
+  cd /usr/sbin
+  # Agents that use `su -` must not depend on the login scripts of this machine.
+  rm -rf /etc/profile.d /root/.profile /root/.bash_profile
+  rm -f /etc/hosts crm_attribute crm_master attrd_updater crm_node
+  printf "%s\n" "127.0.0.1 localhost" "192.0.2.1 node1" >/etc/hosts
+  printf %s "$ATTRIBUTES" | tee crm_attribute crm_master attrd_updater >crm_node
+  chmod 755 crm_attribute crm_master attrd_updater crm_node
+  cd "$0" 2>/dev/null || cd /
+  sh -ec "$PREPARE" </dev/null >&2
+  unset ATTRIBUTES PREPARE
+  "$@"
+  # Until here this shell collects the processes that have lost their parent.
+  exit' "$PWD" "$@"

@@ -1,0 +1,223 @@
+//! A model of how booth 1.2 elects a holder and renews its lease. It leaves out revocation and the questions at the start.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fencelab_ticket::config::{Member, Ticket};
+use fencelab_ticket::lease::{Effect, Event, State};
+use fencelab_ticket::wire::{Code, Message};
+
+use crate::scenario::Dice;
+
+pub(crate) struct Booth<'a> {
+    members: &'a [Member],
+    ticket: &'a Ticket,
+    own: usize,
+    dice: Dice,
+    now: Duration,
+    effects: Vec<Effect>,
+    leader: Option<usize>,
+    term: u32,
+    /// Messages with a lower term than this are ignored.
+    committed_term: u32,
+    expires: Duration,
+    voted_for: Option<usize>,
+    /// The reason of the last election, which a holder gives again after it has lost the ticket.
+    reason: Code,
+    /// The open request, how often it was repeated, and whom each answer names.
+    request: Option<(Code, u32, BTreeMap<usize, Option<usize>>)>,
+    wakes: Duration,
+}
+
+impl<'a> Booth<'a> {
+    pub(crate) fn new(
+        members: &'a [Member],
+        ticket: &'a Ticket,
+        own: usize,
+        stored: State,
+        seed: u32,
+    ) -> Self {
+        Self {
+            members,
+            ticket,
+            own,
+            dice: Dice::new(seed.into()),
+            now: Duration::ZERO,
+            effects: Vec::new(),
+            leader: stored.holder,
+            term: stored.term,
+            committed_term: stored.term,
+            expires: stored.left,
+            voted_for: None,
+            reason: Code::AGAIN,
+            request: None,
+            wakes: if stored.holder.is_some() { Duration::ZERO } else { Duration::MAX },
+        }
+    }
+
+    pub(crate) fn handle(&mut self, now: Duration, event: Event) -> Vec<Effect> {
+        self.now = now;
+        match event {
+            Event::Grant { .. } => (self.reason, self.wakes) = (Code::ADMINISTRATOR, now),
+            Event::Tick if now >= self.wakes => self.wake(),
+            Event::Checked(true) if self.leads() => self.ask(Code::HEARTBEAT),
+            Event::Checked(false) if self.leads() => {
+                self.forget(self.reason);
+                self.ask(Code::VOTE);
+                (self.request, self.wakes) = (None, Duration::MAX);
+            }
+            Event::Message(from, message) if message.term >= self.committed_term => {
+                self.receive(from, &message)
+            }
+            _ => {}
+        }
+        std::mem::take(&mut self.effects)
+    }
+
+    fn leads(&self) -> bool {
+        self.leader == Some(self.own)
+    }
+
+    fn left(&self) -> Duration {
+        self.expires.saturating_sub(self.now)
+    }
+
+    fn store(&mut self) {
+        self.effects.push(Effect::Store(State {
+            holder: self.leader,
+            term: self.term,
+            is_granted: self.leads(),
+            left: self.left(),
+        }));
+    }
+
+    fn send(&mut self, to: usize, command: Code, request: Code) {
+        let leader = if command == Code::VOTE { self.voted_for } else { self.leader.or(self.voted_for) };
+        let valid_for = Duration::from_secs(self.left().as_secs());
+        self.effects.push(Effect::Send(
+            to,
+            Message {
+                command,
+                request,
+                reason: self.reason,
+                leader,
+                term: self.term,
+                valid_for,
+                ..Message::default()
+            },
+        ));
+    }
+
+    fn ask(&mut self, command: Code) {
+        self.repeat(command, 0, [(self.own, Some(self.own))].into());
+    }
+
+    fn repeat(&mut self, command: Code, count: u32, answers: BTreeMap<usize, Option<usize>>) {
+        (0..self.members.len())
+            .filter(|to| !answers.contains_key(to))
+            .for_each(|to| self.send(to, command, Code::OK));
+        (self.request, self.wakes) = (Some((command, count, answers)), self.now + self.ticket.timeout);
+    }
+
+    fn jitter(&mut self) -> Duration {
+        Duration::from_millis(self.dice.below(1000).into())
+    }
+
+    fn forget(&mut self, reason: Code) {
+        (self.leader, self.voted_for, self.request, self.expires) = (None, None, None, self.now);
+        (self.reason, self.committed_term, self.wakes) = (reason, self.term, self.now + self.jitter());
+        self.store();
+    }
+
+    fn stand(&mut self, raises_term: bool) {
+        (self.term, self.voted_for) = (self.term + u32::from(raises_term), Some(self.own));
+        self.ask(Code::ASK_VOTE);
+        self.wakes = self.now + self.ticket.timeout + self.jitter();
+    }
+
+    fn wake(&mut self) {
+        let renewal = (self.expires + self.ticket.renewal()).saturating_sub(self.ticket.expire);
+        match self.request.take() {
+            _ if self.leader.is_some() && self.left().is_zero() => {
+                self.forget(if self.leads() { self.reason } else { Code::LOST })
+            }
+            Some((Code::ASK_VOTE, _, votes)) => {
+                let own = votes.values().filter(|vote| **vote == Some(self.own)).count();
+                if own * 2 <= self.members.len() {
+                    return self.stand(own * 2 == votes.len());
+                }
+                (self.leader, self.voted_for, self.committed_term) = (Some(self.own), None, self.term);
+                self.expires = self.now + self.ticket.expire;
+                self.ask(Code::HEARTBEAT);
+            }
+            Some((command, count, answers)) if count < self.ticket.retries => {
+                self.repeat(command, count + 1, answers)
+            }
+            _ if self.leads() && self.now < renewal => self.wakes = renewal,
+            _ if self.leads() => self.effects.push(Effect::Check),
+            _ if self.leader.is_some() => self.wakes = self.expires + self.ticket.acquire_after,
+            _ if self.members[self.own].is_site => self.stand(self.committed_term >= self.term),
+            _ => {}
+        }
+    }
+
+    fn follow(&mut self, message: &Message) {
+        (self.leader, self.term, self.expires, self.request) =
+            (message.leader, message.term, self.now + message.valid_for, None);
+        self.wakes = self.expires + self.ticket.acquire_after;
+        self.store();
+    }
+
+    fn receive(&mut self, from: usize, message: &Message) {
+        let (has_other, is_old) =
+            (self.leader.is_some_and(|leader| leader != from), message.term < self.term);
+        let is_valid = has_other && !self.left().is_zero();
+        match message.command {
+            // A request that names a release as its reason overrides a valid lease.
+            Code::ASK_VOTE if is_old || is_valid && message.reason != Code::STEPPED_DOWN => {
+                self.send(from, Code::REJECTION, Code::ASK_VOTE)
+            }
+            Code::ASK_VOTE => {
+                if message.term > self.term {
+                    (self.term, self.voted_for, self.request) = (message.term, None, None);
+                    if self.leader.is_none() {
+                        self.wakes = self.now + self.ticket.timeout * 2;
+                    }
+                }
+                self.voted_for.get_or_insert(from);
+                self.send(from, Code::VOTE, Code::ASK_VOTE);
+            }
+            Code::HEARTBEAT | Code::UPDATE
+                if self.leads() || has_other && (is_old || message.command == Code::UPDATE) => {}
+            Code::HEARTBEAT | Code::UPDATE => {
+                self.follow(message);
+                self.send(from, Code::ACK, message.command);
+            }
+            Code::VOTE if message.leader.is_none() && self.leader == Some(from) => {
+                self.forget(Code::STEPPED_DOWN)
+            }
+            Code::REJECTION
+                if matches!(self.request, Some((Code::ASK_VOTE, ..))) && message.leader != Some(self.own) =>
+            {
+                self.follow(message)
+            }
+            Code::VOTE | Code::ACK if message.term == self.term => {
+                let Some((command, _, answers)) =
+                    self.request.as_mut().filter(|open| open.0 == message.request)
+                else {
+                    return;
+                };
+                answers.insert(from, message.leader);
+                if *command == Code::HEARTBEAT && answers.len() * 2 > self.members.len() {
+                    // The holder extends its lease before any other member knows of it.
+                    self.expires = self.now + self.ticket.expire;
+                    self.store();
+                    self.ask(Code::UPDATE);
+                } else if answers.len() == self.members.len() {
+                    self.wakes = self.now;
+                }
+            }
+            _ => {}
+        }
+    }
+}

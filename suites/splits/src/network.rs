@@ -1,0 +1,165 @@
+//! Virtual time, and a network that suffers the troubles of a scenario.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use fencelab_quorum::Nodes;
+
+use crate::Finding;
+use crate::scenario::{Dice, Scenario, Trouble};
+
+const TICK: Duration = Duration::from_millis(100);
+
+pub(crate) struct Network<'a, M> {
+    pub(crate) now: Duration,
+    pub(crate) dice: Dice,
+    /// The nodes that stay connected, and since when.
+    pub(crate) calm: Option<(Nodes, Duration)>,
+    pub(crate) down: Nodes,
+    scenario: &'a Scenario,
+    pending: &'a [(Duration, Trouble)],
+    started: Vec<Duration>,
+    ill_until: Vec<Duration>,
+    cuts: BTreeSet<(u32, u32)>,
+    loss: u32,
+    delay: u32,
+    flying: BTreeMap<(Duration, u64), (u32, u32, M)>,
+    sent: u64,
+    last_arrivals: BTreeMap<(u32, u32), Duration>,
+    story: Vec<(Duration, String)>,
+}
+
+impl<'a, M> Network<'a, M> {
+    pub(crate) fn new(scenario: &'a Scenario) -> Self {
+        let zeros = vec![Duration::ZERO; scenario.clocks.len()];
+        Self {
+            now: Duration::ZERO,
+            dice: Dice::new(!scenario.seed),
+            calm: None,
+            down: Nodes::new(),
+            scenario,
+            pending: &scenario.troubles,
+            started: zeros.clone(),
+            ill_until: zeros,
+            cuts: BTreeSet::new(),
+            loss: 0,
+            delay: 0,
+            flying: BTreeMap::new(),
+            sent: 0,
+            last_arrivals: BTreeMap::new(),
+            story: Vec::new(),
+        }
+    }
+
+    /// Advances the time until the scenario ends, and returns the nodes whose daemons have stopped or started.
+    pub(crate) fn tick(&mut self) -> Option<Nodes> {
+        self.now += TICK;
+        let mut changed = Nodes::new();
+        if let Some(((_, trouble), rest)) = self.pending.split_first().filter(|(next, _)| next.0 <= self.now)
+        {
+            self.pending = rest;
+            self.note(trouble);
+            let before = self.down.clone();
+            self.suffer(trouble);
+            changed =
+                if let Trouble::Restart(node) = trouble { [*node].into() } else { &before ^ &self.down };
+            changed.iter().for_each(|node| self.started[*node as usize] = self.now);
+        }
+        (self.now < self.scenario.end).then_some(changed)
+    }
+
+    fn suffer(&mut self, trouble: &Trouble) {
+        let mut cut = |from: &Nodes, to: &Nodes| {
+            self.cuts.extend(from.iter().flat_map(|a| to.iter().map(|b| (*a, *b))).filter(|(a, b)| a != b))
+        };
+        match trouble {
+            Trouble::Split(some) => {
+                let others = (1..=self.scenario.size).filter(|node| !some.contains(node)).collect();
+                cut(some, &others);
+                cut(&others, some);
+            }
+            Trouble::OneWay(from, to) => cut(from, to),
+            Trouble::Heal => (self.cuts, self.loss, self.delay) = Default::default(),
+            Trouble::Loss(percent) => self.loss = *percent,
+            Trouble::Delay(ms) => self.delay = *ms,
+            Trouble::Crash(node) => self.down.extend([node]),
+            Trouble::StartAll => self.down.clear(),
+            Trouble::Restart(_) => {}
+            Trouble::Ill(node) => self.ill_until[*node as usize] = self.now + Duration::from_secs(15),
+            Trouble::Calm(nodes) => {
+                let is_in = |node: &u32| *node == 0 || nodes.contains(node);
+                self.cuts.retain(|(a, b)| !(is_in(a) && is_in(b)));
+                self.down.retain(|node| !is_in(node));
+                self.ill_until.fill(self.now);
+                // The network is calm only after the delayed messages have arrived.
+                let since = self.flying.keys().last().map_or(self.now, |(at, _)| *at);
+                (self.loss, self.delay, self.calm) = (0, 0, Some((nodes.clone(), since)));
+            }
+        }
+    }
+
+    /// Returns a span of time as the clock of a node measures it.
+    pub(crate) fn measured(&self, node: u32, span: Duration) -> Duration {
+        span * self.scenario.clocks[node as usize] / 1000
+    }
+
+    /// Returns the time since the daemon of a node started, by its own clock.
+    pub(crate) fn clock(&self, node: u32) -> Duration {
+        self.measured(node, self.now - self.started[node as usize])
+    }
+
+    pub(crate) fn is_well(&self, node: u32) -> bool {
+        self.now >= self.ill_until[node as usize]
+    }
+
+    pub(crate) fn reaches(&self, from: u32, to: u32) -> bool {
+        !self.cuts.contains(&(from, to)) && !self.down.contains(&to)
+    }
+
+    pub(crate) fn is_perfect(&self) -> bool {
+        self.cuts.is_empty() && self.loss + self.delay == 0
+    }
+
+    fn arrival(&mut self) -> Duration {
+        self.now + Duration::from_millis((1 + self.dice.below(self.delay + 1)).into())
+    }
+
+    fn queue(&mut self, at: Duration, message: (u32, u32, M)) {
+        self.sent += 1;
+        self.flying.insert((at, self.sent), message);
+    }
+
+    pub(crate) fn send_datagram(&mut self, from: u32, to: u32, message: M) {
+        if self.reaches(from, to) && self.dice.below(100) >= self.loss {
+            let at = self.arrival();
+            self.queue(at, (from, to, message));
+        }
+    }
+
+    /// Sends like TCP: a loss delays this message and those after it.
+    pub(crate) fn send_in_order(&mut self, from: u32, to: u32, message: M) {
+        let mut at = self.arrival();
+        while self.dice.below(100) < self.loss {
+            at += TICK * 3;
+        }
+        let at = *self.last_arrivals.entry((from, to)).and_modify(|last| *last = at.max(*last)).or_insert(at);
+        self.queue(at, (from, to, message));
+    }
+
+    /// Returns the sender, receiver and content of a message that arrives now.
+    pub(crate) fn receive(&mut self) -> Option<(u32, u32, M)> {
+        self.flying.first_entry().filter(|first| first.key().0 <= self.now).map(|first| first.remove())
+    }
+
+    pub(crate) fn note(&mut self, what: impl ToString) {
+        self.story.push((self.now, what.to_string()));
+    }
+
+    pub(crate) fn require(&self, holds: bool, property: &'static str, scenario: &str) -> Result<(), Finding> {
+        if holds {
+            Ok(())
+        } else {
+            Err(Finding { property, scenario: scenario.to_owned(), story: self.story.clone() })
+        }
+    }
+}

@@ -1,0 +1,196 @@
+//! Nodes with votequorum's rules, and with our device and arbiter in most scenarios.
+//!
+//! Membership is modelled: nodes that all reach each other form a ring, up to three seconds after a change. Until then a node
+//! keeps its old decision, as in corosync, so only complete rings are judged.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use fencelab_quorum::arbiter::Arbiter;
+use fencelab_quorum::client::{Client, Settings};
+use fencelab_quorum::cluster::Cluster;
+use fencelab_quorum::conf::Section;
+use fencelab_quorum::qnet::{Message, Ring};
+use fencelab_quorum::rules::Rules;
+use fencelab_quorum::{Nodes, list};
+
+use crate::network::Network;
+use crate::scenario::Scenario;
+use crate::{Finding, steps};
+
+const FFSPLIT: &str = "device {\nmodel: net\nvotes: 1\n}";
+const LMS: &str = "device {\nmodel: net\nnet {\nalgorithm: lms\n}\n}";
+const TIME_TO_RECOVER: Duration = Duration::from_secs(45);
+
+#[derive(Default)]
+struct Node {
+    ring: Ring,
+    /// corosync reports no quorum in a new ring before the device has voted.
+    has_voted: bool,
+    connection: Option<(u64, Client)>,
+}
+
+struct World<'a> {
+    /// A message of `None` closes its connection.
+    network: Network<'a, (u64, Option<Message>)>,
+    cluster: Cluster<'a>,
+    nodes: BTreeMap<u32, Node>,
+    arbiter: Arbiter,
+    /// The node of each connection, and whether it has broken towards the arbiter and towards the node.
+    connections: Vec<(u32, [bool; 2])>,
+    /// When each missing ring will form.
+    forming: BTreeMap<Nodes, Duration>,
+    rings: u128,
+}
+
+pub(crate) fn run(scenario: &Scenario) -> Result<usize, Finding> {
+    let mut network = Network::new(scenario);
+    let options = network.dice.pick(&["wait_for_all: 0", "wait_for_all: 1", FFSPLIT, FFSPLIT, LMS, LMS]);
+    let read = Section::parse(&steps::file(&vec![1; scenario.size as usize], options))
+        .and_then(|file| Ok((Rules::of(&file)?, Settings::of(&file)?)));
+    let (rules, settings) = read.expect("the options above are valid");
+    let title =
+        format!("{} nodes with {}, where 0 is the arbiter", scenario.size, options.replace('\n', " "));
+    let nodes = rules.votes.keys().map(|id| (*id, Node::default())).collect();
+    let mut world = World {
+        network,
+        cluster: Cluster::cold(&rules),
+        nodes,
+        arbiter: Arbiter::default(),
+        connections: Vec::new(),
+        forming: BTreeMap::new(),
+        rings: 0,
+    };
+    let (mut quorate, mut gains) = (BTreeSet::new(), 0);
+    while let Some(changed) = world.network.tick() {
+        changed.into_iter().for_each(|id| world.reset(id));
+        world.form_rings();
+        if rules.device_votes > 0 {
+            world.run_devices(&settings);
+        }
+        let now = world.quorate(rules.device_votes > 0);
+        for ring in now.symmetric_difference(&quorate) {
+            gains += usize::from(now.contains(ring));
+            world.network.note(format!(
+                "{} is {}quorate",
+                list(ring),
+                if now.contains(ring) { "" } else { "no longer " }
+            ));
+        }
+        quorate = now;
+        let network = &world.network;
+        network.require(quorate.len() < 2, "one-quorum", &title)?;
+        let is_due = options != "wait_for_all: 1"
+            && network.calm.as_ref().is_some_and(|(_, since)| network.now > *since + TIME_TO_RECOVER);
+        network.require(!is_due || !quorate.is_empty(), "majority-gets-quorum", &title)?;
+    }
+    Ok(gains)
+}
+
+impl World<'_> {
+    fn reset(&mut self, id: u32) {
+        if id == 0 {
+            self.arbiter = Arbiter::default();
+            self.connections.iter_mut().for_each(|(_, is_broken)| is_broken[0] = true);
+            return;
+        }
+        self.cluster.voters.remove(&id);
+        self.nodes.remove(&id);
+        self.nodes.extend((!self.network.down.contains(&id)).then(|| (id, Node::default())));
+    }
+
+    fn is_complete(&self, ring: &Ring) -> bool {
+        ring.members.iter().all(|id| self.nodes.get(id).is_some_and(|node| node.ring.id == ring.id))
+    }
+
+    fn quorate(&self, has_device: bool) -> BTreeSet<Nodes> {
+        let quorate = self
+            .cluster
+            .voters
+            .iter()
+            .filter(|(_, voter)| voter.decision().is_quorate())
+            .map(|(id, _)| &self.nodes[id]);
+        let rings: BTreeMap<_, _> = quorate
+            .filter(|node| node.has_voted || !has_device)
+            .map(|node| (node.ring.id, &node.ring))
+            .collect();
+        rings.into_values().filter(|ring| self.is_complete(ring)).map(|ring| ring.members.clone()).collect()
+    }
+
+    fn form_rings(&mut self) {
+        let mut wanted: Vec<Nodes> = self.network.calm.iter().map(|(nodes, _)| nodes.clone()).collect();
+        for &id in self.nodes.keys() {
+            match wanted.iter_mut().find(|ring| {
+                ring.iter().all(|other| self.network.reaches(id, *other) && self.network.reaches(*other, id))
+            }) {
+                Some(ring) => ring.extend([id]),
+                None => wanted.push([id].into()),
+            }
+        }
+        wanted.retain(|members| {
+            !members
+                .first()
+                .map(|id| &self.nodes[id].ring)
+                .is_some_and(|ring| ring.members == *members && self.is_complete(ring))
+        });
+        self.forming.retain(|members, _| wanted.contains(members));
+        for members in wanted {
+            let now = self.network.now;
+            if now
+                >= *self
+                    .forming
+                    .entry(members.clone())
+                    .or_insert_with(|| now + Duration::from_millis(self.network.dice.below(3000).into()))
+            {
+                self.rings += 1;
+                self.cluster.form(&members);
+                for (_, node) in self.nodes.iter_mut().filter(|(id, _)| members.contains(id)) {
+                    (node.ring, node.has_voted) = (Ring { id: self.rings, members: members.clone() }, false);
+                }
+            }
+        }
+    }
+
+    fn deliver(&mut self) {
+        while let Some((from, to, (connection, message))) = self.network.receive() {
+            let is_broken = &mut self.connections[connection as usize].1[usize::from(to > 0)];
+            *is_broken |= !self.network.reaches(from, to);
+            match (self.nodes.get_mut(&to), message) {
+                _ if *is_broken => {}
+                (None, Some(message)) => self.arbiter.receive(self.network.clock(0), connection, &message),
+                (None, None) => self.arbiter.close(connection),
+                (Some(node), message) => drop(node.connection.take_if(|(own, client)| {
+                    *own == connection && message.is_none_or(|it| client.receive(&it).is_err())
+                })),
+            }
+        }
+    }
+
+    fn run_devices(&mut self, settings: &Settings) {
+        self.deliver();
+        self.arbiter.tick(self.network.clock(0));
+        for sent in self.arbiter.outbox.drain(..) {
+            self.network.send_in_order(0, self.connections[sent.0 as usize].0, sent);
+        }
+        for (&id, node) in self.nodes.iter_mut().filter(|(_, node)| node.ring.id > 0) {
+            let now = self.network.clock(id);
+            let (connection, client) = node.connection.get_or_insert_with(|| {
+                self.connections.push((id, [false; 2]));
+                (self.connections.len() as u64 - 1, Client::new(now, settings, id))
+            });
+            let vote = client.tick(now, &node.ring, Some(self.network.is_well(id))).ok();
+            client
+                .outbox
+                .drain(..)
+                .for_each(|message| self.network.send_in_order(id, 0, (*connection, Some(message))));
+            if vote.is_none() {
+                self.network.send_in_order(id, 0, (*connection, None));
+                node.connection = None;
+            }
+            if let Some(vote) = vote.unwrap_or(Some(false)) {
+                node.has_voted = true;
+                self.cluster.vote(id, vote);
+            }
+        }
+    }
+}

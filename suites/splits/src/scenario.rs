@@ -1,0 +1,114 @@
+//! What happens to a cluster, drawn from a seed.
+
+use std::fmt;
+use std::time::Duration;
+
+use fencelab_quorum::{Nodes, list};
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::{Rng, SeedableRng};
+
+pub(crate) struct Dice(ChaCha8Rng);
+
+impl Dice {
+    pub(crate) fn new(seed: u64) -> Self {
+        Self(ChaCha8Rng::seed_from_u64(seed))
+    }
+
+    pub(crate) fn below(&mut self, limit: u32) -> u32 {
+        self.0.next_u32() % limit
+    }
+
+    pub(crate) fn pick<T: Clone>(&mut self, items: &[T]) -> T {
+        items[self.below(items.len() as u32) as usize].clone()
+    }
+
+    /// Returns `count` of the nodes, or all if there are fewer.
+    pub(crate) fn choose(&mut self, nodes: &Nodes, count: u32) -> Nodes {
+        let mut shuffled: Vec<u32> = nodes.iter().copied().collect();
+        shuffled.sort_by_cached_key(|_| self.0.next_u32());
+        shuffled.into_iter().take(count as usize).collect()
+    }
+
+    /// Returns between one and half of the nodes.
+    pub(crate) fn some(&mut self, nodes: &Nodes) -> Nodes {
+        let count = 1 + self.below((nodes.len() as u32 / 2).max(1));
+        self.choose(nodes, count)
+    }
+}
+
+/// Nodes count from 1. Node 0 is the arbiter, if there is one.
+#[derive(Clone)]
+pub(crate) enum Trouble {
+    Split(Nodes),
+    OneWay(Nodes, Nodes),
+    Heal,
+    Loss(u32),
+    Delay(u32),
+    Crash(u32),
+    StartAll,
+    Restart(u32),
+    /// The handler or the heuristics of a node fail for 15 s.
+    Ill(u32),
+    /// From now on these nodes run and reach each other and the arbiter.
+    Calm(Nodes),
+}
+
+impl fmt::Display for Trouble {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Split(nodes) => write!(f, "the network splits between {} and the other nodes", list(nodes)),
+            Self::OneWay(from, to) => write!(f, "nothing from {} reaches {}", list(from), list(to)),
+            Self::Heal => f.write_str("the network heals"),
+            Self::Loss(percent) => write!(f, "{percent} % of the messages are lost"),
+            Self::Delay(ms) => write!(f, "messages take up to {ms} ms"),
+            Self::Crash(node) => write!(f, "{node} loses power"),
+            Self::StartAll => f.write_str("the nodes that are down start"),
+            Self::Restart(node) => write!(f, "the daemon of {node} restarts"),
+            Self::Ill(node) => write!(f, "the checks of {node} fail for 15 s"),
+            Self::Calm(nodes) => write!(f, "{} run and stay connected", list(nodes)),
+        }
+    }
+}
+
+#[derive(Clone)]
+pub(crate) struct Scenario {
+    pub(crate) seed: u64,
+    pub(crate) size: u32,
+    /// How many milliseconds the clock of each node counts in a second.
+    pub(crate) clocks: Vec<u32>,
+    pub(crate) troubles: Vec<(Duration, Trouble)>,
+    pub(crate) end: Duration,
+}
+
+impl Scenario {
+    pub(crate) fn draw(seed: u64) -> Self {
+        let mut dice = Dice::new(seed);
+        let size = dice.pick(&[3, 3, 3, 4, 4, 5, 6, 7, 8, 9]);
+        let (nodes, with_arbiter): (Nodes, Nodes) = ((1..=size).collect(), (0..=size).collect());
+        let (mut troubles, mut at) = (Vec::new(), Duration::from_secs(5));
+        for _ in 0..3 + dice.below(12) {
+            let trouble = match dice.below(15) {
+                0..3 => Trouble::Split(dice.some(&nodes)),
+                3..5 => Trouble::OneWay(dice.some(&with_arbiter), dice.some(&with_arbiter)),
+                5..8 => Trouble::Heal,
+                8 => Trouble::Loss(dice.pick(&[10, 30, 60])),
+                9 => Trouble::Delay(dice.pick(&[300, 2000, 15_000])),
+                10 => Trouble::Crash(dice.below(size + 1)),
+                11 => Trouble::StartAll,
+                12 => Trouble::Restart(dice.below(size + 1)),
+                _ => Trouble::Ill(1 + dice.below(size)),
+            };
+            troubles.push((at, trouble));
+            let gap = dice.pick(&[500, 10_000, 40_000]);
+            at += Duration::from_millis(dice.below(gap).into());
+        }
+        troubles.push((at, Trouble::Calm(dice.choose(&nodes, size / 2 + 1))));
+        Self {
+            seed,
+            size,
+            clocks: (0..=size).map(|_| 960 + dice.below(81)).collect(),
+            troubles,
+            end: at + Duration::from_secs(70),
+        }
+    }
+}

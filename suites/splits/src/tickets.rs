@@ -1,0 +1,98 @@
+//! Sites and arbitrators with one ticket, which an administrator grants to the first site.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use fencelab_ticket::config::Config;
+use fencelab_ticket::lease::{Effect, Event, Lease, State};
+
+use crate::Finding;
+use crate::booth::Booth;
+use crate::network::Network;
+use crate::scenario::Scenario;
+
+type Daemon<'a> = Box<dyn FnMut(Duration, Event) -> Vec<Effect> + 'a>;
+
+pub(crate) fn run(scenario: &Scenario, is_booth: bool) -> Result<usize, Finding> {
+    let (mut network, size) = (Network::new(scenario), scenario.size);
+    // Every majority includes a site.
+    let (sites, acquire_after) = (size - network.dice.below(size / 2 + 1), network.dice.pick(&[0, 0, 3]));
+    let members: String = (1..=size)
+        .map(|node| format!("{} = 192.0.2.{node}\n", if node <= sites { "site" } else { "arbitrator" }))
+        .collect();
+    let text = format!(
+        "{members}ticket = t\nexpire = 10\ntimeout = 1\nretries = 3\nacquire-after = {acquire_after}"
+    );
+    let config = Config::parse(&text, |_| None).expect("the text above is valid");
+    let (members, ticket) = (&config.members, &config.tickets[0]);
+    let title = format!(
+        "{size} members, of which 1 to {sites} are sites, with expire = 10 and acquire-after = {acquire_after}"
+    );
+    let start = |own: usize, state, seed| -> Daemon<'_> {
+        if is_booth {
+            let mut booth = Booth::new(members, ticket, own, state, seed);
+            return Box::new(move |now, event| booth.handle(now, event));
+        }
+        let mut lease = Lease::new(members, ticket, own, state, seed);
+        Box::new(move |now, event| lease.handle(now, event))
+    };
+    let mut daemons: Vec<_> =
+        (0..members.len()).map(|own| start(own, State::default(), own as u32)).collect();
+    let mut stored = vec![(State::default(), Duration::ZERO); members.len()];
+    let (mut events, mut holders) = (VecDeque::from([(1, Event::Grant { is_forced: false })]), Vec::new());
+    let (mut token, mut last_held) = (0, Duration::ZERO);
+    let time_to_recover =
+        ticket.expire * 2 + ticket.acquire_after + ticket.timeout * (2 * ticket.retries + sites);
+    while let Some(changed) = network.tick() {
+        for &node in changed.range(1..) {
+            let (state, since) = &mut stored[node as usize - 1];
+            state.is_granted &= !network.down.contains(&node);
+            let left = state.left.saturating_sub(network.measured(node, network.now - *since));
+            daemons[node as usize - 1] =
+                start(node as usize - 1, State { left, ..*state }, network.dice.below(u32::MAX));
+        }
+        events.extend((1..=size).map(|node| (node, Event::Tick)));
+        events.extend(
+            std::iter::from_fn(|| network.receive())
+                .map(|(from, to, message)| (to, Event::Message(from as usize - 1, message))),
+        );
+        events.retain(|(node, _)| !network.down.contains(node));
+        while let Some((node, event)) = events.pop_front() {
+            for effect in daemons[node as usize - 1](network.clock(node), event) {
+                match effect {
+                    Effect::Send(to, message) => network.send_datagram(node, to as u32 + 1, message),
+                    Effect::Check => events.push_back((node, Event::Checked(network.is_well(node)))),
+                    Effect::Answer(_) => {}
+                    Effect::Store(state) => {
+                        let (before, _) =
+                            std::mem::replace(&mut stored[node as usize - 1], (state, network.now));
+                        if state.is_granted && !before.is_granted {
+                            network.note(format!("{node} holds the ticket in term {}", state.term));
+                            let returns = holders.contains(&node) && network.is_perfect();
+                            let is_alone = stored.iter().filter(|(state, _)| state.is_granted).count() == 1;
+                            network.require(
+                                is_alone,
+                                if returns { "one-holder-after-reconnection" } else { "one-holder" },
+                                &title,
+                            )?;
+                            network.require(is_booth || state.term > token, "tokens-rise", &title)?;
+                            holders.push(node);
+                        } else if before.is_granted && !state.is_granted {
+                            network.note(format!("{node} gives up the ticket"));
+                        }
+                        token = if state.is_granted { state.term } else { token };
+                    }
+                }
+            }
+        }
+        if stored.iter().any(|(state, _)| state.is_granted) {
+            last_held = network.now;
+        }
+        let is_overdue = network
+            .calm
+            .as_ref()
+            .is_some_and(|(_, since)| network.now > last_held.max(*since) + time_to_recover);
+        network.require(is_booth || !is_overdue, "majority-gets-ticket", &title)?;
+    }
+    Ok(holders.len())
+}

@@ -1,0 +1,257 @@
+//! Compares our engine with votequorum's own code in corosync-vqsim.
+
+mod program;
+
+use std::collections::{BTreeMap, HashSet};
+use std::time::Duration;
+
+use fencelab_quorum::cluster::Cluster;
+use fencelab_quorum::conf::Section;
+use fencelab_quorum::rules::Rules;
+use fencelab_quorum::voter::Event;
+use fencelab_quorum::{Nodes, list};
+
+use crate::scenario::Dice;
+use program::Program;
+
+/// The window of `last_man_standing` and the timeout of the device, which pass in real time.
+const TIMER_MS: u64 = 400;
+/// The number of orders of messages that are tried for each step.
+const ORDERS: usize = 3000;
+
+/// The result of one sequence.
+#[derive(Debug)]
+pub struct Comparison {
+    /// Whether each node was as quorate as the engine says, after each step.
+    pub is_same: bool,
+    /// Whether that holds at least when the engine gets the messages in another order. vqsim's order is a matter of chance.
+    pub is_explained: bool,
+    /// Whether vqsim had two quorate partitions.
+    pub has_split_brain: bool,
+    /// The options.
+    pub options: String,
+    /// The commands for vqsim, and the nodes that were quorate after each.
+    pub story: String,
+}
+
+enum Change {
+    Start(u32),
+    /// These rings form, after a node has stopped if one is given.
+    Rings(Option<u32>, Vec<Nodes>),
+    Vote(Nodes, Vec<Nodes>),
+    Wait,
+}
+
+fn draw_file(dice: &mut Dice, with_timers: bool) -> (Vec<u32>, String) {
+    let (size, most_votes) = (2 + dice.below(8), dice.pick(&[1, 1, 1, 1, 1, 1, 1, 3, 3, 200]));
+    let votes: Vec<u32> = (0..size).map(|_| 1 + dice.below(most_votes)).collect();
+    let breaker = dice.pick(&["lowest", "highest", "2", "3 1 2"]);
+    let device_votes = dice.pick(&["", "votes: 1\n", "votes: 2\n"]);
+    let options = [
+        (if size == 2 { 60 } else { 3 }, "two_node: 1".to_owned()),
+        (35, format!("wait_for_all: {}", dice.pick(&[0, 1, 1]))),
+        (35, format!("auto_tie_breaker: 1\nauto_tie_breaker_node: {breaker}")),
+        (10, format!("expected_votes: {}", 1 + dice.below(size + 3))),
+        (20 * u32::from(with_timers), format!("last_man_standing: 1\nlast_man_standing_window: {TIMER_MS}")),
+        (
+            20 * u32::from(with_timers),
+            format!("device {{\nmodel: net\n{device_votes}timeout: {TIMER_MS}\nsync_timeout: {TIMER_MS}\n}}"),
+        ),
+    ];
+    (
+        votes,
+        options
+            .into_iter()
+            .filter(|(percent, _)| dice.below(100) < *percent)
+            .map(|(_, text)| text + "\n")
+            .collect(),
+    )
+}
+
+struct Run {
+    program: Program,
+    /// The partition of each running node.
+    places: BTreeMap<u32, u32>,
+    has_window: bool,
+    history: Vec<(Change, BTreeMap<u32, bool>)>,
+    story: String,
+    has_split_brain: bool,
+}
+
+impl Run {
+    fn nodes(&self, partition: u32) -> Nodes {
+        self.places.iter().filter(|(_, own)| **own == partition).map(|(id, _)| *id).collect()
+    }
+
+    fn rings(&self) -> Vec<Nodes> {
+        (0..16).map(|partition| self.nodes(partition)).filter(|ring| !ring.is_empty()).collect()
+    }
+
+    fn note(&mut self, command: &str, change: Change) {
+        let quorate: Nodes =
+            self.program.quorate.iter().filter(|(_, is_quorate)| **is_quorate).map(|(id, _)| *id).collect();
+        self.has_split_brain |= self.rings().iter().filter(|ring| !ring.is_disjoint(&quorate)).count() > 1;
+        self.story += &format!("{command}  # quorate: {}\n", list(&quorate));
+        self.history.push((change, self.program.quorate.clone()));
+    }
+
+    fn wait(&mut self) -> anyhow::Result<()> {
+        std::thread::sleep(Duration::from_millis(TIMER_MS * 5 / 4));
+        self.program.settle()
+    }
+
+    fn order(&mut self, command: &str, affected: &Nodes, change: Change) -> anyhow::Result<()> {
+        self.program.order(command, affected)?;
+        self.note(command, change);
+        if self.has_window {
+            self.wait()?;
+            self.note("# wait", Change::Wait);
+        }
+        Ok(())
+    }
+
+    fn start(&mut self, id: u32) -> anyhow::Result<()> {
+        self.places.insert(id, 3 + id);
+        self.order(&format!("up {}:{id}", 3 + id), &[id].into(), Change::Start(id))
+    }
+
+    fn shift(&mut self, nodes: &Nodes, partition: u32) -> anyhow::Result<()> {
+        self.places.extend(nodes.iter().map(|id| (*id, partition)));
+        self.order(
+            &format!("move {partition}:{}", list(nodes)),
+            &self.places.keys().copied().collect(),
+            Change::Rings(None, self.rings()),
+        )
+    }
+
+    fn stop(&mut self, id: u32) -> anyhow::Result<()> {
+        let ring = self.nodes(self.places[&id]);
+        self.places.remove(&id);
+        self.order(&format!("down {id}"), &ring, Change::Rings(Some(id), vec![&ring - &[id].into()]))
+    }
+
+    /// The device of vqsim does not follow a new ring, so its vote is withdrawn before the next step.
+    fn vote(&mut self, nodes: &Nodes) -> anyhow::Result<()> {
+        for (word, voting) in [("on", nodes.clone()), ("off", Nodes::new())] {
+            let command = format!("qdevice {word} {}", list(nodes));
+            self.program.order(&command, &Nodes::new())?;
+            self.wait()?;
+            self.note(&command, Change::Vote(voting, self.rings()));
+        }
+        Ok(())
+    }
+}
+
+/// Plays the sequence of a seed in both. `with_timers` includes the options that need real time.
+///
+/// # Errors
+/// corosync-vqsim is missing or fails.
+pub fn compare(seed: u64, with_timers: bool) -> anyhow::Result<Comparison> {
+    let mut dice = Dice::new(seed);
+    let (rules, file, options) = loop {
+        let (votes, options) = draw_file(&mut dice, with_timers);
+        let file = crate::steps::file(&votes, &options);
+        if let Ok(rules) = Rules::of(&Section::parse(&file)?) {
+            break (rules, file, format!("votes {votes:?} {}", options.replace('\n', " ")));
+        }
+    };
+    let all: Nodes = rules.votes.keys().copied().collect();
+    let has_window = options.contains("window");
+    let mut run = Run {
+        program: Program::start(&file)?,
+        places: BTreeMap::new(),
+        has_window,
+        history: Vec::new(),
+        story: String::new(),
+        has_split_brain: false,
+    };
+    all.iter().try_for_each(|id| run.start(*id))?;
+    run.shift(&if dice.below(5) == 0 { dice.some(&all) } else { all.clone() }, 0)?;
+    for _ in 0..8 {
+        let (id, running) = (1 + dice.below(all.len() as u32), run.places.keys().copied().collect());
+        match (run.places.get(&id).map(|partition| run.nodes(*partition)), dice.below(8)) {
+            (None, _) => run.start(id)?,
+            (_, 0) => run.stop(id)?,
+            (_, 1) => run.shift(&running, 0)?,
+            (Some(ring), 2) => run.shift(&ring, dice.below(3))?,
+            (Some(ring), 3 | 4) if rules.device_votes > 0 => run.vote(&dice.choose(&ring, id))?,
+            (Some(ring), _) => run.shift(&dice.some(&ring), dice.below(3))?,
+        }
+    }
+    drop(run.program);
+    let mut cluster = Cluster::cold(&rules);
+    let is_same = run.history.iter().all(|(change, seen)| agrees(&mut cluster, change, seen, None));
+    let is_explained = is_same
+        || [ORDERS / 100, ORDERS]
+            .into_iter()
+            .any(|orders| is_explained(&rules, &run.history, orders, &mut dice));
+    Ok(Comparison { is_same, is_explained, has_split_brain: run.has_split_brain, options, story: run.story })
+}
+
+fn is_explained(
+    rules: &Rules,
+    history: &[(Change, BTreeMap<u32, bool>)],
+    orders: usize,
+    dice: &mut Dice,
+) -> bool {
+    let possible = history.iter().fold(HashSet::from([Cluster::cold(rules)]), |possible, (change, seen)| {
+        possible
+            .iter()
+            .cycle()
+            .take(orders)
+            .cloned()
+            .filter_map(|mut cluster| agrees(&mut cluster, change, seen, Some(dice)).then_some(cluster))
+            .collect()
+    });
+    !possible.is_empty()
+}
+
+/// Makes a change in the engine, with messages in corosync's order or in a random one of vqsim.
+fn agrees(
+    cluster: &mut Cluster<'_>,
+    change: &Change,
+    seen: &BTreeMap<u32, bool>,
+    mut dice: Option<&mut Dice>,
+) -> bool {
+    let mut form = |cluster: &mut Cluster<'_>, ring| match dice.as_deref_mut() {
+        Some(dice) => form_by_chance(cluster, ring, dice),
+        None => cluster.form(ring),
+    };
+    let running: Nodes = seen.keys().copied().collect();
+    match change {
+        // vqsim gives a new node two rings.
+        Change::Start(id) => (0..2).for_each(|_| cluster.form(&[*id].into())),
+        Change::Rings(stopped, rings) => {
+            cluster.voters.retain(|id, _| Some(*id) != *stopped);
+            rings.iter().for_each(|ring| form(cluster, ring));
+        }
+        Change::Vote(nodes, rings) => {
+            running.iter().for_each(|id| cluster.vote(*id, false));
+            rings.iter().for_each(|ring| form(cluster, ring));
+            let mut order: Vec<_> = nodes.iter().collect();
+            order.sort_by_cached_key(|_| dice.as_mut().map(|dice| dice.below(100)));
+            order.into_iter().for_each(|id| cluster.vote(*id, true));
+        }
+        Change::Wait => cluster.deliver(&running, &Event::WindowPassed),
+    }
+    cluster.voters.iter().all(|(id, voter)| seen.get(id) == Some(&voter.decision().is_quorate()))
+}
+
+/// In vqsim a node ends its synchronization as soon as it has sent its status, and it may have heard others before.
+fn form_by_chance(cluster: &mut Cluster<'_>, ring: &Nodes, dice: &mut Dice) {
+    cluster.deliver(ring, &Event::Ring(ring.clone()));
+    let mut voters: Vec<_> =
+        cluster.voters.iter_mut().filter(|(id, _)| ring.contains(id)).map(|(_, voter)| (voter, 0)).collect();
+    voters.sort_by_cached_key(|_| dice.below(1000));
+    let (mut sent, haste) = (Vec::new(), dice.below(5));
+    for (voter, heard) in &mut voters {
+        let any = dice.below(sent.len() as u32 + 1) as usize;
+        *heard = if dice.below(4) < haste { 0 } else { dice.pick(&[any, sent.len()]) };
+        sent[..*heard].iter().for_each(|status| voter.handle(Event::Status(*status)));
+        sent.push(voter.status());
+        voter.handle(Event::Synchronized);
+    }
+    for (voter, heard) in voters {
+        sent[heard..].iter().for_each(|status| voter.handle(Event::Status(*status)));
+    }
+}
