@@ -58,6 +58,7 @@ const STEPS: &[&[Step]] = &[
             peers::cpgbench()?;
             peers::fence_virtd()?;
             peers::labgrid()?;
+            stack::install()?;
             stack::crash_packages()?;
             tools::command(&tools::NEXTEST).map(drop)
         }),
@@ -83,6 +84,23 @@ const STEPS: &[&[Step]] = &[
         ("doctests", |name| {
             // With other features cargo would build our crates a second time.
             run(name, cargo().args(["test", "--workspace", "--doc", "--locked"]).args(FEATURES))
+        }),
+    ],
+    &[
+        ("configuration", |name| stack::script(name, &[""])),
+        ("ocf", |name| stack::script(name, &[""])),
+        ("quorum", |name| {
+            stack::script(
+                name,
+                &["by_command by_http master_wins downscale", "our_arbiter their_arbiter their_lms"],
+            )
+        }),
+        ("resources", |name| stack::script(name, &["bird frr dns", "samba"])),
+        ("tickets", |name| {
+            stack::script(
+                name,
+                &["obb failover", "bob failover", "obo their_client", "ooo reconnection", "ooo manual"],
+            )
         }),
     ],
 ];

@@ -35,6 +35,8 @@ enum Chore {
         #[arg(allow_hyphen_values = true)]
         options: Vec<String>,
     },
+    /// Run Pacemaker's own tests of cibadmin against ours, and exchange patches with crm_diff.
+    CtsCli,
     Guest(guest::Guest),
     Package(package::Package),
 }
@@ -44,6 +46,7 @@ fn main() -> anyhow::Result<()> {
         Chore::Ci { only } => ci::run_steps(only.as_deref()),
         Chore::Peers => peers::install(),
         Chore::Cts { options } => stack::cts(&options),
+        Chore::CtsCli => stack::cts_cli(),
         Chore::Guest(guest) => guest.run(),
         Chore::Package(package) => package.run(),
     }

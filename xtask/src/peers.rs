@@ -16,6 +16,7 @@ struct Peer {
 
 const PEERS: &[Peer] = &[
     Peer { program: "asciinema", package: "asciinema" },
+    Peer { program: "corosync-vqsim", package: "corosync-vqsim" },
     Peer { program: "cpio", package: "cpio" },
     Peer { program: "curl", package: "curl" },
     Peer { program: "fence_ipmilan", package: "fence-agents" },
@@ -46,6 +47,7 @@ const PEERS: &[Peer] = &[
     Peer { program: "telnetd", package: "inetutils-telnetd" },
     Peer { program: "tshark", package: "tshark" },
     Peer { program: "xmllint", package: "libxml2-utils" },
+    Peer { program: "xsltproc", package: "xsltproc" },
 ];
 
 /// Where a program may stand; agents are in `sbin`, which not every PATH has.

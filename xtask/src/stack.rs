@@ -35,8 +35,45 @@ pub(crate) fn pacemaker(step: &str) -> anyhow::Result<()> {
     run(step, peers::as_root(programs().join("fencelab")).args(["stack", "pacemaker", "--our-fencer", "n1"]))
 }
 
-/// Runs cts-fencing of Debian's source of Pacemaker. It is GPL, so it is fetched and never committed.
-pub(crate) fn cts(options: &[String]) -> anyhow::Result<()> {
+/// Installs what the scripts in `suites/cluster` run.
+pub(crate) fn install() -> anyhow::Result<()> {
+    crate::package::tools::install(&[
+        ("bird", "bird2"),
+        ("boothd", "booth"),
+        ("corosync-qdevice", "corosync-qdevice"),
+        ("corosync-qnetd", "corosync-qnetd"),
+        ("ctdbd", "ctdb"),
+        ("dig", "bind9-dnsutils"),
+        ("killall", "psmisc"),
+        ("ldapadd", "ldap-utils"),
+        ("named", "bind9"),
+        ("nft", "nftables"),
+        ("ocf-tester", "resource-agents"),
+        ("pgrep", "procps"),
+        ("slapd", "slapd"),
+        ("smbclient", "smbclient"),
+        ("smbd", "samba"),
+        ("vtysh", "frr"),
+    ])
+}
+
+/// Runs the script of a step in `suites/cluster`, once for each list of arguments.
+pub(crate) fn script(step: &str, runs: &[&str]) -> anyhow::Result<()> {
+    crate::ci::side_by_side(runs.iter().map(|arguments| {
+        move || {
+            let mut command = peers::as_root(format!("PROGRAMS={}", programs().display()));
+            // A site of booth can break its own rules when datagrams are lost, which must not fail CI.
+            command
+                .arg("LOSS=0")
+                .arg(workspace_root().join(format!("suites/cluster/{step}.sh")))
+                .args(arguments.split_whitespace());
+            run(step, &mut command)
+        }
+    }))
+}
+
+/// Returns Debian's source of Pacemaker. It is GPL, so it is fetched and never committed.
+fn pacemaker_source() -> anyhow::Result<PathBuf> {
     let folder = tools::own_root().join("pacemaker");
     if !folder.join("cts/cts-fencing.in").exists() {
         crate::package::tools::apt_install(&[
@@ -48,6 +85,7 @@ pub(crate) fn cts(options: &[String]) -> anyhow::Result<()> {
             "pacemaker-dev",
             "pkg-config",
             "python3-psutil",
+            "xsltproc",
         ])?;
         run(
             "cts: unpack",
@@ -57,6 +95,20 @@ pub(crate) fn cts(options: &[String]) -> anyhow::Result<()> {
                 .current_dir(&folder),
         )?;
     }
+    Ok(folder)
+}
+
+/// Runs cts-cli with our cibadmin, and exchanges patches for the scheduler's configurations.
+pub(crate) fn cts_cli() -> anyhow::Result<()> {
+    let folder = pacemaker_source()?;
+    let test = ["test", "--locked", "-p", "fencelab-cib", "patches_of_each_side", "--", "--nocapture"];
+    run("cts: patches", cargo().args(test).env("FENCELAB_CIBS", folder.join("cts/scheduler/xml")))?;
+    run("cts-cli", Command::new(workspace_root().join("xtask/cts-cli.sh")).arg(programs()).arg(folder))
+}
+
+/// Runs cts-fencing against our daemon.
+pub(crate) fn cts(options: &[String]) -> anyhow::Result<()> {
+    let folder = pacemaker_source()?;
     run("cts: daemon", cargo().args(["build", "--locked", "-p", "fencelab-fenced"]))?;
     run(
         "cts",

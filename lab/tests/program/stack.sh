@@ -21,7 +21,9 @@ for plug in 3 11; do
     "community = '$FENCELAB_PASSWORD'" "pcmk_host_map = 'node1:$plug'" 'verbose = 1'
 done >fenced.toml
 printf '%s\n' '[levels]' 'node1 = [["feed3", "feed11"]]' >>fenced.toml
-for name in fencelab-kdump fencelab-fenced; do
+printf '%s\n' site=192.0.2.1 site=192.0.2.2 arbitrator=127.0.0.1 >booth.conf
+DAEMON=$1/fencelab-ticket CONFIGURATION='/run/booth.conf' fencelab stack init "$scripts/fencelab-ticket" --pidfile /run/fencelab-ticket.pid
+for name in fencelab-arbiter fencelab-kdump fencelab-fenced; do
   DAEMON=$1/$name fencelab stack init "$scripts/$name" --pidfile "/run/$name.pid"
 done
 printf '%s\n' '#!/bin/sh' 'case $1 in stop) rm up ;; status) [ -e up ] || exit 3 ;; *) touch up ;; esac' | install /dev/stdin faulty

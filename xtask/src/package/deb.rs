@@ -6,46 +6,51 @@ use std::process::Command;
 
 use anyhow::Context;
 
+use super::manifest::{Entry, VERSION};
 use super::tree::{Tree, gzip, output};
-use super::{Build, PROGRAMS, source_date};
+use super::{Build, source_date};
 use crate::step::{run, workspace_root};
-
-const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Builds the package, and returns its file.
 ///
 /// # Errors
 /// When one of dpkg's tools fails.
-pub(super) fn build(build: &Build) -> anyhow::Result<PathBuf> {
-    let own = workspace_root().join("packaging/deb");
-    let tree = Tree::fill(build.output.join("deb"), build, "usr/share/zsh/vendor-completions/_fencelab")?;
+pub(super) fn build(build: &Build, entry: &Entry) -> anyhow::Result<PathBuf> {
+    let (own, name) = (workspace_root().join("packaging/deb"), &entry.name);
+    let tree = Tree::fill(
+        build.output.join("deb").join(name),
+        build,
+        entry,
+        "usr/share/zsh/vendor-completions/_fencelab",
+    )?;
     let date = source_date()?;
     let rfc2822 = output(Command::new("date").args(["-u", "-R", "-d", &format!("@{date}")]))?;
-    let doc = "usr/share/doc/fencelab";
+    let doc = format!("usr/share/doc/{name}");
     tree.put(&format!("{doc}/copyright"), fs::read(own.join("copyright"))?)?;
     let changes = format!(
-        "fencelab ({VERSION}) unstable; urgency=medium\n\n  * Release {VERSION}.\n\n \
+        "{name} ({VERSION}) unstable; urgency=medium\n\n  * Release {VERSION}.\n\n \
          -- the fencelab authors <fencelab@localhost.localdomain>  {}",
         String::from_utf8(rfc2822)?
     );
     gzip(&tree.put(&format!("{doc}/changelog"), changes)?)?;
     gzip(&tree.put(&format!("{doc}/third-party-licences"), &build.notices)?)?;
-    tree.put("usr/share/lintian/overrides/fencelab", fs::read(own.join("lintian-overrides"))?)?;
+    tree.put(&format!("usr/share/lintian/overrides/{name}"), fs::read(own.join("lintian-overrides"))?)?;
 
     let architecture = String::from_utf8(output(Command::new("dpkg").arg("--print-architecture"))?)?;
     let size = output(Command::new("du").arg("-sk").arg(tree.root()))?;
     let size = String::from_utf8(size)?;
-    let control = fs::read_to_string(own.join("control"))?
-        .replace("{version}", VERSION)
+    let control = entry
+        .fill(&fs::read_to_string(own.join("control"))?, "{other} (<< {version}), {other} (>> {version})")
+        .replace("{description}", &entry.description.replace("\n\n", "\n.\n").replace('\n', "\n "))
         .replace("{architecture}", architecture.trim())
         .replace("{size}", size.split_whitespace().next().unwrap_or("0"))
-        .replace("{depends}", &depends(build, &tree)?);
+        .replace("{depends}", &depends(build, entry, &tree)?);
     tree.put("DEBIAN/control", control)?;
     let sums = "cd \"$0\" && find usr -type f -print0 | sort -z | xargs -0 md5sum";
     let sums = output(Command::new("sh").args(["-c", sums]).arg(tree.root()))?;
     tree.put("DEBIAN/md5sums", sums)?;
 
-    let file = build.output.join(format!("fencelab_{VERSION}_{}.deb", architecture.trim()));
+    let file = build.output.join(format!("{name}_{VERSION}_{}.deb", architecture.trim()));
     let mut command = Command::new("dpkg-deb");
     command.env("SOURCE_DATE_EPOCH", &date).args(["--root-owner-group", "--build"]);
     if build.is_trial {
@@ -56,14 +61,14 @@ pub(super) fn build(build: &Build) -> anyhow::Result<PathBuf> {
 }
 
 /// The packages with the C libraries that the programs are linked to.
-fn depends(build: &Build, tree: &Tree) -> anyhow::Result<String> {
+fn depends(build: &Build, entry: &Entry, tree: &Tree) -> anyhow::Result<String> {
     // dpkg-shlibdeps works beside a source package only.
     let source = build.output.join("shlibdeps");
     fs::create_dir_all(source.join("debian"))?;
     fs::write(source.join("debian/control"), "Source: fencelab\n\nPackage: fencelab\nArchitecture: any\n")?;
     let mut command = Command::new("dpkg-shlibdeps");
     command.current_dir(&source).arg("-O");
-    command.args(PROGRAMS.map(|program| tree.root().join("usr/bin").join(program)));
+    command.args(entry.programs().map(|program| tree.root().join("usr/bin").join(program)));
     let found = String::from_utf8(output(&mut command)?)?;
     fs::remove_dir_all(&source)?;
     let depends = found.trim().strip_prefix("shlibs:Depends=");

@@ -1,6 +1,7 @@
 //! `cargo xtask package`: packages for Debian, Fedora and Python.
 
 mod deb;
+mod manifest;
 mod notices;
 mod python;
 mod rpm;
@@ -19,18 +20,18 @@ use clap::Args;
 use crate::step::{self, cargo, run};
 use crate::tools::own_root;
 
-/// What the packages install into `/usr/bin`.
-const PROGRAMS: [&str; 4] = ["fencelab", "fence-agents", "fencelab-fenced", "fencelab-kdump"];
-/// Their crates, as options of cargo.
-const CRATES: [&str; 5] = [
-    "-pfencelab",
-    "-pfencelab-agents",
-    "-pfencelab-fenced",
-    "-pfencelab-kdump",
-    "--features=fencelab/labgrid",
+/// The crates of the programs, as options of cargo.
+const CRATES: [&str; 6] = [
+    "--workspace",
+    "--exclude=xtask",
+    "--exclude=fencelab-benches",
+    "--exclude=fencelab-guest",
+    "--exclude=fencelab-peers",
+    FEATURES,
 ];
+const FEATURES: &str = "--features=fencelab/labgrid,fencelab-quorum/corosync";
 
-/// Build a .deb, an .rpm and a Python wheel into target/package.
+/// Build the .deb and .rpm packages of packaging/manifest.toml, and a Python wheel, into target/package.
 #[derive(Args)]
 pub(crate) struct Package {
     /// The profile of cargo to build with. CI uses `dev`, and packages what its tests have built.
@@ -45,7 +46,7 @@ impl Package {
     /// When a tool can't be installed or fails.
     pub(crate) fn run(self) -> anyhow::Result<()> {
         let packages = build(&self.profile)?;
-        for file in [packages.deb, packages.rpm, packages.wheel] {
+        for file in [packages.debs, packages.rpms, vec![packages.wheel]].concat() {
             println!("{}", file.strip_prefix(step::workspace_root()).unwrap_or(&file).display());
         }
         Ok(())
@@ -72,8 +73,8 @@ pub(crate) fn try_out() -> anyhow::Result<()> {
 
 /// The files of the finished packages.
 struct Packages {
-    deb: PathBuf,
-    rpm: PathBuf,
+    debs: Vec<PathBuf>,
+    rpms: Vec<PathBuf>,
     wheel: PathBuf,
 }
 
@@ -92,6 +93,9 @@ struct Build {
 /// Builds the programs and all packages.
 fn build(profile: &str) -> anyhow::Result<Packages> {
     tools::install(tools::BUILD)?;
+    crate::peers::install_for_corosync()?;
+    let entries = manifest::read()?;
+    let names = || entries.iter().flat_map(manifest::Entry::programs);
     let target = own_root().parent().map(Path::to_owned).context("there is no folder target")?;
     let output = target.join("package");
     if output.exists() {
@@ -103,22 +107,25 @@ fn build(profile: &str) -> anyhow::Result<Packages> {
     let mut command = cargo();
     command
         .args(["build", "--locked", "--profile", profile])
-        .args(PROGRAMS.map(|program| format!("--bin={program}")));
+        .args(names().map(|program| format!("--bin={program}")));
     if is_trial {
         // With a test and these features, libraries have the features that the tests' build gave them, and are not built again.
-        command.args(["--workspace", "--test", "tidy", "--features", "fencelab/old-tls,fencelab/labgrid"]);
+        command.args(["--workspace", "--test", "tidy", FEATURES, "--features=fencelab/old-tls"]);
     } else {
         command.args(CRATES);
     }
     run("package: programs", &mut command)?;
     let built = target.join(if is_trial { "debug" } else { profile });
-    for program in PROGRAMS {
+    for program in names() {
         let mut strip = Command::new("strip");
         strip.arg("--strip-unneeded").arg(built.join(program)).arg("-o").arg(programs.join(program));
         run("package: strip", &mut strip)?;
     }
     let build = Build { output, programs, notices: notices::collect()?, is_trial };
-    Ok(Packages { deb: deb::build(&build)?, rpm: rpm::build(&build)?, wheel: python::wheel(&build)? })
+    fs::write(build.output.join("manifest.toml"), manifest::TEXT)?;
+    let [debs, rpms] = [deb::build, rpm::build]
+        .map(|make| entries.iter().map(|entry| make(&build, entry)).collect::<anyhow::Result<_>>());
+    Ok(Packages { debs: debs?, rpms: rpms?, wheel: python::wheel(&build)? })
 }
 
 /// Seconds since 1970 of the newest commit, so that the same source gives the same packages.

@@ -25,7 +25,7 @@ pub(super) fn collect() -> anyhow::Result<String> {
     // Such as `serde v1.0.229`; what is ours, or shown a second time, has more words.
     let used: BTreeSet<(&str, &str)> =
         tree.lines().filter_map(|line| line.trim_end_matches(" (*)").split_once(" v")).collect();
-    let metadata = output(cargo().args(["metadata", "--locked", "--format-version", "1"]))?;
+    let metadata = output(cargo().args(["metadata", "--locked", "--format-version=1", super::FEATURES]))?;
     let metadata: Value = serde_json::from_slice(&metadata)?;
     let packages = metadata["packages"].as_array().context("cargo metadata lists no packages")?;
     let (mut list, mut texts) = (String::new(), BTreeMap::<String, Vec<String>>::new());

@@ -6,7 +6,8 @@ use std::process::Command;
 
 use anyhow::Context;
 
-use super::tree::Tree;
+use super::manifest::Entry;
+use super::tree::{Tree, output};
 use super::{Build, source_date};
 use crate::step::{run, workspace_root};
 
@@ -14,28 +15,33 @@ use crate::step::{run, workspace_root};
 ///
 /// # Errors
 /// When rpmbuild fails.
-pub(super) fn build(build: &Build) -> anyhow::Result<PathBuf> {
-    let tree = Tree::fill(build.output.join("rpm/tree"), build, "usr/share/zsh/site-functions/_fencelab")?;
+pub(super) fn build(build: &Build, entry: &Entry) -> anyhow::Result<PathBuf> {
+    let (name, work) = (&entry.name, build.output.join("rpm").join(&entry.name));
+    let tree = Tree::fill(work.join("tree"), build, entry, "usr/share/zsh/site-functions/_fencelab")?;
     let root = workspace_root();
+    // A folder with our name belongs to the package as a whole.
+    let own = r"-name man -prune -o ( ! -type d -o -name fencelab* ) -prune -printf /%P\n";
+    let files = String::from_utf8(output(Command::new("find").arg(tree.root()).args(own.split(' ')))?)?;
+    let text = entry.fill(
+        &fs::read_to_string(root.join("packaging/rpm/fencelab.spec"))?,
+        "{other} < {version}, {other} > {version}",
+    );
+    let spec = work.join(format!("{name}.spec"));
+    fs::write(&spec, text.replace("{description}", &entry.description).replace("{files}", &files))?;
     for licence in ["LICENSE-APACHE", "LICENSE-MIT"] {
-        tree.put(&format!("usr/share/licenses/fencelab/{licence}"), fs::read(root.join(licence))?)?;
+        tree.put(&format!("usr/share/licenses/{name}/{licence}"), fs::read(root.join(licence))?)?;
     }
-    tree.put("usr/share/licenses/fencelab/third-party-licences", &build.notices)?;
-    let work = build.output.join("rpm");
+    tree.put(&format!("usr/share/licenses/{name}/third-party-licences"), &build.notices)?;
     let mut command = Command::new("rpmbuild");
     command.env("SOURCE_DATE_EPOCH", source_date()?).args(["-bb", "--quiet"]);
-    for (name, value) in [
-        ("_topdir", work.as_path()),
-        ("_rpmdir", &work.join("done")),
-        ("tree", tree.root()),
-        ("release_version", env!("CARGO_PKG_VERSION").as_ref()),
-    ] {
+    for (name, value) in [("_topdir", work.as_path()), ("_rpmdir", &work.join("done")), ("tree", tree.root())]
+    {
         command.arg("--define").arg(format!("{name} {}", value.display()));
     }
     if build.is_trial {
         command.args(["--define", "_binary_payload w1.zstdio"]);
     }
-    run("package: .rpm", command.arg(root.join("packaging/rpm/fencelab.spec")))?;
+    run("package: .rpm", command.arg(spec))?;
     let folder = fs::read_dir(work.join("done"))?.next().context("rpmbuild has written no package")??;
     let made = fs::read_dir(folder.path())?.next().context("rpmbuild has written no package")??;
     let file = build.output.join(made.file_name());

@@ -19,7 +19,7 @@ const PYTHON: &[(&str, &str)] =
 ///
 /// # Errors
 /// When apt-get is missing or fails.
-pub(super) fn install(programs: &[(&str, &str)]) -> anyhow::Result<()> {
+pub(crate) fn install(programs: &[(&str, &str)]) -> anyhow::Result<()> {
     let missing: Vec<&str> = programs
         .iter()
         .filter(|(program, _)| peers::find(program).is_none())

@@ -7,8 +7,11 @@ use std::process::Command;
 
 use anyhow::{Context, bail};
 
-use super::{Build, PROGRAMS};
+use super::Build;
+use super::manifest::Entry;
 use crate::step::workspace_root;
+
+const MAN: &str = "usr/share/man/man1";
 
 /// A folder that is filled as the root of a machine.
 pub(super) struct Tree {
@@ -20,40 +23,53 @@ impl Tree {
     ///
     /// # Errors
     /// When a file can't be written, or the program fails.
-    pub(super) fn fill(root: PathBuf, build: &Build, zsh: &str) -> anyhow::Result<Self> {
-        let tree = Self::new(root);
-        for program in PROGRAMS {
+    pub(super) fn fill(root: PathBuf, build: &Build, entry: &Entry, zsh: &str) -> anyhow::Result<Self> {
+        let (tree, packaging, name) = (Self::new(root), workspace_root().join("packaging"), &entry.name);
+        for program in entry.programs() {
             tree.put_program(&format!("usr/bin/{program}"), &build.programs.join(program))?;
+            if program == "fencelab" {
+                tree.put_generated(&build.programs.join(program), zsh)?;
+            } else {
+                tree.put(&format!("{MAN}/{program}.1"), fs::read(packaging.join(format!("{program}.1")))?)?;
+            }
+            if let Ok(unit) = fs::read(packaging.join(format!("systemd/{program}.service"))) {
+                tree.put(&format!("usr/lib/systemd/system/{program}.service"), unit)?;
+                tree.put_program(
+                    &format!("usr/share/{name}/init.d/{program}"),
+                    &packaging.join("init.d").join(program),
+                )?;
+                tree.put(
+                    &format!("usr/share/{name}/init.d/functions"),
+                    fs::read(packaging.join("init.d/functions"))?,
+                )?;
+            }
         }
-        let fencelab = build.programs.join("fencelab");
-        let man = tree.root.join("usr/share/man/man1");
-        output(Command::new(&fencelab).arg("man").arg(&man))?;
-        let packaging = workspace_root().join("packaging");
-        for page in PROGRAMS[1..].iter().map(|program| format!("{program}.1")) {
-            fs::copy(packaging.join(&page), man.join(page))?;
+        for (place, source) in &entry.files {
+            tree.put(place, fs::read(workspace_root().join(source))?)?;
         }
-        for daemon in &PROGRAMS[2..] {
-            tree.put_program(
-                &format!("usr/share/fencelab/init.d/{daemon}"),
-                &packaging.join("init.d").join(daemon),
-            )?;
-            tree.put(
-                &format!("usr/lib/systemd/system/{daemon}.service"),
-                fs::read(packaging.join(format!("systemd/{daemon}.service")))?,
-            )?;
+        for agent in &entry.agents {
+            let provider = tree.root.join("usr/lib/ocf/resource.d/fencelab");
+            fs::create_dir_all(&provider)?;
+            std::os::unix::fs::symlink(format!("../../../../bin/{name}"), provider.join(agent))?;
         }
-        tree.put("usr/share/fencelab/init.d/functions", fs::read(packaging.join("init.d/functions"))?)?;
-        for page in fs::read_dir(&man)? {
-            gzip(&page?.path())?;
-        }
+        fs::read_dir(tree.root.join(MAN))?
+            .collect::<Vec<_>>()
+            .into_iter()
+            .try_for_each(|page| gzip(&page?.path()))?;
+        Ok(tree)
+    }
+
+    /// Has `fencelab` write its man pages and completions.
+    fn put_generated(&self, fencelab: &Path, zsh: &str) -> anyhow::Result<()> {
+        output(Command::new(fencelab).arg("man").arg(self.root.join(MAN)))?;
         for (shell, place) in [
             ("bash", "usr/share/bash-completion/completions/fencelab"),
             ("fish", "usr/share/fish/vendor_completions.d/fencelab.fish"),
             ("zsh", zsh),
         ] {
-            tree.put(place, output(Command::new(&fencelab).args(["completions", shell]))?)?;
+            self.put(place, output(Command::new(fencelab).args(["completions", shell]))?)?;
         }
-        Ok(tree)
+        Ok(())
     }
 
     /// An empty folder.

@@ -29,10 +29,10 @@ pub(super) fn run_all(packages: &Packages) -> anyhow::Result<()> {
 /// What can be said of them without their installation.
 fn check(packages: &Packages) -> anyhow::Result<()> {
     let mut lintian = Command::new("lintian");
-    run("packages: lintian", lintian.args(["--allow-root", "--fail-on=error,warning"]).arg(&packages.deb))?;
+    run("packages: lintian", lintian.args(["--allow-root", "--fail-on=error,warning"]).args(&packages.debs))?;
     let mut rpmlint = Command::new("rpmlint");
     rpmlint.arg("--strict").arg("--config").arg(workspace_root().join("packaging/rpm/rpmlint.toml"));
-    run("packages: rpmlint", rpmlint.arg(&packages.rpm))?;
+    run("packages: rpmlint", rpmlint.args(&packages.rpms))?;
     share_no_file(packages)?;
     python::test(&packages.wheel)
 }
@@ -40,7 +40,7 @@ fn check(packages: &Packages) -> anyhow::Result<()> {
 /// Fails if Debian's package fence-agents, which is one of the peers, could not be installed beside ours.
 fn share_no_file(packages: &Packages) -> anyhow::Result<()> {
     let theirs = String::from_utf8(output(Command::new("dpkg").args(["-L", "fence-agents"]))?)?;
-    let ours = String::from_utf8(output(Command::new("dpkg-deb").arg("-c").arg(&packages.deb))?)?;
+    let ours = String::from_utf8(output(Command::new("dpkg-deb").arg("-c").arg(&packages.debs[0]))?)?;
     let ours = ours.lines().filter_map(|line| line.rsplit(" ./").next());
     // Folders end in a slash.
     let ours: Vec<&str> = ours.filter(|path| !path.ends_with('/')).collect();
@@ -53,19 +53,19 @@ fn share_no_file(packages: &Packages) -> anyhow::Result<()> {
 /// Makes a minimal Debian, uses the packages in it one after the other, and removes it.
 fn in_clean_root(packages: &Packages) -> anyhow::Result<Command> {
     let script = workspace_root().join("xtask/src/package/trial.sh");
-    let [deb, rpm, wheel, script] =
-        [&packages.deb, &packages.rpm, &packages.wheel, &script].map(|file| file.display().to_string());
+    let [debs, rpms, others] = [&packages.debs[..], &packages.rpms, &[packages.wheel.clone(), script]]
+        .map(|files| files.iter().map(|file| format!(" '{}'", file.display())).collect::<String>());
     let sources = peers::source_list()?.replace("deb-src ", "deb ");
     let mut command = Command::new("mmdebstrap");
     // Nothing of it has to survive a power failure.
     command.args(["--variant=apt", "--dpkgopt=force-unsafe-io", "--include=ipmitool,python3-venv"]);
     for hook in [
-        format!("copy-in '{deb}' '{wheel}' '{script}' /tmp"),
+        format!("copy-in{debs}{others} /tmp"),
         "chroot \"$1\" sh /tmp/trial.sh deb".to_owned(),
         // Debian's own database of packages can't answer what the package requires; the programs' start does.
-        format!("rpm --root \"$1\" --install --nodeps '{rpm}'"),
+        format!("rpm --root \"$1\" --install --nodeps{rpms}"),
         "chroot \"$1\" sh /tmp/trial.sh rpm".to_owned(),
-        "rpm --root \"$1\" --erase fencelab".to_owned(),
+        "rpm --root \"$1\" --erase $(rpm --root \"$1\" --query --all)".to_owned(),
         "chroot \"$1\" sh /tmp/trial.sh wheel".to_owned(),
     ] {
         command.arg(format!("--customize-hook={hook}"));

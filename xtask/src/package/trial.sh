@@ -6,7 +6,7 @@ cd /tmp
 
 case $1 in
 deb)
-    apt-get install -q -y --no-install-recommends ./fencelab_*.deb
+    apt-get install -q -y --no-install-recommends ./fencelab*.deb
     fence-agents install agents >/dev/null
     ;;
 wheel)
@@ -21,6 +21,11 @@ with fencelab.emulate("apc/rpdu") as pdu:
 '
     ;;
 esac
+
+if [ "$1" != wheel ]; then
+    for program in arbiter cib qdevice report ticket; do "fencelab-$program" --version; done
+    /usr/lib/ocf/resource.d/fencelab/bgp-vip meta-data | grep BGP
+fi
 
 fencelab list | grep apc/rpdu
 fencelab test apc/rpdu --agent builtin --suite conformance
@@ -38,7 +43,7 @@ deb)
     fencelab hunt ./agents/fence_apc_snmp --device apc/rpdu --budget 5s
     # For the other packages, which have no agents or come after this one is gone.
     cp /usr/bin/fence-agents fence_apc_snmp
-    apt-get purge -q -y fencelab
+    apt-get purge -q -y 'fencelab*'
     test ! -e /usr/bin/fencelab
     ;;
 *)
