@@ -144,5 +144,5 @@ Join several faults with +. After a fault, @ limits it to some messages:
   session, status, control, off, on,
   cycle, reset, nmi, soft-off, other       one kind of request
   exchange=N                               the Nth request
-  nth=N, first=N, for=DURATION             only the Nth time, N times or for a time
+  nth=N, first=N, for=DURATION             the Nth time, N times or for a time
 Example: --fault 'drop@from-device,status,first=2 + done-late(3s)@off'";
