@@ -87,6 +87,11 @@ mod tests {
     }
 
     #[test]
+    fn two_candidates_do_not_block_each_other() {
+        Subject::Tickets.play(2136).unwrap();
+    }
+
+    #[test]
     fn a_clock_far_beyond_the_limit_is_found() {
         for (subject, property) in [(Subject::Quorum, "one-quorum"), (Subject::Tickets, "one-holder")] {
             let findings = (0..300).map(Scenario::draw).filter_map(|mut scenario| {

@@ -91,6 +91,15 @@ impl Lease<'_> {
         } else if request.term <= self.term && self.term > 0 {
             self.reject(from, request, Code::OLD_TERM);
         } else if self.ballot.is_none_or(|(site, until)| site == from || self.now > until) {
+            // Two candidates that vote for each other would split the promises, so the later site in the file gives way.
+            if !request.is_of_booth()
+                && self.round.as_ref().is_some_and(|round| round.message.command == Code::ASK_VOTE)
+            {
+                if from > self.own {
+                    return;
+                }
+                self.round = None;
+            }
             // boothd acts on votes alone, so it gets an exclusive one. It is not renewed at once, or a site that hears nothing
             // could keep it permanently.
             let time = self.ticket.timeout * 3 + Duration::from_secs(1);
