@@ -86,9 +86,9 @@ samba() {
   local starts=()
   cp -a /etc/ctdb ctdb
   printf '192.0.2.%s\n' 1 2 3 >ctdb/nodes
-  printf '%s\n' [cluster] "cluster lock = $PWD/lock" [legacy] 'realtime scheduling = false' [logging] "location = file:$PWD/ctdb.log" >ctdb/ctdb.conf
+  printf '%s\n' '[cluster]' "cluster lock = $PWD/lock" '[legacy]' 'realtime scheduling = false' '[logging]' "location = file:$PWD/ctdb.log" >ctdb/ctdb.conf
   printf '%s\n' KeepaliveInterval=2 RerecoveryTimeout=1 >ctdb/ctdb.tunables
-  printf '%s\n' [global] 'clustering = yes' 'netbios name = lab' 'map to guest = bad user' [lab] "path = $PWD/ctdb" 'guest ok = yes' >smb.conf
+  printf '%s\n' '[global]' 'clustering = yes' 'netbios name = lab' 'map to guest = bad user' '[lab]' "path = $PWD/ctdb" 'guest ok = yes' >smb.conf
   for n in 1 2 3; do
     on $n mkdir -p /var/lib/{ctdb/{volatile,persistent,state},samba/private} /var/log/samba /run/samba
     on $n sh -ec 'mount --bind ctdb /etc/ctdb; mount --bind smb.conf /etc/samba/smb.conf; mount -t tmpfs tmpfs /var/cache'

@@ -96,6 +96,11 @@ impl Recipe {
         self.path.file_name().unwrap_or_default().to_string_lossy().into_owned()
     }
 
+    /// Some agents have roles only in some configurations, and a cluster does not promote the others.
+    pub(crate) fn may_be_promoted(&self) -> bool {
+        self.parameters.get("CRM_meta_promotable").is_none_or(|value| value != "false")
+    }
+
     pub(crate) fn variables(&self) -> impl Iterator<Item = (String, &String)> {
         self.parameters.iter().map(|(name, value)| (format!("OCF_RESKEY_{name}"), value))
     }

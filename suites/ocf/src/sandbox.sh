@@ -17,21 +17,32 @@ overlay /
 echo "$others" | while read -r folder; do [ ! -d "$folder" ] || overlay "$folder" 2>/dev/null || true; done
 mount -t tmpfs -o mode=755 tmpfs $root/dev
 mount -t tmpfs -o mode=755 tmpfs $root/run
-mkdir -m 1777 $root/dev/shm $root/dev/.lab $root/run/lock $root/run/resource-agents $lab/proc
-cp -a /dev/null /dev/zero /dev/random /dev/urandom $root/dev
+mkdir -m 1777 $root/dev/shm $root/dev/.lab $root/run/lock $root/run/resource-agents $root/dev/pts $lab/proc $lab/sys
+cp -a /dev/null /dev/zero /dev/full /dev/random /dev/urandom /dev/tty $root/dev
+cp -a /dev/fuse /dev/net $root/dev 2>/dev/null || true
+mount -t devpts -o newinstance,ptmxmode=666 devpts $root/dev/pts
+ln -s pts/ptmx $root/dev/ptmx
 ln -s /proc/self/fd $root/dev/fd
 for link in 0:stdin 1:stdout 2:stderr; do ln -s "fd/${link%:*}" "$root/dev/${link#*:}"; done
 mount --bind $lab $root/dev/.lab
 # Of the kernel's settings, only those of this network can be changed at the usual place.
 mount -t proc proc $root/dev/.lab/proc
-mount -t proc -o ro proc $root/proc
+mount -t proc proc $root/proc
+settings=$(find $root/proc/[a-z]* -maxdepth 0 \( -type d -o -type f -perm -u+w \))
+for setting in $settings; do mount --bind -o ro "$setting" "$setting"; done
 mount --bind $root/dev/.lab/proc/sys/net $root/proc/sys/net
-mount -t sysfs -o ro sysfs $root/sys
+mount -t sysfs sysfs $lab/sys
+mount --bind -o ro $lab/sys $root/sys
+mount --bind $lab/sys/devices/virtual/net $root/sys/devices/virtual/net
 echo node1 >/proc/sys/kernel/hostname
 echo 0 2>/dev/null >/proc/sys/net/ipv6/conf/default/accept_dad || true
 printf '%s\n' 'link set lo up' 'link add eth0 up type veth peer name eth1' 'link set eth1 up' 'address add 192.0.2.1/24 brd + dev eth0' | ip -batch -
 
-exec setpriv --bounding-set=-sys_module,-sys_time,-sys_rawio,-sys_boot,-mknod,-syslog chroot $root sh -ec '
+# Containers and user namespaces do not work below a plain chroot.
+here=$PWD
+cd $root
+mount --no-mtab --move . /
+exec setpriv --bounding-set=-sys_module,-sys_time,-sys_rawio,-sys_boot,-mknod,-syslog chroot . sh -ec '
   cd /usr/sbin
   # Agents that use `su -` must not depend on the login scripts of this machine.
   rm -rf /etc/profile.d /root/.profile /root/.bash_profile
@@ -44,4 +55,4 @@ exec setpriv --bounding-set=-sys_module,-sys_time,-sys_rawio,-sys_boot,-mknod,-s
   unset ATTRIBUTES PREPARE
   "$@"
   # Until here this shell collects the processes that have lost their parent.
-  exit' "$PWD" "$@"
+  exit' "$here" "$@"

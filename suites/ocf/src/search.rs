@@ -236,6 +236,7 @@ impl Search<'_> {
             (Step::Reuse | Step::Freeze, _) => facts::has(&base.service, "process"),
             (_, Some("start" | "stop" | "monitor" | "probe" | "unknown") | None) => true,
             (_, Some(action @ ("reload" | "migrate_to"))) => metadata.has(action),
+            (_, Some("promote" | "demote")) if !base.recipe.may_be_promoted() => false,
             _ => !base.recipe.lsb,
         };
         // Without a program to remove, this would only make the shell library deny that its tools exist.
