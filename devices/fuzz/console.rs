@@ -21,7 +21,7 @@ pub(crate) const DEVICES: [&str; 5] = [
     include_str!("../../transcripts/corpus/wti/nps/device.toml"),
     include_str!("../../transcripts/corpus/apc/rpdu-cli/device.toml"),
     include_str!("../../transcripts/corpus/hpe/moonshot/device.toml"),
-    include_str!("../tests/support/line.toml"),
+    include_str!("../tests/devices/support/line.toml"),
 ];
 
 static SPECS: LazyLock<Vec<Arc<DeviceSpec>>> = LazyLock::new(|| {

@@ -10,15 +10,15 @@ use std::thread::JoinHandle;
 use std::time::Instant;
 
 /// A running BMC; it stops when dropped.
-pub struct Bmc {
-    pub address: SocketAddr,
+pub(crate) struct Bmc {
+    pub(crate) address: SocketAddr,
     sessions: Arc<AtomicUsize>,
     stop: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
 
 /// Users as the peers' tests know them.
-pub fn users() -> Vec<User> {
+pub(crate) fn users() -> Vec<User> {
     let user = |name: &str, password: &str, privilege, enabled| User {
         name: name.to_owned(),
         password: Secret::from(password),
@@ -36,10 +36,10 @@ pub fn users() -> Vec<User> {
     ]
 }
 
-pub const GUID: [u8; 16] = *b"\xa1\x23\x45\x67\x89\xab\xcd\xef\xa1\x23\x45\x67\x89\xab\xcd\xef";
+pub(crate) const GUID: [u8; 16] = *b"\xa1\x23\x45\x67\x89\xab\xcd\xef\xa1\x23\x45\x67\x89\xab\xcd\xef";
 
 /// All that [`Server`] can speak.
-pub fn config() -> Config {
+pub(crate) fn config() -> Config {
     use fencelab_wire::ipmi::AuthType::{Md5, None, Password};
     Config {
         users: users(),
@@ -52,7 +52,7 @@ pub fn config() -> Config {
 }
 
 /// What the chassis and the BMC answer.
-pub fn answer(power: &mut bool, request: &Request, privilege: Privilege) -> Response {
+pub(crate) fn answer(power: &mut bool, request: &Request, privilege: Privilege) -> Response {
     match (request.netfn, request.command) {
         (NetFn::APP, 0x01) => request.answer(
             Completion::OK,
@@ -76,10 +76,10 @@ pub fn answer(power: &mut bool, request: &Request, privilege: Privilege) -> Resp
 }
 
 /// A source of random bytes.
-pub type Random = Box<dyn FnMut(&mut [u8])>;
+pub(crate) type Random = Box<dyn FnMut(&mut [u8])>;
 
 /// A small generator of bytes that look random (SplitMix64).
-pub fn generator(mut state: u64) -> impl FnMut(&mut [u8]) {
+pub(crate) fn generator(mut state: u64) -> impl FnMut(&mut [u8]) {
     move |bytes| {
         for byte in bytes {
             state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
@@ -92,7 +92,7 @@ pub fn generator(mut state: u64) -> impl FnMut(&mut [u8]) {
 }
 
 impl Bmc {
-    pub fn start(config: Config) -> Self {
+    pub(crate) fn start(config: Config) -> Self {
         let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
         let address = socket.local_addr().expect("its address");
         let stop = Arc::new(AtomicBool::new(false));
@@ -122,7 +122,7 @@ impl Bmc {
     }
 
     /// Active sessions after the last answer.
-    pub fn sessions(&self) -> usize {
+    pub(crate) fn sessions(&self) -> usize {
         self.sessions.load(Ordering::SeqCst)
     }
 }

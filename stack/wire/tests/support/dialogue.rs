@@ -12,25 +12,25 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// A BMC in memory.
-pub struct Bmc {
-    pub server: Server,
-    pub power: bool,
-    pub now: Duration,
-    pub random: Random,
+pub(crate) struct Bmc {
+    pub(crate) server: Server,
+    pub(crate) power: bool,
+    pub(crate) now: Duration,
+    pub(crate) random: Random,
 }
 
-pub fn peer(n: u16) -> SocketAddr {
+pub(crate) fn peer(n: u16) -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], 40_000 + n))
 }
 
 impl Bmc {
-    pub fn new(config: Config) -> Self {
+    pub(crate) fn new(config: Config) -> Self {
         let random = Box::new(generator(1));
         Self { server: Server::new(Arc::new(config)), power: true, now: Duration::ZERO, random }
     }
 
     /// What it answers.
-    pub fn hear(&mut self, from: SocketAddr, datagram: &[u8]) -> Option<Vec<u8>> {
+    pub(crate) fn hear(&mut self, from: SocketAddr, datagram: &[u8]) -> Option<Vec<u8>> {
         match self.server.receive(self.now, from, &mut self.random, datagram) {
             Received::Nothing => None,
             Received::Reply(bytes) => Some(bytes),
@@ -43,16 +43,16 @@ impl Bmc {
 }
 
 /// A client that talks to a [`Bmc`]; everything said is kept.
-pub struct Talk {
-    pub client: Client,
-    pub from: SocketAddr,
-    pub random: Random,
-    pub said: Vec<(Direction, Vec<u8>)>,
+pub(crate) struct Talk {
+    pub(crate) client: Client,
+    pub(crate) from: SocketAddr,
+    pub(crate) random: Random,
+    pub(crate) said: Vec<(Direction, Vec<u8>)>,
 }
 
 /// How a talk got on.
 #[derive(Debug, PartialEq)]
-pub enum Ended {
+pub(crate) enum Ended {
     Established,
     Answer(Response),
     Closed,
@@ -61,13 +61,13 @@ pub enum Ended {
 }
 
 impl Talk {
-    pub fn new(config: ClientConfig, n: u16) -> Self {
+    pub(crate) fn new(config: ClientConfig, n: u16) -> Self {
         let random = Box::new(generator(u64::from(n) + 1000));
         Self { client: Client::new(config), from: peer(n), random, said: Vec::new() }
     }
 
     /// Sends, and goes on until something is reached.
-    pub fn exchange(&mut self, bmc: &mut Bmc, mut datagram: Vec<u8>) -> Ended {
+    pub(crate) fn exchange(&mut self, bmc: &mut Bmc, mut datagram: Vec<u8>) -> Ended {
         loop {
             assert!(!datagram.is_empty(), "nothing to send");
             self.said.push((Direction::ToDevice, datagram.clone()));
@@ -84,50 +84,50 @@ impl Talk {
         }
     }
 
-    pub fn open(&mut self, bmc: &mut Bmc) -> Ended {
+    pub(crate) fn open(&mut self, bmc: &mut Bmc) -> Ended {
         let first = self.client.start(&mut self.random);
         self.exchange(bmc, first)
     }
 
-    pub fn ask(&mut self, bmc: &mut Bmc, request: &Request) -> Ended {
+    pub(crate) fn ask(&mut self, bmc: &mut Bmc, request: &Request) -> Ended {
         let datagram = self.client.request(request, &mut self.random);
         self.exchange(bmc, datagram)
     }
 
-    pub fn close(&mut self, bmc: &mut Bmc) -> Ended {
+    pub(crate) fn close(&mut self, bmc: &mut Bmc) -> Ended {
         let datagram = self.client.close(&mut self.random);
         self.exchange(bmc, datagram)
     }
 
     /// What a listener with these credentials sees.
-    pub fn overheard(&self, credentials: Vec<Credential>) -> Vec<Seen> {
+    pub(crate) fn overheard(&self, credentials: Vec<Credential>) -> Vec<Seen> {
         let mut tap = Tap::new(credentials);
         self.said.iter().flat_map(|(direction, datagram)| tap.observe(*direction, datagram)).collect()
     }
 }
 
-pub fn login(user: &str, password: &str, interface: Interface) -> ClientConfig {
+pub(crate) fn login(user: &str, password: &str, interface: Interface) -> ClientConfig {
     ClientConfig::new(user, Secret::from(password), interface)
 }
 
-pub fn lanplus(cipher: u8) -> Interface {
+pub(crate) fn lanplus(cipher: u8) -> Interface {
     Interface::LanPlus { cipher: Some(cipher) }
 }
 
-pub fn credential(user: &str, password: &str) -> Credential {
+pub(crate) fn credential(user: &str, password: &str) -> Credential {
     Credential { username: Some(user.to_owned()), password: Secret::from(password), kg: None }
 }
 
-pub fn status() -> Request {
+pub(crate) fn status() -> Request {
     Request::new(NetFn::CHASSIS, 0x01, [])
 }
 
-pub fn power(what: u8) -> Request {
+pub(crate) fn power(what: u8) -> Request {
     Request::new(NetFn::CHASSIS, 0x02, [what])
 }
 
 /// The commands that were heard, as `netfn cmd`.
-pub fn commands(seen: &[Seen]) -> Vec<(u64, u64)> {
+pub(crate) fn commands(seen: &[Seen]) -> Vec<(u64, u64)> {
     seen.iter()
         .filter_map(|seen| match seen {
             Seen::Say { protocol: "ipmi", value, .. } => {

@@ -1,7 +1,5 @@
 //! One message of each kind of cluster fabrics, of our own making.
 
-#![allow(dead_code, reason = "each test file uses its own part")]
-
 use fencelab_wire::corosync::knet::{self, DataHeader, Ping, Pmtud};
 use fencelab_wire::corosync::totem::token::{Entry, Missed};
 use fencelab_wire::corosync::totem::{

@@ -1,7 +1,11 @@
 //! What several tests share.
-#![allow(dead_code, unreachable_pub, reason = "each test uses its part")]
 
-pub mod bmc;
-pub mod dialogue;
-pub mod peer;
-pub mod snmp;
+pub(crate) mod corpus;
+pub(crate) mod fabric;
+#[path = "../../fuzz/fabric.rs"]
+pub(crate) mod fabric_target;
+
+pub(crate) mod bmc;
+pub(crate) mod dialogue;
+pub(crate) mod peer;
+pub(crate) mod snmp;

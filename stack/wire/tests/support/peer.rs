@@ -6,9 +6,9 @@ use std::process::{Command, Stdio};
 
 /// What a program printed and how it ended.
 #[derive(Debug)]
-pub struct Ran {
-    pub code: Option<i32>,
-    pub out: String,
+pub(crate) struct Ran {
+    pub(crate) code: Option<i32>,
+    pub(crate) out: String,
 }
 
 /// Runs a program to its end; standard output and error together.
@@ -28,7 +28,7 @@ fn run<S: AsRef<OsStr>>(program: &str, password: &str, args: impl IntoIterator<I
 }
 
 /// ipmitool with one try of one second; the password by environment.
-pub fn ipmitool(address: SocketAddr, password: &str, login: &str, args: &str) -> Ran {
+pub(crate) fn ipmitool(address: SocketAddr, password: &str, login: &str, args: &str) -> Ran {
     let (host, port) = (address.ip().to_string(), address.port().to_string());
     let fixed = ["-N", "1", "-R", "1", "-H", &host, "-p", &port, "-E"];
     let words = login.split_whitespace().chain(args.split_whitespace());
@@ -36,35 +36,35 @@ pub fn ipmitool(address: SocketAddr, password: &str, login: &str, args: &str) ->
 }
 
 /// A program of FreeIPMI with short timeouts.
-pub fn freeipmi(program: &str, address: SocketAddr, args: &str) -> Ran {
+pub(crate) fn freeipmi(program: &str, address: SocketAddr, args: &str) -> Ran {
     let host = format!("-h{address}");
     let fixed = [host.as_str(), "--session-timeout=4000", "--retransmission-timeout=1000"];
     run(program, "", fixed.into_iter().chain(args.split_whitespace()))
 }
 
 /// Our client against a real BMC, with one second for each answer.
-pub mod live {
+pub(crate) mod live {
     use crate::support::bmc::{Random, generator};
     use fencelab_wire::ipmi::client::{Client, Config, Progress, Refused};
     use fencelab_wire::ipmi::{Request, Response};
     use std::net::{SocketAddr, UdpSocket};
     use std::time::Duration;
 
-    pub struct Live {
-        pub client: Client,
+    pub(crate) struct Live {
+        pub(crate) client: Client,
         socket: UdpSocket,
         random: Random,
     }
 
     /// Why it did not work.
     #[derive(Debug, PartialEq)]
-    pub enum Failed {
+    pub(crate) enum Failed {
         Refused(Refused),
         Silence(&'static str),
     }
 
     impl Live {
-        pub fn new(address: SocketAddr, config: Config) -> Self {
+        pub(crate) fn new(address: SocketAddr, config: Config) -> Self {
             let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
             socket.connect(address).expect("connected");
             socket.set_read_timeout(Some(Duration::from_secs(1))).expect("a timeout");
@@ -93,12 +93,12 @@ pub mod live {
             }
         }
 
-        pub fn open(&mut self) -> Result<(), Failed> {
+        pub(crate) fn open(&mut self) -> Result<(), Failed> {
             let first = self.client.start(&mut self.random);
             self.exchange(first).map(|progress| assert_eq!(progress, Progress::Established))
         }
 
-        pub fn ask(&mut self, request: &Request) -> Result<Response, Failed> {
+        pub(crate) fn ask(&mut self, request: &Request) -> Result<Response, Failed> {
             let datagram = self.client.request(request, &mut self.random);
             match self.exchange(datagram)? {
                 Progress::Answer(response) => Ok(response),
@@ -106,7 +106,7 @@ pub mod live {
             }
         }
 
-        pub fn close(&mut self) -> Result<(), Failed> {
+        pub(crate) fn close(&mut self) -> Result<(), Failed> {
             let datagram = self.client.close(&mut self.random);
             self.exchange(datagram).map(|progress| assert_eq!(progress, Progress::Closed))
         }

@@ -13,25 +13,25 @@ use std::sync::{Arc, LazyLock, Mutex};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-pub const COMMUNITY: &str = "l4b-community";
-pub const AUTH: &str = "auth passphrase";
-pub const PRIVACY: &str = "privacy passphrase";
-pub const ENGINE: [u8; 12] = *b"\x80\x00\x01\x3e\x04fencelb";
+pub(crate) const COMMUNITY: &str = "l4b-community";
+pub(crate) const AUTH: &str = "auth passphrase";
+pub(crate) const PRIVACY: &str = "privacy passphrase";
+pub(crate) const ENGINE: [u8; 12] = *b"\x80\x00\x01\x3e\x04fencelb";
 
 /// A datagram that went by.
-pub type Said = Vec<(Direction, Vec<u8>)>;
+pub(crate) type Said = Vec<(Direction, Vec<u8>)>;
 
-pub fn oid(text: &str) -> Oid {
+pub(crate) fn oid(text: &str) -> Oid {
     text.parse().expect("an object identifier")
 }
 
 /// The name of the user with these protocols.
-pub fn name(auth: Option<AuthProtocol>, privacy: Option<PrivProtocol>) -> String {
+pub(crate) fn name(auth: Option<AuthProtocol>, privacy: Option<PrivProtocol>) -> String {
     let part = |name: Option<&str>| name.unwrap_or("none").replace('-', "");
     format!("{}_{}", part(auth.map(AuthProtocol::name)), part(privacy.map(PrivProtocol::name)))
 }
 
-pub fn user_with(auth: Option<(AuthProtocol, &str)>, privacy: Option<(PrivProtocol, &str)>) -> User {
+pub(crate) fn user_with(auth: Option<(AuthProtocol, &str)>, privacy: Option<(PrivProtocol, &str)>) -> User {
     let name = name(auth.map(|it| it.0), privacy.map(|it| it.0));
     let secret = |(protocol, passphrase): (PrivProtocol, &str)| (protocol, Secret::from(passphrase));
     User::new(
@@ -42,7 +42,7 @@ pub fn user_with(auth: Option<(AuthProtocol, &str)>, privacy: Option<(PrivProtoc
 }
 
 /// One user for each way to speak v3. Making the keys takes long without optimisation: they are made once a process.
-pub fn users() -> Vec<User> {
+pub(crate) fn users() -> Vec<User> {
     static USERS: LazyLock<Vec<User>> = LazyLock::new(|| {
         let mut users = vec![user_with(None, None)];
         for auth in AuthProtocol::ALL {
@@ -56,12 +56,12 @@ pub fn users() -> Vec<User> {
     USERS.clone()
 }
 
-pub fn user(auth: Option<AuthProtocol>, privacy: Option<PrivProtocol>) -> User {
+pub(crate) fn user(auth: Option<AuthProtocol>, privacy: Option<PrivProtocol>) -> User {
     let name = name(auth, privacy);
     users().into_iter().find(|user| user.name() == name).expect("one for each")
 }
 
-pub fn config() -> agent::Config {
+pub(crate) fn config() -> agent::Config {
     agent::Config {
         versions: Version::ALL.into(),
         communities: vec![Secret::from("other"), Secret::from(COMMUNITY)],
@@ -73,10 +73,10 @@ pub fn config() -> agent::Config {
 
 /// Some objects, sorted.
 #[derive(Debug)]
-pub struct Table(Vec<Binding>);
+pub(crate) struct Table(Vec<Binding>);
 
 impl Table {
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let at = |text: &str, value| Binding { object: oid(text), value };
         Self(vec![
             at("1.3.6.1.2.1.1.1.0", Value::OctetString(b"fencelab".to_vec())),
@@ -93,7 +93,7 @@ impl Table {
         self.0.iter().find(|row| row.object > *object).cloned().unwrap_or_else(end)
     }
 
-    pub fn answer(&mut self, pdu: &Pdu) -> Pdu {
+    pub(crate) fn answer(&mut self, pdu: &Pdu) -> Pdu {
         let missing = |object: &Oid| Binding { object: object.clone(), value: Value::NoSuchInstance };
         let mut bindings = Vec::new();
         for binding in &pdu.bindings {
@@ -129,19 +129,19 @@ impl Table {
 }
 
 /// A device at a time of one's own choice.
-pub struct Device {
-    pub agent: Agent,
-    pub table: Table,
+pub(crate) struct Device {
+    pub(crate) agent: Agent,
+    pub(crate) table: Table,
     random: Random,
 }
 
 impl Device {
-    pub fn new(config: agent::Config) -> Self {
+    pub(crate) fn new(config: agent::Config) -> Self {
         Self { agent: Agent::new(Arc::new(config)), table: Table::new(), random: Box::new(generator(7)) }
     }
 
     /// What comes back, and who was taken to ask.
-    pub fn handle(&mut self, now: Duration, datagram: &[u8]) -> (Option<Vec<u8>>, Option<Principal>) {
+    pub(crate) fn handle(&mut self, now: Duration, datagram: &[u8]) -> (Option<Vec<u8>>, Option<Principal>) {
         match self.agent.receive(now, &mut self.random, datagram) {
             Received::Nothing(_) => (None, None),
             Received::Reply(bytes) => (Some(bytes), None),
@@ -160,33 +160,33 @@ impl Device {
     }
 }
 
-pub fn login_v3(user: User, level: Level) -> manager::Config {
+pub(crate) fn login_v3(user: User, level: Level) -> manager::Config {
     let (version, context) = (Version::V3, String::new());
     manager::Config { version, community: None, user: Some(user), level, context }
 }
 
-pub fn login(version: Version) -> manager::Config {
+pub(crate) fn login(version: Version) -> manager::Config {
     let community = Some(Secret::from(COMMUNITY));
     manager::Config { version, community, user: None, level: Level::NoAuthNoPriv, context: String::new() }
 }
 
 /// Who asks, with a memory of what went by.
-pub struct Client {
-    pub manager: Manager,
-    pub random: Random,
-    pub said: Said,
+pub(crate) struct Client {
+    pub(crate) manager: Manager,
+    pub(crate) random: Random,
+    pub(crate) said: Said,
 }
 
 /// How an exchange ended.
 #[derive(Debug, PartialEq)]
-pub enum Ended {
+pub(crate) enum Ended {
     Answer(Pdu),
     Refused(Refused),
     Silence,
 }
 
 impl Ended {
-    pub fn answer(self) -> Pdu {
+    pub(crate) fn answer(self) -> Pdu {
         match self {
             Self::Answer(pdu) => pdu,
             other => panic!("no answer, but {other:?}"),
@@ -195,13 +195,13 @@ impl Ended {
 }
 
 impl Client {
-    pub fn new(config: manager::Config, seed: u64) -> Self {
+    pub(crate) fn new(config: manager::Config, seed: u64) -> Self {
         let manager = Manager::new(config).expect("it can ask");
         Self { manager, random: Box::new(generator(seed)), said: Vec::new() }
     }
 
     /// Asks, and hands what is to be sent to `carry` until there is an answer.
-    pub fn ask(
+    pub(crate) fn ask(
         &mut self,
         now: Duration,
         kind: PduKind,
@@ -215,7 +215,7 @@ impl Client {
         self.carry(now, datagram, carry)
     }
 
-    pub fn carry(
+    pub(crate) fn carry(
         &mut self,
         now: Duration,
         mut datagram: Vec<u8>,
@@ -235,7 +235,7 @@ impl Client {
     }
 
     /// Asks a device at this time.
-    pub fn ask_device(
+    pub(crate) fn ask_device(
         &mut self,
         now: Duration,
         device: &mut Device,
@@ -247,12 +247,12 @@ impl Client {
 }
 
 /// Carries datagrams to a real agent that will answer, on however busy a machine.
-pub fn by_udp(address: SocketAddr) -> impl FnMut(&[u8]) -> Option<Vec<u8>> {
+pub(crate) fn by_udp(address: SocketAddr) -> impl FnMut(&[u8]) -> Option<Vec<u8>> {
     by_udp_within(address, Duration::from_secs(20))
 }
 
 /// Carries datagrams to a real agent: so much time for each answer.
-pub fn by_udp_within(address: SocketAddr, patience: Duration) -> impl FnMut(&[u8]) -> Option<Vec<u8>> {
+pub(crate) fn by_udp_within(address: SocketAddr, patience: Duration) -> impl FnMut(&[u8]) -> Option<Vec<u8>> {
     let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
     socket.connect(address).expect("connected");
     socket.set_read_timeout(Some(patience)).expect("a timeout");
@@ -266,15 +266,15 @@ pub fn by_udp_within(address: SocketAddr, patience: Duration) -> impl FnMut(&[u8
 }
 
 /// A device on loopback; it stops when dropped.
-pub struct Served {
-    pub address: SocketAddr,
+pub(crate) struct Served {
+    pub(crate) address: SocketAddr,
     said: Arc<Mutex<Said>>,
     stop: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
 
 impl Served {
-    pub fn start(config: agent::Config) -> Self {
+    pub(crate) fn start(config: agent::Config) -> Self {
         let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
         let address = socket.local_addr().expect("its address");
         let (stop, said) = (Arc::new(AtomicBool::new(false)), Arc::new(Mutex::new(Vec::new())));
@@ -301,12 +301,12 @@ impl Served {
     }
 
     /// As net-snmp's tools take it.
-    pub fn peer(&self) -> String {
+    pub(crate) fn peer(&self) -> String {
         format!("udp:{}", self.address)
     }
 
     /// What went by since the last call.
-    pub fn said(&self) -> Said {
+    pub(crate) fn said(&self) -> Said {
         std::mem::take(&mut self.said.lock().expect("not poisoned"))
     }
 }

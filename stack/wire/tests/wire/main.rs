@@ -1,11 +1,15 @@
 //! One program, so that what the tests share is built and linked once.
+#![expect(clippy::duplicate_mod, reason = "each fuzz target brings its own `input`")]
 
 mod any_bytes;
 mod bridge;
 mod captures;
 mod com_port;
+mod fabric_any_bytes;
+mod fabric_fuzz_corpus;
 mod freeipmi;
 mod frozen;
+mod fuzz_corpus;
 mod http;
 mod ipmi_sim;
 mod ipmitool;
@@ -13,6 +17,7 @@ mod limits;
 mod listening;
 mod sessions;
 mod snmp_any_bytes;
+mod snmp_fuzz_corpus;
 mod snmp_listening;
 mod snmp_messages;
 mod snmp_net_snmp;
@@ -22,6 +27,7 @@ mod snmp_text;
 mod support;
 mod telnet;
 mod telnet_any_bytes;
+mod telnet_fuzz_corpus;
 mod telnet_oracle;
 mod telnet_peers;
 mod walk;

@@ -1,0 +1,155 @@
+//! Whatever became of a recording, learning from it ends: with a device, or with an error. Never with a panic.
+
+use crate::learn::tape::{Pdu8, Tape};
+use fencelab_devices::learn::{Named, Options, learn};
+use fencelab_transcript::{Body, Event, Kind};
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+
+/// What may become of an event.
+#[derive(Clone, Debug)]
+enum Harm {
+    Lost,
+    Twice,
+    Elsewhere(usize),
+    Value(i64),
+    Object(usize, u32),
+    Kind(&'static str),
+    Exit(i32),
+    Plug(&'static str),
+    Action(&'static str),
+}
+
+fn harm() -> impl Strategy<Value = Harm> {
+    prop_oneof![
+        Just(Harm::Lost),
+        Just(Harm::Twice),
+        any::<usize>().prop_map(Harm::Elsewhere),
+        prop_oneof![-2_i64..5, any::<i32>().prop_map(i64::from)].prop_map(Harm::Value),
+        (0_usize..14, prop_oneof![0_u32..9, any::<u32>()]).prop_map(|(at, arc)| Harm::Object(at, arc)),
+        prop::sample::select(&["get", "set", "get-next", "response", "get-bulk", "trap", "report"][..])
+            .prop_map(Harm::Kind),
+        (-1..3).prop_map(Harm::Exit),
+        prop::sample::select(&["", "3", "5", "1:3", "db", "00", "99999999999", "fc1/3", "Outlet 3"][..])
+            .prop_map(Harm::Plug),
+        prop::sample::select(&["on", "off", "reboot", "status", "list"][..]).prop_map(Harm::Action),
+    ]
+}
+
+fn suffer(events: &mut Vec<Event>, at: usize, harm: Harm) {
+    if events.is_empty() {
+        return;
+    }
+    let at = at % events.len();
+    let mut vars = |change: &dyn Fn(&mut serde_json::Value)| {
+        if let Kind::Say { body: Body::Object { value, .. }, .. } = &mut events[at].kind {
+            change(value);
+        }
+    };
+    match harm {
+        Harm::Lost => drop(events.remove(at)),
+        Harm::Twice => events.insert(at, events[at].clone()),
+        Harm::Elsewhere(to) => {
+            let event = events.remove(at);
+            events.insert(to % (events.len() + 1), event);
+        }
+        Harm::Value(number) => vars(&|value| {
+            if value["vars"][0].as_array().is_some_and(|var| var.len() == 3 && var[1] == "integer") {
+                value["vars"][0][2] = number.into();
+            }
+        }),
+        Harm::Object(place, arc) => vars(&|value| {
+            let Some(object) = value["vars"][0][0].as_str() else { return };
+            let mut arcs: Vec<String> = object.split('.').map(str::to_owned).collect();
+            if let Some(found) = arcs.get_mut(place).filter(|_| place > 1) {
+                *found = arc.to_string();
+            }
+            value["vars"][0][0] = arcs.join(".").into();
+        }),
+        Harm::Kind(kind) => vars(&|value| value["pdu"] = kind.into()),
+        Harm::Exit(exit) => {
+            if let Kind::Mark(mark) = &mut events[at].kind {
+                mark.exit = Some(exit);
+            }
+        }
+        Harm::Plug(plug) => {
+            if let Kind::Mark(mark) = &mut events[at].kind {
+                mark.plug = Some(plug.to_owned());
+            }
+        }
+        Harm::Action(action) => {
+            if let Kind::Mark(mark) = &mut events[at].kind {
+                mark.action = Some(action.to_owned());
+            }
+        }
+    }
+}
+
+/// A PDU with a column, and one with a text for all plugs.
+fn recordings() -> Vec<Named> {
+    let mut pdu = Pdu8::new();
+    pdu.list();
+    for plug in [3, 5] {
+        pdu.status(plug);
+        pdu.switch("off", plug);
+        pdu.switch("on", plug);
+    }
+    let mut tape = Tape::new(&[]);
+    let (object, mut state) = ("1.3.6.1.4.1.99.2.13.0", ["1"; 6]);
+    for (action, code) in [("off", "0"), ("on", "1")] {
+        tape.text(object, &state.join(","));
+        tape.begin(action, "2");
+        tape.get(object);
+        state[1] = code;
+        tape.set_text(object, &state.join(","));
+        tape.text(object, &state.join(","));
+        tape.get(object);
+        tape.end(action, "2", 0);
+    }
+    vec![pdu.tape.cut("column.jsonl"), tape.cut("text.jsonl")]
+}
+
+/// The seed of the drawn recordings.
+fn seed() -> RngSeed {
+    match ProptestConfig::default().rng_seed {
+        RngSeed::Random => RngSeed::Fixed(2026),
+        chosen => chosen,
+    }
+}
+
+proptest! {
+    // The same recordings each time: what a rare new one shows is nothing that an unrelated change should stumble over. Who works
+    // on the learner draws others, by the environment's PROPTEST_RNG_SEED.
+    #![proptest_config(ProptestConfig { cases: 300, rng_seed: seed(), ..ProptestConfig::default() })]
+
+    #[test]
+    fn learning_ends(
+        both in any::<bool>(),
+        which in 0_usize..2,
+        harms in prop::collection::vec((any::<usize>(), harm()), 0..24),
+    ) {
+        let mut named = recordings();
+        if !both {
+            named.swap_remove(1 - which);
+        }
+        let recording = which.min(named.len() - 1);
+        for (at, harm) in harms {
+            suffer(&mut named[recording].transcript.events, at, harm);
+        }
+        for recording in &mut named {
+            let mut last = std::time::Duration::ZERO;
+            for event in &mut recording.transcript.events {
+                last = last.max(event.at);
+                event.at = last;
+            }
+        }
+        match learn(&named, &Options::default()) {
+            Ok(learned) => {
+                prop_assert_eq!(learned.proof.asked, learned.proof.agreed + learned.proof.differences.len());
+                prop_assert!(!learned.notes.is_empty());
+            }
+            Err(fencelab_devices::learn::LearnError::Broken(error)) => prop_assert!(false, "{}", error),
+            Err(error) => prop_assert!(!error.to_string().is_empty()),
+        }
+    }
+}
