@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
-use fencelab_benches::load::{self, Caller};
+use fencelab_benches::load::Caller;
 use fencelab_benches::table::Table;
 use fencelab_benches::{PASSWORD, USER, median};
 use fencelab_wire::ipmi::client::Interface;
@@ -41,15 +41,16 @@ fn main() -> Result<()> {
         (starts[at], sizes[at]) =
             (begun.elapsed().as_secs_f64(), megabytes(&process.to_string())? / f64::from(COUNT));
     }
-    let rate = |port| {
-        Ok(load::run(address(port), (USER, PASSWORD), (INTERFACE, false), 1, Duration::from_secs(1))?
-            .per_second())
-    };
     let mut table = Table::new("machines", ["what", "virtualbmc", "fencelab", "better by", "target"]);
     for (what, [theirs, ours], is_rate) in [
         ("seconds until all BMCs answer", starts, false),
         ("MB for each BMC", sizes, false),
-        ("sessions a second that read the power", in_turn(rate)?, true),
+        ("sessions a second that read the power", in_turn(|port| rate(port, None))?, true),
+        (
+            "the same after ordering a running guest on",
+            in_turn(|port| rate(port, Some(Control::PowerUp)))?,
+            true,
+        ),
         ("seconds to switch a guest on and off", in_turn(cycle)?, false),
     ] {
         let ratio = if is_rate { ours / theirs } else { theirs / ours };
@@ -62,6 +63,8 @@ fn main() -> Result<()> {
             target,
         ]);
     }
+    let alone = in_turn(|_| cycle_by_virsh())?.map(|seconds| format!("{seconds:.2}"));
+    table.row(["the same by virsh alone", &alone[0], &alone[1], "", ""].map(str::to_owned));
     table.finish(options.write)
 }
 
@@ -73,13 +76,40 @@ fn in_turn(measure: impl Fn(u16) -> Result<f64>) -> Result<[f64; 2]> {
     Ok(values.map(median))
 }
 
-fn cycle(port: u16) -> Result<f64> {
-    // Each has a guest of its own, so that neither sees what the other does.
-    let (mut caller, begun) = (caller(if port == SERVERS[0].1 { port + 2 } else { port })?, Instant::now());
-    for (control, is_on) in [(Control::PowerUp, true), (Control::PowerDown, false)] {
-        caller.session(Some(control))?;
-        until(|| Ok(caller.session(None)? == is_on))?;
+/// Each server has a guest of its own, so that neither sees what the other does.
+fn own_guest(port: u16) -> Result<Caller> {
+    caller(if port == SERVERS[0].1 { port + 2 } else { port })
+}
+
+fn switch(caller: &mut Caller, is_on: bool) -> Result<()> {
+    caller.session(Some(if is_on { Control::PowerUp } else { Control::PowerDown }))?;
+    until(|| Ok(caller.session(None)? == is_on))
+}
+
+fn rate(port: u16, order: Option<Control>) -> Result<f64> {
+    let mut caller = own_guest(port)?;
+    switch(&mut caller, true)?;
+    let (begun, mut sessions) = (Instant::now(), 0.0);
+    while begun.elapsed() < Duration::from_secs(1) {
+        ensure!(caller.session(order)?, "a running guest is reported as off");
+        sessions += 1.0;
     }
+    let rate = sessions / begun.elapsed().as_secs_f64();
+    switch(&mut caller, false).map(|()| rate)
+}
+
+fn cycle(port: u16) -> Result<f64> {
+    let (mut caller, begun) = (own_guest(port)?, Instant::now());
+    switch(&mut caller, true)?;
+    switch(&mut caller, false)?;
+    Ok(begun.elapsed().as_secs_f64())
+}
+
+/// Returns the time that no BMC can beat.
+fn cycle_by_virsh() -> Result<f64> {
+    let begun = Instant::now();
+    let status = Command::new("virsh").args(["-q", "start node2; destroy node2"]).status()?;
+    ensure!(status.success(), "virsh cannot switch a guest");
     Ok(begun.elapsed().as_secs_f64())
 }
 

@@ -2,7 +2,6 @@
 
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
-use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use fencelab_devices::Power;
@@ -29,8 +28,7 @@ pub(super) struct Backend {
     interrupt: Option<String>,
     process: Option<Child>,
     is_domain: bool,
-    /// The list of running domains at the last poll, and when this one was last switched.
-    listed: Option<Vec<u8>>,
+    /// When it was last switched.
     switched: Option<Instant>,
 }
 
@@ -88,23 +86,18 @@ fn choose(text: &str, is_first: bool) -> String {
     text.split_inclusive('}').map(|whole| part(whole).unwrap_or_else(|| whole.to_owned())).collect()
 }
 
-/// Returns libvirt's list of running domains and when it was asked for. One call of virsh serves the polls of all machines.
-fn running_domains() -> Option<(Instant, Vec<u8>)> {
-    static LAST: Mutex<Option<(Instant, Vec<u8>)>> = Mutex::new(None);
-    let (mut last, now) = (crate::lock(&LAST), Instant::now());
-    if last.as_ref().is_none_or(|(at, _)| now - *at > Duration::from_millis(500)) {
-        let output = Command::new("timeout").args(["10", "virsh", "-q", "list"]).output().ok();
-        *last = output.filter(|output| output.status.success()).map(|output| (now, output.stdout));
-    }
-    last.clone()
-}
-
 impl Backend {
-    /// Returns whether it is worth asking for the state again.
-    pub(super) fn may_have_changed(&mut self) -> bool {
-        let list = self.is_domain.then(running_domains).flatten().filter(|(at, _)| Some(*at) > self.switched);
-        let before = std::mem::replace(&mut self.listed, list.map(|(_, list)| list));
-        before.is_none() || before != self.listed
+    /// Replaces the command that asks for the state.
+    pub(super) fn ask_with(&mut self, status: &str) {
+        (self.status, self.is_domain) = (Some(status.to_owned()), false);
+    }
+
+    /// Returns what [`Self::power`] does, but cheaper and up to half a second late.
+    pub(super) fn poll(&mut self) -> Result<Option<Power>, String> {
+        match self.is_domain.then(|| super::domains::power(&self.name, self.switched)).flatten() {
+            None => self.power(),
+            listed => Ok(listed),
+        }
     }
 
     /// Returns the state of the machine, or `None` if there is no way to ask.
@@ -137,7 +130,11 @@ impl Backend {
                 return Ok(());
             }
         };
-        (self.listed, self.switched) = (None, Some(Instant::now()));
+        self.switched = Some(Instant::now());
+        if self.is_domain && code == 0 {
+            // libvirt answers only when it is done, and asking again would only ask libvirt.
+            return Ok(());
+        }
         match self.power()? {
             Some(now) if now == power => Ok(()),
             None if code == 0 => Ok(()),
@@ -164,7 +161,7 @@ impl Backend {
                 return status.code().ok_or_else(|| format!("its command ended with {status}"));
             }
             std::thread::sleep(
-                (start.elapsed() / 8).clamp(Duration::from_millis(1), Duration::from_millis(50)),
+                (start.elapsed() / 64).clamp(Duration::from_millis(1), Duration::from_millis(50)),
             );
         }
         kill(&mut child).and(Err(format!("its command was killed after {} s", PATIENCE.as_secs())))

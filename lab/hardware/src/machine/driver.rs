@@ -43,7 +43,9 @@ impl Machine {
         let running = Running { name: self.title(), plugs: self.places.clone(), runs: Arc::default() };
         let wrong = |what: String| Error::Input(format!("{}: {what}", running.name));
         let mut backend: Backend = self.power.parse().map_err(wrong)?;
-        backend.status = self.status.clone().or(backend.status.take());
+        if let Some(status) = &self.status {
+            backend.ask_with(status);
+        }
         let wire = |(number, index): &(usize, usize)| {
             let device = devices[*number].clone();
             Cord {
@@ -126,9 +128,7 @@ impl Driver {
                 result = result.and(self.set(Power::On));
             }
             if polled.elapsed() >= POLL {
-                if self.backend.may_have_changed() || last_error.is_some() {
-                    result = result.and(self.follow());
-                }
+                result = result.and(self.follow());
                 polled = Instant::now();
             }
             if let Err(why) = &result
@@ -213,7 +213,7 @@ impl Driver {
 
     /// Makes the plugs show what the machine has done without an order.
     fn follow(&mut self) -> Result<(), String> {
-        let Some(power) = self.backend.power()?.filter(|_| self.boots_at.is_none()) else { return Ok(()) };
+        let Some(power) = self.backend.poll()?.filter(|_| self.boots_at.is_none()) else { return Ok(()) };
         self.runs.store(power == Power::On, Ordering::Relaxed);
         if power != self.supply(None) {
             let needs_feeds = !self.is_fed();

@@ -1,0 +1,45 @@
+//! The states of all libvirt domains. One call of virsh serves the polls of all machines.
+
+use std::process::Command;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use fencelab_devices::Power;
+
+/// The name of a domain cannot have a slash.
+const LISTS: &str = "list --name; echo /; list --name --inactive";
+const AGE_MAX: Duration = Duration::from_millis(500);
+
+/// Returns the state of a domain, if a list that was made after `since` shows it.
+pub(super) fn power(name: &str, since: Option<Instant>) -> Option<Power> {
+    static LAST: Mutex<Option<(Instant, String)>> = Mutex::new(None);
+    let (mut last, now) = (crate::lock(&LAST), Instant::now());
+    if last.as_ref().is_none_or(|(at, _)| now - *at > AGE_MAX || Some(*at) <= since) {
+        let output = Command::new("timeout").args(["10", "virsh", "-q", LISTS]).output().ok()?;
+        *last = Some((now, String::from_utf8_lossy(&output.stdout).into_owned()));
+    }
+    listed(&last.as_ref()?.1, name)
+}
+
+fn listed(lists: &str, name: &str) -> Option<Power> {
+    let (active, inactive) = lists.split_once('/')?;
+    match [active, inactive].map(|list| list.lines().any(|line| line == name && !line.is_empty())) {
+        [true, false] => Some(Power::On),
+        [false, true] => Some(Power::Off),
+        // It has changed between the two lists, or it is named by its UUID.
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_domain_is_off_only_if_it_is_listed_as_inactive_alone() {
+        let state = |name| listed("node10\nboth\n/node1\nboth\nmy node\n", name);
+        assert_eq!(["node10", "node1", "my node"].map(state), [Power::On, Power::Off, Power::Off].map(Some));
+        assert_eq!(["both", "node", ""].map(state), [None; 3]);
+        assert_eq!(listed("", "node1"), None);
+    }
+}
