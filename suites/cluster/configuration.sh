@@ -3,6 +3,8 @@
 # a ticket from our daemon, and is reported on while it is broken.
 # shellcheck source=nodes.sh
 . "${0%/*}/nodes.sh"
+# The fence devices of the example do not exist, and Pacemaker would wait for each on each node.
+for agent in fence_ipmilan fence_apc_snmp; do mount --bind /bin/true "$(command -v $agent)"; done
 power_on 1 2 3
 
 mkdir directory
@@ -70,7 +72,7 @@ for n in 1 2 3; do
   on $n mkdir /run/sshd
   on $n /usr/sbin/sshd -f /dev/null -h "$PWD/key" -o "AuthorizedKeysFile $PWD/key.pub" -o 'StrictModes no' -o "SetEnv PATH=$PWD/bin:$PATH"
 done
-ssh="ssh -F none -i $PWD/key -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR"
+ssh="ssh -F none -i $PWD/key -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR -o ConnectTimeout=15"
 on 1 crm_report --from "$(date -d '10 minutes ago' '+%F %T')" --single-node --no-search --logfile /var/log/pacemaker/pacemaker.log "$PWD/theirs" &>crm_report.log
 prints 'n1: .*cib.xml has version [0-9.]+ and 9 resources' fencelab-report read theirs.tar.*
 prints 'Z n1 [^ ]+ n1 pacemaker-controld' fencelab-report read --timeline theirs.tar.*
