@@ -210,7 +210,7 @@ impl Tree<'_> {
             .filter(|(name, _)| !used.contains(name))
         {
             if let Some(name) =
-                name.strip_prefix("rhcs").or((name == "name" && noted.is_none()).then_some("name"))
+                name.strip_prefix("rhcs").or((name == "name" && tag != "cib").then_some("name"))
             {
                 element.set(&name.replace('-', "_"), value);
             }

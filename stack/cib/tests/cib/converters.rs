@@ -53,3 +53,9 @@ fn a_search_that_was_cut_short_is_refused() {
     let ldif = ldap::export(&example(), "dc=a");
     assert!(ldap::import(ldif.rsplit_once("dn:").unwrap().0).unwrap_err().to_string().contains("size limit"));
 }
+
+#[test]
+fn a_name_without_its_description_is_kept() {
+    let ldif = "dn: cn=cluster,dc=a\ndescription: element 0 cluster\nname: shop\n";
+    assert_eq!(ldap::import(ldif).unwrap(), xml("<cluster name='shop'/>"));
+}
