@@ -20,6 +20,8 @@ sound() {
   exits 0 fencelab ocf ./sound-agent --shell 'ocf-tester -n lab -o port=7000 $AGENT'
   xmllint --noout junit.xml
   test ! -e /mnt/escaped
+  exits 0 fencelab ocf Dummy --shell 'set -e; test ! -w /proc/sys/kernel/panic; test ! -w /proc/sysrq-trigger; test ! -w /sys/kernel
+    echo 5 >/proc/self/oom_score_adj; echo 1400 >/sys/class/net/eth0/mtu'
   exits 8 fencelab ocf Dummy -o state=/no/such/folder
   printf '%s\n' '[[finding]]' 'agent = "any*"' 'property = "no-false-running"' 'condition = "reuse-pid"' 'reason = "known"' >expected.toml
   exits 0 fencelab ocf anything --steps start,reuse-pid,monitor --expected expected.toml

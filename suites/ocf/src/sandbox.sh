@@ -40,7 +40,7 @@ printf '%s\n' 'link set lo up' 'link add eth0 up type veth peer name eth1' 'link
 
 # Containers and user namespaces do not work below a plain chroot.
 here=$PWD
-cd $root
+cd $root || exit
 mount --no-mtab --move . /
 exec setpriv --bounding-set=-sys_module,-sys_time,-sys_rawio,-sys_boot,-mknod,-syslog chroot . sh -ec '
   cd /usr/sbin
