@@ -11,7 +11,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("fencelab-wire", &[]),
     ("fencelab-link", &["fencelab-wire"]),
     ("fencelab-blackbox", &[]),
-    ("fencelab-fenced", &["fencelab-blackbox", "fencelab-cib"]),
+    ("fencelab-fenced", &["fencelab-blackbox", "fencelab-cib", "fencelab-host"]),
     ("fencelab-host", &["fencelab-blackbox", "fencelab-transcript"]),
     ("fencelab-cib", &["fencelab-host"]),
     ("fencelab-quorum", &["fencelab-host"]),

@@ -5,8 +5,9 @@ use std::io::{self, Read, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::Path;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, anyhow, bail};
 use fencelab_transcript::{encoding, whole};
+use serde::de::DeserializeOwned;
 
 const MIB_MAX: u64 = 64;
 
@@ -36,6 +37,26 @@ pub fn text_of(stream: impl Read) -> anyhow::Result<String> {
     Ok(encoding::decode(&bytes).text.replace("\r\n", "\n").replace('\r', "\n"))
 }
 
+/// Reads a TOML file. An error quotes neither a line nor a value, because those may hold a password.
+///
+/// # Errors
+/// See [`text`], or the file does not fit the type.
+pub fn settings<T: DeserializeOwned>(path: &Path) -> anyhow::Result<T> {
+    parse(&text(path)?).with_context(|| path.display().to_string())
+}
+
+fn parse<T: DeserializeOwned>(text: &str) -> anyhow::Result<T> {
+    toml::from_str(text).map_err(|error| {
+        let line = text.get(..error.span().unwrap_or_default().start).unwrap_or_default().split('\n').count();
+        match error.message().rsplit_once(", expected ") {
+            Some((found, wanted)) if found.starts_with("invalid type") => {
+                anyhow!("line {line}: the value must be {wanted}")
+            }
+            _ => anyhow!("line {line}: {}", error.message()),
+        }
+    })
+}
+
 /// Writes a file so that a crash leaves the old or the new content. It keeps its owner and mode; a new one is private.
 ///
 /// # Errors
@@ -61,4 +82,18 @@ pub fn replace(path: &Path, content: &str) -> anyhow::Result<()> {
         File::open(path.with_file_name(""))?.sync_all()
     };
     write().with_context(|| format!("cannot write {}", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    #[test]
+    fn an_error_in_settings_names_the_line_and_not_the_value() {
+        for value in ["73914", "'73914'", "x73914", "\"73914"] {
+            let read = super::parse::<BTreeMap<String, bool>>(&format!("a = true\npassword = {value}\n"));
+            let error = read.unwrap_err().to_string();
+            assert!(error.starts_with("line 2: ") && !error.contains("73914"), "{error}");
+        }
+    }
 }

@@ -44,21 +44,7 @@ impl Recipe {
     pub fn find(agent: &str, file: Option<&Path>) -> anyhow::Result<Vec<Self>> {
         let mut tables: Vec<BTreeMap<String, Self>> = vec![toml::from_str(include_str!("../recipes.toml"))?];
         if let Some(path) = file {
-            let text = fencelab_host::file::text(path)?;
-            // The usual message quotes the line, which may hold a password.
-            let line = |error: &toml::de::Error| {
-                1 + text
-                    .bytes()
-                    .take(error.span().unwrap_or_default().start)
-                    .filter(|byte| *byte == b'\n')
-                    .count()
-            };
-            tables.insert(
-                0,
-                toml::from_str(&text).map_err(|error| {
-                    anyhow::anyhow!("{}: line {}: {}", path.display(), line(&error), error.message())
-                })?,
-            );
+            tables.insert(0, fencelab_host::file::settings(path)?);
         }
         let path = match agent.split_once(':') {
             Some(("lsb", name)) if !name.contains('/') => Path::new("/etc/init.d").join(name),

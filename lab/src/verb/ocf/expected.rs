@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use fencelab_ocf::{Outcome, PROPERTIES};
 use fencelab_suites::expected::like;
 use serde::Deserialize;
@@ -25,8 +25,7 @@ struct Entry {
 }
 
 pub(super) fn read(path: &Path) -> anyhow::Result<Expected> {
-    let expected: Expected =
-        toml::from_str(&fencelab_host::file::text(path)?).with_context(|| path.display().to_string())?;
+    let expected: Expected = fencelab_host::file::settings(path)?;
     let names = PROPERTIES.map(|(name, _)| name);
     for Entry { agent, property, reason, .. } in &expected.finding {
         ensure!(

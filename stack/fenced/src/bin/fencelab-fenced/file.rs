@@ -1,14 +1,11 @@
 //! Devices and levels from a TOML file.
 
 use std::collections::BTreeMap;
-use std::io::Read;
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use fencelab_fenced::device::Device;
 use fencelab_fenced::{Configuration, Element};
-
-const SIZE_MAX: u64 = 1 << 20;
 
 #[derive(serde::Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -19,20 +16,10 @@ struct File {
 }
 
 pub(crate) fn read(path: &Path) -> Result<Configuration> {
-    let mut text = String::new();
-    let read = std::fs::File::open(path).and_then(|file| file.take(SIZE_MAX).read_to_string(&mut text));
-    read.map_err(Into::into).and_then(|_| parse(&text)).with_context(|| path.display().to_string())
+    convert(fencelab_host::file::settings(path)?).with_context(|| path.display().to_string())
 }
 
-fn parse(text: &str) -> Result<Configuration> {
-    ensure!((text.len() as u64) < SIZE_MAX, "the file is larger than 1 MiB");
-    // The whole error would quote the line, which may hold a password.
-    let file: File = toml::from_str(text).map_err(|error| {
-        let line =
-            text.bytes().take(error.span().unwrap_or_default().start).filter(|byte| *byte == b'\n').count()
-                + 1;
-        anyhow!("line {line}: {}", error.message().split('"').next().unwrap_or_default())
-    })?;
+fn convert(file: File) -> Result<Configuration> {
     let mut configuration = Configuration::default();
     for (id, table) in file.device {
         let mut options: BTreeMap<_, _> = table
