@@ -3,8 +3,6 @@
 # a ticket from our daemon, and is reported on while it is broken.
 # shellcheck source=nodes.sh
 . "${0%/*}/nodes.sh"
-# The fence devices of the example do not exist, and Pacemaker would wait for each on each node.
-for agent in fence_ipmilan fence_apc_snmp; do mount --bind /bin/true "$(command -v $agent)"; done
 power_on 1 2 3
 
 mkdir directory
@@ -30,6 +28,10 @@ grep -q 'token: 2000' etc/corosync.conf
 printf '%s\n' 'system {' 'sched_rr: no' 'allow_knet_handle_fallback: yes' '}' >>etc/corosync.conf
 corosync-keygen -k etc/authkey >/dev/null
 CIB_file=etc/cib.xml crm_attribute --name dc-deadtime --update 5s
+# The fence devices of the example do not exist, and Pacemaker would wait for each on each node.
+for device in $(xmllint --xpath '//primitive[@class="stonith"]/@id' etc/cib.xml | cut -d '"' -f 2); do
+  CIB_file=etc/cib.xml crm_resource --resource "$device" --meta --set-parameter target-role --parameter-value Stopped >/dev/null
+done
 # Without failback, a service would stay on whichever node is ready first.
 CIB_file=etc/cib.xml crm_attribute --name stop-all-resources --update true
 for n in 1 2 3; do
