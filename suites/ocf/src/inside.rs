@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
@@ -52,7 +52,7 @@ struct Player {
     /// The processes of the preparation, and this one.
     given: Vec<i32>,
     /// The processes that have taken over the ids of the service.
-    others: Vec<Child>,
+    others: Vec<i32>,
     is_uninstalled: bool,
 }
 
@@ -82,9 +82,7 @@ fn last_id() -> u32 {
 
 impl Player {
     fn processes(&self) -> Vec<Process> {
-        let is_foreign = |id: i32| {
-            self.given.contains(&id) || self.others.iter().any(|other| other.id() == id.cast_unsigned())
-        };
+        let is_foreign = |id: i32| self.given.contains(&id) || self.others.contains(&id);
         facts::processes().into_iter().filter(|process| !is_foreign(process.id)).collect()
     }
 
@@ -180,11 +178,18 @@ impl Player {
         {
             thread::sleep(GRACE / 200);
         }
+        let mut others = Vec::new();
         for victim in victims.iter().filter(|_| reuses_ids).take(8) {
             fs::write(LAST_ID, (victim.id - 1).to_string())?;
-            self.others.push(Command::new("tail").args(["-f", "/dev/null"]).stdout(Stdio::null()).spawn()?);
+            others.push(Command::new("tail").args(["-f", "/dev/null"]).stdout(Stdio::null()).spawn()?);
         }
-        Ok(fs::write(LAST_ID, last.max(last_id()).to_string())?)
+        fs::write(LAST_ID, last.max(last_id()).to_string())?;
+        for mut other in others {
+            self.others.push(other.id().cast_signed());
+            // An agent that has killed it would wait for the zombie until its timeout.
+            thread::spawn(move || other.wait());
+        }
+        Ok(())
     }
 
     fn look(&mut self, mut seen: Seen, claim: Option<State>) -> Seen {
@@ -207,8 +212,8 @@ impl Player {
             }
             thread::sleep(GRACE / 10);
         }
-        seen.has_killed_other =
-            self.others.extract_if(.., |other| !matches!(other.try_wait(), Ok(None))).count() > 0;
+        let alive: Vec<_> = facts::processes().iter().map(|process| process.id).collect();
+        seen.has_killed_other = self.others.extract_if(.., |id| !alive.contains(id)).count() > 0;
         seen
     }
 }
