@@ -9,7 +9,7 @@ done <<'END'
 for word in yes no ON 1 '' 17 18 fF 1.5; do for test in true decimal octal hex; do ocf_is_$test "$word"; echo $?; done; done
 for version in 1.9 1.10 1.10.1 2 x; do ocf_version_cmp $version 1.10; echo $?; done
 ocf_is_probe && ! ocf_is_clone && ! ocf_is_ms && ocf_is_root && is_debian_based && get_release_id
-get_os_ver; echo "$OS $VER"
+get_os_ver; echo "$OS ${VER%%.*}"
 for OCF_CHECK_LEVEL in 0 15 20 99 x; do ocf_check_level 10 20; done
 OCF_RESKEY_CRM_meta_notify_all_uname='a b' OCF_RESKEY_CRM_meta_notify_all_hosts='NA h'; for node in a b c; do ocf_attribute_target $node; done
 ocf_exit_reason '%s of %d' one 2 2>&1; ocf_exit_reason 100% 2>&1
