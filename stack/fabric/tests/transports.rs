@@ -224,3 +224,34 @@ fn short_messages_that_come_together_are_told_apart() {
         }
     }
 }
+
+/// Node 0 sends a burst of short messages, and one with long ones among them.
+fn bursts(own: usize, transport: &mut dyn Transport) {
+    for lengths in [&[5, 0, 1000, 64][..], &[9000, 0, 3, 30_000, 8192]] {
+        let messages: Vec<Vec<u8>> = (1..).zip(lengths).map(|(byte, length)| vec![byte; *length]).collect();
+        if own == 0 {
+            let burst: Vec<&[u8]> = messages.iter().map(Vec::as_slice).collect();
+            transport.send_burst(1, &burst, PATIENCE).unwrap();
+        } else if own == 1 {
+            messages.into_iter().for_each(|message| assert_eq!(next(transport), (0, message)));
+        }
+    }
+}
+
+#[test]
+fn the_messages_of_a_burst_arrive_whole_and_in_order() {
+    for kind in KINDS {
+        // A UDP socket is connected only if there are two nodes.
+        for count in [2, 3] {
+            nodes(kind, Waiting::Events, count, bursts);
+        }
+    }
+}
+
+#[test]
+fn a_burst_of_datagrams_to_a_node_that_is_gone_is_no_error() {
+    let gone = UdpSocket::bind((HERE, 0)).unwrap().local_addr().unwrap();
+    let unlinked = Kind::Udp.open(&place(2, Waiting::Events)).unwrap();
+    let addresses = [unlinked.address().to_owned(), gone.to_string()];
+    unlinked.link(0, &addresses).unwrap().send_burst(1, &[&b"lost"[..]; 9], PATIENCE).unwrap();
+}

@@ -7,16 +7,14 @@ use serde::{Deserialize, Serialize};
 
 use super::{Role, Wishes};
 use crate::measure::Usage;
-use crate::transport::{Counters, Error, NodeId, To, Transport};
+use crate::transport::{Counters, Error, NodeId, Transport};
 
 /// A receiver looks so often whether it is to stop.
 const LOOK: Duration = Duration::from_millis(100);
 /// How long a sender waits for the fabric to take a message.
 const PATIENCE: Duration = Duration::from_secs(1);
-/// Of longer messages each leaves before the next.
-const PIECE: usize = 4096;
-/// A sender looks at the clock after so many messages.
-const BURST: u32 = 32;
+/// The number of messages that a sender gives to the transport at once.
+const BURST: usize = 32;
 /// A receiver looks at the clock after so many messages, or so many bytes: it takes a call of the system on some machines.
 const TIMED_MESSAGES: u64 = 16;
 const TIMED_BYTES: u64 = 16 << 10;
@@ -68,21 +66,13 @@ pub(crate) fn stream(
 
 fn send(transport: &mut dyn Transport, load: &Stream, wishes: &Wishes) -> Result<StreamResult, Error> {
     let message = vec![0x5A; load.bytes];
-    // A whole burst must fit into the socket, or its rest would be copied once more.
-    let is_stream = transport.limits().piece.is_none() && load.bytes <= 32 << 10;
+    let burst = [message.as_slice(); BURST];
     let (start, usage) = (Instant::now(), Usage::now());
     let mut result = StreamResult::default();
     let end = Duration::try_from_secs_f64(load.seconds).unwrap_or_default();
     while start.elapsed() < end && !wishes.is_stopped() {
-        for _ in 0..BURST {
-            transport.send_more(To::Node(load.peer), &message)?;
-            // Without pieces, a flush after each message would leave segments half empty.
-            if message.len() > PIECE && !is_stream {
-                transport.flush(PATIENCE)?;
-            }
-        }
-        transport.flush(PATIENCE)?;
-        result.messages += u64::from(BURST);
+        transport.send_burst(load.peer, &burst, PATIENCE)?;
+        result.messages += BURST as u64;
     }
     result.bytes = result.messages.saturating_mul(u64::try_from(load.bytes).unwrap_or_default());
     result.seconds = start.elapsed().as_secs_f64();

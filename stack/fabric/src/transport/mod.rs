@@ -163,20 +163,13 @@ pub trait Transport {
     /// The message is too long, or the system failed. A node that is not there is no error.
     fn send(&mut self, to: To, message: &[u8]) -> Result<(), Error>;
 
-    /// Sends a message that others follow at once. It may wait for them, but not longer than until [`flush`](Self::flush).
+    /// Sends several messages to one node, with as few system calls as the transport allows. It waits for `patience` at most until
+    /// they have left this process, because a stream must not get ahead of the fabric.
     ///
     /// # Errors
     /// As [`send`](Self::send).
-    fn send_more(&mut self, to: To, message: &[u8]) -> Result<(), Error> {
-        self.send(to, message)
-    }
-
-    /// Waits until what was sent has left this process, for `patience` at most: who streams must not be ahead of the fabric.
-    ///
-    /// # Errors
-    /// The system failed.
-    fn flush(&mut self, _patience: Duration) -> Result<(), Error> {
-        Ok(())
+    fn send_burst(&mut self, to: NodeId, messages: &[&[u8]], _patience: Duration) -> Result<(), Error> {
+        messages.iter().try_for_each(|message| self.send(To::Node(to), message))
     }
 
     /// The next message, put at the beginning of the buffer; `None`: none came within `patience`, which the kernel may extend by

@@ -96,12 +96,14 @@ impl Transport for Multicast {
     fn send(&mut self, to: To, message: &[u8]) -> Result<(), Error> {
         fits(message, LONGEST)?;
         match to {
-            To::Node(node) => match self.nodes.get(node) {
-                Some(address) => self.single.send(message, *address),
-                None => Err(Error::Unfit(format!("there is no node {node}"))),
-            },
+            To::Node(node) => self.single.send(message, udp::address_of(&self.nodes, node)?),
             To::Others => self.single.send(message, self.group),
         }
+    }
+
+    fn send_burst(&mut self, to: NodeId, messages: &[&[u8]], _patience: Duration) -> Result<(), Error> {
+        messages.iter().try_for_each(|message| fits(message, LONGEST))?;
+        self.single.send_burst(messages, udp::address_of(&self.nodes, to)?)
     }
 
     fn receive(&mut self, buffer: &mut [u8], patience: Duration) -> Result<Option<Received>, Error> {

@@ -1,12 +1,14 @@
 //! UDP, a datagram to each node.
 
+use std::io::IoSlice;
 use std::net::{SocketAddr, UdpSocket};
 use std::os::fd::AsFd;
 use std::time::Duration;
 
 use nix::sys::socket::MsgFlags;
 use rustix::io::Errno;
-use rustix::net::{RecvFlags, SendFlags};
+use rustix::net::addr::SocketAddrArg;
+use rustix::net::{MMsgHdr, RecvFlags, SendAncillaryBuffer, SendFlags};
 
 use super::together::Together;
 use super::wait::{self, Patience};
@@ -159,24 +161,46 @@ impl Socket {
             Some(_) => rustix::net::send(&self.socket, message, SendFlags::empty()),
             None => rustix::net::sendto(&self.socket, message, SendFlags::empty(), &to),
         };
-        match sent {
-            // A node or a network that is not there loses datagrams, as a cable that is cut does.
-            Ok(_)
-            | Err(
-                Errno::CONNREFUSED
-                | Errno::NETUNREACH
-                | Errno::HOSTUNREACH
-                | Errno::NETDOWN
-                | Errno::PERM
-                | Errno::NOBUFS,
-            ) => Ok(()),
-            Err(error) => Err(Error::system(format!("sending to {to}"))(error)),
+        sent.map(drop).or_else(|error| lost(error, to))
+    }
+
+    /// Sends datagrams with one system call, unless one of them fails.
+    pub(super) fn send_burst(&mut self, messages: &[&[u8]], to: SocketAddr) -> Result<(), Error> {
+        self.together.iter_mut().for_each(Together::sent);
+        let address = self.peer.is_none().then(|| to.as_any());
+        let mut parts: Vec<_> = messages
+            .iter()
+            .map(|message| ([IoSlice::new(message)], SendAncillaryBuffer::default()))
+            .collect();
+        let headers = parts.iter_mut().map(|(part, control)| match &address {
+            Some(address) => MMsgHdr::new_with_addr(address, part, control),
+            None => MMsgHdr::new(part, control),
+        });
+        let (mut headers, mut done): (Vec<_>, _) = (headers.collect(), 0);
+        while let Some(rest @ [_, ..]) = headers.get_mut(done..) {
+            // An error is always about the first datagram (sendmmsg(2)).
+            let sent = rustix::net::sendmmsg(&self.socket, rest, SendFlags::empty());
+            done += sent.or_else(|error| lost(error, to).map(|()| 1))?;
         }
+        Ok(())
     }
 
     /// Datagrams that found no room in this socket.
     pub(super) fn dropped(&self) -> u64 {
         rustix::fs::fstat(&self.socket).map_or(0, |socket| dropped(socket.st_ino))
+    }
+}
+
+/// A node or a network that is not there loses datagrams, as a cable that is cut does. Other errors count.
+fn lost(error: Errno, to: SocketAddr) -> Result<(), Error> {
+    match error {
+        Errno::CONNREFUSED
+        | Errno::NETUNREACH
+        | Errno::HOSTUNREACH
+        | Errno::NETDOWN
+        | Errno::PERM
+        | Errno::NOBUFS => Ok(()),
+        error => Err(Error::system(format!("sending to {to}"))(error)),
     }
 }
 
@@ -215,6 +239,11 @@ struct Udp {
     nodes: Vec<SocketAddr>,
 }
 
+/// Returns the address of a node.
+pub(super) fn address_of(nodes: &[SocketAddr], node: NodeId) -> Result<SocketAddr, Error> {
+    nodes.get(node).copied().ok_or_else(|| Error::Unfit(format!("there is no node {node}")))
+}
+
 /// Who has this address. The others' messages are none of ours.
 pub(super) fn sender(nodes: &[SocketAddr], (bytes, from): (usize, SocketAddr)) -> Option<Received> {
     nodes.iter().position(|node| *node == from).map(|from| Received { from, bytes })
@@ -224,10 +253,7 @@ impl Transport for Udp {
     fn send(&mut self, to: To, message: &[u8]) -> Result<(), Error> {
         fits(message, LONGEST)?;
         match to {
-            To::Node(node) => match self.nodes.get(node) {
-                Some(address) => self.socket.send(message, *address),
-                None => Err(Error::Unfit(format!("there is no node {node}"))),
-            },
+            To::Node(node) => self.socket.send(message, address_of(&self.nodes, node)?),
             To::Others => self
                 .nodes
                 .iter()
@@ -235,6 +261,11 @@ impl Transport for Udp {
                 .filter(|(node, _)| *node != self.own)
                 .try_for_each(|(_, address)| self.socket.send(message, *address)),
         }
+    }
+
+    fn send_burst(&mut self, to: NodeId, messages: &[&[u8]], _patience: Duration) -> Result<(), Error> {
+        messages.iter().try_for_each(|message| fits(message, LONGEST))?;
+        self.socket.send_burst(messages, address_of(&self.nodes, to)?)
     }
 
     fn receive(&mut self, buffer: &mut [u8], patience: Duration) -> Result<Option<Received>, Error> {

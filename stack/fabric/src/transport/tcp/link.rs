@@ -5,6 +5,7 @@ use std::net::{Shutdown, TcpStream};
 use std::os::fd::AsFd;
 use std::time::Duration;
 
+use quanta::Instant;
 use rustix::event::PollFlags;
 use rustix::io::Errno;
 use rustix::net::{RecvAncillaryBuffer, RecvFlags, SendAncillaryBuffer, SendFlags};
@@ -23,8 +24,8 @@ const SEND_BUFFER: usize = 1 << 20;
 const PIECE: usize = 128 << 10;
 /// To copy more than so many bytes costs more than another call of the system.
 const LONG: usize = 8 << 10;
-/// So many bytes of messages that follow each other are sent at once.
-const TOGETHER: usize = 64 << 10;
+/// The number of parts that one `sendmsg` takes (`IOV_MAX`).
+const PARTS: usize = 1024;
 /// So many bytes of a message that comes in pieces are copied again with each.
 const AGAIN: usize = 256 << 10;
 /// Bytes of a length.
@@ -42,8 +43,6 @@ pub(super) struct Link {
     piece: Vec<u8>,
     /// What the kernel did not take yet.
     pub(super) outbox: Vec<u8>,
-    /// The kernel was told that more follows, and may hold back the end of the last message.
-    is_held: bool,
     pub(super) is_open: bool,
 }
 
@@ -54,7 +53,7 @@ impl Link {
         rustix::net::sockopt::set_socket_send_buffer_size(&stream, SEND_BUFFER)?;
         let (reading, writing) = (Patience::receiving(), Patience::sending());
         let (inbox, piece, outbox) = (Vec::with_capacity(PIECE), vec![0; PIECE], Vec::new());
-        Ok(Self { stream, reading, writing, inbox, start: 0, piece, outbox, is_held: false, is_open: true })
+        Ok(Self { stream, reading, writing, inbox, start: 0, piece, outbox, is_open: true })
     }
 
     /// The next whole message of what was read.
@@ -153,48 +152,56 @@ impl Link {
 
     /// Sends a message, or keeps what the kernel does not take. Answers whether it found a place.
     pub(super) fn send(&mut self, message: &[u8]) -> Result<bool, Error> {
-        self.send_with(message, SendFlags::empty())
-    }
-
-    /// Makes the kernel send what it has held back.
-    pub(super) fn push(&mut self) {
-        if std::mem::take(&mut self.is_held) {
-            // Setting the option again pushes (tcp(7)). It fails only on a connection that is lost.
-            let _ = self.stream.set_nodelay(true);
-        }
-    }
-
-    fn send_with(&mut self, message: &[u8], flags: SendFlags) -> Result<bool, Error> {
         self.flush()?;
-        if !self.is_open || self.outbox.len() + message.len() > KEPT.max(message.len()) {
-            return Ok(false);
-        }
-        let length = u32::try_from(message.len()).unwrap_or(u32::MAX).to_le_bytes();
         let mut taken = 0;
-        if self.outbox.is_empty() && message.len() >= LONG {
-            let parts = [IoSlice::new(&length), IoSlice::new(message)];
-            self.is_held = flags.contains(SendFlags::MORE);
-            let flags = flags | SendFlags::DONTWAIT | SendFlags::NOSIGNAL;
-            let sent = rustix::net::sendmsg(&self.stream, &parts, &mut SendAncillaryBuffer::default(), flags);
-            taken = self.taken(sent)?;
+        if self.is_quiet() && message.len() >= LONG {
+            let head = head_of(message);
+            taken = self.send_parts(&[IoSlice::new(&head), IoSlice::new(message)], SendFlags::DONTWAIT)?;
         }
-        self.outbox.extend_from_slice(length.get(taken..).unwrap_or_default());
-        self.outbox.extend_from_slice(message.get(taken.saturating_sub(LENGTH)..).unwrap_or_default());
+        let has_place = self.keep(message, taken);
         if taken == 0 {
             self.flush()?;
         }
-        Ok(true)
+        Ok(has_place)
     }
 
-    /// The same as `send`, but the message may wait for those that follow.
-    pub(super) fn send_more(&mut self, message: &[u8]) -> Result<bool, Error> {
-        if !self.is_open || message.len() >= LONG || self.outbox.len() + message.len() >= TOGETHER {
-            return self.send_with(message, SendFlags::MORE);
+    /// Sends messages with one system call where it can, and waits for room. Returns the number of those that found no place.
+    pub(super) fn send_burst(&mut self, messages: &[&[u8]], patience: Duration) -> Result<u64, Error> {
+        let (until, mut taken, mut refused) = (Instant::now() + patience, 0, 0);
+        if self.is_quiet() && patience >= wait::SHORT && messages.iter().any(|it| it.len() >= LONG) {
+            let heads: Vec<_> = messages.iter().map(|message| head_of(message)).collect();
+            let parts = heads.iter().zip(messages).flat_map(|(head, message)| [head, *message]);
+            let parts: Vec<_> = parts.map(IoSlice::new).take(PARTS).collect();
+            self.writing.set(self.stream.as_fd(), wait::rounded(patience))?;
+            taken = self.send_parts(&parts, SendFlags::empty())?;
         }
-        let length = u32::try_from(message.len()).unwrap_or(u32::MAX).to_le_bytes();
-        self.outbox.extend_from_slice(&length);
-        self.outbox.extend_from_slice(message);
-        Ok(true)
+        for message in messages {
+            let of_this = taken.min(LENGTH + message.len());
+            taken -= of_this;
+            refused += u64::from(!self.keep(message, of_this));
+        }
+        self.flush()?;
+        while self.is_open && !self.outbox.is_empty() && Instant::now() < until {
+            self.flush_within(until.saturating_duration_since(Instant::now()))?;
+        }
+        Ok(refused)
+    }
+
+    fn send_parts(&mut self, parts: &[IoSlice<'_>], flags: SendFlags) -> Result<usize, Error> {
+        let control = &mut SendAncillaryBuffer::default();
+        let sent = rustix::net::sendmsg(&self.stream, parts, control, flags | SendFlags::NOSIGNAL);
+        self.taken(sent)
+    }
+
+    /// Keeps what follows the `taken` bytes of a message and its length. Returns whether it found a place, which a message that has
+    /// begun always does.
+    fn keep(&mut self, message: &[u8], taken: usize) -> bool {
+        if taken == 0 && (!self.is_open || self.outbox.len() + message.len() > KEPT.max(message.len())) {
+            return false;
+        }
+        self.outbox.extend_from_slice(head_of(message).get(taken..).unwrap_or_default());
+        self.outbox.extend_from_slice(message.get(taken.saturating_sub(LENGTH)..).unwrap_or_default());
+        true
     }
 
     /// The bytes that the kernel took; none where it has no room, or the node is gone.
@@ -213,7 +220,7 @@ impl Link {
     }
 
     /// The same, and waits for room: the socket by itself, which takes one call of the system where `poll` takes two for each piece.
-    pub(super) fn flush_within(&mut self, patience: Duration) -> Result<(), Error> {
+    fn flush_within(&mut self, patience: Duration) -> Result<(), Error> {
         if patience < wait::SHORT {
             wait::for_any(&mut [rustix::event::PollFd::new(&self.stream, PollFlags::OUT)], patience)?;
             return self.flush();
@@ -237,6 +244,11 @@ impl Link {
     pub(super) fn is_quiet(&self) -> bool {
         self.is_open && self.outbox.is_empty()
     }
+}
+
+/// Returns the bytes that stand before a message.
+fn head_of(message: &[u8]) -> [u8; LENGTH] {
+    u32::try_from(message.len()).unwrap_or(u32::MAX).to_le_bytes()
 }
 
 /// The length that stands before a message.
@@ -276,6 +288,27 @@ mod tests {
         let mut link = Link::new(listener.accept().unwrap().0).unwrap();
         link.reading.set(link.stream.as_fd(), PATIENCE).unwrap();
         (sender, link)
+    }
+
+    #[test]
+    fn a_burst_that_does_not_fit_loses_only_whole_messages() {
+        let (stream, mut receiver) = linked();
+        let mut sender = Link::new(stream).unwrap();
+        let messages: Vec<Vec<u8>> = (0..40).map(|number| vec![number; 1_000_003]).collect();
+        let burst: Vec<&[u8]> = messages.iter().map(Vec::as_slice).collect();
+        let refused = usize::try_from(sender.send_burst(&burst, wait::SHORT).unwrap()).unwrap();
+        assert!((1..=32).contains(&refused), "{refused}");
+        let rest = std::thread::spawn(move || sender.send_burst(&[], PATIENCE).unwrap());
+        let (mut buffer, mut came) = (vec![0; 1_000_004], Vec::new());
+        while receiver.is_open {
+            let mut bytes = receiver.message(&mut buffer).unwrap();
+            if bytes.is_none() {
+                bytes = receiver.receive(&mut buffer, RecvFlags::empty()).unwrap();
+            }
+            came.extend(bytes.map(|bytes| buffer[..bytes].to_vec()));
+        }
+        assert_eq!(rest.join().unwrap(), 0);
+        assert!(came == messages[..40 - refused], "{} messages came, {refused} were refused", came.len());
     }
 
     proptest! {

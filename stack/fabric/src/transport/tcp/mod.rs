@@ -89,24 +89,6 @@ impl Tcp {
         Ok(())
     }
 
-    fn send_by(
-        &mut self,
-        to: To,
-        message: &[u8],
-        send: fn(&mut Link, &[u8]) -> Result<bool, Error>,
-    ) -> Result<(), Error> {
-        fits(message, LONGEST)?;
-        for (node, link) in self.links.iter_mut().enumerate() {
-            let Some(link) = link.as_mut().filter(|_| to == To::Others || to == To::Node(node)) else {
-                continue;
-            };
-            if !send(link, message)? {
-                self.refused += 1;
-            }
-        }
-        Ok(())
-    }
-
     /// The next message of what was read already.
     fn read_before(&mut self, buffer: &mut [u8]) -> Result<Option<Received>, Error> {
         let count = self.links.len();
@@ -159,25 +141,20 @@ impl Tcp {
 
 impl Transport for Tcp {
     fn send(&mut self, to: To, message: &[u8]) -> Result<(), Error> {
-        self.send_by(to, message, Link::send)
-    }
-
-    /// Short messages are put together: a call of the system for each would cost more than all else.
-    fn send_more(&mut self, to: To, message: &[u8]) -> Result<(), Error> {
-        self.send_by(to, message, Link::send_more)
-    }
-
-    fn flush(&mut self, patience: Duration) -> Result<(), Error> {
-        self.links.iter_mut().flatten().for_each(Link::push);
-        if self.links.iter().flatten().all(|link| link.outbox.is_empty()) {
-            return Ok(());
+        fits(message, LONGEST)?;
+        for (node, link) in self.links.iter_mut().enumerate() {
+            let Some(link) = link.as_mut().filter(|_| to == To::Others || to == To::Node(node)) else {
+                continue;
+            };
+            self.refused += u64::from(!link.send(message)?);
         }
-        let until = Instant::now() + patience;
-        for link in self.links.iter_mut().flatten() {
-            link.flush()?;
-            while link.is_open && !link.outbox.is_empty() && Instant::now() < until {
-                link.flush_within(until.saturating_duration_since(Instant::now()))?;
-            }
+        Ok(())
+    }
+
+    fn send_burst(&mut self, to: NodeId, messages: &[&[u8]], patience: Duration) -> Result<(), Error> {
+        messages.iter().try_for_each(|message| fits(message, LONGEST))?;
+        if let Some(Some(link)) = self.links.get_mut(to) {
+            self.refused += link.send_burst(messages, patience)?;
         }
         Ok(())
     }

@@ -435,17 +435,18 @@ impl Transport for Verbs {
         result
     }
 
-    fn send_more(&mut self, to: To, message: &[u8]) -> Result<(), Error> {
-        self.order_all(to, message)?;
-        if self.gathered.len() >= TOGETHER {
-            self.post();
-        }
-        Ok(())
-    }
-
-    fn flush(&mut self, _patience: Duration) -> Result<(), Error> {
+    fn send_burst(&mut self, to: NodeId, messages: &[&[u8]], _patience: Duration) -> Result<(), Error> {
+        /// A message of more bytes leaves before the next one is copied.
+        const LONG: usize = 4096;
+        let result = messages.iter().try_for_each(|message| {
+            self.order_all(To::Node(to), message)?;
+            if self.gathered.len() >= TOGETHER || message.len() > LONG {
+                self.post();
+            }
+            Ok(())
+        });
         self.post();
-        Ok(())
+        result
     }
 
     fn receive(&mut self, buffer: &mut [u8], patience: Duration) -> Result<Option<Received>, Error> {
