@@ -193,7 +193,8 @@ pub(crate) fn source_list() -> anyhow::Result<String> {
 /// apt-get as it must be called: without questions, and through sudo where we are not root.
 pub(crate) fn apt_get() -> Command {
     let mut command = as_root("env");
-    command.args(["DEBIAN_FRONTEND=noninteractive", "apt-get"]);
+    // Another installation, such as the automatic updates of a fresh machine, may hold the lock.
+    command.args(["DEBIAN_FRONTEND=noninteractive", "apt-get", "-o", "DPkg::Lock::Timeout=600"]);
     command
 }
 
