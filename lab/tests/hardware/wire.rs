@@ -15,6 +15,8 @@ struct State {
     device: SocketAddr,
     /// The number of orders that still pass, and who gets the next one.
     trap: Option<(usize, mpsc::Sender<Held>)>,
+    /// The last order that has passed the trap. On a busy machine the client sends it again, which is not the next order.
+    passed: Vec<u8>,
 }
 
 /// An order on its way. Nothing passes while it is held, and it is lost if it is dropped.
@@ -31,7 +33,7 @@ impl Wire {
         let [front, back] = [(); 2].map(|()| UdpSocket::bind("127.0.0.1:0").unwrap());
         let wire = Self {
             address: front.local_addr().unwrap(),
-            state: Arc::new(Mutex::new(State { device, trap: None })),
+            state: Arc::new(Mutex::new(State { device, trap: None, passed: Vec::new() })),
         };
         let (state, mut buffer) = (Arc::clone(&wire.state), vec![0; 65536]);
         std::thread::spawn(move || {
@@ -42,7 +44,7 @@ impl Wire {
                 else {
                     continue;
                 };
-                if request[at + PASSWORD.len()] != 0xa3 || order_passes(&state) {
+                if order_in(&request[at + PASSWORD.len()..]).is_none_or(|order| passes(order, &state)) {
                     back.send_to(request, device).unwrap();
                     let length = back.recv(&mut buffer).unwrap();
                     front.send_to(&buffer[..length], client).unwrap();
@@ -60,17 +62,30 @@ impl Wire {
     /// Calls `start`, lets `passing` orders pass, and holds the next one.
     pub(crate) fn hold<T>(&self, passing: usize, start: impl FnOnce() -> T) -> (T, Held) {
         let (sender, held) = mpsc::channel();
-        self.state.lock().unwrap().trap = Some((passing, sender));
+        let mut state = self.state.lock().unwrap();
+        (state.trap, state.passed) = (Some((passing, sender)), Vec::new());
+        drop(state);
         (start(), held.recv_timeout(Duration::from_secs(100)).expect("the order comes"))
     }
 }
 
-fn order_passes(state: &Mutex<State>) -> bool {
-    let trap = state.lock().unwrap().trap.take();
+/// Returns what follows the id of a short SET request.
+fn order_in(request: &[u8]) -> Option<&[u8]> {
+    let [0xa3, _, 0x02, id_length, rest @ ..] = request else { return None };
+    rest.get(usize::from(*id_length)..)
+}
+
+fn passes(order: &[u8], state: &Mutex<State>) -> bool {
+    let mut state = state.lock().unwrap();
+    if state.passed == order {
+        return true;
+    }
+    let trap = state.trap.take();
     let Some((0, test)) = trap else {
-        state.lock().unwrap().trap = trap.map(|(passing, test)| (passing - 1, test));
+        (state.trap, state.passed) = (trap.map(|(passing, test)| (passing - 1, test)), order.to_vec());
         return true;
     };
+    drop(state);
     let (sender, decision) = mpsc::channel();
     test.send(Held(sender)).is_ok() && decision.recv().is_ok()
 }
