@@ -78,8 +78,16 @@ dns() {
   exits 7 site 1 monitor
   site 2 start replaces=198.51.100.1
   points_to 198.51.100.2
+  # Without dig, only a node that has not set the address knows that the agent is stopped.
+  on 2 mount --bind /dev/null /usr/bin/dig
+  exits 1 site 2 monitor
+  prints 'dig is not installed' site 2 stop CRM_meta_timeout=500
+  on 2 umount /usr/bin/dig
   site 2 stop
   points_to ''
+  on 2 mount --bind /dev/null /usr/bin/dig
+  exits 7 site 2 monitor
+  site 2 stop
 }
 
 samba() {

@@ -3,7 +3,9 @@
 //! Every node sees the same address, so a TXT record names the node that has set it. Each update requires that the records are
 //! still what the agent has read: a late stop at the old site cannot remove the record of the new one.
 
+use std::fs;
 use std::net::IpAddr;
+use std::path::PathBuf;
 
 use anyhow::{Context, bail, ensure};
 
@@ -36,6 +38,8 @@ struct Record {
     /// The sets of the address and of the owner, and this node's value for each.
     sets: [Set; 2],
     own: [String; 2],
+    /// This file exists from a start until the next successful stop.
+    started: PathBuf,
     replaces: Vec<String>,
     server: String,
     port: u16,
@@ -56,7 +60,7 @@ fn open(call: Call) -> anyhow::Result<Box<dyn Service>> {
     let (name, ip): (_, IpAddr) = (word(call.get("hostname")?)?, call.get("ip")?);
     let node = word(
         call.get("CRM_meta_on_node")
-            .or_else(|_| std::fs::read_to_string("/proc/sys/kernel/hostname"))?
+            .or_else(|_| fs::read_to_string("/proc/sys/kernel/hostname"))?
             .trim()
             .to_owned(),
     )?;
@@ -70,6 +74,7 @@ fn open(call: Call) -> anyhow::Result<Box<dyn Service>> {
         call,
         sets: [Set(name.clone(), kind), Set(format!("_owner-{}.{name}", kind.to_lowercase()), "TXT")],
         own: [ip.to_string(), format!("\"{node} {ip}\"")],
+        started: format!("/run/dns-switch-{name}-{ip}.started").into(),
         replaces: replaces.context("the parameter replaces must be a list of addresses")?,
         server: word(call.get("server")?)?,
         port: call.get("serverport")?,
@@ -125,6 +130,19 @@ impl Record {
         Ok([self.values(&self.sets[0])?, self.values(&self.sets[1])?])
     }
 
+    /// Reads the records for a monitor or a stop. These must succeed on a node that has no dig, unless it has set the address.
+    fn read_if_installed(&self) -> anyhow::Result<[Vec<String>; 2]> {
+        if is_installed("dig") {
+            return self.read();
+        }
+        ensure!(
+            !self.started.exists(),
+            "{} may still point to this node, and dig is not installed; install it again",
+            self.sets[0].0
+        );
+        Ok(Default::default())
+    }
+
     fn update(&self, seen: &[Vec<String>; 2], change: impl Fn(&Set, &str) -> String) -> anyhow::Result<()> {
         let mut script = format!("server {} {}\n", self.server, self.port);
         for ((set @ Set(name, kind), values), own) in self.sets.iter().zip(seen).zip(&self.own) {
@@ -142,7 +160,7 @@ impl Service for Record {
     }
 
     fn runs(&self) -> anyhow::Result<bool> {
-        let [addresses, owners] = if is_installed("dig") { self.read()? } else { Default::default() };
+        let [addresses, owners] = self.read_if_installed()?;
         let is_own = owners.contains(&self.own[1]);
         ensure!(
             !is_own || addresses == self.own[..1],
@@ -162,17 +180,21 @@ impl Service for Record {
                 self.sets[0].0
             );
         }
+        fs::write(&self.started, "").with_context(|| format!("cannot write {}", self.started.display()))?;
         self.update(&seen, |Set(name, kind), own| {
             format!("update delete {name} {kind}\nupdate add {name} {} {kind} {own}\n", self.ttl)
         })
     }
 
     fn stop(&self) -> anyhow::Result<()> {
-        self.call.wait(|| match is_installed("dig").then(|| self.read()).transpose()? {
-            Some(seen) if seen[1].contains(&self.own[1]) => {
+        self.call.wait(|| match self.read_if_installed()? {
+            seen if seen[1].contains(&self.own[1]) => {
                 self.update(&seen, |Set(name, kind), own| format!("update delete {name} {kind} {own}\n"))
             }
             _ => Ok(()),
-        })
+        })?;
+        // It is missing if the agent was not started here.
+        let _ = fs::remove_file(&self.started);
+        Ok(())
     }
 }
