@@ -7,4 +7,4 @@ pub mod terminal;
 mod threads;
 
 pub use program::{daemon, exit_code};
-pub use threads::side_by_side;
+pub use threads::{Limit, side_by_side};

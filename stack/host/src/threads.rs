@@ -1,6 +1,46 @@
 //! Work that mostly waits for other processes.
 
-use std::sync::Mutex;
+use std::sync::{Condvar, Mutex, PoisonError};
+
+/// A limit for the work that several threads do at the same time.
+pub struct Limit {
+    most: usize,
+    running: Mutex<usize>,
+    has_room: Condvar,
+}
+
+/// Frees its place when it is dropped, so that a panic does not block the other threads.
+struct Place<'a>(&'a Limit);
+
+impl Drop for Place<'_> {
+    fn drop(&mut self) {
+        *self.0.running.lock().unwrap_or_else(PoisonError::into_inner) -= 1;
+        self.0.has_room.notify_one();
+    }
+}
+
+impl Limit {
+    /// Returns a limit that lets `most` threads work at the same time.
+    #[must_use]
+    pub fn new(most: usize) -> Self {
+        Self { most, running: Mutex::new(0), has_room: Condvar::new() }
+    }
+
+    /// Returns the number of threads that may work at the same time.
+    #[must_use]
+    pub fn most(&self) -> usize {
+        self.most
+    }
+
+    /// Waits until there is room, and then does the work.
+    pub fn run<R>(&self, work: impl FnOnce() -> R) -> R {
+        let running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
+        let running = self.has_room.wait_while(running, |running| *running >= self.most);
+        *running.unwrap_or_else(PoisonError::into_inner) += 1;
+        let _place = Place(self);
+        work()
+    }
+}
 
 /// Works on up to `threads` items at the same time, and returns the results in the order of the items.
 pub fn side_by_side<T, R: Send>(
@@ -23,4 +63,27 @@ pub fn side_by_side<T, R: Send>(
     });
     results.sort_by_key(|(at, _)| *at);
     results.into_iter().map(|(_, result)| result).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Barrier;
+    use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+
+    use super::*;
+
+    #[test]
+    fn a_limit_is_reached_but_not_exceeded() {
+        let (limit, all_places_taken, running) = (Limit::new(3), Barrier::new(3), AtomicUsize::new(0));
+        let seen = side_by_side(300, 0..300, |_| {
+            limit.run(|| {
+                let seen = running.fetch_add(1, SeqCst) + 1;
+                all_places_taken.wait();
+                std::thread::yield_now();
+                running.fetch_sub(1, SeqCst);
+                seen
+            })
+        });
+        assert_eq!(seen.into_iter().max(), Some(3));
+    }
 }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
+use fencelab_host::{Limit, side_by_side};
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use serde::Serialize;
@@ -96,8 +97,8 @@ pub struct Search<'a> {
     pub random: usize,
     /// Their seed.
     pub seed: u64,
-    /// The number of sandboxes at the same time.
-    pub jobs: usize,
+    /// Limits the sandboxes that run at the same time, for all agents together.
+    pub jobs: Limit,
     /// Returns whether to end early.
     pub is_stopped: &'a (dyn Fn() -> bool + Sync),
     /// Is called after each sandbox.
@@ -121,9 +122,11 @@ impl Search<'_> {
     }
 
     fn play(&self, base: &Case, steps: Vec<Step>) -> anyhow::Result<(Case, Vec<Seen>)> {
-        ensure!(!(self.is_stopped)(), "the run was interrupted");
         let case = Case { steps, ..base.clone() };
-        let seen = sandbox::play(&case, self.is_stopped)?;
+        let seen = self.jobs.run(|| {
+            ensure!(!(self.is_stopped)(), "the run was interrupted");
+            sandbox::play(&case, self.is_stopped)
+        })?;
         (self.progress)();
         Ok((case, seen))
     }
@@ -153,11 +156,8 @@ impl Search<'_> {
         self.learn(&mut base, &metadata)?;
         outcome.service.clone_from(&base.service);
         let (mut known, mut result) = (Vec::<(&str, String, BTreeSet<&str>)>::new(), Ok(()));
-        for played in
-            fencelab_host::side_by_side(self.jobs, self.cases(&base, &metadata).into_iter(), |steps| {
-                self.play(&base, steps)
-            })
-        {
+        let cases = self.cases(&base, &metadata).into_iter();
+        for played in side_by_side(self.jobs.most(), cases, |steps| self.play(&base, steps)) {
             let Ok((case, seen)) = played.map_err(|error| result = Err(error)) else { continue };
             outcome.cases += 1;
             for violation in judge(&case, &metadata, &seen) {

@@ -139,7 +139,7 @@ pub(crate) fn run(args: &OcfArgs) -> Result<Exit, Failure> {
         seed,
         steps: &args.steps,
         random: args.cases.into(),
-        jobs: jobs.div_ceil(recipes.len()),
+        jobs: fencelab_host::Limit::new(jobs),
         is_stopped: &|| stop.is_asked(),
         progress: &progress,
     };
