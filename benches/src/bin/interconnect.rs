@@ -13,8 +13,9 @@ use fencelab_guest::Kernel;
 /// Latency and message rate beside perftest, qperf and sockperf.
 #[derive(Parser)]
 struct Options {
-    /// How often each is measured, in turn with the others; the middle of the ratios counts.
-    #[arg(long, default_value_t = 5)]
+    /// How often each is measured, in turn with the others; the median of the ratios counts. On a shared machine, single
+    /// measurements differ by more than the target allows.
+    #[arg(long, default_value_t = 11)]
     rounds: usize,
     /// Only between guests, or only on loopback.
     #[arg(long, value_parser = ["guests", "loopback"])]
@@ -25,6 +26,12 @@ struct Options {
     /// Only this transport.
     #[arg(long, value_parser = ["udp", "tcp", "rc", "ud"])]
     transport: Option<String>,
+    /// Only this way of waiting.
+    #[arg(long, value_parser = ["events", "polled"])]
+    waiting: Option<String>,
+    /// Only messages of these sizes.
+    #[arg(long, value_delimiter = ',')]
+    sizes: Vec<usize>,
     /// Put the tables into benches/README.md.
     #[arg(long)]
     write: bool,
@@ -98,6 +105,8 @@ fn measure(
     mut rows: Vec<Row<'_>>,
 ) -> Result<()> {
     rows.retain(|row| options.transport.as_ref().is_none_or(|wanted| *wanted == row.subject.transport));
+    rows.retain(|row| options.waiting.as_ref().is_none_or(|wanted| *wanted == row.subject.waiting));
+    rows.retain(|row| options.sizes.is_empty() || options.sizes.contains(&row.subject.bytes));
     for round in 0..options.rounds {
         for row in &mut rows {
             let mut tools: Vec<&dyn Tool> = std::iter::once(ours).chain(row.peers.iter().copied()).collect();
