@@ -15,6 +15,8 @@ const LOOK: Duration = Duration::from_millis(100);
 const PATIENCE: Duration = Duration::from_secs(1);
 /// The number of messages that a sender gives to the transport at once.
 const BURST: usize = 32;
+/// A burst of long messages has at most this size, so that a slow network takes it in time.
+const BURST_BYTES: usize = 2 << 20;
 /// A receiver looks at the clock after so many messages, or so many bytes: it takes a call of the system on some machines.
 const TIMED_MESSAGES: u64 = 16;
 const TIMED_BYTES: u64 = 16 << 10;
@@ -66,13 +68,13 @@ pub(crate) fn stream(
 
 fn send(transport: &mut dyn Transport, load: &Stream, wishes: &Wishes) -> Result<StreamResult, Error> {
     let message = vec![0x5A; load.bytes];
-    let burst = [message.as_slice(); BURST];
+    let burst = vec![message.as_slice(); (BURST_BYTES / load.bytes.max(1)).clamp(1, BURST)];
     let (start, usage) = (Instant::now(), Usage::now());
     let mut result = StreamResult::default();
     let end = Duration::try_from_secs_f64(load.seconds).unwrap_or_default();
     while start.elapsed() < end && !wishes.is_stopped() {
         transport.send_burst(load.peer, &burst, PATIENCE)?;
-        result.messages += BURST as u64;
+        result.messages += burst.len() as u64;
     }
     result.bytes = result.messages.saturating_mul(u64::try_from(load.bytes).unwrap_or_default());
     result.seconds = start.elapsed().as_secs_f64();
