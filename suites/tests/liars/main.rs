@@ -39,7 +39,7 @@ fn plan(liar: &Liar, property: Property, action: Action) -> Plan {
     plan.action = Some(action);
     plan.power = Some(Power::On);
     // It ends with the first finding, which comes within a few seconds; the budget is for busy machines.
-    plan.budget = Duration::from_secs(180);
+    plan.budget = Duration::from_secs(600);
     plan.first = true;
     plan
 }
