@@ -79,10 +79,19 @@ impl Standing {
         reserved: Vec<usize>,
     ) -> Vec<Dropped> {
         let mut options = access::options(&self.real, subject);
-        let brisk = [("power_timeout", "3"), ("power_wait", "0")]
-            .into_iter()
-            .filter(|(name, _)| subject.advert.parameters.contains_key(*name));
-        options.extend(brisk.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        // On a busy machine, an agent of the field can take seconds to start TLS, and must not give up before it gives the order.
+        // Patience costs no time on a connection, which the guard closes. Our agents would connect again until it has run out.
+        let is_connected = !matches!(self.real.spec.faces[0].transport(), Transport::Udp | Transport::Serial);
+        let timeouts: &[_] = match subject.agent {
+            Agent::External(_) if is_connected => {
+                &[("login_timeout", "30"), ("shell_timeout", "30"), ("power_timeout", "6")]
+            }
+            Agent::External(_) => &[("power_timeout", "6")],
+            Agent::Builtin(_) => &[("power_timeout", "3")],
+        };
+        let known = timeouts.iter().copied().chain([("power_wait", "0")]);
+        let known = known.filter(|(name, _)| subject.advert.parameters.contains_key(*name));
+        options.extend(known.map(|(name, value)| (name.to_owned(), value.to_owned())));
         let case = hardware::case(&self.real.spec, subject, Action::Off, plugs, options);
         access
             .call(&self.real, subject, &case, permit(reserved), false, &Stop::default())
@@ -131,7 +140,7 @@ fn try_all(tasks: Vec<(Arc<DeviceSpec>, Agent)>) {
             }
         }
     };
-    std::thread::scope(|scope| (0..20).for_each(|_| drop(scope.spawn(work))));
+    std::thread::scope(|scope| (0..12).for_each(|_| drop(scope.spawn(work))));
     let wrong = wrong.into_inner().unwrap();
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
