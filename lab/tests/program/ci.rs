@@ -7,9 +7,17 @@ use crate::process::{run, told, workspace};
 /// Runs the script on one machine, as a CI would.
 fn hunt(agent: &str, device: &str, budget: &str) -> Output {
     let folder = tempfile::tempdir().unwrap();
+    // The search ends with its first finding, so a liar can have a budget that is enough on any machine.
+    let program = folder.path().join("fencelab");
+    std::fs::write(
+        &program,
+        format!("#!/bin/sh\nexec '{}' \"$@\" --first\n", env!("CARGO_BIN_EXE_fencelab")),
+    )
+    .unwrap();
+    run(Command::new("chmod").arg("+x").arg(&program));
     let mut script = Command::new("sh");
     script.arg(workspace().canonicalize().unwrap().join("docs/examples/hunt.sh")).args([agent, device]);
-    script.env("FENCELAB", env!("CARGO_BIN_EXE_fencelab")).env("BUDGET", budget).env_remove("BASELINE");
+    script.env("FENCELAB", program).env("BUDGET", budget).env_remove("BASELINE");
     run(script.current_dir(folder.path()))
 }
 
@@ -26,6 +34,6 @@ fn a_job_fails_for_findings_and_for_an_agent_that_does_not_start() {
     assert!(output.status.code().is_some_and(|code| code > 1), "{}", told(&output));
 
     let liar = workspace().join("suites/tests/liars/fence_notone").canonicalize().unwrap();
-    let output = hunt(&liar.display().to_string(), "apc/masterswitch", "6s");
+    let output = hunt(&liar.display().to_string(), "apc/masterswitch", "600s");
     assert_eq!(output.status.code(), Some(1), "{}", told(&output));
 }
