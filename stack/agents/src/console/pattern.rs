@@ -1,41 +1,42 @@
 //! Regular expressions, those of the dialects and those of users.
 
-use std::{cell::RefCell, collections::HashMap};
+use std::{cell::RefCell, collections::HashMap, sync::Arc};
 
 use regex::{Regex, RegexBuilder};
 
 /// So large may a compiled expression be: a user's one must not take the memory of a node that is to be fenced.
 const SIZE_MAX: usize = 1 << 20;
 
+// They are shared by `Arc`, because a clone of a `Regex` starts with empty caches and builds its automaton again.
 thread_local! {
     /// What was compiled already. Only patterns of dialects are kept, of which there is a fixed number.
-    static COMPILED: RefCell<HashMap<(&'static str, bool), Regex>> = RefCell::new(HashMap::new());
+    static COMPILED: RefCell<HashMap<(&'static str, bool), Arc<Regex>>> = RefCell::new(HashMap::new());
     /// Endings that were compiled already; they may hold names of users and plugs.
-    static ENDINGS: RefCell<HashMap<String, Regex>> = RefCell::new(HashMap::new());
+    static ENDINGS: RefCell<HashMap<String, Arc<Regex>>> = RefCell::new(HashMap::new());
 }
 
 /// So many endings are kept.
 const ENDINGS_MAX: usize = 256;
 
 /// Compiles a pattern of a dialect.
-pub(crate) fn regex(pattern: &'static str) -> Regex {
+pub(crate) fn regex(pattern: &'static str) -> Arc<Regex> {
     compiled(pattern, false)
 }
 
 /// Compiles a pattern of a dialect that is to match a whole line.
-pub(crate) fn whole(pattern: &'static str) -> Regex {
+pub(crate) fn whole(pattern: &'static str) -> Arc<Regex> {
     compiled(pattern, true)
 }
 
-fn compiled(pattern: &'static str, whole: bool) -> Regex {
+fn compiled(pattern: &'static str, whole: bool) -> Arc<Regex> {
     COMPILED.with_borrow_mut(|known| {
         let regex = known.entry((pattern, whole)).or_insert_with(|| {
             let regex = if whole { compile(&format!("^(?:{pattern})$")) } else { compile(pattern) };
             // The tests of each dialect use its patterns, so one that is broken does not get far.
             debug_assert!(regex.is_ok(), "{regex:?}");
-            regex.unwrap_or_else(|_| never())
+            Arc::new(regex.unwrap_or_else(|_| never()))
         });
-        regex.clone()
+        Arc::clone(regex)
     })
 }
 
@@ -53,7 +54,7 @@ pub(crate) fn line_with<'t>(pattern: &'static str, text: &'t str) -> Option<&'t 
 /// An expression at the end of a text; blanks may follow.
 #[derive(Clone, Debug)]
 pub(crate) struct Ending {
-    regex: Regex,
+    regex: Arc<Regex>,
     pub(crate) proof: Proof,
 }
 
@@ -80,7 +81,7 @@ impl Ending {
         if regex.is_match("") {
             return Err("it matches nothing at all".to_owned());
         }
-        Ok(Self { regex, proof: Proof::Repetition })
+        Ok(Self { regex: Arc::new(regex), proof: Proof::Repetition })
     }
 
     /// The usual prompt of a dialect.
@@ -89,10 +90,10 @@ impl Ending {
         let regex = known.unwrap_or_else(|| {
             let regex = compile(&format!("(?:{pattern})[ ]*\\z"));
             debug_assert!(regex.is_ok(), "{regex:?}");
-            let regex = regex.unwrap_or_else(|_| never());
+            let regex = Arc::new(regex.unwrap_or_else(|_| never()));
             ENDINGS.with_borrow_mut(|endings| {
                 if endings.len() < ENDINGS_MAX {
-                    endings.insert(pattern.to_owned(), regex.clone());
+                    endings.insert(pattern.to_owned(), Arc::clone(&regex));
                 }
             });
             regex
