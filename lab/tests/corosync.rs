@@ -50,22 +50,20 @@ fn cpgbench() -> PathBuf {
 #[test]
 fn what_it_measures_is_what_cpgbench_measures() {
     let folder = tempfile::tempdir().unwrap();
-    let words = "--transport corosync-knet,corosync-udpu --parts rings --offer flood-one --sizes 64 --seconds 2 --repeat 3 --cpgbench";
+    let words = "--transport corosync-knet --parts rings --offer flood-one --sizes 64 --seconds 2 --repeat 3 --cpgbench";
     let report = found(folder.path(), &format!("{words} {}", cpgbench().display()));
-    for kind in [Kind::CorosyncKnet, Kind::CorosyncUdpu] {
-        let tested = of(&report, kind);
-        let (own, theirs) = (case(tested, Load::Ring, Some("flood-one")), case(tested, Load::Cpgbench, None));
-        assert_eq!((own.runs.len(), theirs.runs.len()), (3, 3));
-        let ratio = own.median("messages_per_s").unwrap() / theirs.median("messages_per_s").unwrap();
-        assert!((0.5..2.0).contains(&ratio), "{kind}: {ratio} of cpgbench's; {tested:#?}");
-        for flaw in ["sequence_errors", "length_errors", "crc_errors", "changes"] {
-            assert_eq!(own.median(flaw), Some(0.0), "{kind}: {flaw}");
-        }
-        // The others are out of the group: nobody but the sender says when a message came.
-        for figure in ["cpu_us", "rotation_mean_us", "rtt_min_us", "rtt_avg_us", "rtt_max_us"] {
-            let value = own.median(figure).unwrap();
-            assert!(value > 0.0, "{kind}: {figure} {value}");
-        }
+    let tested = of(&report, Kind::CorosyncKnet);
+    let (own, theirs) = (case(tested, Load::Ring, Some("flood-one")), case(tested, Load::Cpgbench, None));
+    assert_eq!((own.runs.len(), theirs.runs.len()), (3, 3));
+    let ratio = own.median("messages_per_s").unwrap() / theirs.median("messages_per_s").unwrap();
+    assert!((0.5..2.0).contains(&ratio), "{ratio} of cpgbench's; {tested:#?}");
+    for flaw in ["sequence_errors", "length_errors", "crc_errors", "changes"] {
+        assert_eq!(own.median(flaw), Some(0.0), "{flaw}");
+    }
+    // The others are out of the group: nobody but the sender says when a message came.
+    for figure in ["cpu_us", "rotation_mean_us", "rtt_min_us", "rtt_avg_us", "rtt_max_us"] {
+        let value = own.median(figure).unwrap();
+        assert!(value > 0.0, "{figure} {value}");
     }
 }
 

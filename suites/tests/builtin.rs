@@ -65,8 +65,8 @@ fn a_plug_that_was_named_is_the_one_that_is_tried() {
 
 #[test]
 fn properties_hold_over_several_seeds() {
+    let mut plan = plan(&[Suite::Properties], 4000);
     for seed in [1, 7, 2008] {
-        let mut plan = plan(&[Suite::Properties], 4000);
         plan.seed = seed;
         let report = run_plan(&plan, &mut |_| {});
         assert_clean(&report);

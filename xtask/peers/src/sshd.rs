@@ -32,8 +32,9 @@ impl Sshd {
     pub fn start(lines: &str) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let path = |name: &str| folder.path().join(name);
-        keygen(&path("host"), "rsa", "");
-        keygen(&path("key"), "ed25519", "");
+        // OpenSSH's default of 3072 bits takes more than a second to make. That is often longer than the test.
+        keygen(&path("host"), &["-t", "rsa", "-b", "2048"]);
+        keygen(&path("key"), &["-t", "ed25519"]);
         // It can't ask the kernel for a port itself: this one was free a moment ago.
         let address = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
             .and_then(|listener| listener.local_addr())
@@ -131,7 +132,7 @@ impl Drop for Sshd {
     }
 }
 
-fn keygen(path: &Path, kind: &str, passphrase: &str) {
-    let ran = run(Command::new("ssh-keygen").args(["-q", "-t", kind, "-N", passphrase, "-f"]).arg(path));
+fn keygen(path: &Path, kind: &[&str]) {
+    let ran = run(Command::new("ssh-keygen").args(kind).args(["-q", "-N", "", "-f"]).arg(path));
     assert_eq!(ran.code, Some(0), "{}", ran.text());
 }
