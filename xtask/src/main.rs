@@ -1,5 +1,6 @@
 //! `cargo xtask ci` and friends: what CI runs is what everybody runs.
 
+mod apt;
 mod ci;
 mod guest;
 mod judges;

@@ -4,9 +4,9 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, bail};
+use anyhow::Context;
 
-use crate::{guest, step, tools};
+use crate::{apt, guest, step, tools};
 
 /// A program that tests start, and the Debian package that has it.
 struct Peer {
@@ -16,6 +16,7 @@ struct Peer {
 
 const PEERS: &[Peer] = &[
     Peer { program: "asciinema", package: "asciinema" },
+    Peer { program: "corosync", package: "corosync" },
     Peer { program: "corosync-vqsim", package: "corosync-vqsim" },
     Peer { program: "cpio", package: "cpio" },
     Peer { program: "curl", package: "curl" },
@@ -70,14 +71,7 @@ pub(crate) fn install() -> anyhow::Result<()> {
         eprintln!("peers: all {} are there", PEERS.len());
         return guest::prepare();
     }
-    if find("apt-get").is_none() {
-        bail!("peers: {missing:?} are missing and there is no apt-get; install them by hand");
-    }
-    step::run("peers: apt-get update", apt_get().args(["update", "-q"]))?;
-    step::run(
-        "peers: apt-get install",
-        apt_get().args(["install", "-q", "-y", "--no-install-recommends"]).args(&missing),
-    )?;
+    apt::install(&missing)?;
     for peer in PEERS {
         find(peer.program).with_context(|| {
             format!("peers: {} is missing even with package {}", peer.program, peer.package)
@@ -86,49 +80,27 @@ pub(crate) fn install() -> anyhow::Result<()> {
     guest::prepare()
 }
 
-/// What the tests of the feature `verbs` need: libibverbs with its C header, and a C compiler.
-///
-/// # Errors
-/// When apt-get is missing or fails.
-pub(crate) fn install_for_verbs() -> anyhow::Result<()> {
-    if Path::new("/usr/include/infiniband/verbs.h").is_file() && find("gcc").is_some() {
-        return Ok(());
-    }
-    step::run("verbs: apt-get update", apt_get().args(["update", "-q"]))?;
-    let install = ["install", "-q", "-y", "--no-install-recommends", "gcc", "libc6-dev", "libibverbs-dev"];
-    step::run("verbs: apt-get install", apt_get().args(install))
-}
+/// The C libraries that the features `verbs`, `corosync` and `old-tls` are built with: a header, and the package that has it.
+const LIBRARIES: &[(&str, &str)] = &[
+    ("corosync/cfg.h", "libcfg-dev"),
+    ("corosync/cmap.h", "libcmap-dev"),
+    ("corosync/cpg.h", "libcpg-dev"),
+    ("corosync/quorum.h", "libquorum-dev"),
+    ("corosync/votequorum.h", "libvotequorum-dev"),
+    ("infiniband/verbs.h", "libibverbs-dev"),
+    ("openssl/ssl.h", "libssl-dev"),
+    ("qb/qbdefs.h", "libqb-dev"),
+    ("stdio.h", "libc6-dev"),
+];
 
-/// Installs what the feature `old-tls` needs.
+/// Installs what is needed to build with all features.
 ///
 /// # Errors
 /// When apt-get is missing or fails.
-pub(crate) fn install_for_old_tls() -> anyhow::Result<()> {
-    if Path::new("/usr/include/openssl/ssl.h").is_file() && find("pkg-config").is_some() {
-        return Ok(());
-    }
-    step::run("old-tls: apt-get update", apt_get().args(["update", "-q"]))?;
-    let install = ["install", "-q", "-y", "--no-install-recommends", "libssl-dev", "pkg-config"];
-    step::run("old-tls: apt-get install", apt_get().args(install))
-}
-
-/// What building and running the feature `corosync` needs.
-///
-/// # Errors
-/// When apt-get is missing or fails.
-pub(crate) fn install_for_corosync() -> anyhow::Result<()> {
-    let headers = ["cpg.h", "cfg.h", "cmap.h", "quorum.h", "votequorum.h"];
-    let has_headers =
-        headers.into_iter().all(|header| Path::new("/usr/include/corosync").join(header).is_file());
-    let has_programs =
-        ["corosync", "gcc", "ip", "nsenter"].into_iter().all(|program| find(program).is_some());
-    if !(has_headers && has_programs && Path::new("/usr/include/qb").is_dir()) {
-        step::run("corosync: apt-get update", apt_get().args(["update", "-q"]))?;
-        let install = "install -q -y --no-install-recommends corosync gcc iproute2 libc6-dev libcfg-dev libcmap-dev \
-                       libcpg-dev libqb-dev libquorum-dev libvotequorum-dev util-linux";
-        step::run("corosync: apt-get install", apt_get().args(install.split_whitespace()))?;
-    }
-    Ok(())
+pub(crate) fn install_libraries() -> anyhow::Result<()> {
+    let libraries = LIBRARIES.iter().filter(|(header, _)| !Path::new("/usr/include").join(header).is_file());
+    let programs = ["gcc", "pkg-config"].into_iter().filter(|program| find(program).is_none());
+    apt::install(&libraries.map(|(_, package)| *package).chain(programs).collect::<Vec<_>>())
 }
 
 /// Unpacks fence_virtd once, and returns the root of its files. Installing the package would start a daemon that can destroy the
@@ -140,11 +112,7 @@ pub(crate) fn fence_virtd() -> anyhow::Result<PathBuf> {
     let folder = tools::own_root().join("fence-virtd");
     if !folder.join("usr/sbin/fence_virtd").is_file() {
         std::fs::create_dir_all(&folder)?;
-        step::run("fence_virtd: apt-get update", apt_get().args(["update", "-q"]))?;
-        step::run(
-            "fence_virtd: libvirt",
-            apt_get().args(["install", "-q", "-y", "--no-install-recommends", "libvirt0"]),
-        )?;
+        apt::install(&["libvirt0"])?;
         let unpack = "apt-get download fence-virtd && dpkg-deb -x fence-virtd_*.deb .";
         step::run("fence_virtd: unpack", Command::new("sh").args(["-c", unpack]).current_dir(&folder))?;
     }
@@ -188,14 +156,6 @@ pub(crate) fn source_list() -> anyhow::Result<String> {
     let signed = if Path::new(keys).is_file() { format!("[signed-by={keys}] ") } else { String::new() };
     let places = text.lines().filter_map(|line| line.strip_prefix("Debian|"));
     Ok(places.map(|place| format!("deb-src {signed}{place}\n")).collect())
-}
-
-/// apt-get as it must be called: without questions, and through sudo where we are not root.
-pub(crate) fn apt_get() -> Command {
-    let mut command = as_root("env");
-    // Another installation, such as the automatic updates of a fresh machine, may hold the lock.
-    command.args(["DEBIAN_FRONTEND=noninteractive", "apt-get", "-o", "DPkg::Lock::Timeout=600"]);
-    command
 }
 
 /// A program as root, by sudo if that is needed.

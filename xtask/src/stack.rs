@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use crate::step::{cargo, run, workspace_root};
-use crate::{peers, tools};
+use crate::{apt, peers, tools};
 
 fn programs() -> PathBuf {
     tools::own_root().with_file_name("debug")
@@ -37,7 +37,7 @@ pub(crate) fn pacemaker(step: &str) -> anyhow::Result<()> {
 
 /// Installs what the scripts in `suites/cluster` run.
 pub(crate) fn install() -> anyhow::Result<()> {
-    crate::package::tools::install(&[
+    apt::install_programs(&[
         ("bird", "bird2"),
         ("boothd", "booth"),
         ("corosync-qdevice", "corosync-qdevice"),
@@ -76,7 +76,7 @@ pub(crate) fn script(step: &str, runs: &[&str]) -> anyhow::Result<()> {
 fn pacemaker_source() -> anyhow::Result<PathBuf> {
     let folder = tools::own_root().join("pacemaker");
     if !folder.join("cts/cts-fencing.in").exists() {
-        crate::package::tools::apt_install(&[
+        apt::install(&[
             "corosync",
             "gcc",
             "libxml2-utils",

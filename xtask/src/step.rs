@@ -20,6 +20,12 @@ pub(crate) fn cargo() -> Command {
     command
 }
 
+/// Makes cargo compile our crates with `xtask/rustc.sh`. All steps that share a build must do so.
+pub(crate) fn linting(mut cargo: Command) -> Command {
+    cargo.env("RUSTC_WORKSPACE_WRAPPER", workspace_root().join("xtask/rustc.sh"));
+    cargo
+}
+
 /// Runs `command`, shows how long it took, and fails if it failed.
 ///
 /// # Errors

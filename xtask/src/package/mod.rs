@@ -17,6 +17,7 @@ use std::process::Command;
 use anyhow::Context;
 use clap::Args;
 
+use crate::apt;
 use crate::step::{self, cargo, run};
 use crate::tools::own_root;
 
@@ -60,7 +61,7 @@ pub(crate) use scripts::check_scripts;
 /// # Errors
 /// When apt-get is missing or fails.
 pub(crate) fn install_tools() -> anyhow::Result<()> {
-    tools::install(&[tools::BUILD, trial::PROGRAMS].concat())
+    apt::install_programs(&[tools::BUILD, trial::PROGRAMS].concat())
 }
 
 /// Packages what the tests have built, and uses each package in a minimal Debian.
@@ -92,8 +93,8 @@ struct Build {
 
 /// Builds the programs and all packages.
 fn build(profile: &str) -> anyhow::Result<Packages> {
-    tools::install(tools::BUILD)?;
-    crate::peers::install_for_corosync()?;
+    apt::install_programs(tools::BUILD)?;
+    crate::peers::install_libraries()?;
     let entries = manifest::read()?;
     let names = || entries.iter().flat_map(manifest::Entry::programs);
     let target = own_root().parent().map(Path::to_owned).context("there is no folder target")?;
@@ -104,7 +105,7 @@ fn build(profile: &str) -> anyhow::Result<Packages> {
     let programs = output.join("programs");
     fs::create_dir_all(&programs)?;
     let is_trial = profile == "dev";
-    let mut command = cargo();
+    let mut command = if is_trial { step::linting(cargo()) } else { cargo() };
     command
         .args(["build", "--locked", "--profile", profile])
         .args(names().map(|program| format!("--bin={program}")));

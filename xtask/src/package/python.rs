@@ -60,7 +60,7 @@ fn glibc_minor(program: &Path) -> anyhow::Result<u32> {
 /// When one of them fails.
 pub(super) fn test(wheel: &Path) -> anyhow::Result<()> {
     let mut pytest = tools::python("pytest")?;
-    let mut pip = tools::python("pip")?;
+    let mut pip = tools::pip(&tools::for_packaging()?)?;
     pip.args(["install", "--quiet", "--force-reinstall", "--no-deps"]).arg(wheel);
     run("python: install the wheel", &mut pip)?;
     // Away from the source, whose module would be found first.

@@ -5,6 +5,7 @@ use std::process::Command;
 
 use super::tools;
 use super::tree::output;
+use crate::apt;
 use crate::step::{run, workspace_root};
 
 /// Checks our shell scripts, and the style and the types of our Python sources.
@@ -12,7 +13,7 @@ use crate::step::{run, workspace_root};
 /// # Errors
 /// When one of them has a fault.
 pub(crate) fn check_scripts() -> anyhow::Result<()> {
-    tools::install(&[("shellcheck", "shellcheck")])?;
+    apt::install_programs(&[("shellcheck", "shellcheck")])?;
     let mut shellcheck = Command::new("shellcheck");
     shellcheck.args(["--severity=warning", "--external-sources", "--source-path=SCRIPTDIR"]);
     run("scripts: shellcheck", shellcheck.current_dir(workspace_root()).args(shell_scripts()?))?;

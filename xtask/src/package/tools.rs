@@ -1,11 +1,11 @@
 //! The tools of packaging: Debian's packages, and programs of Python in an environment of their own.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::tree::output;
 use crate::step::run;
-use crate::{peers, tools};
+use crate::{apt, tools};
 
 /// What builds packages.
 pub(super) const BUILD: &[(&str, &str)] =
@@ -15,31 +15,20 @@ pub(super) const BUILD: &[(&str, &str)] =
 const PYTHON: &[(&str, &str)] =
     &[("maturin", "1.16.0"), ("mypy", "2.4.1"), ("pytest", "9.2.0"), ("ruff", "0.17.7"), ("wheel", "0.48.0")];
 
-/// Installs Debian's packages of those programs that are missing.
-///
-/// # Errors
-/// When apt-get is missing or fails.
-pub(crate) fn install(programs: &[(&str, &str)]) -> anyhow::Result<()> {
-    let missing: Vec<&str> = programs
-        .iter()
-        .filter(|(program, _)| peers::find(program).is_none())
-        .map(|(_, package)| *package)
-        .collect();
-    if missing.is_empty() { Ok(()) } else { apt_install(&missing) }
-}
-
-pub(crate) fn apt_install(packages: &[&str]) -> anyhow::Result<()> {
-    run("package: apt-get update", peers::apt_get().args(["update", "-q"]))?;
-    let install = ["install", "-q", "-y", "--no-install-recommends"];
-    run("package: apt-get install", peers::apt_get().args(install).args(packages))
-}
-
 /// A program of the environment for packaging.
 ///
 /// # Errors
 /// When it can't be installed.
 pub(super) fn python(program: &str) -> anyhow::Result<Command> {
-    Ok(Command::new(environment("python", PYTHON)?.join(program)))
+    Ok(Command::new(for_packaging()?.join(program)))
+}
+
+/// Returns the folder of the programs of the environment for packaging.
+///
+/// # Errors
+/// When it can't be installed.
+pub(super) fn for_packaging() -> anyhow::Result<PathBuf> {
+    environment("python", PYTHON)
 }
 
 /// The programs of an environment for Python that has these packages. It is made when it is first needed.
@@ -55,13 +44,32 @@ pub(crate) fn environment(name: &str, packages: &[(&str, &str)]) -> anyhow::Resu
     if std::fs::read_to_string(&note).is_ok_and(|installed| installed == list) {
         return Ok(bin);
     }
-    // Debian's python3 comes without what makes environments.
-    let mut ensurepip = Command::new("python3");
-    if output(ensurepip.args(["-c", "import ensurepip"])).is_err() {
-        apt_install(&["python3-venv"])?;
-    }
-    run("python3 -m venv", Command::new("python3").args(["-m", "venv", "--clear"]).arg(&folder))?;
-    run("pip install", Command::new(bin.join("pip")).args(["install", "--quiet"]).args(&versions))?;
+    make_environment(&folder, &["--without-pip"])?;
+    // Python compiles a module when it is first imported, and most of them never are.
+    run("pip install", pip(&bin)?.args(["install", "--quiet", "--no-compile"]).args(&versions))?;
     std::fs::write(note, list)?;
     Ok(bin)
+}
+
+/// Returns pip for the environment whose programs are in `bin`. All environments share one pip, which takes seconds to install.
+///
+/// # Errors
+/// When it can't be installed.
+pub(super) fn pip(bin: &Path) -> anyhow::Result<Command> {
+    let folder = tools::own_root().join("pip");
+    let program = folder.join("bin/pip");
+    if !program.is_file() {
+        // Debian's python3 comes without pip for environments.
+        if output(Command::new("python3").args(["-c", "import ensurepip"])).is_err() {
+            apt::install(&["python3-venv"])?;
+        }
+        make_environment(&folder, &[])?;
+    }
+    let mut pip = Command::new(program);
+    pip.arg("--python").arg(bin.join("python3"));
+    Ok(pip)
+}
+
+fn make_environment(folder: &Path, options: &[&str]) -> anyhow::Result<()> {
+    run("python3 -m venv", Command::new("python3").args(["-m", "venv", "--clear"]).args(options).arg(folder))
 }

@@ -1,0 +1,12 @@
+#!/bin/bash
+# rustc.sh RUSTC ARGUMENTS: compiles a crate of this workspace for CI.
+# clippy's driver lints the crate while it compiles it. `cargo clippy` would check all crates and their dependencies once more.
+# It needs bash, because dash removes variables such as CARGO_BIN_EXE_fencelab-cib from the environment.
+set -eu
+# cargo gives a test the optimization of its library, and optimizing most tests takes longer than running them. These three
+# compute for a long time in their own code.
+case " $* " in
+*" --crate-name fencelab_splits "* | *" --crate-name mutants "* | *" --crate-name ring "*) ;;
+*" --test "*) set -- "$@" -C opt-level=0 ;;
+esac
+exec clippy-driver "$@" -D warnings

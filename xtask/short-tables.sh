@@ -1,0 +1,30 @@
+#!/bin/sh
+# short-tables.sh COMMAND...: runs a command in a mount namespace in which some large tables are short.
+# Peers read these each time they start, which is most of what a call of ipmitool or tshark costs, and the tests start them
+# thousands of times. No test depends on the tables, so the command runs as it is where it cannot have the namespace.
+set -eu
+if [ "$1" != inside ]; then
+  unshare --mount true 2>/dev/null || exec "$@"
+  exec unshare --mount "$0" inside "$@"
+fi
+shift
+folder=$(mktemp -d)
+mount -t tmpfs tmpfs "$folder"
+
+# shorten FILE SCRIPT: replaces a file with what sed prints of it.
+shorten() {
+  [ -f "$1" ] || return 0
+  short=$(mktemp -p "$folder")
+  sed "$2" "$1" >"$short"
+  chmod 644 "$short"
+  mount --bind "$short" "$1"
+}
+
+shorten /etc/ssl/certs/ca-certificates.crt '/END CERTIFICATE/q'
+shorten /usr/share/misc/enterprise-numbers.txt 200q
+for table in enterprises.tsv manuf radius/dictionary services; do
+  shorten "/usr/share/wireshark/$table" d
+done
+umount "$folder"
+rmdir "$folder"
+exec "$@"
