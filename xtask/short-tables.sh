@@ -1,7 +1,7 @@
 #!/bin/sh
 # short-tables.sh COMMAND...: runs a command in a mount namespace in which some large tables are short.
-# Peers read these each time they start, which is most of what a call of ipmitool or tshark costs, and the tests start them
-# thousands of times. No test depends on the tables, so the command runs as it is where it cannot have the namespace.
+# ipmitool, tshark and TLS clients read these tables each time they start, and the tests start them very often.
+# No test depends on the tables. Without the right to make a namespace, the command runs with the whole ones.
 set -eu
 if [ "$1" != inside ]; then
   unshare --mount true 2>/dev/null || exec "$@"

@@ -112,7 +112,7 @@ samba() {
     sleep 0.2
   done
   for n in 1 2; do await prints ctdb.tunables on $n smbclient -s /dev/null -N "//n$n/lab" -c ls; done
-  # The helpers of smbd may end by themselves before their turn, which killall would take for an error.
+  # The helpers of smbd may end by themselves before they are killed.
   on 1 pkill -KILL 'smbd|cleanupd'
   await exits 1 on 1 pgrep 'smbd|cleanupd'
   exits 1 agent 1 ctdb-samba monitor

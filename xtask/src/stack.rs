@@ -44,7 +44,6 @@ pub(crate) fn install() -> anyhow::Result<()> {
         ("corosync-qnetd", "corosync-qnetd"),
         ("ctdbd", "ctdb"),
         ("dig", "bind9-dnsutils"),
-        ("killall", "psmisc"),
         ("ldapadd", "ldap-utils"),
         ("named", "bind9"),
         ("nft", "nftables"),

@@ -164,8 +164,7 @@ fn a_terminal_and_its_window_reach_the_device() {
     let window = terminal.process().get_file_handle().unwrap();
     let resized = Command::new("stty").args(["rows", "33"]).stdin(window).status();
     assert!(resized.unwrap().success());
-    // If the signal reaches OpenSSH 9.2 just before it waits, it notices the new size only with the next input. It may have ended
-    // already.
+    // A key wakes the client in case it has missed the signal. Typing fails if the client has already ended.
     let _ = terminal.send_line("");
     let (text, code) = end(&mut terminal);
     assert!(text.trim_start().starts_with("33 ") && code == 3, "{code}: {text}");

@@ -80,7 +80,7 @@ impl Standing {
     ) -> Vec<Dropped> {
         let mut options = access::options(&self.real, subject);
         // On a busy machine, an agent of the field can take seconds to start TLS, and must not give up before it gives the order.
-        // Patience costs no time on a connection, which the guard closes. Our agents would connect again until it has run out.
+        // Long timeouts cost no time on a connection, which the guard closes. Our agents would reconnect until they expire.
         let is_connected = !matches!(self.real.spec.faces[0].transport(), Transport::Udp | Transport::Serial);
         let timeouts: &[_] = match subject.agent {
             Agent::External(_) if is_connected => {
