@@ -1,10 +1,10 @@
 //! Devices behind real sockets, as many in one process as there are file descriptors.
 //!
-//! One task a face: it waits for its socket or for the device's next wake-up, whichever is first. The device is locked only
-//! while a datagram is handled. In a dialogue with one client the task stays awake between datagrams, see `LOOK`. Faces that
-//! are streams have a listening socket and a task for each connection, see `stream`; over SSH see `ssh`, inside TLS `tls`, on a pseudo-terminal `pty`.
+//! Each face has one task, and a stream has one more for each connection. Each transport has a module: `datagram`, `stream`,
+//! `ssh`, `tls`, `call_back`, and `pty` for pseudo-terminals.
 
 mod call_back;
+mod datagram;
 mod pty;
 mod rack;
 mod ssh;
@@ -12,37 +12,21 @@ mod stream;
 mod tls;
 
 use std::io;
-use std::net::{SocketAddr, UdpSocket};
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use fencelab_pty::watched;
-use tokio::io::unix::AsyncFd;
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 
-use crate::device::{Device, Output};
+use crate::device::Device;
 use crate::spec::Transport;
 
+use datagram::Datagrams;
 pub use fencelab_wire::tls::authority_certificate;
 pub use pty::Pty;
 use rack::Router;
 pub use rack::{By, Rack};
-
-/// The longest datagram that is read: RMCP+ needs less than a kilobyte, a Set of SNMP with a hundred objects a few.
-const DATAGRAM_LIMIT: usize = 16_384;
-
-/// How long a face keeps looking for the next datagram of a dialogue before it lets itself be woken. A client on the same
-/// machine answers within this time, and being woken takes longer than all the rest together. Only the face that was spoken
-/// to twice in a row does so: where several are busy, none waits for another.
-const LOOK: Duration = Duration::from_micros(200);
-
-/// The face of this process that was spoken to last.
-static SPOKEN_TO: AtomicUsize = AtomicUsize::new(0);
-
-/// The number of the next face; 0 is none.
-static NEXT_FACE: AtomicUsize = AtomicUsize::new(1);
 
 /// A device that others can reach too: the control interface, the test.
 #[derive(Clone, Debug)]
@@ -99,6 +83,7 @@ pub struct Served {
     /// The face's index.
     pub face: usize,
     task: JoinHandle<()>,
+    datagrams: Option<Arc<Datagrams>>,
 }
 
 impl Served {
@@ -120,6 +105,7 @@ impl Served {
         let spec = spec.ok_or_else(|| {
             io::Error::new(io::ErrorKind::InvalidInput, format!("the device has no endpoint {face}"))
         })?;
+        let mut datagrams = None;
         let (address, task) = match spec.transport() {
             Transport::Ssh => ssh::listen(&device, face, bind)?,
             Transport::Tcp => match spec.call_back() {
@@ -134,13 +120,11 @@ impl Served {
                 ));
             }
             Transport::Udp => {
-                let socket = UdpSocket::bind(bind)?;
-                socket.set_nonblocking(true)?;
-                let address = socket.local_addr()?;
-                (address, tokio::spawn(run(watched(socket)?, Router::Single(device.clone()), face)))
+                let socket = datagrams.insert(Datagrams::bind(bind, Router::Single(device.clone()), face)?);
+                (socket.address, tokio::spawn(Arc::clone(socket).run()))
             }
         };
-        Ok(Self { address, device, face, task })
+        Ok(Self { address, device, face, task, datagrams })
     }
 
     /// Since the device was started.
@@ -149,109 +133,25 @@ impl Served {
         self.device.now()
     }
 
-    /// Looks at or changes the device, advanced to the present.
+    /// Looks at or changes the device, advanced to the present and after [`Self::catch_up`].
     pub fn with<T>(&self, act: impl FnOnce(&mut Device, Duration) -> T) -> T {
+        self.catch_up();
         self.device.with(act)
+    }
+
+    /// Returns when the device has handled every datagram that has arrived. A client may send one and exit without waiting for
+    /// the answer, so call this before you judge what a client did.
+    pub fn catch_up(&self) {
+        if let Some(datagrams) = &self.datagrams {
+            datagrams.catch_up();
+            // The task has to send the answers that are due later.
+            self.device.wake();
+        }
     }
 }
 
 impl Drop for Served {
     fn drop(&mut self) {
         self.task.abort();
-    }
-}
-
-async fn run(socket: AsyncFd<UdpSocket>, router: Router, face: usize) {
-    let number = NEXT_FACE.fetch_add(1, Ordering::Relaxed);
-    let look = look();
-    loop {
-        let first = router.first();
-        // Made before the look, so that no change between it and the wait is missed.
-        let changed = first.changed.notified();
-        let readable = match router.next_wake(face) {
-            None => tokio::select! {
-                readable = socket.readable() => readable.ok(),
-                () = changed => None,
-            },
-            Some(at) => {
-                let until = tokio::time::Instant::from_std(first.start + at.min(crate::duration::MAX));
-                tokio::select! {
-                    readable = socket.readable() => readable.ok(),
-                    () = changed => None,
-                    () = tokio::time::sleep_until(until) => None,
-                }
-            }
-        };
-        match readable {
-            Some(mut ready) => {
-                let in_dialogue = SPOKEN_TO.swap(number, Ordering::Relaxed) == number;
-                if answer(socket.get_ref(), &router, face, if in_dialogue { look } else { Duration::ZERO }) {
-                    ready.clear_ready();
-                }
-            }
-            None => {
-                for device in router.devices() {
-                    let now = device.now();
-                    let due = device.lock().take_output_of(now, face);
-                    send(socket.get_ref(), due);
-                }
-            }
-        }
-    }
-}
-
-/// [`LOOK`], or nothing where there is a single processor, which the client needs more.
-fn look() -> Duration {
-    static ALLOWED: OnceLock<Duration> = OnceLock::new();
-    *ALLOWED.get_or_init(|| {
-        let single = std::thread::available_parallelism().map_or(1, usize::from) < 2;
-        if single { Duration::ZERO } else { LOOK }
-    })
-}
-
-/// Hands what the socket has to the device, and sends each answer before the next datagram is looked for, for as long as
-/// `look` after the last. Answers whether the socket was found empty. The buffer lives here, not in the task: ten thousand
-/// tasks have to fit.
-fn answer(socket: &UdpSocket, router: &Router, face: usize, look: Duration) -> bool {
-    let mut buffer = [0; DATAGRAM_LIMIT];
-    let mut last = Instant::now();
-    // A bound, so that a storm at one device does not starve the others.
-    let mut left = 32;
-    while left > 0 {
-        let (length, peer) = match socket.recv_from(&mut buffer) {
-            Ok(received) => received,
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                if last.elapsed() >= look {
-                    return true;
-                }
-                std::hint::spin_loop();
-                continue;
-            }
-            // Errors of a datagram socket are about earlier output (port unreachable): the next read may succeed.
-            Err(_) => {
-                left -= 1;
-                continue;
-            }
-        };
-        left -= 1;
-        let datagram = buffer.get(..length).unwrap_or_default();
-        let shared = router.device(face, datagram);
-        let now = shared.now();
-        let mut device = shared.lock();
-        device.handle(now, face, peer, datagram);
-        let due = device.take_output_of(now, face);
-        drop(device);
-        send(socket, due);
-        last = Instant::now();
-    }
-    false
-}
-
-/// A datagram that the kernel does not take is lost, as on any network.
-fn send(socket: &UdpSocket, outputs: Vec<Output>) {
-    for output in outputs {
-        if let Err(error) = socket.send_to(&output.bytes, output.to) {
-            tracing::debug!(%error, to = %output.to, "an answer was not sent");
-        }
     }
 }

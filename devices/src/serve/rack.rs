@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 use std::io;
-use std::net::{SocketAddr, UdpSocket};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -12,7 +12,7 @@ use tokio::task::JoinHandle;
 
 use crate::credentials::Address;
 use crate::device::Device;
-use crate::serve::{Shared, run, watched};
+use crate::serve::{Datagrams, Shared};
 
 /// What tells the devices of a [`Rack`] apart.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -60,12 +60,8 @@ impl Rack {
         if all.is_empty() {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, "a rack needs a device"));
         }
-        let socket = UdpSocket::bind(bind)?;
-        socket.set_nonblocking(true)?;
-        let address = socket.local_addr()?;
-        let router = Router::Rack { devices: all.clone(), by, names };
-        let task = tokio::spawn(run(watched(socket)?, router, face));
-        Ok(Self { address, devices: all, face, task })
+        let socket = Datagrams::bind(bind, Router::Rack { devices: all.clone(), by, names }, face)?;
+        Ok(Self { address: socket.address, devices: all, face, task: tokio::spawn(socket.run()) })
     }
 }
 

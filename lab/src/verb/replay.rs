@@ -89,10 +89,12 @@ pub(crate) fn run(args: ReplayArgs) -> Result<Exit, Failure> {
         if args.command.is_empty() {
             output::line(ready)?;
             signals.wait().await;
+            served.catch_up();
             return compared(&name, &device, None);
         }
         eprintln!("{ready}");
         let status = command(&args.command, &place, &mut signals).await?;
+        served.catch_up();
         let run = exit_code(status).map(|exit| Ran { exit, recorded, place: place.to_string() });
         compared(&name, &device, run)
     })
@@ -114,6 +116,12 @@ impl Open {
         let socket = Served::share(device, 0, SocketAddr::new(args.listen, args.port))
             .map_err(|error| anyhow!("cannot listen on {}:{}: {error}", args.listen, args.port));
         Ok(Self::Socket(socket.or_exit(Exit::Network)?))
+    }
+
+    fn catch_up(&self) {
+        if let Self::Socket(served) = self {
+            served.catch_up();
+        }
     }
 
     fn place(&self) -> Place {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
 use fencelab_devices::serve::{Pty, Served, Shared};
@@ -70,34 +71,25 @@ impl Standing {
         })
     }
 
-    /// Lets an agent switch plugs off, and returns what the guard has dropped.
+    /// Lets an agent switch plugs off. Returns what the guard has dropped, or `None` if the agent was stopped.
     fn off(
         &self,
         access: &Access,
         subject: &Subject,
         plugs: &[String],
-        reserved: Vec<usize>,
-    ) -> Vec<Dropped> {
+        permit: Permit,
+        stop: &Stop,
+    ) -> Option<Vec<Dropped>> {
         let mut options = access::options(&self.real, subject);
-        // On a busy machine, an agent of the field can take seconds to start TLS, and must not give up before it gives the order.
-        // Long timeouts cost no time on a connection, which the guard closes. Our agents would reconnect until they expire.
-        let is_connected = !matches!(self.real.spec.faces[0].transport(), Transport::Udp | Transport::Serial);
-        let timeouts: &[_] = match subject.agent {
-            Agent::External(_) if is_connected => {
-                &[("login_timeout", "30"), ("shell_timeout", "30"), ("power_timeout", "6")]
-            }
-            Agent::External(_) => &[("power_timeout", "6")],
-            Agent::Builtin(_) => &[("power_timeout", "3")],
-        };
-        let known = timeouts.iter().copied().chain([("power_wait", "0")]);
-        let known = known.filter(|(name, _)| subject.advert.parameters.contains_key(*name));
+        // On a busy machine, an agent can take seconds to log in, and must not give up before it gives the order.
+        let times = [("login_timeout", "30"), ("shell_timeout", "30"), ("power_wait", "0")];
+        let known = times.into_iter().filter(|(name, _)| subject.advert.parameters.contains_key(*name));
         options.extend(known.map(|(name, value)| (name.to_owned(), value.to_owned())));
         let case = hardware::case(&self.real.spec, subject, Action::Off, plugs, options);
-        access
-            .call(&self.real, subject, &case, permit(reserved), false, &Stop::default())
-            .unwrap()
-            .traffic
-            .dropped
+        match access.call(&self.real, subject, &case, permit, false, stop) {
+            Err(_) if stop.is_asked() => None,
+            called => Some(called.unwrap().traffic.dropped),
+        }
     }
 }
 
@@ -109,39 +101,50 @@ fn find(name: &str) -> Arc<DeviceSpec> {
     corpus::find(Path::new(CORPUS), name).unwrap()
 }
 
-/// Tries each agent twice: with all plugs reserved but its own, and with only its own.
-fn try_all(tasks: Vec<(Arc<DeviceSpec>, Agent)>) {
-    let (runtime, access, open, wrong) =
-        (Runtime::new().unwrap(), Access::new().unwrap(), Mutex::new(tasks), Mutex::new(Vec::new()));
-    let work = || {
-        for (spec, agent) in std::iter::from_fn(|| open.lock().unwrap().pop()) {
-            let (subject, count) =
-                (Subject::meet(agent, &Environment::default()).unwrap(), spec.plant.plugs.len());
-            let face = if subject.agent.name() == "fence_xvm" { 1 } else { hardware::face(&spec, &subject) };
-            let own = 2.min(count - 1);
-            for (reserved, right) in
-                [((0..count).filter(|plug| *plug != own).collect(), vec![]), (vec![own], vec![own])]
-            {
-                let standing = Standing::new(&runtime, &spec, face);
-                let dropped =
-                    standing.off(&access, &subject, std::slice::from_ref(&spec.plant.plugs[own].0), reserved);
-                let was_stopped = dropped.iter().any(|why| matches!(why, Dropped::NotReserved(_)));
-                if standing.moved() != right
-                    || (if right.is_empty() { !was_stopped } else { !dropped.is_empty() })
-                {
-                    wrong.lock().unwrap().push(format!(
-                        "{} at {}, endpoint {face}: {:?} moved, wanted {right:?}; {:?}",
-                        subject.agent,
-                        spec.id,
-                        standing.moved(),
-                        dropped.first()
-                    ));
-                }
-            }
-        }
+/// Tries an agent twice with only its own plug reserved: first the guard refuses each order for it, and then it lets them pass.
+fn try_one(runtime: &Runtime, access: &Access, spec: &DeviceSpec, agent: Agent) -> Result<(), String> {
+    let subject = Subject::meet(agent, &Environment::default()).unwrap();
+    let face = if subject.agent.name() == "fence_xvm" { 1 } else { hardware::face(spec, &subject) };
+    let own = 2.min(spec.plant.plugs.len() - 1);
+    let off = |permit, stop: &Stop| {
+        let standing = Standing::new(runtime, spec, face);
+        let dropped = standing.off(access, &subject, &[spec.plant.plugs[own].0.clone()], permit, stop);
+        (standing.moved(), dropped)
     };
-    std::thread::scope(|scope| (0..12).for_each(|_| drop(scope.spawn(work))));
-    let wrong = wrong.into_inner().unwrap();
+    let name = format!("{} at {}, endpoint {face}", subject.agent, spec.id);
+
+    // An agent may repeat its order until its timeout, so the second refusal stops it.
+    let (stop, refusals) = (Stop::default(), Arc::new(AtomicUsize::new(0)));
+    let (stopper, counter) = (stop.clone(), Arc::clone(&refusals));
+    let refuse = move |_: &[_]| {
+        if counter.fetch_add(1, Ordering::Relaxed) > 0 {
+            stopper.ask();
+        }
+        Err("the test refuses it".to_owned())
+    };
+    let (moved, dropped) = off(Permit { plugs: vec![own], decide: Box::new(refuse) }, &stop);
+    let refusals = refusals.load(Ordering::Relaxed);
+    if refusals == 0 || !moved.is_empty() {
+        return Err(format!("{name}: {moved:?} moved after {refusals} refusals; {dropped:?}"));
+    }
+
+    let (moved, dropped) = off(permit(vec![own]), &Stop::default());
+    if moved != [own] || dropped != Some(Vec::new()) {
+        return Err(format!("{name}: {moved:?} moved, wanted {own}; {dropped:?}"));
+    }
+    Ok(())
+}
+
+fn try_all(tasks: Vec<(Arc<DeviceSpec>, Agent)>) {
+    let (runtime, access, open) = (Runtime::new().unwrap(), Access::new().unwrap(), Mutex::new(tasks));
+    let work = || -> Vec<String> {
+        let tasks = std::iter::from_fn(|| open.lock().unwrap().pop());
+        tasks.filter_map(|(spec, agent)| try_one(&runtime, &access, &spec, agent).err()).collect()
+    };
+    let wrong: Vec<String> = std::thread::scope(|scope| {
+        let workers: Vec<_> = (0..8).map(|_| scope.spawn(work)).collect();
+        workers.into_iter().flat_map(|worker| worker.join().unwrap()).collect()
+    });
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
@@ -196,16 +199,19 @@ fn an_agent_that_forgets_to_count_from_zero_is_stopped() {
         &Access::new().unwrap(),
         &subject,
         &["1", "13", "24"].map(str::to_owned),
-        vec![0, 12, 23],
+        permit(vec![0, 12, 23]),
+        &Stop::default(),
     );
-    assert_eq!(dropped[0], Dropped::NotReserved("off of plug 2".to_owned()));
+    assert_eq!(dropped.unwrap()[0], Dropped::NotReserved("off of plug 2".to_owned()));
     assert_eq!(standing.moved(), [0; 0]);
 }
 
 #[test]
 fn orders_for_more_than_the_plug_and_unexplained_requests_are_dropped() {
     const SET: &str = "snmpset -v1 -r0 -c $PASSWORD 127.0.0.1:$PORT";
-    const IPMI: &str = "timeout 5 ipmitool -I lanplus -C3 -R1 -H 127.0.0.1 -p $PORT -U lab -P $PASSWORD";
+    // ipmitool must not give up while it opens its session, and it waits as long for the answer to a dropped request.
+    const IPMI: &str =
+        "timeout 12 ipmitool -I lanplus -C3 -R1 -N10 -H 127.0.0.1 -p $PORT -U lab -P $PASSWORD";
     const CURL: &str = "curl -k --noproxy '*' -u lab:$PASSWORD --json '{\"ResetType\":\"ForceRestart\"}' https://127.0.0.1:$PORT/redfish/v1";
     const OUTLET: &str = "1.3.6.1.4.1.318.1.1.12.3.3.1.1.4";
     let runtime = Runtime::new().unwrap();
@@ -232,4 +238,17 @@ fn orders_for_more_than_the_plug_and_unexplained_requests_are_dropped() {
     std::thread::scope(|scope| {
         lines.iter().for_each(|(device, line)| drop(scope.spawn(|| is_dropped(device, line))))
     });
+}
+
+#[test]
+fn a_request_that_still_waits_in_the_socket_is_judged_before_the_guard_ends() {
+    // Nothing drives this runtime, as if the machine had no time for it.
+    let idle = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let standing = Standing::new(&idle, &find("apc/rpdu"), 0);
+    let _inside = idle.enter();
+    let guard = Guard::start(&standing.real, permit(vec![0]), Vec::new()).unwrap();
+    let address = format!("127.0.0.1:{}", guard.place.port);
+    let options = ["-v1", "-r0", "-t0.01", "-c", PASSWORD, &address];
+    run(Command::new("snmpset").args(options).args(["1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.2", "i", "2"]));
+    assert_eq!(guard.finish().dropped, [Dropped::NotReserved("off of plug 2".to_owned())]);
 }

@@ -88,7 +88,8 @@ pub struct Guard {
     pub place: Place,
     device: Shared,
     relay: Arc<Mutex<Relay>>,
-    _socket: Box<dyn Send>,
+    served: Option<Served>,
+    _pty: Option<Pty>,
 }
 
 impl Guard {
@@ -110,19 +111,17 @@ impl Guard {
             device.record();
         });
         let line = face.line().map(|line| line.to_string());
-        let (place, socket): (Place, Box<dyn Send>) = if face.transport() == Transport::Serial {
+        let (place, served, pty) = if face.transport() == Transport::Serial {
             let pty = Pty::share(&device, 0)?;
-            (
-                Place { host: format!("{},{}", pty.path.display(), line.unwrap_or_default()), port: 0 },
-                Box::new(pty),
-            )
+            let host = format!("{},{}", pty.path.display(), line.unwrap_or_default());
+            (Place { host, port: 0 }, None, Some(pty))
         } else {
             let served = Served::share(&device, 0, SocketAddr::from((Ipv4Addr::LOCALHOST, 0)))?;
             let ip = face.call_back().map_or(Ipv4Addr::LOCALHOST, |how| how.group);
             let host = line.map_or(ip.to_string(), |line| format!("rfc2217://{ip},{line}"));
-            (Place { host, port: served.address.port() }, Box::new(served))
+            (Place { host, port: served.address.port() }, Some(served), None)
         };
-        Ok(Self { place, device, relay, _socket: socket })
+        Ok(Self { place, device, relay, served, _pty: pty })
     }
 
     /// Returns the time since its start.
@@ -134,6 +133,9 @@ impl Guard {
     /// Ends it. Nothing is sent to the device after this has returned.
     #[must_use]
     pub fn finish(self) -> Traffic {
+        if let Some(served) = &self.served {
+            served.catch_up();
+        }
         // An agent does not wait for the answer to its logout, which may still be on its way to us.
         let until = Instant::now() + Duration::from_millis(200);
         while lock(&self.relay).has_connections() && Instant::now() < until {
