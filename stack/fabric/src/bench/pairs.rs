@@ -69,7 +69,6 @@ fn ping_pong(plan: &Plan, crew: &mut Crew, bytes: usize) -> Result<Run, Error> {
     Ok(run)
 }
 
-#[expect(clippy::cast_precision_loss, reason = "counts of a run are far below 2^52")]
 fn stream(plan: &Plan, crew: &mut Crew, bytes: usize) -> Result<Run, Error> {
     let load = Stream { role: Role::Answers, peer: 0, bytes, seconds: plan.settings.seconds };
     let result = |answer| match answer {
@@ -82,12 +81,18 @@ fn stream(plan: &Plan, crew: &mut Crew, bytes: usize) -> Result<Run, Error> {
     // What is under way is waited for; nobody knows whether all of it comes.
     let _ = crew.next(SETTLING)?;
     crew.order(1, &Order::Stop)?;
-    let answers: StreamResult = crew.answer(1, PATIENCE, result)?;
+    Ok(stream_figures(asks, crew.answer(1, PATIENCE, result)?))
+}
+
+#[expect(clippy::cast_precision_loss, reason = "counts of a run are far below 2^52")]
+fn stream_figures(asks: StreamResult, answers: StreamResult) -> Run {
     let mut run = Run::default();
+    // A receiver that was kept waiting finds many messages at once, so its own time can be shorter than the transfer was.
+    let seconds = answers.seconds.max(asks.seconds);
     let gigabytes = |result: &StreamResult| result.bytes as f64 / 1e9;
     run.put("sent_per_s", asks.messages as f64 / asks.seconds);
-    run.put("messages_per_s", answers.messages as f64 / answers.seconds);
-    run.put("megabytes_per_s", answers.bytes as f64 / 1e6 / answers.seconds);
+    run.put("messages_per_s", answers.messages as f64 / seconds);
+    run.put("megabytes_per_s", answers.bytes as f64 / 1e6 / seconds);
     run.put("asks_cpu_us", asks.usage.cpu() * 1e6 / asks.messages as f64);
     run.put("answers_cpu_us", answers.usage.cpu() * 1e6 / answers.messages as f64);
     run.put("asks_s_per_gb", asks.usage.cpu() / gigabytes(&asks));
@@ -95,5 +100,24 @@ fn stream(plan: &Plan, crew: &mut Crew, bytes: usize) -> Result<Run, Error> {
     // The first is not counted among those received.
     run.put("lost", asks.messages.saturating_sub(answers.messages + 1) as f64);
     run.put_counters(&[asks.counters, answers.counters]);
-    Ok(run)
+    run
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_slower_side_decides_the_rate_of_a_stream() {
+        let side = |messages: u64, seconds| StreamResult {
+            messages,
+            bytes: messages * 1_000_000,
+            seconds,
+            ..StreamResult::default()
+        };
+        for (sending, receiving, rate) in [(0.5, 0.001, 80.0), (0.5, 2.0, 20.0)] {
+            let figures = stream_figures(side(41, sending), side(40, receiving)).figures;
+            assert_eq!([figures["messages_per_s"], figures["megabytes_per_s"]], [rate; 2]);
+        }
+    }
 }
