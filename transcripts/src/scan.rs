@@ -201,12 +201,12 @@ impl Needle {
             if index > 0 && matches!(text.get(at), Some(b' ' | b':' | b'-' | b',')) {
                 at += 1;
             }
-            let digits = std::str::from_utf8(text.get(at..at + 2)?).ok()?;
-            if !digits.bytes().all(|b| b.is_ascii_hexdigit()) || u8::from_str_radix(digits, 16).ok()? != *byte
-            {
-                return None;
+            for half in [byte >> 4, byte & 0xf] {
+                if char::from(*text.get(at)?).to_digit(16)? != u32::from(half) {
+                    return None;
+                }
+                at += 1;
             }
-            at += 2;
         }
         Some(start..at)
     }
