@@ -20,7 +20,13 @@ shorten() {
   mount --bind "$short" "$1"
 }
 
-shorten /etc/ssl/certs/ca-certificates.crt '/END CERTIFICATE/q'
+# curl with GnuTLS reads every file in this folder, besides the bundle.
+if [ -f /etc/ssl/certs/ca-certificates.crt ]; then
+  mkdir -m 755 "$folder/certs"
+  cp -p /etc/ssl/certs/ca-certificates.crt "$folder/certs"
+  sed -i '/END CERTIFICATE/q' "$folder/certs/ca-certificates.crt"
+  mount --bind "$folder/certs" /etc/ssl/certs
+fi
 shorten /usr/share/misc/enterprise-numbers.txt 200q
 for table in enterprises.tsv manuf radius/dictionary services; do
   shorten "/usr/share/wireshark/$table" d

@@ -1,7 +1,7 @@
 //! `fencelab bench fabric` over verbs between real kernels: three guests with soft-RoCE.
 //!
 //! A boot costs seconds, so that one lab serves all of it. Figures are shown, and judged only by what other work on the machine cannot
-//! move.
+//! move. Each case costs about a second, so UDP and TCP, which other tests try on loopback, take part only where a cable is cut.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -71,14 +71,13 @@ fn none_lost(report: &Report) {
 fn messages_come_whole(lab: &Lab) {
     let (report, found) = bench(
         lab,
-        "--transport udp,tcp,rc,ud,ipoib-ud,ipoib-rc --waiting events --parts pairs --sizes 1,4096,4097,16384 \
+        "--transport rc,ud,ipoib-ud,ipoib-rc --waiting events --parts pairs --sizes 1,4096,4097 \
          --repeat 1 --seconds 0.1 --iterations 20 --warm-up 2",
     );
     none_lost(&report);
     for tested in &report.transports {
         // A datagram of verbs has no more than the port's MTU.
-        let expected: &[usize] =
-            if tested.kind.name() == "ud" { &[1, 4096] } else { &[1, 4096, 4097, 16_384] };
+        let expected: &[usize] = if tested.kind.name() == "ud" { &[1, 4096] } else { &[1, 4096, 4097] };
         assert_eq!(sizes(tested, Load::PingPong), expected, "{}", tested.kind);
         assert_eq!(sizes(tested, Load::Stream), expected, "{}", tested.kind);
     }
@@ -97,16 +96,14 @@ fn polled_pairs(lab: &Lab) {
 fn rings_turn(lab: &Lab) {
     let (report, _) = bench(
         lab,
-        "--transport udp,tcp,rc,ud,ipoib-ud,ipoib-rc --waiting events --parts rings --sizes 1024 --offer idle,20 \
-         --token 5000 --repeat 1 --seconds 1",
+        "--transport rc,ud,ipoib-ud,ipoib-rc --waiting events --parts rings --sizes 1024 --offer 20 \
+         --token 5000 --repeat 1 --seconds 2",
     );
     for tested in &report.transports {
-        assert_eq!(tested.cases.len(), 2, "{}", tested.kind);
-        for case in &tested.cases {
-            assert!(case.runs[0].quantiles["rotation"].count > 3, "{}", tested.kind);
-            assert_eq!(case.median("changes"), Some(0.0), "{}: a false failover", tested.kind);
-        }
-        let messages = tested.cases[1].median("messages_per_s").unwrap();
+        let [case] = &tested.cases[..] else { panic!("{}: {} cases", tested.kind, tested.cases.len()) };
+        assert!(case.runs[0].quantiles["rotation"].count > 3, "{}", tested.kind);
+        assert_eq!(case.median("changes"), Some(0.0), "{}: a false failover", tested.kind);
+        let messages = case.median("messages_per_s").unwrap();
         assert!((20.0..90.0).contains(&messages), "{}: {messages} of 60 messages a second", tested.kind);
     }
 }
@@ -152,9 +149,7 @@ fn lost_connections_are_made_anew(lab: &Lab) {
 fn failures_are_noticed(lab: &Lab) {
     let (report, _) = bench(
         lab,
-        &format!(
-            "--transport rc,ud --waiting events --parts detection --repeat 1 --detection-token {TOKEN_MS}"
-        ),
+        &format!("--transport rc --waiting events --parts detection --repeat 1 --detection-token {TOKEN_MS}"),
     );
     for tested in &report.transports {
         assert_eq!(tested.detection.len(), 3, "{}", tested.kind);

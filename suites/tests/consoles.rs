@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use fencelab_devices::{DeviceSpec, corpus};
+use fencelab_devices::{DeviceSpec, Power, corpus};
 use fencelab_suites::{Action, AgentChoice, Expected, Plan, Suite, run_plan};
 
 /// Newer than Debian 12.
@@ -29,6 +29,8 @@ fn each_name(is_one: fn(&DeviceSpec) -> bool, action: Option<Action>) {
     let devices = corpus::load_all(&root).unwrap().into_iter().map(|(_, spec)| spec.unwrap());
     let mut plan = Plan::new(devices.filter(|spec| is_one(spec)).collect());
     plan.action = action;
+    // `off` also reads a plug that is off, and `reboot` switches one on, so the other state adds no dialogue.
+    plan.power = Some(Power::On);
     plan.agents = vec![AgentChoice::Found];
     plan.suites = vec![Suite::Conformance];
     plan.expected = Expected::load(&root.join("expected.toml")).unwrap();

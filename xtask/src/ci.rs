@@ -126,7 +126,9 @@ fn run_tests(name: &str) -> anyhow::Result<()> {
 fn document(name: &str) -> anyhow::Result<()> {
     let mut idle = Command::new("chrt");
     idle.args(["--idle", "0"]).arg(cargo().get_program()).current_dir(workspace_root());
-    run(name, idle.args(["doc", "--workspace", "--no-deps", "--locked"]).env("RUSTDOCFLAGS", "-D warnings"))
+    // A search starts fewer agents while processes wait for a processor, and it cannot tell that these have idle priority.
+    idle.args(["doc", "--workspace", "--no-deps", "--locked", "--jobs=1"]);
+    run(name, idle.env("RUSTDOCFLAGS", "-D warnings"))
 }
 
 impl Work {

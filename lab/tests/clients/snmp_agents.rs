@@ -1,4 +1,4 @@
-//! ClusterLabs' ten names for SNMP, each action that they have, over each version, judged by the plugs.
+//! ClusterLabs' ten names for SNMP, judged by the plugs: each action over one version, and `off` over the others.
 
 use std::process::Command;
 use std::thread;
@@ -54,8 +54,8 @@ fn agent(trial: &Trial, pdu: &Pdu, version: &str, args: &[&str]) -> Ran {
     run(command.args(args))
 }
 
-/// Every action over one version.
-fn over(trial: &Trial, version: &str) {
+/// Tries `off` over one version, and with `in_full` every other action, too.
+fn over(trial: &Trial, version: &str, in_full: bool) {
     let pdu = Pdu::start(trial.device);
     let name = format!("{} on {} over version {version}", trial.agent, trial.device);
     let before = pdu.plugs();
@@ -71,13 +71,16 @@ fn over(trial: &Trial, version: &str) {
         expected.insert(trial.plug.to_owned(), on);
         assert_eq!(pdu.plugs(), expected, "{name}: {doing}");
     };
-    exits(&["--action=status", &plug], 0);
-    exits(&["--action=monitor"], 0);
     exits(&["--action=off", &plug], 0);
     only_this_is(false, "off");
+    if !in_full {
+        return;
+    }
+    exits(&["--action=monitor"], 0);
     exits(&["--action=status", &plug], 2);
     exits(&["--action=on", &plug], 0);
     only_this_is(true, "on");
+    exits(&["--action=status", &plug], 0);
     if trial.reboots {
         exits(&["--action=reboot", &plug], 0);
         only_this_is(true, "reboot");
@@ -100,39 +103,40 @@ fn over(trial: &Trial, version: &str) {
     }
 }
 
-fn every_action_over_every_version(trial: &Trial) {
+/// `off` already reads and writes. The other actions differ in their objects, which are the same in each version.
+fn over_every_version(trial: &Trial, in_full: &str) {
     thread::scope(|scope| {
         for version in ["1", "2c", "3"] {
-            scope.spawn(move || over(trial, version));
+            scope.spawn(move || over(trial, version, version == in_full));
         }
     });
 }
 
 macro_rules! trials {
-    ($($name:ident: $trial:expr;)+) => {$(
+    ($($name:ident, $in_full:literal: $trial:expr;)+) => {$(
         #[test]
         fn $name() {
-            every_action_over_every_version(&$trial);
+            over_every_version(&$trial, $in_full);
         }
     )+};
 }
 
 trials! {
-    apc_rack_pdu: power("fence_apc_snmp", "apc/rpdu", "24");
-    apc_rack_pdu_of_firmware_6: power("fence_apc_snmp", "apc/rpdu-v6", "24");
-    apc_masterswitch: power("fence_apc_snmp", "apc/masterswitch", "8");
-    apc_masterswitch_plus: power("fence_apc_snmp", "apc/masterswitch-plus", "2:3");
-    tripp_lite: power("fence_tripplite_snmp", "tripplite/poweralert", "24");
-    tripp_lite_lx: power("fence_tripplite_snmp", "tripplite/webcardlx", "24");
-    eaton_managed: power("fence_eaton_snmp", "eaton/managed-epdu", "24");
-    eaton_switched: power("fence_eaton_snmp", "eaton/switched-epdu", "24");
-    emerson: power("fence_emerson", "emerson/mph2", "1.2.3");
-    ibm_pdu: power("fence_ipdu", "ibm/ipdu", "24");
+    apc_rack_pdu, "1": power("fence_apc_snmp", "apc/rpdu", "24");
+    apc_rack_pdu_of_firmware_6, "2c": power("fence_apc_snmp", "apc/rpdu-v6", "24");
+    apc_masterswitch, "3": power("fence_apc_snmp", "apc/masterswitch", "8");
+    apc_masterswitch_plus, "1": power("fence_apc_snmp", "apc/masterswitch-plus", "2:3");
+    tripp_lite, "2c": power("fence_tripplite_snmp", "tripplite/poweralert", "24");
+    tripp_lite_lx, "3": power("fence_tripplite_snmp", "tripplite/webcardlx", "24");
+    eaton_managed, "1": power("fence_eaton_snmp", "eaton/managed-epdu", "24");
+    eaton_switched, "2c": power("fence_eaton_snmp", "eaton/switched-epdu", "24");
+    emerson, "3": power("fence_emerson", "emerson/mph2", "1.2.3");
+    ibm_pdu, "1": power("fence_ipdu", "ibm/ipdu", "24");
     // Of two units in a chain it asks one at a time, the first if not told.
-    lindy: Trial { option: "8", lists: "1:", ..power("fence_lindypdu", "lindy/ipower-classic-8", "1:8") };
-    ibm_bladecenter: power("fence_ibmblade", "ibm/bladecenter", "14");
-    intel_modular_server: power("fence_intelmodular", "intel/modular-server", "6");
-    any_switch: fabric("fence_ifmib", "generic/if-mib", "GigabitEthernet0/28");
+    lindy, "2c": Trial { option: "8", lists: "1:", ..power("fence_lindypdu", "lindy/ipower-classic-8", "1:8") };
+    ibm_bladecenter, "3": power("fence_ibmblade", "ibm/bladecenter", "14");
+    intel_modular_server, "1": power("fence_intelmodular", "intel/modular-server", "6");
+    any_switch, "2c": fabric("fence_ifmib", "generic/if-mib", "GigabitEthernet0/28");
     // It looks for the plug, which nobody has to give for a list, and ends in a traceback (KeyError).
-    cisco_mds: Trial { lists_states: false, ..fabric("fence_cisco_mds", "cisco/mds", "fc1/4") };
+    cisco_mds, "3": Trial { lists_states: false, ..fabric("fence_cisco_mds", "cisco/mds", "fc1/4") };
 }

@@ -4,12 +4,11 @@ use crate::process::{fencelab, succeed, workspace};
 
 #[test]
 fn the_corpus_is_inside_the_program() {
-    let program = std::fs::read(env!("CARGO_BIN_EXE_fencelab")).unwrap();
     let source = workspace().canonicalize().unwrap();
     for folder in [source.join("transcripts/corpus"), source.join("lab/../transcripts/corpus")] {
-        let path = folder.to_str().unwrap().as_bytes();
-        let is_there = program.windows(path.len()).any(|window| window == path);
-        assert!(!is_there, "the program looks for devices in {}", folder.display());
+        let mut grep = std::process::Command::new("grep");
+        let found = grep.arg("-qF").arg(&folder).arg(env!("CARGO_BIN_EXE_fencelab")).status().unwrap();
+        assert_eq!(found.code(), Some(1), "the program looks for devices in {}", folder.display());
     }
     // The regression suite reads device.toml, the recorded transcripts, and expected.toml.
     let empty = tempfile::tempdir().unwrap();

@@ -82,7 +82,8 @@ fn every_algorithm_works_on_both_sides() {
 #[test]
 fn both_sides_may_change_their_keys_while_data_flows() {
     let server = Sshd::start("RekeyLimit 48K\nLogLevel DEBUG1");
-    let input: String = (0..20_000).map(|number| format!("outlet {number}\n")).collect();
+    // It is one line, because each line that is sent long before its echo comes would count as a secret.
+    let input: String = (0..20_000).map(|number| format!("outlet {number};")).collect();
     let (output, _) = cat(&server, &["RekeyLimit=32K".into()], input.as_bytes());
     assert!(output.stdout == input.as_bytes(), "{}", String::from_utf8_lossy(&output.stderr));
     assert!(server.log().matches("NEWKEYS received").count() > 2, "{}", server.log());

@@ -3,8 +3,10 @@
 use std::fs;
 use std::io::Read;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
@@ -32,8 +34,7 @@ impl Sshd {
     pub fn start(lines: &str) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let path = |name: &str| folder.path().join(name);
-        // OpenSSH's default of 3072 bits takes more than a second to make. That is often longer than the test.
-        keygen(&path("host"), &["-t", "rsa", "-b", "2048"]);
+        host_key(&path("host"));
         keygen(&path("key"), &["-t", "ed25519"]);
         // It can't ask the kernel for a port itself: this one was free a moment ago.
         let address = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
@@ -130,6 +131,17 @@ impl Drop for Sshd {
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
+}
+
+/// Writes the host key. Making an RSA key often takes longer than the test, so all servers of a process share a small one.
+fn host_key(path: &Path) {
+    static KEY: OnceLock<Vec<u8>> = OnceLock::new();
+    let key = KEY.get_or_init(|| {
+        keygen(path, &["-t", "rsa", "-b", "2048"]);
+        fs::read(path).expect("the key is read")
+    });
+    fs::write(path, key).expect("the key is written");
+    fs::set_permissions(path, fs::Permissions::from_mode(0o600)).expect("the key is made private");
 }
 
 fn keygen(path: &Path, kind: &[&str]) {

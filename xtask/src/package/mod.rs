@@ -112,6 +112,8 @@ fn build(profile: &str) -> anyhow::Result<Packages> {
     if is_trial {
         // With a test and these features, libraries have the features that the tests' build gave them, and are not built again.
         command.args(["--workspace", "--test", "tidy", FEATURES, "--features=fencelab/old-tls"]);
+        // This one has fewer features in a package, so it is built again. The trial does not need it to be fast.
+        command.arg("--config=profile.dev.package.fencelab-fabric.opt-level=0");
     } else {
         command.args(CRATES);
     }
