@@ -23,6 +23,8 @@ enum Work {
 const FEATURES: [&str; 2] =
     ["--features", "fencelab/verbs,fencelab/corosync,fencelab/old-tls,fencelab/labgrid"];
 
+const DOCTESTS: [&str; 4] = ["test", "--workspace", "--doc", "--locked"];
+
 /// Work that waits for the network or for timeouts stands beside work that computes.
 const ALL: Work = InOrder(&[
     SideBySide(&[
@@ -48,7 +50,7 @@ const ALL: Work = InOrder(&[
         Step("judges", judges::judge),
         Step("doctests", |name| {
             // With other features cargo would build our crates a second time.
-            run(name, linting(cargo()).args(["test", "--workspace", "--doc", "--locked"]).args(FEATURES))
+            run(name, linting(cargo()).args(DOCTESTS).args(FEATURES))
         }),
     ]),
     Step("tests", list_tests),
@@ -121,14 +123,11 @@ fn run_tests(name: &str) -> anyhow::Result<()> {
     run(name, &mut nextest)
 }
 
-/// Builds the documentation without features, which also shows that the workspace needs no C library. It runs only while a
-/// processor has nothing else to do.
+/// Builds the documentation of the libraries, only while a processor has nothing else to do.
 fn document(name: &str) -> anyhow::Result<()> {
-    let mut idle = Command::new("chrt");
+    let mut idle = linting(Command::new("chrt"));
     idle.args(["--idle", "0"]).arg(cargo().get_program()).current_dir(workspace_root());
-    // A search starts fewer agents while processes wait for a processor, and it cannot tell that these have idle priority.
-    idle.args(["doc", "--workspace", "--no-deps", "--locked", "--jobs=1"]);
-    run(name, idle.env("RUSTDOCFLAGS", "-D warnings"))
+    run(name, idle.args(DOCTESTS).args(FEATURES).env("RUSTDOC", workspace_root().join("xtask/rustdoc.sh")))
 }
 
 impl Work {
