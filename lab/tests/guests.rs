@@ -1,7 +1,7 @@
 //! `fencelab bench fabric` over verbs between real kernels: three guests with soft-RoCE.
 //!
 //! A boot costs seconds, so that one lab serves all of it. Figures are shown, and judged only by what other work on the machine cannot
-//! move. Each case costs about a second, so UDP and TCP, which other tests try on loopback, take part only where a cable is cut.
+//! move. Each case costs a second or more, so other tests try UDP and TCP on loopback. TCP runs here only with a cut cable.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
