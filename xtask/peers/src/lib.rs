@@ -15,6 +15,8 @@ mod snmpsim;
 mod sshd;
 pub mod terminal;
 
+use std::time::Duration;
+
 pub use emulator::{Emulator, Ready};
 pub use fakenos::FakeNos;
 pub use ipmi_sim::{IpmiSim, Power, Setup};
@@ -24,3 +26,12 @@ pub use server::Server;
 pub use snmpd::{SnmpUser, Snmpd, SnmpdSetup};
 pub use snmpsim::Snmpsim;
 pub use sshd::Sshd;
+
+/// How long a test waits for something that must happen. It only guards against hangs, so it is far longer than a busy machine needs.
+pub const HANG_LIMIT: Duration = Duration::from_secs(120);
+
+/// Returns whether `cargo xtask campaign` runs the test. Some tests then try combinations that take too long for CI.
+#[must_use]
+pub fn is_campaign() -> bool {
+    std::env::var_os("FENCELAB_CAMPAIGN").is_some()
+}
