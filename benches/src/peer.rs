@@ -79,7 +79,7 @@ pub fn program(name: &str) -> Result<PathBuf> {
     let path = here.with_file_name(name);
     if !path.exists() {
         bail!(
-            "{} is missing: build it first, with `cargo build --release --workspace --bins`",
+            "{} is missing: build it first, with `cargo build --release`",
             path.display()
         );
     }

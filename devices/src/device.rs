@@ -315,13 +315,13 @@ impl Device {
     }
 
     /// The SNMP context that a datagram names, without any effect; `None`: it is no request that this device can read.
-    pub(crate) fn context_of(&self, now: Duration, face: usize, datagram: &[u8]) -> Option<Vec<u8>> {
+    pub fn context_of(&self, now: Duration, face: usize, datagram: &[u8]) -> Option<Vec<u8>> {
         let mut random = self.random.clone();
         self.faces.get(face)?.context_of(now, &mut |buffer| random.fill_bytes(buffer), datagram)
     }
 
     /// snmpEngineID of a face, if it has one.
-    pub(crate) fn engine_id(&self, face: usize) -> Option<Vec<u8>> {
+    pub fn engine_id(&self, face: usize) -> Option<Vec<u8>> {
         self.faces.get(face)?.engine_id()
     }
 

@@ -1,6 +1,6 @@
 //! Emulated fencing devices: a plant (what is true), faces (how it is spoken to), faults (what goes wrong).
 //!
-//! Nothing here but [`serve`] reads a clock or owns a socket: `now` is always a [`Duration`](std::time::Duration)
+//! Nothing here reads a clock or owns a socket: `now` is always a [`Duration`](std::time::Duration)
 //! since the start of the run, virtual or real, and random bytes come from the seed that a [`Device`] is given.
 //! A device is described by a folder with a `device.toml` (see `DEVICE.md` in this crate's folder) and transcripts.
 //!
@@ -38,14 +38,12 @@ mod error;
 mod face;
 pub mod fault;
 mod folder;
-pub mod learn;
 mod load;
 mod plant;
-mod protocol;
+pub mod protocol;
 pub mod quirk;
 pub mod replay;
 pub mod screen;
-pub mod serve;
 pub mod shape;
 pub mod spec;
 

@@ -4,7 +4,7 @@ use std::io::{self, BufWriter, StdoutLock, Write};
 use std::path::Path;
 
 use anyhow::anyhow;
-use fencelab_devices::serve::authority_certificate;
+use fencelab_serve::authority_certificate;
 use fencelab_transcript::{Error, Whole};
 
 use crate::cli::OutputArgs;

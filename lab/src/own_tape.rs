@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use fencelab_devices::DeviceSpec;
-use fencelab_devices::serve::Shared;
+use fencelab_serve::Shared;
 use fencelab_recorder::Tape;
 use fencelab_recorder::tape::captured_now;
 use fencelab_transcript::scan::Scan;

@@ -78,7 +78,7 @@ impl Caller {
         let script = folder.path().join("password");
         write_program(&script, &format!("#!/bin/sh\nprintf '%s\\n' \"${PASSWORD_VARIABLE}\"\n"))?;
         let authority = folder.path().join("authority.pem");
-        std::fs::write(&authority, fencelab_devices::serve::authority_certificate()?)?;
+        std::fs::write(&authority, fencelab_serve::authority_certificate()?)?;
         Ok(Self {
             runtime,
             folder,

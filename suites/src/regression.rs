@@ -12,8 +12,8 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
-use fencelab_devices::learn::{self, Named};
 use fencelab_devices::{DeviceSpec, Power};
+use fencelab_learn::{self as learn, Named};
 use fencelab_transcript::{Event, Kind, Mark, Transcript};
 
 use crate::agent::Agent;
@@ -131,7 +131,15 @@ pub(crate) fn run(
             .map(lock)
             .fold(done, |sum, cell| (sum.0 + cell.cases, sum.1 + cell.findings.len() as u64));
         let doing = lock(&doing).clone();
-        tell(&Progress { suite: Suite::Regression, doing, cases, findings, done: share, left: None });
+        tell(&Progress {
+            suite: Suite::Regression,
+            doing,
+            cases,
+            planned: None,
+            findings,
+            done: share,
+            left: None,
+        });
     });
     troubles.extend(failed.into_inner().unwrap_or_else(PoisonError::into_inner));
     books.into_iter().map(|book| book.into_inner().unwrap_or_else(PoisonError::into_inner)).collect()

@@ -16,7 +16,7 @@ use crate::error::{Error, nearest};
 use crate::folder::Folder;
 use crate::plant::Timing;
 use crate::protocol::replay::ReplayFace;
-use crate::protocol::{PROTOCOLS, Recorded};
+use crate::protocol::{PROTOCOLS, replayed_names};
 use crate::quirk::Quirk;
 use crate::spec::FaceSpec;
 use crate::spec::place::Place;
@@ -59,7 +59,7 @@ impl DeviceSpec {
         let header = transcript.header.clone();
         let Some(face) = ReplayFace::new(transcript) else {
             let what = format!("a transcript of `{}` cannot be replayed", header.link.protocol);
-            let mend = format!("available: {}", Recorded::names().join(", "));
+            let mend = format!("available: {}", replayed_names().join(", "));
             return Err(Error::of_file(Path::new("transcript"), what, Some(mend)));
         };
         let plugs = face.plugs_at_start();

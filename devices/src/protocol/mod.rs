@@ -1,25 +1,22 @@
 //! The protocols by which devices are spoken to. All that is special about one stands in its folder here: how it is described
-//! and read (`described`, `written`, `read`), the endpoint at work, how it is replayed and learnt. [`PROTOCOLS`] has a line for
+//! and read (`described`, `written`, `read`), the endpoint at work, and how it is replayed. `PROTOCOLS` has a line for
 //! each; nothing else in this crate names them.
+//!
+//! The public modules are for the crates `fencelab-learn` and `fencelab-serve`.
 
-pub(crate) mod console;
-pub(crate) mod http;
-pub(crate) mod ipmi;
-pub(crate) mod redfish;
+pub mod console;
+pub mod http;
+pub mod ipmi;
+pub mod redfish;
 pub(crate) mod replay;
 mod ribcl;
 mod smapi;
-pub(crate) mod snmp;
+pub mod snmp;
 mod virt;
-
-use std::sync::Arc;
 
 use toml::de::ValueDeserializer;
 
-use crate::learn::device::{Learned, Named, Options, Proof};
-use crate::learn::error::LearnError;
 use crate::replay::Replayed;
-use crate::spec::DeviceSpec;
 use crate::spec::raw::Written;
 
 /// What the rest of the crate has to know of a protocol.
@@ -28,18 +25,8 @@ pub(crate) struct Protocol {
     pub(crate) name: &'static str,
     /// Reads that table.
     pub(crate) read: fn(ValueDeserializer<'_>) -> Result<Box<dyn Written>, toml::de::Error>,
-    /// What can be done with its transcripts; `None`: nothing yet.
-    pub(crate) recorded: Option<Recorded>,
-}
-
-/// What can be done with the transcripts of a protocol.
-pub(crate) struct Recorded {
-    /// How they are replayed.
-    pub(crate) replayed: Replayed,
-    /// Learns a device from its transcripts.
-    pub(crate) learn: fn(&[Named], &Options) -> Result<Learned, LearnError>,
-    /// Puts its transcripts to a device, and compares the answers.
-    pub(crate) check: fn(&Arc<DeviceSpec>, &[Named]) -> Result<Proof, LearnError>,
+    /// How its transcripts are replayed, if they can be.
+    pub(crate) replayed: Option<Replayed>,
 }
 
 /// Those that are known. No `static`: that would be compiled into the unit tests with all that it names, which is this whole
@@ -56,18 +43,16 @@ pub(crate) const PROTOCOLS: &[Protocol] = &[
     virt::MULTICAST,
 ];
 
-impl Recorded {
-    /// The protocol of transcripts whose header names this one.
-    pub(crate) fn of_transcripts(name: &str) -> Option<&'static Self> {
-        Self::all().find(|recorded| recorded.replayed.names.contains(&name))
-    }
+/// Returns how transcripts are replayed whose header names this protocol.
+pub(crate) fn replayed(name: &str) -> Option<&'static Replayed> {
+    all_replayed().find(|replayed| replayed.names.contains(&name))
+}
 
-    /// What the headers of transcripts call them.
-    pub(crate) fn names() -> Vec<&'static str> {
-        Self::all().flat_map(|recorded| recorded.replayed.names).copied().collect()
-    }
+/// Returns the protocols that can be replayed, as the headers of transcripts name them.
+pub(crate) fn replayed_names() -> Vec<&'static str> {
+    all_replayed().flat_map(|replayed| replayed.names).copied().collect()
+}
 
-    fn all() -> impl Iterator<Item = &'static Self> {
-        PROTOCOLS.iter().filter_map(|protocol| protocol.recorded.as_ref())
-    }
+fn all_replayed() -> impl Iterator<Item = &'static Replayed> {
+    PROTOCOLS.iter().filter_map(|protocol| protocol.replayed.as_ref())
 }

@@ -8,7 +8,6 @@ use fencelab_wire::serial::Line;
 use crate::credentials::Credentials;
 use crate::face::{Face, Random};
 use crate::plant::Power;
-use crate::protocol::Recorded;
 use crate::replay::Replayed;
 use crate::spec::Carrier;
 use crate::spec::{DeviceSpec, FaceSpec, Transport};
@@ -17,8 +16,7 @@ use crate::spec::{DeviceSpec, FaceSpec, Transport};
 /// is not among them.
 #[must_use]
 pub fn recorded_requests(transcript: &Transcript) -> usize {
-    let recorded = Recorded::of_transcripts(&transcript.header.link.protocol);
-    recorded.map_or(0, |recorded| (recorded.replayed.requests)(transcript))
+    super::replayed(&transcript.header.link.protocol).map_or(0, |replayed| (replayed.requests)(transcript))
 }
 
 /// A transcript that is replayed.
@@ -31,7 +29,7 @@ pub struct ReplayFace {
 impl ReplayFace {
     /// `None`: no transcript of this protocol can be replayed.
     pub(crate) fn new(transcript: Transcript) -> Option<Self> {
-        let replayed = &Recorded::of_transcripts(&transcript.header.link.protocol)?.replayed;
+        let replayed = super::replayed(&transcript.header.link.protocol)?;
         Some(Self { transcript: Arc::new(transcript), replayed })
     }
 

@@ -17,7 +17,7 @@ use crate::screen::{Intent, Screen};
 use crate::spec::{DeviceSpec, PlantSpec, Transport};
 
 pub(crate) const PROTOCOL: Protocol =
-    Protocol { name: "ribcl", read: |value| Ok(Box::new(Ribcl::deserialize(value)?)), recorded: None };
+    Protocol { name: "ribcl", read: |value| Ok(Box::new(Ribcl::deserialize(value)?)), replayed: None };
 
 /// The size of the chunks of an iLO 3, which end inside tags.
 const CHUNK: usize = 0xe1;

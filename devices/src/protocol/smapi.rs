@@ -15,7 +15,7 @@ use crate::spec::{DeviceSpec, PlantSpec, Transport};
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: Smapi::PROTOCOL,
     read: |value| Ok(Box::new(Smapi::deserialize(value)?)),
-    recorded: None,
+    replayed: None,
 };
 
 const FUNCTIONS: [(&str, Op); 6] = [

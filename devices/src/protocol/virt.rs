@@ -32,7 +32,7 @@ impl<const IS_MULTICAST: bool> Daemon<IS_MULTICAST> {
     const TABLE: Protocol = Protocol {
         name: Self::PROTOCOL,
         read: |value| Ok(Box::new(Self(Table::deserialize(value)?))),
-        recorded: None,
+        replayed: None,
     };
 }
 

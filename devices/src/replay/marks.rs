@@ -8,7 +8,7 @@ use crate::plant::Power;
 
 /// Read so far.
 #[derive(Debug, Default)]
-pub(crate) struct Marks {
+pub struct Marks {
     /// Plugs that marks name, with their power at the start as far as marks tell.
     plugs: Vec<(String, Option<Power>)>,
     /// The marked action that is running: its plug, and to what it brings it.
@@ -51,7 +51,7 @@ impl Marks {
     }
 
     /// The plugs at the start. One of which nothing is told is on; where none is named there is one.
-    pub(crate) fn plugs(self) -> Vec<(String, Power)> {
+    pub fn plugs(self) -> Vec<(String, Power)> {
         let mut plugs: Vec<(String, Power)> =
             self.plugs.into_iter().map(|(name, power)| (name, power.unwrap_or(Power::On))).collect();
         if plugs.is_empty() {

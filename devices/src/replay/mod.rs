@@ -4,7 +4,7 @@
 //! asked is compared with the record, request by request; a request that deviates is reported as a [`Divergence`] and
 //! answered with an error.
 
-pub(crate) mod marks;
+pub mod marks;
 
 use std::collections::BTreeSet;
 use std::time::Duration;

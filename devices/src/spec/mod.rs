@@ -9,6 +9,7 @@ pub(crate) mod place;
 pub(crate) mod raw;
 pub mod rule;
 pub(crate) mod text;
+pub mod toml_text;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,6 +20,8 @@ use crate::error::suggest;
 use crate::fault::{Fault, FaultKind};
 use crate::folder::Folder;
 use crate::plant::{Power, Timing};
+
+pub use lower::PLUG_LIMIT;
 
 pub use carrier::Carrier;
 pub use claims::Claim;

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use fencelab_devices::serve::Shared;
+use fencelab_serve::Shared;
 use fencelab_hardware::Store;
 use fencelab_hardware::inventory::Node;
 use fencelab_hardware::machine::Running;

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use clap::Args;
 use fencelab_devices::fault::{Fault, FaultError};
-use fencelab_devices::serve::{Pty, Rack, Served, Shared};
+use fencelab_serve::{Pty, Rack, Served, Shared};
 use fencelab_devices::spec::{Labels, Transport};
 use fencelab_devices::{Device, DeviceSpec, Power};
 use fencelab_hardware::machine::Machine;

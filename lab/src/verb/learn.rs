@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use clap::Args;
-use fencelab_devices::learn::{self, LearnError, Learned, Named, Options};
+use fencelab_learn::{self as learn, LearnError, Learned, Named, Options};
 
 use crate::exit::{Exit, Failure, OrExit};
 use crate::input;

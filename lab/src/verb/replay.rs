@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use anyhow::anyhow;
 use clap::Args;
 use fencelab_devices::recorded_requests;
-use fencelab_devices::serve::{Pty, Served, Shared};
+use fencelab_serve::{Pty, Served, Shared};
 use fencelab_devices::spec::Transport;
 use fencelab_devices::{Device, DeviceSpec};
 use fencelab_recorder::Place;

@@ -21,8 +21,6 @@ pub mod secret;
 pub mod serial;
 pub mod smapi;
 pub mod snmp;
-#[cfg(feature = "ssh")]
-pub mod ssh;
 pub mod tap;
 pub mod telnet;
 #[cfg(feature = "tls")]

@@ -1,11 +1,10 @@
 //! Consoles: telnet, SSH, serial lines.
 
 pub(crate) mod described;
-pub(crate) mod learn;
 pub(crate) mod read;
-pub(crate) mod replay;
+pub mod replay;
 pub(crate) mod screen;
-pub(crate) mod session;
+pub mod session;
 mod shaped;
 pub(crate) mod written;
 
@@ -21,8 +20,8 @@ use serde::Deserialize as _;
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{Face, Random};
+use crate::protocol::Protocol;
 use crate::protocol::console::described::Console;
-use crate::protocol::{Protocol, Recorded};
 use crate::screen::Screen;
 use crate::shape::{Banner, Names};
 use crate::spec::Carrier;
@@ -121,7 +120,7 @@ impl FaceSpec for ConsoleFace {
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: "console",
     read: |value| Ok(Box::new(written::Console::deserialize(value)?)),
-    recorded: Some(Recorded { replayed: replay::REPLAYED, learn: learn::learn, check: learn::check }),
+    replayed: Some(replay::REPLAYED),
 };
 
 impl Written for written::Console {

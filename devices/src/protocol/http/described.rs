@@ -12,7 +12,7 @@ use crate::spec::Carrier;
 #[derive(Clone, Debug)]
 pub struct HttpFace {
     /// What it understands and says. Texts begin with what stands before the content of an answer.
-    pub(crate) console: Arc<Console>,
+    pub console: Arc<Console>,
     /// Plain, or inside TLS.
     pub carrier: Carrier,
     /// The port that agents use when told nothing.

@@ -2,10 +2,8 @@
 
 mod connections;
 pub(crate) mod described;
-pub(crate) mod heard;
-mod learn;
 mod read;
-pub(crate) mod replay;
+pub mod replay;
 pub(crate) mod screen;
 pub(crate) mod server;
 pub(crate) mod service;
@@ -23,7 +21,7 @@ use self::service::Service;
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{Face, Random};
-use crate::protocol::{Protocol, Recorded};
+use crate::protocol::Protocol;
 use crate::screen::Screen;
 use crate::shape::Names;
 use crate::spec::place::Place;
@@ -31,15 +29,13 @@ use crate::spec::raw::{Device, Written};
 use crate::spec::rule::longest_window;
 use crate::spec::{Carrier, DeviceSpec, FaceSpec, PlantSpec, State, Transport};
 
+pub use service::line;
+
 /// How it is spoken to.
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: "http",
     read: |value| Ok(Box::new(written::Http::deserialize(value)?)),
-    recorded: Some(Recorded {
-        replayed: replay::replayed(&["https", "http"]),
-        learn: learn::learn,
-        check: learn::check,
-    }),
+    replayed: Some(replay::replayed(&["https", "http"])),
 };
 
 impl FaceSpec for HttpFace {

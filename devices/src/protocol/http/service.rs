@@ -188,7 +188,7 @@ impl Service {
 }
 
 /// A request as the console hears it: method, target and content, with one blank wherever there are any.
-pub(super) fn line(request: &Request) -> String {
+pub fn line(request: &Request) -> String {
     let content = String::from_utf8_lossy(&request.body);
     let words = [request.method.as_str(), request.target.as_str()];
     words.into_iter().chain(content.split_whitespace()).collect::<Vec<_>>().join(" ")

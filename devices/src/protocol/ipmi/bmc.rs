@@ -421,7 +421,8 @@ fn config(spec: &IpmiFace, credentials: &Credentials, guid: [u8; 16]) -> Config 
     }
 }
 
-pub(crate) fn request_text(request: &Request) -> String {
+/// Returns a request as the request log shows it.
+pub fn request_text(request: &Request) -> String {
     if Carried::is_in(request)
         && let Ok(LanMessage { rs_addr, body: Body::Request(carried), .. }) =
             Carried::parse(&request.data).map(|carried| carried.message)
@@ -437,7 +438,8 @@ pub(crate) fn request_text(request: &Request) -> String {
     }
 }
 
-pub(crate) fn response_text(response: &Response) -> String {
+/// Returns a response as the request log shows it.
+pub fn response_text(response: &Response) -> String {
     let code = response.completion;
     if code.is_ok() {
         format!("ok {}", hex(&response.data)).trim_end().to_owned()

@@ -23,12 +23,13 @@ impl CommandId {
         Self { netfn, cmd }
     }
 
-    pub(crate) const fn of(netfn: NetFn, cmd: u8) -> Self {
+    /// Returns the command with this number.
+    pub const fn of(netfn: NetFn, cmd: u8) -> Self {
         Self::new(netfn.0, cmd)
     }
 
     /// Whether the wire's session layer answers it before any rule is asked.
-    pub(crate) fn is_session_layer(self) -> bool {
+    pub fn is_session_layer(self) -> bool {
         self.netfn == NetFn::APP.0
             && matches!(
                 self.cmd,
@@ -143,7 +144,7 @@ pub(crate) fn command_names() -> impl Iterator<Item = &'static str> + Clone {
 
 /// The name of a command, or its numbers.
 #[must_use]
-pub(crate) fn command_name(id: CommandId) -> Cow<'static, str> {
+pub fn command_name(id: CommandId) -> Cow<'static, str> {
     match row(id) {
         Some(row) => Cow::Borrowed(row.0),
         None => Cow::Owned(format!("netfn {:#04x} cmd {:#04x}", id.netfn, id.cmd)),

@@ -2,12 +2,11 @@
 
 pub(crate) mod bmc;
 mod claims;
-pub(crate) mod commands;
+pub mod commands;
 pub(crate) mod described;
-pub(crate) mod learn;
 pub(crate) mod read;
-pub(crate) mod recorded;
-pub(crate) mod replay;
+pub mod recorded;
+pub mod replay;
 mod screen;
 pub(crate) mod written;
 
@@ -21,9 +20,9 @@ use serde::Deserialize as _;
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{Face, Random};
+use crate::protocol::Protocol;
 use crate::protocol::ipmi::bmc::Bmc;
 use crate::protocol::ipmi::described::IpmiFace;
-use crate::protocol::{Protocol, Recorded};
 use crate::screen::Screen;
 use crate::shape::{Banner, Names};
 use crate::spec::Labels;
@@ -31,6 +30,8 @@ use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
 use crate::spec::rule::longest_window;
 use crate::spec::{Claim, DeviceSpec, FaceSpec, PlantSpec, State};
+
+pub use bmc::{request_text, response_text};
 
 impl FaceSpec for IpmiFace {
     fn protocol(&self) -> &str {
@@ -88,7 +89,7 @@ impl FaceSpec for IpmiFace {
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: "ipmi",
     read: |value| Ok(Box::new(written::Ipmi::deserialize(value)?)),
-    recorded: Some(Recorded { replayed: replay::REPLAYED, learn: learn::learn, check: learn::check }),
+    replayed: Some(replay::REPLAYED),
 };
 
 impl Written for written::Ipmi {

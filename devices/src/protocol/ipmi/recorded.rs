@@ -23,7 +23,7 @@ impl Recorded {
     ///
     /// # Errors
     /// An IPMI message of the transcript does not have the shape of one.
-    pub(crate) fn add(&mut self, transcript: &Transcript) -> Result<(), String> {
+    pub fn add(&mut self, transcript: &Transcript) -> Result<(), String> {
         let mut asked: HashMap<(u32, u8, CommandId), (u8, Vec<u8>)> = HashMap::new();
         for event in &transcript.events {
             let Kind::Say { from, body: Body::Object { protocol, value } } = &event.kind else { continue };

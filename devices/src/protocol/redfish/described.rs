@@ -96,11 +96,11 @@ pub struct ResetType {
     /// The value.
     pub name: &'static str,
     /// What the plug is told; `None`: a button is pressed, which shuts down what is on and starts what is off.
-    pub(crate) command: Option<Command>,
+    pub command: Option<Command>,
 }
 
 /// Those that the schema has and that are about power (DMTF DSP0268, Resource, `ResetType`).
-pub(crate) const RESETS: [ResetType; 10] = {
+pub const RESETS: [ResetType; 10] = {
     const fn of(name: &'static str, command: Command) -> ResetType {
         ResetType { name, command: Some(command) }
     }

@@ -1,7 +1,6 @@
 //! Redfish: JSON over HTTPS.
 
-pub(crate) mod described;
-pub(crate) mod learn;
+pub mod described;
 mod messages;
 mod read;
 pub(crate) mod resources;
@@ -21,7 +20,7 @@ use crate::face::{Face, Random};
 use crate::protocol::http::server::Server;
 use crate::protocol::redfish::described::RedfishFace;
 use crate::protocol::redfish::service::Service;
-use crate::protocol::{Protocol, Recorded, http};
+use crate::protocol::{Protocol, http};
 use crate::screen::Screen;
 use crate::shape::{Banner, Names};
 use crate::spec::Labels;
@@ -29,6 +28,8 @@ use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
 use crate::spec::rule::longest_window;
 use crate::spec::{DeviceSpec, FaceSpec, PlantSpec, State, Transport};
+
+pub use tree::system as system_address;
 
 const NAME: &str = "redfish";
 
@@ -88,11 +89,7 @@ impl RedfishFace {
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: NAME,
     read: |value| Ok(Box::new(written::Redfish::deserialize(value)?)),
-    recorded: Some(Recorded {
-        replayed: http::replay::replayed(&[NAME]),
-        learn: learn::learn,
-        check: learn::check,
-    }),
+    replayed: Some(http::replay::replayed(&[NAME])),
 };
 
 impl Written for written::Redfish {

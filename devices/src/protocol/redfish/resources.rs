@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 
 use serde_json::Value;
 
-use crate::learn::description::{list, quoted};
 use crate::protocol::redfish::described::RESETS;
+use crate::spec::toml_text::{list, quoted};
 
 /// What every service takes that can fence.
 const USUAL: [&str; 3] = ["On", "ForceOff", "ForceRestart"];
@@ -94,7 +94,7 @@ impl RedfishResources {
     }
 
     /// The resources themselves.
-    pub(crate) fn into_inner(self) -> BTreeMap<String, Value> {
+    pub fn into_inner(self) -> BTreeMap<String, Value> {
         self.0
     }
 }

@@ -28,7 +28,8 @@ pub(super) const ROLE_PRIVILEGES: [(&str, &[&str]); 3] = [
 /// Resources by their address, which has no slash at its end.
 pub(super) type Tree = BTreeMap<String, Value>;
 
-pub(super) fn system(system: &System) -> String {
+/// Returns the address of a system.
+pub fn system(system: &System) -> String {
     format!("{ROOT}/Systems/{}", system.id)
 }
 

@@ -2,8 +2,7 @@
 
 pub(crate) mod agent;
 mod claims;
-pub(crate) mod described;
-pub(crate) mod learn;
+pub mod described;
 pub(crate) mod read;
 mod real;
 pub(crate) mod replay;
@@ -23,9 +22,9 @@ use serde::Deserialize as _;
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{Face, Random};
+use crate::protocol::Protocol;
 use crate::protocol::snmp::agent::SnmpAgent;
 use crate::protocol::snmp::described::SnmpFace;
-use crate::protocol::{Protocol, Recorded};
 use crate::screen::Screen;
 use crate::shape::{Banner, Names};
 use crate::spec::Labels;
@@ -99,7 +98,7 @@ impl FaceSpec for SnmpFace {
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: "snmp",
     read: |value| Ok(Box::new(written::Snmp::deserialize(value)?)),
-    recorded: Some(Recorded { replayed: replay::REPLAYED, learn: learn::learn, check: learn::check }),
+    replayed: Some(replay::REPLAYED),
 };
 
 impl Written for written::Snmp {

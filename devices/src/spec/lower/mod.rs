@@ -18,7 +18,7 @@ use crate::spec::text::{ListOr, OneOrMany, WordOrNumber, hex};
 use crate::spec::{PlantSpec, Provenance};
 
 /// More plugs than any rack has.
-pub(crate) const PLUG_LIMIT: usize = 1024;
+pub const PLUG_LIMIT: usize = 1024;
 
 pub(crate) fn provenance(raw: &raw::Provenance) -> Provenance {
     Provenance { kind: raw.kind, software: raw.software.clone(), from: raw.from.clone() }

@@ -11,9 +11,9 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use fencelab_devices::serve::{Pty, Served, Shared};
 use fencelab_devices::spec::Transport;
 use fencelab_devices::{Command, Device, Fault};
+use fencelab_serve::{Pty, Served, Shared};
 use fencelab_suites::options::Place;
 use fencelab_suites::run::Request;
 use fencelab_transcript::Event;

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use fencelab_devices::fault::Op;
 use fencelab_devices::screen::{Intent, Screen, Screened};
-use fencelab_devices::serve::Shared;
 use fencelab_devices::{ConsoleFace, Context, Credentials, Face, Listener, Plant, Random, Replies, Reply};
 use fencelab_link::Way;
+use fencelab_serve::Shared;
 use fencelab_suites::run::Request;
 use fencelab_wire::http::{Named, values};
 use fencelab_wire::telnet::{Config, Telnet};

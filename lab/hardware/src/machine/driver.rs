@@ -6,8 +6,8 @@ use std::task::{Wake, Waker};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
-use fencelab_devices::serve::Shared;
 use fencelab_devices::{Command, Plant, Power};
+use fencelab_serve::Shared;
 
 use super::Machine;
 use super::backend::Backend;

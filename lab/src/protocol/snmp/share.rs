@@ -5,7 +5,7 @@ use std::sync::Arc;
 use clap::ValueEnum;
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::SnmpFace;
-use fencelab_devices::serve::By;
+use fencelab_serve::By;
 use fencelab_wire::snmp::Version;
 
 use crate::exit::{Exit, Failure};

@@ -208,5 +208,5 @@ impl client::Handler for HostKey {
 }
 
 fn configuration() -> Arc<client::Config> {
-    Arc::new(client::Config { preferred: fencelab_wire::ssh::client(), ..client::Config::default() })
+    Arc::new(client::Config { preferred: fencelab_ssh::client(), ..client::Config::default() })
 }

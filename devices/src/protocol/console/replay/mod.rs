@@ -6,7 +6,7 @@
 //! know what to say may do that at any time. A goodbye that the record lacks is no deviation: whether it still arrives when an
 //! agent hangs up at once is chance, then as now. The recorded login is redacted: the lab's own is asked for in its place.
 
-pub(crate) mod script;
+pub mod script;
 mod talk;
 
 use std::collections::BTreeMap;
@@ -40,9 +40,12 @@ pub(crate) struct Player {
     timed: bool,
 }
 
+/// The protocols of consoles, as the headers of transcripts name them.
+pub const NAMES: &[&str] = &["telnet", "ssh", "serial", "raw", "tls"];
+
 /// How it is replayed.
 pub(crate) const REPLAYED: Replayed = Replayed {
-    names: &["telnet", "ssh", "serial", "raw", "tls"],
+    names: NAMES,
     port: |protocol| Carrier::of_protocol(protocol).map_or(0, Carrier::port),
     client: |protocol| Carrier::of_protocol(protocol).map_or("", Carrier::client),
     transport: |link| Carrier::of_protocol(&link.protocol).map_or(Transport::Tcp, Carrier::transport),

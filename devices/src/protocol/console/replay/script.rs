@@ -15,10 +15,11 @@ use crate::replay::marks::Marks;
 
 /// A transcript, taken apart.
 #[derive(Debug, Default)]
-pub(crate) struct Script {
-    pub(crate) sessions: Vec<Session>,
+pub struct Script {
+    /// The sessions, in the order in which they began.
+    pub sessions: Vec<Session>,
     /// What marks tell of the plugs.
-    pub(crate) marks: Marks,
+    pub marks: Marks,
     /// The marked action that is running.
     action: Option<Action>,
     /// Whether the user stands in an attribute, as in RIBCL.
@@ -27,16 +28,18 @@ pub(crate) struct Script {
 
 /// A recorded session.
 #[derive(Debug, Default)]
-pub(crate) struct Session {
+pub struct Session {
     number: u32,
     /// Whom the carrier let in, where it asks.
-    pub(crate) user: Option<String>,
-    pub(crate) strokes: Vec<Stroke>,
-    pub(crate) said: Vec<Said>,
+    pub user: Option<String>,
+    /// The keys that the client pressed.
+    pub strokes: Vec<Stroke>,
+    /// What the device sent.
+    pub said: Vec<Said>,
     /// After so many strokes the plug comes to these powers.
-    pub(crate) moves: Vec<(usize, String, Vec<Power>)>,
+    pub moves: Vec<(usize, String, Vec<Power>)>,
     /// After so many strokes the device hung up.
-    pub(crate) hung_up: Option<usize>,
+    pub hung_up: Option<usize>,
     /// The agent hung up.
     left: bool,
     keys: Keys,
@@ -46,26 +49,30 @@ pub(crate) struct Session {
 
 /// Something that the device said.
 #[derive(Debug)]
-pub(crate) struct Said {
+pub struct Said {
     /// After so many strokes.
-    pub(crate) after: usize,
-    pub(crate) bytes: Vec<u8>,
+    pub after: usize,
+    /// What was sent.
+    pub bytes: Vec<u8>,
     /// So long after the last of them.
-    pub(crate) delay: Duration,
+    pub delay: Duration,
 }
 
 /// A key that the agent pressed.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Stroke {
+pub struct Stroke {
     /// The line of the transcript, from 1.
-    pub(crate) line: usize,
+    pub line: usize,
     /// When it was pressed.
-    pub(crate) at: Duration,
-    pub(crate) key: Key,
+    pub at: Duration,
+    /// What was pressed.
+    pub key: Key,
 }
 
+/// A key that the client pressed.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Key {
+pub enum Key {
+    /// An ordinary byte.
     Byte(u8),
     /// The end of a line: CR, LF, CR LF or CR NUL.
     Enter,
@@ -103,7 +110,7 @@ struct Action {
 
 impl Script {
     /// Takes a transcript apart. What is said in no session, and messages of other protocols, have no part in it.
-    pub(crate) fn of(transcript: &Transcript) -> Self {
+    pub fn of(transcript: &Transcript) -> Self {
         let mut script = Self { names_users: transcript.header.link.protocol == "tls", ..Self::default() };
         for (index, event) in transcript.events.iter().enumerate() {
             // The header is line 1.
@@ -254,7 +261,7 @@ impl Session {
     }
 
     /// Strokes as a person reads them.
-    pub(crate) fn text(&self, strokes: Range<usize>) -> String {
+    pub fn text(&self, strokes: Range<usize>) -> String {
         let mut bytes = Vec::new();
         for stroke in self.strokes.get(strokes).unwrap_or_default() {
             match stroke.key {
@@ -279,14 +286,14 @@ impl Session {
     }
 
     /// Whether the device itself asked who it is: a secret stands in one of the first two lines.
-    pub(crate) fn asked_itself(&self) -> bool {
+    pub fn asked_itself(&self) -> bool {
         let before =
             |at: usize| self.strokes.iter().take(at).filter(|stroke| stroke.key == Key::Enter).count();
         self.secrets().next().is_some_and(|at| before(at) < 2)
     }
 
     /// The secret with which the agent came in: the last one, if the agent said anything after its line.
-    pub(crate) fn accepted(&self) -> Option<usize> {
+    pub fn accepted(&self) -> Option<usize> {
         let last = self.secrets().next_back()?;
         (self.line_of(last).end + 1 < self.strokes.len()).then_some(last)
     }

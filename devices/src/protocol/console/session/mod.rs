@@ -28,14 +28,14 @@ use output::Output;
 
 pub(crate) use answer::HEAD_END;
 pub(crate) use end::StreamEnd;
-pub(crate) use run::NOT_FOUND;
+pub use run::NOT_FOUND;
 
 /// The one who is at a serial line, whoever that is: the device cannot know.
 pub(crate) const LINE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), 0);
 /// Who has connected and not logged in is hung up after so long.
-pub(crate) const HALF_OPEN_TIME: Duration = Duration::from_secs(60);
+pub const HALF_OPEN_TIME: Duration = Duration::from_secs(60);
 /// More that have not logged in than these are not kept: the oldest goes.
-pub(crate) const HALF_OPEN_LIMIT: usize = 256;
+pub const HALF_OPEN_LIMIT: usize = 256;
 
 /// A console in its present state.
 #[derive(Debug)]

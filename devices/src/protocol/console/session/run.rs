@@ -12,7 +12,7 @@ use crate::protocol::console::session::output::Output;
 use crate::protocol::console::session::{Console, Context, Face as _, Reply, Talk};
 
 /// What a shell says of a command that it does not find (POSIX.1, 2.8.2).
-pub(crate) const NOT_FOUND: u32 = 127;
+pub const NOT_FOUND: u32 = 127;
 
 /// A word that no device has a command for.
 const NONSENSE: &str = "no-device-has-such-a-command";

@@ -4,7 +4,7 @@
 //! fields are the client's business. Recorded users, passwords and tokens are masked, and anybody may be in their place; who
 //! shows a password must show the lab's.
 
-pub(crate) mod script;
+pub mod script;
 
 use std::net::SocketAddr;
 use std::time::Duration;

@@ -12,8 +12,9 @@ use crate::replay::marks::Marks;
 
 /// A transcript, taken apart.
 #[derive(Debug, Default)]
-pub(crate) struct Script {
-    pub(crate) exchanges: Vec<Exchange>,
+pub struct Script {
+    /// The requests and their answers, in the order in which they were asked.
+    pub exchanges: Vec<Exchange>,
     /// What marks tell of the plugs.
     pub(super) marks: Marks,
     /// The first exchange of the marked action that is running.
@@ -22,11 +23,11 @@ pub(crate) struct Script {
 
 /// A request and its answer.
 #[derive(Debug)]
-pub(crate) struct Exchange {
+pub struct Exchange {
     /// The line of the transcript, from 1.
-    pub(crate) line: usize,
+    pub line: usize,
     /// When it was asked.
-    pub(crate) at: Duration,
+    pub at: Duration,
     asked: Vec<u8>,
     /// The bytes of the answer; none: there was none.
     pub(super) answer: Vec<u8>,
@@ -39,7 +40,8 @@ pub(crate) struct Exchange {
 }
 
 impl Script {
-    pub(crate) fn of(transcript: &Transcript) -> Self {
+    /// Finds the exchanges in a transcript.
+    pub fn of(transcript: &Transcript) -> Self {
         let mut script = Self::default();
         // The exchange that each session is at.
         let mut open: HashMap<u32, usize> = HashMap::new();
@@ -140,7 +142,7 @@ impl Exchange {
     }
 
     /// Both, taken apart; `None`: one of them is missing, cut off, or shorter than it says because secrets were masked.
-    pub(crate) fn parts(&self) -> Option<(Request, Response)> {
+    pub fn parts(&self) -> Option<(Request, Response)> {
         let (mut requests, mut responses) = (Requests::default(), Responses::default());
         requests.hear(&self.asked);
         let request = requests.take().ok()??;

@@ -4,7 +4,7 @@
 //! request. Sessions come in the recorded order; after the last one the first comes again. A request that deviates is
 //! answered with completion code 0xFF.
 
-pub(crate) mod script;
+pub mod script;
 
 use std::net::SocketAddr;
 use std::sync::Arc;

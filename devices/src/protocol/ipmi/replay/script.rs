@@ -12,39 +12,42 @@ use crate::protocol::ipmi::commands::CommandId;
 
 /// A transcript, taken apart.
 #[derive(Debug, Default)]
-pub(crate) struct Script {
+pub struct Script {
     /// Sessions in which a command was said, or that were refused, in the order of their opening.
-    pub(crate) sessions: Vec<Session>,
+    pub sessions: Vec<Session>,
     /// Exchanges outside any session.
-    pub(crate) outside: Vec<Exchange>,
+    pub outside: Vec<Exchange>,
     /// Users that logged in.
-    pub(crate) users: Vec<String>,
+    pub users: Vec<String>,
 }
 
 /// A recorded session.
 #[derive(Debug, Default)]
-pub(crate) struct Session {
-    pub(crate) number: u32,
+pub struct Session {
+    /// Its number in the transcript.
+    pub number: u32,
     /// The status code of Open Session or the completion code of Activate Session that refused it.
-    pub(crate) refused: Option<u8>,
-    pub(crate) exchanges: Vec<Exchange>,
+    pub refused: Option<u8>,
+    /// What was asked and answered in it.
+    pub exchanges: Vec<Exchange>,
 }
 
 /// A request and its recorded answer.
 #[derive(Debug)]
-pub(crate) struct Exchange {
+pub struct Exchange {
     /// The line of the request, from 1.
-    pub(crate) line: usize,
-    pub(crate) request: Request,
+    pub line: usize,
+    /// What was asked.
+    pub request: Request,
     seq: u8,
     /// How often it was sent.
-    pub(crate) tries: usize,
+    pub tries: usize,
     /// When it was first sent.
-    pub(crate) at: Duration,
+    pub at: Duration,
     /// The answer and how long it took; `None`: there was none.
-    pub(crate) answer: Option<(Response, Duration)>,
+    pub answer: Option<(Response, Duration)>,
     /// The answer of a controller behind the BMC, to which the request was passed on.
-    pub(crate) carried: Option<(Response, Duration)>,
+    pub carried: Option<(Response, Duration)>,
 }
 
 /// The address of the controller behind the BMC that a request is for, and what that is asked.
@@ -70,7 +73,7 @@ impl Exchange {
 
 impl Script {
     /// Takes a transcript apart. What is not an IPMI message (opaque datagrams, marks) has no part in it.
-    pub(crate) fn of(transcript: &Transcript) -> Self {
+    pub fn of(transcript: &Transcript) -> Self {
         let mut script = Self::default();
         for (index, event) in transcript.events.iter().enumerate() {
             // The header is line 1.

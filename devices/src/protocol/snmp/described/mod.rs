@@ -17,7 +17,7 @@ use crate::spec::rule::longest_window;
 
 pub(crate) use failure::Failure;
 pub(crate) use keys::Keys;
-pub(crate) use table::{Cell, Row, Table};
+pub use table::{Cell, Row, Table};
 
 /// How an SNMP agent is spoken to.
 #[derive(Clone, Debug)]
@@ -250,7 +250,7 @@ pub struct Each {
 
 impl Each {
     /// The elements of a string.
-    pub(crate) fn elements<'a>(&self, text: &'a str) -> Vec<&'a str> {
+    pub fn elements<'a>(&self, text: &'a str) -> Vec<&'a str> {
         if !self.separator.is_empty() {
             return text.split(self.separator.as_str()).collect();
         }

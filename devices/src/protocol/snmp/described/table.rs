@@ -44,7 +44,7 @@ pub enum Cell {
 
 impl Table {
     /// Of rows in any order; of several with the same identifier the first stays.
-    pub(crate) fn new(mut rows: Vec<Row>, mut prefixes: Vec<Oid>) -> Self {
+    pub fn new(mut rows: Vec<Row>, mut prefixes: Vec<Oid>) -> Self {
         rows.sort_by(|a, b| a.oid.cmp(&b.oid));
         rows.dedup_by(|later, earlier| later.oid == earlier.oid);
         rows.shrink_to_fit();

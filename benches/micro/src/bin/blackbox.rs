@@ -1,0 +1,77 @@
+//! What an event costs in the flight recorder, and what the recorder costs `emulate`.
+
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, ensure};
+use clap::Parser;
+use fencelab_benches::table::Table;
+use fencelab_benches::{PASSWORD, median, peer, snmp};
+use fencelab_blackbox::{Recorder, VARIABLE};
+use fencelab_peers::Emulator;
+use tracing_flight_recorder::{FlightRecorder, FlightRecorderLayer};
+use tracing_subscriber::prelude::*;
+use tracing_subscriber::{Layer, Registry};
+
+/// Nanoseconds for an event with a message, a number and a text.
+#[derive(Parser)]
+struct Options {
+    /// Put the table into benches/README.md.
+    #[arg(long)]
+    write: bool,
+}
+
+const EVENTS: u32 = 500_000;
+
+fn each(begun: Instant) -> f64 {
+    begun.elapsed().as_secs_f64() * 1e9 / f64::from(EVENTS)
+}
+
+fn through(layer: impl Layer<Registry> + Send + Sync) -> f64 {
+    let (_subscriber, begun) = (tracing_subscriber::registry().with(layer).set_default(), Instant::now());
+    (0..EVENTS).for_each(|number| tracing::debug!(number, node = "node1", "ordered"));
+    each(begun)
+}
+
+fn main() -> Result<()> {
+    let (options, folder) = (Options::parse(), tempfile::tempdir()?);
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/src/libqb_events.c");
+    ensure!(
+        Command::new("cc").args(["-O2", source, "-lqb"]).current_dir(&folder).status()?.success(),
+        "this needs libqb-dev"
+    );
+    let mut times = [Vec::new(), Vec::new(), Vec::new()];
+    for _ in 0..9 {
+        let begun = Instant::now();
+        ensure!(
+            Command::new(folder.path().join("a.out")).arg(EVENTS.to_string()).status()?.success(),
+            "libqb has no blackbox"
+        );
+        times[0].push(each(begun));
+        times[1].push(through(FlightRecorderLayer::new(FlightRecorder::new(10_000))));
+        times[2].push(through(Recorder::new(&tempfile::tempfile_in("/dev/shm")?, 1 << 20)?));
+    }
+    let mut table = Table::new("blackbox", ["what", "costs", "target"]);
+    for (name, time) in
+        ["libqb's blackbox", "tracing-flight-recorder", "ours"].into_iter().zip(times.map(median))
+    {
+        let target = if name == "ours" { table.target("< 100 ns", time < 100.0) } else { String::new() };
+        table.row([format!("an event in {name}"), format!("{time:.0} ns"), target]);
+    }
+    let (program, object) = (peer::program("fencelab")?, "1.3.6.1.2.1.1.5.0".parse()?);
+    let [on, off] = ["", "off"].map(|value| {
+        Emulator::start_with(
+            &program,
+            ["emulate", concat!(env!("CARGO_MANIFEST_DIR"), "/../pdu")],
+            1,
+            &[(VARIABLE, value)],
+        )
+    });
+    let rate = |emulator: &Emulator| {
+        snmp::gets(emulator.address(), PASSWORD, &object, 16, Duration::from_millis(100))
+    };
+    let loss = 100.0 - 100.0 * median((0..101).map(|_| Ok(rate(&on)? / rate(&off)?)).collect::<Result<_>>()?);
+    let target = table.target("< 5 %", loss < 5.0);
+    table.row(["ours, in SNMP GETs a second of `emulate`".to_owned(), format!("{loss:.1} %"), target]);
+    table.finish(options.write)
+}

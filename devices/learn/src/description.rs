@@ -1,0 +1,80 @@
+//! The part of a `device.toml` that is the same for all protocols, and how its texts are written.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+
+pub(crate) use fencelab_devices::spec::toml_text::{list, quoted};
+
+use crate::device::{Named, Options, evidence_name};
+
+/// The comment at the top, up to the title of the table `[device]`.
+pub(crate) fn head(transcripts: &[Named]) -> String {
+    let names: Vec<&str> = transcripts.iter().map(|named| evidence_name(&named.name)).collect();
+    format!(
+        "# Written by `fencelab learn` from {}.\n\
+         # What is only likely says so; what the recordings do not tell is left out.\n\
+         format = \"1.0\"\n\n[device]\n",
+        comment(&names.join(", "))
+    )
+}
+
+/// The table `[device]`, from the headers of the transcripts. `files`: the transcripts are named as evidence. `usual`: the agent for
+/// such a device, where no agent was recorded.
+pub(crate) fn device(
+    text: &mut String,
+    transcripts: &[Named],
+    options: &Options,
+    files: bool,
+    usual: Option<&str>,
+) {
+    let headers = || transcripts.iter().map(|named| &named.transcript.header);
+    // A walk that was imported does not know of which device it is.
+    let known = headers().find(|header| header.device.vendor != "unknown").or(headers().next());
+    let first = known.map(|header| header.device.clone()).unwrap_or_default();
+    let or = |own: &Option<String>, recorded: &str| own.clone().unwrap_or_else(|| recorded.to_owned());
+    let _ = writeln!(text, "vendor = {}", quoted(&or(&options.vendor, &first.vendor)));
+    let _ = writeln!(text, "model = {}", quoted(&or(&options.model, &first.model)));
+    if let Some(firmware) = options.firmware.as_ref().or(first.firmware.as_ref()) {
+        let _ = writeln!(text, "firmware = {}", quoted(firmware));
+    }
+    let agents: BTreeSet<&str> = headers()
+        .filter_map(|header| header.speaker.as_ref())
+        .map(|speaker| speaker.name.as_str())
+        .filter(|name| name.starts_with("fence_"))
+        .collect();
+    let agents = if agents.is_empty() { usual.into_iter().collect() } else { agents };
+    let _ = writeln!(text, "agents = [{}]", list(agents));
+    if files {
+        let names = transcripts.iter().map(|named| evidence_name(&named.name));
+        let _ = writeln!(text, "evidence = [{}]", list(names));
+    }
+    let provenances = || headers().filter_map(|header| header.provenance.as_deref());
+    let kind = if provenances().any(|text| text.contains("imported")) { "imported" } else { "recorded" };
+    // Recordings of one day and origin are one source.
+    let mut sources: Vec<(String, Vec<&str>)> = Vec::new();
+    for named in transcripts {
+        let header = &named.transcript.header;
+        let day = header.captured.as_deref().and_then(|at| at.get(..10)).map(|day| format!("captured {day}"));
+        let facts: Vec<String> = [day, header.provenance.clone()].into_iter().flatten().collect();
+        let (facts, name) = (facts.join(", "), evidence_name(&named.name));
+        match sources.iter_mut().find(|(known, _)| *known == facts) {
+            Some((_, names)) => names.push(name),
+            None => sources.push((facts, vec![name])),
+        }
+    }
+    let source = |(facts, names): &(String, Vec<&str>)| {
+        let names = names.join(", ");
+        if facts.is_empty() { names } else { format!("{names}: {facts}") }
+    };
+    let from: Vec<String> = sources.iter().map(source).collect();
+    let _ = writeln!(
+        text,
+        "provenance = {{ kind = \"{kind}\", from = [{}] }}",
+        list(from.iter().map(String::as_str))
+    );
+}
+
+/// What stands in a comment, where names and words from outside may be in it: a line end would end the comment.
+pub(crate) fn comment(text: &str) -> String {
+    text.chars().flat_map(|c| if c.is_control() { c.escape_default().collect() } else { vec![c] }).collect()
+}

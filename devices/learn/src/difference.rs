@@ -1,0 +1,100 @@
+//! Where a device does not answer as recorded.
+
+use std::fmt;
+
+use similar::{ChangeTag, TextDiff};
+
+use crate::description::comment;
+use crate::story::Place;
+
+/// A request that the device answers in another way than recorded. Shown as a sentence; of longer texts only the lines that
+/// differ are shown, as in a unified diff.
+#[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
+pub struct Difference {
+    /// The request's line.
+    pub place: Place,
+    /// What was asked.
+    pub request: String,
+    /// What was answered then.
+    pub recorded: String,
+    /// What the device answers.
+    pub learnt: String,
+    /// It is about an order or about the power of a plug, so that an agent would be misled.
+    pub power: bool,
+}
+
+/// More lines explain nothing.
+const LINES_MAX: usize = 12;
+
+impl fmt::Display for Difference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { place, request, recorded, learnt, .. } = self;
+        if !recorded.contains('\n') && !learnt.contains('\n') {
+            let [recorded, learnt] = [recorded, learnt].map(|text| shown(text));
+            return write!(
+                f,
+                "{place}: {}: recorded is {recorded}, the emulated device answers {learnt}",
+                shown(request)
+            );
+        }
+        write!(f, "{place}: the answer to `{}` differs (- recorded, + emulated)", shown(request))?;
+        let changes = changes(recorded, learnt);
+        for (sign, line) in changes.iter().take(LINES_MAX) {
+            write!(f, "\n    {sign} {line}")?;
+        }
+        match changes.len().saturating_sub(LINES_MAX) {
+            0 => Ok(()),
+            more => write!(f, "\n    and {more} more lines"),
+        }
+    }
+}
+
+/// The lines that differ, with `-` or `+`.
+pub(crate) fn changes(recorded: &str, learnt: &str) -> Vec<(char, String)> {
+    let diff = TextDiff::from_lines(recorded, learnt);
+    let changes = diff.iter_all_changes().filter_map(|change| {
+        let sign = match change.tag() {
+            ChangeTag::Delete => '-',
+            ChangeTag::Insert => '+',
+            ChangeTag::Equal => return None,
+        };
+        Some((sign, shown(change.value().trim_end_matches('\n'))))
+    });
+    changes.collect()
+}
+
+/// What a device said stays text: a terminal shall not obey it.
+fn shown(text: &str) -> String {
+    if text.is_empty() {
+        return "nothing".to_owned();
+    }
+    comment(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn difference(recorded: &str, learnt: &str) -> String {
+        let place = Place { file: "off.jsonl".into(), line: 12 };
+        let (recorded, learnt) = (recorded.to_owned(), learnt.to_owned());
+        Difference { place, request: "1".to_owned(), recorded, learnt, power: false }.to_string()
+    }
+
+    #[test]
+    fn only_lines_that_differ_are_shown() {
+        assert_eq!(
+            difference("on", "off"),
+            "off.jsonl:12: 1: recorded is on, the emulated device answers off"
+        );
+        let screen = |time: &str| format!("Outlets\n 1 on\nUp {time}\n\u{1b}[2J> ");
+        assert_eq!(
+            difference(&screen("3 h"), &screen("4 h")),
+            "off.jsonl:12: the answer to `1` differs (- recorded, + emulated)\n    - Up 3 h\n    + Up 4 h"
+        );
+        assert!(
+            difference("a\n\u{1b}[2J", "a\n").ends_with("\n    - \\u{1b}[2J"),
+            "a terminal obeys nothing"
+        );
+    }
+}

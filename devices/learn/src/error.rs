@@ -1,0 +1,154 @@
+//! Why nothing could be learnt, and which recording is missing.
+
+use crate::story::Place;
+use fencelab_devices::spec::PLUG_LIMIT;
+
+/// Nothing was learnt. Says what is missing and how to record it.
+#[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
+pub enum LearnError {
+    /// No transcript was given.
+    #[error("no recording is given; make one with `fencelab record`")]
+    Nothing,
+    /// The protocol has no learner yet.
+    #[error(
+        "{file}: learning from {protocol} is not supported; supported are ipmi, snmp, redfish, https, http, telnet, ssh and serial"
+    )]
+    Protocol {
+        /// The transcript's name.
+        file: String,
+        /// Its protocol.
+        protocol: String,
+    },
+    /// Transcripts of SNMP and of a console.
+    #[error(
+        "{file} is a recording of {protocol}, and the first file is not; learn from one protocol at a time"
+    )]
+    Mixed {
+        /// The transcript's name.
+        file: String,
+        /// Its protocol.
+        protocol: String,
+    },
+    /// No command of IPMI is in the clear.
+    #[error(
+        "{file} holds no IPMI command in the clear; give the BMC's password when you record or import it \
+         (FENCELAB_BMC_USER, FENCELAB_BMC_PASSWORD)"
+    )]
+    NoCommands {
+        /// The first transcript's name.
+        file: String,
+    },
+    /// A Redfish service without a machine.
+    #[error(
+        "no system that takes a reset was read; record `fence_redfish`, or another client that reads the systems"
+    )]
+    NoSystem,
+    /// A message does not have the shape of one.
+    #[error("{file}: {what}; `fencelab lint` says what a transcript may hold")]
+    Damaged {
+        /// The transcript's name.
+        file: String,
+        /// What is wrong, and where.
+        what: String,
+    },
+    /// The device that is to be checked does not speak the protocol of the recordings.
+    #[error("{device} does not speak {protocol}, which was recorded")]
+    Unspoken {
+        /// The device's id.
+        device: String,
+        /// The protocol.
+        protocol: String,
+    },
+    /// Two transcripts would become one file.
+    #[error("two recordings are called `{0}`; rename one, because both go into the device's folder")]
+    SameName(String),
+    /// A line is no message of its protocol.
+    #[error("{place}: {what}; `fencelab lint` says what a transcript may hold")]
+    Unreadable {
+        /// The line.
+        place: Place,
+        /// What is wrong.
+        what: String,
+    },
+    /// No action is marked.
+    #[error(
+        "the recordings do not say which action was done to which plug, so nothing tells which answer means off; record an \
+         off and an on of one plug, each marked with its action and plug"
+    )]
+    NoMarks,
+    /// No marked action succeeded.
+    #[error(
+        "{place}: no recorded action succeeded, so no power is known; record an off and an on of one plug that succeed"
+    )]
+    NothingDone {
+        /// The first marked action.
+        place: Place,
+    },
+    /// Nothing that was read differs between on and off.
+    #[error(
+        "no answer shows whether plug {plug} is on or off ({why}); record an off and an on of one plug, with a status before \
+         and after each"
+    )]
+    NoStatus {
+        /// The plug with the most to tell.
+        plug: String,
+        /// What was looked at.
+        why: String,
+    },
+    /// Nothing was written.
+    #[error(
+        "{place}: the agent reported success for plug {plug} without sending an order, perhaps because there was nothing to \
+         do; record an off of a plug that is on, and an on of one that is off"
+    )]
+    NoOrder {
+        /// The plug.
+        plug: String,
+        /// The action.
+        place: Place,
+    },
+    /// One request for both.
+    #[error(
+        "{off} and {on}: the same request ({request}) switches off and on; a device that only toggles cannot be described"
+    )]
+    Toggles {
+        /// What is written.
+        request: String,
+        /// Where it switched off.
+        off: Place,
+        /// Where it switched on.
+        on: Place,
+    },
+    /// The plug's place in the objects is not to be seen.
+    #[error(
+        "{place}: how {object} depends on plug {plug} is not known ({why}); record the status of a second plug"
+    )]
+    NoPlace {
+        /// The plug.
+        plug: String,
+        /// The object.
+        object: String,
+        /// What was tried.
+        why: String,
+        /// Where it was asked for.
+        place: Place,
+    },
+    /// More plugs than a device can have.
+    #[error(
+        "{count} plugs were recorded, and a device has at most {limit}; learn a part of them, from recordings of their own",
+        limit = PLUG_LIMIT
+    )]
+    TooManyPlugs {
+        /// How many there are.
+        count: usize,
+    },
+    /// What was written does not read back: a mistake of ours.
+    #[error("the description that was learnt does not parse: {0}")]
+    Broken(fencelab_devices::Error),
+}
+
+impl LearnError {
+    /// Refuses more plugs than a device can have, before the work that they would make.
+    pub(crate) fn limit(count: usize) -> Result<(), Self> {
+        if count > PLUG_LIMIT { Err(Self::TooManyPlugs { count }) } else { Ok(()) }
+    }
+}

@@ -1,0 +1,348 @@
+//! Which fields follow a plug's power, which requests move it, and how long that takes. Knows no protocol.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::story::{Exchange, Place, Story, Wish};
+use crate::truth::{Truth, Witness};
+use fencelab_devices::Power;
+
+/// What a field showed while the power was known. The place is the first line that says so.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Shown {
+    /// While it was on, as told by marks.
+    pub(crate) on: BTreeMap<String, Place>,
+    /// While it was off.
+    pub(crate) off: BTreeMap<String, Place>,
+    /// While it is only presumed to have been on.
+    pub(crate) maybe_on: BTreeMap<String, Place>,
+    /// While it is only presumed to have been off.
+    pub(crate) maybe_off: BTreeMap<String, Place>,
+    /// Asked for by name in a status, on, off or reboot of this plug: what an agent believes.
+    pub(crate) asked: bool,
+}
+
+/// How a field follows a plug.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) struct Follows {
+    pub(crate) on: BTreeMap<String, Place>,
+    pub(crate) off: BTreeMap<String, Place>,
+    /// Both powers were told; otherwise one was presumed.
+    pub(crate) told: bool,
+}
+
+impl Shown {
+    /// Whether it was seen both while the plug was on and while it was off.
+    fn is_of_both(&self) -> bool {
+        let [on, off] = [[&self.on, &self.maybe_on], [&self.off, &self.maybe_off]];
+        on.iter().any(|values| !values.is_empty()) && off.iter().any(|values| !values.is_empty())
+    }
+
+    /// Whether the field shows other values while on than while off.
+    pub(crate) fn follows(&self) -> Option<Follows> {
+        let apart = |on: &BTreeMap<String, Place>, off: &BTreeMap<String, Place>| {
+            !on.is_empty() && !off.is_empty() && on.keys().all(|value| !off.contains_key(value))
+        };
+        if apart(&self.on, &self.off) {
+            return Some(Follows { on: self.on.clone(), off: self.off.clone(), told: true });
+        }
+        let on = if self.on.is_empty() { &self.maybe_on } else { &self.on };
+        let off = if self.off.is_empty() { &self.maybe_off } else { &self.off };
+        (apart(on, off) && (self.on.is_empty() || self.off.is_empty())).then(|| Follows {
+            on: on.clone(),
+            off: off.clone(),
+            told: false,
+        })
+    }
+}
+
+/// Every look at every field, in the order of the recordings.
+pub(crate) struct Looks<'a, K> {
+    story: &'a Story<K>,
+    witnesses: Vec<Witness<'a, K>>,
+    /// In which recording a field was seen, where, and its value there.
+    fields: BTreeMap<&'a K, Vec<(usize, &'a Place, &'a String)>>,
+}
+
+impl<'a, K: Clone + Ord> Looks<'a, K> {
+    pub(crate) fn of(story: &'a Story<K>) -> Self {
+        let mut fields: BTreeMap<&K, Vec<_>> = BTreeMap::new();
+        for (file, recording) in story.iter().enumerate() {
+            for exchange in &recording.exchanges {
+                for (field, value) in seen_in(exchange) {
+                    fields.entry(field).or_default().push((file, &exchange.place, value));
+                }
+            }
+        }
+        Self { story, witnesses: story.iter().map(Witness::new).collect(), fields }
+    }
+
+    /// The fields that a plug's actions asked for, and those that were seen both while it was on and while it was off: no other
+    /// one can follow it, and a table of all plugs and all fields would be large.
+    pub(crate) fn shown(&self, plug: &str) -> BTreeMap<K, Shown> {
+        let truths = self.truths(plug);
+        let named =
+            self.witnesses.iter().flat_map(|witness| witness.exchanges_on(plug)).filter(|it| it.named);
+        let asked: BTreeSet<&K> = named.flat_map(seen_in).map(|(field, _)| field).collect();
+        // A plug is mostly in one power, and the other one is quickly looked through.
+        let [on, off] = [Power::On, Power::Off].map(|power| self.during(&truths, power));
+        let length = |during: &[&[Exchange<K>]]| during.iter().map(|some| some.len()).sum::<usize>();
+        let shorter = if length(&on) < length(&off) { on } else { off };
+        let seen = shorter.into_iter().flatten().flat_map(seen_in).map(|(field, _)| field);
+        let fields: BTreeSet<&K> = seen.chain(asked.iter().copied()).collect();
+        let shown = fields.into_iter().map(|field| {
+            let mut shown = Shown { asked: asked.contains(field), ..Shown::default() };
+            for (file, place, value) in self.fields.get(field).into_iter().flatten() {
+                let values = match truths.get(*file).and_then(|truth| truth.at(place.line)) {
+                    Some((Power::On, true)) => &mut shown.on,
+                    Some((Power::Off, true)) => &mut shown.off,
+                    Some((Power::On, false)) => &mut shown.maybe_on,
+                    Some((Power::Off, false)) => &mut shown.maybe_off,
+                    None => continue,
+                };
+                if !values.contains_key(*value) {
+                    values.insert((*value).clone(), (*place).clone());
+                }
+            }
+            (field.clone(), shown)
+        });
+        shown.filter(|(_, shown)| shown.asked || shown.is_of_both()).collect()
+    }
+
+    /// How many fields were seen while a plug was known to be on, and to be off.
+    pub(crate) fn seen(&self, plug: &str) -> [usize; 2] {
+        let truths = self.truths(plug);
+        [Power::On, Power::Off].map(|power| {
+            let told = |(file, place, _): &(usize, &Place, &String)| {
+                truths.get(*file).is_some_and(|truth| truth.at(place.line) == Some((power, true)))
+            };
+            self.fields.values().filter(|looks| looks.iter().any(told)).count()
+        })
+    }
+
+    fn truths(&self, plug: &str) -> Vec<Truth> {
+        self.witnesses.iter().map(|witness| witness.truth(plug)).collect()
+    }
+
+    /// What was said while a plug had this power. Exchanges are in the order of their lines.
+    fn during(&self, truths: &[Truth], power: Power) -> Vec<&'a [Exchange<K>]> {
+        let mut during = Vec::new();
+        for (recording, truth) in self.story.iter().zip(truths) {
+            let before =
+                |line: usize| recording.exchanges.partition_point(|exchange| exchange.place.line < line);
+            let spans = truth.spans(power).map(|span| before(span.start)..before(span.end));
+            during.extend(spans.filter_map(|span| recording.exchanges.get(span)));
+        }
+        during
+    }
+}
+
+/// The fields that an exchange shows. What a write's answer repeats is what was written, not what is.
+fn seen_in<K>(exchange: &Exchange<K>) -> impl Iterator<Item = &(K, String)> {
+    exchange.told.iter().filter(|_| exchange.wrote.is_empty())
+}
+
+/// An order that was accepted in an action that came to its end.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) struct Order<K> {
+    pub(crate) plug: String,
+    pub(crate) does: Does,
+    pub(crate) field: K,
+    pub(crate) value: String,
+    pub(crate) place: Place,
+    /// The action sent no other field but this one.
+    pub(crate) alone: bool,
+}
+
+/// What an order does.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub(crate) enum Does {
+    On,
+    Off,
+    Cycle,
+}
+
+impl Does {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::On => "on",
+            Self::Off => "off",
+            Self::Cycle => "cycle",
+        }
+    }
+
+    /// As the end of a sentence.
+    pub(crate) fn words(self) -> &'static str {
+        match self {
+            Self::On => "switches a plug on",
+            Self::Off => "switches a plug off",
+            Self::Cycle => "switches a plug off and on again",
+        }
+    }
+
+    fn of(power: Power) -> Self {
+        match power {
+            Power::On => Self::On,
+            Power::Off => Self::Off,
+        }
+    }
+}
+
+/// The orders of all actions that succeeded.
+pub(crate) fn orders<K: Clone + Ord>(story: &Story<K>) -> Vec<Order<K>> {
+    let mut orders = Vec::new();
+    for recording in story {
+        for (act, own) in recording.acts.iter().zip(recording.of_acts()) {
+            let (Some(plug), true) = (&act.plug, act.done()) else { continue };
+            let sent: Vec<(&K, &String, &Place)> = own
+                .iter()
+                .filter_map(|index| recording.exchanges.get(*index))
+                .filter(|exchange| exchange.accepted)
+                .flat_map(|exchange| {
+                    exchange.wrote.iter().map(|(field, value)| (field, value, &exchange.place))
+                })
+                .collect();
+            let fields: BTreeSet<&K> = sent.iter().map(|(field, ..)| *field).collect();
+            let values: Vec<&String> = {
+                let mut values: Vec<&String> = sent.iter().map(|(_, value, _)| *value).collect();
+                values.dedup();
+                values
+            };
+            for (field, value, place) in &sent {
+                let does = match act.wish {
+                    Wish::Power(power) => Does::of(power),
+                    // Two orders of one field are off and on; one is the device's own cycle.
+                    Wish::Cycle if fields.len() == 1 && values.len() == 1 => Does::Cycle,
+                    Wish::Cycle if fields.len() == 1 && values.len() == 2 => {
+                        if values.first() == Some(value) { Does::Off } else { Does::On }
+                    }
+                    Wish::Cycle | Wish::Look | Wish::Other => continue,
+                };
+                orders.push(Order {
+                    plug: plug.clone(),
+                    does,
+                    field: (*field).clone(),
+                    value: (*value).clone(),
+                    place: (*place).clone(),
+                    alone: fields.len() == 1,
+                });
+            }
+        }
+    }
+    orders
+}
+
+/// From an order to its truth: later than every look that showed the old power, not later than any that showed the new.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub(crate) struct Delay {
+    /// The latest look that did not show the new power yet, since the order.
+    pub(crate) after: Option<(Duration, Place)>,
+    /// The earliest look at the new power.
+    pub(crate) within: Option<(Duration, Place)>,
+}
+
+/// What was shown on the way that is neither of the two.
+pub(crate) type OnTheWay = Vec<(String, Place)>;
+
+/// The delay of all orders to `power`. `status` names the field that shows a plug's power, `reads` what a value means.
+pub(crate) fn delay<K: Clone + Ord>(
+    story: &Story<K>,
+    power: Power,
+    is_order: &dyn Fn(&str, &K, &str) -> bool,
+    status: &dyn Fn(&str, &K) -> bool,
+    reads: &dyn Fn(&str) -> Option<Power>,
+) -> (Delay, OnTheWay) {
+    let (mut delay, mut on_the_way) = (Delay::default(), Vec::new());
+    for recording in story {
+        for (act, own) in recording.acts.iter().zip(recording.of_acts()) {
+            let Some(plug) = act.plug.as_deref().filter(|_| act.done()) else { continue };
+            let own = own.into_iter().filter_map(|index| Some((index, recording.exchanges.get(index)?)));
+            let order = own.filter(|(_, exchange)| exchange.accepted).find(|(_, exchange)| {
+                exchange.wrote.iter().any(|(field, value)| is_order(plug, field, value))
+            });
+            let Some((order, Exchange { at: sent, .. })) = order else { continue };
+            // Until the next write the plug is on its way to this power, or there.
+            let later = recording.exchanges.iter().skip(order + 1).take_while(|other| other.wrote.is_empty());
+            let mut arrived = false;
+            for look in later {
+                // What happens after it has arrived is another story.
+                if arrived {
+                    break;
+                }
+                let since = look.at.saturating_sub(*sent);
+                for (_, value) in look.told.iter().filter(|(field, _)| status(plug, field)) {
+                    match reads(value) {
+                        Some(seen) if seen == power => {
+                            arrived = true;
+                            if delay.within.as_ref().is_none_or(|(best, _)| since < *best) {
+                                delay.within = Some((since, look.place.clone()));
+                            }
+                        }
+                        other => {
+                            if delay.after.as_ref().is_none_or(|(best, _)| since > *best) {
+                                delay.after = Some((since, look.place.clone()));
+                            }
+                            if other.is_none() {
+                                on_the_way.push((value.clone(), look.place.clone()));
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+    (delay, on_the_way)
+}
+
+impl Delay {
+    /// A short decimal between the bounds; `None` if the bounds contradict each other. Without a look at the old power, zero.
+    pub(crate) fn chosen(&self) -> Option<Duration> {
+        let Some((low, _)) = &self.after else { return Some(Duration::ZERO) };
+        let Some((high, _)) = &self.within else { return Some(*low + Duration::from_millis(1)) };
+        if low >= high {
+            return None;
+        }
+        let middle = (*low + *high) / 2;
+        for step in [1_000_000, 500_000, 100_000, 50_000, 10_000, 1_000_u64] {
+            let micros = u64::try_from(middle.as_micros()).unwrap_or(u64::MAX);
+            let near = Duration::from_micros(micros.saturating_add(step / 2) / step * step);
+            // Not at a bound: what was recorded at 0.999 s will come at 1.001 s another time.
+            if near.abs_diff(middle) <= (*high - *low) / 4 {
+                return Some(near);
+            }
+        }
+        Some(middle)
+    }
+}
+
+/// A time as a person reads it: seconds, to the millisecond.
+pub(crate) fn words(time: Duration) -> String {
+    let text = format!("{:.3}", time.as_secs_f64());
+    format!("{} s", text.trim_end_matches('0').trim_end_matches('.'))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(millis: u64) -> Option<(Duration, Place)> {
+        Some((Duration::from_millis(millis), Place { file: "a".into(), line: 1 }))
+    }
+
+    #[test]
+    fn a_delay_is_a_short_decimal_between_its_bounds() {
+        for (after, within, chosen) in [
+            (None, at(800), Some(0)),
+            (at(250), at(800), Some(500)),
+            (at(0), at(1_000), Some(500)),
+            (at(1_002), at(2_002), Some(1_500)),
+            (at(2_100), at(4_200), Some(3_000)),
+            (at(1_001), at(1_003), Some(1_002)),
+            (at(400), None, Some(401)),
+            (at(400), at(400), None),
+        ] {
+            let delay = Delay { after, within };
+            assert_eq!(delay.chosen(), chosen.map(Duration::from_millis), "{delay:?}");
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! Recorded exchanges of HTTP, and a client that puts them to a device again in virtual time.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use data_encoding::BASE64;
+use fencelab_wire::http::{self, Request, Response, Responses, values};
+
+use crate::device::Named;
+use crate::story::Place;
+use fencelab_devices::Plug;
+use fencelab_devices::protocol::http::replay::script::Script;
+use fencelab_devices::{Credentials, Device};
+
+/// A client waits this long for an answer.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// One transcript.
+pub(crate) struct Recording {
+    /// What was asked and answered, in the order in which it was asked.
+    pub(crate) heard: Vec<Heard>,
+    /// Requests without a whole answer, or whose content was masked.
+    pub(crate) missing: usize,
+}
+
+/// A request and its answer.
+pub(crate) struct Heard {
+    pub(crate) place: Place,
+    pub(crate) at: Duration,
+    pub(crate) request: Request,
+    pub(crate) response: Response,
+}
+
+impl Recording {
+    pub(crate) fn of(named: &Named) -> Self {
+        let file: Arc<str> = named.name.as_str().into();
+        let exchanges = Script::of(&named.transcript).exchanges;
+        let count = exchanges.len();
+        let heard: Vec<Heard> = exchanges
+            .iter()
+            .filter_map(|exchange| {
+                let (request, response) = exchange.parts()?;
+                let place = Place { file: Arc::clone(&file), line: exchange.line };
+                Some(Heard { place, at: exchange.at, request, response })
+            })
+            .collect();
+        Self { missing: count - heard.len(), heard }
+    }
+}
+
+/// A client of the device.
+pub(crate) struct Asker {
+    pub(crate) device: Device,
+    /// The face that speaks HTTP.
+    index: usize,
+    asked: u16,
+}
+
+impl Asker {
+    pub(crate) fn new(device: Device, index: usize) -> Self {
+        Self { device, index, asked: 0 }
+    }
+
+    /// Whether a plug is on its way: what is seen then depends on the moment.
+    pub(crate) fn is_turning(&self) -> bool {
+        self.device.plant().plugs().iter().any(Plug::is_turning)
+    }
+
+    /// Asks the same at the same time, as the lab's user, over a connection of its own.
+    pub(crate) fn ask(&mut self, heard: &Heard) -> Option<Response> {
+        self.asked = self.asked.wrapping_add(1);
+        let peer = SocketAddr::from(([192, 0, 2, 1], self.asked));
+        let Credentials { user, password, .. } = Credentials::default();
+        let mut request = heard.request.clone();
+        for name in [
+            "Authorization",
+            "X-Auth-Token",
+            "Cookie",
+            "Connection",
+            "Expect",
+            "Content-Length",
+            "Transfer-Encoding",
+        ] {
+            request.headers.remove(name);
+        }
+        request.headers.push(
+            "Authorization",
+            format!("Basic {}", BASE64.encode(format!("{user}:{password}").as_bytes())),
+        );
+        request.headers.push("Connection", "close");
+        // The draft knows only the lab's login.
+        for (named, range) in values(&heard.request.body).into_iter().rev() {
+            let own = if named == http::Named::User { &user } else { &password };
+            request.body.splice(range, own.bytes());
+        }
+        self.device.connect(heard.at, self.index, peer, None);
+        self.device.handle(heard.at, self.index, peer, &request.bytes());
+        let (mut now, mut responses) = (heard.at, Responses::default());
+        loop {
+            for output in self.device.take_output_of(now, self.index) {
+                responses.hear(&output.bytes);
+            }
+            if let Ok(Some(response)) = responses.take(&request.method) {
+                return Some(response);
+            }
+            now = self
+                .device
+                .next_wake_of(self.index)
+                .filter(|wake| *wake > now && *wake <= heard.at + PATIENCE)?;
+        }
+    }
+}

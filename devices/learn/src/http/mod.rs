@@ -1,0 +1,133 @@
+//! Learns a `[face.http]` from marked recordings.
+//!
+//! During a successful off or on, an agent repeats one request until its answer changes: that request reads the state. The order is
+//! the request in between that no other action makes. All other requests get their recorded answer.
+
+pub(crate) mod heard;
+mod plugs;
+mod write;
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::description;
+use crate::device::{Learned, Named, Options, Proof};
+use crate::difference::Difference;
+use crate::error::LearnError;
+use crate::http::heard::{Asker, Heard, Recording};
+use crate::note::{Certainty, Note};
+use crate::story::{Act, Wish, acts};
+use fencelab_devices::HttpFace;
+use fencelab_devices::Power;
+use fencelab_devices::spec::DeviceSpec;
+use fencelab_devices::{Credentials, Device};
+
+/// A recording with its marked actions.
+struct Marked {
+    recording: Recording,
+    acts: Vec<Act>,
+}
+
+impl Marked {
+    fn of(named: &Named) -> Self {
+        Self { recording: Recording::of(named), acts: acts(&named.name.as_str().into(), &named.transcript) }
+    }
+
+    /// Returns each action with its exchanges.
+    fn actions(&self) -> impl Iterator<Item = (&Act, &[Heard])> {
+        let heard = &self.recording.heard;
+        let from = move |line| heard.partition_point(|heard| heard.place.line < line);
+        self.acts.iter().map(move |act| (act, &heard[from(act.begin)..from(act.end)]))
+    }
+}
+
+fn plug_of(act: &Act) -> &str {
+    act.plug.as_deref().unwrap_or("system")
+}
+
+pub(super) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned, LearnError> {
+    let recordings: Vec<Marked> = transcripts.iter().map(Marked::of).collect();
+    let mut notes = vec![Note::new(
+        Certainty::Unknown,
+        "login",
+        "the draft checks passwords, but not tokens and cookies",
+    )];
+    let plugs = plugs::find(&recordings, &mut notes)?;
+    let is_plain = transcripts.iter().all(|named| named.transcript.header.link.protocol == "http");
+    let tables = write::tables(&recordings, &plugs, is_plain, &mut notes);
+    let written = |files: bool| {
+        let mut text = description::head(transcripts);
+        description::device(&mut text, transcripts, options, files, None);
+        text + &tables
+    };
+    let spec = DeviceSpec::parse(Path::new("device.toml"), &written(false), Path::new("."))
+        .map_err(LearnError::Broken)?;
+    notes.sort_by_key(|note| note.certainty);
+    Ok(Learned { toml: written(true), recorded: None, notes, proof: check(&spec, transcripts)?, spec })
+}
+
+/// Puts each recorded request to a device, and compares the answers.
+pub(super) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Proof, LearnError> {
+    let unspoken = || LearnError::Unspoken { device: spec.id.clone(), protocol: "HTTP".to_owned() };
+    let (index, face) = spec.endpoint::<HttpFace>().ok_or_else(unspoken)?;
+    let words = &face.console.words;
+    let states =
+        |text: &str| -> Vec<Power> { plugs::tokens(text).filter_map(|token| words.meaning(token)).collect() };
+    let (mut proof, mut left_out) = (Proof::default(), 0);
+    for marked in transcripts.iter().map(Marked::of) {
+        left_out += marked.recording.missing;
+        let mut device = Device::new(Arc::clone(spec), &Credentials::default(), 1);
+        // The first action on each plug shows how it began.
+        for (act, heard) in marked.actions().collect::<Vec<_>>().into_iter().rev() {
+            let power = match (act.wish, act.exit) {
+                (Wish::Power(wanted), _) if plugs::change(heard).is_some() => wanted.opposite(),
+                (Wish::Power(wanted), _) => wanted,
+                (Wish::Look, Some(2)) => Power::Off,
+                _ => Power::On,
+            };
+            device.plant_mut().set(Duration::ZERO, plug_of(act), power);
+        }
+        // A device takes another time for each order, so the states that an agent sees while it waits may differ.
+        let waits = marked
+            .actions()
+            .filter_map(|(_, heard)| plugs::change(heard).map(|(first, last)| &heard[first + 1..last]));
+        let waiting: BTreeSet<usize> = waits.flatten().map(|heard| heard.place.line).collect();
+        let mut asker = Asker::new(device, index);
+        for heard in &marked.recording.heard {
+            let learnt = asker.ask(heard);
+            if heard.response.status == 401 {
+                left_out += 1;
+                continue;
+            }
+            let is_refused = learnt.as_ref().is_none_or(|learnt| learnt.status != heard.response.status);
+            let shown = |answer: &fencelab_wire::http::Response| {
+                format!("status {}\n{}", answer.status, String::from_utf8_lossy(&answer.body))
+            };
+            let (recorded, learnt) =
+                (shown(&heard.response), learnt.as_ref().map_or_else(|| "no answer".to_owned(), shown));
+            proof.asked += 1;
+            if recorded == learnt {
+                proof.agreed += 1;
+                continue;
+            }
+            let power = is_refused
+                || states(&recorded) != states(&learnt)
+                    && !asker.is_turning()
+                    && !waiting.contains(&heard.place.line);
+            let request = format!("{} {}", heard.request.method, heard.request.target);
+            proof.differences.push(Difference {
+                place: heard.place.clone(),
+                request,
+                recorded,
+                learnt,
+                power,
+            });
+        }
+    }
+    proof.excluded.extend(
+        (left_out > 0).then(|| format!("{left_out} requests with a wrong login or without a whole answer")),
+    );
+    Ok(proof)
+}

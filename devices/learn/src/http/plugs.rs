@@ -1,0 +1,128 @@
+//! Finds the requests that read and switch each plug.
+
+use std::collections::HashMap;
+
+use super::{Marked, plug_of};
+use crate::error::LearnError;
+use crate::follow::Delay;
+use crate::http::heard::Heard;
+use crate::note::{Certainty, Note};
+use crate::story::Wish;
+use fencelab_devices::Power;
+use fencelab_devices::protocol::http::line;
+
+/// What is known about one plug.
+pub(super) struct Plug<'a> {
+    pub(super) name: &'a str,
+    /// The request for its state while it is on, and while it is off.
+    pub(super) status: [&'a Heard; 2],
+    /// The number of the token of the answer that is the state.
+    pub(super) token: usize,
+    /// That token for on and for off.
+    pub(super) words: [&'a str; 2],
+    pub(super) orders: Vec<(Power, &'a Heard, Delay)>,
+}
+
+/// Splits a text into words and what is between them.
+pub(super) fn tokens(mut text: &str) -> impl Iterator<Item = &str> {
+    let is_in_word = |letter: char| letter.is_alphanumeric() || "-_".contains(letter);
+    std::iter::from_fn(move || {
+        let kind = is_in_word(text.chars().next()?);
+        let token;
+        (token, text) = text.split_at(text.find(|letter| is_in_word(letter) != kind).unwrap_or(text.len()));
+        Some(token)
+    })
+}
+
+pub(super) fn content(heard: &Heard) -> &str {
+    std::str::from_utf8(&heard.response.body).unwrap_or_default()
+}
+
+/// Returns the first and the last time of the last request whose answer changes.
+pub(super) fn change(heard: &[Heard]) -> Option<(usize, usize)> {
+    let first: HashMap<String, usize> =
+        heard.iter().enumerate().rev().map(|(at, it)| (line(&it.request), at)).collect();
+    let mut pairs = heard.iter().enumerate().rev().map(|(last, it)| (first[&line(&it.request)], last));
+    pairs.find(|(first, last)| content(&heard[*first]) != content(&heard[*last]))
+}
+
+/// Returns the plugs that were switched.
+pub(super) fn find<'a>(recordings: &'a [Marked], notes: &mut Vec<Note>) -> Result<Vec<Plug<'a>>, LearnError> {
+    let actions = || recordings.iter().flat_map(Marked::actions);
+    let (first_act, _) = actions().next().ok_or(LearnError::NoMarks)?;
+    // A request that different actions make is not an order. A reboot makes both orders.
+    let mut made_by: HashMap<String, Wish> = HashMap::new();
+    for (act, heard) in actions().filter(|(act, _)| act.wish != Wish::Cycle) {
+        for heard in heard {
+            let known = made_by.entry(line(&heard.request)).or_insert(act.wish);
+            *known = if *known == act.wish { act.wish } else { Wish::Other };
+        }
+    }
+    let mut plugs: Vec<Plug<'_>> = Vec::new();
+    for (act, heard) in actions().filter(|(act, _)| act.done()) {
+        let is_order = |heard: &Heard| made_by.get(&line(&heard.request)) == Some(&act.wish);
+        let Wish::Power(power) = act.wish else { continue };
+        let Some(new) = Plug::switched(plug_of(act), power, heard, is_order) else { continue };
+        if let Some(known) = plugs.iter_mut().find(|known| known.name == new.name) {
+            if known.orders.iter().all(|(known, ..)| *known != power) {
+                known.orders.extend(new.orders);
+            }
+        } else if plugs.iter().any(|known| {
+            known.words != new.words || line(&known.status[0].request) == line(&new.status[0].request)
+        }) {
+            let text = format!(
+                "plug {} is left out: it shares its status request with another plug, or shows other words",
+                new.name
+            );
+            notes.push(Note::new(Certainty::Unknown, "plugs", text).seen([&act.place]));
+        } else {
+            let text = format!(
+                "plug {} shows {:?} when it is on and {:?} when it is off",
+                new.name, new.words[0], new.words[1]
+            );
+            notes.push(
+                Note::new(Certainty::Likely, "status", text).seen(new.status.map(|heard| &heard.place)),
+            );
+            plugs.push(new);
+        }
+    }
+    if plugs.is_empty() {
+        let why = "no request was repeated around an order with another answer".to_owned();
+        return Err(LearnError::NoStatus { plug: plug_of(first_act).to_owned(), why });
+    }
+    Ok(plugs)
+}
+
+impl<'a> Plug<'a> {
+    /// Reads one action that brought a plug to `power`.
+    fn switched(
+        name: &'a str,
+        power: Power,
+        heard: &'a [Heard],
+        is_order: impl Fn(&Heard) -> bool,
+    ) -> Option<Self> {
+        let (first, last) = change(heard)?;
+        let is_status = |other: &&Heard| line(&other.request) == line(&heard[first].request);
+        let candidates = heard[first..last].iter().filter(|other| !is_status(other) && is_order(other));
+        let order = candidates.min_by_key(|order| order.request.method == "GET")?;
+        let status =
+            if power == Power::Off { [&heard[first], &heard[last]] } else { [&heard[last], &heard[first]] };
+        let differing = tokens(content(status[0]))
+            .zip(tokens(content(status[1])))
+            .enumerate()
+            .filter(|(_, (on, off))| on != off);
+        // A word is more likely to be the state than a number such as the uptime.
+        let (token, (on, off)) =
+            differing.min_by_key(|(_, (on, _))| on.contains(|letter: char| letter.is_ascii_digit()))?;
+        let mut delay = Delay::default();
+        for look in heard.iter().filter(is_status).filter(|look| look.place.line > order.place.line) {
+            let since = Some((look.at.saturating_sub(order.at), look.place.clone()));
+            if tokens(content(look)).nth(token) == Some(if power == Power::On { on } else { off }) {
+                delay.within = since;
+                break;
+            }
+            delay.after = since;
+        }
+        Some(Self { name, status, token, words: [on, off], orders: vec![(power, order, delay)] })
+    }
+}

@@ -1,0 +1,240 @@
+//! Who the BMC says it is, and how it lets clients in.
+
+use std::collections::BTreeSet;
+
+use fencelab_wire::ipmi::NetFn;
+use fencelab_wire::ipmi::cipher_suite::{Suite, ids_in_records};
+use fencelab_wire::ipmi::command::number;
+use fencelab_wire::ipmi::command::{Payload as _, app::DeviceId};
+
+use crate::ipmi::read::{Login, Recording};
+use crate::note::{Certainty, Note};
+use crate::story::Place;
+use fencelab_devices::protocol::ipmi::commands::CommandId;
+
+/// Get Channel Authentication Capabilities (IPMI 2.0 §22.13).
+pub(super) const CAPABILITIES: CommandId =
+    CommandId::of(NetFn::APP, number::GET_CHANNEL_AUTHENTICATION_CAPABILITIES);
+/// Get Channel Cipher Suites (§22.15).
+pub(super) const CIPHER_SUITES: CommandId = CommandId::of(NetFn::APP, number::GET_CHANNEL_CIPHER_SUITES);
+const DEVICE_ID: CommandId = CommandId::of(NetFn::APP, number::GET_DEVICE_ID);
+
+/// Authentication types by their bit in the capabilities (table 22-15), as a description names them.
+const AUTH_TYPES: [(u8, &str); 5] = [(0, "none"), (1, "md2"), (2, "md5"), (4, "password"), (5, "oem")];
+
+/// Makers of BMCs by their enterprise number, for recordings that do not name the vendor.
+const MAKERS: [(u32, &str); 12] = [
+    (2, "IBM"),
+    (11, "HPE"),
+    (42, "Sun"),
+    (119, "NEC"),
+    (343, "Intel"),
+    (674, "Dell"),
+    (2011, "Huawei"),
+    (5771, "Cisco"),
+    (10368, "Fujitsu"),
+    (10876, "Supermicro"),
+    (15370, "Gigabyte"),
+    (19046, "Lenovo"),
+];
+
+/// How sessions are opened. `None` and empty lists: not known.
+#[derive(Default)]
+pub(super) struct Access {
+    pub(super) v15: bool,
+    pub(super) v20: bool,
+    pub(super) auth_types: Option<Vec<&'static str>>,
+    pub(super) suites: Vec<u8>,
+    pub(super) answers_suites: Option<bool>,
+    pub(super) answers_ping: bool,
+    pub(super) per_message_auth: bool,
+    pub(super) echoes_privilege: bool,
+    pub(super) nameless_user: bool,
+    pub(super) channel: Option<u8>,
+    pub(super) oem: (u32, u8),
+    pub(super) guid: Option<[u8; 16]>,
+    pub(super) device_id: Option<DeviceId>,
+}
+
+impl Access {
+    pub(super) fn of(recordings: &[Recording], notes: &mut Vec<Note>) -> Self {
+        let pings = recordings
+            .iter()
+            .fold((0, 0), |sum, recording| (sum.0 + recording.pings.0, sum.1 + recording.pings.1));
+        let mut access = Self {
+            answers_ping: pings.0 == 0 || pings.1 > 0,
+            per_message_auth: true,
+            echoes_privilege: recordings.iter().any(|recording| recording.echoes_privilege == Some(true)),
+            guid: recordings.iter().find_map(|recording| recording.guid),
+            ..Self::default()
+        };
+        access.identity(recordings, notes);
+        access.capabilities(recordings, notes);
+        access.cipher_suites(recordings, notes);
+        if !access.answers_ping {
+            notes.push(Note::new(Certainty::Likely, "sessions", "the presence ping is not answered"));
+        }
+        access
+    }
+
+    /// The maker's name, if it is a well-known one.
+    pub(super) fn maker(&self) -> Option<&'static str> {
+        let id = self.device_id.as_ref()?.manufacturer_id();
+        MAKERS.iter().find(|(number, _)| *number == id).map(|(_, name)| *name)
+    }
+
+    /// The firmware, if the minor revision is the decimal number that it should be.
+    pub(super) fn firmware(&self) -> Option<String> {
+        let id = self.device_id.as_ref()?;
+        let (high, low) = (id.firmware_minor >> 4, id.firmware_minor & 0x0f);
+        (high < 10 && low < 10).then(|| format!("{}.{high}{low}", id.firmware_major & 0x7f))
+    }
+
+    fn identity(&mut self, recordings: &[Recording], notes: &mut Vec<Note>) {
+        let found = answers(recordings, DEVICE_ID)
+            .find_map(|(_, data, place)| Some((DeviceId::parse(data).ok()?, place)));
+        let Some((id, place)) = found else {
+            let text =
+                "nobody asked for the device's identity (Get Device ID); record `ipmitool … mc info` for it";
+            notes.push(Note::new(Certainty::Unknown, "identity", text));
+            return;
+        };
+        let maker = id.manufacturer_id();
+        self.device_id = Some(id);
+        let maker = self
+            .maker()
+            .map_or_else(|| format!("manufacturer {maker}"), |name| format!("{name} (manufacturer {maker})"));
+        let firmware = self.firmware().map(|version| format!(", firmware {version}")).unwrap_or_default();
+        let product = self.device_id.as_ref().map(|id| id.product).unwrap_or_default();
+        let text = format!("{maker}, product 0x{product:04x}{firmware}");
+        notes.push(Note::new(Certainty::Certain, "identity", text).seen([&place]));
+    }
+
+    fn capabilities(&mut self, recordings: &[Recording], notes: &mut Vec<Note>) {
+        let logins = || {
+            recordings
+                .iter()
+                .flat_map(|recording| recording.logins.iter().map(move |login| (recording, login)))
+        };
+        self.v15 = logins().any(|(_, login)| login.is_v15);
+        self.v20 = logins().any(|(_, login)| !login.is_v15);
+        let mut places: Vec<Place> = Vec::new();
+        for (asked, data, place) in answers(recordings, CAPABILITIES) {
+            let &[channel, types, state, versions, i0, i1, i2, aux, ..] = data else { continue };
+            // Only a client that asks for it is told which versions there are.
+            if asked.first().is_some_and(|channel| channel & 0x80 != 0) && types & 0x80 != 0 {
+                self.v15 |= versions & 0x01 != 0;
+                self.v20 |= versions & 0x02 != 0;
+            }
+            let named = AUTH_TYPES.iter().filter(|(bit, _)| types & (1 << bit) != 0).map(|(_, name)| *name);
+            self.auth_types.get_or_insert_with(|| named.collect());
+            self.per_message_auth = state & 0x10 == 0;
+            self.nameless_user |= state & 0x02 != 0;
+            self.channel = self.channel.or(Some(channel).filter(|channel| (1..=11).contains(channel)));
+            self.oem = (u32::from_le_bytes([i0, i1, i2, 0]), aux);
+            places.push(place);
+        }
+        if self.auth_types.is_none() {
+            let used = |name: &str| logins().any(|(_, login)| login.auth.as_deref() == Some(name));
+            let used: Vec<&str> =
+                AUTH_TYPES.iter().map(|(_, name)| *name).filter(|name| used(name)).collect();
+            self.auth_types = Some(used).filter(|used| !used.is_empty());
+        }
+        let versions = match (self.v15, self.v20) {
+            (true, true) => "IPMI 1.5 and 2.0",
+            (true, false) => "IPMI 1.5",
+            _ => "IPMI 2.0",
+        };
+        let certainty = if places.is_empty() { Certainty::Likely } else { Certainty::Certain };
+        notes.push(
+            Note::new(certainty, "sessions", format!("the device takes sessions of {versions}"))
+                .seen(&places),
+        );
+    }
+
+    fn cipher_suites(&mut self, recordings: &[Recording], notes: &mut Vec<Note>) {
+        let mut parts: Vec<(u8, &[u8], Place)> = answers(recordings, CIPHER_SUITES)
+            .filter_map(|(asked, data, place)| match asked {
+                // The list by suites, not by algorithms, in parts of 16 bytes.
+                [_, _, index] if index & 0x80 != 0 => Some((index & 0x3f, data.get(1..)?, place)),
+                _ => None,
+            })
+            .collect();
+        parts.sort_by_key(|(index, ..)| *index);
+        parts.dedup_by_key(|(index, ..)| *index);
+        let records: Vec<u8> = parts.iter().flat_map(|(_, records, _)| *records).copied().collect();
+        let listed = ids_in_records(&records);
+        let used: Vec<(u8, Place)> = recordings
+            .iter()
+            .flat_map(|recording| recording.logins.iter().map(move |login| (recording, login)))
+            .filter_map(|(recording, login)| Some((login.cipher?, recording.place(login.line))))
+            .collect();
+        let opened: BTreeSet<u8> = used.iter().map(|(suite, _)| *suite).collect();
+        self.suites.clone_from(&listed);
+        self.suites.extend(opened.iter().filter(|suite| !listed.contains(suite)));
+        let names = |suites: &[u8]| suites.iter().map(u8::to_string).collect::<Vec<_>>().join(", ");
+        let all = names(&self.suites);
+        if !listed.is_empty() {
+            let text = format!("the device lists the cipher suites {all}");
+            notes.push(
+                Note::new(Certainty::Certain, "sessions", text).seen(parts.iter().map(|(.., place)| place)),
+            );
+        } else if !opened.is_empty() {
+            let text = format!(
+                "sessions were opened with cipher suite {all}; whether the device takes others is not known, and the draft \
+                 does not. Record `ipmitool … channel getciphers ipmi` for the list"
+            );
+            notes.push(
+                Note::new(Certainty::Unknown, "sessions", text).seen(used.iter().map(|(_, place)| place)),
+            );
+        }
+        let asked = || {
+            let outside = |recording: &'_ Recording| {
+                let asks = recording.script.outside.iter().filter(|exchange| is(exchange, CIPHER_SUITES));
+                asks.map(|exchange| (recording.place(exchange.line), exchange.answer.is_some()))
+                    .collect::<Vec<_>>()
+            };
+            recordings.iter().flat_map(outside)
+        };
+        if asked().next().is_some() {
+            let answers = asked().any(|(_, answered)| answered);
+            self.answers_suites = Some(answers);
+            if !answers {
+                let text = "the device does not answer the question for its cipher suites, for which ipmitool waits 14 s";
+                let places: Vec<Place> = asked().map(|(place, _)| place).collect();
+                notes.push(Note::new(Certainty::Certain, "sessions", text).seen(&places));
+            }
+        }
+    }
+
+    /// Whether all suites of the list can be spoken by the emulation.
+    pub(super) fn is_speakable(suites: &[u8]) -> bool {
+        suites.iter().all(|id| Suite::from_id(*id).is_some_and(Suite::is_supported))
+    }
+}
+
+/// Whether an exchange asks this.
+pub(super) fn is(
+    exchange: &fencelab_devices::protocol::ipmi::replay::script::Exchange,
+    id: CommandId,
+) -> bool {
+    (exchange.request.netfn.0, exchange.request.command) == (id.netfn, id.cmd)
+}
+
+/// The data of every good answer to a command, with the request's data.
+fn answers(recordings: &[Recording], id: CommandId) -> impl Iterator<Item = (&[u8], &[u8], Place)> {
+    recordings.iter().flat_map(move |recording| {
+        recording.exchanges().into_iter().filter_map(move |exchange| {
+            let (response, _) = exchange.answer.as_ref().filter(|_| is(exchange, id))?;
+            let good = response.completion.is_ok();
+            good.then(|| {
+                (exchange.request.data.as_slice(), response.data.as_slice(), recording.place(exchange.line))
+            })
+        })
+    })
+}
+
+/// How a recorded session was opened.
+pub(super) fn login(recording: &Recording, session: u32) -> Option<&Login> {
+    recording.logins.iter().find(|login| login.session == session)
+}

@@ -1,0 +1,110 @@
+//! IPMI: who the BMC is, how it takes sessions, and where its power commands differ from the specification.
+//!
+//! The specification says which command switches and which bit reports, so marks are not needed here.
+
+mod access;
+mod power;
+mod proof;
+mod read;
+mod rules;
+mod write;
+
+use std::path::Path;
+use std::sync::Arc;
+
+use self::access::Access;
+use self::power::History;
+use self::write::{Delays, Found};
+use crate::device::{Learned, Named, Options, Proof};
+use crate::error::LearnError;
+use crate::note::{Certainty, Note};
+use crate::timing;
+use fencelab_devices::IpmiFace;
+use fencelab_devices::protocol::ipmi::recorded::Recorded;
+use fencelab_devices::spec::DeviceSpec;
+
+/// Learns from transcripts that are all of IPMI.
+pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned, LearnError> {
+    let recordings = read::read(transcripts)?;
+    let mut notes = Vec::new();
+    let access = Access::of(&recordings, &mut notes);
+    let history = History::of(&recordings);
+    let mut rules = rules::orders(&history, &mut notes);
+    rules.extend(rules::others(&recordings, &mut notes));
+    let delays = write::delays(&history);
+    describe(&history, &delays, &mut notes);
+    let shapes = write::has_shapes(&history);
+    let found = Found { access: &access, history: &history, rules: &rules, delays: &delays, shapes };
+    let spec = spec(&write::write(&found, transcripts, options, false), transcripts)?;
+    let proof = proof::prove(&spec, &recordings, &history);
+    notes.sort_by_key(|note| note.certainty);
+    let toml = write::write(&found, transcripts, options, true);
+    Ok(Learned { toml, recorded: None, notes, proof, spec })
+}
+
+/// Puts what was recorded to a device that is described already.
+pub(crate) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Proof, LearnError> {
+    if spec.endpoint::<IpmiFace>().is_none() {
+        return Err(LearnError::Unspoken { device: spec.id.clone(), protocol: "ipmi".to_owned() });
+    }
+    let recordings = read::read(transcripts)?;
+    let history = History::of(&recordings);
+    Ok(proof::prove(spec, &recordings, &history))
+}
+
+/// What was learnt about power, and what is missing.
+fn describe(history: &History, delays: &Delays, notes: &mut Vec<Note>) {
+    let statuses = history.statuses.iter().filter(|status| status.answer.is_ok()).map(|status| &status.place);
+    if history.statuses.is_empty() {
+        let text = "nobody asked for the power (Get Chassis Status); record `ipmitool … power status`";
+        notes.push(Note::new(Certainty::Unknown, "status", text));
+    } else {
+        let text = "the chassis status says whether the power is on";
+        notes.push(Note::new(Certainty::Certain, "status", text).seen(statuses));
+    }
+    for (code, place) in history.refusals() {
+        let meaning = fencelab_wire::ipmi::Completion(code).meaning();
+        let text = format!(
+            "the chassis status was refused at times: {meaning} (0x{code:02x}); when is not known, and the draft does not do it"
+        );
+        notes.push(Note::new(Certainty::Unknown, "status", text).seen([place]));
+    }
+    for (what, delay) in [
+        ("switching off", &delays.off),
+        ("switching on", &delays.on),
+        ("a soft shutdown", &delays.soft_off),
+        ("a power cycle", &delays.cycle),
+    ] {
+        notes.extend(delay.as_ref().map(|delay| timing::note(what, delay)));
+    }
+    for (action, delay) in [("off", &delays.off), ("on", &delays.on)] {
+        if delay.is_none() {
+            let text = format!(
+                "no power {action} was recorded; the draft does at once what the specification says. Record \
+                 `ipmitool … power {action}` and then `ipmitool … power status`"
+            );
+            notes.push(Note::new(Certainty::Unknown, "orders", text));
+        }
+    }
+}
+
+/// The learnt device itself: its recorded answers are in no file yet.
+fn spec(toml: &str, transcripts: &[Named]) -> Result<Arc<DeviceSpec>, LearnError> {
+    let parsed =
+        DeviceSpec::parse(Path::new("device.toml"), toml, Path::new(".")).map_err(LearnError::Broken)?;
+    let mut recorded = Recorded::default();
+    for named in transcripts {
+        recorded
+            .add(&named.transcript)
+            .map_err(|what| LearnError::Damaged { file: named.name.clone(), what })?;
+    }
+    let recorded = Arc::new(recorded);
+    let mut spec = DeviceSpec::clone(&parsed);
+    for face in &mut spec.faces {
+        if let Some(mut with) = face.of::<IpmiFace>().cloned() {
+            with.recorded = Arc::clone(&recorded);
+            *face = Arc::new(with);
+        }
+    }
+    Ok(Arc::new(spec))
+}

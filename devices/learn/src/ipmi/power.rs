@@ -1,0 +1,298 @@
+//! Power: what was ordered, what was seen of it, and how long it took.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fencelab_wire::ipmi::Completion;
+
+use crate::follow;
+use crate::follow::Delay;
+use crate::ipmi::read::Recording;
+use crate::story::{Act, Exchange, Place, Recording as Told, Story, Wish};
+use fencelab_devices::Power;
+use fencelab_devices::protocol::ipmi::commands::CommandId;
+
+/// The values of Chassis Control (IPMI 2.0, table 28-4), by the names that a description uses.
+pub(super) const OFF: u8 = 0;
+pub(super) const ON: u8 = 1;
+pub(super) const CYCLE: u8 = 2;
+pub(super) const SOFT_OFF: u8 = 5;
+
+/// What a Chassis Control was answered with.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub(super) enum Outcome {
+    /// This completion code.
+    Code(u8),
+    /// Nothing, however often it was sent.
+    Silence,
+}
+
+/// A recorded Chassis Control.
+#[derive(Clone, Debug)]
+pub(super) struct Order {
+    pub(super) place: Place,
+    pub(super) value: u8,
+    /// The power when it was given, if it is known.
+    pub(super) before: Option<Power>,
+    pub(super) outcome: Outcome,
+    /// The last power that was seen before the next order.
+    pub(super) after: Option<Power>,
+}
+
+impl Order {
+    pub(super) fn is_refused(&self) -> bool {
+        !matches!(self.outcome, Outcome::Code(0) | Outcome::Silence)
+    }
+
+    /// Whether the power was seen to become what the order asks for.
+    pub(super) fn is_done(&self) -> bool {
+        self.after.is_some() && self.after == leads_to(self.value) && self.before != self.after
+    }
+}
+
+/// A recorded answer to Get Chassis Status.
+#[derive(Clone, Debug)]
+pub(super) struct Status {
+    pub(super) place: Place,
+    /// The completion code, or the data.
+    pub(super) answer: Result<Vec<u8>, u8>,
+}
+
+/// What all recordings say about power.
+#[derive(Default)]
+pub(super) struct History {
+    pub(super) orders: Vec<Order>,
+    pub(super) statuses: Vec<Status>,
+    /// The power at the start of each recording, if it is known.
+    pub(super) starts: Vec<Option<Power>>,
+    story: Story<Field>,
+}
+
+/// What an exchange of the story is about.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+enum Field {
+    Control,
+    Power,
+}
+
+/// The name of a BMC's plug.
+pub(super) const PLUG: &str = "system";
+
+/// The power bit of a chassis status (IPMI 2.0, table 28-3).
+pub(super) fn power_in(data: &[u8]) -> Option<Power> {
+    data.first().map(|byte| if byte & 1 == 1 { Power::On } else { Power::Off })
+}
+
+/// The power that an order leads to.
+pub(super) fn leads_to(value: u8) -> Option<Power> {
+    match value {
+        OFF | SOFT_OFF => Some(Power::Off),
+        ON | CYCLE => Some(Power::On),
+        _ => None,
+    }
+}
+
+impl History {
+    pub(super) fn of(recordings: &[Recording]) -> Self {
+        let mut history = Self::default();
+        for recording in recordings {
+            let mut teller = Teller::new(recording, &mut history);
+            teller.tell();
+        }
+        history
+    }
+
+    /// The first chassis status that was seen with this power.
+    pub(super) fn shape(&self, power: Power) -> Option<(&[u8], &Place)> {
+        self.shapes(power).next()
+    }
+
+    /// The completion codes with which the chassis status was refused, each with its first line.
+    pub(super) fn refusals(&self) -> BTreeMap<u8, &Place> {
+        let mut refusals = BTreeMap::new();
+        for status in &self.statuses {
+            if let Err(code) = status.answer {
+                refusals.entry(code).or_insert(&status.place);
+            }
+        }
+        refusals
+    }
+
+    /// Whether the chassis status changed while the power stayed the same.
+    pub(super) fn is_restless(&self, power: Power) -> bool {
+        self.shapes(power).any(|(data, _)| self.shape(power).is_some_and(|(first, _)| first != data))
+    }
+
+    fn shapes(&self, power: Power) -> impl Iterator<Item = (&[u8], &Place)> {
+        let good =
+            self.statuses.iter().filter_map(|status| Some((status.answer.as_deref().ok()?, &status.place)));
+        good.filter(move |(data, _)| power_in(data) == Some(power))
+    }
+
+    /// From an order to the power that it leads to.
+    pub(super) fn delay(&self, value: u8, power: Power) -> Delay {
+        let wanted = value.to_string();
+        let is_order = |_: &str, field: &Field, value: &str| *field == Field::Control && value == wanted;
+        let is_status = |_: &str, field: &Field| *field == Field::Power;
+        let reads = |value: &str| match value {
+            "on" => Some(Power::On),
+            "off" => Some(Power::Off),
+            _ => None,
+        };
+        follow::delay(&self.story, power, &is_order, &is_status, &reads).0
+    }
+
+    /// From a power cycle to the moment when the power is back.
+    pub(super) fn cycle(&self) -> Delay {
+        let mut delay = Delay::default();
+        for told in &self.story {
+            for (index, order) in told.exchanges.iter().enumerate() {
+                if !order.accepted || !order.wrote.iter().any(|(_, value)| *value == CYCLE.to_string()) {
+                    continue;
+                }
+                let looks = || told.exchanges.iter().skip(index + 1).take_while(|look| look.wrote.is_empty());
+                let shows =
+                    |look: &&Exchange<Field>, power: &str| look.told.iter().any(|(_, told)| told == power);
+                let Some(off) = looks().position(|look| shows(&look, "off")) else { continue };
+                let since = |look: &Exchange<Field>| (look.at.saturating_sub(order.at), look.place.clone());
+                let back = looks().skip(off).find(|look| shows(look, "on")).map(since);
+                let gone = looks().skip(off).take_while(|look| shows(look, "off")).last().map(since);
+                delay.after = delay.after.max(gone);
+                delay.within = match (delay.within.take(), back) {
+                    (Some(known), Some(back)) => Some(known.min(back)),
+                    (known, back) => known.or(back),
+                };
+            }
+        }
+        delay
+    }
+}
+
+struct Teller<'a> {
+    recording: &'a Recording,
+    history: &'a mut History,
+    told: Told<Field>,
+    known: Option<Power>,
+    /// The order whose effect is being watched.
+    last: Option<usize>,
+    start: Option<Power>,
+    /// Orders that were not answered, each with its exchange in the story.
+    silent: Vec<(usize, usize)>,
+}
+
+impl<'a> Teller<'a> {
+    fn new(recording: &'a Recording, history: &'a mut History) -> Self {
+        let told = Told { acts: Vec::new(), exchanges: Vec::new() };
+        Self { recording, history, told, known: None, last: None, start: None, silent: Vec::new() }
+    }
+
+    fn tell(&mut self) {
+        let mut marks = self.recording.marks.iter().peekable();
+        for exchange in self.recording.exchanges() {
+            while let Some((line, at, power)) = marks.next_if(|(line, ..)| *line < exchange.line) {
+                self.saw(*line, *at, *power);
+            }
+            let request = &exchange.request;
+            match (CommandId { netfn: request.netfn.0, cmd: request.command }, &exchange.answer) {
+                (CommandId::CHASSIS_STATUS, Some((response, _))) => {
+                    let is_ok = response.completion.is_ok();
+                    let answer = if is_ok { Ok(response.data.clone()) } else { Err(response.completion.0) };
+                    let place = self.recording.place(exchange.line);
+                    self.history.statuses.push(Status { place, answer });
+                    if let Some(power) = power_in(&response.data).filter(|_| is_ok) {
+                        self.saw(exchange.line, exchange.at, power);
+                    }
+                }
+                // Who may not switch learns nothing about switching.
+                (CommandId::CHASSIS_CONTROL, Some((response, _)))
+                    if response.completion == Completion::INSUFFICIENT_PRIVILEGE => {}
+                (CommandId::CHASSIS_CONTROL, answer) => {
+                    let outcome = match answer {
+                        Some((response, _)) => Outcome::Code(response.completion.0),
+                        None => Outcome::Silence,
+                    };
+                    let value = request.data.first().copied().unwrap_or_default() & 0x0f;
+                    self.ordered(exchange.line, exchange.at, value, outcome);
+                }
+                _ => {}
+            }
+        }
+        for (line, at, power) in marks {
+            self.saw(*line, *at, *power);
+        }
+        // Whether an order without an answer was carried out is told only by what was seen later.
+        for (order, exchange) in std::mem::take(&mut self.silent) {
+            let done = self.history.orders.get(order).is_some_and(Order::is_done);
+            if let Some(exchange) = self.told.exchanges.get_mut(exchange) {
+                exchange.accepted = done;
+            }
+        }
+        let told = std::mem::replace(&mut self.told, Told { acts: Vec::new(), exchanges: Vec::new() });
+        self.history.story.push(told);
+        self.history.starts.push(self.start);
+    }
+
+    fn saw(&mut self, line: usize, at: Duration, power: Power) {
+        if self.last.is_none() {
+            self.start = self.start.or(Some(power));
+        }
+        self.known = Some(power);
+        if let Some(order) = self.last.and_then(|last| self.history.orders.get_mut(last)) {
+            order.after = Some(power);
+        }
+        let told = vec![(Field::Power, power.to_string())];
+        self.exchange(line, at, None, Vec::new(), told);
+    }
+
+    fn ordered(&mut self, line: usize, at: Duration, value: u8, outcome: Outcome) {
+        let place = self.recording.place(line);
+        let before = self.known;
+        if self.last.is_none() && before.is_none() {
+            // Nobody looked first. An order is given to change something.
+            self.start = match value {
+                OFF | CYCLE | SOFT_OFF => Some(Power::On),
+                ON => Some(Power::Off),
+                _ => None,
+            };
+        }
+        self.last = Some(self.history.orders.len());
+        self.history.orders.push(Order { place: place.clone(), value, before, outcome, after: None });
+        if !matches!(outcome, Outcome::Code(0) | Outcome::Silence) {
+            return;
+        }
+        // An order that changes nothing says nothing about how long a change takes.
+        let changes = value == CYCLE || before.is_none() || before != leads_to(value);
+        let act = changes.then_some(self.told.acts.len());
+        if changes {
+            self.told.acts.push(Act {
+                plug: Some(PLUG.to_owned()),
+                wish: Wish::Other,
+                begin: line,
+                end: line,
+                exit: Some(0),
+                before: Vec::new(),
+                after: Vec::new(),
+                place,
+            });
+        }
+        self.known = None;
+        if outcome == Outcome::Silence
+            && let Some(order) = self.last
+        {
+            self.silent.push((order, self.told.exchanges.len()));
+        }
+        self.exchange(line, at, act, vec![(Field::Control, value.to_string())], Vec::new());
+    }
+
+    fn exchange(
+        &mut self,
+        line: usize,
+        at: Duration,
+        act: Option<usize>,
+        wrote: Vec<(Field, String)>,
+        told: Vec<(Field, String)>,
+    ) {
+        let place = self.recording.place(line);
+        self.told.exchanges.push(Exchange { at, place, act, named: true, accepted: true, wrote, told });
+    }
+}

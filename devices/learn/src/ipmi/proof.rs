@@ -1,0 +1,347 @@
+//! Every recorded command is put to a BMC again, in virtual time, in sessions like the recorded ones.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use fencelab_wire::ipmi::client::{Client, Config, Interface, Progress};
+use fencelab_wire::ipmi::{Body, Completion, LanMessage, Request, Response, rmcp, session};
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
+
+use crate::device::Proof;
+use crate::difference::Difference;
+use crate::ipmi::access;
+use crate::ipmi::access::{Access, CAPABILITIES, CIPHER_SUITES};
+use crate::ipmi::power;
+use crate::ipmi::power::History;
+use crate::ipmi::read::Recording;
+use fencelab_devices::IpmiFace;
+use fencelab_devices::protocol::ipmi::commands::{CommandId, command_name};
+use fencelab_devices::protocol::ipmi::replay::script::Exchange;
+use fencelab_devices::protocol::ipmi::{request_text, response_text};
+use fencelab_devices::spec::DeviceSpec;
+use fencelab_devices::{Credentials, Device};
+
+/// Asks again, and compares. Each recording begins with the power that it first shows.
+pub(crate) fn prove(spec: &Arc<DeviceSpec>, recordings: &[Recording], history: &History) -> Proof {
+    let mut proof = Proof::default();
+    let mut excluded = Excluded::default();
+    let Some((index, face)) = spec.endpoint::<IpmiFace>() else { return proof };
+    let varied = varied(recordings);
+    for (recording, start) in recordings.iter().zip(&history.starts) {
+        let mut device = Device::new(Arc::clone(spec), &Credentials::default(), 1);
+        let plug = device.plant().plugs().first().map(|plug| plug.name().to_owned());
+        if let (Some(plug), Some(power)) = (plug, start) {
+            device.plant_mut().set(Duration::ZERO, &plug, *power);
+        }
+        let asker =
+            Asker { device, index, now: Duration::ZERO, client: None, random: ChaCha8Rng::seed_from_u64(1) };
+        let mut replay = Replay {
+            asker,
+            face: &face,
+            recording,
+            history,
+            varied: &varied,
+            proof: &mut proof,
+            excluded: &mut excluded,
+        };
+        replay.run();
+    }
+    proof.excluded = excluded.words();
+    proof
+}
+
+/// A request, without the number of a reservation.
+type Asked = (CommandId, Vec<u8>);
+
+fn asked(request: &Request) -> Asked {
+    (CommandId { netfn: request.netfn.0, cmd: request.command }, request.data.clone())
+}
+
+/// Requests that were answered otherwise at another time: sensors, clocks, states.
+fn varied(recordings: &[Recording]) -> BTreeSet<Asked> {
+    let mut answers: BTreeMap<Asked, &Response> = BTreeMap::new();
+    let mut varied = BTreeSet::new();
+    for exchange in recordings.iter().flat_map(Recording::exchanges) {
+        let Some((response, _)) = &exchange.answer else { continue };
+        let key = asked(&exchange.request);
+        if answers.insert(key.clone(), response).is_some_and(|last| last != response) {
+            varied.insert(key);
+        }
+    }
+    varied
+}
+
+/// What was not compared.
+#[derive(Default)]
+struct Excluded {
+    varied: BTreeSet<String>,
+    unanswered: usize,
+    unopened: usize,
+    unprivileged: usize,
+    suites: bool,
+    capabilities: bool,
+    status: bool,
+}
+
+impl Excluded {
+    fn words(self) -> Vec<String> {
+        let mut words = Vec::new();
+        if !self.varied.is_empty() {
+            let names = self.varied.into_iter().collect::<Vec<_>>().join(", ");
+            words.push(format!(
+                "answers that changed from one time to the next ({names}): only that they come"
+            ));
+        }
+        for (is_so, what) in [
+            (self.suites, "the list of cipher suites: it has some that the emulation does not speak"),
+            (
+                self.capabilities,
+                "what the authentication capabilities say of empty passwords and of the BMC's key",
+            ),
+            (self.status, "bits of the chassis status that changed while the power stayed the same"),
+        ] {
+            words.extend(is_so.then(|| what.to_owned()));
+        }
+        for (number, what) in [
+            (self.unanswered, "without an answer in the recording, which may have been lost on its way"),
+            (self.unopened, "in sessions whose opening was not recorded"),
+            (self.unprivileged, "that the user had no privilege for: the draft has an administrator"),
+        ] {
+            words.extend((number > 0).then(|| format!("{number} requests {what}")));
+        }
+        words
+    }
+}
+
+struct Replay<'a> {
+    asker: Asker,
+    face: &'a IpmiFace,
+    recording: &'a Recording,
+    history: &'a History,
+    varied: &'a BTreeSet<Asked>,
+    proof: &'a mut Proof,
+    excluded: &'a mut Excluded,
+}
+
+impl Replay<'_> {
+    fn run(&mut self) {
+        let script = &self.recording.script;
+        let outside = script.outside.iter().map(|exchange| (0, exchange));
+        let inside = script
+            .sessions
+            .iter()
+            .flat_map(|session| session.exchanges.iter().map(|exchange| (session.number, exchange)));
+        let mut all: Vec<(u32, &Exchange)> = outside.chain(inside).collect();
+        all.sort_by_key(|(_, exchange)| exchange.line);
+        for (session, exchange) in all {
+            let (id, _) = asked(&exchange.request);
+            // Each login is made anew: its challenges are other ones.
+            let is_login = id.is_session_layer() && ![CAPABILITIES, CIPHER_SUITES].contains(&id);
+            if !is_login {
+                self.exchange(session, exchange);
+            }
+        }
+    }
+
+    fn exchange(&mut self, session: u32, exchange: &Exchange) {
+        let recorded = exchange.answer.as_ref().map(|(response, _)| response);
+        if recorded.is_some_and(|response| response.completion == Completion::INSUFFICIENT_PRIVILEGE) {
+            self.excluded.unprivileged += 1;
+            return;
+        }
+        self.asker.now = self.asker.now.max(exchange.at);
+        let learnt = if session == 0 {
+            Ok(self.asker.outside(&exchange.request))
+        } else {
+            let Some(login) = access::login(self.recording, session) else {
+                self.excluded.unopened += 1;
+                return;
+            };
+            let interface = match login.cipher {
+                _ if login.is_v15 => Interface::Lan { auth: None },
+                cipher => Interface::LanPlus { cipher },
+            };
+            self.asker.open(session, interface).map(|()| self.asker.inside(&exchange.request))
+        };
+        let same = match (recorded, &learnt) {
+            (Some(recorded), Ok(Some(learnt))) => self.same(exchange, recorded, learnt),
+            (None, Ok(None)) => true,
+            (None, Ok(Some(_))) => {
+                self.excluded.unanswered += 1;
+                return;
+            }
+            _ => false,
+        };
+        self.proof.asked += 1;
+        if same {
+            self.proof.agreed += 1;
+            return;
+        }
+        let (id, _) = asked(&exchange.request);
+        let power = learnt.is_err()
+            || match (id, recorded, &learnt) {
+                // An order that was refused only at times is a mood of the device, not a fault of the description.
+                (CommandId::CHASSIS_CONTROL, ..) => !self.varied.contains(&asked(&exchange.request)),
+                (CommandId::CHASSIS_STATUS, Some(recorded), Ok(learnt)) if recorded.completion.is_ok() => {
+                    let learnt = learnt.as_ref().and_then(|response| power::power_in(&response.data));
+                    !self.asker.is_turning() && power::power_in(&recorded.data) != learnt
+                }
+                _ => false,
+            };
+        let words =
+            |response: Option<&Response>| response.map_or_else(|| "no answer".to_owned(), response_text);
+        self.proof.differences.push(Difference {
+            place: self.recording.place(exchange.line),
+            request: request_text(&exchange.request),
+            recorded: words(recorded),
+            learnt: learnt.map_or_else(|why| format!("no session: {why}"), |learnt| words(learnt.as_ref())),
+            power,
+        });
+    }
+
+    fn same(&mut self, exchange: &Exchange, recorded: &Response, learnt: &Response) -> bool {
+        if recorded.completion != learnt.completion {
+            return false;
+        }
+        if recorded.data == learnt.data {
+            return true;
+        }
+        let key = asked(&exchange.request);
+        match key.0 {
+            CAPABILITIES => {
+                // Byte 2, bits 0 and 5: users with an empty password, and a key of the BMC. The lab has neither.
+                let masked = |data: &[u8]| {
+                    let mut data = data.to_vec();
+                    if let Some(state) = data.get_mut(2) {
+                        *state &= !0x21;
+                    }
+                    data
+                };
+                let same = masked(&recorded.data) == masked(&learnt.data);
+                self.excluded.capabilities |= same;
+                same
+            }
+            CIPHER_SUITES => {
+                let speakable = Access::is_speakable(&self.face.cipher_suites);
+                self.excluded.suites |= !speakable;
+                !speakable
+            }
+            CommandId::CHASSIS_STATUS => {
+                let power = power::power_in(&recorded.data);
+                let restless = power.is_some_and(|power| self.history.is_restless(power));
+                let same = restless && power == power::power_in(&learnt.data);
+                self.excluded.status |= same;
+                same
+            }
+            id if self.varied.contains(&key) => {
+                self.excluded.varied.insert(command_name(id).into_owned());
+                true
+            }
+            _ => false,
+        }
+    }
+}
+
+/// A client of the device.
+struct Asker {
+    device: Device,
+    /// The face that speaks IPMI.
+    index: usize,
+    now: Duration,
+    /// The recorded number of the open session.
+    client: Option<(u32, Client)>,
+    random: ChaCha8Rng,
+}
+
+/// A client waits this long for an answer.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+impl Asker {
+    /// Whether the power is on its way: what is seen then depends on the moment.
+    fn is_turning(&self) -> bool {
+        self.device.plant().plugs().iter().any(fencelab_devices::Plug::is_turning)
+    }
+
+    /// Sends a datagram, and waits for something that `read` can use.
+    fn exchange<T>(&mut self, datagram: &[u8], mut read: impl FnMut(&[u8]) -> Option<T>) -> Option<T> {
+        let peer = SocketAddr::from(([192, 0, 2, 1], 40_000));
+        let until = self.now + PATIENCE;
+        self.device.handle(self.now, self.index, peer, datagram);
+        let mut now = self.now;
+        loop {
+            for output in self.device.take_output_of(now, self.index) {
+                if let Some(read) = read(&output.bytes) {
+                    self.now = now;
+                    return Some(read);
+                }
+            }
+            now = self.device.next_wake_of(self.index).filter(|wake| *wake > now && *wake <= until)?;
+        }
+    }
+
+    /// A question outside of any session.
+    fn outside(&mut self, request: &Request) -> Option<Response> {
+        let message = LanMessage::request(1, request.clone()).emit();
+        let datagram = session::Packet::sessionless(&message).emit();
+        self.exchange(&datagram, |bytes| {
+            let packet = session::Packet::parse(rmcp::ipmi(bytes)?)?;
+            match LanMessage::parse(packet.payload).ok()?.body {
+                Body::Response(response) => Some(response),
+                Body::Request(_) => None,
+            }
+        })
+    }
+
+    /// A session like the recorded one, if it is not open yet.
+    fn open(&mut self, session: u32, interface: Interface) -> Result<(), String> {
+        if self.client.as_ref().is_some_and(|(open, _)| *open == session) {
+            return Ok(());
+        }
+        self.close();
+        let Credentials { user, password, .. } = Credentials::default();
+        let mut client = Client::new(Config::new(user, password, interface));
+        let mut random = self.random.clone();
+        let mut datagram = client.start(&mut |buffer| random.fill_bytes(buffer));
+        loop {
+            let progress = self.exchange(&datagram, |bytes| {
+                let progress = client.receive(bytes, &mut |buffer| random.fill_bytes(buffer));
+                (progress != Ok(Progress::Ignored)).then_some(progress)
+            });
+            match progress {
+                Some(Ok(Progress::Send(next))) => datagram = next,
+                Some(Ok(Progress::Established)) => break,
+                Some(Err(refused)) => return Err(refused.to_string()),
+                _ => return Err(format!("{} is not answered", client.waits_for())),
+            }
+        }
+        self.random = random;
+        self.client = Some((session, client));
+        Ok(())
+    }
+
+    fn inside(&mut self, request: &Request) -> Option<Response> {
+        let (session, mut client) = self.client.take()?;
+        let mut random = self.random.clone();
+        let datagram = client.request(request, &mut |buffer| random.fill_bytes(buffer));
+        let answer = self.exchange(&datagram, |bytes| {
+            match client.receive(bytes, &mut |buffer| random.fill_bytes(buffer)) {
+                Ok(Progress::Answer(response)) => Some(response),
+                _ => None,
+            }
+        });
+        self.random = random;
+        self.client = Some((session, client));
+        answer
+    }
+
+    fn close(&mut self) {
+        let Some((_, mut client)) = self.client.take() else { return };
+        let mut random = self.random.clone();
+        let datagram = client.close(&mut |buffer| random.fill_bytes(buffer));
+        self.random = random;
+        self.exchange(&datagram, |_| Some(()));
+    }
+}

@@ -1,0 +1,149 @@
+//! IPMI transcripts, taken apart: the commands with their answers, how sessions were opened, and what marks say of the power.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use fencelab_transcript::{Body, Event, Kind, Map, Side, Transcript};
+use serde_json::Value;
+
+use crate::device::Named;
+use crate::error::LearnError;
+use crate::story;
+use crate::story::Place;
+use fencelab_devices::Power;
+use fencelab_devices::protocol::ipmi::replay::script::{Exchange, Script};
+
+/// One transcript.
+pub(super) struct Recording {
+    pub(super) name: Arc<str>,
+    pub(super) script: Script,
+    pub(super) logins: Vec<Login>,
+    /// What marks say of the power, each with its line and time.
+    pub(super) marks: Vec<(usize, Duration, Power)>,
+    /// Presence pings, and how many of them were answered.
+    pub(super) pings: (usize, usize),
+    /// The system's GUID, as RAKP 2 carries it.
+    pub(super) guid: Option<[u8; 16]>,
+    /// Whether an Open Session that asked for privilege 0 was answered with privilege 0.
+    pub(super) echoes_privilege: Option<bool>,
+}
+
+/// A session that was opened.
+#[derive(Clone, Debug)]
+pub(super) struct Login {
+    pub(super) session: u32,
+    pub(super) line: usize,
+    pub(super) is_v15: bool,
+    pub(super) cipher: Option<u8>,
+    pub(super) auth: Option<String>,
+}
+
+impl Recording {
+    pub(super) fn of(name: &str, transcript: &Transcript) -> Self {
+        let name: Arc<str> = Arc::from(name);
+        let mut recording = Self {
+            script: Script::of(transcript),
+            logins: Vec::new(),
+            marks: marks(&name, transcript),
+            pings: (0, 0),
+            guid: None,
+            echoes_privilege: None,
+            name,
+        };
+        let mut asked_privilege = None;
+        for (index, event) in transcript.events.iter().enumerate() {
+            match &event.kind {
+                Kind::Open(details) => recording.opened(index + 2, event, details),
+                Kind::Say { from, body: Body::Object { protocol, value } } if protocol == "asf" => {
+                    match (from, value.get("type").and_then(Value::as_str)) {
+                        (Side::Agent, Some("ping")) => recording.pings.0 += 1,
+                        (Side::Device, Some("pong")) => recording.pings.1 += 1,
+                        _ => {}
+                    }
+                }
+                Kind::Say { body: Body::Object { protocol, value }, .. } if protocol == "rmcp+" => {
+                    recording.opening(value, &mut asked_privilege);
+                }
+                _ => {}
+            }
+        }
+        recording
+    }
+
+    fn opened(&mut self, line: usize, event: &Event, details: &Map) {
+        if details.contains_key("error") {
+            return;
+        }
+        let text = |key: &str| details.get(key).and_then(Value::as_str);
+        let cipher = details.get("cipher").and_then(Value::as_u64).and_then(|id| u8::try_from(id).ok());
+        self.logins.push(Login {
+            session: event.session,
+            line,
+            is_v15: text("version") == Some("1.5"),
+            cipher,
+            auth: text("auth").map(str::to_owned),
+        });
+    }
+
+    /// A step of opening an RMCP+ session. What is masked in it does not matter here.
+    fn opening(&mut self, value: &Value, asked_privilege: &mut Option<u8>) {
+        let text = |key: &str| value.get(key).and_then(Value::as_str).unwrap_or_default();
+        let data = text("data");
+        let byte = |at: usize| u8::from_str_radix(data.get(at * 2..at * 2 + 2)?, 16).ok();
+        match text("payload") {
+            // IPMI 2.0, table 13-9: byte 2 is the privilege that is asked for.
+            "open-session-request" => *asked_privilege = byte(1),
+            // Table 13-10: status code and granted privilege.
+            "open-session-response" if byte(1) == Some(0) && *asked_privilege == Some(0) => {
+                self.echoes_privilege = byte(2).map(|granted| granted == 0);
+            }
+            // Table 13-12: the GUID follows both session ids and the random number.
+            "rakp-2" if byte(1) == Some(0) => {
+                let mut guid = [0; 16];
+                let read = guid.iter_mut().enumerate().try_for_each(|(at, slot)| {
+                    *slot = byte(24 + at)?;
+                    Some(())
+                });
+                self.guid = self.guid.or(read.map(|()| guid));
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn place(&self, line: usize) -> Place {
+        Place { file: Arc::clone(&self.name), line }
+    }
+
+    /// Every command with its answer, inside and outside of sessions, by line.
+    pub(super) fn exchanges(&self) -> Vec<&Exchange> {
+        let inside = self.script.sessions.iter().flat_map(|session| &session.exchanges);
+        let mut all: Vec<&Exchange> = self.script.outside.iter().chain(inside).collect();
+        all.sort_by_key(|exchange| exchange.line);
+        all
+    }
+}
+
+/// Reads all transcripts.
+pub(super) fn read(transcripts: &[Named]) -> Result<Vec<Recording>, LearnError> {
+    let recordings: Vec<Recording> =
+        transcripts.iter().map(|named| Recording::of(&named.name, &named.transcript)).collect();
+    if recordings.iter().all(|recording| recording.script.sessions.is_empty()) {
+        let file = transcripts.first().map(|named| named.name.clone()).unwrap_or_default();
+        return Err(LearnError::NoCommands { file });
+    }
+    Ok(recordings)
+}
+
+/// A BMC has one plug, whatever a mark calls it.
+fn marks(name: &Arc<str>, transcript: &Transcript) -> Vec<(usize, Duration, Power)> {
+    let at = |line: usize| transcript.events.get(line.checked_sub(2)?).map(|event| event.at);
+    let mut marks = Vec::new();
+    for act in story::acts(name, transcript) {
+        for (line, powers) in [(act.begin, &act.before), (act.end, &act.after)] {
+            if let (Some((_, power)), Some(at)) = (powers.first(), at(line)) {
+                marks.push((line, at, *power));
+            }
+        }
+    }
+    marks
+}

@@ -1,0 +1,184 @@
+//! Where the device does not do what an emulated BMC does without being told: refusals, silence, orders that do nothing.
+
+use std::collections::BTreeMap;
+
+use fencelab_wire::ipmi::Completion;
+
+use crate::ipmi::power;
+use crate::ipmi::power::{History, Order, Outcome};
+use crate::ipmi::read::Recording;
+use crate::note::{Certainty, Note};
+use crate::story::Place;
+use fencelab_devices::Power;
+use fencelab_devices::duration;
+use fencelab_devices::protocol::ipmi::commands::{CommandId, command_name};
+use fencelab_devices::protocol::ipmi::replay::script::Exchange;
+
+/// A rule, as it is written.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(super) struct Rule {
+    /// The inside of `on`.
+    pub(super) on: String,
+    /// The value of `answer`.
+    pub(super) answer: String,
+    /// More keys, each with its value.
+    pub(super) more: Vec<String>,
+    pub(super) source: Place,
+}
+
+/// The word of an order, in a description.
+fn word(value: u8) -> String {
+    let words = ["off", "on", "cycle", "reset", "nmi", "soft-off"];
+    words.get(usize::from(value)).map_or_else(|| value.to_string(), |word| format!("\"{word}\""))
+}
+
+/// An order in a sentence.
+fn named(value: u8) -> String {
+    format!("the order {}", word(value).trim_matches('"'))
+}
+
+/// What an emulated BMC answers to an order without a rule.
+fn usual(value: u8, before: Option<Power>) -> Outcome {
+    Outcome::Code(match (value, before) {
+        (power::CYCLE..=4, Some(Power::Off)) => Completion::NOT_IN_PRESENT_STATE.0,
+        (0..=power::SOFT_OFF, _) => 0,
+        _ => Completion::INVALID_FIELD.0,
+    })
+}
+
+/// Rules for orders that were not answered as usual.
+pub(super) fn orders(history: &History, notes: &mut Vec<Note>) -> Vec<Rule> {
+    let mut groups: BTreeMap<(u8, Option<bool>), Vec<&Order>> = BTreeMap::new();
+    for order in &history.orders {
+        groups.entry((order.value, order.before.map(|power| power == Power::On))).or_default().push(order);
+    }
+    let mut rules: Vec<(u8, Option<Power>, Rule)> = Vec::new();
+    for ((value, _), orders) in groups {
+        let Some(first) = orders.first() else { continue };
+        let before = first.before;
+        // An order that was answered at all is one that the device answers: a datagram may be lost.
+        let answered = orders.iter().find(|order| order.outcome != Outcome::Silence).unwrap_or(first);
+        let odd: Vec<&Place> = orders
+            .iter()
+            .filter(|order| order.outcome != answered.outcome)
+            .map(|order| &order.place)
+            .collect();
+        if !odd.is_empty() {
+            let text = format!(
+                "{} was not always answered in the same way; the first answer is described",
+                named(value)
+            );
+            notes.push(Note::new(Certainty::Unknown, "orders", text).seen(odd));
+        }
+        if answered.outcome == usual(value, before) {
+            continue;
+        }
+        let rule = rule(answered, history);
+        let when = before.map(|power| format!(" while the power is {power}")).unwrap_or_default();
+        let what = match answered.outcome {
+            Outcome::Silence => "is not answered".to_owned(),
+            Outcome::Code(0) if answered.is_done() => "is accepted and switches the power on".to_owned(),
+            Outcome::Code(0) => "is accepted and does nothing".to_owned(),
+            Outcome::Code(code) => format!("is refused: {} (0x{code:02x})", Completion(code).meaning()),
+        };
+        notes.push(
+            Note::new(Certainty::Certain, "orders", format!("{}{when} {what}", named(value)))
+                .seen(orders.iter().map(|order| &order.place)),
+        );
+        // The same with either power is one rule.
+        let twin = rules.iter_mut().find(|(other, power, twin)| {
+            *other == value && power.is_some() && (&twin.answer, &twin.more) == (&rule.answer, &rule.more)
+        });
+        match twin {
+            Some((_, power, twin)) => {
+                *power = None;
+                twin.on = format!("command = \"chassis-control\", value = {}", word(value));
+            }
+            None => rules.push((value, before, rule)),
+        }
+    }
+    // The first rule that holds wins: those for one power come before those for any.
+    rules.sort_by_key(|(value, before, _)| (*value, before.is_none()));
+    rules.into_iter().map(|(.., rule)| rule).collect()
+}
+
+fn rule(order: &Order, history: &History) -> Rule {
+    let mut on = format!("command = \"chassis-control\", value = {}", word(order.value));
+    if let Some(power) = order.before {
+        on.push_str(&format!(", while-power = \"{power}\""));
+    }
+    let mut more = Vec::new();
+    let answer = match order.outcome {
+        Outcome::Silence => "\"silence\"".to_owned(),
+        Outcome::Code(code) => format!("{{ completion = 0x{code:02X} }}"),
+    };
+    if matches!(order.outcome, Outcome::Code(0) | Outcome::Silence) {
+        match order.after.filter(|_| order.is_done()) {
+            Some(power) => {
+                more.push(format!("moves = \"{power}\""));
+                let delay = history.delay(order.value, power).chosen().unwrap_or_default();
+                more.push(format!("done-after = \"{}\"", duration::format(delay)));
+            }
+            None if order.outcome == Outcome::Code(0) => more.push("done = false".to_owned()),
+            None => {}
+        }
+    }
+    Rule { on, answer, more, source: order.place.clone() }
+}
+
+/// Commands that the device always refuses or never answers, where an emulated BMC would answer them by itself: those of the
+/// chassis. Of others the recorded refusal is served. Silence costs each client its patience.
+pub(super) fn others(recordings: &[Recording], notes: &mut Vec<Note>) -> Vec<Rule> {
+    let mut commands: BTreeMap<CommandId, Vec<(Outcome, &Exchange, Place)>> = BTreeMap::new();
+    for recording in recordings {
+        for exchange in recording.script.sessions.iter().flat_map(|session| &session.exchanges) {
+            let id = CommandId { netfn: exchange.request.netfn.0, cmd: exchange.request.command };
+            if [CommandId::CHASSIS_CONTROL, CommandId::CHASSIS_STATUS].contains(&id) {
+                continue;
+            }
+            let outcome = match &exchange.answer {
+                Some((response, _)) => Outcome::Code(response.completion.0),
+                // Sent once, it may have been lost.
+                None if exchange.tries == 1 => continue,
+                None => Outcome::Silence,
+            };
+            commands.entry(id).or_default().push((outcome, exchange, recording.place(exchange.line)));
+        }
+    }
+    let mut rules = Vec::new();
+    for (id, answers) in commands {
+        let name = command_name(id);
+        let command = if name.starts_with("netfn") {
+            format!("{{ netfn = 0x{:02x}, cmd = 0x{:02x} }}", id.netfn, id.cmd)
+        } else {
+            format!("\"{name}\"")
+        };
+        let Some((first, ..)) = answers.first() else { continue };
+        let alike = answers.iter().all(|(outcome, ..)| outcome == first);
+        if *first == Outcome::Silence && alike {
+            let text = format!("{name} is not answered, however often it is sent");
+            notes.push(
+                Note::new(Certainty::Certain, "answers", text).seen(answers.iter().map(|(.., place)| place)),
+            );
+        }
+        for (outcome, exchange, place) in &answers {
+            let answer = match outcome {
+                Outcome::Silence if alike => "\"silence\"".to_owned(),
+                Outcome::Code(code) if *code != 0 && (id.netfn == 0 || id == CommandId::ACPI_POWER_STATE) => {
+                    format!("{{ completion = 0x{code:02X} }}")
+                }
+                _ => continue,
+            };
+            let data: Vec<String> = exchange.request.data.iter().map(|byte| format!("{byte:02x}")).collect();
+            let on = match data.is_empty() || alike {
+                true => format!("command = {command}"),
+                false => format!("command = {command}, data = \"{}\"", data.join(" ")),
+            };
+            let rule = Rule { on, answer, more: Vec::new(), source: place.clone() };
+            if !rules.iter().any(|known: &Rule| known.on == rule.on) {
+                rules.push(rule);
+            }
+        }
+    }
+    rules
+}

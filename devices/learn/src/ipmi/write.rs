@@ -1,0 +1,218 @@
+//! What was found, as a `device.toml`.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use crate::description;
+use crate::description::quoted;
+use crate::device::{Named, Options, evidence_name};
+use crate::follow::Delay;
+use crate::ipmi::access::Access;
+use crate::ipmi::power;
+use crate::ipmi::power::{History, PLUG};
+use crate::ipmi::rules::Rule;
+use crate::timing;
+use fencelab_devices::Power;
+use fencelab_devices::duration;
+
+/// Everything that stands in the description.
+pub(super) struct Found<'a> {
+    pub(super) access: &'a Access,
+    pub(super) history: &'a History,
+    pub(super) rules: &'a [Rule],
+    pub(super) delays: &'a Delays,
+    /// Whether the chassis status shows more than one bit of the power.
+    pub(super) shapes: bool,
+}
+
+/// How long orders take, where any was recorded.
+pub(super) struct Delays {
+    pub(super) off: Option<Delay>,
+    pub(super) on: Option<Delay>,
+    pub(super) cycle: Option<Delay>,
+    pub(super) soft_off: Option<Delay>,
+}
+
+impl Delays {
+    /// Key, value and what is known of it.
+    fn written(&self) -> Vec<(&'static str, Duration, String)> {
+        let value = |delay: &Option<Delay>| delay.as_ref().map(timing::value).unwrap_or_default();
+        let comment = |what: &str, delay: &Delay| timing::sentence(what, delay).1;
+        let mut written = Vec::new();
+        for (key, what, delay) in [
+            ("off", "switching off", &self.off),
+            ("on", "switching on", &self.on),
+            ("soft-off", "a soft shutdown", &self.soft_off),
+        ] {
+            written.extend(delay.as_ref().map(|delay| (key, timing::value(delay), comment(what, delay))));
+        }
+        // The description has the pause between off and on.
+        if let Some(cycle) = self.cycle.as_ref().filter(|cycle| cycle.within.is_some()) {
+            let pause = timing::value(cycle).saturating_sub(value(&self.off) + value(&self.on));
+            written.push(("cycle", pause, comment("a power cycle", cycle)));
+        }
+        written
+    }
+}
+
+/// The text. Without `files` it names no file of the device's folder.
+pub(super) fn write(found: &Found<'_>, transcripts: &[Named], options: &Options, files: bool) -> String {
+    let mut text = description::head(transcripts);
+    let mut options = options.clone();
+    let headers = || transcripts.iter().map(|named| &named.transcript.header.device);
+    if headers().all(|device| device.vendor == "unknown") {
+        options.vendor = options.vendor.or(found.access.maker().map(str::to_owned));
+    }
+    if headers().all(|device| device.firmware.is_none()) {
+        options.firmware = options.firmware.or(found.access.firmware());
+    }
+    // Agents of the field that speak to any BMC; the recordings may be of another tool.
+    let usual = if found.access.v15 { "fence_ipmilan" } else { "fence_ipmilanplus" };
+    description::device(&mut text, transcripts, &options, files, Some(usual));
+    plant(&mut text, found);
+    text.push_str("\n[face.ipmi]\n");
+    access(&mut text, found.access);
+    if files {
+        let names: Vec<&str> = transcripts.iter().map(|named| evidence_name(&named.name)).collect();
+        let _ = writeln!(text, "answers = [{}]", description::list(names));
+    }
+    states(&mut text, found.history, found.shapes);
+    for rule in found.rules {
+        let _ = writeln!(text, "\n[[face.ipmi.rule]]\non = {{ {} }}\nanswer = {}", rule.on, rule.answer);
+        for more in &rule.more {
+            let _ = writeln!(text, "{more}");
+        }
+        let _ = writeln!(text, "source = {}", quoted(&rule.source.to_string()));
+    }
+    text
+}
+
+fn plant(text: &mut String, found: &Found<'_>) {
+    let start = found.history.starts.iter().flatten().next().copied().unwrap_or(Power::On);
+    let _ = writeln!(text, "\n[plant]\nplugs = [{{ name = \"{PLUG}\", power = \"{start}\" }}]");
+    let delays = found.delays.written();
+    for (.., comment) in &delays {
+        let _ = writeln!(text, "# {}.", description::comment(comment));
+    }
+    let parts: Vec<String> =
+        delays.iter().map(|(key, time, _)| format!("{key} = \"{}\"", duration::format(*time))).collect();
+    if !parts.is_empty() {
+        let _ = writeln!(text, "delay = {{ {} }}", parts.join(", "));
+    }
+}
+
+fn access(text: &mut String, access: &Access) {
+    let versions = [("1.5", access.v15), ("2.0", access.v20)];
+    let versions = versions.iter().filter(|(_, is_spoken)| *is_spoken).map(|(version, _)| *version);
+    let _ = writeln!(text, "versions = [{}]", description::list(versions));
+    if let Some(types) = &access.auth_types {
+        let _ = writeln!(text, "auth-types = [{}]", description::list(types.iter().copied()));
+    }
+    if !access.suites.is_empty() {
+        let suites: Vec<String> = access.suites.iter().map(u8::to_string).collect();
+        let _ = writeln!(text, "cipher-suites = [{}]", suites.join(", "));
+    }
+    for (key, value, usual) in [
+        ("answers-cipher-suites", access.answers_suites.unwrap_or(true), true),
+        ("answers-ping", access.answers_ping, true),
+        ("per-message-auth", access.per_message_auth, true),
+        ("echoes-open-session-privilege", access.echoes_privilege, false),
+    ] {
+        if value != usual {
+            let _ = writeln!(text, "{key} = {value}");
+        }
+    }
+    if access.nameless_user {
+        text.push_str(
+            "# The device says that it has a user without a name. What that user may do is not known.\n",
+        );
+        text.push_str("users = [{ name = \"lab\" }, { name = \"\", privilege = \"user\" }]\n");
+    }
+    if let Some(channel) = access.channel.filter(|channel| *channel != 1) {
+        let _ = writeln!(text, "channel = {channel}");
+    }
+    let (oem, aux) = access.oem;
+    if (oem, aux) != (0, 0) {
+        let _ = writeln!(text, "oem = {{ id = {oem}, aux = {aux} }}");
+    }
+    if let Some(guid) = &access.guid {
+        let _ = writeln!(text, "guid = \"{}\"", hex(guid));
+    }
+    if let Some(id) = &access.device_id {
+        let firmware =
+            access.firmware().map(|version| format!(", firmware = \"{version}\"")).unwrap_or_default();
+        let _ = writeln!(
+            text,
+            "device-id = {{ id = 0x{:02X}, revision = {}{firmware}, manufacturer = {}, product = 0x{:04X} }}",
+            id.device_id,
+            id.revision,
+            id.manufacturer_id(),
+            id.product
+        );
+    }
+}
+
+/// What the chassis status looked like, where it shows more than the power's own bit or was refused.
+fn states(text: &mut String, history: &History, shapes: bool) {
+    let refusals = history.refusals();
+    if !shapes && refusals.is_empty() {
+        return;
+    }
+    let mut state = |name: &str, means: &str, seen: &str, source: &str| {
+        let _ = writeln!(
+            text,
+            "\n[[face.ipmi.state]]\nname = \"{name}\"\nmeans = \"{means}\"\n\
+             seen = [{{ command = \"get-chassis-status\", {seen} }}]\nsource = {}",
+            quoted(source)
+        );
+    };
+    for (power, bit) in [(Power::On, "01"), (Power::Off, "00")] {
+        let (seen, source) = match history.shape(power).filter(|_| shapes) {
+            Some((data, place)) => (format!("data = \"{}\"", hex(data)), place.to_string()),
+            None => (format!("mask = \"01\", data = \"{bit}\""), "IPMI 2.0, table 28-3".to_owned()),
+        };
+        state(&format!("power-{power}"), &power.to_string(), &seen, &source);
+    }
+    for (code, place) in refusals {
+        let seen = format!("completion = 0x{code:02X}");
+        state(&format!("refused-{code:02x}"), "neither", &seen, &place.to_string());
+    }
+    for power in [Power::On, Power::Off] {
+        let Some((_, place)) = history.shape(power).filter(|_| shapes) else { continue };
+        let _ = writeln!(
+            text,
+            "\n[[face.ipmi.rule]]\non = {{ command = \"get-chassis-status\", while-power = \"{power}\" }}\n\
+             answer = {{ state = \"power-{power}\" }}\nsource = {}",
+            quoted(&place.to_string())
+        );
+    }
+}
+
+/// Whether the two powers show in more than one bit.
+pub(super) fn has_shapes(history: &History) -> bool {
+    let without_power = |power| {
+        let (data, _) = history.shape(power)?;
+        let mut data = data.to_vec();
+        *data.first_mut()? &= !1;
+        Some(data)
+    };
+    let shapes: BTreeSet<Vec<u8>> = [Power::On, Power::Off].into_iter().filter_map(without_power).collect();
+    shapes.len() > 1
+}
+
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(" ")
+}
+
+/// The value of Chassis Control for each delay.
+pub(super) fn delays(history: &History) -> Delays {
+    let given = |value: u8| history.orders.iter().any(|order| order.value == value && !order.is_refused());
+    let delay = |value: u8, power: Power| given(value).then(|| history.delay(value, power));
+    Delays {
+        off: delay(power::OFF, Power::Off),
+        on: delay(power::ON, Power::On),
+        cycle: given(power::CYCLE).then(|| history.cycle()),
+        soft_off: delay(power::SOFT_OFF, Power::Off),
+    }
+}

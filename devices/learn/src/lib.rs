@@ -1,0 +1,97 @@
+//! Learning a device from recordings: what commands it, what reports, how plugs are counted, how long it takes.
+//!
+//! [`learn`] is pure: transcripts in, the text of a `device.toml` and the table of recorded objects out, with notes on how
+//! sure each finding is and what could not be told, and a proof: every recorded request is put to the learnt device again.
+//! Why it decides as it does stands in `docs/learning.md`.
+//!
+//! The core (`story`, `truth`, `follow`) knows exchanges of fields and marked actions, but no protocol. A protocol
+//! brings its transcripts as such a story, and writes what was found as its face (`snmp`, `console`).
+
+mod console;
+mod description;
+mod device;
+mod difference;
+mod error;
+mod follow;
+mod http;
+mod ipmi;
+mod note;
+mod redfish;
+mod snmp;
+mod story;
+mod timing;
+mod truth;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use fencelab_devices::protocol::console::replay as console_replay;
+use fencelab_devices::spec::DeviceSpec;
+
+pub use device::{Learned, Named, Options, Proof, RECORDED, holds_device};
+pub use difference::Difference;
+pub use error::LearnError;
+pub use note::{Certainty, Note};
+pub use story::Place;
+
+use device::evidence_name;
+
+/// Learns a device from transcripts of it, which are taken in the order in which they were recorded.
+///
+/// # Errors
+/// Nothing can be learnt; says which recording is missing.
+pub fn learn(transcripts: &[Named], options: &Options) -> Result<Learned, LearnError> {
+    if transcripts.is_empty() {
+        return Err(LearnError::Nothing);
+    }
+    let mut names = BTreeSet::new();
+    for named in transcripts {
+        if !names.insert(evidence_name(&named.name)) {
+            return Err(LearnError::SameName(evidence_name(&named.name).to_owned()));
+        }
+    }
+    (learner(transcripts)?.learn)(transcripts, options)
+}
+
+/// Puts everything that was recorded to a device that is described already, and compares its answers. Needs no marks.
+///
+/// # Errors
+/// The transcripts cannot be read, or the device does not speak their protocol.
+pub fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Proof, LearnError> {
+    (learner(transcripts)?.check)(spec, transcripts)
+}
+
+/// What learns the devices of one protocol.
+struct Learner {
+    /// The names of the protocol in the headers of transcripts.
+    names: &'static [&'static str],
+    /// Learns a device from its transcripts.
+    learn: fn(&[Named], &Options) -> Result<Learned, LearnError>,
+    /// Sends the recorded requests to a device, and compares the answers.
+    check: fn(&Arc<DeviceSpec>, &[Named]) -> Result<Proof, LearnError>,
+}
+
+const LEARNERS: &[Learner] = &[
+    Learner { names: &["ipmi"], learn: ipmi::learn, check: ipmi::check },
+    Learner { names: &["snmp"], learn: snmp::learn, check: snmp::check },
+    Learner { names: console_replay::NAMES, learn: console::learn, check: console::check },
+    Learner { names: &["redfish"], learn: redfish::learn, check: redfish::check },
+    Learner { names: &["https", "http"], learn: http::learn, check: http::check },
+];
+
+/// Returns the learner of the protocol that all transcripts speak.
+fn learner(transcripts: &[Named]) -> Result<&'static Learner, LearnError> {
+    let mut common: Option<&'static Learner> = None;
+    for named in transcripts {
+        let file = named.name.clone();
+        let protocol = named.transcript.header.link.protocol.clone();
+        let Some(own) = LEARNERS.iter().find(|learner| learner.names.contains(&protocol.as_str())) else {
+            return Err(LearnError::Protocol { file, protocol });
+        };
+        if common.is_some_and(|common| common.names != own.names) {
+            return Err(LearnError::Mixed { file, protocol });
+        }
+        common = Some(own);
+    }
+    common.ok_or(LearnError::Nothing)
+}

@@ -1,0 +1,123 @@
+//! Every recorded request is put to a service again, in virtual time.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use fencelab_wire::http::Response;
+use serde_json::Value;
+
+use crate::device::Proof;
+use crate::difference::Difference;
+use crate::http::heard::{Asker, Heard, Recording};
+use fencelab_devices::RedfishFace;
+use fencelab_devices::protocol::redfish::system_address;
+use fencelab_devices::spec::DeviceSpec;
+use fencelab_devices::{Credentials, Device};
+
+/// Asks again, and compares. Each recording begins with the power that it first shows.
+pub(super) fn prove(spec: &Arc<DeviceSpec>, recordings: &[Recording]) -> Proof {
+    let mut proof = Proof::default();
+    let Some((index, face)) = spec.endpoint::<RedfishFace>() else { return proof };
+    let varied = varied(recordings);
+    let (mut logins, mut missing) = (0, 0);
+    for recording in recordings {
+        missing += recording.missing;
+        let mut device = Device::new(Arc::clone(spec), &Credentials::default(), 1);
+        for (plug, system) in
+            face.systems.iter().filter_map(|system| Some((system.plug?, system_address(system))))
+        {
+            let shown = recording.heard.iter().find_map(|heard| heard.power_of(&system)).flatten();
+            let name = device.plant().plugs().get(plug).map(|plug| plug.name().to_owned());
+            if let (Some(name), Some(power)) = (name, shown) {
+                device.plant_mut().set(Duration::ZERO, &name, power);
+            }
+        }
+        let mut asker = Asker::new(device, index);
+        for heard in &recording.heard {
+            // The draft has users and sessions of its own.
+            let is_login =
+                ["/SessionService", "/AccountService"].iter().any(|part| heard.address().contains(part));
+            if is_login || heard.response.status == 401 {
+                logins += 1;
+                continue;
+            }
+            let learnt = asker.ask(heard);
+            proof.asked += 1;
+            match compared(heard, learnt.as_ref(), &varied, asker.is_turning()) {
+                None => proof.agreed += 1,
+                Some(difference) => proof.differences.push(difference),
+            }
+        }
+    }
+    if !varied.is_empty() {
+        let names = varied.into_iter().collect::<Vec<_>>().join(", ");
+        proof
+            .excluded
+            .push(format!("resources that changed from one time to the next ({names}): only their power"));
+    }
+    for (count, what) in [
+        (logins, "about logins, users and sessions: the draft has its own"),
+        (missing, "whose content was masked, or whose answer is missing or cut off"),
+    ] {
+        proof.excluded.extend((count > 0).then(|| format!("{count} requests {what}")));
+    }
+    proof
+}
+
+/// Resources that were other ones at another time, apart from their power.
+fn varied(recordings: &[Recording]) -> BTreeSet<String> {
+    let mut known: BTreeMap<&str, Value> = BTreeMap::new();
+    let mut varied = BTreeSet::new();
+    for heard in recordings.iter().flat_map(|recording| &recording.heard) {
+        let Some(resource) = heard.resource().map(without_power) else { continue };
+        if known.insert(heard.address(), resource.clone()).is_some_and(|last| last != resource) {
+            varied.insert(heard.address().to_owned());
+        }
+    }
+    varied
+}
+
+fn without_power(mut resource: Value) -> Value {
+    if let Some(fields) = resource.as_object_mut() {
+        fields.retain(|name, _| !["PowerState", "@odata.etag"].contains(&name.as_str()));
+    }
+    resource
+}
+
+/// In what the learnt answer differs.
+fn compared(
+    heard: &Heard,
+    learnt: Option<&Response>,
+    varied: &BTreeSet<String>,
+    is_turning: bool,
+) -> Option<Difference> {
+    let differs = |recorded: String, learnt: String, power: bool| {
+        let request = format!("{} {}", heard.request.method, heard.request.target);
+        Some(Difference { place: heard.place.clone(), request, recorded, learnt, power })
+    };
+    let words = |status: u16| format!("status {status}");
+    let is_order = heard.order().is_some();
+    let recorded = &heard.response;
+    let Some(learnt) = learnt else {
+        return differs(words(recorded.status), "no answer".to_owned(), is_order);
+    };
+    // An order may be accepted in several ways.
+    let is_as_good = is_order && heard.is_accepted() && learnt.status < 400;
+    if recorded.status != learnt.status && !is_as_good {
+        return differs(words(recorded.status), words(learnt.status), is_order);
+    }
+    let (Some(was), Ok(is)) = (heard.resource(), serde_json::from_slice::<Value>(&learnt.body)) else {
+        return None;
+    };
+    let power = |resource: &Value| resource.get("PowerState").map(Value::to_string).unwrap_or_default();
+    if power(&was) != power(&is) && !is_turning {
+        return differs(power(&was), power(&is), true);
+    }
+    let (was, is) = (without_power(was), without_power(is));
+    if was == is || varied.contains(heard.address()) {
+        return None;
+    }
+    let pretty = |value: &Value| serde_json::to_string_pretty(value).unwrap_or_default();
+    differs(pretty(&was), pretty(&is), false)
+}

@@ -1,0 +1,348 @@
+//! Every recorded request is put to the learnt device again, in virtual time.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use fencelab_transcript::{Kind, Side, Transcript};
+use fencelab_wire::Secret;
+use fencelab_wire::snmp::{Binding, Body, Message, Oid, Pdu, PduKind, Value, Version};
+
+use crate::device::{Named, Proof};
+use crate::difference::Difference;
+use crate::error::LearnError;
+use crate::snmp::read;
+use crate::snmp::read::{Read, code};
+use crate::snmp::write::Written;
+use crate::story::Place;
+use fencelab_devices::Command;
+use fencelab_devices::protocol::snmp::described::{Cell, Content, Object, Row, SnmpFace, Table};
+use fencelab_devices::spec::DeviceSpec;
+use fencelab_devices::{Credentials, Device, Power};
+
+/// The learnt device itself.
+pub(crate) fn spec(written: &Written) -> Result<Arc<DeviceSpec>, LearnError> {
+    let file = Path::new("device.toml");
+    let parsed = DeviceSpec::parse(file, &written.bare, Path::new(".")).map_err(LearnError::Broken)?;
+    let mut spec = DeviceSpec::clone(&parsed);
+    // The recorded objects are no file yet: they take the place that the file would have, before what is built in.
+    for face in &mut spec.faces {
+        let Some(mut with) = face.of::<SnmpFace>().cloned() else { continue };
+        let (described, builtin): (Vec<Row>, Vec<Row>) =
+            with.table.rows().iter().cloned().partition(|row| matches!(row.cell, Cell::Described { .. }));
+        let recorded = written.entries.iter().map(|entry| Row {
+            oid: entry.object.clone(),
+            value: entry.value.clone(),
+            cell: Cell::Recorded,
+        });
+        let rows = described.into_iter().chain(recorded).chain(builtin).collect();
+        let prefixes = with.objects.iter().map(|object| object.prefix.clone()).collect();
+        with.table = Arc::new(Table::new(rows, prefixes));
+        *face = Arc::new(with);
+    }
+    Ok(Arc::new(spec))
+}
+
+/// Asks again, and compares. Each recording begins with the powers that it first shows.
+pub(crate) fn prove(spec: &Arc<DeviceSpec>, read: &Read, transcripts: &[Named]) -> Result<Proof, LearnError> {
+    let face = spec.endpoint::<SnmpFace>();
+    let by_community =
+        |face: &SnmpFace| face.versions.iter().copied().rfind(|version| *version != Version::V3);
+    let Some((index, face, version)) =
+        face.and_then(|(index, face)| Some((index, Arc::clone(&face), by_community(&face)?)))
+    else {
+        return Err(LearnError::Unspoken { device: spec.id.clone(), protocol: "snmp v1 or v2c".to_owned() });
+    };
+    let mut proof = Proof::default();
+    let mut excluded = Excluded::default();
+    for named in transcripts {
+        let name: Arc<str> = Arc::from(named.name.as_str());
+        let mut replay = Replay {
+            device: Device::new(Arc::clone(spec), &Credentials::default(), 1),
+            index,
+            version,
+            objects: Objects(&face),
+            read,
+            name: &name,
+            proof: &mut proof,
+            excluded: &mut excluded,
+        };
+        replay.start(&named.transcript);
+        replay.transcript(&named.transcript);
+    }
+    proof.excluded = excluded.words();
+    Ok(proof)
+}
+
+/// What was not compared.
+#[derive(Default)]
+struct Excluded {
+    clocks: usize,
+    restless: BTreeSet<String>,
+    drifted: BTreeSet<String>,
+    unanswered: usize,
+    readers: usize,
+}
+
+impl Excluded {
+    fn words(self) -> Vec<String> {
+        let mut words = Vec::new();
+        if self.clocks > 0 {
+            words.push(format!("{} values of clocks and counters: only that they are there", self.clocks));
+        }
+        for (objects, why) in [
+            (self.restless, "which changed without an order"),
+            (self.drifted, "which was another in a later recording"),
+        ] {
+            words.extend(objects.into_iter().map(|object| format!("the value of {object}, {why}")));
+        }
+        if self.unanswered > 0 {
+            words.push(format!("{} requests without an answer in the recording", self.unanswered));
+        }
+        if self.readers > 0 {
+            words.push(format!("{} writes by clients that may only read", self.readers));
+        }
+        words
+    }
+}
+
+struct Replay<'a> {
+    device: Device,
+    /// The face that speaks SNMP.
+    index: usize,
+    /// The version for what was not asked in version 1.
+    version: Version,
+    objects: Objects<'a>,
+    read: &'a Read,
+    name: &'a Arc<str>,
+    proof: &'a mut Proof,
+    excluded: &'a mut Excluded,
+}
+
+impl Replay<'_> {
+    /// Puts every plug into the power that this recording first shows. An order that comes before any look is given to change
+    /// something.
+    fn start(&mut self, transcript: &Transcript) {
+        let mut settled: BTreeMap<usize, Power> = BTreeMap::new();
+        let mut sets = BTreeSet::new();
+        for event in &transcript.events {
+            let Ok(Some((side, pdu))) = read::pdu(event) else { continue };
+            if side == Side::Agent && pdu.kind == PduKind::Set {
+                sets.insert((event.session, pdu.request_id));
+                for (plug, command) in pdu.bindings.iter().filter_map(|binding| self.objects.orders(binding))
+                {
+                    let before = if command == Command::On { Power::Off } else { Power::On };
+                    settled.entry(plug).or_insert(before);
+                }
+            }
+            // The answer to a Set repeats what was written.
+            if side == Side::Device && !sets.contains(&(event.session, pdu.request_id)) {
+                for (plug, power) in pdu.bindings.iter().flat_map(|binding| self.objects.shows(binding)) {
+                    settled.entry(plug).or_insert(power);
+                }
+            }
+        }
+        let names: Vec<String> =
+            self.device.plant().plugs().iter().map(|plug| plug.name().to_owned()).collect();
+        for (plug, power) in settled {
+            if let Some(name) = names.get(plug) {
+                self.device.plant_mut().set(Duration::ZERO, name, power);
+            }
+        }
+    }
+
+    fn transcript(&mut self, transcript: &Transcript) {
+        let mut asked: BTreeMap<(u32, i32), (Place, Pdu, Option<Pdu>)> = BTreeMap::new();
+        let mut unheard = BTreeSet::new();
+        // v3 answers as v2c does.
+        let mut versions: BTreeMap<u32, Version> = BTreeMap::new();
+        // Sessions whose community was never allowed to write. The draft is asked as somebody who may.
+        let mut readers = BTreeSet::new();
+        for (index, event) in transcript.events.iter().enumerate() {
+            let place = Place { file: Arc::clone(self.name), line: index + 2 };
+            if let Kind::Open(details) = &event.kind {
+                if read::is_unheard(details) {
+                    unheard.insert(event.session);
+                }
+                let access = details.get("access").and_then(serde_json::Value::as_u64);
+                if access.is_some_and(|number| self.read.access.communities.get(&number) != Some(&true)) {
+                    readers.insert(event.session);
+                }
+                if details.get("version").and_then(serde_json::Value::as_str) == Some("1") {
+                    versions.insert(event.session, Version::V1);
+                }
+            }
+            // It was read once already.
+            let Ok(Some((side, pdu))) = read::pdu(event) else { continue };
+            let key = (event.session, pdu.request_id);
+            match side {
+                Side::Agent if pdu.kind.is_request() => {
+                    if asked.get(&key).is_some_and(|(_, request, _)| *request == pdu) {
+                        continue;
+                    }
+                    if pdu.kind == PduKind::Set && readers.contains(&event.session) {
+                        self.excluded.readers += 1;
+                        continue;
+                    }
+                    let version = versions.get(&event.session).copied().unwrap_or(self.version);
+                    let answer = self.ask(event.at, version, &pdu);
+                    if asked.insert(key, (place, pdu, answer)).is_some() {
+                        self.excluded.unanswered += 1;
+                    }
+                }
+                Side::Device if pdu.kind == PduKind::Response => {
+                    if let Some((place, request, answer)) = asked.remove(&key) {
+                        self.compare(place, &request, &pdu, answer.as_ref());
+                    } else if unheard.contains(&event.session) {
+                        self.told(event.at, &place, &pdu);
+                    }
+                }
+                _ => {}
+            }
+        }
+        self.excluded.unanswered += asked.len();
+    }
+
+    /// What a walk tells without its questions: each object is asked for.
+    fn told(&mut self, at: Duration, place: &Place, pdu: &Pdu) {
+        for binding in pdu.bindings.iter().filter(|binding| !binding.value.is_exception()) {
+            let request = Pdu::new(PduKind::Get, pdu.request_id, vec![Binding::ask(binding.object.clone())]);
+            let answer = self.ask(at, self.version, &request);
+            self.compare(place.clone(), &request, &request.answer(vec![binding.clone()]), answer.as_ref());
+        }
+    }
+
+    fn ask(&mut self, at: Duration, version: Version, pdu: &Pdu) -> Option<Pdu> {
+        let community = Secret::from(Credentials::default().password.as_str());
+        let message = Message::Community { version, community, body: Body::Pdu(pdu.clone()) };
+        let peer = SocketAddr::from(([192, 0, 2, 1], 40_000));
+        self.device.handle(at, self.index, peer, &message.emit());
+        let output = self.device.take_output_of(at, self.index);
+        output.iter().find_map(|output| match Message::parse(&output.bytes) {
+            Ok(Message::Community { body: Body::Pdu(pdu), .. }) => Some(pdu),
+            _ => None,
+        })
+    }
+
+    fn compare(&mut self, place: Place, request: &Pdu, recorded: &Pdu, learnt: Option<&Pdu>) {
+        self.proof.asked += 1;
+        if learnt.is_some_and(|learnt| self.same(recorded, learnt)) {
+            self.proof.agreed += 1;
+            return;
+        }
+        self.proof.differences.push(Difference {
+            place,
+            request: words(request),
+            recorded: words(recorded),
+            learnt: learnt.map_or_else(|| "no answer".to_owned(), words),
+            power: self.misleads(request, recorded, learnt),
+        });
+    }
+
+    /// Whether an order is not taken as recorded, or a settled plug shows another power.
+    fn misleads(&self, request: &Pdu, recorded: &Pdu, learnt: Option<&Pdu>) -> bool {
+        if request.kind == PduKind::Set {
+            return learnt.is_none_or(|learnt| learnt.error.is_ok() != recorded.error.is_ok());
+        }
+        let shown = |pdu: &Pdu| -> BTreeMap<usize, Power> {
+            pdu.bindings.iter().flat_map(|binding| self.objects.shows(binding)).collect()
+        };
+        let learnt = learnt.map(shown).unwrap_or_default();
+        let plugs = self.device.plant().plugs();
+        let turning = |plug: &usize| plugs.get(*plug).is_some_and(fencelab_devices::Plug::is_turning);
+        shown(recorded).iter().any(|(plug, power)| !turning(plug) && learnt.get(plug) != Some(power))
+    }
+
+    fn same(&mut self, recorded: &Pdu, learnt: &Pdu) -> bool {
+        if (recorded.error, recorded.index) != (learnt.error, learnt.index)
+            || recorded.bindings.len() != learnt.bindings.len()
+        {
+            return false;
+        }
+        let pairs: Vec<_> = recorded.bindings.iter().zip(&learnt.bindings).collect();
+        pairs.into_iter().all(|(recorded, learnt)| {
+            recorded.object == learnt.object
+                && (recorded.value == learnt.value
+                    || self.is_volatile(&recorded.object, &recorded.value, &learnt.value))
+        })
+    }
+
+    /// Values that no description can foresee: clocks and counters, and what changed by itself.
+    fn is_volatile(&mut self, object: &Oid, recorded: &Value, learnt: &Value) -> bool {
+        if std::mem::discriminant(recorded) != std::mem::discriminant(learnt) {
+            return false;
+        }
+        if matches!(recorded, Value::TimeTicks(_) | Value::Counter32(_) | Value::Counter64(_)) {
+            self.excluded.clocks += 1;
+            return true;
+        }
+        let described = self.objects.described(object).is_some();
+        let Some(seen) = self.read.table.objects.get(object).filter(|_| !described) else { return false };
+        if seen.restless {
+            self.excluded.restless.insert(object.to_string());
+        } else if seen.drifted {
+            self.excluded.drifted.insert(object.to_string());
+        }
+        seen.restless || seen.drifted
+    }
+}
+
+/// What the described objects say about plugs.
+struct Objects<'a>(&'a SnmpFace);
+
+impl Objects<'_> {
+    /// The described object that an instance belongs to, with its plugs.
+    fn described(&self, instance: &Oid) -> Option<(&Object, &[usize])> {
+        match &self.0.table.row(self.0.table.find(instance)?)?.cell {
+            Cell::Described { object, plugs, .. } => Some((self.0.objects.get(*object)?, plugs)),
+            Cell::Recorded | Cell::Kept | Cell::UpTime => None,
+        }
+    }
+
+    /// The powers that a value shows.
+    fn shows(&self, binding: &Binding) -> Vec<(usize, Power)> {
+        let Some((object, plugs)) = self.described(&binding.object) else { return Vec::new() };
+        let power = |is_on: bool, is_off: bool| match (is_on, is_off) {
+            (true, _) => Some(Power::On),
+            (_, true) => Some(Power::Off),
+            _ => None,
+        };
+        match (&object.content, &binding.value) {
+            (Content::Power(shows), value) => {
+                let power = power(shows.on == *value, shows.off == *value);
+                plugs.first().copied().zip(power).into_iter().collect()
+            }
+            (Content::Each(each), Value::OctetString(octets)) => {
+                let elements = each.elements(std::str::from_utf8(octets).unwrap_or_default());
+                let powers =
+                    elements.into_iter().map(|element| power(element == each.on, element == each.off));
+                plugs.iter().zip(powers).filter_map(|(plug, power)| Some((*plug, power?))).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// The order that a written value is.
+    fn orders(&self, binding: &Binding) -> Option<(usize, Command)> {
+        let (object, plugs) = self.described(&binding.object)?;
+        let (_, command) = object.orders.iter().find(|(value, _)| *value == binding.value)?;
+        Some((*plugs.first()?, *command))
+    }
+}
+
+/// A PDU in a line.
+fn words(pdu: &Pdu) -> String {
+    if !pdu.error.is_ok() && pdu.kind == PduKind::Response {
+        return format!("{} at {}", pdu.error, pdu.index);
+    }
+    let binding = |binding: &Binding| match &binding.value {
+        Value::Null => binding.object.to_string(),
+        value => format!("{} = {}", binding.object, code(value)),
+    };
+    let some: Vec<String> = pdu.bindings.iter().take(3).map(binding).collect();
+    let more = if pdu.bindings.len() > some.len() { ", …" } else { "" };
+    let kind = if pdu.kind == PduKind::Response { String::new() } else { format!("{} ", pdu.kind.name()) };
+    format!("{kind}{}{more}", some.join(", "))
+}

@@ -1,0 +1,258 @@
+//! The object that an agent asks for a plug's power, and its codes.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use fencelab_wire::snmp::{Oid, Value};
+
+use crate::error::LearnError;
+use crate::follow::{Follows, Looks, Order};
+use crate::note::{Certainty, Note};
+use crate::snmp::ShownByPlug;
+use crate::snmp::columns;
+use crate::snmp::columns::Naming;
+use crate::snmp::found::{Spot, Status};
+use crate::snmp::index::{Arc, Fit, Template};
+use crate::snmp::read::{Field, Read};
+use fencelab_devices::Power;
+
+/// A field that follows a plug.
+struct Follower {
+    plug: String,
+    field: Field,
+    follows: Follows,
+    /// Its codes are those that the orders have.
+    like_orders: bool,
+}
+
+/// The first status object, and how the plugs are named.
+pub(crate) fn primary(
+    read: &Read,
+    shown: &ShownByPlug,
+    orders: &[Order<Field>],
+    notes: &mut Vec<Note>,
+) -> Result<(Naming, Status), LearnError> {
+    let mut followers = followers(read, shown, orders, true);
+    if followers.is_empty() {
+        followers = self::followers(read, shown, orders, false);
+    }
+    let mut failed = None;
+    for base in &followers {
+        let pairs =
+            columns::gather(&(base.plug.clone(), base.field.clone()), &candidates(&followers, shown, base));
+        let (naming, fit) = match columns::name(&pairs, &read.table) {
+            Ok(named) => named,
+            Err(why) if pairs.len() == 1 => {
+                let text = format!(
+                    "only plug {} was recorded, and how {} depends on the plug is not known ({why}), so the draft has \
+                     this plug only; record the status of a second one",
+                    base.plug, base.field.object
+                );
+                notes.push(Note::new(Certainty::Unknown, "plugs", text).seen(base.follows.on.values()));
+                (Naming::Numbers, fixed(&base.field))
+            }
+            Err(why) => {
+                failed.get_or_insert_with(|| LearnError::NoPlace {
+                    plug: base.plug.clone(),
+                    object: base.field.object.to_string(),
+                    why,
+                    place: first(&base.follows),
+                });
+                continue;
+            }
+        };
+        let status = describe(base, &followers, &pairs, &fit, shown);
+        note(&status, &fit, &naming, notes);
+        return Ok((naming, status));
+    }
+    Err(failed.unwrap_or_else(|| no_status(read, shown)))
+}
+
+fn fixed(field: &Field) -> Fit {
+    let arcs = columns::arcs(field).into_iter().map(Arc::Fixed).collect();
+    Fit { template: Template { arcs }, certain: false, doubts: Vec::new() }
+}
+
+fn first(follows: &Follows) -> crate::story::Place {
+    let places = follows.on.values().chain(follows.off.values());
+    places.min().cloned().unwrap_or_else(|| crate::story::Place { file: "".into(), line: 0 })
+}
+
+/// All fields that follow a plug; `asked`: only those that its actions asked for by name.
+fn followers(read: &Read, shown: &ShownByPlug, orders: &[Order<Field>], asked: bool) -> Vec<Follower> {
+    let mut written: HashMap<&str, BTreeSet<&str>> = HashMap::new();
+    for order in orders {
+        written.entry(&order.plug).or_default().insert(&order.value);
+    }
+    let mut followers = Vec::new();
+    for (plug, fields) in shown {
+        for (field, values) in
+            fields.iter().filter(|(field, values)| values.asked == asked && is_code(read, field))
+        {
+            let Some(follows) = values.follows().filter(|_| asked || is_state(read, field)) else { continue };
+            let like_orders = written.get(plug.as_str()).is_some_and(|values| {
+                values.iter().any(|value| follows.on.contains_key(*value) || follows.off.contains_key(*value))
+            });
+            followers.push(Follower { plug: plug.clone(), field: field.clone(), follows, like_orders });
+        }
+    }
+    // Of a list only its parts: the whole text follows every plug.
+    let object = |follower: &Follower| (follower.plug.clone(), follower.field.object.clone());
+    let parted: BTreeSet<(String, Oid)> =
+        followers.iter().filter(|follower| follower.field.part.is_some()).map(object).collect();
+    followers.retain(|follower| follower.field.part.is_some() || !parted.contains(&object(follower)));
+    followers.sort_by_cached_key(|follower| {
+        let ordered = written.contains_key(follower.plug.as_str());
+        (!follower.follows.told, !ordered, !follower.like_orders, first(&follower.follows))
+    });
+    followers
+}
+
+/// Whether a field is of a kind that can stand for a state: counters and clocks are not.
+fn is_code(read: &Read, field: &Field) -> bool {
+    read.table.objects.get(&field.object).is_some_and(|seen| {
+        matches!(&seen.first, Value::Integer(_) | Value::Gauge32(_))
+            || matches!(&seen.first, Value::OctetString(bytes) if bytes.len() <= 16 || field.part.is_some())
+    })
+}
+
+/// The same, and it does not move by itself.
+pub(crate) fn is_state(read: &Read, field: &Field) -> bool {
+    is_code(read, field) && read.table.objects.get(&field.object).is_some_and(|seen| !seen.restless)
+}
+
+/// What each other plug could have in the place of the base: its own followers, else what its actions asked for.
+fn candidates(followers: &[Follower], shown: &ShownByPlug, base: &Follower) -> BTreeMap<String, Vec<Field>> {
+    let mut own: BTreeMap<&String, Vec<Field>> = BTreeMap::new();
+    for follower in followers {
+        own.entry(&follower.plug).or_default().push(follower.field.clone());
+    }
+    let codes = |value: &String| base.follows.on.contains_key(value) || base.follows.off.contains_key(value);
+    shown
+        .iter()
+        .map(|(plug, fields)| {
+            let mut candidates = own.remove(plug).unwrap_or_default();
+            if candidates.is_empty() && base.field.part.is_none() {
+                let asked = fields.iter().filter(|(field, values)| {
+                    field.part.is_none()
+                        && values.asked
+                        && (values.on.keys().any(codes) || values.off.keys().any(codes))
+                });
+                candidates.extend(asked.map(|(field, _)| field.clone()));
+            }
+            (plug.clone(), candidates)
+        })
+        .collect()
+}
+
+/// The codes, over all plugs.
+fn describe(
+    base: &Follower,
+    followers: &[Follower],
+    pairs: &[(String, Field)],
+    fit: &Fit,
+    shown: &ShownByPlug,
+) -> Status {
+    let paired: BTreeSet<(&String, &Field)> = pairs.iter().map(|(plug, field)| (plug, field)).collect();
+    let of_pairs = || followers.iter().filter(|follower| paired.contains(&(&follower.plug, &follower.field)));
+    let most = |which: fn(&Follows) -> &BTreeMap<String, crate::story::Place>| {
+        let mut counts: BTreeMap<&String, usize> = BTreeMap::new();
+        of_pairs()
+            .flat_map(|follower| which(&follower.follows).keys())
+            .for_each(|code| *counts.entry(code).or_default() += 1);
+        counts.into_iter().max_by_key(|(_, count)| *count).map(|(code, _)| code.clone()).unwrap_or_default()
+    };
+    let (on, off) = (most(|follows| &follows.on), most(|follows| &follows.off));
+    let mut also: Vec<(String, Power, crate::story::Place)> = Vec::new();
+    let mut places = Vec::new();
+    for follower in of_pairs() {
+        for (codes, power, main) in
+            [(&follower.follows.on, Power::On, &on), (&follower.follows.off, Power::Off, &off)]
+        {
+            for (code, place) in codes {
+                places.push(place.clone());
+                if code != main && !also.iter().any(|(other, ..)| other == code) {
+                    also.push((code.clone(), power, place.clone()));
+                }
+            }
+        }
+    }
+    let told = base.follows.told;
+    let mut doubts: Vec<String> = fit.doubts.clone();
+    if !told {
+        doubts.push(
+            "one of the two was not confirmed; it is what the plug must have been before the order"
+                .to_owned(),
+        );
+    }
+    for (plug, field) in pairs {
+        let Some(values) = shown.get(plug).and_then(|fields| fields.get(field)) else { continue };
+        if values.on.contains_key(&off) || values.off.contains_key(&on) {
+            doubts.push(format!("plug {plug} was once reported the other way round"));
+        }
+        // A script that does not wait reads the old state after its order, and means the new one.
+        if let Some(place) = values.maybe_on.get(&off).or_else(|| values.maybe_off.get(&on)) {
+            doubts.push(format!(
+                "plug {plug} showed the same before the order, at {place}: if the command did not wait until the plug had \
+                 switched, on and off are the wrong way round here; then record again with a command that waits"
+            ));
+        }
+    }
+    places.sort();
+    Status {
+        spot: Spot { template: fit.template.clone(), parted: base.field.part.is_some() },
+        on,
+        off,
+        also,
+        certainty: if fit.certain && doubts.is_empty() { Certainty::Certain } else { Certainty::Likely },
+        doubt: if doubts.is_empty() && !fit.certain {
+            "one plug was recorded".to_owned()
+        } else {
+            doubts.join("; ")
+        },
+        places,
+        only: fit.template.first_place().is_none().then(|| base.plug.clone()),
+    }
+}
+
+fn note(status: &Status, fit: &Fit, naming: &Naming, notes: &mut Vec<Note>) {
+    let what = if status.spot.parted { "a part of the text in " } else { "" };
+    let mut text =
+        format!("{what}{} shows {} for on and {} for off", fit.template.words(), status.on, status.off);
+    if !status.doubt.is_empty() {
+        text.push_str(&format!(" ({})", status.doubt));
+    }
+    notes.push(Note::new(status.certainty, "status", text).seen(&status.places));
+    for (code, power, place) in &status.also {
+        let text = format!("it also showed {code} while the power was {power}; the difference is not known");
+        notes.push(Note::new(Certainty::Unknown, "status", text).seen([place]));
+    }
+    if let Naming::Index(map) = naming {
+        let names: Vec<String> =
+            map.keys().map(|plug| format!("{plug:?} is {}", naming.canonical(plug))).collect();
+        let text = format!(
+            "the names of the plugs say nothing about their objects, so the draft calls them by their index: {}",
+            names.join(", ")
+        );
+        notes.push(Note::new(Certainty::Certain, "plugs", text));
+    }
+}
+
+/// Says what of the plug with the most to tell was read.
+fn no_status(read: &Read, shown: &ShownByPlug) -> LearnError {
+    let looks = Looks::of(&read.story);
+    let seen: Vec<(&String, [usize; 2])> = shown.keys().map(|plug| (plug, looks.seen(plug))).collect();
+    let (on, plug) = seen.iter().map(|(plug, [on, _])| (*on, (*plug).clone())).max().unwrap_or_default();
+    let (off, other) = seen.iter().map(|(plug, [_, off])| (*off, (*plug).clone())).max().unwrap_or_default();
+    let why = match (on, off) {
+        (0, 0) => "nothing was read while its power was known".to_owned(),
+        (_, 0) => "nothing was read while it was off".to_owned(),
+        (0, _) => "nothing was read while it was on".to_owned(),
+        (on, off) if plug == other => {
+            format!(
+                "{on} objects were read while it was on and {off} while it was off, and none of them follows the power"
+            )
+        }
+        _ => "no plug was read both on and off".to_owned(),
+    };
+    LearnError::NoStatus { plug: if on == 0 { other } else { plug }, why }
+}

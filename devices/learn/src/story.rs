@@ -1,0 +1,193 @@
+//! What recordings tell, whatever the protocol: exchanges (fields asked, written, told) and the actions around them.
+
+use std::collections::{BTreeSet, HashMap};
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use fencelab_transcript::{Event, Kind, Map, Mark, Transcript};
+
+use fencelab_devices::Power;
+
+/// A line of a recording, as evidence. Shown as `file:line`.
+#[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub struct Place {
+    /// The recording's name.
+    pub file: Arc<str>,
+    /// The line in its canonical form (the header is line 1).
+    pub line: usize,
+}
+
+impl fmt::Display for Place {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", self.file, self.line)
+    }
+}
+
+/// What an action wants of its plug.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Wish {
+    /// To have this power afterwards.
+    Power(Power),
+    /// To be off, then on.
+    Cycle,
+    /// To be told the power.
+    Look,
+    /// Something that says nothing about one plug's power.
+    Other,
+}
+
+/// A marked action.
+#[derive(Clone, Debug)]
+pub(crate) struct Act {
+    pub(crate) plug: Option<String>,
+    pub(crate) wish: Wish,
+    /// The line of its begin: lines are in order even where times are equal.
+    pub(crate) begin: usize,
+    /// The line of its end, or the last one if it was never marked.
+    pub(crate) end: usize,
+    pub(crate) exit: Option<i32>,
+    pub(crate) before: Vec<(String, Power)>,
+    pub(crate) after: Vec<(String, Power)>,
+    pub(crate) place: Place,
+}
+
+impl Act {
+    /// Whether the action is known to have done what it wants.
+    pub(crate) fn done(&self) -> bool {
+        let told = |plug: &String| self.after.iter().find(|(name, _)| name == plug).map(|(_, power)| *power);
+        match (self.exit, self.wish, self.plug.as_ref().and_then(told)) {
+            (_, Wish::Power(wanted), Some(found)) => wanted == found,
+            (exit, ..) => exit == Some(0),
+        }
+    }
+}
+
+/// A request and its answer. `K` names a field in the words of the protocol.
+#[derive(Clone, Debug)]
+pub(crate) struct Exchange<K> {
+    /// When it was asked.
+    pub(crate) at: Duration,
+    /// The request's line.
+    pub(crate) place: Place,
+    /// The marked action in which it was asked, by its index.
+    pub(crate) act: Option<usize>,
+    /// It named the fields that it wanted to be told (not: came upon them in a walk).
+    pub(crate) named: bool,
+    /// Fields that it wrote.
+    pub(crate) wrote: Vec<(K, String)>,
+    /// The answer said that this was done; so only with an answer.
+    pub(crate) accepted: bool,
+    /// Fields that the answer tells.
+    pub(crate) told: Vec<(K, String)>,
+}
+
+/// One recording.
+#[derive(Clone, Debug)]
+pub(crate) struct Recording<K> {
+    pub(crate) acts: Vec<Act>,
+    pub(crate) exchanges: Vec<Exchange<K>>,
+}
+
+impl<K> Recording<K> {
+    /// The exchanges of each marked action, by the index of both.
+    pub(crate) fn of_acts(&self) -> Vec<Vec<usize>> {
+        let mut own = vec![Vec::new(); self.acts.len()];
+        for (index, exchange) in self.exchanges.iter().enumerate() {
+            if let Some(own) = exchange.act.and_then(|act| own.get_mut(act)) {
+                own.push(index);
+            }
+        }
+        own
+    }
+}
+
+/// All recordings, each with a time of its own.
+pub(crate) type Story<K> = Vec<Recording<K>>;
+
+/// The marked actions of a transcript, in the order in which they began.
+pub(crate) fn acts(name: &Arc<str>, transcript: &Transcript) -> Vec<Act> {
+    let over = transcript.events.len() + 2;
+    let mut acts: Vec<Act> = Vec::new();
+    // Actions that have not ended, by what an end names.
+    let mut open: HashMap<(&str, Option<&str>), Vec<usize>> = HashMap::new();
+    for (index, event) in transcript.events.iter().enumerate() {
+        let Event { kind: Kind::Mark(mark), .. } = event else { continue };
+        let line = index + 2;
+        let place = Place { file: Arc::clone(name), line };
+        if mark.phase == Mark::BEGIN {
+            let Some(action) = &mark.action else { continue };
+            open.entry((action.as_str(), mark.plug.as_deref())).or_default().push(acts.len());
+            acts.push(Act {
+                wish: wish(action),
+                plug: mark.plug.clone(),
+                begin: line,
+                end: over,
+                exit: None,
+                before: powers(&mark.before),
+                after: Vec::new(),
+                place,
+            });
+        } else if mark.phase == Mark::END {
+            // An end belongs to the last open begin of the same action and plug (FORMAT.md, 4).
+            let Some(action) = &mark.action else { continue };
+            let begun = open.get_mut(&(action.as_str(), mark.plug.as_deref())).and_then(Vec::pop);
+            if let Some(act) = begun.and_then(|index| acts.get_mut(index)) {
+                act.end = line;
+                act.exit = mark.exit;
+                act.after = powers(&mark.after);
+            }
+        }
+    }
+    acts
+}
+
+/// Which action each line belongs to.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Lines(Vec<(usize, Option<usize>)>);
+
+impl Lines {
+    /// The lines of these actions, which are in the order in which they began.
+    pub(crate) fn of(acts: &[Act]) -> Self {
+        let begins = acts.iter().enumerate().map(|(index, act)| (act.begin, index, true));
+        // The line of its end still belongs to an action.
+        let ends = acts.iter().enumerate().map(|(index, act)| (act.end + 1, index, false));
+        let mut changes: Vec<(usize, usize, bool)> = begins.chain(ends).collect();
+        changes.sort_unstable();
+        let (mut open, mut lines) = (BTreeSet::new(), Vec::new());
+        for (line, index, begins) in changes {
+            if begins {
+                open.insert(index);
+            } else {
+                open.remove(&index);
+            }
+            lines.push((line, open.last().copied()));
+        }
+        Self(lines)
+    }
+
+    /// The action that a line belongs to: the one that began last of those that have not ended.
+    pub(crate) fn act(&self, line: usize) -> Option<usize> {
+        let next = self.0.partition_point(|(from, _)| *from <= line);
+        self.0.get(next.checked_sub(1)?)?.1
+    }
+}
+
+fn wish(action: &str) -> Wish {
+    match action {
+        "off" | "disable" => Wish::Power(Power::Off),
+        "on" | "enable" => Wish::Power(Power::On),
+        "reboot" | "cycle" => Wish::Cycle,
+        "status" => Wish::Look,
+        _ => Wish::Other,
+    }
+}
+
+fn powers(map: &Map) -> Vec<(String, Power)> {
+    let power = |value: &serde_json::Value| match value.as_str() {
+        Some("on") => Some(Power::On),
+        Some("off") => Some(Power::Off),
+        _ => None,
+    };
+    map.iter().filter_map(|(plug, value)| Some((plug.clone(), power(value)?))).collect()
+}

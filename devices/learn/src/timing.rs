@@ -1,0 +1,54 @@
+//! How long an order takes, in a sentence and as a value of the draft.
+
+use std::time::Duration;
+
+use crate::follow::{Delay, words};
+use crate::note::{Certainty, Note};
+use fencelab_devices::Power;
+use fencelab_devices::duration;
+
+/// What takes this long, as the subject of a sentence.
+pub(crate) fn switching(power: Power) -> &'static str {
+    match power {
+        Power::On => "switching on",
+        Power::Off => "switching off",
+    }
+}
+
+/// The value for the draft. Where the bounds cross, the longest wait: an agent that copes with that copes with the others.
+pub(crate) fn value(delay: &Delay) -> Duration {
+    let longest =
+        || delay.after.as_ref().map_or(Duration::ZERO, |(time, _)| *time + Duration::from_millis(1));
+    delay.chosen().unwrap_or_else(longest)
+}
+
+/// What the recordings say about it.
+pub(crate) fn sentence(what: &str, delay: &Delay) -> (Certainty, String) {
+    match (&delay.after, &delay.within) {
+        (None, None) => {
+            (Certainty::Unknown, format!("how long {what} takes is not known: nobody looked after the order"))
+        }
+        (None, Some((within, _))) => (Certainty::Likely, format!("{what} takes at most {}", words(*within))),
+        (Some((after, _)), None) => {
+            (Certainty::Unknown, format!("{what} takes longer than {}: nobody looked later", words(*after)))
+        }
+        (Some((after, _)), Some((within, _))) if delay.chosen().is_some() => {
+            (Certainty::Certain, format!("{what} takes between {} and {}", words(*after), words(*within)))
+        }
+        (Some((after, _)), Some((within, _))) => (
+            Certainty::Unknown,
+            format!(
+                "{what} varies: once it took longer than {}, once at most {}",
+                words(*after),
+                words(*within)
+            ),
+        ),
+    }
+}
+
+/// The same as a note, with the value that the draft uses.
+pub(crate) fn note(what: &str, delay: &Delay) -> Note {
+    let (certainty, text) = sentence(what, delay);
+    let text = format!("{text}; the draft uses {}", duration::format(value(delay)));
+    Note::new(certainty, "delay", text).seen(delay.after.iter().chain(&delay.within).map(|(_, place)| place))
+}

@@ -1,0 +1,185 @@
+//! When which power of a plug is known: from marks and exit codes, until something may have moved it.
+
+use std::collections::{BTreeMap, HashMap};
+use std::ops::Range;
+
+use crate::story::{Act, Exchange, Recording, Wish};
+use fencelab_devices::Power;
+
+/// What is known of a power, and whether a mark or an exit code told it; otherwise it is only presumed: an agent that sends an
+/// order found the other power.
+type Known = Option<(Power, bool)>;
+
+/// What a recording tells about one plug.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Truth {
+    /// What is known from a line on, until the next.
+    from: BTreeMap<usize, Known>,
+}
+
+impl Truth {
+    /// What is known at a line, and whether it was told.
+    pub(crate) fn at(&self, line: usize) -> Known {
+        *self.from.range(..=line).next_back()?.1
+    }
+
+    /// The lines at which this power is known, from each to before the other.
+    pub(crate) fn spans(&self, power: Power) -> impl Iterator<Item = Range<usize>> {
+        let ends = self.from.keys().skip(1).copied().chain([usize::MAX]);
+        let spans = self.from.iter().zip(ends);
+        spans
+            .filter(move |((_, known), _)| known.is_some_and(|(known, _)| known == power))
+            .map(|((from, _), to)| *from..to)
+    }
+
+    /// This is known from one line until another, whatever was known of them before.
+    fn learn(&mut self, from: usize, until: usize, known: Known) {
+        if from >= until {
+            return;
+        }
+        let after = self.at(until);
+        let within: Vec<usize> = self.from.range(from..=until).map(|(line, _)| *line).collect();
+        for line in within {
+            self.from.remove(&line);
+        }
+        self.from.insert(from, known);
+        self.from.insert(until, after);
+    }
+}
+
+/// A recording as a witness of powers. What it says of one plug is found without looking at what it says of others.
+pub(crate) struct Witness<'a, K> {
+    recording: &'a Recording<K>,
+    /// The exchanges of each action.
+    own: Vec<Vec<usize>>,
+    /// The actions that say something of a plug.
+    about: HashMap<&'a str, Vec<usize>>,
+    /// The lines at which a plug may have been moved: orders in actions on it, and, without a name, those that may be about any.
+    moves: HashMap<Option<&'a str>, Vec<usize>>,
+}
+
+impl<'a, K> Witness<'a, K> {
+    pub(crate) fn new(recording: &'a Recording<K>) -> Self {
+        let mut about: HashMap<&str, Vec<usize>> = HashMap::new();
+        for (index, act) in recording.acts.iter().enumerate() {
+            let told = act.before.iter().chain(&act.after).map(|(plug, _)| plug);
+            for plug in told.chain(&act.plug) {
+                let acts = about.entry(plug).or_default();
+                if acts.last() != Some(&index) {
+                    acts.push(index);
+                }
+            }
+        }
+        let mut moves: HashMap<Option<&str>, Vec<usize>> = HashMap::new();
+        for exchange in recording.exchanges.iter().filter(|exchange| !exchange.wrote.is_empty()) {
+            let act = exchange.act.and_then(|act| recording.acts.get(act));
+            moves.entry(act.and_then(|act| act.plug.as_deref())).or_default().push(exchange.place.line);
+        }
+        moves.values_mut().for_each(|lines| lines.sort_unstable());
+        Self { recording, own: recording.of_acts(), about, moves }
+    }
+
+    /// Reads the marks about a plug.
+    pub(crate) fn truth(&self, plug: &str) -> Truth {
+        let moves: Vec<&Vec<usize>> =
+            [None, Some(plug)].iter().filter_map(|plug| self.moves.get(plug)).collect();
+        let next = |line: usize| {
+            moves.iter().filter_map(|lines| lines.get(lines.partition_point(|at| *at <= line))).min()
+        };
+        let first = moves.iter().filter_map(|lines| lines.first()).min();
+        let mut truth = Truth::default();
+        let mut last: Option<(usize, Power)> = None;
+        for (from, to, power) in self.told(plug) {
+            // Nothing has moved it since the recording began: it was so from the beginning.
+            let from = if last.is_none() && first.is_none_or(|at| *at > from) { 0 } else { from };
+            let until = next(to).copied().unwrap_or(usize::MAX);
+            // Somebody may have pressed a button: the older knowledge ends where a newer one differs.
+            if let Some((end, _)) = last.filter(|(_, other)| *other != power) {
+                truth.learn(from, end, None);
+            }
+            truth.learn(from, until, Some((power, true)));
+            last = Some((until, power));
+        }
+        for (from, to, power) in self.presumed(plug) {
+            if truth.at(from).is_none() && truth.at(to).is_none() {
+                truth.learn(from, to, Some((power, false)));
+            }
+        }
+        truth
+    }
+
+    /// The exchanges of the actions on a plug that say something of its power.
+    pub(crate) fn exchanges_on(&self, plug: &str) -> impl Iterator<Item = &'a Exchange<K>> {
+        let own = self.acts(plug).filter(move |(_, act)| act.plug.as_deref() == Some(plug));
+        own.filter(|(_, act)| act.wish != Wish::Other).flat_map(|(index, _)| self.exchanges(index))
+    }
+
+    /// The actions that say something of a plug, with their index.
+    fn acts(&self, plug: &str) -> impl Iterator<Item = (usize, &'a Act)> {
+        let about = self.about.get(plug).map(Vec::as_slice).unwrap_or_default();
+        about.iter().filter_map(|index| Some((*index, self.recording.acts.get(*index)?)))
+    }
+
+    /// From when to when a mark or an exit code tells a power.
+    fn told(&self, plug: &str) -> Vec<(usize, usize, Power)> {
+        let mut told = Vec::new();
+        for (index, act) in self.acts(plug) {
+            let of = |powers: &[(String, Power)]| {
+                powers.iter().find(|(name, _)| name == plug).map(|(_, power)| *power)
+            };
+            if let Some(power) = of(&act.before) {
+                told.push((act.begin, act.begin, power));
+            }
+            let own = act.plug.as_deref() == Some(plug);
+            let by_exit = match (act.wish, act.exit) {
+                (Wish::Look, Some(0)) if own => Some(Power::On),
+                (Wish::Look, Some(2)) if own => Some(Power::Off),
+                (Wish::Power(power), _) if own && act.done() => Some(power),
+                _ => None,
+            };
+            match (of(&act.after).or(by_exit), act.wish) {
+                (Some(power), Wish::Look) if own => told.push((act.begin, act.end, power)),
+                (Some(power), _) => {
+                    told.push((if own { self.concluded(index, act) } else { act.end }, act.end, power))
+                }
+                (None, _) => {}
+            }
+        }
+        told.sort_by_key(|(from, ..)| *from);
+        told
+    }
+
+    /// When an action had seen what it ends with: at its last look after its last order.
+    fn concluded(&self, index: usize, act: &Act) -> usize {
+        let ordered = self.exchanges(index).any(|exchange| !exchange.wrote.is_empty());
+        let look =
+            self.exchanges(index).next_back().filter(|last| last.wrote.is_empty() && !last.told.is_empty());
+        match (look, ordered) {
+            (Some(look), true) => look.place.line,
+            (_, false) => act.begin,
+            (None, true) => act.end,
+        }
+    }
+
+    /// The exchanges of an action.
+    fn exchanges(&self, act: usize) -> impl DoubleEndedIterator<Item = &'a Exchange<K>> {
+        let own = self.own.get(act).map(Vec::as_slice).unwrap_or_default();
+        own.iter().filter_map(|index| self.recording.exchanges.get(*index))
+    }
+
+    /// From the begin of an action that came to send an order to that order, the plug had the other power.
+    fn presumed(&self, plug: &str) -> Vec<(usize, usize, Power)> {
+        let own = self.acts(plug).filter(|(_, act)| act.plug.as_deref() == Some(plug) && act.done());
+        own.filter_map(|(index, act)| {
+            let power = match act.wish {
+                Wish::Power(power) => power.opposite(),
+                // An agent reboots what it has found on or switches it off first; what it found is not said.
+                Wish::Cycle | Wish::Look | Wish::Other => return None,
+            };
+            let order =
+                self.exchanges(index).find(|exchange| !exchange.wrote.is_empty() && exchange.accepted)?;
+            Some((act.begin, order.place.line, power))
+        })
+        .collect()
+    }
+}

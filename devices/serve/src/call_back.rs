@@ -1,0 +1,61 @@
+//! Endpoints that receive a request by multicast, and connect to its sender.
+
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+
+use tokio::net::{TcpStream, UdpSocket};
+use tokio::task::{JoinHandle, JoinSet};
+
+use super::Shared;
+use super::stream::{Pump, converse};
+use fencelab_devices::spec::CallBack;
+
+/// Joins the group on the interface that has the address of `bind`.
+pub(super) fn listen(
+    device: &Shared,
+    face: usize,
+    bind: SocketAddr,
+    how: CallBack,
+) -> io::Result<(SocketAddr, JoinHandle<()>)> {
+    let IpAddr::V4(interface) = bind.ip() else {
+        return Err(io::Error::new(io::ErrorKind::Unsupported, "multicast is emulated only with IPv4"));
+    };
+    let socket = std::net::UdpSocket::bind((how.group, bind.port()))?;
+    socket.join_multicast_v4(&how.group, &interface)?;
+    socket.set_nonblocking(true)?;
+    let address = SocketAddr::new(bind.ip(), socket.local_addr()?.port());
+    let (socket, pump) = (UdpSocket::from_std(socket)?, Pump::new(device, face));
+    let task = tokio::spawn(async move {
+        let receive = async {
+            let (mut connections, mut buffer) = (JoinSet::new(), vec![0; 1500]);
+            while let Ok((length, sender)) = socket.recv_from(&mut buffer).await {
+                // The socket also gets what other programs have joined on other interfaces. And nobody may make the device connect to a
+                // third host.
+                let is_meant = sender.ip().is_loopback() || !interface.is_loopback();
+                let client = (how.address)(&buffer[..length]).map(SocketAddr::V4);
+                if let Some(client) = client.filter(|client| is_meant && client.ip() == sender.ip()) {
+                    connections.spawn(answer(Arc::clone(&pump), sender, buffer[..length].to_vec(), client));
+                }
+                while connections.try_join_next().is_some() {}
+            }
+        };
+        tokio::select! { () = receive => {} () = pump.run() => {} }
+    });
+    Ok((address, task))
+}
+
+/// Connects to `client`, unless the device refuses the datagram or is already answering its sender.
+async fn answer(pump: Arc<Pump>, sender: SocketAddr, datagram: Vec<u8>, client: SocketAddr) {
+    if pump.is_open(sender) {
+        return;
+    }
+    let output = pump.connect(sender, None);
+    pump.feed(sender, &datagram);
+    if pump.is_open(sender) {
+        match TcpStream::connect(client).await {
+            Ok(stream) => converse(stream, sender, pump, output).await,
+            Err(_) => pump.feed(sender, &[]),
+        }
+    }
+}

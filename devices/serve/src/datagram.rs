@@ -1,0 +1,156 @@
+//! A face on a UDP socket.
+//!
+//! One task waits for the socket or for the device's next wake-up, whichever is first. The device is locked only while a
+//! datagram is handled. In a dialogue with one client the task stays awake between datagrams, see `LOOK`.
+
+use std::io;
+use std::net::{SocketAddr, UdpSocket};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::{Duration, Instant};
+
+use fencelab_pty::watched;
+use tokio::io::unix::AsyncFd;
+
+use super::rack::Router;
+use fencelab_devices::Output;
+
+/// The longest datagram that is read: RMCP+ needs less than a kilobyte, a Set of SNMP with a hundred objects a few.
+const DATAGRAM_LIMIT: usize = 16_384;
+
+/// How many datagrams a task handles in one turn, so that a storm at one device does not starve the others.
+const TURN: usize = 32;
+
+/// More datagrams than a socket holds by default. A client that goes on sending cannot keep `catch_up` busy for longer.
+const WAITING_MAX: usize = 1024;
+
+/// How long a face keeps looking for the next datagram of a dialogue before it lets itself be woken. A client on the same
+/// machine answers within this time, and being woken takes longer than all the rest together. Only the face that was spoken
+/// to twice in a row does so: where several are busy, none waits for another.
+const LOOK: Duration = Duration::from_micros(200);
+
+/// The face of this process that was spoken to last.
+static SPOKEN_TO: AtomicUsize = AtomicUsize::new(0);
+
+/// The number of the next face; 0 is none.
+static NEXT_FACE: AtomicUsize = AtomicUsize::new(1);
+
+/// The socket of a face, and the devices behind it.
+#[derive(Debug)]
+pub(super) struct Datagrams {
+    pub(super) address: SocketAddr,
+    socket: AsyncFd<UdpSocket>,
+    router: Router,
+    face: usize,
+    /// It is held from reading a datagram until the device has handled it.
+    reading: Mutex<()>,
+}
+
+impl Datagrams {
+    pub(super) fn bind(bind: SocketAddr, router: Router, face: usize) -> io::Result<Arc<Self>> {
+        let socket = UdpSocket::bind(bind)?;
+        socket.set_nonblocking(true)?;
+        let address = socket.local_addr()?;
+        Ok(Arc::new(Self { address, socket: watched(socket)?, router, face, reading: Mutex::new(()) }))
+    }
+
+    pub(super) async fn run(self: Arc<Self>) {
+        let number = NEXT_FACE.fetch_add(1, Ordering::Relaxed);
+        let (look, first) = (look(), self.router.first());
+        loop {
+            // Made before the look, so that no change between it and the wait is missed.
+            let changed = first.changed.notified();
+            let readable = match self.router.next_wake(self.face) {
+                None => tokio::select! {
+                    readable = self.socket.readable() => readable.ok(),
+                    () = changed => None,
+                },
+                Some(at) => {
+                    let until =
+                        tokio::time::Instant::from_std(first.start + at.min(fencelab_devices::duration::MAX));
+                    tokio::select! {
+                        readable = self.socket.readable() => readable.ok(),
+                        () = changed => None,
+                        () = tokio::time::sleep_until(until) => None,
+                    }
+                }
+            };
+            match readable {
+                Some(mut ready) => {
+                    let in_dialogue = SPOKEN_TO.swap(number, Ordering::Relaxed) == number;
+                    if self.answer(TURN, if in_dialogue { look } else { Duration::ZERO }) {
+                        ready.clear_ready();
+                    }
+                }
+                None => {
+                    for device in self.router.devices() {
+                        let now = device.now();
+                        let due = device.lock().take_output_of(now, self.face);
+                        send(self.socket.get_ref(), due);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Handles the datagrams that wait in the socket, on the caller's thread.
+    pub(super) fn catch_up(&self) {
+        self.answer(WAITING_MAX, Duration::ZERO);
+    }
+
+    /// Hands up to `left` datagrams to the device, and sends each answer before the next datagram is looked for, for as long as
+    /// `look` after the last. Returns whether the socket was found empty. The buffer lives here, not in the task: ten thousand
+    /// tasks have to fit.
+    fn answer(&self, mut left: usize, look: Duration) -> bool {
+        let _reading = self.reading.lock().unwrap_or_else(PoisonError::into_inner);
+        let (socket, face) = (self.socket.get_ref(), self.face);
+        let mut buffer = [0; DATAGRAM_LIMIT];
+        let mut last = Instant::now();
+        while left > 0 {
+            let (length, peer) = match socket.recv_from(&mut buffer) {
+                Ok(received) => received,
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                    if last.elapsed() >= look {
+                        return true;
+                    }
+                    std::hint::spin_loop();
+                    continue;
+                }
+                // Errors of a datagram socket are about earlier output (port unreachable): the next read may succeed.
+                Err(_) => {
+                    left -= 1;
+                    continue;
+                }
+            };
+            left -= 1;
+            let datagram = buffer.get(..length).unwrap_or_default();
+            let shared = self.router.device(face, datagram);
+            let now = shared.now();
+            let mut device = shared.lock();
+            device.handle(now, face, peer, datagram);
+            let due = device.take_output_of(now, face);
+            drop(device);
+            send(socket, due);
+            last = Instant::now();
+        }
+        false
+    }
+}
+
+/// [`LOOK`], or nothing where there is a single processor, which the client needs more.
+fn look() -> Duration {
+    static ALLOWED: OnceLock<Duration> = OnceLock::new();
+    *ALLOWED.get_or_init(|| {
+        let single = std::thread::available_parallelism().map_or(1, usize::from) < 2;
+        if single { Duration::ZERO } else { LOOK }
+    })
+}
+
+/// A datagram that the kernel does not take is lost, as on any network.
+fn send(socket: &UdpSocket, outputs: Vec<Output>) {
+    for output in outputs {
+        if let Err(error) = socket.send_to(&output.bytes, output.to) {
+            tracing::debug!(%error, to = %output.to, "an answer was not sent");
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Faces inside TLS.
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use fencelab_wire::tls::{self, Session};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, copy, sink};
+use tokio::net::TcpStream;
+use tokio::task::{JoinHandle, JoinSet};
+use tokio::time::timeout;
+
+use crate::Shared;
+use crate::stream::{self, Pump};
+
+/// What is read at once: a record of TLS.
+const PIECE: usize = 16_384;
+/// How long a client may take until both can encrypt.
+const HANDSHAKE: Duration = Duration::from_secs(10);
+/// How long a client may go on after the device has hung up. Bytes that are not read when a connection is closed make the system
+/// throw away the last answer.
+const LAST_WORDS: Duration = Duration::from_secs(1);
+
+/// Listens for connections to a face.
+pub(super) fn listen(
+    device: &Shared,
+    face: usize,
+    bind: SocketAddr,
+) -> io::Result<(SocketAddr, JoinHandle<()>)> {
+    let (address, listener) = stream::open(bind)?;
+    let pump = Pump::new(device, face);
+    let old = device.lock().spec().tls;
+    let mut acceptor = old.map(tls::old::acceptor).transpose()?.map(Ok);
+    let task = tokio::spawn(async move {
+        let mut connections = JoinSet::new();
+        let greet = |stream, peer| {
+            // Made for the first client: a thousand devices that nobody calls need no certificates.
+            let accept = acceptor.get_or_insert_with(|| tls::acceptor(address.ip()));
+            let log = |error: &io::Error| tracing::error!(%error, "an emulated device cannot start TLS");
+            if let Ok(Ok(session)) = accept.as_ref().map_err(log).map(|accept| accept().inspect_err(log)) {
+                connections.spawn(converse(stream, peer, Arc::clone(&pump), session));
+            }
+            while connections.try_join_next().is_some() {}
+        };
+        tokio::select! { () = stream::accept(&listener, greet) => {} () = pump.run() => {} }
+    });
+    Ok((address, task))
+}
+
+/// One connection.
+async fn converse(mut stream: TcpStream, peer: SocketAddr, pump: Arc<Pump>, mut tls: Box<dyn Session>) {
+    let _ = stream.set_nodelay(true);
+    let (mut buffer, mut plain) = (vec![0; PIECE], Vec::new());
+    let mut is_open = true;
+    let handshake = async {
+        while is_open && tls.is_handshaking() {
+            let length = stream.read(&mut buffer).await.unwrap_or(0);
+            is_open = decrypt(&mut *tls, &buffer[..length], &mut plain);
+            is_open &= stream.write_all(&tls.output()).await.is_ok();
+        }
+    };
+    if timeout(HANDSHAKE, handshake).await.is_err() || tls.is_handshaking() {
+        return;
+    }
+    let mut output = pump.connect(peer, None);
+    loop {
+        if !plain.is_empty() {
+            pump.feed(peer, &std::mem::take(&mut plain));
+        }
+        // A client that has said all still gets the answers that are ready.
+        if stream.write_all(&tls.output()).await.is_err() || !is_open && output.is_empty() {
+            return pump.feed(peer, &[]);
+        }
+        is_open &= tokio::select! {
+            biased;
+            piece = output.recv() => match piece.filter(|piece| !piece.is_empty()) {
+                Some(piece) => tls.send(&piece).is_ok(),
+                None => break,
+            },
+            read = stream.read(&mut buffer) => decrypt(&mut *tls, &buffer[..read.unwrap_or(0)], &mut plain),
+        };
+    }
+    tls.close();
+    let _ = stream.write_all(&tls.output()).await.and(stream.shutdown().await);
+    let _ = timeout(LAST_WORDS, copy(&mut stream, &mut sink())).await;
+}
+
+/// Returns whether the client may send more.
+fn decrypt(tls: &mut dyn Session, bytes: &[u8], plain: &mut Vec<u8>) -> bool {
+    let log = |error: &io::Error| tracing::debug!(%error, "a client and a device did not agree on TLS");
+    !bytes.is_empty() && tls.receive(bytes, plain).inspect_err(log).unwrap_or(false)
+}
