@@ -47,8 +47,9 @@ impl Bar {
         let since = self.suite.map_or(Duration::ZERO, |(_, start)| now - start);
         let left = progress.left.or_else(|| left(since, progress.done));
         let left = left.map(|left| format!(", {} left", spelled(left))).unwrap_or_default();
+        let of = progress.planned.map(|planned| format!(" of {planned}")).unwrap_or_default();
         let words =
-            format!("{} cases, {} findings{left}: {}", progress.cases, progress.findings, progress.doing);
+            format!("{}{of} cases, {} findings{left}: {}", progress.cases, progress.findings, progress.doing);
         match &self.bar {
             Some(bar) => {
                 bar.set_prefix(progress.suite.name());

@@ -18,8 +18,10 @@ pub struct Forecast {
     pub external: usize,
     /// The number of devices.
     pub devices: usize,
-    /// How long it will take.
-    pub takes: Duration,
+    /// How long it will take at most; `None` for a search without a time limit.
+    pub takes: Option<Duration>,
+    /// The number of cases that the search is limited to.
+    pub cases: Option<u64>,
 }
 
 impl Forecast {
@@ -60,14 +62,15 @@ impl Forecast {
         const END: Duration = Duration::from_secs(5);
         let cores = small(std::thread::available_parallelism().map_or(1, std::num::NonZero::get));
         let mut takes = END;
-        if plan.suites.contains(&Suite::Properties) {
-            takes += plan.budget;
-        }
         if plan.suites.iter().any(|suite| *suite != Suite::Properties) {
             let wait = if external > 0 { WAIT } else { Duration::ZERO };
             takes += wait.max(EXTERNAL.saturating_mul(small(external)) / cores);
             takes += BUILTIN.saturating_mul(small(builtin)) / cores;
         }
-        Forecast { builtin, external, devices: plan.devices.len(), takes }
+        let searches = plan.suites.contains(&Suite::Properties);
+        let takes =
+            if searches { plan.budget.map(|budget| takes.saturating_add(budget)) } else { Some(takes) };
+        let cases = plan.cases.filter(|_| searches);
+        Forecast { builtin, external, devices: plan.devices.len(), takes, cases }
     }
 }

@@ -188,6 +188,7 @@ impl Schedule {
         for (number, (suite, task)) in self.steps.iter().enumerate() {
             let ((cases, findings), done) = (totals(&work.cells), number as f64 / self.steps.len() as f64);
             progress(&Progress {
+                planned: None,
                 suite: *suite,
                 doing: in_words(&task.case),
                 cases,

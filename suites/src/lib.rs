@@ -2,7 +2,7 @@
 //!
 //! - [`Case`]: what is asked of whom, in which state and trouble; [`Run`](run::Run): what it left behind.
 //! - [`properties`]: the checkers, pure functions over those two.
-//! - [`run_plan`]: the three suites over devices and agents, within a budget, to a [`Report`].
+//! - [`run_plan`]: the three suites over devices and agents, within a budget or a number of cases, to a [`Report`].
 //!
 //! An agent of ours runs in this process and in virtual time; any other as a process against real sockets.
 
@@ -55,7 +55,7 @@ pub use finding::quoted;
 pub use forecast::Forecast;
 pub use link::is_secret_option;
 pub use plan::{Plan, Progress, Suite};
-pub use report::{Call, Cause, Cell, Finding, Mended, Report, Told, Trial, Verdict};
+pub use report::{Call, Cause, Cell, Finding, Mended, Report, SearchEnd, Told, Trial, Verdict};
 pub use runner::{Watcher, run_plan, watch_plan};
 pub use stage::AgentEnd;
 pub use stop::Stop;

@@ -95,11 +95,12 @@ pub struct Plan {
     pub environment: Environment,
     /// The seed of everything drawn. With `faults`: the seed of the one case.
     pub seed: u64,
-    /// How long the property suite may take, in real time.
-    pub budget: Duration,
-    /// Whether the property suite gets the time that is fair for its agents and devices, in place of the budget: 40 s for each
-    /// external agent on each device, 2 s for each built-in one, and at least 40 s in all.
-    pub is_fair: bool,
+    /// How long the property suite may take, in real time. `None`: no time limit if [`cases`](Self::cases) is set; otherwise 40 s
+    /// for each external agent on each device, 2 s for each built-in one, and at least 40 s in all.
+    pub budget: Option<Duration>,
+    /// How many cases the property suite plays, divided equally among the agents on the devices of all shards. The same seed and
+    /// number play the same cases on any machine. With a budget as well, the limit that is reached first ends the search.
+    pub cases: Option<u64>,
     /// How many processes of external agents may run at once.
     pub concurrency: usize,
     /// Whether agents that are Python scripts may start warm. What they showed is confirmed cold all the same.
@@ -117,7 +118,7 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// A plan with the defaults of `fencelab test`: all suites, our agents and those found, 30 seconds, seed 1.
+    /// A plan with the defaults: all suites, our agents and those found, the default budget, seed 1.
     pub fn new(devices: Vec<Arc<DeviceSpec>>) -> Self {
         let cores = std::thread::available_parallelism().map_or(2, std::num::NonZero::get);
         Plan {
@@ -139,9 +140,9 @@ impl Plan {
             options: std::collections::BTreeMap::new(),
             environment: Environment::default(),
             seed: 1,
-            budget: Duration::from_secs(30),
-            is_fair: false,
-            // External agents mostly sleep; how soon one after another starts is the throttle.s to say.
+            budget: None,
+            cases: None,
+            // External agents mostly sleep; how soon one after another starts is the throttle's to say.
             concurrency: cores * 48,
             warm: true,
             first: false,
@@ -162,6 +163,8 @@ pub struct Progress {
     pub doing: String,
     /// Cases done so far, in all suites.
     pub cases: u64,
+    /// The number that `cases` will reach, in a search that is limited by cases.
+    pub planned: Option<u64>,
     /// Unexpected findings so far.
     pub findings: u64,
     /// How much of this suite is done, 0 to 1.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use fencelab_transcript::Transcript;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::case::{Action, Login, Mode};
 use crate::plan::Suite;
@@ -15,9 +15,13 @@ use crate::verdict::{Class, Judgement, Property};
 pub struct Report {
     /// The seed from which every case was drawn.
     pub seed: u64,
-    /// The time that the property suite was given, in seconds.
+    /// The time that the property suite was given, in seconds; 0 if it had no time limit.
     #[serde(serialize_with = "seconds")]
     pub budget: Duration,
+    /// The number of cases that the property suite was given; in a shard, that shard's part of them.
+    pub case_limit: Option<u64>,
+    /// What ended the search; `None` if there was none.
+    pub ended_by: Option<SearchEnd>,
     /// How long the whole run took, in seconds.
     #[serde(serialize_with = "seconds")]
     pub took: Duration,
@@ -34,6 +38,20 @@ pub struct Report {
     pub troubles: Vec<String>,
     /// The runs under the one fault that was asked for, each as it went. Empty in a search.
     pub trials: Vec<Trial>,
+}
+
+/// What ended a search. Of several searches in one report, the greatest value counts.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SearchEnd {
+    /// All cases were played.
+    Cases,
+    /// It was to stop at the first finding, and found one.
+    FirstFinding,
+    /// The time was over.
+    Budget,
+    /// Somebody asked it to stop.
+    Interrupt,
 }
 
 /// One run of an agent under a fault that somebody asked for.

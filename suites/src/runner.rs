@@ -11,13 +11,13 @@ use crate::cause;
 use crate::conformance;
 use crate::finding::quoted;
 use crate::forecast::Forecast;
-use crate::hunt::{self, Notes};
+use crate::hunt;
 use crate::lanes::{lock, share_out};
 use crate::memory::MemoryStage;
 use crate::pair::{Pair, meet};
 use crate::plan::{Plan, Progress, Suite};
 use crate::regression;
-use crate::report::{Cell, DeviceNote, Report, Trial};
+use crate::report::{Cell, DeviceNote, Report, SearchEnd, Trial};
 use crate::stage::Stage;
 use crate::stand_in::StandIns;
 use crate::stop::{Cut, Stop};
@@ -38,6 +38,9 @@ pub trait Watcher {
 
     /// Called a few times a second while cases run.
     fn goes_on(&mut self, _progress: &Progress) {}
+
+    /// The search continues from a journal. `summary` is one line that says what the journal holds and what has changed.
+    fn resumes(&mut self, _summary: &str) {}
 
     /// The built-in agents are done, and others follow: what is known so far.
     fn has_part(&mut self, _report: &Report) {}
@@ -98,10 +101,16 @@ fn parts(plan: &Plan) -> Vec<Plan> {
         return vec![plan.clone()];
     }
     // Half a second is many cases of an agent in virtual time.
-    let budget = (plan.budget / 3).min(Duration::from_millis(500).saturating_mul(small(builtin)));
+    let time = |all: Duration| (all / 3).min(Duration::from_millis(500).saturating_mul(small(builtin)));
+    let cases = |all: u64| (0..builtin).map(|at| hunt::share(all, at, builtin + external)).sum::<u64>();
     vec![
-        Plan { agents: ours, budget, ..plan.clone() },
-        Plan { agents: theirs, budget: plan.budget.saturating_sub(budget), ..plan.clone() },
+        Plan { agents: ours, budget: plan.budget.map(time), cases: plan.cases.map(cases), ..plan.clone() },
+        Plan {
+            agents: theirs,
+            budget: plan.budget.map(|all| all.saturating_sub(time(all))),
+            cases: plan.cases.map(|all| all - cases(all)),
+            ..plan.clone()
+        },
     ]
 }
 
@@ -115,6 +124,8 @@ pub(crate) struct Work<'a> {
     start: Instant,
     /// The time that the property suite was given.
     budget: Duration,
+    case_limit: Option<u64>,
+    ended_by: Option<SearchEnd>,
     pub(crate) pairs: Vec<Pair>,
     pub(crate) cells: Vec<Cell>,
     pub(crate) troubles: Vec<String>,
@@ -127,6 +138,8 @@ impl<'a> Work<'a> {
             plan,
             start: Instant::now(),
             budget: Duration::ZERO,
+            case_limit: None,
+            ended_by: None,
             pairs: Vec::new(),
             cells: Vec::new(),
             troubles: Vec::new(),
@@ -137,9 +150,9 @@ impl<'a> Work<'a> {
     /// Meets the agents of a plan, and plays its suites one after another.
     fn play(&mut self, plan: &Plan, is_all: bool, watcher: &mut dyn Watcher) {
         let pairs = meet(plan, &mut self.troubles);
-        let budget = if plan.is_fair { hunt::fair_budget(plan, &pairs) } else { plan.budget };
+        let budget = plan.budget.or_else(|| plan.cases.is_none().then(|| hunt::fair_budget(plan, &pairs)));
         let plan = &Plan { budget, ..plan.clone() };
-        self.budget += budget;
+        self.budget += budget.unwrap_or_default();
         // A run under one fault takes seconds.
         if is_all && plan.faults.is_none() {
             watcher.begins(&Forecast::of_pairs(plan, &pairs));
@@ -163,8 +176,12 @@ impl<'a> Work<'a> {
                 }
                 Suite::Conformance => conform(plan, &pairs, arena.as_ref(), progress, done),
                 Suite::Properties => {
-                    let (troubles, trials) = (&mut self.troubles, &mut self.trials);
-                    hunt::hunt(plan, &pairs, arena.as_ref(), progress, Notes { done, troubles, trials })
+                    let search = hunt::hunt(plan, &pairs, arena.as_ref(), watcher, done);
+                    self.troubles.extend(search.troubles);
+                    self.trials.extend(search.trials);
+                    self.case_limit = search.case_limit.map(|limit| limit + self.case_limit.unwrap_or(0));
+                    self.ended_by = self.ended_by.max(search.ended_by);
+                    search.cells
                 }
             };
             self.cells.extend(new);
@@ -204,6 +221,8 @@ impl<'a> Work<'a> {
         Report {
             seed: self.plan.seed,
             budget: self.budget,
+            case_limit: self.case_limit,
+            ended_by: self.ended_by,
             took: self.start.elapsed(),
             devices: self.plan.devices.iter().map(note).collect(),
             mended: self.plan.expected.mended(&cells),
@@ -257,7 +276,15 @@ fn conform(
         let (cases, findings) =
             books.iter().map(|book| totals(&lock(book))).fold(done, |a, b| (a.0 + b.0, a.1 + b.1));
         let doing = lock(&doing).clone();
-        tell(&Progress { suite: Suite::Conformance, doing, cases, findings, done: share, left: None });
+        tell(&Progress {
+            suite: Suite::Conformance,
+            doing,
+            cases,
+            planned: None,
+            findings,
+            done: share,
+            left: None,
+        });
     });
     let mut cells = Vec::new();
     for (pair, book) in pairs.iter().zip(&books) {

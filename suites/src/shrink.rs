@@ -17,12 +17,18 @@ use crate::verdict::{Breach, Class, Property};
 pub(crate) struct Effort {
     /// Cases that may be played on the way.
     pub(crate) plays: u32,
-    /// When it must end, with what it has.
-    pub(crate) until: Instant,
+    /// When it must end, with what it has; `None`: only the numbers limit it.
+    pub(crate) until: Option<Instant>,
     /// How often the smallest case is played again if it shows each time.
     pub(crate) confirmations: u32,
     /// How often it is played in all if it does not: so a rate is known.
     pub(crate) doubtful: u32,
+}
+
+impl Effort {
+    fn is_over(&self) -> bool {
+        self.until.is_some_and(|until| Instant::now() >= until)
+    }
 }
 
 /// A case that broke a property, with the evidence.
@@ -94,7 +100,7 @@ pub(crate) fn shrink(
     // After each step that shows it still, everything is tried again, but for what is known not to.
     'steps: loop {
         for case in simpler(&least.case, base) {
-            if plays >= effort.plays || Instant::now() >= effort.until {
+            if plays >= effort.plays || effort.is_over() {
                 break 'steps;
             }
             if failed.contains(&case) {
@@ -125,7 +131,7 @@ fn rate(stage: &dyn Stage, least: &Broken, effort: Effort) -> (u32, u32) {
     let mut rate = (1, 1);
     loop {
         let enough = if rate.0 == rate.1 { effort.confirmations + 1 } else { effort.doubtful };
-        if rate.1 >= enough || Instant::now() >= effort.until {
+        if rate.1 >= enough || effort.is_over() {
             return rate;
         }
         let property = least.breach.property;

@@ -8,7 +8,7 @@ use super::{Outcome, advice, common};
 
 /// The version of this shape (docs/report.md): the first number changes when a field changes its meaning or goes away, the
 /// second when one is added.
-pub(crate) const FORMAT: &str = "1.3";
+pub(crate) const FORMAT: &str = "1.4";
 
 /// The whole report. `findings` is the part that most readers want.
 pub(crate) fn render(outcome: &Outcome) -> String {
@@ -51,6 +51,8 @@ pub(crate) fn render(outcome: &Outcome) -> String {
         "holds": report.holds(),
         "seed": report.seed,
         "budget": report.budget.as_secs_f64(),
+        "case-limit": report.case_limit,
+        "ended-by": report.ended_by,
         "seconds": report.took.as_secs_f64(),
         "cases": report.cases(),
         "shard": {"part": shard, "of": shards},

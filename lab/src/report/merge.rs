@@ -48,6 +48,8 @@ fn missing_parts(outcomes: &[Outcome]) -> Vec<String> {
 fn add(whole: &mut Outcome, other: Outcome) {
     let report = &mut whole.report;
     report.budget += other.report.budget;
+    report.case_limit = report.case_limit.zip(other.report.case_limit).map(|(a, b)| a.saturating_add(b));
+    report.ended_by = report.ended_by.max(other.report.ended_by);
     report.took += other.report.took;
     for device in other.report.devices {
         if report.devices.iter().all(|known| known.id != device.id) {

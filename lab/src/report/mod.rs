@@ -48,6 +48,11 @@ pub(crate) struct Outcome {
     pub(crate) command: String,
 }
 
+/// Returns `1 case` or `200 cases`.
+pub(crate) fn counted_cases(cases: u64) -> String {
+    counted(usize::try_from(cases).unwrap_or(usize::MAX), "case")
+}
+
 /// One column of the table.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Column {

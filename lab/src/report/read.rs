@@ -10,7 +10,7 @@ use fencelab_devices::Power;
 use fencelab_suites::report::{DeviceNote, Said};
 use fencelab_suites::truth::{Change, Mover, Truth, Witnessed};
 use fencelab_suites::{
-    Action, Call, Cell, Class, Finding, Login, Mended, Mode, Report, Suite, Told, Verdict,
+    Action, Call, Cell, Class, Finding, Login, Mended, Mode, Report, SearchEnd, Suite, Told, Verdict,
 };
 use fencelab_transcript::{Transcript, Whole};
 use serde::Deserialize;
@@ -34,6 +34,8 @@ struct WholeRead {
     seed: u64,
     #[serde(default)]
     budget: f64,
+    case_limit: Option<u64>,
+    ended_by: Option<SearchEnd>,
     #[serde(default)]
     seconds: f64,
     #[serde(default)]
@@ -233,6 +235,8 @@ pub(crate) fn parse(bytes: &[u8]) -> anyhow::Result<Outcome> {
     let mut report = Report {
         seed: read.seed,
         budget: seconds(read.budget),
+        case_limit: read.case_limit,
+        ended_by: read.ended_by,
         took: seconds(read.seconds),
         devices: devices.collect(),
         cells,

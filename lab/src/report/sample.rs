@@ -86,6 +86,8 @@ pub(super) fn report() -> Report {
     Report {
         seed: 1,
         budget: Duration::ZERO,
+        case_limit: Some(200),
+        ended_by: Some(fencelab_suites::SearchEnd::Cases),
         took: Duration::ZERO,
         devices: vec![note],
         cells: Vec::new(),

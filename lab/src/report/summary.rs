@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use fencelab_suites::{Cause, Finding};
+use fencelab_suites::{Cause, Finding, Report, SearchEnd};
 
-use super::{Outcome, agent_label, common, counted, findings, table};
+use super::{Outcome, agent_label, common, counted, counted_cases, findings, table};
 use crate::terminal::{Ink, Pen, harmless, wrapped};
 
 /// How many other findings are listed.
@@ -44,7 +44,20 @@ pub(crate) fn render(
         text += &others(&groups, width, pen);
     }
     let gap = if all.is_empty() { "" } else { "\n" };
-    text + gap + &table::sum(outcome, pen)
+    text + gap + &search_end(&outcome.report).unwrap_or_default() + &table::sum(outcome, pen)
+}
+
+/// Returns a line that says what ended a search that was limited by cases.
+fn search_end(report: &Report) -> Option<String> {
+    let cases = counted_cases(report.case_limit?);
+    Some(match report.ended_by? {
+        SearchEnd::Cases => format!("The search ended at its limit of {cases}.\n"),
+        SearchEnd::FirstFinding => {
+            format!("The search ended at its first finding, within its limit of {cases}.\n")
+        }
+        SearchEnd::Budget => format!("The time budget ended the search before its limit of {cases}.\n"),
+        SearchEnd::Interrupt => format!("The search was interrupted before its limit of {cases}.\n"),
+    })
 }
 
 /// A line for each further group of findings: its simplest finding, and how many more there are.

@@ -29,7 +29,7 @@ pub(crate) struct HuntArgs {
     device: Vec<String>,
     /// How long to search, for example 90s, 5m or 8h.
     ///
-    /// Without it: 40 s for each external agent on each device, 2 s for each built-in one, and at least 40 s in all.
+    /// Without it and without --cases: 40 s for each external agent on each device, 2 s for each built-in one, and at least 40 s in all.
     #[arg(long, value_name = "DURATION", value_parser = fencelab_devices::duration::parse)]
     budget: Option<Duration>,
     /// Do only the K-th of N parts of the work, so that N machines share it.
@@ -56,6 +56,7 @@ pub(crate) struct HuntArgs {
 const EXAMPLES: &str = "\
 Examples:
   fencelab hunt ./fence_mine --device apc/rpdu --html report.html
+  fencelab hunt ./fence_mine --device apc/rpdu --cases 200 --seed 7
   fencelab hunt fence_ipmilan --budget 10m --json report.json
   fencelab hunt ./fence_mine --device ./my-pdu --env PYTHONPATH=$PWD/lib --first";
 
@@ -92,10 +93,7 @@ fn plan(args: &HuntArgs) -> Result<Plan, Failure> {
     plan.shard = args.shard.unwrap_or((1, 1));
     plan.journal.clone_from(&args.journal);
     plan.first = args.first;
-    match args.budget {
-        Some(budget) => plan.budget = budget,
-        None => plan.is_fair = true,
-    }
+    plan.budget = args.budget;
     if let Some(file) = &args.expected {
         plan.expected = Expected::load(file).or_exit(Exit::Input)?;
     }

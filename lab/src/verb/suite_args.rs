@@ -29,6 +29,12 @@ pub(crate) struct SearchArgs {
     pub(crate) action: Option<Action>,
     #[command(flatten)]
     pub(crate) given: AgentArgs,
+    /// Search this number of cases. The same seed and N play the same cases on any machine.
+    ///
+    /// The cases are divided equally among the agents on the devices, over all shards. There is no time limit, unless --budget is
+    /// given too: then the limit that is reached first ends the search.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    pub(crate) cases: Option<u64>,
     /// The seed of everything that is drawn.
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub(crate) seed: u64,
@@ -102,6 +108,7 @@ impl SearchArgs {
         plan.options = self.given.option.iter().cloned().collect::<BTreeMap<_, _>>();
         plan.environment = self.given.environment();
         plan.seed = self.seed;
+        plan.cases = self.cases;
         if let Some(jobs) = self.jobs {
             plan.concurrency = jobs as usize;
         }

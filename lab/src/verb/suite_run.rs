@@ -109,7 +109,7 @@ struct Screen<'a> {
 
 impl Watcher for Screen<'_> {
     fn begins(&mut self, forecast: &Forecast) {
-        let Forecast { builtin, external, devices, takes } = forecast;
+        let Forecast { builtin, external, devices, takes, cases } = forecast;
         if builtin + external == 0 {
             return;
         }
@@ -119,10 +119,14 @@ impl Watcher for Screen<'_> {
                 "{devices} devices, {builtin} times with a built-in agent and {external} with another"
             ),
         };
-        let takes = spelled(*takes);
-        self.bar.say(&format!(
-            "Testing {what}; takes up to about {takes}. Ctrl-C ends it and reports what was found."
-        ));
+        let cases = cases.map(|cases| format!("; the search has {}", report::counted_cases(cases)));
+        let takes = takes.map(|takes| format!("; takes up to about {}", spelled(takes)));
+        let (cases, takes) = (cases.unwrap_or_default(), takes.unwrap_or_default());
+        self.bar.say(&format!("Testing {what}{cases}{takes}. Ctrl-C ends it and reports what was found."));
+    }
+
+    fn resumes(&mut self, summary: &str) {
+        self.bar.say(&terminal::harmless(summary));
     }
 
     fn goes_on(&mut self, progress: &Progress) {

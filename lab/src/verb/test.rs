@@ -40,12 +40,14 @@ pub(crate) struct TestArgs {
     #[arg(long, value_name = "PLUG", value_delimiter = ',')]
     plug: Vec<String>,
     /// How long to search for findings. `fencelab hunt` is for longer searches.
-    #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = fencelab_devices::duration::parse)]
-    budget: Duration,
+    ///
+    /// Without it and without --cases: 30s.
+    #[arg(long, value_name = "DURATION", value_parser = fencelab_devices::duration::parse)]
+    budget: Option<Duration>,
     /// Run the agent once for each action under this fault, and show the dialogue. '' is a healthy device.
     ///
     /// `fencelab list` shows the faults. Without --action, the actions are status, off, on and reboot.
-    #[arg(long, value_name = "EXPR", value_parser = faults)]
+    #[arg(long, value_name = "EXPR", value_parser = faults, conflicts_with = "cases")]
     fault: Option<Faults>,
     /// Change the shape of each device, for example plugs=100 or names=nested (devices/DEVICE.md, Shapes).
     #[arg(long, value_name = "SHAPE")]
@@ -73,6 +75,8 @@ pub(crate) struct TestArgs {
     #[command(flatten)]
     pub(super) hardware: lab::suites::HardwareArgs,
 }
+
+const DEFAULT_BUDGET: Duration = Duration::from_secs(30);
 
 const EXAMPLES: &str = "\
 Examples:
@@ -142,7 +146,7 @@ pub(super) fn plan(args: &TestArgs, devices: Vec<Arc<DeviceSpec>>) -> Result<Pla
     }
     let mode = if args.argv { Mode::Argv } else { Mode::Stdin };
     plan.call = (mode, args.login.unwrap_or_default(), args.service);
-    plan.budget = args.budget;
+    plan.budget = args.budget.or(plan.cases.is_none().then_some(DEFAULT_BUDGET));
     if let Some(file) = &args.expected {
         plan.expected = Expected::load(file).or_exit(Exit::Input)?;
     }

@@ -4,7 +4,8 @@
 //! draws guided by what new behaviour earlier cases reached.
 //!
 //! The seed and what the agent did decide the order, nothing else: a guided draw waits until all cases before it are over, so that
-//! it does not matter which of them ended first.
+//! it does not matter which of them ended first, and waiting changes nothing. What an external agent does depends on the speed of
+//! the machine; a course without [`Feedback`] leaves that out, too.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -33,14 +34,38 @@ pub(crate) struct Planned {
     pub(crate) needs: Needs,
 }
 
+impl Planned {
+    /// The number of a case that does not come from the course.
+    pub(crate) const OUTSIDE: u64 = u64::MAX;
+}
+
 /// What comes next.
-pub(crate) enum Next {
+pub(crate) enum Next<T = Planned> {
     /// This case.
-    Case(Box<Planned>),
+    Case(Box<T>),
     /// Nothing before the cases that are being played have ended.
     Wait,
     /// Nothing.
     Done,
+}
+
+/// Whether what an agent did may decide later cases.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Feedback {
+    /// Faults are aimed at the exchanges of the healthy runs, and draws build on cases that showed something new.
+    Used,
+    /// Faults are aimed at the first [`FIXED_PLACES`] exchanges, and each draw starts from a healthy case.
+    Ignored,
+}
+
+/// The number of exchanges at which faults are tried without feedback. An IPMI session, an order and a poll fit in.
+const FIXED_PLACES: u32 = 12;
+
+/// The step at which the course had to wait, and goes on.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum Waiting {
+    Places,
+    Draw,
 }
 
 /// What a played case showed.
@@ -159,6 +184,9 @@ pub(crate) struct Course {
     property: Option<Property>,
     /// Whether cases cost next to nothing, so that each may be played twice.
     is_cheap: bool,
+    feedback: Feedback,
+    seed: u64,
+    waiting: Option<Waiting>,
     random: ChaCha8Rng,
     healthy: VecDeque<Start>,
     /// The places of the healthy run from each start, by its number, as they become known.
@@ -174,9 +202,10 @@ pub(crate) struct Course {
     draws: Draws,
     given: u64,
     running: BTreeMap<u64, Case>,
-    /// Marks that were seen, and the cases that showed one first.
+    /// Marks whose case is in the pool.
     seen: BTreeSet<u64>,
-    novel: BTreeMap<u64, Case>,
+    /// For each other mark, the case with the lowest number that showed it.
+    novel: BTreeMap<u64, (u64, Case)>,
     pool: Vec<Case>,
     /// The number of the first guided draw.
     guided_from: Option<u64>,
@@ -186,18 +215,36 @@ pub(crate) struct Course {
 }
 
 impl Course {
-    pub(crate) fn new(space: Space, property: Option<Property>, is_cheap: bool, seed: u64) -> Self {
+    pub(crate) fn new(
+        space: Space,
+        property: Option<Property>,
+        is_cheap: bool,
+        feedback: Feedback,
+        seed: u64,
+    ) -> Self {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let unusual = unusual(&space, property, is_cheap, &mut random);
         let single = singles(&space, property, is_cheap, &mut random);
         let two = if is_cheap { twos(&space, property, &mut random) } else { VecDeque::new() };
         let draws = Draws::new(space.kinds.clone(), &space.protocol, space.states.clone(), seed);
+        let places = match feedback {
+            Feedback::Used => BTreeMap::new(),
+            Feedback::Ignored => {
+                let place = |number| Exchange { number, kind: String::new(), is_order: false };
+                (0..space.starts.len())
+                    .map(|start| (start, (1..=FIXED_PLACES).map(place).collect()))
+                    .collect()
+            }
+        };
         Course {
             healthy: space.starts.iter().copied().collect(),
             property,
             is_cheap,
+            feedback,
+            seed,
+            waiting: None,
             random,
-            places: BTreeMap::new(),
+            places,
             unusual,
             single,
             two,
@@ -222,6 +269,16 @@ impl Course {
         &self.space
     }
 
+    /// Returns the same course at its beginning.
+    pub(crate) fn restarted(&self, feedback: Feedback) -> Self {
+        Course::new(self.space.clone(), self.property, self.is_cheap, feedback, self.seed)
+    }
+
+    /// Returns whether a case is one of the healthy runs with which the course begins.
+    pub(crate) fn is_start(&self, planned: &Planned) -> bool {
+        planned.number < self.space.starts.len() as u64
+    }
+
     /// The next case.
     pub(crate) fn next(&mut self) -> Next {
         if let Some((action, power)) = self.healthy.pop_front() {
@@ -229,13 +286,20 @@ impl Course {
             let needs = self.property.map_or(Needs::One, |property| Needs::of(property, &case));
             return self.give(case, needs);
         }
-        if let Some(next) = self.in_pieces() {
-            return next;
+        match self.waiting.take() {
+            Some(Waiting::Draw) => return self.guided(),
+            Some(Waiting::Places) => {}
+            None => {
+                if let Some(next) = self.in_pieces() {
+                    return next;
+                }
+            }
         }
         loop {
             let Some(queue) = TURNS.get(self.turn % TURNS.len()).copied() else { return Next::Done };
             if queue == Queue::Place && self.placed.is_none() {
                 if self.places.len() < self.space.starts.len() && !self.running.is_empty() {
+                    self.waiting = Some(Waiting::Places);
                     return Next::Wait;
                 }
                 self.placed = Some(self.find_places());
@@ -320,13 +384,15 @@ impl Course {
     /// Takes note of what a case showed; `None`: it was not played to its end.
     pub(crate) fn learn(&mut self, number: u64, shown: Option<Shown>) {
         let Some(case) = self.running.remove(&number) else { return };
-        // What these show must not change what the course draws later: a journal knows its cases by their numbers.
-        let Some(shown) = shown.filter(|_| number < pieces::FIRST) else { return };
+        // Cases in pieces run beside the course, and do not steer it.
+        let steers = self.feedback == Feedback::Used && number < pieces::FIRST;
+        let Some(shown) = shown.filter(|_| steers) else { return };
         if let Some(start) = usize::try_from(number).ok().filter(|start| *start < self.space.starts.len()) {
             self.places.insert(start, shown.places);
         }
-        if self.seen.insert(shown.mark) {
-            self.novel.insert(number, case);
+        let is_first = self.novel.get(&shown.mark).is_none_or(|(other, _)| number < *other);
+        if is_first && !self.seen.contains(&shown.mark) {
+            self.novel.insert(shown.mark, (number, case));
         }
     }
 
@@ -403,11 +469,14 @@ impl Course {
     /// A draw: a start, drawn troubles and changes; or a case that showed something new, with some of that.
     fn guided(&mut self) -> Next {
         let from = *self.guided_from.get_or_insert(self.given);
-        if (self.given - from).is_multiple_of(GENERATION) {
+        if self.feedback == Feedback::Used && (self.given - from).is_multiple_of(GENERATION) {
             if !self.running.is_empty() {
+                self.waiting = Some(Waiting::Draw);
                 return Next::Wait;
             }
-            self.pool.extend(std::mem::take(&mut self.novel).into_values());
+            self.seen.extend(self.novel.keys());
+            let by_number: BTreeMap<u64, Case> = std::mem::take(&mut self.novel).into_values().collect();
+            self.pool.extend(by_number.into_values());
         }
         let random = &mut self.random;
         let start = self.space.starts.get(below(random, self.space.starts.len())).copied();
@@ -563,16 +632,21 @@ mod tests {
     use crate::plan::Plan;
     use crate::stand_in::Others;
 
-    /// The first cases of a course on a console.
-    fn cases(change: impl FnOnce(&mut Space)) -> Vec<Planned> {
+    /// The space of an agent on a console.
+    fn space() -> Space {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus/hpe/ilo-mp");
         let spec = DeviceSpec::load(&folder).unwrap();
         let advert = Advert { actions: vec![Action::Status, Action::Off, Action::On], ..Advert::default() };
         let (agent, environment) = (Agent::Builtin("a".to_owned()), crate::Environment::default());
         let subject = Subject { agent, advert, run: fencelab_agents::run, environment };
-        let mut space = Space::of(&spec, &subject, &Plan::new(Vec::new()), &mut Others::default()).unwrap();
+        Space::of(&spec, &subject, &Plan::new(Vec::new()), &mut Others::default()).unwrap()
+    }
+
+    /// The first cases of a course on a console.
+    fn cases(change: impl FnOnce(&mut Space)) -> Vec<Planned> {
+        let mut space = space();
         change(&mut space);
-        let mut course = Course::new(space, None, true, 7);
+        let mut course = Course::new(space, None, true, Feedback::Used, 7);
         let next = || {
             let Next::Case(planned) = course.next() else { return None };
             course.learn(planned.number, Some(Shown { mark: planned.number, places: Vec::new() }));
@@ -590,5 +664,44 @@ mod tests {
         let without = cases(|space| space.pieces.clear());
         assert!(others.clone().count() > 200);
         assert!(others.zip(&without).all(|(one, two)| (one.number, &one.case) == (two.number, &two.case)));
+    }
+
+    /// Runs a small course well into its draws, with `width` cases at a time that end in reverse order. `salt` changes what they show.
+    fn side_by_side(feedback: Feedback, width: usize, salt: u32) -> Vec<Case> {
+        let mut space = space();
+        space.troubles.truncate(3);
+        space.dimensions.iter_mut().for_each(|changes| changes.truncate(1));
+        let mut course = Course::new(space, None, false, feedback, 7);
+        let (mut cases, mut running) = (Vec::new(), Vec::new());
+        while cases.len() < 2000 {
+            let waits = match course.next() {
+                Next::Case(planned) => {
+                    running.push(planned.number);
+                    cases.push(planned.case);
+                    false
+                }
+                Next::Wait => true,
+                Next::Done => panic!("a course has no end"),
+            };
+            if waits || running.len() == width {
+                let number = running.pop().unwrap();
+                let places = vec![Exchange { number: 1 + salt, kind: String::new(), is_order: true }];
+                course.learn(number, Some(Shown { mark: number / u64::from(5 + salt), places }));
+            }
+        }
+        assert!(course.guided_from.is_some_and(|from| from + 2 * GENERATION < course.given));
+        cases
+    }
+
+    #[test]
+    fn the_order_in_which_cases_end_changes_nothing() {
+        let one_by_one = side_by_side(Feedback::Used, 1, 0);
+        assert!(side_by_side(Feedback::Used, 40, 0) == one_by_one);
+        assert!(side_by_side(Feedback::Used, 1, 1) != one_by_one, "what cases show does steer the course");
+    }
+
+    #[test]
+    fn without_feedback_what_cases_show_changes_nothing() {
+        assert!(side_by_side(Feedback::Ignored, 40, 1) == side_by_side(Feedback::Ignored, 1, 0));
     }
 }

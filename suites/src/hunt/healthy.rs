@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use fencelab_devices::Power;
 use serde::{Deserialize, Serialize};
 
 use crate::fnv;
 use crate::run::Run;
+use crate::truth::Mover;
 
 /// A request that reached the device in a healthy run.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
@@ -63,7 +65,16 @@ pub(crate) fn mark(run: &Run) -> u64 {
             .map(|request| format!("{} {}", plain(&request.request), plain(&request.answer)))
             .filter(|word| seen.insert(word.clone())),
     );
-    words.extend(run.target.changes.iter().map(|change| format!("{:?}{:?}", change.power, change.by)));
+    // Journals keep marks, so these words do not depend on the names of types.
+    words.extend(run.target.changes.iter().map(|change| {
+        let power = if change.power == Power::On { "On" } else { "Off" };
+        let by = match change.by {
+            Mover::Command => "Command",
+            Mover::Device => "Device",
+            Mover::Control => "Control",
+        };
+        format!("{power}{by}")
+    }));
     fnv::of_words(words.iter().map(String::as_str))
 }
 

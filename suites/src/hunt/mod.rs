@@ -1,4 +1,5 @@
-//! The hunt: plays cases until the time is over, a fair share for each agent on each device, and looks into what breaks a property.
+//! The hunt: plays cases until their number is reached or the time is over, a fair share for each agent on each device, and looks into
+//! what breaks a property.
 //!
 //! [`space`] says what can be unusual, [`course`] in which order it is tried, [`field`] keeps the books of one agent on one device.
 //! Two kinds of lanes run side by side: our agents in virtual time, thousands of cases a second; and the processes of external
@@ -10,35 +11,38 @@ mod cover;
 mod field;
 mod healthy;
 mod journal;
-mod older;
+mod order;
 mod pieces;
+mod queue;
+mod shares;
 mod space;
 mod trouble;
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Condvar, Mutex};
 use std::time::{Duration, Instant};
 
-use course::{Next, Planned};
+use course::Next;
 use field::Field;
 use journal::Journal;
+use queue::Task;
 
-use crate::agent::Agent;
 use crate::arena::{Arena, ProcessStage};
 use crate::finding;
-use crate::fnv;
 use crate::lanes::{in_parallel, lock};
 use crate::memory::MemoryStage;
 use crate::pair::Pair;
 use crate::plan::{Plan, Progress, Suite};
-use crate::report::{Cell, Trial};
+use crate::report::{Cell, SearchEnd, Trial};
+use crate::runner::Watcher;
 use crate::shrink::{self, Broken, Effort, Outcome};
 use crate::stage::Stage;
 use crate::stand_in::Others;
 use crate::stop::Cut;
-use crate::throttle::Throttle;
-use crate::verdict::{Breach, Property};
+use crate::throttle::{Running, Throttle};
+use crate::verdict::Property;
 
+pub(crate) use shares::{fair_budget, share};
 pub(crate) use space::DEBUG_FILE;
 pub(crate) use trouble::fits;
 
@@ -48,7 +52,14 @@ const SLICE: Duration = Duration::from_millis(20);
 /// What all lanes share.
 struct Hunt<'a> {
     plan: &'a Plan,
-    deadline: Instant,
+    fields: &'a [Field],
+    deadline: Option<Instant>,
+    /// Whether the search is limited by cases. Then neither time nor the order in which cases end may decide anything.
+    is_counted: bool,
+    /// With `--first` in such a search: the position of the earliest finding so far. Later cases do not matter.
+    last_position: AtomicU64,
+    /// The number of cases that could not be played although there was time.
+    unplayed: AtomicU64,
     /// The end of the search for new findings.
     cut: Cut,
     /// The end of the work on what was found, which `--first` does not cut short.
@@ -61,12 +72,14 @@ struct Hunt<'a> {
     trials: Mutex<Vec<Trial>>,
 }
 
-/// What other suites have had before, and what this one adds beside its cells.
-pub(crate) struct Notes<'a> {
-    /// Cases and findings of the suites before.
-    pub(crate) done: (u64, u64),
-    pub(crate) troubles: &'a mut Vec<String>,
-    pub(crate) trials: &'a mut Vec<Trial>,
+/// What a hunt came to.
+#[derive(Default)]
+pub(crate) struct Search {
+    pub(crate) cells: Vec<Cell>,
+    pub(crate) troubles: Vec<String>,
+    pub(crate) trials: Vec<Trial>,
+    pub(crate) case_limit: Option<u64>,
+    pub(crate) ended_by: Option<SearchEnd>,
 }
 
 /// Rung whenever a case has ended: whoever waits for one looks again.
@@ -89,34 +102,46 @@ impl Bell {
     }
 }
 
-/// Plays the property suite.
+/// Plays the property suite. `before`: the numbers of cases and findings of the suites before it.
 pub(crate) fn hunt(
     plan: &Plan,
     pairs: &[Pair],
     arena: Option<&Arena>,
-    tell: &mut dyn FnMut(&Progress),
-    notes: Notes<'_>,
-) -> Vec<Cell> {
-    let names = || older::DESCRIPTIONS.map(|described| hunt_in_words(plan, pairs, described));
-    let journal = plan.journal.as_ref().map(|path| Journal::open(path, &names())).transpose();
-    let journal = journal.unwrap_or_else(|error| {
-        notes.troubles.push(error);
-        None
-    });
-    if plan.journal.is_some() && journal.is_none() {
-        return Vec::new();
-    }
+    watcher: &mut dyn Watcher,
+    before: (u64, u64),
+) -> Search {
     let mut others = Others::default();
-    let fields: Vec<Field> = in_shard(plan, pairs).map(|pair| Field::new(plan, pair, &mut others)).collect();
+    let fields: Vec<Field> = shares::in_shard(plan, pairs)
+        .map(|(pair, cases)| Field::new(plan, pair, cases, &mut others))
+        .collect();
+    // A replay is no search: it plays its few cases, and takes the time that it takes.
+    let is_search = plan.faults.is_none();
+    let mut journal = None;
+    if let Some(path) = plan.journal.as_ref().filter(|_| is_search) {
+        match Journal::open(path, plan, pairs, &fields) {
+            Ok((opened, summary)) => {
+                journal = Some(opened);
+                summary.inspect(|summary| watcher.resumes(summary));
+            }
+            Err(error) => {
+                let troubles = vec![format!("the journal {}: {error}", path.display())];
+                return Search { troubles, ..Search::default() };
+            }
+        }
+    }
+    let budget = plan.budget.filter(|_| is_search);
+    let case_limit = plan.cases.filter(|_| is_search).map(|_| fields.iter().map(Field::case_limit).sum());
     let start = Instant::now();
-    let deadline = start + plan.budget;
-    // A replay takes the time that it takes.
-    let end = plan.faults.is_none().then_some(deadline);
-    let shared = Hunt {
+    let deadline = budget.and_then(|budget| start.checked_add(budget));
+    let hunt = Hunt {
         plan,
+        fields: &fields,
         deadline,
-        cut: Cut::new(end, &plan.stop),
-        last: Cut::new(end, &plan.stop),
+        is_counted: case_limit.is_some(),
+        last_position: AtomicU64::new(u64::MAX),
+        unplayed: AtomicU64::new(0),
+        cut: Cut::new(deadline, &plan.stop),
+        last: Cut::new(deadline, &plan.stop),
         journal,
         doing: Mutex::default(),
         next: AtomicUsize::new(0),
@@ -124,97 +149,102 @@ pub(crate) fn hunt(
         bell: Bell::default(),
         trials: Mutex::default(),
     };
+    in_parallel(lanes(&hunt, arena), &mut || {
+        let (cases, findings) = hunt.totals();
+        let elapsed = start.elapsed();
+        let of_time = budget.map_or(0.0, |budget| elapsed.as_secs_f64() / budget.as_secs_f64().max(0.001));
+        let of_cases = case_limit.map_or(0.0, |limit: u64| cases as f64 / limit.max(1) as f64);
+        watcher.goes_on(&Progress {
+            suite: Suite::Properties,
+            doing: lock(&hunt.doing).clone(),
+            cases: before.0 + cases,
+            planned: case_limit.map(|limit| limit.max(cases).saturating_add(before.0)),
+            findings: before.1 + findings,
+            done: of_time.max(of_cases).min(1.0),
+            left: budget.filter(|_| of_time >= of_cases).map(|budget| budget.saturating_sub(elapsed)),
+        });
+    });
+    let ended_by = is_search.then(|| hunt.ended_by());
+    let troubles = hunt.troubles();
+    let mut trials = std::mem::take(&mut *lock(&hunt.trials));
+    trials.sort_by_key(|trial| (trial.device.clone(), trial.agent.clone(), trial.action));
+    let last_position = hunt.last_position();
+    let cells = fields.into_iter().flat_map(|field| field.into_cells(last_position)).collect();
+    Search { cells, troubles, trials, case_limit, ended_by }
+}
+
+impl Hunt<'_> {
+    /// Returns the numbers of cases and findings so far.
+    fn totals(&self) -> (u64, u64) {
+        self.fields.iter().map(Field::totals).fold((0, 0), |a, b| (a.0 + b.0, a.1 + b.1))
+    }
+
+    fn last_position(&self) -> u64 {
+        self.last_position.load(Ordering::SeqCst)
+    }
+
+    fn next_of(&self, field: &Field) -> Next<Task> {
+        field.next(self.last_position())
+    }
+
+    fn ended_by(&self) -> SearchEnd {
+        if self.plan.stop.is_asked() {
+            SearchEnd::Interrupt
+        } else if self.plan.first && self.totals().1 > 0 {
+            SearchEnd::FirstFinding
+        } else if !self.is_counted || self.cut.is_over() {
+            SearchEnd::Budget
+        } else {
+            SearchEnd::Cases
+        }
+    }
+
+    fn troubles(&self) -> Vec<String> {
+        let mut troubles = Vec::new();
+        let unplayed = self.unplayed.load(Ordering::SeqCst);
+        if self.is_counted && unplayed > 0 {
+            troubles.push(format!(
+                "{unplayed} of the cases could not be started; if the machine ran out of sockets or processes, give fewer --jobs"
+            ));
+        }
+        if self.ended_by() == SearchEnd::Budget && self.fields.iter().any(Field::may_lack_findings) {
+            troubles.push(
+                "the time was over before all findings of the journal were played again; give a larger --budget".to_owned(),
+            );
+        }
+        troubles
+    }
+
+    /// Ends a case, and with `--first` the search, once no earlier finding can turn up.
+    fn end(&self, field: &Field, task: &Task) {
+        field.end(task);
+        let last = self.last_position();
+        if last < u64::MAX && self.fields.iter().all(|field| field.is_finished(last)) {
+            self.cut.end();
+            self.last.end();
+        }
+        self.bell.ring();
+    }
+}
+
+/// Returns the work of each thread: our agents share the processors, external ones get as many threads as may run at once.
+fn lanes<'a>(hunt: &'a Hunt<'_>, arena: Option<&'a Arena>) -> Vec<Box<dyn FnOnce() + Send + 'a>> {
     let (ours, others): (Vec<&Field>, Vec<&Field>) =
-        fields.iter().partition(|field| field.subject.agent.is_builtin());
-    let mut lanes: Vec<Box<dyn FnOnce() + Send + '_>> = Vec::new();
+        hunt.fields.iter().partition(|field| field.subject.agent.is_builtin());
+    let mut lanes: Vec<Box<dyn FnOnce() + Send + 'a>> = Vec::new();
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let width = if others.is_empty() { cores } else { 1 };
-    for lane in 0..width {
-        let (shared, mine) = (&shared, ours.iter().copied().skip(lane).step_by(width).collect::<Vec<_>>());
-        if !mine.is_empty() {
-            lanes.push(Box::new(move || our_lane(shared, &mine)));
-        }
+    for lane in 0..width.min(ours.len()) {
+        let mine: Vec<&Field> = ours.iter().copied().skip(lane).step_by(width).collect();
+        lanes.push(Box::new(move || our_lane(hunt, &mine)));
     }
     if let Some(arena) = arena.filter(|_| !others.is_empty()) {
-        let (shared, others) = (&shared, &others);
-        for _ in 0..plan.concurrency.max(1) {
-            lanes.push(Box::new(move || their_lane(shared, others, arena)));
+        for _ in 0..hunt.plan.concurrency.max(1) {
+            let others = others.clone();
+            lanes.push(Box::new(move || their_lane(hunt, &others, arena)));
         }
     }
-    let mut tell_all = || {
-        let elapsed = start.elapsed();
-        // A run under one fault takes the time that it takes.
-        let share = match plan.faults {
-            Some(_) => 0.0,
-            None => elapsed.as_secs_f64() / plan.budget.as_secs_f64().max(0.001),
-        };
-        let (cases, findings) =
-            fields.iter().map(Field::totals).fold(notes.done, |a, b| (a.0 + b.0, a.1 + b.1));
-        let doing = lock(&shared.doing).clone();
-        let left = plan.faults.is_none().then(|| plan.budget.saturating_sub(elapsed));
-        tell(&Progress { suite: Suite::Properties, doing, cases, findings, done: share.min(1.0), left });
-    };
-    in_parallel(lanes, &mut tell_all);
-    let mut trials = std::mem::take(&mut *lock(&shared.trials));
-    trials.sort_by_key(|trial| (trial.device.clone(), trial.agent.clone(), trial.action));
-    notes.trials.extend(trials);
-    fields.into_iter().flat_map(Field::into_cells).collect()
-}
-
-/// The time of a hunt to which none was given: 40 s for each external agent on each device, for its time is real, and 2 s for each
-/// of ours, whose time is virtual. Only what the plan's shard tries counts, and a program of several names once. At least 40 s, so
-/// that a small hunt is one.
-pub(crate) fn fair_budget(plan: &Plan, pairs: &[Pair]) -> Duration {
-    const EXTERNAL: Duration = Duration::from_secs(40);
-    const BUILTIN: Duration = Duration::from_secs(2);
-    let tried = in_shard(plan, pairs).filter(|pair| pair.extent.alias_of().is_none());
-    let all: Duration =
-        tried.map(|pair| if pair.subject.agent.is_builtin() { BUILTIN } else { EXTERNAL }).sum();
-    all.max(EXTERNAL)
-}
-
-/// The pairs of this shard: programs that are tried under another name go with the one that is.
-fn in_shard<'a>(plan: &Plan, pairs: &'a [Pair]) -> impl Iterator<Item = &'a Pair> {
-    let (shard, of) = plan.shard;
-    let mut number = 0;
-    let mut place = move |pair: &Pair| {
-        number += u32::from(pair.extent.alias_of().is_none());
-        number
-    };
-    pairs.iter().filter(move |pair| place(pair) % of.max(1) == shard % of.max(1))
-}
-
-/// What makes two hunts the same: everything that decides which cases are played in which order and how they end, also what stands
-/// in the files of agents and devices: what an older version did says nothing of a newer one.
-fn hunt_in_words(plan: &Plan, pairs: &[Pair], described: older::Description) -> String {
-    let about = format!(
-        "{:?} {:?} {:?} {:?} {:?} {:?} {:?} {:?} {:?} {:?}",
-        plan.property,
-        plan.action,
-        plan.power,
-        plan.plugs,
-        plan.options,
-        plan.shape,
-        plan.impostor,
-        plan.by_name,
-        plan.call,
-        plan.shard
-    );
-    let mut hash = fnv::of_words([about.as_str()]);
-    // Only if there is one: journals from before `--env` go on.
-    if !plan.environment.is_empty() {
-        hash = fnv::go_on(hash, format!("{:?}", plan.environment.values()).as_bytes());
-    }
-    for pair in pairs {
-        hash = fnv::go_on(hash, format!("{}@{}", pair.subject.agent, pair.spec.id).as_bytes());
-        // A device that is a lone transcript has no such file.
-        let description = pair.spec.folder.read("device.toml").unwrap_or_default();
-        hash = fnv::go_on(hash, &described(&pair.spec.id, description));
-        if let Agent::External(path) = &pair.subject.agent {
-            hash = fnv::go_on(hash, &std::fs::read(path).unwrap_or_default());
-        }
-    }
-    format!("seed {}, {} agents on devices, {hash:016x}", plan.seed, pairs.len())
+    lanes
 }
 
 /// Our agents, one after another, a slice at a time.
@@ -229,8 +259,9 @@ fn our_lane(hunt: &Hunt<'_>, fields: &[&Field]) {
         for (field, stage) in &stages {
             lock(&hunt.doing).clone_from(&field.name);
             let slice = Instant::now() + SLICE;
-            while let Next::Case(planned) = field.next(hunt.journal.as_ref()) {
-                play(hunt, field, [stage, stage], &planned);
+            while let Next::Case(task) = hunt.next_of(field) {
+                play(hunt, field, [stage, stage], &task, None);
+                hunt.end(field, &task);
                 open = true;
                 if Instant::now() >= slice || hunt.cut.is_over() {
                     break;
@@ -242,54 +273,69 @@ fn our_lane(hunt: &Hunt<'_>, fields: &[&Field]) {
 
 /// One of many threads that each wait for an external agent.
 fn their_lane(hunt: &Hunt<'_>, fields: &[&Field], arena: &Arena) {
-    let (mut idle, mut waits) = (0, false);
-    while !hunt.cut.is_over() {
-        let rung = *lock(&hunt.bell.rung);
-        if idle >= fields.len() {
-            if !waits {
-                return;
-            }
-            hunt.bell.wait(rung);
-            (idle, waits) = (0, false);
-        }
-        let at = hunt.next.fetch_add(1, Ordering::SeqCst) % fields.len().max(1);
-        let Some(field) = fields.get(at) else { return };
-        let _running = hunt.throttle.wait(&hunt.cut);
+    while !hunt.cut.is_over() && fields.iter().any(|field| field.has_more(hunt.last_position())) {
+        let running = hunt.throttle.wait(&hunt.cut);
         if hunt.cut.is_over() {
             return;
         }
-        match field.next(hunt.journal.as_ref()) {
-            Next::Case(planned) => {
-                (idle, waits) = (0, false);
-                lock(&hunt.doing).clone_from(&field.name);
-                let [stage, again] = [&hunt.cut, &hunt.last].map(|cut| {
-                    ProcessStage::new(arena, field.subject.clone(), field.stand_ins.clone(), cut.clone())
-                });
-                play(hunt, field, [&stage, &again], &planned);
-                hunt.bell.ring();
-            }
-            Next::Wait => (idle, waits) = (idle + 1, true),
-            Next::Done => idle += 1,
-        }
+        let rung = *lock(&hunt.bell.rung);
+        let in_turn = |_| fields.get(hunt.next.fetch_add(1, Ordering::SeqCst) % fields.len());
+        // Other lanes take turns, too, so the turns of this one may miss a field.
+        let mut candidates = (0..fields.len()).filter_map(in_turn).chain(fields);
+        let next = candidates.find_map(|field| match hunt.next_of(field) {
+            Next::Case(task) => Some((*field, task)),
+            Next::Wait | Next::Done => None,
+        });
+        let Some((field, task)) = next else {
+            drop(running);
+            hunt.bell.wait(rung);
+            continue;
+        };
+        lock(&hunt.doing).clone_from(&field.name);
+        let [stage, again] = [&hunt.cut, &hunt.last]
+            .map(|cut| ProcessStage::new(arena, field.subject.clone(), field.stand_ins.clone(), cut.clone()));
+        play(hunt, field, [&stage, &again], &task, Some(running));
+        hunt.end(field, &task);
     }
 }
 
-/// Plays a case on `stage`, and looks into what it breaks on `again`.
-fn play(hunt: &Hunt<'_>, field: &Field, [stage, again]: [&dyn Stage; 2], planned: &Planned) {
+/// Plays a case on `stage`, and looks into what it breaks on `again`. `running`: its place among the agents that run.
+fn play(
+    hunt: &Hunt<'_>,
+    field: &Field,
+    [stage, again]: [&dyn Stage; 2],
+    task: &Task,
+    mut running: Option<Running<'_>>,
+) {
     let begun = Instant::now();
-    let case = &planned.case;
+    let case = &task.planned.case;
     let is_builtin = field.subject.agent.is_builtin();
     // Processes are recorded at once: what they did may not happen a second time.
     let is_replay = hunt.plan.faults.is_some();
-    let Some(played) = stage.play(case, planned.needs, !is_builtin || is_replay) else {
-        field.forget(planned);
+    let Some(played) = stage.play(case, task.planned.needs, !is_builtin || is_replay) else {
+        hunt.unplayed.fetch_add(u64::from(!hunt.cut.is_over()), Ordering::SeqCst);
+        field.forget(task);
         return;
     };
     if is_replay {
         lock(&hunt.trials).push(finding::trial(case, &played, &field.subject));
     }
     let judgements = played.judge(case, &field.subject);
-    for breach in field.book(planned, &played, &judgements, begun.elapsed(), hunt.journal.as_ref()) {
+    let breaches = field.book(task, &played, &judgements, begun.elapsed(), hunt.journal.as_ref());
+    hunt.bell.ring();
+    loop {
+        let rung = *lock(&hunt.bell.rung);
+        if !hunt.is_counted || field.has_turn(task) || hunt.cut.is_over() {
+            break;
+        }
+        // No agent runs here meanwhile, so another one may start.
+        drop(running.take());
+        hunt.bell.wait(rung);
+    }
+    if task.position > hunt.last_position() {
+        return;
+    }
+    for breach in field.claim(task, breaches) {
         let first = if is_builtin {
             match shrink::try_case(again, case, breach.property) {
                 Outcome::Broken(broken) => *broken,
@@ -305,86 +351,38 @@ fn play(hunt: &Hunt<'_>, field: &Field, [stage, again]: [&dyn Stage; 2], planned
             }
             Broken { case: case.clone(), breach: breach.clone(), played: played.clone() }
         };
-        look_into(hunt, field, again, &breach, first);
+        look_into(hunt, field, again, task, first);
     }
 }
 
 /// Shrinks, confirms and writes down what broke.
-fn look_into(hunt: &Hunt<'_>, field: &Field, stage: &dyn Stage, breach: &Breach, first: Broken) {
+fn look_into(hunt: &Hunt<'_>, field: &Field, stage: &dyn Stage, task: &Task, first: Broken) {
     let base = field.base.clone().unwrap_or_else(|| first.case.clone());
     let base = crate::case::Case { action: first.case.action, power: first.case.power, ..base };
-    let origin = first.case.clone();
-    match shrink::shrink(stage, &base, first, effort(hunt, stage)) {
-        Some((least, rate)) => {
-            let case = least.case.clone();
-            let unusual = field.unusual(&case);
-            field.found(&case, shrink::write_down(stage, least, rate, unusual));
-            if hunt.plan.first {
-                hunt.cut.end();
-            }
-        }
-        None => field.take_back(&origin, breach),
+    let breach = first.breach.clone();
+    let Some((least, rate)) = shrink::shrink(stage, &base, first, effort(hunt, stage)) else {
+        field.take_back(&task.planned.case, &breach);
+        return;
+    };
+    let case = least.case.clone();
+    let unusual = field.unusual(&case);
+    field.found(task, &case, shrink::write_down(stage, least, rate, unusual));
+    if hunt.plan.first && hunt.is_counted {
+        hunt.last_position.fetch_min(task.position, Ordering::SeqCst);
+    } else if hunt.plan.first {
+        hunt.cut.end();
     }
 }
 
 fn effort(hunt: &Hunt<'_>, stage: &dyn Stage) -> Effort {
-    let now = Instant::now();
     if hunt.plan.faults.is_some() {
         // A replay shows that very case.
-        let until = hunt.deadline.max(now + Duration::from_secs(60));
-        return Effort { plays: 0, until, confirmations: 2, doubtful: 3 };
+        return Effort { plays: 0, until: None, confirmations: 2, doubtful: 3 };
     }
     if stage.subject().agent.is_builtin() {
         // Milliseconds, so also a finding of the last moment is shrunk. Virtual time is the same each time.
-        return Effort { plays: 1000, until: now + Duration::from_secs(2), confirmations: 2, doubtful: 3 };
+        let until = (!hunt.is_counted).then(|| Instant::now() + Duration::from_secs(2));
+        return Effort { plays: 1000, until, confirmations: 2, doubtful: 3 };
     }
     Effort { plays: 12, until: hunt.deadline, confirmations: 2, doubtful: 20 }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::path::PathBuf;
-    use std::sync::Arc;
-
-    use super::*;
-    use crate::agent::Subject;
-    use crate::metadata::Advert;
-    use crate::pair::Extent;
-
-    fn pairs() -> Vec<Pair> {
-        let folder =
-            std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus/generic/ipmi-2.0");
-        let spec = fencelab_devices::DeviceSpec::load(&folder).unwrap();
-        let subject = |agent| {
-            let (advert, environment) = (Advert::default(), crate::Environment::default());
-            Arc::new(Subject { agent, advert, run: fencelab_agents::run, environment })
-        };
-        let external = |name: &str| subject(Agent::External(PathBuf::from(name)));
-        let pair = |subject: &Arc<Subject>, extent| Pair {
-            spec: Arc::clone(&spec),
-            subject: Arc::clone(subject),
-            extent,
-        };
-        let mut pairs = vec![
-            pair(&external("a"), Extent::Full),
-            pair(&external("b"), Extent::Alias("a".to_owned())),
-            pair(&external("c"), Extent::Again("v/m".to_owned())),
-        ];
-        pairs.extend((0..5).map(|_| pair(&subject(Agent::Builtin("ours".to_owned())), Extent::Full)));
-        pairs
-    }
-
-    #[test]
-    fn each_pair_is_in_one_shard_and_has_its_time() {
-        let (pairs, mut plan) = (pairs(), Plan::new(Vec::new()));
-        let mut seen = 0;
-        for shard in 1..=3 {
-            plan.shard = (shard, 3);
-            seen += in_shard(&plan, &pairs).count();
-            assert!(fair_budget(&plan, &pairs) >= Duration::from_secs(40));
-        }
-        assert_eq!(seen, pairs.len());
-        plan.shard = (1, 1);
-        assert_eq!(fair_budget(&plan, &pairs), Duration::from_secs(90));
-    }
 }

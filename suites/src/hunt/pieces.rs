@@ -1,7 +1,7 @@
 //! The answer of a healthy device in pieces: the network cuts it where it likes, and a client that reads in blocks of a fixed size
 //! does so, too. An agent that looks at a piece for the whole may take a plug that is on for off.
 //!
-//! The quirks of real devices are tried here, too. These cases have numbers of their own, beside those of the course: what a journal notes of the course stays true.
+//! The quirks of real devices are tried here, too. These cases have numbers of their own, and do not steer the course.
 
 use fencelab_devices::fault::{Edge, Fault, FaultKind};
 use fencelab_devices::shape::{Banner, Names};

@@ -83,31 +83,8 @@ impl Space {
         plan: &Plan,
         others: &mut Others,
     ) -> Result<Self, &'static str> {
-        let wanted = |action: Action| {
-            subject.advert.actions.contains(&action)
-                && plan.action.is_none_or(|only| only == action)
-                && plan.property.is_none_or(|only| is_about(only, action, spec))
-        };
-        let powers = |power: Power| plan.power.is_none_or(|only| only == power);
-        let mut starts: Vec<(Action, Power)> =
-            STARTS.into_iter().filter(|(action, power)| wanted(*action) && powers(*power)).collect();
-        if starts.is_empty() {
-            // Somebody asked for a state with which this action does not usually begin.
-            let power = plan.power.unwrap_or(Power::On);
-            starts.extend(
-                Action::ALL
-                    .into_iter()
-                    .filter(|action| !action.is_offline() && wanted(*action))
-                    .map(|action| (action, power)),
-            );
-        }
-        if starts.is_empty() {
-            return Err("the agent has no action for it");
-        }
+        let starts = starts(spec, subject, plan)?;
         let is_about_cuts = plan.property == Some(Property::Segmentation);
-        if is_about_cuts && !crate::stage::is_stream(spec) {
-            return Err("the protocol uses datagrams; this is for byte streams");
-        }
         let plugs: Vec<String> = spec.plant.plugs.iter().map(|(name, _)| name.clone()).collect();
         let (plug, also) = match plan.plugs.split_first() {
             Some((plug, also)) => (plug.clone(), also.to_vec()),
@@ -317,6 +294,43 @@ impl Space {
         asked.retain(|names| *names != [self.plug.clone()]);
         asked.into_iter().map(Change::Asked).collect()
     }
+}
+
+/// Returns where the cases of an agent on a device begin, the most telling first.
+///
+/// # Errors
+/// Why there is nothing to play, for the report.
+pub(super) fn starts(
+    spec: &DeviceSpec,
+    subject: &Subject,
+    plan: &Plan,
+) -> Result<Vec<(Action, Power)>, &'static str> {
+    let wanted = |action: Action| {
+        subject.advert.actions.contains(&action)
+            && plan.action.is_none_or(|only| only == action)
+            && plan.property.is_none_or(|only| is_about(only, action, spec))
+    };
+    let powers = |power: Power| plan.power.is_none_or(|only| only == power);
+    let mut starts: Vec<(Action, Power)> =
+        STARTS.into_iter().filter(|(action, power)| wanted(*action) && powers(*power)).collect();
+    if starts.is_empty() {
+        // Somebody asked for a state with which this action does not usually begin.
+        let power = plan.power.unwrap_or(Power::On);
+        starts.extend(
+            Action::ALL
+                .into_iter()
+                .filter(|action| !action.is_offline() && wanted(*action))
+                .map(|action| (action, power)),
+        );
+    }
+    if starts.is_empty() {
+        return Err("the agent has no action for it");
+    }
+    let is_about_cuts = plan.property == Some(Property::Segmentation);
+    if is_about_cuts && !crate::stage::is_stream(spec) {
+        return Err("the protocol uses datagrams; this is for byte streams");
+    }
+    Ok(starts)
 }
 
 /// The file that an agent writes its log to, in the folder of its run.

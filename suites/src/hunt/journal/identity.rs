@@ -1,0 +1,134 @@
+//! Which hunt a journal belongs to: its options, its devices by id, and its agents with their programs.
+//!
+//! What a device's description says is no part of it. That may change, and the hunt goes on.
+
+use serde_json::{Map, Value, json};
+
+use super::format::{Device, Devices, Head, VERSION};
+use crate::agent::Agent;
+use crate::fnv;
+use crate::pair::Pair;
+use crate::plan::Plan;
+
+/// Returns the first line of a journal for this hunt.
+pub(super) fn head(plan: &Plan, pairs: &[Pair]) -> Head {
+    let (mode, login, service) = plan.call;
+    let options = [
+        ("seed", json!(plan.seed)),
+        ("shard", json!(format!("{}/{}", plan.shard.0, plan.shard.1))),
+        ("property", json!(plan.property)),
+        ("action", json!(plan.action)),
+        ("power", json!(plan.power)),
+        ("plug", json!(plan.plugs)),
+        ("option", json!(plan.options)),
+        // The value of a variable that was not typed may be a secret, so not even a checksum of it is stored.
+        ("env", json!(plan.environment.arguments().collect::<Vec<_>>())),
+        ("shape", json!(plan.shape)),
+        ("impostor", json!(plan.impostor)),
+        ("by-name", json!(plan.by_name)),
+        ("argv", json!(mode == crate::Mode::Argv)),
+        ("login", json!(login.word())),
+        ("service", json!(service)),
+    ];
+    let absent = [json!(null), json!(false), json!(""), json!([]), json!({})];
+    let given = options.into_iter().filter(|(_, value)| !absent.contains(value));
+    let mut devices = Devices::new();
+    for Pair { spec, subject, .. } in pairs {
+        let device = devices.entry(spec.id.clone()).or_insert_with(|| Device {
+            // A device that is a lone transcript has no such file.
+            description: description(&spec.folder.read("device.toml").unwrap_or_default()),
+            agents: std::collections::BTreeMap::new(),
+        });
+        let program = match &subject.agent {
+            Agent::Builtin(_) => None,
+            Agent::External(path) => Some(checksum(&std::fs::read(path).unwrap_or_default())),
+        };
+        device.agents.insert(subject.agent.to_string(), program);
+    }
+    Head {
+        fencelab_journal: VERSION,
+        by: format!("fencelab {}", env!("CARGO_PKG_VERSION")),
+        hunt: given.map(|(name, value)| (name.to_owned(), value)).collect(),
+        devices,
+    }
+}
+
+/// Returns a checksum of the values in a `device.toml`. Comments, layout and the order of keys do not count.
+fn description(file: &[u8]) -> String {
+    let mut values: Value = toml::from_str(&String::from_utf8_lossy(file)).unwrap_or_default();
+    values.sort_all_objects();
+    checksum(values.to_string().as_bytes())
+}
+
+fn checksum(bytes: &[u8]) -> String {
+    format!("{:016x}", fnv::go_on(fnv::of_words([]), bytes))
+}
+
+/// Checks that a journal was written with the same options.
+///
+/// # Errors
+/// The first difference, in words.
+pub(super) fn check_options(then: &Map<String, Value>, now: &Map<String, Value>) -> Result<(), String> {
+    let Some(name) = then.keys().chain(now.keys()).find(|name| then.get(*name) != now.get(*name)) else {
+        return Ok(());
+    };
+    Err(match then.get(name) {
+        Some(Value::String(text)) => format!("it was written with --{name} {text}"),
+        Some(value) => format!("it was written with --{name} {value}"),
+        None => format!("it was written without --{name}"),
+    })
+}
+
+/// Checks that a journal is about the same agents on the same devices, and returns the ids of the devices that have changed.
+///
+/// # Errors
+/// The first difference that makes it another hunt, in words.
+pub(super) fn changed_devices<'a>(then: &Devices, now: &'a Devices) -> Result<Vec<&'a str>, String> {
+    if let Some(id) = then.keys().find(|id| !now.contains_key(*id)) {
+        return Err(format!("it was written for the device {id}"));
+    }
+    let mut changed = Vec::new();
+    for (id, device) in now {
+        let old = then.get(id).ok_or_else(|| format!("it was written without the device {id}"))?;
+        let common: Vec<&String> =
+            device.agents.keys().filter(|agent| old.agents.contains_key(*agent)).collect();
+        if let Some(agent) = common.iter().find(|agent| old.agents.get(**agent) != device.agents.get(**agent))
+        {
+            return Err(format!("the agent {agent} has changed since it was written"));
+        }
+        let has_changed = old.description != device.description;
+        // A description lists the agents of its device, so a change of it may add or remove some.
+        if old.agents != device.agents && (!has_changed || common.is_empty()) {
+            let agents: Vec<&str> = old.agents.keys().map(String::as_str).collect();
+            return Err(format!("it was written for {} on {id}", agents.join(", ")));
+        }
+        changed.extend(has_changed.then_some(id.as_str()));
+    }
+    Ok(changed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_values_of_a_description_count() {
+        let plain = description(b"a = 1\nb = \"x\"\n");
+        assert_eq!(plain, description(b"# A comment.\nb = 'x'\n\na   = 1\n"));
+        assert_ne!(plain, description(b"a = 2\nb = \"x\"\n"));
+    }
+
+    #[test]
+    fn only_a_changed_device_may_bring_other_agents() {
+        let devices = |description: &str, agents: &[&str]| {
+            let agents = agents.iter().map(|agent| ((*agent).to_owned(), None)).collect();
+            Devices::from([("v/m".to_owned(), Device { description: description.to_owned(), agents })])
+        };
+        let then = devices("1", &["a"]);
+        assert_eq!(changed_devices(&then, &then), Ok(vec![]));
+        assert_eq!(changed_devices(&then, &devices("2", &["a", "b"])), Ok(vec!["v/m"]));
+        for other in [devices("1", &["a", "b"]), devices("2", &["b"])] {
+            assert_eq!(changed_devices(&then, &other).unwrap_err(), "it was written for a on v/m");
+        }
+    }
+}
