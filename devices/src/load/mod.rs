@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use fencelab_transcript::Transcript;
-use serde::Deserialize as _;
+use serde::de::DeserializeOwned;
 use toml::Spanned;
-use toml::de::{DeTable, DeValue, ValueDeserializer};
+use toml::de::{DeTable, DeValue};
 
 use crate::error::{Error, nearest};
 use crate::folder::Folder;
@@ -21,6 +21,7 @@ use crate::quirk::Quirk;
 use crate::spec::FaceSpec;
 use crate::spec::place::Place;
 use crate::spec::raw::Written;
+use crate::spec::reader;
 use crate::spec::{DeviceSpec, PlantSpec, Provenance, ProvenanceKind, lower, raw};
 
 pub use shaped::Description;
@@ -158,8 +159,7 @@ fn read_with(file: &Path, text: &str, quirk: Option<&Quirk>) -> Result<raw::File
             common.insert(key, value);
         }
     }
-    let common = toml::Deserializer::from(Spanned::new(whole.clone(), common));
-    let mut read = raw::File::deserialize(common).map_err(wrong)?;
+    let mut read: raw::File = read_value(file, text, &Spanned::new(whole.clone(), DeValue::Table(common)))?;
     let mut face = face.ok_or_else(|| from_toml(file, text, "missing field `face`", Some(whole)))?;
     if let DeValue::Table(tables) = face.get_mut() {
         for (name, table) in tables.iter_mut() {
@@ -175,11 +175,18 @@ fn read_with(file: &Path, text: &str, quirk: Option<&Quirk>) -> Result<raw::File
     Ok(read)
 }
 
+fn read_value<T: DeserializeOwned>(
+    file: &Path,
+    text: &str,
+    value: &Spanned<DeValue<'_>>,
+) -> Result<T, Error> {
+    reader::read(value).map_err(|error| from_toml(file, text, &error.message, error.span))
+}
+
 /// Replaces the key `quirks` of a table of `[face]` by what the quirks stand for.
 fn add_quirks(file: &Path, text: &str, face: &str, table: &mut DeTable<'_>) -> Result<(), Error> {
     let Some(names) = table.remove("quirks") else { return Ok(()) };
-    let names = Vec::<raw::Text>::deserialize(ValueDeserializer::from(names));
-    for name in names.map_err(|error| from_toml(file, text, error.message(), error.span()))?.iter().rev() {
+    for name in read_value::<Vec<raw::Text>>(file, text, &names)?.iter().rev() {
         let wrong = |what: String| Error::at(file, text, name.span().start, what, None);
         let quirk = Quirk::named(name.get_ref()).map_err(wrong)?;
         if quirk.face != face {
@@ -203,8 +210,8 @@ fn faces(file: &Path, text: &str, face: Spanned<DeValue<'_>>) -> Result<Vec<Box<
             let what = format!("unknown field `{}`, expected one of {}", key.get_ref(), names().join(", "));
             return Err(from_toml(file, text, &what, Some(key.span())));
         };
-        let read = PROTOCOLS.get(at).map(|protocol| (protocol.read)(ValueDeserializer::from(value)));
-        let read = read.transpose().map_err(|error| from_toml(file, text, error.message(), error.span()))?;
+        let read = PROTOCOLS.get(at).map(|protocol| (protocol.read)(&value));
+        let read = read.transpose().map_err(|error| from_toml(file, text, &error.message, error.span))?;
         faces.extend(read.map(|read| (at, read)));
     }
     if faces.is_empty() {

@@ -14,17 +14,19 @@ mod smapi;
 pub mod snmp;
 mod virt;
 
-use toml::de::ValueDeserializer;
+use toml::Spanned;
+use toml::de::DeValue;
 
 use crate::replay::Replayed;
 use crate::spec::raw::Written;
+use crate::spec::reader::ReadError;
 
 /// What the rest of the crate has to know of a protocol.
 pub(crate) struct Protocol {
     /// As a table of `[face]` in a `device.toml`.
     pub(crate) name: &'static str,
     /// Reads that table.
-    pub(crate) read: fn(ValueDeserializer<'_>) -> Result<Box<dyn Written>, toml::de::Error>,
+    pub(crate) read: for<'a> fn(&'a Spanned<DeValue<'a>>) -> Result<Box<dyn Written>, ReadError>,
     /// How its transcripts are replayed, if they can be.
     pub(crate) replayed: Option<Replayed>,
 }

@@ -14,10 +14,11 @@ use crate::plant::{Command, Power};
 use crate::protocol::Protocol;
 use crate::protocol::http::service::from_xml;
 use crate::screen::{Intent, Screen};
+use crate::spec::reader;
 use crate::spec::{DeviceSpec, PlantSpec, Transport};
 
 pub(crate) const PROTOCOL: Protocol =
-    Protocol { name: "ribcl", read: |value| Ok(Box::new(Ribcl::deserialize(value)?)), replayed: None };
+    Protocol { name: "ribcl", read: |value| Ok(Box::new(reader::read::<Ribcl>(value)?)), replayed: None };
 
 /// The size of the chunks of an iLO 3, which end inside tags.
 const CHUNK: usize = 0xe1;

@@ -10,11 +10,12 @@ use crate::fault::Op;
 use crate::plant::{Command, Power};
 use crate::protocol::Protocol;
 use crate::screen::{Intent, Screen};
+use crate::spec::reader;
 use crate::spec::{DeviceSpec, PlantSpec, Transport};
 
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: Smapi::PROTOCOL,
-    read: |value| Ok(Box::new(Smapi::deserialize(value)?)),
+    read: |value| Ok(Box::new(reader::read::<Smapi>(value)?)),
     replayed: None,
 };
 

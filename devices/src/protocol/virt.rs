@@ -11,6 +11,7 @@ use crate::fault::Op;
 use crate::plant::{Command, Power};
 use crate::protocol::Protocol;
 use crate::screen::{Intent, Screen};
+use crate::spec::reader;
 use crate::spec::{CallBack, DeviceSpec, PlantSpec, Transport};
 
 pub(crate) const TCP: Protocol = Daemon::<false>::TABLE;
@@ -31,7 +32,7 @@ struct Daemon<const IS_MULTICAST: bool>(Table);
 impl<const IS_MULTICAST: bool> Daemon<IS_MULTICAST> {
     const TABLE: Protocol = Protocol {
         name: Self::PROTOCOL,
-        read: |value| Ok(Box::new(Self(Table::deserialize(value)?))),
+        read: |value| Ok(Box::new(Self(reader::read::<Table>(value)?))),
         replayed: None,
     };
 }

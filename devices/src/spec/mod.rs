@@ -7,6 +7,7 @@ pub(crate) mod lower;
 pub(crate) mod pattern;
 pub(crate) mod place;
 pub(crate) mod raw;
+pub(crate) mod reader;
 pub mod rule;
 pub(crate) mod text;
 pub mod toml_text;

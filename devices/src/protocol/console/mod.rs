@@ -15,8 +15,6 @@ use std::time::Duration;
 use fencelab_transcript::Event;
 use fencelab_wire::serial::Line;
 
-use serde::Deserialize as _;
-
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{Face, Random};
@@ -28,6 +26,7 @@ use crate::spec::Carrier;
 use crate::spec::Labels;
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
+use crate::spec::reader;
 use crate::spec::rule::longest_window;
 use crate::spec::{Claim, DeviceSpec, FaceSpec, PlantSpec, State, Transport};
 
@@ -119,7 +118,7 @@ impl FaceSpec for ConsoleFace {
 /// How it is spoken to.
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: "console",
-    read: |value| Ok(Box::new(written::Console::deserialize(value)?)),
+    read: |value| Ok(Box::new(reader::read::<written::Console>(value)?)),
     replayed: Some(replay::REPLAYED),
 };
 

@@ -13,8 +13,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde::Deserialize as _;
-
 use self::described::HttpFace;
 use self::server::Server;
 use self::service::Service;
@@ -26,6 +24,7 @@ use crate::screen::Screen;
 use crate::shape::Names;
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
+use crate::spec::reader;
 use crate::spec::rule::longest_window;
 use crate::spec::{Carrier, DeviceSpec, FaceSpec, PlantSpec, State, Transport};
 
@@ -34,7 +33,7 @@ pub use service::line;
 /// How it is spoken to.
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: "http",
-    read: |value| Ok(Box::new(written::Http::deserialize(value)?)),
+    read: |value| Ok(Box::new(reader::read::<written::Http>(value)?)),
     replayed: Some(replay::replayed(&["https", "http"])),
 };
 

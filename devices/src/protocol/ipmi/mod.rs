@@ -15,8 +15,6 @@ use std::time::Duration;
 
 use fencelab_transcript::Event;
 
-use serde::Deserialize as _;
-
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{Face, Random};
@@ -28,6 +26,7 @@ use crate::shape::{Banner, Names};
 use crate::spec::Labels;
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
+use crate::spec::reader;
 use crate::spec::rule::longest_window;
 use crate::spec::{Claim, DeviceSpec, FaceSpec, PlantSpec, State};
 
@@ -88,7 +87,7 @@ impl FaceSpec for IpmiFace {
 /// How it is spoken to.
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: "ipmi",
-    read: |value| Ok(Box::new(written::Ipmi::deserialize(value)?)),
+    read: |value| Ok(Box::new(reader::read::<written::Ipmi>(value)?)),
     replayed: Some(replay::REPLAYED),
 };
 

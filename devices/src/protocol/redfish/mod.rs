@@ -12,8 +12,6 @@ mod written;
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde::Deserialize as _;
-
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{Face, Random};
@@ -26,6 +24,7 @@ use crate::shape::{Banner, Names};
 use crate::spec::Labels;
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
+use crate::spec::reader;
 use crate::spec::rule::longest_window;
 use crate::spec::{DeviceSpec, FaceSpec, PlantSpec, State, Transport};
 
@@ -88,7 +87,7 @@ impl RedfishFace {
 /// How it is spoken to.
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: NAME,
-    read: |value| Ok(Box::new(written::Redfish::deserialize(value)?)),
+    read: |value| Ok(Box::new(reader::read::<written::Redfish>(value)?)),
     replayed: Some(http::replay::replayed(&[NAME])),
 };
 

@@ -17,8 +17,6 @@ use std::time::Duration;
 use fencelab_transcript::Event;
 use fencelab_wire::snmp::Version;
 
-use serde::Deserialize as _;
-
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{Face, Random};
@@ -30,6 +28,7 @@ use crate::shape::{Banner, Names};
 use crate::spec::Labels;
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
+use crate::spec::reader;
 use crate::spec::rule::longest_window;
 use crate::spec::{Claim, DeviceSpec, FaceSpec, PlantSpec, State};
 
@@ -97,7 +96,7 @@ impl FaceSpec for SnmpFace {
 /// How it is spoken to.
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: "snmp",
-    read: |value| Ok(Box::new(written::Snmp::deserialize(value)?)),
+    read: |value| Ok(Box::new(reader::read::<written::Snmp>(value)?)),
     replayed: Some(replay::REPLAYED),
 };
 

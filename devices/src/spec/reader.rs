@@ -1,0 +1,292 @@
+//! Reads parsed TOML into the types of a description.
+//!
+//! The deserializer of the `toml` crate offers each type every kind of value and three kinds of map, so the compiler makes the
+//! code of each table three times, and this crate would be a quarter larger. This one offers a type only what it asks for.
+
+use std::fmt;
+use std::ops::Range;
+
+use serde::de::value::StrDeserializer;
+use serde::de::{self, DeserializeSeed, Expected, Unexpected, Visitor};
+use toml::Spanned;
+use toml::de::{DeInteger, DeValue};
+
+/// Why a value cannot be read, and where it stands.
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
+pub(crate) struct ReadError {
+    pub(crate) message: String,
+    pub(crate) span: Option<Range<usize>>,
+}
+
+impl de::Error for ReadError {
+    fn custom<T: fmt::Display>(message: T) -> Self {
+        Self { message: message.to_string(), span: None }
+    }
+}
+
+impl ReadError {
+    /// Gives the error a place, unless an inner value has given it one.
+    fn at(mut self, span: (usize, usize)) -> Self {
+        self.span.get_or_insert(span.0..span.1);
+        self
+    }
+}
+
+/// A value with its place in the file.
+#[derive(Clone, Copy)]
+struct Reader<'a> {
+    value: Value<'a>,
+    span: (usize, usize),
+}
+
+#[derive(Clone, Copy)]
+enum Value<'a> {
+    Toml(&'a DeValue<'a>),
+    Key(&'a str),
+    /// The start or the end of a [`Spanned`].
+    Offset(usize),
+}
+
+/// A value as serde's visitors take it.
+enum Content<'a> {
+    Bool(bool),
+    Integer(i64),
+    Float(f64),
+    Text(&'a str),
+    List(Items<'a>),
+    Table(Entries<'a>),
+}
+
+impl<'a> Reader<'a> {
+    fn new(value: &'a Spanned<DeValue<'a>>) -> Self {
+        Self::with_span(Value::Toml(value.get_ref()), value.span())
+    }
+
+    fn with_span(value: Value<'a>, span: Range<usize>) -> Self {
+        Self { value, span: (span.start, span.end) }
+    }
+
+    fn error(self, message: &str) -> ReadError {
+        <ReadError as de::Error>::custom(message).at(self.span)
+    }
+
+    fn content(self) -> Result<Content<'a>, ReadError> {
+        let integer = |number: Option<i64>| number.ok_or_else(|| self.error("the number is too large"));
+        Ok(match self.value {
+            Value::Key(key) => Content::Text(key),
+            Value::Offset(offset) => Content::Integer(integer(offset.try_into().ok())?),
+            Value::Toml(DeValue::String(text)) => Content::Text(text),
+            Value::Toml(DeValue::Boolean(truth)) => Content::Bool(*truth),
+            Value::Toml(DeValue::Integer(number)) => Content::Integer(integer(to_i64(number))?),
+            Value::Toml(DeValue::Float(number)) => {
+                Content::Float(number.as_str().parse().map_err(|_| self.error("the number cannot be read"))?)
+            }
+            Value::Toml(DeValue::Datetime(_)) => return Err(self.error("a date or time needs quotes")),
+            Value::Toml(DeValue::Array(items)) => Content::List(Items(items.iter())),
+            Value::Toml(DeValue::Table(table)) => {
+                let entries = table.iter().flat_map(|(key, value)| {
+                    [Self::with_span(Value::Key(key.get_ref()), key.span()), Self::new(value)]
+                });
+                Content::Table(Entries(Vec::from_iter(entries).into_iter()))
+            }
+        })
+    }
+
+    /// Returns the entries of which serde makes a [`Spanned`]. `fields` name the start, the end and the value.
+    fn spanned(self, fields: &'static [&'static str]) -> Entries<'a> {
+        let values = [Value::Offset(self.span.0), Value::Offset(self.span.1), self.value];
+        let entries = fields.iter().zip(values).flat_map(|(field, value)| [Value::Key(field), value]);
+        Entries(Vec::from_iter(entries.map(|value| Self { value, ..self })).into_iter())
+    }
+
+    fn mismatch(content: &Content<'_>, expected: &dyn Expected) -> ReadError {
+        let unexpected = match content {
+            Content::Bool(truth) => Unexpected::Bool(*truth),
+            Content::Integer(number) => Unexpected::Signed(*number),
+            Content::Float(number) => Unexpected::Float(*number),
+            Content::Text(text) => Unexpected::Str(text),
+            Content::List(_) => Unexpected::Seq,
+            Content::Table(_) => Unexpected::Map,
+        };
+        de::Error::invalid_type(unexpected, expected)
+    }
+
+    fn read<S: DeserializeSeed<'a>>(self, seed: S) -> Result<S::Value, ReadError> {
+        seed.deserialize(self).map_err(|error| error.at(self.span))
+    }
+}
+
+fn to_i64(number: &DeInteger<'_>) -> Option<i64> {
+    i64::from_str_radix(number.as_str(), number.radix()).ok()
+}
+
+/// Defines methods of the deserializer that accept only one kind of content.
+macro_rules! accept {
+    ($kind:ident, $visit:ident: $($method:ident)*) => {$(
+        fn $method<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, ReadError> {
+            match self.content()? {
+                Content::$kind(content) => visitor.$visit(content),
+                other => Err(Self::mismatch(&other, &visitor)),
+            }
+        }
+    )*};
+}
+
+impl<'a> de::Deserializer<'a> for Reader<'a> {
+    type Error = ReadError;
+
+    fn deserialize_any<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, ReadError> {
+        match self.content()? {
+            Content::Bool(truth) => visitor.visit_bool(truth),
+            Content::Integer(number) => visitor.visit_i64(number),
+            Content::Float(number) => visitor.visit_f64(number),
+            Content::Text(text) => visitor.visit_str(text),
+            Content::List(items) => visitor.visit_seq(items),
+            Content::Table(entries) => visitor.visit_map(entries),
+        }
+    }
+
+    accept!(Bool, visit_bool: deserialize_bool);
+    accept!(Integer, visit_i64: deserialize_i8 deserialize_i16 deserialize_i32 deserialize_i64);
+    accept!(Integer, visit_i64: deserialize_u8 deserialize_u16 deserialize_u32 deserialize_u64);
+    accept!(Text, visit_str: deserialize_char deserialize_str deserialize_string deserialize_identifier);
+    accept!(List, visit_seq: deserialize_seq);
+    accept!(Table, visit_map: deserialize_map);
+
+    /// TOML has no null: an option is `None` only where its key is missing.
+    fn deserialize_option<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, ReadError> {
+        visitor.visit_some(self)
+    }
+
+    fn deserialize_newtype_struct<V: Visitor<'a>>(self, _: &str, visitor: V) -> Result<V::Value, ReadError> {
+        visitor.visit_newtype_struct(self)
+    }
+
+    fn deserialize_struct<V: Visitor<'a>>(
+        self,
+        name: &'static str,
+        fields: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, ReadError> {
+        if serde_spanned::de::is_spanned(name) {
+            return visitor.visit_map(self.spanned(fields));
+        }
+        match self.content()? {
+            Content::Table(entries) => visitor.visit_map(entries),
+            // serde reads the fields of a table from a list, too, and stored descriptions may rely on that.
+            Content::List(items) => visitor.visit_seq(items),
+            other => Err(Self::mismatch(&other, &visitor)),
+        }
+    }
+
+    /// The enums of a description are words.
+    fn deserialize_enum<V: Visitor<'a>>(
+        self,
+        _: &str,
+        _: &[&str],
+        visitor: V,
+    ) -> Result<V::Value, ReadError> {
+        match self.content()? {
+            Content::Text(word) => visitor.visit_enum(StrDeserializer::new(word)),
+            other => Err(Self::mismatch(&other, &"a word")),
+        }
+    }
+
+    serde::forward_to_deserialize_any! {
+        <W: Visitor<'a>> f32 f64 bytes byte_buf unit unit_struct tuple tuple_struct ignored_any
+    }
+}
+
+/// The rest of a list.
+struct Items<'a>(std::slice::Iter<'a, Spanned<DeValue<'a>>>);
+
+impl<'a> de::SeqAccess<'a> for Items<'a> {
+    type Error = ReadError;
+
+    fn next_element_seed<S: DeserializeSeed<'a>>(&mut self, seed: S) -> Result<Option<S::Value>, ReadError> {
+        let Some(item) = self.0.next() else { return Ok(None) };
+        Ok(Some(Reader::new(item).read(seed)?))
+    }
+}
+
+/// The rest of a table: keys and values in turn.
+struct Entries<'a>(std::vec::IntoIter<Reader<'a>>);
+
+impl<'a> de::MapAccess<'a> for Entries<'a> {
+    type Error = ReadError;
+
+    fn next_key_seed<S: DeserializeSeed<'a>>(&mut self, seed: S) -> Result<Option<S::Value>, ReadError> {
+        let Some(key) = self.0.next() else { return Ok(None) };
+        Ok(Some(key.read(seed)?))
+    }
+
+    fn next_value_seed<S: DeserializeSeed<'a>>(&mut self, seed: S) -> Result<S::Value, ReadError> {
+        match self.0.next() {
+            Some(value) => value.read(seed),
+            None => Err(de::Error::custom("a key has no value")),
+        }
+    }
+}
+
+/// Reads a value. Each error has the place of the innermost value that it is about.
+pub(crate) fn read<'a, T: de::Deserialize<'a>>(value: &'a Spanned<DeValue<'a>>) -> Result<T, ReadError> {
+    Reader::new(value).read(std::marker::PhantomData)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use serde::Deserialize;
+    use toml::de::DeTable;
+
+    use super::*;
+    use crate::plant::Power;
+
+    #[derive(Debug, Deserialize, PartialEq)]
+    #[serde(deny_unknown_fields)]
+    struct Sample {
+        name: Spanned<String>,
+        count: Option<Spanned<u8>>,
+        offset: Option<i64>,
+        ratio: Option<f64>,
+        power: Option<Power>,
+        on: Option<bool>,
+        #[serde(default)]
+        parts: Vec<Sample>,
+        #[serde(default)]
+        words: BTreeMap<Spanned<String>, String>,
+    }
+
+    #[test]
+    fn values_errors_and_places_are_those_of_the_toml_crate() {
+        for rest in [
+            "count = 0x1f\noffset = -1_000\nratio = 1.5\npower = 'off'\non = true",
+            "ratio = 2\noffset = +0\nwords = { a = \"\\u00e9\", 'b c' = '' }",
+            "[[parts]]\nname = 'inner'\ncount = 0o17",
+            "count = 256",
+            "count = -1",
+            "count = '1'",
+            "count = 1.5",
+            "on = 1",
+            "power = 'dim'",
+            "colour = 1",
+            "parts = 'none'",
+            "parts = [3]",
+            "parts = [[]]",
+            "words = { a = [] }",
+            "words = []",
+            "[[parts]]\ncount = 1",
+        ] {
+            let text = format!("name = 'outer'\n{rest}\n");
+            let table = DeTable::parse(&text).unwrap();
+            let table = Spanned::new(table.span(), DeValue::Table(table.into_inner()));
+            let ours = read::<Sample>(&table).map_err(|error| (error.message, error.span));
+            let theirs =
+                toml::from_str::<Sample>(&text).map_err(|error| (error.message().to_owned(), error.span()));
+            // `Debug` shows the places, which `PartialEq` ignores.
+            assert_eq!(format!("{ours:?}"), format!("{theirs:?}"), "{rest}");
+        }
+    }
+}
