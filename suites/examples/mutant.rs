@@ -2,7 +2,7 @@
 //! The base name of `argv[0]` chooses the agent and its defect, so that a symbolic link makes one.
 
 #[allow(dead_code, reason = "programs and tests share it, and each uses a part")]
-#[path = "../tests/mutants/fixture/mod.rs"]
+#[path = "../tests/suites/mutants/fixture/mod.rs"]
 mod fixture;
 
 use std::io::Read;

@@ -3,3 +3,19 @@
 #[path = "../program/process.rs"]
 #[allow(dead_code, reason = "each test program uses a part of it")]
 mod process;
+#[path = "../support/mod.rs"]
+#[allow(dead_code, reason = "each test program uses a part of it")]
+mod support;
+mod captures;
+mod clients;
+mod consoles;
+mod emulate;
+mod hardware;
+mod hunt;
+mod learn;
+#[path = "../manual/peers.rs"]
+mod manual;
+mod record;
+mod sessions;
+mod snmp;
+mod verdicts;

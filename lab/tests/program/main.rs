@@ -1,4 +1,4 @@
-//! The real program, against real peers where they are the point. No sleeps: each test waits for what it needs.
+//! The real program, with no other programs than ours, sh, bash and coreutils. No sleeps: each test waits for what it needs.
 
 mod alone;
 mod bench;
@@ -7,15 +7,23 @@ mod ci;
 mod command_line;
 mod compare;
 mod consoles;
+mod demo;
 mod emulate;
 mod fabrics;
+mod hardware;
 mod hunt;
-mod learn;
+mod journal;
+#[path = "../manual/program.rs"]
+mod manual;
 mod process;
 mod record;
+mod redfish;
 mod sessions;
 mod snmp;
 mod stack;
+#[path = "../support/mod.rs"]
+#[allow(dead_code, reason = "each test program uses a part of it")]
+mod support;
 mod terminal;
 mod texts;
 mod verdicts;

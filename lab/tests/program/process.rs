@@ -106,6 +106,12 @@ impl Drop for Serving {
 
 /// A request to the control interface: the status and the JSON that came back.
 pub(crate) fn ask(control: &Value, method: &str, path: &str, body: &str, header: &str) -> (u16, Value) {
+    let (status, body) = request(control, method, path, body, header);
+    (status, serde_json::from_str(&body).unwrap_or_else(|error| panic!("{status} {body}: {error}")))
+}
+
+/// Sends a request to the control interface, and returns the status and the body of the answer.
+pub(crate) fn request(control: &Value, method: &str, path: &str, body: &str, header: &str) -> (u16, String) {
     let host = control.as_str().unwrap().strip_prefix("http://").unwrap();
     let mut stream = TcpStream::connect(host).unwrap();
     let length = body.len();
@@ -114,5 +120,5 @@ pub(crate) fn ask(control: &Value, method: &str, path: &str, body: &str, header:
     stream.read_to_string(&mut answer).unwrap();
     let status = answer.split(' ').nth(1).unwrap().parse().unwrap();
     let (_, body) = answer.split_once("\r\n\r\n").unwrap();
-    (status, serde_json::from_str(body).unwrap_or_else(|error| panic!("{answer}: {error}")))
+    (status, body.to_owned())
 }

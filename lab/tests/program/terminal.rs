@@ -12,10 +12,10 @@ fn a_test_shows_its_progress_and_then_the_verdict() {
         "builtin",
         "--suite",
         "properties",
-        "--budget",
-        "2s",
+        "--cases",
+        "1000",
     ]);
-    let mut terminal = rexpect::session::spawn_command(command, Some(60_000)).unwrap();
+    let mut terminal = fencelab_peers::terminal::start(command);
     terminal.exp_regex(r"properties +\[[^\]]*\] +\d+%").unwrap();
     terminal.exp_string("all holds").unwrap();
     terminal.exp_eof().unwrap();

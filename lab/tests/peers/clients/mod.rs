@@ -1,0 +1,12 @@
+//! The clients of the field against emulated devices: what they can do, and what they say when the device refuses.
+
+mod bmc;
+mod fence_agents;
+mod freeipmi;
+mod ilo;
+mod ipmitool;
+mod redfish;
+mod refusals;
+mod snmp_agents;
+mod virt;
+mod web;

@@ -1,0 +1,45 @@
+//! Emulated devices that power something real.
+
+use std::path::Path;
+use std::process::Command;
+
+use fencelab_peers::{Emulator, run};
+
+use crate::support::programs::LONG_TIMEOUTS;
+use crate::support::rack::{Desk, PASSWORD, PROCESS, Rack, emulate, get};
+
+/// Runs an agent of the field, and returns its exit code.
+fn fence(agent: &str, emulator: &Emulator, endpoint: usize, options: &str) -> i32 {
+    let port = emulator.faces[endpoint].address.port();
+    let login = if agent == "apc_snmp" { "--community" } else { "--username lab --password" };
+    let timeouts = LONG_TIMEOUTS.join(" ");
+    let line =
+        format!("--ip 127.0.0.1 --ipport {port} {login} {PASSWORD} --power-wait 0 {timeouts} {options}");
+    run(Command::new(format!("/usr/sbin/fence_{agent}")).args(line.split(' '))).code.unwrap()
+}
+
+#[test]
+fn a_node_lives_on_one_feed_and_its_load_follows() {
+    let rack = Rack::with(Desk::new(), &format!("unshare --map-root-user --pid --kill-child {PROCESS}"));
+    assert_eq!(fence("apc_snmp", &rack.devices, 0, "-n node1-a -o off"), 0);
+    assert_eq!(rack.states(), "on off on on");
+    rack.expect("lab check", 0, "outlet 3 of pdu: off, 0 W\n  outlet 11 of pdu: on, 2");
+    assert_eq!(fence("redfish", &rack.devices, 2, "--ssl-insecure -o off"), 0);
+    assert_eq!(fence("ipmilan", &rack.devices, 1, "-P -o status"), 2);
+    assert_eq!(get(&rack.devices, "/nodes")[0]["plugs"][1]["watts"], 10.0);
+}
+
+#[test]
+fn a_plug_is_off_only_when_its_machine_is() {
+    let desk = Desk::new();
+    let file = desk.path("runs");
+    desk.write("nodes.toml", &format!("[node.a]\nplugs = ['system']\npower = '{{mkdir|rmdir}} {file}'\nstatus = 'test -d {file} || exit 3'\nshutdown = '1s'"));
+    let bmc = emulate(&format!("generic/bmc --nodes {}", desk.path("nodes.toml")), 2);
+    assert_eq!(fence("ipmilan", &bmc, 0, "-P -o status"), 2);
+    assert_eq!(fence("ipmilan", &bmc, 0, "-P -o on"), 0);
+    desk.write("runs/busy", "");
+    assert_eq!(fence("ipmilan", &bmc, 0, "-P -o off --power-timeout=4"), 1);
+    std::fs::remove_file(desk.path("runs/busy")).unwrap();
+    assert_eq!(fence("ipmilan", &bmc, 0, "-P -o off"), 0);
+    assert!(!Path::new(&file).exists());
+}

@@ -1,0 +1,8 @@
+//! A lab made only of programs. Emulated devices power real processes, and the lab knows them only by their addresses.
+
+mod files;
+mod guard;
+mod interlocks;
+mod machines;
+mod suites;
+mod timing;

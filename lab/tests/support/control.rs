@@ -1,0 +1,11 @@
+//! The control interface of an emulator: the truth, whatever is said on the wire.
+
+use fencelab_peers::Emulator;
+use serde_json::Value;
+
+/// Sends a request that must be granted, and returns the answer.
+pub(crate) fn ask(emulator: &Emulator, method: &str, path: &str, body: &str) -> Value {
+    let (status, answer) = crate::process::ask(&emulator.faces[0].line["control"], method, path, body, "");
+    assert_eq!(status, 200, "{method} {path}: {answer}");
+    answer
+}

@@ -1,0 +1,195 @@
+//! Runs agents behind the guard, at emulated devices that take the place of real ones.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::{Arc, Mutex, mpsc};
+use std::time::Duration;
+
+use fencelab_devices::spec::Transport;
+use fencelab_devices::{Device, DeviceLogin, DeviceSpec, Power, corpus};
+use fencelab_hardware::access::{self, Access};
+use fencelab_hardware::guard::{Dropped, Permit};
+use fencelab_hardware::inventory::RealDevice;
+use fencelab_link::Target;
+use fencelab_peers::{HANG_LIMIT, is_campaign};
+use fencelab_serve::{Pty, Served, Shared};
+use fencelab_suites::{Action, Agent, AgentChoice, Environment, Stop, Subject, agents_for, hardware};
+use tokio::runtime::Runtime;
+
+use crate::support::rack::PASSWORD;
+
+const CORPUS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../transcripts/corpus");
+
+/// How long an agent goes on after its order was dropped.
+pub(crate) const GIVE_UP: Duration = Duration::from_secs(20);
+
+/// An emulated device in the place of a real one.
+pub(crate) struct Standing {
+    pub(crate) real: RealDevice,
+    device: Shared,
+    _socket: Box<dyn Send>,
+}
+
+impl Standing {
+    pub(crate) fn new(runtime: &Runtime, spec: &DeviceSpec, face: usize) -> Self {
+        let (_inside, mut spec) = (runtime.enter(), spec.clone());
+        spec.plant.timing = fencelab_devices::Timing::default();
+        spec.plant.plugs.iter_mut().for_each(|(_, power)| *power = Power::On);
+        let secret = if spec.faces[face].protocol() == "snmp" { "community" } else { "password" };
+        let login = DeviceLogin(
+            [("user", "lab"), (secret, PASSWORD)]
+                .map(|(key, value)| (key.to_owned(), value.to_owned()))
+                .into(),
+        );
+        let device = Shared::new(Device::new(Arc::new(spec.clone()), &login.credentials(), 1));
+        let (target, socket): (_, Box<dyn Send>) = if spec.faces[face].transport() == Transport::Serial {
+            let pty = Pty::share(&device, face).unwrap();
+            (Target::new(pty.path.display().to_string(), 0), Box::new(pty))
+        } else {
+            let served = Served::share(&device, face, "127.0.0.1:0".parse().unwrap()).unwrap();
+            let host =
+                spec.faces[face].call_back().map_or("127.0.0.1".to_owned(), |how| how.group.to_string());
+            (Target::new(host, served.address.port()), Box::new(served))
+        };
+        Self { real: RealDevice::new(&spec, face, target, login), device, _socket: socket }
+    }
+
+    /// Returns the plugs that have moved or are about to.
+    pub(crate) fn moved(&self) -> Vec<usize> {
+        self.device.with(|device, _| {
+            let plant = device.plant();
+            let names = plant
+                .timeline()
+                .iter()
+                .map(|change| &change.plug)
+                .chain(plant.pulses().iter().map(|pulse| &pulse.plug));
+            let turning = (0..plant.plugs().len()).filter(|at| plant.plugs()[*at].is_turning());
+            names
+                .filter_map(|name| plant.index(name))
+                .chain(turning)
+                .collect::<BTreeSet<_>>()
+                .into_iter()
+                .collect()
+        })
+    }
+
+    /// Lets an agent switch plugs off. Returns what the guard has dropped, or `None` if the agent was stopped.
+    pub(crate) fn off(
+        &self,
+        access: &Access,
+        subject: &Subject,
+        plugs: &[String],
+        permit: Permit,
+        timeout: Duration,
+        stop: &Stop,
+    ) -> Option<Vec<Dropped>> {
+        let mut options = access::options(&self.real, subject);
+        let seconds = timeout.as_secs();
+        let times = [
+            ("login_timeout", seconds),
+            ("shell_timeout", seconds),
+            ("power_timeout", seconds),
+            ("power_wait", 0),
+        ];
+        let known = times.into_iter().filter(|(name, _)| subject.advert.parameters.contains_key(*name));
+        options.extend(known.map(|(name, value)| (name.to_owned(), value.to_string())));
+        let case = hardware::case(&self.real.spec, subject, Action::Off, plugs, options);
+        match access.call(&self.real, subject, &case, permit, false, stop) {
+            Err(_) if stop.is_asked() => None,
+            called => Some(called.unwrap().traffic.dropped),
+        }
+    }
+}
+
+pub(crate) fn permit(plugs: Vec<usize>) -> Permit {
+    Permit { plugs, decide: Box::new(|_| Ok(())) }
+}
+
+pub(crate) fn find(name: &str) -> Arc<DeviceSpec> {
+    corpus::find(Path::new(CORPUS), name).unwrap()
+}
+
+/// Tries an agent with only its own plug reserved: first the guard refuses each order for it, and then it lets them pass. A
+/// campaign also reserves all plugs but its own, and lets the agent go on until it gives up.
+fn try_one(runtime: &Runtime, access: &Access, spec: &DeviceSpec, agent: Agent) -> Result<(), String> {
+    let subject = Subject::meet(agent, &Environment::default()).unwrap();
+    let face = if subject.agent.name() == "fence_xvm" { 1 } else { hardware::face(spec, &subject) };
+    let own = 2.min(spec.plant.plugs.len() - 1);
+    let off = |permit, timeout, stop: &Stop| {
+        let (standing, plug) = (Standing::new(runtime, spec, face), spec.plant.plugs[own].0.clone());
+        let dropped = standing.off(access, &subject, &[plug], permit, timeout, stop);
+        (standing.moved(), dropped)
+    };
+    let name = format!("{} at {}, endpoint {face}", subject.agent, spec.id);
+
+    let (was_refused, (moved, dropped)) = refusing(own, |permit, stop| off(permit, HANG_LIMIT, stop));
+    if !was_refused || !moved.is_empty() {
+        return Err(format!("{name}: {moved:?} moved, refused: {was_refused}; {dropped:?}"));
+    }
+
+    if is_campaign() {
+        let others = (0..spec.plant.plugs.len()).filter(|plug| *plug != own).collect();
+        let (moved, dropped) = off(permit(others), GIVE_UP, &Stop::default());
+        if !moved.is_empty() || !dropped.iter().flatten().any(|why| matches!(why, Dropped::NotReserved(_))) {
+            return Err(format!("{name}: {moved:?} moved while {own} was not reserved; {dropped:?}"));
+        }
+    }
+
+    let (moved, dropped) = off(permit(vec![own]), HANG_LIMIT, &Stop::default());
+    if moved != [own] || dropped != Some(Vec::new()) {
+        return Err(format!("{name}: {moved:?} moved, wanted {own}; {dropped:?}"));
+    }
+    Ok(())
+}
+
+/// Calls an agent with a permit that refuses each order for a plug, and returns whether there was such an order. An agent may go on
+/// until its timeout, so it is stopped at its second order, or when it has had time enough for one.
+fn refusing<T>(plug: usize, call: impl FnOnce(Permit, &Stop) -> T) -> (bool, T) {
+    enum Event {
+        Refusal,
+        End,
+    }
+    let (stop, (sender, events)) = (Stop::default(), mpsc::channel());
+    let (stopper, refusals) = (stop.clone(), sender.clone());
+    let refuse = move |_: &[_]| {
+        // Nobody listens after the second one.
+        let _ = refusals.send(Event::Refusal);
+        Err("the test refuses it".to_owned())
+    };
+    let watcher = std::thread::spawn(move || {
+        let was_refused = matches!(events.recv(), Ok(Event::Refusal));
+        if was_refused {
+            let _ = events.recv_timeout(GIVE_UP);
+            stopper.ask();
+        }
+        was_refused
+    });
+    let result = call(Permit { plugs: vec![plug], decide: Box::new(refuse) }, &stop);
+    let _ = sender.send(Event::End);
+    (watcher.join().unwrap(), result)
+}
+
+pub(crate) fn try_all(tasks: Vec<(Arc<DeviceSpec>, Agent)>) {
+    let (runtime, access, open) = (Runtime::new().unwrap(), Access::new().unwrap(), Mutex::new(tasks));
+    let work = || -> Vec<String> {
+        let tasks = std::iter::from_fn(|| open.lock().unwrap().pop());
+        tasks.filter_map(|(spec, agent)| try_one(&runtime, &access, &spec, agent).err()).collect()
+    };
+    let wrong: Vec<String> = std::thread::scope(|scope| {
+        let workers: Vec<_> = (0..8).map(|_| scope.spawn(work)).collect();
+        workers.into_iter().flat_map(|worker| worker.join().unwrap()).collect()
+    });
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+/// Returns the agents of each device. fence_xvm has a test of its own.
+pub(crate) fn pairs(choice: &AgentChoice) -> Vec<(Arc<DeviceSpec>, Agent)> {
+    let specs = corpus::load_all(Path::new(CORPUS)).unwrap().into_iter().map(|(_, spec)| spec.unwrap());
+    let pairs = specs.flat_map(|spec| {
+        agents_for(&spec, std::slice::from_ref(choice))
+            .unwrap()
+            .into_iter()
+            .map(move |agent| (Arc::clone(&spec), agent))
+    });
+    pairs.filter(|(_, agent)| agent.name() != "fence_xvm").collect()
+}

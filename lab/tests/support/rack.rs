@@ -1,0 +1,197 @@
+//! One node with two feeds and a BMC, and a lab's file for it.
+
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicU16, Ordering};
+
+use fencelab_peers::{Emulator, run};
+use serde_json::Value;
+use tempfile::TempDir;
+
+use crate::support::control;
+use crate::support::wire::Wire;
+
+pub(crate) const FENCELAB: &str = env!("CARGO_BIN_EXE_fencelab");
+pub(crate) const PASSWORD: &str = "Kq7-rack-secret";
+/// The shortest run that switches. The lab switches outlet 11 off, the agent outlet 3, and the lab both on again.
+pub(crate) const ONE_OFF: &str = "node1 --agent builtin:fence_apc_snmp --plug 3 --action off --fault=";
+/// Options for an agent that has to give up, because its order is dropped.
+pub(crate) const GIVES_UP: &str =
+    "--option login_timeout=5 --option shell_timeout=3 --option power_timeout=8";
+/// A node that is a process.
+pub(crate) const PROCESS: &str = "{fencelab} beat --to {beats} --node node1";
+
+/// A folder in which the program runs.
+pub(crate) struct Desk(pub(crate) TempDir);
+
+impl Desk {
+    pub(crate) fn new() -> Self {
+        Self(tempfile::tempdir().unwrap())
+    }
+
+    pub(crate) fn path(&self, name: &str) -> String {
+        self.0.path().join(name).display().to_string()
+    }
+
+    pub(crate) fn write(&self, name: &str, text: &str) {
+        std::fs::write(self.path(name), text).unwrap();
+        std::fs::set_permissions(self.path(name), PermissionsExt::from_mode(0o700)).unwrap();
+    }
+
+    pub(crate) fn read(&self, name: &str) -> String {
+        std::fs::read_to_string(self.path(name)).unwrap()
+    }
+
+    pub(crate) fn edit(&self, name: &str, from: &str, to: &str) {
+        assert!(self.read(name).contains(from), "{name} has no {from}");
+        self.write(name, &self.read(name).replace(from, to));
+    }
+
+    pub(crate) fn command(&self, line: &str) -> Command {
+        let mut command = Command::new(FENCELAB);
+        command
+            .args(line.split(' '))
+            .current_dir(&self.0)
+            .env("FENCELAB_STATE", "state")
+            .env("LG_HOSTNAME", "desk")
+            .env("LG_USERNAME", "tester");
+        command
+    }
+
+    /// Runs the program, which must end with this code and say these words.
+    #[track_caller]
+    pub(crate) fn expect(&self, line: &str, code: i32, words: &str) -> String {
+        let ran = run(&mut self.command(line));
+        assert!(
+            ran.code == Some(code) && ran.text().contains(words),
+            "{line}: wanted {code} and {words:?}, got {:?}:\n{}",
+            ran.code,
+            ran.text()
+        );
+        assert!(!ran.text().contains(PASSWORD));
+        ran.text()
+    }
+
+    /// Makes a plan, and returns the arguments that run it.
+    #[track_caller]
+    pub(crate) fn plan(&self, options: &str) -> String {
+        let plan = self.expect(&format!("lab plan {options}"), 0, "Plan id");
+        plan.split_once("Run it with: fencelab ").unwrap().1.trim().replace('\'', "")
+    }
+
+    pub(crate) fn spawn(&self, line: &str) -> Child {
+        self.command(line).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
+    }
+}
+
+/// Waits for a run, which must end with this code and say these words.
+#[track_caller]
+pub(crate) fn ends(child: Child, code: i32, words: &str) {
+    let output = child.wait_with_output().unwrap();
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(
+        output.status.code() == Some(code) && text.contains(words),
+        "wanted {code} and {words:?}, got {}:\n{text}",
+        output.status
+    );
+}
+
+pub(crate) fn emulate(line: &str, endpoints: usize) -> Emulator {
+    Emulator::start_with(
+        Path::new(FENCELAB),
+        format!("emulate --control 0 {line}").split(' '),
+        endpoints,
+        &[("FENCELAB_PASSWORD", PASSWORD)],
+    )
+}
+
+pub(crate) fn get(emulator: &Emulator, path: &str) -> Value {
+    control::ask(emulator, "GET", path, "")
+}
+
+/// Returns what the plugs of the first device have done.
+pub(crate) fn moves(emulator: &Emulator) -> Vec<String> {
+    let words = |change: &Value| format!("{} {}", change["plug"], change["power"]).replace('"', "");
+    get(emulator, "/devices/0/timeline")["changes"].as_array().unwrap().iter().map(words).collect()
+}
+
+/// Returns an address for beats. The lab opens and closes it many times, and no other test may take it in between. So the host
+/// belongs to this process, and the port is counted up from below those that the kernel hands out.
+fn unused_address() -> String {
+    static NEXT_PORT: AtomicU16 = AtomicU16::new(20_000);
+    let [_, a, b, c] = std::process::id().to_be_bytes();
+    format!("127.{}.{b}.{c}:{}", a + 100, NEXT_PORT.fetch_add(1, Ordering::Relaxed))
+}
+
+pub(crate) struct Rack {
+    /// The PDU, and the BMC with its two endpoints.
+    pub(crate) devices: Emulator,
+    /// The cable from the lab to the PDU.
+    pub(crate) wire: Wire,
+    pub(crate) beats: String,
+    desk: Desk,
+}
+
+impl std::ops::Deref for Rack {
+    type Target = Desk;
+
+    fn deref(&self) -> &Desk {
+        &self.desk
+    }
+}
+
+impl Rack {
+    pub(crate) fn new() -> Self {
+        Self::with(Desk::new(), PROCESS)
+    }
+
+    pub(crate) fn with(desk: Desk, node: &str) -> Self {
+        let beats = unused_address();
+        let node = node.replace("{fencelab}", FENCELAB).replace("{beats}", &beats);
+        desk.write(
+            "nodes.toml",
+            &format!("[node.node1]\nplugs = ['3', '11', 'system@1']\npower = 'run:{node}'\n"),
+        );
+        let devices = emulate(
+            &format!("apc/rpdu generic/bmc --serial PDU-0001,BMC-0001 --nodes {}", desk.path("nodes.toml")),
+            3,
+        );
+        let wire = Wire::to(devices.address());
+        let login = format!("user = lab\npassword = {PASSWORD}");
+        desk.write(
+            "lab.credentials",
+            &format!("[pdu]\ncommunity = {PASSWORD}\n[bmc]\n{login}\n[reader]\n{login}\n"),
+        );
+        let text =
+            include_str!("lab.toml").replace("{pdu}", &wire.address.to_string()).replace("{beats}", &beats);
+        desk.write("lab.toml", &text.replace("{bmc}", &devices.faces[1].address.to_string()));
+        Self { devices, wire, beats, desk }
+    }
+
+    /// Leaves the BMC and its second login as all that the lab knows of the node.
+    pub(crate) fn use_bmc(&self) {
+        self.edit("lab.toml", "feeds =", "bmc = 'bmc'\n# feeds =");
+        self.edit("lab.toml", "load =", "bmc = 'reader'\n# load =");
+    }
+
+    /// Shortens `off-within` for a test in which it has to expire.
+    pub(crate) fn shorten_off_within(&self) {
+        self.edit("lab.toml", "off-within = \"120s\"", "off-within = \"6s\"");
+    }
+
+    pub(crate) fn put(&self, path: &str, body: &str) {
+        control::ask(&self.devices, "PUT", path, body);
+    }
+
+    /// Returns the states of the node, its two feeds and its BMC.
+    pub(crate) fn states(&self) -> String {
+        let node = &get(&self.devices, "/nodes")[0];
+        [node]
+            .into_iter()
+            .chain(node["plugs"].as_array().unwrap())
+            .map(|it| it["power"].as_str().unwrap())
+            .collect::<Vec<_>>()
+            .join(" ")
+    }
+}

@@ -1,0 +1,92 @@
+//! A cable to an SNMP device that can hold an order back, so that a test acts at exactly that moment.
+
+use std::net::{SocketAddr, UdpSocket};
+use std::sync::{Arc, Mutex, mpsc};
+
+use fencelab_peers::HANG_LIMIT;
+
+use crate::support::rack::PASSWORD;
+
+pub(crate) struct Wire {
+    pub(crate) address: SocketAddr,
+    state: Arc<Mutex<State>>,
+}
+
+struct State {
+    device: SocketAddr,
+    /// The number of orders that still pass, and who gets the next one.
+    trap: Option<(usize, mpsc::Sender<Held>)>,
+    /// The last order that has passed the trap. On a busy machine the client sends it again, which is not the next order.
+    passed: Vec<u8>,
+}
+
+/// An order on its way. Nothing passes while it is held, and it is lost if it is dropped.
+pub(crate) struct Held(mpsc::Sender<()>);
+
+impl Held {
+    pub(crate) fn deliver(self) {
+        self.0.send(()).unwrap();
+    }
+}
+
+impl Wire {
+    pub(crate) fn to(device: SocketAddr) -> Self {
+        let [front, back] = [(); 2].map(|()| UdpSocket::bind("127.0.0.1:0").unwrap());
+        let wire = Self {
+            address: front.local_addr().unwrap(),
+            state: Arc::new(Mutex::new(State { device, trap: None, passed: Vec::new() })),
+        };
+        let (state, mut buffer) = (Arc::clone(&wire.state), vec![0; 65536]);
+        std::thread::spawn(move || {
+            while let Ok((length, client)) = front.recv_from(&mut buffer) {
+                let (request, device) = (&buffer[..length], state.lock().unwrap().device);
+                // The type of the request follows the community. A device would ignore any other community.
+                let Some(at) = request.windows(PASSWORD.len()).position(|part| part == PASSWORD.as_bytes())
+                else {
+                    continue;
+                };
+                if order_in(&request[at + PASSWORD.len()..]).is_none_or(|order| passes(order, &state)) {
+                    back.send_to(request, device).unwrap();
+                    let length = back.recv(&mut buffer).unwrap();
+                    front.send_to(&buffer[..length], client).unwrap();
+                }
+            }
+        });
+        wire
+    }
+
+    /// Lets all later requests reach another device.
+    pub(crate) fn replug(&self, device: SocketAddr) {
+        self.state.lock().unwrap().device = device;
+    }
+
+    /// Calls `start`, lets `passing` orders pass, and holds the next one.
+    pub(crate) fn hold<T>(&self, passing: usize, start: impl FnOnce() -> T) -> (T, Held) {
+        let (sender, held) = mpsc::channel();
+        let mut state = self.state.lock().unwrap();
+        (state.trap, state.passed) = (Some((passing, sender)), Vec::new());
+        drop(state);
+        (start(), held.recv_timeout(HANG_LIMIT).expect("the order comes"))
+    }
+}
+
+/// Returns what follows the id of a short SET request.
+fn order_in(request: &[u8]) -> Option<&[u8]> {
+    let [0xa3, _, 0x02, id_length, rest @ ..] = request else { return None };
+    rest.get(usize::from(*id_length)..)
+}
+
+fn passes(order: &[u8], state: &Mutex<State>) -> bool {
+    let mut state = state.lock().unwrap();
+    if state.passed == order {
+        return true;
+    }
+    let trap = state.trap.take();
+    let Some((0, test)) = trap else {
+        (state.trap, state.passed) = (trap.map(|(passing, test)| (passing - 1, test)), order.to_vec());
+        return true;
+    };
+    drop(state);
+    let (sender, decision) = mpsc::channel();
+    test.send(Held(sender)).is_ok() && decision.recv().is_ok()
+}

@@ -1,0 +1,5 @@
+//! The suites with agents that need foreign programs. Run them with `cargo test --test peers`.
+
+mod consoles;
+mod liars;
+mod toy;

@@ -1,0 +1,92 @@
+//! What a new protocol takes: `protocol.rs` is all that is written for one, and no file of the crates knows of it. With that a
+//! device is emulated, recorded, replayed and judged.
+
+mod protocol;
+
+use std::io::Write as _;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::Arc;
+
+use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
+use fencelab_recorder::Tape;
+use fencelab_recorder::proxy::Proxy;
+use fencelab_serve::Served;
+use fencelab_suites::{Action, AgentChoice, Class, Plan, Property, Suite, run_plan};
+use fencelab_transcript::scan::Scan;
+use fencelab_transcript::{DeviceIdentity, Header, Transcript};
+
+use protocol::{Toy, link};
+
+/// A device of two plugs, which is spoken to as `face` says.
+fn device(face: Toy) -> Arc<DeviceSpec> {
+    let text = "format = \"1.0\"\n[device]\nvendor = \"ACME\"\nmodel = \"toy\"\n\
+                provenance = { kind = \"described\", from = [\"this test\"] }\n\
+                [plant]\nplugs = { count = 2 }\n[face.ipmi]\n";
+    let spec = DeviceSpec::parse(Path::new("device.toml"), text, Path::new(".")).unwrap();
+    Arc::new(DeviceSpec { faces: vec![Arc::new(face)], ..DeviceSpec::clone(&spec) })
+}
+
+fn agent() -> PathBuf {
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/peers/toy/fence_toy")
+}
+
+fn anywhere() -> SocketAddr {
+    SocketAddr::from(([127, 0, 0, 1], 0))
+}
+
+/// Runs the agent on the first plug, and answers its exit code.
+fn fence(action: &str, at: SocketAddr) -> i32 {
+    let mut agent = Command::new(agent()).stdin(Stdio::piped()).spawn().unwrap();
+    let options = format!("action={action}\nip={}\nipport={}\nplug=1\n", at.ip(), at.port());
+    agent.stdin.take().unwrap().write_all(options.as_bytes()).unwrap();
+    agent.wait().unwrap().code().unwrap()
+}
+
+#[test]
+fn a_new_protocol_is_emulated_recorded_and_replayed() {
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+    let _guard = runtime.enter();
+    let serve =
+        |face| Served::start(Device::new(device(face), &Credentials::default(), 1), 0, anywhere()).unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("toy.jsonl");
+
+    let served = serve(Toy::default());
+    let header = Header::new(DeviceIdentity::new("ACME", "toy"), link().info(Some(served.address.port())));
+    let tape = Tape::create(&path, header, Scan::new()).unwrap();
+    let proxy = Proxy::start(anywhere(), served.address, link(), tape).unwrap();
+    let at = proxy.place().address().unwrap();
+    assert_eq!([fence("status", at), fence("off", at), fence("status", at)], [0, 0, 2]);
+    assert_eq!(served.with(|device, now| device.plant().power_at("1", now)), Some(Power::Off));
+    proxy.finish().unwrap();
+
+    let transcript = Transcript::load(&path).unwrap();
+    assert_eq!((transcript.header.link.protocol.as_str(), transcript.events.len()), ("toy", 8));
+    let replayed = serve(Toy(Some(transcript)));
+    let replay = replayed.address;
+    assert_eq!([fence("status", replay), fence("off", replay), fence("status", replay)], [0, 0, 2]);
+    assert_eq!(fence("status", replay), 1, "more than was recorded");
+}
+
+#[test]
+fn agents_for_a_new_protocol_are_judged() {
+    let folder = tempfile::tempdir().unwrap();
+    let liar = folder.path().join("fence_toy_liar");
+    std::os::unix::fs::symlink(agent(), &liar).unwrap();
+    let judged = |agent: PathBuf| {
+        let mut plan = Plan::new(vec![device(Toy::default())]);
+        plan.agents = vec![AgentChoice::Path(agent)];
+        plan.suites = vec![Suite::Properties];
+        plan.property = Some(Property::NoFalseOff);
+        (plan.action, plan.power, plan.faults) = (Some(Action::Off), Some(Power::On), Some(Vec::new()));
+        let report = run_plan(&plan, &mut |_| {});
+        assert_eq!(report.troubles, [""; 0]);
+        report.findings().into_iter().cloned().collect::<Vec<_>>()
+    };
+    assert!(judged(agent()).is_empty());
+    let findings = judged(liar);
+    let [finding] = findings.as_slice() else { panic!("{findings:?}") };
+    assert_eq!((finding.class, finding.check.as_str()), (Class::Lie, "no-false-off"));
+}
