@@ -3,16 +3,15 @@
 use std::ffi::OsString;
 use std::io::{BufRead, BufReader, Write};
 use std::net::{TcpListener, TcpStream};
-use std::os::unix::process::CommandExt;
-use std::process::{Child, ChildStdin, Stdio};
+use std::process::{ChildStdin, Stdio};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
+use nix::sys::signal::Signal;
 
 use crate::measure;
 use crate::namespaces::command;
 use crate::order::{Answer, Order};
+use crate::process_group::ProcessGroup;
 
 /// Takes a line of the node's.
 type Tell = Arc<dyn Fn(String) + Send + Sync>;
@@ -21,15 +20,15 @@ type Tell = Arc<dyn Fn(String) + Send + Sync>;
 pub(crate) struct Keeper {
     command: Vec<OsString>,
     tell: Tell,
-    child: Child,
+    processes: ProcessGroup,
     input: ChildStdin,
 }
 
 impl Keeper {
     /// Starts a process.
     pub(crate) fn start(command: &[OsString], tell: Tell) -> std::io::Result<Self> {
-        let (child, input) = spawn(command, &tell)?;
-        Ok(Self { command: command.to_vec(), tell, child, input })
+        let (processes, input) = spawn(command, &tell)?;
+        Ok(Self { command: command.to_vec(), tell, processes, input })
     }
 
     /// Carries an order out, or hands it on.
@@ -43,41 +42,28 @@ impl Keeper {
                 return writeln!(self.input, "{line}").and_then(|()| self.input.flush());
             }
         };
-        let pid = i32::try_from(self.child.id()).map_err(std::io::Error::other)?;
         let at = measure::now();
-        killpg(Pid::from_raw(pid), signal)?;
+        self.processes.signal(signal)?;
         if signal == Signal::SIGKILL {
-            self.child.wait()?;
-            (self.child, self.input) = spawn(&self.command, &self.tell)?;
+            self.processes.wait()?;
+            (self.processes, self.input) = spawn(&self.command, &self.tell)?;
         }
         (self.tell)(serde_json::to_string(&Answer::Done(at))?);
         Ok(())
     }
 }
 
-impl Drop for Keeper {
-    fn drop(&mut self) {
-        // Whoever is frozen in it dies of this, too.
-        if let Ok(pid) = i32::try_from(self.child.id()) {
-            let _ = killpg(Pid::from_raw(pid), Signal::SIGKILL);
-        }
-        let _ = self.child.wait();
-    }
-}
-
 /// A node is a group of processes, so that what happens to it happens to all that it has started.
-fn spawn(words: &[OsString], tell: &Tell) -> std::io::Result<(Child, ChildStdin)> {
+fn spawn(words: &[OsString], tell: &Tell) -> std::io::Result<(ProcessGroup, ChildStdin)> {
     let mut command = command(words);
-    let mut child = command.process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
-    let (input, output) = (child.stdin.take(), child.stdout.take());
-    let (Some(input), Some(output)) = (input, output) else {
-        return Err(std::io::Error::other("a process without pipes"));
-    };
+    command.stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut processes = ProcessGroup::spawn(command)?;
+    let (input, output) = (processes.take_stdin()?, processes.take_stdout()?);
     let tell = Arc::clone(tell);
     std::thread::spawn(move || {
         BufReader::new(output).lines().map_while(Result::ok).for_each(|line| tell(line));
     });
-    Ok((child, input))
+    Ok((processes, input))
 }
 
 /// Serves benches of other machines, one after the other, with a process for each that is made by `command`.

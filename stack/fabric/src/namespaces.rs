@@ -6,10 +6,12 @@
 //! and with it every process within, for each set is a process namespace, too. A user namespace takes the place of root's rights.
 
 use std::ffi::OsString;
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{IpAddr, Ipv4Addr};
-use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
+use std::os::unix::net::UnixStream;
+use std::process::{ChildStdin, Command, Stdio};
 
+use crate::process_group::{ProcessGroup, adopt_orphans, explain_timeout, output_stream};
 use crate::transport::{Error, NodeId};
 
 /// Where a process can see that it is in such namespaces: no other place has this file.
@@ -44,12 +46,16 @@ pub struct Namespaces {
 impl Namespaces {
     /// Makes a set for each node, and links them.
     ///
+    /// From then on this process adopts the orphans among its descendants (`PR_SET_CHILD_SUBREAPER`), so that the namespaces end
+    /// even where process 1 reaps none.
+    ///
     /// # Errors
     /// There are too many nodes, a program is missing, or the system refuses.
     pub fn raise(count: usize) -> Result<Self, Error> {
         if count > MOST {
             return Err(Error::Unfit(format!("{count} nodes: {MOST} at most have namespaces of their own")));
         }
+        adopt_orphans().map_err(Error::system("adopting the processes of the nodes (prctl(2))"))?;
         let is_root = rustix::process::geteuid().is_root();
         let mut unshare = Command::new("unshare");
         if !is_root {
@@ -57,7 +63,7 @@ impl Namespaces {
         }
         unshare.args(["--net", "--mount", "--pid", "--fork", "--kill-child", "--", "sh", "-ec"]);
         unshare.arg(format!("{HUB}; {TELL}; exec cat"));
-        let hub = Holder::start(&mut unshare, "the bridge between the nodes")?;
+        let hub = Holder::start(unshare, "the bridge between the nodes")?;
         let mut all = Self { nodes: Vec::new(), hub, is_root };
         (0..count).try_for_each(|node| all.add(node))?;
         Ok(all)
@@ -90,7 +96,7 @@ impl Namespaces {
         words.extend(["--", "sh", "-ec"].map(OsString::from));
         words.push(script.into());
         let what = format!("the namespaces of node {node}");
-        let mut holder = Holder::start(&mut command(&words), &what)?;
+        let mut holder = Holder::start(command(&words), &what)?;
         let mut veth = self.nsenter(&self.hub);
         let ends = format!("--net -- ip link add node{node} type veth peer name eth0 netns {}", holder.pid);
         veth.extend(ends.split(' ').map(OsString::from));
@@ -113,62 +119,56 @@ impl Namespaces {
     }
 }
 
-/// The process that holds a set of namespaces.
+/// The processes that hold a set of namespaces. Dropping it kills them.
 struct Holder {
-    child: Child,
-    /// Closed, it ends.
-    input: Option<ChildStdin>,
-    output: BufReader<ChildStdout>,
+    _processes: ProcessGroup,
+    /// They also end when this is closed, as it is when this process is killed.
+    input: ChildStdin,
+    output: BufReader<UnixStream>,
+    errors: UnixStream,
     /// Its first process, as this one counts them.
     pid: u32,
 }
 
 impl Holder {
-    fn start(command: &mut Command, what: &str) -> Result<Self, Error> {
+    fn start(command: Command, what: &str) -> Result<Self, Error> {
         let program = command.get_program().to_string_lossy().into_owned();
-        let started = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
-        let mut child = started.map_err(Error::system(format!("{what}: `{program}` of util-linux")))?;
-        let input = child.stdin.take();
-        let output =
-            child.stdout.take().ok_or_else(|| Error::Unfit(format!("{what}: no standard output")))?;
-        let mut holder = Self { child, input, output: BufReader::new(output), pid: 0 };
-        let line = holder.hear(what)?;
+        let mut holder =
+            Self::spawn(command).map_err(Error::system(format!("{what}: `{program}` of util-linux")))?;
+        let line = holder.read_line(what)?;
         holder.pid = line.parse().map_err(|_| Error::Unfit(format!("{what}: `{line}` is no process")))?;
         Ok(holder)
     }
 
-    /// Tells it a line, and waits for one.
-    fn say(&mut self, line: &str, what: &str) -> Result<(), Error> {
-        if let Some(input) = &mut self.input {
-            // Where it has ended, what it says says why.
-            let _ = writeln!(input, "{line}");
-        }
-        self.hear(what).map(drop)
+    fn spawn(mut command: Command) -> io::Result<Self> {
+        let ((output, stdout), (errors, stderr)) = (output_stream()?, output_stream()?);
+        command.stdin(Stdio::piped()).stdout(stdout).stderr(stderr);
+        let mut processes = ProcessGroup::spawn(command)?;
+        let input = processes.take_stdin()?;
+        Ok(Self { _processes: processes, input, output: BufReader::new(output), errors, pid: 0 })
     }
 
-    /// Its next line. Where there is none, what it complained of is the error.
-    fn hear(&mut self, what: &str) -> Result<String, Error> {
+    /// Sends it a line, and waits for one.
+    fn say(&mut self, line: &str, what: &str) -> Result<(), Error> {
+        // If it has ended, the read reports why.
+        let _ = writeln!(self.input, "{line}");
+        self.read_line(what).map(drop)
+    }
+
+    /// Returns its next line. If it has ended, its error output becomes the error.
+    fn read_line(&mut self, what: &str) -> Result<String, Error> {
         let mut line = String::new();
-        self.output.read_line(&mut line).map_err(Error::system(what))?;
+        self.output.read_line(&mut line).map_err(explain_timeout).map_err(Error::system(what))?;
         if line.ends_with('\n') {
             return Ok(line.trim_end().to_owned());
         }
         let mut why = String::new();
-        if let Some(mut complaints) = self.child.stderr.take() {
-            // It has ended; what cannot be read is not to be had.
-            let _ = complaints.read_to_string(&mut why);
-        }
+        // The hint below helps even without the reason.
+        let _ = self.errors.read_to_string(&mut why);
         Err(Error::Unfit(format!(
             "{what}: {}; run as root, or where users may have namespaces (unshare(1), ip(8))",
             why.trim().replace('\n', "; ")
         )))
-    }
-}
-
-impl Drop for Holder {
-    fn drop(&mut self) {
-        drop(self.input.take());
-        let _ = self.child.wait();
     }
 }
 
@@ -197,11 +197,19 @@ pub(crate) fn command(words: &[OsString]) -> Command {
 }
 
 fn run(words: &[OsString], what: &str) -> Result<(), Error> {
-    let output = command(words).stdin(Stdio::null()).output().map_err(Error::system(what))?;
-    if output.status.success() {
+    let mut why = Vec::new();
+    let mut run_to_end = || {
+        let (mut errors, stderr) = output_stream()?;
+        let mut command = command(words);
+        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(stderr);
+        let mut processes = ProcessGroup::spawn(command)?;
+        errors.read_to_end(&mut why).map_err(explain_timeout)?;
+        processes.wait()
+    };
+    if run_to_end().map_err(Error::system(what))?.success() {
         return Ok(());
     }
-    let why = String::from_utf8_lossy(&output.stderr);
+    let why = String::from_utf8_lossy(&why);
     Err(Error::Unfit(format!("{what}: {}", why.trim().replace('\n', "; "))))
 }
 

@@ -2,19 +2,16 @@
 
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader};
-use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
-
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
 
 use super::detection::{LONG, await_rings};
 use super::rings::{self, Ring};
 use super::{Plan, report::Run};
 use crate::crew::Crew;
 use crate::load::Offer;
+use crate::process_group::{ProcessGroup, explain_timeout, output_stream};
 use crate::transport::{Error, Kind, Waiting};
 
 /// How long corosync may put it off.
@@ -65,13 +62,14 @@ fn run(crew: &Crew, program: &Path, wanted: &[usize]) -> Result<Told, Error> {
     let Some(mut command) = crew.beside(0, &words) else {
         return Err(Error::Unfit(format!("{}: runs on this machine only", what())));
     };
-    // What enters the namespaces is not what runs there: both are ended, as a group.
-    let piped = command.process_group(0).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
-    let mut child = piped.spawn().map_err(Error::system(what()))?;
+    let (output, stdout) = output_stream().map_err(Error::system(what()))?;
+    command.stdin(Stdio::null()).stdout(stdout).stderr(Stdio::null());
+    // It is killed on return, together with the process that has entered the namespaces for it.
+    let _processes = ProcessGroup::spawn(command).map_err(Error::system(what()))?;
     let mut left: BTreeSet<usize> = wanted.iter().copied().filter(|bytes| is_size(*bytes)).collect();
     let (mut found, mut last) = (Vec::new(), String::new());
-    for line in BufReader::new(child.stdout.take().ok_or_else(|| Error::Unfit(what()))?).lines() {
-        let line = line.map_err(Error::system(what()))?;
+    for line in BufReader::new(output).lines() {
+        let line = line.map_err(explain_timeout).map_err(Error::system(what()))?;
         if let Some((bytes, run)) = read(&line) {
             left.remove(&bytes);
             found.push((bytes, run));
@@ -82,10 +80,6 @@ fn run(crew: &Crew, program: &Path, wanted: &[usize]) -> Result<Told, Error> {
             break;
         }
     }
-    if let Ok(pid) = i32::try_from(child.id()) {
-        let _ = killpg(Pid::from_raw(pid), Signal::SIGKILL);
-    }
-    let _ = child.wait();
     Ok((found, last))
 }
 
