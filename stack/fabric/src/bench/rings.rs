@@ -222,3 +222,23 @@ impl Settings {
         Duration::from_secs_f64(self.token_ms / 1e3)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_rate_of_a_ring_is_the_mean_of_what_its_nodes_deliver() {
+        let node = |messages: u64, seconds| RingResult {
+            messages,
+            bytes: messages * 64,
+            seconds,
+            ..RingResult::default()
+        };
+        let figures = run(&[node(150, 0.5), node(300, 1.0), node(600, 2.0)], &Offer::Rate(100.0)).figures;
+        assert_eq!(
+            [figures["messages_per_s"], figures["received"], figures["bytes_per_write"]],
+            [300.0, 350.0, 64.0]
+        );
+    }
+}

@@ -167,7 +167,7 @@ impl<'a> Turning<'a> {
                 self.changed(at, &members, group, tell);
             }
             Heard::Message { from, at, bytes, header } => {
-                let counts = self.span.counts();
+                let counts = self.span.note_delivery();
                 if counts {
                     self.result.messages += 1;
                     self.result.bytes += u64::try_from(bytes).unwrap_or_default();

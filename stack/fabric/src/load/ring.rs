@@ -100,8 +100,10 @@ impl RingLoad {
     pub(crate) fn begin<T: Copy>(&self, now: u64, span: &mut Span<T>) -> u64 {
         let from = now.saturating_add(nanoseconds(self.warm_up));
         span.set(from, from.saturating_add(nanoseconds(self.seconds)));
-        // A recording has no messages to spare for the warm-up, nor for a node that begins to count a little later.
-        if self.offer.span().is_some() { from.saturating_add(LEAD) } else { now }
+        let Offer::Schedule(messages) = &self.offer else { return now };
+        // Every message of a recording is measured, also on a node that is late. So none is sent during the warm-up.
+        span.expect_messages(messages.len());
+        from.saturating_add(LEAD)
     }
 }
 
@@ -313,7 +315,7 @@ impl<'a> Turning<'a> {
                     }
                 }
                 Output::Deliver(message) => {
-                    if self.span.counts() {
+                    if self.span.note_delivery() {
                         self.result.messages += 1;
                         self.result.bytes += u64::try_from(message.payload.len()).unwrap_or_default();
                         let took = self.common(measure::now()).saturating_sub(message.born);
@@ -451,22 +453,22 @@ impl Source {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-    use std::sync::mpsc::channel;
+    use std::cell::Cell;
 
     use super::*;
     use crate::ring::Doing;
     use crate::transport::{Guarantees, Received, To};
 
-    /// Nobody is there.
-    struct Silence;
+    /// A transport on which nothing arrives. It calls its function at each read.
+    struct Silence<F>(F);
 
-    impl Transport for Silence {
+    impl<F: FnMut()> Transport for Silence<F> {
         fn send(&mut self, _to: To, _message: &[u8]) -> Result<(), Error> {
             Ok(())
         }
 
         fn receive(&mut self, _buffer: &mut [u8], _patience: Duration) -> Result<Option<Received>, Error> {
+            (self.0)();
             std::thread::yield_now();
             Ok(None)
         }
@@ -484,30 +486,50 @@ mod tests {
         }
     }
 
+    fn load(offer: Offer, seconds: f64) -> RingLoad {
+        let config = Config::new(Duration::from_millis(10), 1500);
+        RingLoad { own: 0, nodes: 1, config, offer, bytes: 64, warm_up: 0.0, seconds, clock: 0, epoch: 1 }
+    }
+
     #[test]
-    fn who_is_alone_and_sends_as_much_as_goes_comes_to_an_end() {
-        let load = RingLoad {
-            own: 0,
-            nodes: 1,
-            config: Config::new(Duration::from_millis(10), 1500),
-            offer: Offer::Flood,
-            bytes: 64,
-            warm_up: 0.0,
-            seconds: 0.05,
-            clock: 0,
-            epoch: 1,
+    fn the_measurement_of_a_single_node_under_a_flood_ends() {
+        let (wishes, mut is_measured) = (Wishes::default(), false);
+        let mut stop_when_measured = |event| {
+            if matches!(event, RingEvent::Measured(_)) {
+                is_measured = true;
+                wishes.stop();
+            }
         };
-        let (wishes, (sender, events)) = (Arc::new(Wishes::default()), channel());
-        let stop = Arc::clone(&wishes);
-        let turned = std::thread::spawn(move || {
-            turn(&mut Silence, &load, &wishes, &mut |event| drop(sender.send(event)))
-        });
-        let patience = Duration::from_secs(20);
-        let measured = std::iter::from_fn(|| events.recv_timeout(patience).ok())
-            .find_map(|event| if let RingEvent::Measured(result) = event { Some(result) } else { None });
-        assert!(measured.expect("it is measured").messages > 100);
-        stop.stop();
-        let standing = turned.join().unwrap().unwrap();
+        let mut transport = Silence(|| ());
+        let standing =
+            turn(&mut transport, &load(Offer::Flood, 0.05), &wishes, &mut stop_when_measured).unwrap();
+        assert!(is_measured);
         assert_eq!((standing.doing, standing.members), (Doing::Operate, BTreeSet::from([0])));
+    }
+
+    #[test]
+    fn a_single_node_under_a_flood_delivers_and_still_reads_its_transport() {
+        let (wishes, has_ring, mut reads) = (Wishes::default(), Cell::new(false), 0);
+        let mut transport = Silence(|| {
+            reads += usize::from(has_ring.get());
+            if reads == 10 {
+                wishes.stop();
+            }
+        });
+        let standing =
+            turn(&mut transport, &load(Offer::Flood, 3600.0), &wishes, &mut |_| has_ring.set(true)).unwrap();
+        assert!(standing.tally.delivered > 100, "{:?}", standing.tally);
+    }
+
+    #[test]
+    fn a_rate_is_kept_however_late_the_messages_are_taken() {
+        const SECOND: u64 = 1_000_000_000;
+        let mut source = Source::new(&load(Offer::Rate(100.0), 1.0));
+        source.begin(SECOND);
+        assert_eq!(source.next(SECOND, 0), None);
+        assert_eq!(source.behind(3 * SECOND), 200);
+        let due: Vec<u64> = std::iter::from_fn(|| source.next(3 * SECOND, 0)).map(|(due, _)| due).collect();
+        assert_eq!(due, (1..=200).map(|number| SECOND + number * SECOND / 100).collect::<Vec<_>>());
+        assert_eq!(source.behind(3 * SECOND), 0);
     }
 }

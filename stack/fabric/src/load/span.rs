@@ -1,16 +1,21 @@
 //! The time that counts, of a load that runs before and after it.
 
+/// How long after its planned end the span waits for expected messages, in nanoseconds. A change of membership can lose some.
+const OVERTIME: u64 = 10_000_000_000;
+
 /// From when on it counts and until when, and what was marked at the beginning.
 #[derive(Debug)]
 pub(crate) struct Span<T> {
     bounds: Option<(u64, u64)>,
     begun: Option<(u64, T)>,
     is_over: bool,
+    /// The number of expected messages that have not been delivered yet.
+    missing: usize,
 }
 
 impl<T: Copy> Span<T> {
     pub(crate) fn new() -> Self {
-        Self { bounds: None, begun: None, is_over: false }
+        Self { bounds: None, begun: None, is_over: false, missing: 0 }
     }
 
     /// Whether it is known when it begins.
@@ -23,6 +28,24 @@ impl<T: Copy> Span<T> {
         self.bounds = Some((from, to));
     }
 
+    /// Makes the next `messages` deliveries count even if they come before the beginning, and delays the end until they have come.
+    pub(crate) fn expect_messages(&mut self, messages: usize) {
+        self.missing = messages;
+    }
+
+    /// Notes the delivery of a message, and returns whether it counts.
+    pub(crate) fn note_delivery(&mut self) -> bool {
+        let is_expected = self.missing > 0 && !self.is_over;
+        self.missing = self.missing.saturating_sub(1);
+        is_expected || self.counts()
+    }
+
+    /// Returns when it begins and ends, unless that is unknown or over.
+    fn open_bounds(&self) -> Option<(u64, u64)> {
+        let (from, to) = self.bounds.filter(|_| !self.is_over)?;
+        Some((from, if self.missing > 0 { to.saturating_add(OVERTIME) } else { to }))
+    }
+
     /// Whether what happens now counts.
     pub(crate) fn counts(&self) -> bool {
         self.begun.is_some() && !self.is_over
@@ -30,7 +53,7 @@ impl<T: Copy> Span<T> {
 
     /// Begins and ends it. Answers, once, when it ends: when it began and what was marked then.
     pub(crate) fn step(&mut self, now: u64, mark: impl FnOnce() -> T) -> Option<(u64, T)> {
-        let (from, to) = self.bounds.filter(|_| !self.is_over)?;
+        let (from, to) = self.open_bounds()?;
         if self.begun.is_none() && now >= from {
             self.begun = Some((now, mark()));
         }
@@ -42,14 +65,38 @@ impl<T: Copy> Span<T> {
     /// When it has to be looked at next: its beginning, then its end.
     #[cfg(feature = "corosync")]
     pub(crate) fn next(&self) -> Option<u64> {
-        let (from, to) = self.bounds.filter(|_| !self.is_over)?;
+        let (from, to) = self.open_bounds()?;
         Some(if self.begun.is_none() { from } else { to })
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Span;
+    use super::{OVERTIME, Span};
+
+    #[test]
+    fn expected_messages_count_even_if_they_are_early_or_late() {
+        let mut span = Span::new();
+        span.set(10, 20);
+        assert!(!span.note_delivery());
+        span.expect_messages(2);
+        assert!(span.note_delivery());
+        assert_eq!(span.step(11, || ()), None);
+        assert_eq!(span.step(25, || ()), None);
+        assert!(span.note_delivery());
+        assert_eq!(span.step(26, || ()), Some((11, ())));
+        assert!(!span.note_delivery());
+    }
+
+    #[test]
+    fn the_wait_for_a_lost_message_ends() {
+        let mut span = Span::new();
+        span.set(10, 20);
+        span.expect_messages(1);
+        assert_eq!(span.step(10, || ()), None);
+        assert_eq!(span.step(20 + OVERTIME, || ()), Some((10, ())));
+        assert!(!span.note_delivery());
+    }
 
     #[test]
     fn it_begins_and_ends_once() {

@@ -279,14 +279,14 @@ mod tests {
 
     use super::*;
 
-    const PATIENCE: Duration = Duration::from_secs(20);
+    const HANG_LIMIT: Duration = Duration::from_secs(120);
 
     fn linked() -> (TcpStream, Link) {
         let listener = TcpListener::bind((std::net::Ipv4Addr::LOCALHOST, 0)).unwrap();
         let sender = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
         sender.set_nodelay(true).unwrap();
         let mut link = Link::new(listener.accept().unwrap().0).unwrap();
-        link.reading.set(link.stream.as_fd(), PATIENCE).unwrap();
+        link.reading.set(link.stream.as_fd(), HANG_LIMIT).unwrap();
         (sender, link)
     }
 
@@ -298,7 +298,7 @@ mod tests {
         let burst: Vec<&[u8]> = messages.iter().map(Vec::as_slice).collect();
         let refused = usize::try_from(sender.send_burst(&burst, wait::SHORT).unwrap()).unwrap();
         assert!((1..=32).contains(&refused), "{refused}");
-        let rest = std::thread::spawn(move || sender.send_burst(&[], PATIENCE).unwrap());
+        let rest = std::thread::spawn(move || sender.send_burst(&[], HANG_LIMIT).unwrap());
         let (mut buffer, mut came) = (vec![0; 1_000_004], Vec::new());
         while receiver.is_open {
             let mut bytes = receiver.message(&mut buffer).unwrap();

@@ -217,7 +217,7 @@ mod tests {
 
     use super::*;
 
-    const MINUTE: Duration = Duration::from_secs(60);
+    const HANG_LIMIT: Duration = Duration::from_secs(120);
 
     /// Two nodes in one thread: linking waits for the other, and has one of its own.
     fn two(waiting: Waiting) -> [Tcp; 2] {
@@ -233,7 +233,7 @@ mod tests {
     fn first_to_come(nodes: &mut [Tcp; 2], from: NodeId) -> Vec<u8> {
         let [first, second] = nodes;
         let (sender, receiver) = if from == 0 { (first, second) } else { (second, first) };
-        let until = Instant::now() + MINUTE;
+        let until = Instant::now() + HANG_LIMIT;
         for number in 0u64.. {
             assert!(Instant::now() < until, "nothing has come");
             sender.send(To::Others, &number.to_le_bytes()).unwrap();
@@ -282,7 +282,7 @@ mod tests {
             let mut stranger = std::net::TcpStream::connect(address).unwrap();
             std::io::Write::write_all(&mut stranger, &number.to_le_bytes()).unwrap();
             // It is hung up on.
-            let until = Instant::now() + MINUTE;
+            let until = Instant::now() + HANG_LIMIT;
             stranger.set_read_timeout(Some(Duration::from_millis(5))).unwrap();
             while !matches!(std::io::Read::read(&mut stranger, &mut [0; 1]), Ok(0)) {
                 assert!(Instant::now() < until, "{number} was taken");

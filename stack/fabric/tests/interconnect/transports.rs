@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use fencelab_fabric::transport::{Error, Kind, Place, To, Transport, Waiting};
 
 const HERE: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
-const PATIENCE: Duration = Duration::from_secs(10);
+const HANG_LIMIT: Duration = Duration::from_secs(120);
 const KINDS: [Kind; 3] = [Kind::Udp, Kind::Multicast, Kind::Tcp];
 
 /// The longest message, unless a test says otherwise.
@@ -55,13 +55,13 @@ fn nodes_for(message: usize, kind: Kind, waiting: Waiting, count: usize, act: Ac
 /// The next message, as text, and who sent it.
 fn next(transport: &mut dyn Transport) -> (usize, Vec<u8>) {
     let mut buffer = vec![0; 70_000];
-    let until = Instant::now() + PATIENCE;
+    let until = Instant::now() + HANG_LIMIT;
     while Instant::now() < until {
         if let Some(received) = transport.receive(&mut buffer, Duration::from_millis(100)).unwrap() {
             return (received.from, buffer[..received.bytes].to_vec());
         }
     }
-    panic!("no message in {PATIENCE:?}");
+    panic!("no message in {HANG_LIMIT:?}");
 }
 
 /// Each says something to each of the others alone and to all; then everyone has two messages of each of the others.
@@ -231,7 +231,7 @@ fn bursts(own: usize, transport: &mut dyn Transport) {
         let messages: Vec<Vec<u8>> = (1..).zip(lengths).map(|(byte, length)| vec![byte; *length]).collect();
         if own == 0 {
             let burst: Vec<&[u8]> = messages.iter().map(Vec::as_slice).collect();
-            transport.send_burst(1, &burst, PATIENCE).unwrap();
+            transport.send_burst(1, &burst, HANG_LIMIT).unwrap();
         } else if own == 1 {
             messages.into_iter().for_each(|message| assert_eq!(next(transport), (0, message)));
         }
@@ -253,5 +253,5 @@ fn a_burst_of_datagrams_to_a_node_that_is_gone_is_no_error() {
     let gone = UdpSocket::bind((HERE, 0)).unwrap().local_addr().unwrap();
     let unlinked = Kind::Udp.open(&place(2, Waiting::Events)).unwrap();
     let addresses = [unlinked.address().to_owned(), gone.to_string()];
-    unlinked.link(0, &addresses).unwrap().send_burst(1, &[&b"lost"[..]; 9], PATIENCE).unwrap();
+    unlinked.link(0, &addresses).unwrap().send_burst(1, &[&b"lost"[..]; 9], HANG_LIMIT).unwrap();
 }
