@@ -8,6 +8,8 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
+use crate::HANG_LIMIT;
+
 /// How `ipmi_sim` keeps the power state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Power {
@@ -140,7 +142,7 @@ impl IpmiSim {
         let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
         socket.set_read_timeout(Some(Duration::from_millis(20))).expect("a timeout");
         let started = Instant::now();
-        while started.elapsed() < Duration::from_secs(20) {
+        while started.elapsed() < HANG_LIMIT {
             assert_eq!(self.child.try_wait().expect("its status"), None, "ipmi_sim ended at once");
             if socket.send_to(&PING, self.address).is_ok() && socket.recv(&mut [0; 64]).is_ok() {
                 return;

@@ -7,6 +7,7 @@ pub mod captures;
 mod emulator;
 mod fakenos;
 mod ipmi_sim;
+mod own_process;
 mod ran;
 mod ser2net;
 mod server;
@@ -20,6 +21,7 @@ use std::time::Duration;
 pub use emulator::{Emulator, Ready};
 pub use fakenos::FakeNos;
 pub use ipmi_sim::{IpmiSim, Power, Setup};
+pub use own_process::in_own_process;
 pub use ran::{Ran, run};
 pub use ser2net::Ser2net;
 pub use server::Server;
@@ -29,6 +31,9 @@ pub use sshd::Sshd;
 
 /// How long a test waits for something that must happen. It only guards against hangs, so it is far longer than a busy machine needs.
 pub const HANG_LIMIT: Duration = Duration::from_secs(120);
+
+/// The timeout for a real program whose request must stay unanswered. The test waits for all of it.
+pub const SILENCE_LIMIT: Duration = Duration::from_secs(5);
 
 /// Returns whether `cargo xtask campaign` runs the test. Some tests then try combinations that take too long for CI.
 #[must_use]

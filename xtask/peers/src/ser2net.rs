@@ -4,9 +4,11 @@ use std::fs;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use tempfile::TempDir;
+
+use crate::HANG_LIMIT;
 
 /// Where Debian has it, which not every PATH does.
 const PROGRAM: &str = "/usr/sbin/ser2net";
@@ -60,7 +62,7 @@ impl Ser2net {
     fn wait_until_it_listens(&mut self) {
         let listening = format!(":{:04X} 00000000:0000 0A", self.address.port());
         let started = Instant::now();
-        while started.elapsed() < Duration::from_secs(20) {
+        while started.elapsed() < HANG_LIMIT {
             let ended = self.child.try_wait().expect("its status");
             assert_eq!(ended, None, "ser2net ended at once");
             if fs::read_to_string("/proc/net/tcp").is_ok_and(|sockets| sockets.contains(&listening)) {

@@ -3,9 +3,11 @@
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use tempfile::TempDir;
+
+use crate::HANG_LIMIT;
 
 /// A running program, which ends with this value.
 #[derive(Debug)]
@@ -15,9 +17,6 @@ pub struct Server {
     child: Child,
     _folder: TempDir,
 }
-
-/// How long a start may take.
-const PATIENCE: Duration = Duration::from_secs(60);
 
 impl Server {
     /// Starts `program`, and waits until it listens. `{port}` in its arguments stands for the port, and its folder has `cert.pem` and
@@ -52,7 +51,7 @@ impl Server {
         let begun = Instant::now();
         while TcpStream::connect(address).is_err() {
             assert_eq!(service.child.try_wait().expect("its status"), None, "{program:?} ended at once");
-            assert!(begun.elapsed() < PATIENCE, "{program:?} does not listen at {address}");
+            assert!(begun.elapsed() < HANG_LIMIT, "{program:?} does not listen at {address}");
             std::thread::yield_now();
         }
         service

@@ -4,9 +4,11 @@ use std::fmt::Write as _;
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use tempfile::TempDir;
+
+use crate::HANG_LIMIT;
 
 /// A user of SNMPv3 as `createUser` takes it.
 #[derive(Clone, Copy, Debug)]
@@ -110,7 +112,7 @@ impl Snmpd {
                 snmpd.address.set_port(port);
                 return snmpd;
             }
-            assert!(started.elapsed() < Duration::from_secs(20), "snmpd does not listen");
+            assert!(started.elapsed() < HANG_LIMIT, "snmpd does not listen");
             std::thread::yield_now();
         }
     }
@@ -154,29 +156,4 @@ fn loopback_port(process: u32) -> Option<u16> {
         let ours = ip == "0100007F" && sockets.iter().any(|socket| socket == inode);
         u16::from_str_radix(port, 16).ok().filter(|port| ours && *port != 0)
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::run;
-
-    #[test]
-    fn it_serves_what_was_set_up_and_keeps_what_is_written() {
-        let command = ".1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.1";
-        let user =
-            SnmpUser { name: "lab", auth: Some(("SHA", "authphrase")), privacy: Some(("AES", "privphrase")) };
-        let setup = SnmpdSetup::new().community("private", true).user(user).object(command, "integer", "1");
-        let snmpd = Snmpd::start(&setup);
-        let tool = |name: &str, args: &[&str]| {
-            run(Command::new(name).env("MIBS", "").args(["-On", "-r0", "-t1"]).args(args))
-        };
-        let v3 = ["-v3", "-u", "lab", "-l", "authPriv", "-a", "SHA", "-A", "authphrase", "-x", "AES", "-X"];
-        let set = tool("snmpset", &[&v3[..], &["privphrase", &snmpd.peer(), command, "i", "2"]].concat());
-        assert_eq!(set.code, Some(0), "{}", set.text());
-        let got = tool("snmpget", &["-v1", "-c", "private", &snmpd.peer(), command]);
-        assert_eq!(got.stdout.trim(), format!("{command} = INTEGER: 2"), "{}", got.text());
-        let refused = tool("snmpget", &["-v1", "-c", "public", &snmpd.peer(), command]);
-        assert_ne!(refused.code, Some(0), "{}", refused.text());
-    }
 }

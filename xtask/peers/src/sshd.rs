@@ -7,11 +7,11 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::OnceLock;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use tempfile::TempDir;
 
-use crate::run;
+use crate::{HANG_LIMIT, run};
 
 /// Where Debian has it; it wants to be called by its whole path.
 const PROGRAM: &str = "/usr/sbin/sshd";
@@ -111,7 +111,7 @@ impl Sshd {
 
     fn wait_until_it_greets(&mut self) {
         let started = Instant::now();
-        while started.elapsed() < Duration::from_secs(20) {
+        while started.elapsed() < HANG_LIMIT {
             let ended = self.child.try_wait().expect("its status");
             assert_eq!(ended, None, "sshd ended at once: {}", self.log());
             let mut greeting = [0; 4];

@@ -5,8 +5,7 @@ use std::process::Command;
 use rexpect::process::WaitStatus;
 use rexpect::session::{PtySession, spawn_command};
 
-/// How long a program may be silent, in milliseconds.
-const PATIENCE: u64 = 60_000;
+use crate::HANG_LIMIT;
 
 /// Starts it.
 ///
@@ -14,7 +13,7 @@ const PATIENCE: u64 = 60_000;
 /// When it can't be started.
 pub fn start(command: Command) -> PtySession {
     let program = command.get_program().to_string_lossy().into_owned();
-    spawn_command(command, Some(PATIENCE)).unwrap_or_else(|error| {
+    spawn_command(command, Some(HANG_LIMIT.as_secs() * 1000)).unwrap_or_else(|error| {
         panic!("can't run {program}: {error}; `cargo xtask peers` installs what tests talk to")
     })
 }
