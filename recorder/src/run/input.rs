@@ -87,6 +87,6 @@ mod tests {
         assert_eq!((open.text(), open.read.len()), (None, 21), "more may come");
         writer.write_all(b"plug=3\n").unwrap();
         drop(writer);
-        assert_eq!(Input::of(reader, Duration::from_secs(5)).text(), Some("plug=3\n"));
+        assert_eq!(Input::of(reader, fencelab_peers::HANG_LIMIT).text(), Some("plug=3\n"));
     }
 }

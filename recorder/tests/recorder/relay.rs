@@ -4,16 +4,15 @@ use std::collections::HashSet;
 use std::net::{SocketAddr, UdpSocket};
 use std::time::Duration;
 
-use crate::common::{Shared, header, ipmi, tape};
+use fencelab_peers::{HANG_LIMIT, in_own_process};
 use fencelab_recorder::proxy::{Limits, Proxy};
 use fencelab_transcript::{Body, Kind, Mark, Side, Transcript};
 
-/// Only a broken proxy makes a test wait that long.
-const PATIENCE: Duration = Duration::from_secs(10);
+use crate::common::{Shared, header, ipmi, tape};
 
 fn socket() -> UdpSocket {
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
-    socket.set_read_timeout(Some(PATIENCE)).unwrap();
+    socket.set_read_timeout(Some(HANG_LIMIT)).unwrap();
     socket
 }
 
@@ -100,36 +99,47 @@ fn a_silent_client_is_forgotten() {
     let idle = Duration::from_millis(20);
     let (_, proxy) = start(&device, Limits { idle, ..Limits::default() });
     let (silent, other) = (socket(), socket());
-    let first = round(&silent, &proxy, &device, b"a", b"b");
+    // Nothing is sent back, because on a busy machine the client could be forgotten before the answer comes.
+    let source = |client: &UdpSocket| {
+        client.send_to(b"a", proxy.place().address().unwrap()).unwrap();
+        device.recv_from(&mut [0; 1]).unwrap().1
+    };
+    let first = source(&silent);
     // The other one keeps the clock going: no sleep, just traffic for well over the limit.
-    while proxy.now() < idle * 20 {
-        round(&other, &proxy, &device, b"c", b"d");
+    let until = proxy.now() + idle * 20;
+    while proxy.now() < until {
+        source(&other);
     }
-    assert_ne!(round(&silent, &proxy, &device, b"a", b"b"), first);
+    // If the machine stood still meanwhile, the proxy gets a turn to notice the time.
+    source(&other);
+    source(&other);
+    assert_ne!(source(&silent), first);
 }
 
 #[test]
 fn a_device_that_is_down_is_not_the_end() {
-    let device = socket();
-    let address = device.local_addr().unwrap();
-    let (_, proxy) = start(&device, Limits::default());
-    drop(device);
-    let client = socket();
-    for _ in 0..50 {
-        client.send_to(b"is anybody there", proxy.place().address().unwrap()).unwrap();
-    }
-    let device = UdpSocket::bind(address).unwrap();
-    device.set_read_timeout(Some(PATIENCE)).unwrap();
-    client.send_to(b"again", proxy.place().address().unwrap()).unwrap();
-    let mut buffer = [0; 100];
-    let from = loop {
-        let (length, from) = device.recv_from(&mut buffer).unwrap();
-        if &buffer[..length] == b"again" {
-            break from;
+    in_own_process(|| {
+        let device = socket();
+        let address = device.local_addr().unwrap();
+        let (_, proxy) = start(&device, Limits::default());
+        drop(device);
+        let client = socket();
+        for _ in 0..50 {
+            client.send_to(b"is anybody there", proxy.place().address().unwrap()).unwrap();
         }
-    };
-    device.send_to(b"yes", from).unwrap();
-    assert_eq!(client.recv(&mut buffer).unwrap(), 3);
+        let device = UdpSocket::bind(address).unwrap();
+        device.set_read_timeout(Some(HANG_LIMIT)).unwrap();
+        client.send_to(b"again", proxy.place().address().unwrap()).unwrap();
+        let mut buffer = [0; 100];
+        let from = loop {
+            let (length, from) = device.recv_from(&mut buffer).unwrap();
+            if &buffer[..length] == b"again" {
+                break from;
+            }
+        };
+        device.send_to(b"yes", from).unwrap();
+        assert_eq!(client.recv(&mut buffer).unwrap(), 3);
+    });
 }
 
 #[test]

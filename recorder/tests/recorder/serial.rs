@@ -1,17 +1,15 @@
 //! The proxy of a serial line.
 
 use std::fs::File;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
+use fencelab_peers::HANG_LIMIT;
 use fencelab_pty::Pty;
 use fencelab_recorder::link::console;
 use fencelab_recorder::{Place, Proxy};
 use rustix::termios::{OptionalActions, tcgetattr, tcsetattr};
 
 use crate::common::tape;
-
-/// Only a broken proxy makes a test wait that long.
-const PATIENCE: Duration = Duration::from_secs(20);
 
 /// A device that speaks first, as with its boot log, must already be heard at the client's speed.
 #[test]
@@ -30,7 +28,7 @@ fn the_port_follows_the_client_before_anybody_says_anything() {
         tcsetattr(&client, OptionalActions::Now, &settings).unwrap();
         let begin = Instant::now();
         while device.speed() != Some(speed) {
-            assert!(begin.elapsed() < PATIENCE, "the port stays at {:?}", device.speed());
+            assert!(begin.elapsed() < HANG_LIMIT, "the port stays at {:?}", device.speed());
             std::thread::yield_now();
         }
     }

@@ -4,22 +4,19 @@ use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::Barrier;
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
 
-use rustix::net::sockopt::set_socket_oobinline;
-use rustix::net::{SendFlags, send};
-
-use crate::common::{Shared, assert_clean, tape};
+use fencelab_peers::{HANG_LIMIT, in_own_process};
 use fencelab_recorder::link::console::{self, Login};
 use fencelab_recorder::proxy::Summary;
 use fencelab_recorder::{Link, Proxy};
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{Body, Event, Kind, Side, Transcript};
+use rustix::net::sockopt::set_socket_oobinline;
+use rustix::net::{SendFlags, send};
+
+use crate::common::{Shared, assert_clean, tape};
 
 const PASSWORD: &str = "s3cr3t-Zebra";
-
-/// Only a broken proxy makes a test wait that long.
-const PATIENCE: Duration = Duration::from_secs(20);
 
 fn anywhere() -> SocketAddr {
     "127.0.0.1:0".parse().unwrap()
@@ -41,7 +38,7 @@ fn device(clients: usize, treat: fn(TcpStream)) -> (SocketAddr, JoinHandle<()>) 
 }
 
 fn patient(stream: TcpStream) -> TcpStream {
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(HANG_LIMIT)).unwrap();
     stream
 }
 
@@ -120,7 +117,7 @@ fn every_byte_is_passed_on_and_telnets_own_are_no_text() {
     client.write_all(b"bye").unwrap();
     drop(client);
     serving.join().unwrap();
-    proxy.settle();
+    shared.wait_for_ends(1);
     let (transcript, summary) = finish(&shared, proxy, &link);
     let all: String = (0..=255).map(|byte| format!("{byte:02x}")).collect();
     let expected = [
@@ -190,7 +187,7 @@ fn a_person_types_and_no_password_is_written_whether_it_is_known_or_not() {
         rest(&mut client);
         drop(client);
         serving.join().unwrap();
-        proxy.settle();
+        shared.wait_for_ends(1);
         let (transcript, _) = finish(&shared, proxy, &link);
         assert_eq!(Scan::new().with("password", "Tr0ub4dor&3").transcript(&transcript), []);
         let said = said(&transcript.events, 1);
@@ -203,44 +200,46 @@ fn a_person_types_and_no_password_is_written_whether_it_is_known_or_not() {
 
 #[test]
 fn two_hundred_clients_at_once_each_have_their_own_session() {
-    const CLIENTS: usize = 200;
-    let (address, serving) = device(CLIENTS, |mut client| {
-        client.write_all(b"name? ").unwrap();
-        let mut name = [0; 4];
-        client.read_exact(&mut name).unwrap();
-        client.write_all(&[b"hello ", name.as_slice()].concat()).unwrap();
-    });
-    let link = console::telnet(&[]);
-    let (shared, proxy) = start(&link, address);
-    let all_are_there = Barrier::new(CLIENTS);
-    thread::scope(|scope| {
-        for number in 0..CLIENTS {
-            let (proxy, all_are_there) = (&proxy, &all_are_there);
-            scope.spawn(move || {
-                let mut client = connect(proxy);
-                expect(&mut client, b"name? ");
-                all_are_there.wait();
-                client.write_all(format!("n{number:03}").as_bytes()).unwrap();
-                assert_eq!(rest(&mut client), format!("hello n{number:03}").as_bytes());
-            });
-        }
-    });
-    serving.join().unwrap();
-    proxy.settle();
-    let (transcript, summary) = finish(&shared, proxy, &link);
-    assert_eq!((summary.to_device, summary.from_device, summary.events), (200, 400, 1000));
-    let mut names: Vec<String> = (1..=200)
-        .map(|session| match said(&transcript.events, session).as_slice() {
-            [(Side::Device, prompt), (Side::Agent, name), (Side::Device, hello)] => {
-                assert_eq!((prompt.as_str(), hello), ("name? ", &format!("hello {name}")));
-                name.clone()
+    in_own_process(|| {
+        const CLIENTS: usize = 200;
+        let (address, serving) = device(CLIENTS, |mut client| {
+            client.write_all(b"name? ").unwrap();
+            let mut name = [0; 4];
+            client.read_exact(&mut name).unwrap();
+            client.write_all(&[b"hello ", name.as_slice()].concat()).unwrap();
+        });
+        let link = console::telnet(&[]);
+        let (shared, proxy) = start(&link, address);
+        let all_are_there = Barrier::new(CLIENTS);
+        thread::scope(|scope| {
+            for number in 0..CLIENTS {
+                let (proxy, all_are_there) = (&proxy, &all_are_there);
+                scope.spawn(move || {
+                    let mut client = connect(proxy);
+                    expect(&mut client, b"name? ");
+                    all_are_there.wait();
+                    client.write_all(format!("n{number:03}").as_bytes()).unwrap();
+                    assert_eq!(rest(&mut client), format!("hello n{number:03}").as_bytes());
+                });
             }
-            other => panic!("{session}: {other:?}"),
-        })
-        .collect();
-    names.sort();
-    names.dedup();
-    assert_eq!(names.len(), 200);
+        });
+        serving.join().unwrap();
+        shared.wait_for_ends(CLIENTS);
+        let (transcript, summary) = finish(&shared, proxy, &link);
+        assert_eq!((summary.to_device, summary.from_device, summary.events), (200, 400, 1000));
+        let mut names: Vec<String> = (1..=200)
+            .map(|session| match said(&transcript.events, session).as_slice() {
+                [(Side::Device, prompt), (Side::Agent, name), (Side::Device, hello)] => {
+                    assert_eq!((prompt.as_str(), hello), ("name? ", &format!("hello {name}")));
+                    name.clone()
+                }
+                other => panic!("{session}: {other:?}"),
+            })
+            .collect();
+        names.sort();
+        names.dedup();
+        assert_eq!(names.len(), 200);
+    });
 }
 
 #[test]
@@ -257,7 +256,7 @@ fn who_hangs_up_in_the_middle_is_gone_for_the_other_too() {
     client.write_all(b"s3cr").unwrap();
     drop(client);
     serving.join().unwrap();
-    proxy.settle();
+    shared.wait_for_ends(1);
     let (transcript, _) = finish(&shared, proxy, &link);
     let expected = [(Side::Device, "Password: ".to_owned()), (Side::Agent, "********".to_owned())];
     assert_eq!(said(&transcript.events, 1), expected);
@@ -267,29 +266,31 @@ fn who_hangs_up_in_the_middle_is_gone_for_the_other_too() {
     let (shared, proxy) = start(&link, address);
     assert_eq!(rest(&mut connect(&proxy)), b"User");
     serving.join().unwrap();
-    proxy.settle();
+    shared.wait_for_ends(1);
     let (transcript, _) = finish(&shared, proxy, &link);
     assert_eq!(closes(&transcript.events), [Side::Device]);
 }
 
 #[test]
 fn a_device_that_is_down_ends_the_connection_and_may_come_back() {
-    let listener = TcpListener::bind(anywhere()).unwrap();
-    let address = listener.local_addr().unwrap();
-    drop(listener);
-    let link = console::telnet(&[]);
-    let (shared, proxy) = start(&link, address);
-    assert_eq!(connect(&proxy).read(&mut [0]).unwrap_or(0), 0);
-    let listener = TcpListener::bind(address).unwrap();
-    let client = connect(&proxy);
-    listener.accept().unwrap().0.write_all(b"here I am").unwrap();
-    drop(client);
-    proxy.settle();
-    let (transcript, _) = finish(&shared, proxy, &link);
-    let Kind::Open(details) = &transcript.events[0].kind else { panic!("{transcript}") };
-    let error = details["error"].as_str().unwrap();
-    assert!(error.starts_with("the device cannot be reached: "), "{error}");
-    assert_eq!(transcript.events.iter().filter(|event| matches!(event.kind, Kind::Open(_))).count(), 2);
+    in_own_process(|| {
+        let listener = TcpListener::bind(anywhere()).unwrap();
+        let address = listener.local_addr().unwrap();
+        drop(listener);
+        let link = console::telnet(&[]);
+        let (shared, proxy) = start(&link, address);
+        assert_eq!(connect(&proxy).read(&mut [0]).unwrap_or(0), 0);
+        let listener = TcpListener::bind(address).unwrap();
+        let client = connect(&proxy);
+        listener.accept().unwrap().0.write_all(b"here I am").unwrap();
+        drop(client);
+        shared.wait_for_ends(2);
+        let (transcript, _) = finish(&shared, proxy, &link);
+        let Kind::Open(details) = &transcript.events[0].kind else { panic!("{transcript}") };
+        let error = details["error"].as_str().unwrap();
+        assert!(error.starts_with("the device cannot be reached: "), "{error}");
+        assert_eq!(transcript.events.iter().filter(|event| matches!(event.kind, Kind::Open(_))).count(), 2);
+    });
 }
 
 #[test]
@@ -341,7 +342,7 @@ fn a_byte_that_is_marked_as_urgent_is_passed_on_in_its_place() {
     assert_eq!(rest(&mut client), b"\xff\xf2on");
     drop(client);
     serving.join().unwrap();
-    proxy.settle();
+    shared.wait_for_ends(1);
     let (transcript, _) = finish(&shared, proxy, &link);
     let expected = [(Side::Device, "ready"), (Side::Agent, "status\r"), (Side::Device, "on")];
     assert_eq!(said(&transcript.events, 1), expected.map(|(side, text)| (side, text.to_owned())));

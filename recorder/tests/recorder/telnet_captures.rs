@@ -1,36 +1,19 @@
-//! Consoles out of packet captures, whatever the network and the capture did, with tshark as the judge.
+//! Consoles out of packet captures, whatever the network and the capture did.
 
 use std::path::Path;
 
-use crate::common;
-use crate::common::console::assert_canonical;
-use crate::common::tcp::{Packet, Tcp, pcap};
-use crate::common::tshark;
-use fencelab_peers::captures;
 use fencelab_recorder::import::console::Options;
-use fencelab_recorder::import::pcap::{Imported, import};
+use fencelab_recorder::import::pcap::import;
 use fencelab_recorder::import::telnet;
 use fencelab_transcript::scan::Scan;
-use fencelab_transcript::{Body, Kind, Side, Transcript};
+use fencelab_transcript::{Body, Kind, Transcript};
 use proptest::prelude::*;
 
-const CLIENT: &str = "10.0.0.1:40000";
+use crate::common;
+use crate::common::tcp::{Packet, Tcp, pcap};
+use crate::common::telnet_captures::{CLIENT, of, only};
+
 const DEVICE: &str = "10.0.0.5:23";
-/// What is typed in our own capture.
-const PASSWORD: &str = "s3cret-w0rd";
-
-fn of(connections: &[Tcp], options: &Options) -> Imported {
-    let imported = telnet::import("capture", pcap(connections).as_slice(), options).unwrap();
-    for dialogue in &imported.dialogues {
-        assert_canonical(&dialogue.transcript);
-    }
-    imported
-}
-
-fn only(imported: &Imported) -> &Transcript {
-    let [dialogue] = imported.dialogues.as_slice() else { panic!("{} devices", imported.dialogues.len()) };
-    &dialogue.transcript
-}
 
 /// What happened in all sessions, in short.
 fn told(transcript: &Transcript) -> Vec<String> {
@@ -238,104 +221,6 @@ fn known_secrets_are_masked_wherever_they_stand() {
     let imported = of(&[told_by_device], &Options { secrets: secrets.clone(), ..Options::default() });
     assert_eq!(told(only(&imported))[1], "1 device: community=********\\r\\n");
     assert_eq!(secrets.transcript(only(&imported)), []);
-}
-
-/// Each capture of one connection; `telnet.data` is what tshark leaves of it without telnet's own bytes.
-#[test]
-fn recorded_sessions_are_read_as_tshark_reads_them() {
-    for path in captures::all("telnet") {
-        let imported = telnet::import_file(&path, &Options::default()).unwrap();
-        let transcript = only(&imported);
-        let port = imported.dialogues[0].device.port();
-        let decode = format!("tcp.port=={port},telnet");
-        let fields =
-            ["-d", &decode, "-Y", "telnet.data", "-T", "fields", "-e", "tcp.dstport", "-e", "telnet.data"];
-        let mut theirs = [String::new(), String::new()];
-        for line in tshark(&path, &fields) {
-            let (to, text) = line.split_once('\t').unwrap();
-            theirs[usize::from(to != port.to_string())] += text;
-        }
-        // tshark shows line ends as escapes with commas between lines: words are what can be compared.
-        let words = |text: &str| -> Vec<String> {
-            let text = text.replace("\\r", " ").replace("\\n", " ").replace("\\000", " ");
-            text.split(|it: char| !it.is_alphanumeric())
-                .filter(|it| !it.is_empty())
-                .map(str::to_owned)
-                .collect()
-        };
-        let [_, device] = streams(transcript).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
-        assert_eq!(words(&device), words(&theirs[1]), "{}", path.display());
-        assert!(words(&theirs[0]).is_empty() || theirs[0].contains(PASSWORD), "{}", theirs[0]);
-        assert!(!transcript.canonical().contains(PASSWORD), "what is typed at the prompt is masked");
-    }
-}
-
-/// The two directions of a capture as tshark puts them together.
-fn tshark_streams(bytes: &[u8]) -> [Vec<u8>; 2] {
-    let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(file.path(), bytes).unwrap();
-    let lines = tshark(file.path(), &["-q", "-z", "follow,tcp,raw,0"]);
-    let mut streams = [Vec::new(), Vec::new()];
-    let is_hex = |line: &str| !line.is_empty() && line.bytes().all(|byte| byte.is_ascii_hexdigit());
-    for line in &lines {
-        let (side, text) = line.strip_prefix('\t').map_or((0, line.as_str()), |text| (1, text));
-        if is_hex(text) {
-            let digits: Vec<_> =
-                text.as_bytes().chunks(2).map(|pair| std::str::from_utf8(pair).unwrap()).collect();
-            streams[side].extend(digits.iter().map(|pair| u8::from_str_radix(pair, 16).unwrap()));
-        }
-    }
-    streams
-}
-
-fn streams(transcript: &Transcript) -> [Vec<u8>; 2] {
-    let mut streams = [Vec::new(), Vec::new()];
-    for event in &transcript.events {
-        let Kind::Say { from, body } = &event.kind else { continue };
-        let bytes = match body {
-            Body::Text(text) => text.as_bytes().to_vec(),
-            Body::Hex(bytes) => bytes.0.iter().map(|byte| byte.unwrap()).collect(),
-            Body::Object { .. } => panic!("a console says no objects"),
-        };
-        streams[usize::from(*from == Side::Device)].extend(bytes);
-    }
-    streams
-}
-
-/// A bare console on a port of its own, so that every byte counts.
-fn scrambled(texts: &[(bool, String)], order: &[usize]) -> Tcp {
-    let mut tcp = Tcp::new(CLIENT, "10.0.0.5:2002").open();
-    for (to_device, text) in texts {
-        tcp = tcp.say(*to_device, text.as_bytes());
-    }
-    let mut said = tcp.packets.split_off(3);
-    // Nothing is acknowledged before it was captured: tshark would take it for lost.
-    let (client, device) = (tcp.packets[2].ack, tcp.packets[1].ack);
-    said.iter_mut().for_each(|packet| packet.ack = if packet.to_device { client } else { device });
-    for &index in order {
-        tcp.packets.push(said[index % said.len()].clone());
-    }
-    for packet in said {
-        tcp.packets.push(packet);
-    }
-    tcp
-}
-
-#[test]
-fn tshark_puts_the_same_streams_together() {
-    let texts: Vec<(bool, String)> =
-        (0..40).map(|turn| (turn % 3 == 0, format!("turn {turn} {}\r\n", "x".repeat(turn)))).collect();
-    let named = Options { port: Some(2002), ..Options::default() };
-    for order in [vec![], vec![5, 3, 4, 9, 9, 0], (0..40).rev().collect(), vec![39, 1, 38, 2, 2, 37]] {
-        let tcp = scrambled(&texts, &order);
-        let imported = of(std::slice::from_ref(&tcp), &named);
-        let ours = streams(only(&imported));
-        let expected = [true, false].map(|side| {
-            texts.iter().filter(|(to, _)| *to == side).flat_map(|(_, text)| text.bytes()).collect::<Vec<u8>>()
-        });
-        assert_eq!(ours, expected, "{order:?}");
-        assert_eq!(ours, tshark_streams(&pcap(&[tcp])), "{order:?}");
-    }
 }
 
 proptest! {

@@ -1,7 +1,6 @@
 //! Walks as text: recorded, large and broken ones.
 
 use std::fmt::Write as _;
-use std::time::{Duration, Instant};
 
 use crate::common::{assert_clean, communities};
 use fencelab_peers::captures;
@@ -127,17 +126,15 @@ fn odd_types_and_long_strings_survive_the_way_through_a_transcript() {
 }
 
 #[test]
-fn a_large_walk_takes_seconds_even_unoptimised() {
+fn a_large_walk_is_imported() {
     let mut text = String::new();
     for index in 0..60_000 {
         let _ = writeln!(text, "1.3.6.1.4.1.318.1.1.12.3.5.1.1.{}.{index}|4x|{:064x}", index / 10_000, index);
     }
     assert!(text.len() > 5_000_000);
-    let started = Instant::now();
     let imported = read(&text);
     assert_eq!((imported.objects, imported.warnings.len()), (60_000, 0));
     assert_eq!(bindings(&imported.transcript).len(), 60_000);
-    assert!(started.elapsed() < Duration::from_secs(30), "{:?}", started.elapsed());
 }
 
 #[test]

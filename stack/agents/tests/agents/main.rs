@@ -1,13 +1,11 @@
-//! The tests of the agents. They are one program, which builds much faster than one for each file.
+//! The tests of the agents that need no other program. They are one program, which builds much faster than one for each file.
 
 mod bmc;
 mod console;
-mod ipmi_sim;
 mod memory;
 mod metadata;
 mod program;
 mod properties;
 mod snmp;
-mod snmpd;
-mod sshd;
-mod telnetd;
+#[path = "../support/mod.rs"]
+mod support;

@@ -2,6 +2,7 @@
 
 use std::{
     fs,
+    net::UdpSocket,
     os::unix::fs::symlink,
     path::Path,
     process::{Command, Output, Stdio},
@@ -113,4 +114,18 @@ fn empty_input_asks_for_an_address_and_fences_nobody() {
     let output = call(PROGRAM, &["fence_ipmilan"]);
     assert_eq!(output.status.code(), Some(1));
     assert!(stderr(&output).contains("the address of the fence device is needed"), "{}", stderr(&output));
+}
+
+#[test]
+fn a_bmc_that_is_not_there() {
+    // A socket that is connected to itself refuses all others, and no other test can take its port.
+    let closed = UdpSocket::bind("127.0.0.1:0").unwrap();
+    closed.connect(closed.local_addr().unwrap()).unwrap();
+    let port = closed.local_addr().unwrap().port().to_string();
+    // The agent tries again until this timeout expires.
+    let timeout = format!("--login-timeout={}", fencelab_peers::SILENCE_LIMIT.as_secs());
+    let output = call(PROGRAM, &["fence_ipmilan", "-o", "status", "-a", "127.0.0.1", &timeout, "-u", &port]);
+    assert_eq!(output.status.code(), Some(1));
+    let stderr = stderr(&output);
+    assert!(stderr.contains("Failed: reach: ") && stderr.contains("nothing listens"), "{stderr}");
 }

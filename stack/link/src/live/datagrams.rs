@@ -81,6 +81,8 @@ fn connect(address: SocketAddr) -> io::Result<UdpSocket> {
 
 #[cfg(test)]
 mod tests {
+    use fencelab_peers::HANG_LIMIT;
+
     use super::*;
     use crate::{Family, World, live::LiveWorld};
 
@@ -94,7 +96,7 @@ mod tests {
         let mut buffer = [0; 16];
         let (length, from) = echo.recv_from(&mut buffer).unwrap();
         echo.send_to(&buffer[..length], from).unwrap();
-        let until = world.now() + Duration::from_secs(10);
+        let until = world.now() + HANG_LIMIT;
         assert_eq!(link.receive(until).unwrap().as_deref(), Some(&b"ping"[..]));
     }
 
@@ -111,12 +113,15 @@ mod tests {
 
     #[test]
     fn a_closed_port_is_refused() {
-        let port = UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        // A socket that is connected to itself refuses all others, and no other test can take its port.
+        let closed = UdpSocket::bind("127.0.0.1:0").unwrap();
+        closed.connect(closed.local_addr().unwrap()).unwrap();
+        let port = closed.local_addr().unwrap().port();
         let mut world = LiveWorld::quiet();
         let target = Target::new("127.0.0.1", port);
         let mut link = world.datagrams(&target).unwrap();
         link.send(b"?").unwrap();
-        let until = world.now() + Duration::from_secs(10);
+        let until = world.now() + HANG_LIMIT;
         assert_eq!(link.receive(until), Err(LinkError::Refused { target }));
     }
 

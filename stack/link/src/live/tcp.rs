@@ -105,11 +105,13 @@ fn is_end(kind: ErrorKind) -> bool {
 mod tests {
     use std::net::TcpListener;
 
+    use fencelab_peers::HANG_LIMIT;
+
     use super::*;
     use crate::{Way, World, live::LiveWorld};
 
     fn open(world: &mut LiveWorld, port: u16) -> Result<Box<dyn Stream>, LinkError> {
-        let until = world.now() + Duration::from_secs(10);
+        let until = world.now() + HANG_LIMIT;
         world.stream(&Target::new("127.0.0.1", port), &Way::Tcp, until)
     }
 
@@ -125,7 +127,7 @@ mod tests {
         assert_eq!(&buffer, b"ping");
         assert_eq!(link.receive(world.now()), Ok(Heard::Silence));
         other.write_all(b"pong").unwrap();
-        let until = world.now() + Duration::from_secs(10);
+        let until = world.now() + HANG_LIMIT;
         assert_eq!(link.receive(until), Ok(Heard::Bytes(b"pong".to_vec())));
         drop(other);
         assert_eq!(link.receive(until), Ok(Heard::End));
@@ -145,7 +147,10 @@ mod tests {
 
     #[test]
     fn a_closed_port_is_refused() {
-        let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        // Nothing listens on the port of a client, and no other test can take it.
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+        let port = client.local_addr().unwrap().port();
         let error = open(&mut LiveWorld::quiet(), port).err().unwrap();
         assert!(matches!(error, LinkError::Refused { .. }), "{error}");
     }

@@ -1,21 +1,8 @@
-//! The smallest BMC there can be: a [`Server`] on a loopback socket, with a chassis that is on or off.
+//! The smallest BMC there can be: its users, and a chassis that is on or off.
 
 use fencelab_wire::Secret;
-use fencelab_wire::ipmi::server::{Config, Received, Server, User};
+use fencelab_wire::ipmi::server::{Config, User};
 use fencelab_wire::ipmi::{Completion, NetFn, Privilege, Request, Response};
-use std::net::{SocketAddr, UdpSocket};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::thread::JoinHandle;
-use std::time::Instant;
-
-/// A running BMC; it stops when dropped.
-pub(crate) struct Bmc {
-    pub(crate) address: SocketAddr,
-    sessions: Arc<AtomicUsize>,
-    stop: Arc<AtomicBool>,
-    thread: Option<JoinHandle<()>>,
-}
 
 /// Users as the peers' tests know them.
 pub(crate) fn users() -> Vec<User> {
@@ -38,7 +25,7 @@ pub(crate) fn users() -> Vec<User> {
 
 pub(crate) const GUID: [u8; 16] = *b"\xa1\x23\x45\x67\x89\xab\xcd\xef\xa1\x23\x45\x67\x89\xab\xcd\xef";
 
-/// All that [`Server`] can speak.
+/// All that our server can speak.
 pub(crate) fn config() -> Config {
     use fencelab_wire::ipmi::AuthType::{Md5, None, Password};
     Config {
@@ -87,54 +74,6 @@ pub(crate) fn generator(mut state: u64) -> impl FnMut(&mut [u8]) {
             z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
             z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
             *byte = (z ^ (z >> 31)) as u8;
-        }
-    }
-}
-
-impl Bmc {
-    pub(crate) fn start(config: Config) -> Self {
-        let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
-        let address = socket.local_addr().expect("its address");
-        let stop = Arc::new(AtomicBool::new(false));
-        let sessions = Arc::new(AtomicUsize::new(0));
-        let (stopped, counted) = (Arc::clone(&stop), Arc::clone(&sessions));
-        let thread = std::thread::spawn(move || {
-            let (mut server, mut power, start) = (Server::new(Arc::new(config)), true, Instant::now());
-            let mut random = generator(address.port().into());
-            let mut buffer = [0; 2048];
-            while let Ok((length, peer)) = socket.recv_from(&mut buffer) {
-                if stopped.load(Ordering::SeqCst) {
-                    break;
-                }
-                let reply = match server.receive(start.elapsed(), peer, &mut random, &buffer[..length]) {
-                    Received::Nothing => continue,
-                    Received::Reply(bytes) => bytes,
-                    Received::Command { ticket, request, privilege, .. } => {
-                        server.respond(ticket, &answer(&mut power, &request, privilege), &mut random)
-                    }
-                };
-                // Before the reply: the peer may end as soon as it has it.
-                counted.store(server.sessions(), Ordering::SeqCst);
-                let _ = socket.send_to(&reply, peer);
-            }
-        });
-        Self { address, sessions, stop, thread: Some(thread) }
-    }
-
-    /// Active sessions after the last answer.
-    pub(crate) fn sessions(&self) -> usize {
-        self.sessions.load(Ordering::SeqCst)
-    }
-}
-
-impl Drop for Bmc {
-    fn drop(&mut self) {
-        self.stop.store(true, Ordering::SeqCst);
-        if let Ok(socket) = UdpSocket::bind("127.0.0.1:0") {
-            let _ = socket.send_to(&[0], self.address);
-        }
-        if let Some(thread) = self.thread.take() {
-            let _ = thread.join();
         }
     }
 }

@@ -7,5 +7,4 @@ pub(crate) mod fabric_target;
 
 pub(crate) mod bmc;
 pub(crate) mod dialogue;
-pub(crate) mod peer;
 pub(crate) mod snmp;

@@ -1,17 +1,16 @@
-//! The smallest SNMP device there can be, and one who asks, in memory or over loopback.
+//! The smallest SNMP device there can be, and a client for it.
 
-use super::bmc::{Random, generator};
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
+
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::agent::{self, Agent, Principal, Received};
 use fencelab_wire::snmp::manager::{self, Manager, Progress, Refused};
 use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol, User};
 use fencelab_wire::snmp::{Binding, ErrorStatus, Oid, Pdu, PduKind, Value, Version};
 use fencelab_wire::tap::Direction;
-use std::net::{SocketAddr, UdpSocket};
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, LazyLock, Mutex};
-use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+
+use super::bmc::{Random, generator};
 
 pub(crate) const COMMUNITY: &str = "l4b-community";
 pub(crate) const AUTH: &str = "auth passphrase";
@@ -243,82 +242,5 @@ impl Client {
         bindings: Vec<Binding>,
     ) -> Ended {
         self.ask(now, kind, bindings, &mut |datagram| device.handle(now, datagram).0)
-    }
-}
-
-/// Carries datagrams to a real agent that will answer, on however busy a machine.
-pub(crate) fn by_udp(address: SocketAddr) -> impl FnMut(&[u8]) -> Option<Vec<u8>> {
-    by_udp_within(address, Duration::from_secs(20))
-}
-
-/// Carries datagrams to a real agent: so much time for each answer.
-pub(crate) fn by_udp_within(address: SocketAddr, patience: Duration) -> impl FnMut(&[u8]) -> Option<Vec<u8>> {
-    let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
-    socket.connect(address).expect("connected");
-    socket.set_read_timeout(Some(patience)).expect("a timeout");
-    move |datagram| {
-        socket.send(datagram).expect("sent");
-        let mut buffer = vec![0; 65536];
-        let length = socket.recv(&mut buffer).ok()?;
-        buffer.truncate(length);
-        Some(buffer)
-    }
-}
-
-/// A device on loopback; it stops when dropped.
-pub(crate) struct Served {
-    pub(crate) address: SocketAddr,
-    said: Arc<Mutex<Said>>,
-    stop: Arc<AtomicBool>,
-    thread: Option<JoinHandle<()>>,
-}
-
-impl Served {
-    pub(crate) fn start(config: agent::Config) -> Self {
-        let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
-        let address = socket.local_addr().expect("its address");
-        let (stop, said) = (Arc::new(AtomicBool::new(false)), Arc::new(Mutex::new(Vec::new())));
-        let (stopped, heard) = (Arc::clone(&stop), Arc::clone(&said));
-        let thread = std::thread::spawn(move || {
-            let (mut device, start) = (Device::new(config), Instant::now());
-            let mut buffer = [0; 65536];
-            while let Ok((length, peer)) = socket.recv_from(&mut buffer) {
-                if stopped.load(Ordering::SeqCst) {
-                    break;
-                }
-                let datagram = buffer[..length].to_vec();
-                let reply = device.handle(start.elapsed(), &datagram).0;
-                let mut said = heard.lock().expect("not poisoned");
-                said.push((Direction::ToDevice, datagram));
-                said.extend(reply.clone().map(|reply| (Direction::FromDevice, reply)));
-                drop(said);
-                if let Some(reply) = reply {
-                    let _ = socket.send_to(&reply, peer);
-                }
-            }
-        });
-        Self { address, said, stop, thread: Some(thread) }
-    }
-
-    /// As net-snmp's tools take it.
-    pub(crate) fn peer(&self) -> String {
-        format!("udp:{}", self.address)
-    }
-
-    /// What went by since the last call.
-    pub(crate) fn said(&self) -> Said {
-        std::mem::take(&mut self.said.lock().expect("not poisoned"))
-    }
-}
-
-impl Drop for Served {
-    fn drop(&mut self) {
-        self.stop.store(true, Ordering::SeqCst);
-        if let Ok(socket) = UdpSocket::bind("127.0.0.1:0") {
-            let _ = socket.send_to(&[0], self.address);
-        }
-        if let Some(thread) = self.thread.take() {
-            let _ = thread.join();
-        }
     }
 }

@@ -70,13 +70,15 @@ fn every_packet_of_roce_is_written_as_it_was_read() {
         let transport = Transport::parse(&bytes, true).unwrap();
         assert_eq!(transport.emit(), bytes);
         assert!(transport.icrc.is_some());
-        assert_fabric_packet(&fabric::in_fabric(&bytes, true));
     }
 }
 
 #[test]
-fn every_packet_of_a_further_fabric_is_written_as_it_was_read() {
+fn every_packet_of_a_fabric_is_written_as_it_was_read() {
     const ERF: usize = 16;
+    for bytes in datagrams(&captures::own("infiniband/softroce-rping.pcap")) {
+        assert_fabric_packet(&fabric::in_fabric(&bytes, true));
+    }
     let further = captures::further("infiniband/softroce-demo-infiniband.pcap");
     for record in further.iter().flat_map(|path| packets(path)) {
         let length = usize::from(u16::from_be_bytes([record[14], record[15]]));

@@ -1,4 +1,4 @@
-//! One program, so that what the tests share is built and linked once.
+//! The tests that need no other program. They are one program, so that what they share is built and linked once.
 #![expect(clippy::duplicate_mod, reason = "each fuzz target brings its own `input`")]
 
 mod any_bytes;
@@ -7,12 +7,9 @@ mod captures;
 mod com_port;
 mod fabric_any_bytes;
 mod fabric_fuzz_corpus;
-mod freeipmi;
 mod frozen;
 mod fuzz_corpus;
 mod http;
-mod ipmi_sim;
-mod ipmitool;
 mod limits;
 mod listening;
 mod sessions;
@@ -20,14 +17,11 @@ mod snmp_any_bytes;
 mod snmp_fuzz_corpus;
 mod snmp_listening;
 mod snmp_messages;
-mod snmp_net_snmp;
 mod snmp_sessions;
-mod snmp_text;
 #[path = "../support/mod.rs"]
 mod support;
 mod telnet;
 mod telnet_any_bytes;
 mod telnet_fuzz_corpus;
 mod telnet_oracle;
-mod telnet_peers;
 mod walk;

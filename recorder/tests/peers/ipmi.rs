@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use crate::common::{assert_clean, credential, header, ipmi};
-use fencelab_peers::{IpmiSim, Power, Setup};
+use fencelab_peers::{HANG_LIMIT, IpmiSim, Power, Setup};
 use fencelab_recorder::{Proxy, Tape, run};
 use fencelab_transcript::{Body, Kind, Side, Transcript};
 use serde_json::Value;
@@ -27,9 +27,10 @@ impl Recording {
         Self { sim, proxy }
     }
 
-    /// Runs a command line; `{dir}` is the simulator's folder. Answers its exit code.
+    /// Runs a command line and returns its exit code. `{dir}` is the simulator's folder, `{limit}` the guard against hangs in seconds.
     fn run(&self, line: &str) -> Option<i32> {
         let folder = self.sim.path("").display().to_string();
+        let line = line.replace("{limit}", &HANG_LIMIT.as_secs().to_string());
         let words: Vec<String> = line.split_whitespace().map(|word| word.replace("{dir}", &folder)).collect();
         let found =
             Command::new("sh").args(["-c", "command -v \"$0\" >/dev/null", &words[0]]).status().unwrap();
@@ -91,7 +92,7 @@ fn chassis_control(data: &str) -> (Side, u64, u64, Option<u64>, String) {
 fn fence_ipmilan_switches_through_the_proxy_and_everything_is_in_the_transcript() {
     let recording = Recording::start();
     let agent = "fence_ipmilan --ip={host} --ipport={port} --username=admin --password-script=cat<{dir}/password \
-                 --lanplus --cipher=3 --power-wait=0";
+                 --lanplus --cipher=3 --power-wait=0 --ipmitool-timeout={limit} --power-timeout={limit}";
     assert_eq!(recording.run(&format!("{agent} -o status")), Some(0));
     assert_eq!(recording.run(&format!("{agent} -o off")), Some(0));
     assert!(!recording.sim.is_on(), "the plug is really off");
@@ -127,7 +128,7 @@ fn fence_ipmilan_switches_through_the_proxy_and_everything_is_in_the_transcript(
 #[test]
 fn every_kind_of_session_is_recorded_in_the_clear() {
     let recording = Recording::start();
-    let tool = "ipmitool -H {host} -p {port} -U admin -f {dir}/password";
+    let tool = "ipmitool -N {limit} -H {host} -p {port} -U admin -f {dir}/password";
     let kinds = [
         "-I lan -A NONE",
         "-I lan -A MD5",
@@ -143,7 +144,7 @@ fn every_kind_of_session_is_recorded_in_the_clear() {
     let login = format!("username {USER}\npassword {PASSWORD}\n");
     std::fs::write(recording.sim.path("freeipmi.conf"), login).unwrap();
     let power = "ipmi-chassis --config-file={dir}/freeipmi.conf -h {host}:{port} -D LAN_2_0 -I 3 -W opensesspriv \
-                 --get-chassis-status";
+                 --session-timeout={limit}000 --get-chassis-status";
     assert_eq!(recording.run(power), Some(0));
     let transcript = recording.finish();
     assert_eq!(opaque(&transcript), 0, "{transcript}");
@@ -162,7 +163,7 @@ fn every_kind_of_session_is_recorded_in_the_clear() {
 fn a_refusal_is_the_bmcs_own() {
     let recording = Recording::start();
     std::fs::write(recording.sim.path("wrong"), "not-it").unwrap();
-    let tool = "ipmitool -I lanplus -C 3 -N 1 -R 1 -H {host} -p {port} -f {dir}/wrong";
+    let tool = "ipmitool -I lanplus -C 3 -N {limit} -R 1 -H {host} -p {port} -f {dir}/wrong";
     assert_eq!(recording.run(&format!("{tool} -U admin chassis power status")), Some(1));
     assert_eq!(recording.run(&format!("{tool} -U nobody chassis power status")), Some(1));
     let transcript = recording.finish();

@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use etherparse::PacketBuilder;
-use fencelab_peers::{Snmpd, SnmpdSetup, run};
+use fencelab_peers::{HANG_LIMIT, Snmpd, SnmpdSetup, run};
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::walk::{Walk, snmprec, snmpwalk, to_snmprec};
 use fencelab_wire::snmp::{
@@ -232,7 +232,7 @@ fn snmpd() -> Snmpd {
 fn walked(snmpd: &Snmpd, from: &str) -> Vec<Binding> {
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
     socket.connect(snmpd.address).unwrap();
-    socket.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
+    socket.set_read_timeout(Some(HANG_LIMIT)).unwrap();
     let (root, mut entries) = (oid(from), Vec::<Binding>::new());
     let mut buffer = [0; 65536];
     for request_id in 1.. {
@@ -260,7 +260,7 @@ fn walked(snmpd: &Snmpd, from: &str) -> Vec<Binding> {
 
 /// What a tool prints, read.
 fn printed(snmpd: &Snmpd, form: &[&str], from: &str) -> Walk {
-    let login = ["-v2c", "-c", "lab", "-m", "", "-r2", "-t5"];
+    let login = ["-v2c", "-c", "lab", "-m", "", "-r0", &format!("-t{}", HANG_LIMIT.as_secs())];
     let mut command = Command::new("snmpwalk");
     command.env("MIBS", "").env("LC_ALL", "C").args(login).args(form).arg(snmpd.peer()).arg(from);
     let ran = run(&mut command);

@@ -7,7 +7,7 @@ use std::{
 };
 
 use fencelab_agents::names;
-use fencelab_peers::{IpmiSim, Power, Setup};
+use fencelab_peers::{HANG_LIMIT, IpmiSim, Power, SILENCE_LIMIT, Setup};
 
 const USER: &str = IpmiSim::LOGIN.0;
 const PASSWORD: &str = "geheim-und-lang";
@@ -26,12 +26,16 @@ enum By {
 /// Runs an agent; `options` are stdin keys and values, flags with the value 1.
 fn agent(sim: &IpmiSim, name: &str, by: By, options: &[(&str, &str)]) -> (i32, String, String) {
     let port = sim.address.port().to_string();
+    let timeout = HANG_LIMIT.as_secs().to_string();
     let common = [
         ("ip", "127.0.0.1"),
         ("ipport", port.as_str()),
         ("username", USER),
         ("password", PASSWORD),
         ("power_wait", "0"),
+        ("login_timeout", &timeout),
+        ("shell_timeout", &timeout),
+        ("power_timeout", &timeout),
     ];
     let options: Vec<(&str, &str)> = common.iter().chain(options).copied().collect();
     let mut command = Command::new(env!("CARGO_BIN_EXE_fence-agents"));
@@ -89,11 +93,11 @@ fn every_action_over_both_interfaces_and_both_inputs() {
             assert!(sim.is_on());
             assert_eq!(sim.orders(), ["0", "1"]);
 
-            // The simulator's power cycle takes the power away; its way back is the simulator's own affair.
-            let ran = run(&[("action", "reboot"), ("method", "cycle"), ("power_timeout", "1")]);
+            // The simulator's power cycle takes the power away, and brings it back about a second later.
+            let ran = run(&[("action", "reboot"), ("method", "cycle")]);
             assert_eq!((ran.0, ran.1.as_str()), (0, "Success: Rebooted\n"), "{ran:?}");
-            assert_eq!(sim.orders().first().map(String::as_str), Some("0"));
-            expect("on", 0, if sim.is_on() { "Success: Already ON\n" } else { "Success: Powered ON\n" });
+            assert!(sim.is_on());
+            assert_eq!(sim.orders(), ["0", "1"]);
 
             // It knows no diagnostic interrupt, and what it says instead must be told.
             let (exit, stdout, stderr) = run(&[("action", "diag")]);
@@ -165,34 +169,16 @@ fn cipher_suites_and_authentication_types() {
 #[test]
 fn who_may_not_is_told_so() {
     let sim = sim();
-    let wrong = [("action", "off"), ("password", "falsch"), ("login_timeout", "2")];
-    for (name, seen) in [("fence_ipmilan", "login"), ("fence_ipmilanplus", "login")] {
+    // IPMI 1.5 does not answer a wrong password.
+    for (name, timeout) in [("fence_ipmilan", SILENCE_LIMIT), ("fence_ipmilanplus", HANG_LIMIT)] {
+        let timeout = timeout.as_secs().to_string();
+        let wrong = [("action", "off"), ("password", "falsch"), ("login_timeout", &timeout)];
         let (exit, stdout, stderr) = agent(&sim, name, By::Argv, &wrong);
         assert_eq!((exit, stdout.as_str()), (1, ""), "{stderr}");
-        assert!(stderr.contains(seen), "{name}: {stderr}");
+        assert!(stderr.contains("login"), "{name}: {stderr}");
         assert!(!stderr.contains("falsch"), "{stderr}");
-        let (exit, _, stderr) = agent(
-            &sim,
-            name,
-            By::Argv,
-            &[("action", "off"), ("username", "niemand"), ("login_timeout", "2")],
-        );
+        let (exit, _, stderr) = agent(&sim, name, By::Argv, &[("action", "off"), ("username", "niemand")]);
         assert!(exit == 1 && stderr.contains("login"), "{name}: {stderr}");
     }
     assert!(sim.is_on());
-}
-
-#[test]
-fn a_bmc_that_is_not_there() {
-    let sim = sim();
-    let port = sim.address.port();
-    drop(sim);
-    let mut command = Command::new(env!("CARGO_BIN_EXE_fence-agents"));
-    command
-        .args(["fence_ipmilan", "-o", "status", "-a", "127.0.0.1", "--login-timeout=1", "-u"])
-        .arg(port.to_string());
-    let output = command.stdin(Stdio::null()).output().expect("runs");
-    assert_eq!(output.status.code(), Some(1));
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    assert!(stderr.contains("Failed: reach: ") && stderr.contains("nothing listens"), "{stderr}");
 }

@@ -4,7 +4,7 @@
 
 use std::process::{Command, Stdio};
 
-use fencelab_peers::{SnmpUser, Snmpd, SnmpdSetup, run};
+use fencelab_peers::{HANG_LIMIT, SnmpUser, Snmpd, SnmpdSetup, run};
 
 const COMMUNITY: &str = "geheime-gemeinde";
 const AUTH: &str = "geheim-und-lang";
@@ -142,23 +142,23 @@ impl Device {
     }
 }
 
+/// A tool of net-snmp.
+fn tool(name: &str) -> Command {
+    let mut command = Command::new(name);
+    command.env("MIBS", "").args(["-r0", &format!("-t{}", HANG_LIMIT.as_secs())]);
+    command
+}
+
 /// The number that stands in an object.
 fn get(snmpd: &Snmpd, oid: &str) -> String {
-    let got = run(Command::new("snmpget").env("MIBS", "").args([
-        "-v2c",
-        "-c",
-        COMMUNITY,
-        "-Oqv",
-        &snmpd.peer(),
-        oid,
-    ]));
+    let got = run(tool("snmpget").args(["-v2c", "-c", COMMUNITY, "-Oqv", &snmpd.peer(), oid]));
     assert_eq!(got.code, Some(0), "{}", got.text());
     got.stdout.trim().to_owned()
 }
 
 fn set(snmpd: &Snmpd, oid: &str, value: &str) {
     let args = ["-v2c", "-c", COMMUNITY, &snmpd.peer(), oid, "i", value];
-    let ran = run(Command::new("snmpset").env("MIBS", "").args(args));
+    let ran = run(tool("snmpset").args(args));
     assert_eq!(ran.code, Some(0), "{}", ran.text());
 }
 
@@ -166,6 +166,7 @@ fn set(snmpd: &Snmpd, oid: &str, value: &str) {
 fn agent(snmpd: &Snmpd, name: &str, args: &[&str]) -> (i32, String, String) {
     let output = Command::new(env!("CARGO_BIN_EXE_fence-agents"))
         .args([name, "-a", "127.0.0.1", "-u", &snmpd.address.port().to_string(), "--power-wait=0"])
+        .args(crate::long_timeouts())
         .args(args)
         .stdin(Stdio::null())
         .output()

@@ -1,8 +1,11 @@
-//! Real programs as peers. A missing one fails the test.
+//! Clients of IPMI: ipmitool, the programs of FreeIPMI, and ours on a socket.
 
 use std::ffi::OsStr;
 use std::net::SocketAddr;
 use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use fencelab_peers::HANG_LIMIT;
 
 /// What a program printed and how it ended.
 #[derive(Debug)]
@@ -27,31 +30,51 @@ fn run<S: AsRef<OsStr>>(program: &str, password: &str, args: impl IntoIterator<I
     Ran { code: output.status.code(), out }
 }
 
-/// ipmitool with one try of one second; the password by environment.
+/// Runs ipmitool against a BMC that answers every request.
 pub(crate) fn ipmitool(address: SocketAddr, password: &str, login: &str, args: &str) -> Ran {
+    ipmitool_within(HANG_LIMIT, address, password, login, args)
+}
+
+/// Runs ipmitool with one try for each request, and with the password in the environment.
+pub(crate) fn ipmitool_within(
+    timeout: Duration,
+    address: SocketAddr,
+    password: &str,
+    login: &str,
+    args: &str,
+) -> Ran {
+    let seconds = timeout.as_secs().to_string();
     let (host, port) = (address.ip().to_string(), address.port().to_string());
-    let fixed = ["-N", "1", "-R", "1", "-H", &host, "-p", &port, "-E"];
+    let fixed = ["-N", &seconds, "-R", "1", "-H", &host, "-p", &port, "-E"];
     let words = login.split_whitespace().chain(args.split_whitespace());
     run("ipmitool", password, fixed.into_iter().chain(words))
 }
 
-/// A program of FreeIPMI with short timeouts.
+/// Runs a program of FreeIPMI against a BMC that answers every request.
 pub(crate) fn freeipmi(program: &str, address: SocketAddr, args: &str) -> Ran {
+    freeipmi_within(HANG_LIMIT, program, address, args)
+}
+
+/// Runs a program of FreeIPMI with a timeout for its whole session.
+pub(crate) fn freeipmi_within(timeout: Duration, program: &str, address: SocketAddr, args: &str) -> Ran {
+    let session = format!("--session-timeout={}", timeout.as_millis());
     let host = format!("-h{address}");
-    let fixed = [host.as_str(), "--session-timeout=4000", "--retransmission-timeout=1000"];
+    let fixed = [host.as_str(), &session, "--retransmission-timeout=1000"];
     run(program, "", fixed.into_iter().chain(args.split_whitespace()))
 }
 
-/// Our client against a real BMC, with one second for each answer.
+/// Our client against a real BMC.
 pub(crate) mod live {
     use crate::support::bmc::{Random, generator};
+    use fencelab_peers::{HANG_LIMIT, SILENCE_LIMIT};
     use fencelab_wire::ipmi::client::{Client, Config, Progress, Refused};
     use fencelab_wire::ipmi::{Request, Response};
     use std::net::{SocketAddr, UdpSocket};
-    use std::time::Duration;
 
     pub(crate) struct Live {
         pub(crate) client: Client,
+        /// The step of the login that the BMC is expected not to answer.
+        pub(crate) unanswered_step: Option<&'static str>,
         socket: UdpSocket,
         random: Random,
     }
@@ -67,14 +90,21 @@ pub(crate) mod live {
         pub(crate) fn new(address: SocketAddr, config: Config) -> Self {
             let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
             socket.connect(address).expect("connected");
-            socket.set_read_timeout(Some(Duration::from_secs(1))).expect("a timeout");
             let seed = socket.local_addr().expect("an address").port();
-            Self { client: Client::new(config), socket, random: Box::new(generator(seed.into())) }
+            Self {
+                client: Client::new(config),
+                unanswered_step: None,
+                socket,
+                random: Box::new(generator(seed.into())),
+            }
         }
 
         fn exchange(&mut self, mut datagram: Vec<u8>) -> Result<Progress, Failed> {
             let mut buffer = [0; 1024];
             loop {
+                let is_unanswered = self.unanswered_step == Some(self.client.waits_for());
+                let timeout = if is_unanswered { SILENCE_LIMIT } else { HANG_LIMIT };
+                self.socket.set_read_timeout(Some(timeout)).expect("a timeout");
                 self.socket.send(&datagram).expect("sent");
                 loop {
                     let Ok(length) = self.socket.recv(&mut buffer) else {

@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use fencelab_peers::HANG_LIMIT;
 use fencelab_transcript::lint::{self, Rules, Severity};
 use fencelab_transcript::{Body, Kind, Side, Transcript};
 use rexpect::session::spawn_command;
@@ -51,9 +52,10 @@ pub(crate) fn person(command: &mut Command) {
     if let Some(folder) = command.get_current_dir() {
         with_terminal.current_dir(folder);
     }
-    let mut person = spawn_command(with_terminal, Some(30_000)).unwrap_or_else(|error| {
-        panic!("can't run {program}: {error}; `cargo xtask ci --only peers` installs what tests talk to")
-    });
+    let mut person =
+        spawn_command(with_terminal, Some(HANG_LIMIT.as_secs() * 1000)).unwrap_or_else(|error| {
+            panic!("can't run {program}: {error}; `cargo xtask ci --only peers` installs what tests talk to")
+        });
     for (prompt, typed) in
         [("login: ", "lab\r"), ("Password: ", "s3cr3t-Zebra\r"), ("> ", "st\r"), ("on\r\n> ", "quit\r")]
     {

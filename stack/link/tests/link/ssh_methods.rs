@@ -1,10 +1,10 @@
 //! A password is given by whichever method a device takes. The server is of the library that the link uses, as no system's
 //! `sshd` has a user whose password a test could know; OpenSSH's own stands opposite to the agents, with keys.
-#![cfg(feature = "ssh")]
 
 use std::{borrow::Cow, net::SocketAddr, sync::Arc, time::Duration};
 
 use fencelab_link::{Heard, LinkError, SshLogin, Stream, Target, Way, World, live::LiveWorld};
+use fencelab_peers::HANG_LIMIT;
 use russh::{
     Channel, ChannelId, MethodKind, MethodSet,
     keys::{PrivateKey, ssh_key::private::Ed25519Keypair},
@@ -97,7 +97,7 @@ fn serve(method: MethodKind) -> (Runtime, SocketAddr) {
 
 fn open(world: &mut LiveWorld, address: SocketAddr, password: &str) -> Result<Box<dyn Stream>, LinkError> {
     let login = SshLogin { user: "admin".into(), password: Some(password.into()), ..SshLogin::default() };
-    let until = world.now() + Duration::from_secs(30);
+    let until = world.now() + HANG_LIMIT;
     world.stream(&Target::new("127.0.0.1", address.port()), &Way::Ssh(login), until)
 }
 
@@ -110,7 +110,7 @@ fn a_password_goes_by_the_method_that_the_device_takes() {
         let mut world = LiveWorld::new(move |_, line| keep.borrow_mut().push(line.to_owned()));
         let mut link =
             open(&mut world, address, PASSWORD).unwrap_or_else(|error| panic!("{method:?}: {error}"));
-        let until = world.now() + Duration::from_secs(30);
+        let until = world.now() + HANG_LIMIT;
         assert_eq!(link.receive(until), Ok(Heard::Bytes(b"hpiLO-> ".to_vec())), "{method:?}");
         link.send(b"show\r").unwrap();
         assert_eq!(link.receive(until), Ok(Heard::Bytes(b"show\r".to_vec())), "{method:?}");

@@ -1,10 +1,12 @@
 //! ipmitool against our BMC: it logs in with everything it knows, and prints what it prints of ipmi_sim where
 //! it is refused.
 
-use crate::support::bmc::{Bmc, config};
-use crate::support::peer::{Ran, ipmitool};
-use fencelab_peers::{IpmiSim, Setup};
+use fencelab_peers::{HANG_LIMIT, IpmiSim, SILENCE_LIMIT, Setup};
 use fencelab_wire::Secret;
+
+use crate::ipmi_clients::{Ran, ipmitool, ipmitool_within};
+use crate::loopback::Bmc;
+use crate::support::bmc::config;
 
 fn assert_prints(ran: &Ran, code: i32, line: &str) {
     assert_eq!((ran.code, ran.out.lines().any(|printed| printed == line)), (Some(code), true), "{ran:?}");
@@ -105,8 +107,11 @@ fn refusals_as_of_ipmi_sim() {
                 continue;
             }
             let login = format!("{interface} -U {user} -L {level}");
+            // IPMI 1.5 does not answer a wrong password.
+            let is_unanswered = !interface.contains("lanplus") && (user, password) == ("admin", "wrong");
+            let timeout = if is_unanswered { SILENCE_LIMIT } else { HANG_LIMIT };
             let said = [bmc.address, sim.address].map(|address| {
-                let ran = ipmitool(address, password, &login, "session info all");
+                let ran = ipmitool_within(timeout, address, password, &login, "session info all");
                 let about_session = |line: &&str| line.contains("rror") || line.contains("nvalid");
                 (ran.code, ran.out.lines().filter(about_session).map(str::to_owned).collect::<Vec<_>>())
             });
@@ -153,7 +158,13 @@ fn a_bmc_without_a_list_of_suites() {
     let mut config = config();
     config.answers_cipher_suites = false;
     let bmc = Bmc::start(config);
-    let ran = ipmitool(bmc.address, "secret", "-I lanplus -U admin -v", "chassis power status");
+    let ran = ipmitool_within(
+        SILENCE_LIMIT,
+        bmc.address,
+        "secret",
+        "-I lanplus -U admin -v",
+        "chassis power status",
+    );
     assert_prints(&ran, 0, "Chassis Power is on");
     assert!(ran.out.contains("Unable to Get Channel Cipher Suites"), "{ran:?}");
 }

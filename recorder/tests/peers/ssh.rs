@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::process::{Command, Output};
 
-use fencelab_peers::Sshd;
+use fencelab_peers::{HANG_LIMIT, Sshd};
 use fencelab_recorder::Proxy;
 use fencelab_recorder::link::console::{self, Login};
 
@@ -16,8 +16,8 @@ fn cat(server: &Sshd, options: &[String], input: &[u8]) -> (Output, String) {
     let proxy = Proxy::start("127.0.0.1:0".parse().unwrap(), server.address, link, tape).unwrap();
     fs::write(server.path("input"), input).unwrap();
     let output = Command::new("timeout")
+        .arg(HANG_LIMIT.as_secs().to_string())
         .args([
-            "60",
             "ssh",
             "-F/dev/null",
             "-oBatchMode=yes",
@@ -31,7 +31,7 @@ fn cat(server: &Sshd, options: &[String], input: &[u8]) -> (Output, String) {
         .stdin(File::open(server.path("input")).unwrap())
         .output()
         .unwrap();
-    proxy.settle();
+    shared.wait_for_ends(1);
     proxy.finish().unwrap();
     (output, shared.text())
 }

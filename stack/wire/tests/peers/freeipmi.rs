@@ -1,9 +1,11 @@
 //! FreeIPMI's programs against our BMC.
 
-use crate::support::bmc::{Bmc, config};
-use crate::support::peer::{Ran, freeipmi};
-use fencelab_peers::{IpmiSim, Setup};
+use fencelab_peers::{HANG_LIMIT, IpmiSim, SILENCE_LIMIT, Setup};
 use fencelab_wire::Secret;
+
+use crate::ipmi_clients::{Ran, freeipmi, freeipmi_within};
+use crate::loopback::Bmc;
+use crate::support::bmc::config;
 
 const SUITES: [u8; 12] = [0, 1, 2, 3, 6, 7, 8, 11, 12, 15, 16, 17];
 
@@ -106,8 +108,11 @@ fn refusals_as_of_ipmi_sim() {
                 continue;
             }
             let args = format!("{interface} -u {user} -p {password} -l {level} --get-chassis-status");
+            // IPMI 1.5 does not answer a wrong password.
+            let is_unanswered = interface == "-D LAN" && (user, password) == ("admin", "wrong");
+            let timeout = if is_unanswered { SILENCE_LIMIT } else { HANG_LIMIT };
             let [ours, theirs] = [bmc.address, sim.address].map(|address| {
-                let ran = freeipmi("ipmi-chassis", address, &args);
+                let ran = freeipmi_within(timeout, "ipmi-chassis", address, &args);
                 (ran.code, ran.out.lines().filter(|line| line.starts_with("ipmi-")).collect::<String>())
             });
             assert_eq!(ours, theirs, "{args}");

@@ -1,17 +1,14 @@
 //! Both ends against real programs: the `telnet` client on a terminal, and `telnetd`. A missing one fails the test.
 
-use fencelab_peers::run;
-use fencelab_wire::telnet::describe::pieces;
-use fencelab_wire::telnet::{Config, Opt, Received, Side, Signal, Telnet};
-use rexpect::session::{PtySession, spawn_command};
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::process::{Command, Stdio};
 use std::thread::{JoinHandle, spawn};
-use std::time::Duration;
 
-/// How long a peer may be silent before the test is given up.
-const PATIENCE: Duration = Duration::from_secs(30);
+use fencelab_peers::{HANG_LIMIT, run};
+use fencelab_wire::telnet::describe::pieces;
+use fencelab_wire::telnet::{Config, Opt, Received, Side, Signal, Telnet};
+use rexpect::session::{PtySession, spawn_command};
 
 /// One end on a socket.
 struct Live {
@@ -26,7 +23,7 @@ struct Live {
 
 impl Live {
     fn new(mut telnet: Telnet, mut stream: TcpStream) -> Self {
-        stream.set_read_timeout(Some(PATIENCE)).expect("a timeout");
+        stream.set_read_timeout(Some(HANG_LIMIT)).expect("a timeout");
         stream.write_all(&telnet.open()).expect("the opening is sent");
         Self { telnet, stream, data: Vec::new(), signals: Vec::new(), heard: Vec::new() }
     }
@@ -105,7 +102,7 @@ fn telnet(arguments: &str) -> PtySession {
     // No settings of who runs the tests, no telnet variables.
     command.env_clear().env("PATH", std::env::var_os("PATH").unwrap_or_default());
     command.env("HOME", "/nonexistent").env("TERM", "vt100");
-    spawn_command(command, Some(PATIENCE.as_millis() as u64)).expect("a terminal")
+    spawn_command(command, Some(HANG_LIMIT.as_millis() as u64)).expect("a terminal")
 }
 
 /// Types a name letter by letter, without the end of the line: each is sent and comes back at once, and only once.

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use crate::common::{assert_clean, header};
-use fencelab_peers::{SnmpUser, Snmpd, SnmpdSetup};
+use fencelab_peers::{HANG_LIMIT, SnmpUser, Snmpd, SnmpdSetup};
 use fencelab_recorder::{Link, Proxy, Tape, link, run};
 use fencelab_transcript::{Body, Event, Kind, Side, Transcript};
 use fencelab_wire::Secret;
@@ -73,7 +73,10 @@ impl Recording {
         let peer = format!("udp:{}", self.proxy.place().address().unwrap());
         let words: Vec<String> = line.split_whitespace().map(|word| word.replace("{peer}", &peer)).collect();
         let mut command = Command::new(&words[0]);
-        command.env("MIBS", "").args(["-On", "-r1", "-t5"]).args(&words[1..]);
+        command
+            .env("MIBS", "")
+            .args(["-On", "-r0", &format!("-t{}", HANG_LIMIT.as_secs())])
+            .args(&words[1..]);
         let ran = fencelab_peers::run(&mut command);
         assert_eq!(ran.code, Some(0), "{line}: {}", ran.text());
         ran.stdout
@@ -198,7 +201,9 @@ fn without_the_keys_it_is_relayed_all_the_same_and_nothing_is_given_away() {
 
 /// Runs a ClusterLabs agent against the proxy, as `record -- COMMAND` does.
 fn agent(recording: &Recording, line: &str) -> Option<i32> {
-    let words: Vec<String> = line.split_whitespace().map(String::from).collect();
+    let mut words: Vec<String> = line.split_whitespace().map(String::from).collect();
+    words
+        .extend(["login", "shell", "power"].map(|name| format!("--{name}-timeout={}", HANG_LIMIT.as_secs())));
     let found = Command::new("sh").args(["-c", "command -v \"$0\" >/dev/null", &words[0]]).status().unwrap();
     assert!(found.success(), "{} is not installed (Debian: fence-agents)", words[0]);
     run::exit_code(run::run(&words, &recording.proxy).unwrap())

@@ -73,7 +73,8 @@ impl Adapter {
 
     fn agent(&self, action: &str, password: &str) -> (Option<i32>, String, String) {
         let output: Output = Command::new(env!("CARGO_BIN_EXE_fence-agents"))
-            .args(["fence_rsa", "-a", "127.0.0.1", "-l", "admin", "-o", action, "--login-timeout=30", "-v"])
+            .args(["fence_rsa", "-a", "127.0.0.1", "-l", "admin", "-o", action, "-v"])
+            .args(crate::long_timeouts())
             .args([format!("--ipport={}", self.port), format!("--password={password}")])
             .stdin(Stdio::null())
             .output()

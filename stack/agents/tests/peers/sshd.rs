@@ -8,7 +8,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use fencelab_peers::Sshd;
+use fencelab_peers::{HANG_LIMIT, Sshd};
 
 const PASSPHRASE: &str = "geheim-und-lang";
 
@@ -77,8 +77,12 @@ impl Host {
             .spawn()
             .expect("runs");
         let port = self.sshd.address.port();
-        let stdin =
-            format!("ip=127.0.0.1\nipport={port}\nusername={}\nlogin_timeout=30\n{options}\n", Sshd::user());
+        let limit = HANG_LIMIT.as_secs();
+        let stdin = format!(
+            "ip=127.0.0.1\nipport={port}\nusername={}\nlogin_timeout={limit}\nshell_timeout={limit}\n\
+             power_timeout={limit}\n{options}\n",
+            Sshd::user()
+        );
         child.stdin.take().expect("piped").write_all(stdin.as_bytes()).expect("read");
         let output = child.wait_with_output().expect("ends");
         let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("UTF-8");

@@ -1,19 +1,25 @@
 //! What the tests share: logins, a tape in memory, and packets.
 
-#![allow(dead_code, reason = "each test file uses its own part")]
+#![allow(dead_code, reason = "each of the two test programs uses its own part")]
 
+pub(crate) mod captures;
 pub(crate) mod console;
+pub(crate) mod console_files;
+pub(crate) mod fabric_captures;
+pub(crate) mod live_walk;
 pub(crate) mod packets;
 pub(crate) mod said;
 pub(crate) mod tcp;
+pub(crate) mod telnet_captures;
 
 use std::io::Write;
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 use std::process::Command;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use fencelab_peers::HANG_LIMIT;
 use fencelab_recorder::{Link, Tape, link};
 use fencelab_transcript::lint::{self, Rules, Severity};
 use fencelab_transcript::{DeviceIdentity, Header, Transcript};
@@ -38,6 +44,16 @@ pub(crate) struct Shared(Arc<Mutex<Vec<u8>>>);
 impl Shared {
     pub(crate) fn text(&self) -> String {
         String::from_utf8(self.0.lock().unwrap().clone()).unwrap()
+    }
+
+    /// Waits until the transcript has the end of this number of connections. `Proxy::settle` gives up too soon for a busy machine.
+    pub(crate) fn wait_for_ends(&self, count: usize) {
+        let begin = Instant::now();
+        let is_end = |line: &&str| line.contains(r#""close":"#) || line.contains(r#""error":"#);
+        while self.text().lines().filter(is_end).count() < count {
+            assert!(begin.elapsed() < HANG_LIMIT, "fewer than {count} connections ended:\n{}", self.text());
+            std::thread::yield_now();
+        }
     }
 }
 

@@ -1,18 +1,20 @@
 //! net-snmp at both ends: its tools against our agent, our manager against its snmpd, with every protocol that it has.
 
-use crate::support::snmp::{
-    AUTH, COMMUNITY, Client, Ended, PRIVACY, Said, Served, by_udp, by_udp_within, config, login, login_v3,
-    name, oid, user, user_with, users,
-};
-use fencelab_peers::{Ran, SnmpUser, Snmpd, SnmpdSetup, run};
+use std::process::Command;
+use std::time::Duration;
+
+use fencelab_peers::{HANG_LIMIT, Ran, SILENCE_LIMIT, SnmpUser, Snmpd, SnmpdSetup, run};
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::manager::Refused;
 use fencelab_wire::snmp::tap::{Credential, Tap};
 use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol, User};
 use fencelab_wire::snmp::{Binding, ErrorStatus, PduKind, Value, Version};
 use fencelab_wire::tap::{Direction, Seen, Tap as _};
-use std::process::Command;
-use std::time::Duration;
+
+use crate::loopback::{Served, by_udp, by_udp_within};
+use crate::support::snmp::{
+    AUTH, COMMUNITY, Client, Ended, PRIVACY, Said, config, login, login_v3, name, oid, user, user_with, users,
+};
 
 const COMMAND: &str = ".1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.1";
 const UP_TIME: &str = ".1.3.6.1.2.1.1.3.0";
@@ -22,15 +24,17 @@ fn privacies() -> impl Iterator<Item = PrivProtocol> {
     PrivProtocol::ALL.into_iter().filter(|privacy| *privacy != PrivProtocol::TripleDes)
 }
 
-/// A tool of net-snmp with one try of so many seconds.
-fn tool_within(seconds: &str, name: &str, login: &[&str], rest: &[&str]) -> Ran {
-    let fixed = ["-On", "-Oe", "-m", "", "-r0", "-t", seconds];
+/// A tool of net-snmp with one try.
+fn tool_within(timeout: Duration, name: &str, login: &[&str], rest: &[&str]) -> Ran {
+    let seconds = timeout.as_secs().to_string();
+
+    let fixed = ["-On", "-Oe", "-m", "", "-r0", "-t", &seconds];
     run(Command::new(name).env("MIBS", "").env("LC_ALL", "C").args(fixed).args(login).args(rest))
 }
 
 /// A tool that will be answered, on however busy a machine.
 fn tool(name: &str, login: &[&str], rest: &[&str]) -> Ran {
-    tool_within("20", name, login, rest)
+    tool_within(HANG_LIMIT, name, login, rest)
 }
 
 fn as_user<'a>(name: &'a str, level: Level, auth: &'a str, privacy: &'a str) -> Vec<&'a str> {
@@ -159,15 +163,19 @@ fn their_tools_are_refused_by_our_agent_as_by_theirs() {
         ("a clock of its own", [good.clone(), vec!["-Z", "5,99"]].concat()),
         ("an engine id of its own", [good.clone(), vec!["-e", "0x8000000001020304"]].concat()),
     ];
-    let outcome = |login: &[&str], peer: &str| {
-        let ran = tool_within("4", "snmpget", login, &[peer, UP_TIME]);
+    let outcome = |what: &str, login: &[&str], peer: &str| {
+        // With these logins the tool runs into its timeout.
+        let is_unanswered =
+            ["wrong community", "wrong privacy", "of its own"].iter().any(|it| what.contains(it));
+        let timeout = if is_unanswered { SILENCE_LIMIT } else { HANG_LIMIT };
+        let ran = tool_within(timeout, "snmpget", login, &[peer, UP_TIME]);
         (ran.code, ran.text().replace(peer.trim_start_matches("udp:"), "PEER"))
     };
     // Most of it is waiting: all at once.
     std::thread::scope(|scope| {
         for (what, login) in &logins {
-            let here = scope.spawn(|| outcome(login, &ours.peer()));
-            let there = scope.spawn(|| outcome(login, &theirs.peer()));
+            let here = scope.spawn(|| outcome(what, login, &ours.peer()));
+            let there = scope.spawn(|| outcome(what, login, &theirs.peer()));
             scope.spawn(move || {
                 let (here, there) = (here.join().expect("it ran"), there.join().expect("it ran"));
                 assert_eq!(here, there, "{what}");
@@ -227,13 +235,15 @@ fn client_answer(done: &Ended, order: &Binding) -> fencelab_wire::snmp::Pdu {
 #[test]
 fn our_manager_is_refused_by_their_agent_in_words() {
     let snmpd = snmpd_with_everything();
-    let mut carry = by_udp_within(snmpd.address, Duration::from_secs(4));
     let (auth, privacy) = (AuthProtocol::Sha1, PrivProtocol::Aes128);
-    let mut ask = |user: User, level| {
+    let ask_within = |timeout, user: User, level| {
+        let mut carry = by_udp_within(snmpd.address, timeout);
+
         let mut client = Client::new(login_v3(user, level), 3);
         let ended = client.ask(Duration::ZERO, PduKind::Get, vec![Binding::ask(oid(UP_TIME))], &mut carry);
         (ended, client.said)
     };
+    let ask = |user, level| ask_within(HANG_LIMIT, user, level);
     let secret = |text: &str| Secret::from(text);
     let stranger = User::new("nobody", Some((auth, secret(AUTH))), Some((privacy, secret(PRIVACY))));
     assert_eq!(ask(stranger, Level::AuthPriv).0, Ended::Refused(Refused::UnknownUser));
@@ -241,7 +251,7 @@ fn our_manager_is_refused_by_their_agent_in_words() {
     assert_eq!(ask(wrong, Level::AuthPriv).0, Ended::Refused(Refused::WrongDigest));
     // Decrypted with another key it is nothing, and net-snmp says nothing.
     let wrong = user_with(Some((auth, AUTH)), Some((privacy, "not the passphrase")));
-    let (ended, said) = ask(wrong, Level::AuthPriv);
+    let (ended, said) = ask_within(SILENCE_LIMIT, wrong, Level::AuthPriv);
     assert_eq!(ended, Ended::Silence);
     let right = hear(vec![Credential::User(user(Some(auth), Some(privacy)))], &said);
     assert_eq!(words(&right), ["the privacy passphrase given for user \"SHA_AES\" does not fit"]);

@@ -1,7 +1,7 @@
 //! Our client against OpenIPMI's ipmi_sim.
 
+use crate::ipmi_clients::live::{Failed, Live};
 use crate::support::dialogue::{lanplus, login, status};
-use crate::support::peer::live::{Failed, Live};
 use fencelab_peers::{IpmiSim, Setup};
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::client::{Config, Interface, Refused};
@@ -69,7 +69,9 @@ fn refusals() {
     let unknown = Failed::Refused(Refused::Status { step: "rakp 2", status: 0x0d });
     assert_eq!(opens("nobody", "x", lanplus(3)), unknown);
     assert_eq!(opens("gone", "gonepw", lanplus(3)), unknown);
-    assert_eq!(opens("admin", "wrong", lan()), Failed::Silence("activate session"));
+    let mut ignored = Live::new(sim.address, login("admin", "wrong", lan()));
+    ignored.unanswered_step = Some("activate session");
+    assert_eq!(ignored.open(), Err(Failed::Silence("activate session")));
     let completion = |step, code, meaning| {
         Failed::Refused(Refused::Completion { step, completion: Completion(code), meaning })
     };

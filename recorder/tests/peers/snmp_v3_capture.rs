@@ -4,11 +4,8 @@
 use std::net::{SocketAddr, UdpSocket};
 use std::process::Command;
 use std::sync::mpsc::channel;
-use std::time::Duration;
 
-use crate::common::said::{Said, said, tshark_said};
-use crate::common::{assert_clean, capture};
-use fencelab_peers::{SnmpUser, Snmpd, SnmpdSetup};
+use fencelab_peers::{HANG_LIMIT, SnmpUser, Snmpd, SnmpdSetup};
 use fencelab_recorder::Link;
 use fencelab_recorder::import::pcap::{Imported, Options, import};
 use fencelab_recorder::link::snmp::link;
@@ -17,8 +14,12 @@ use fencelab_wire::Secret;
 use fencelab_wire::snmp::tap::Credential;
 use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, User};
 
+use crate::common::said::{Said, said, tshark_said};
+use crate::common::{assert_clean, capture};
+
 const AUTH: &str = "auth-Okapi-1";
 const PRIVACY: &str = "priv-Gnu-22";
+
 /// Where the capture says that they were.
 const CLIENT: &str = "10.0.0.9:4000";
 const DEVICE: &str = "10.0.0.5:161";
@@ -30,8 +31,8 @@ fn overheard(device: SocketAddr, line: &str) -> (String, Datagrams) {
     let (front, back) = (UdpSocket::bind("127.0.0.1:0").unwrap(), UdpSocket::bind("127.0.0.1:0").unwrap());
     let peer = format!("udp:{}", front.local_addr().unwrap());
     back.connect(device).unwrap();
-    front.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
-    back.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
+    front.set_read_timeout(Some(HANG_LIMIT)).unwrap();
+    back.set_read_timeout(Some(HANG_LIMIT)).unwrap();
     let (done, is_done) = channel::<()>();
     let end = front.try_clone().unwrap();
     let relay = std::thread::spawn(move || {
@@ -51,7 +52,7 @@ fn overheard(device: SocketAddr, line: &str) -> (String, Datagrams) {
     });
     let words: Vec<String> = line.split_whitespace().map(|word| word.replace("{peer}", &peer)).collect();
     let mut command = Command::new(&words[0]);
-    command.env("MIBS", "").args(["-On", "-r0", "-t10"]).args(&words[1..]);
+    command.env("MIBS", "").args(["-On", "-r0", &format!("-t{}", HANG_LIMIT.as_secs())]).args(&words[1..]);
     let ran = fencelab_peers::run(&mut command);
     assert_eq!(ran.code, Some(0), "{line}: {}", ran.text());
     done.send(()).unwrap();
@@ -62,7 +63,9 @@ fn overheard(device: SocketAddr, line: &str) -> (String, Datagrams) {
 
 /// A user's name, net-snmp's words and ours for the protocols, and tshark's.
 type Known = (&'static str, Named<AuthProtocol>, Named<PrivProtocol>, (&'static str, &'static str));
+
 type Named<P> = (&'static str, P);
+
 const USERS: [Known; 3] = [
     ("aes", ("SHA", AuthProtocol::Sha1), ("AES", PrivProtocol::Aes128), ("SHA1", "AES")),
     ("des", ("MD5", AuthProtocol::Md5), ("DES", PrivProtocol::Des), ("MD5", "DES")),
@@ -141,7 +144,7 @@ fn with_the_keys_everything_is_in_the_clear_and_tshark_decrypts_the_same() {
 fn notifications_of_every_version_are_imported() {
     let community = "Zebra-9x";
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
-    socket.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
+    socket.set_read_timeout(Some(HANG_LIMIT)).unwrap();
     let peer = format!("udp:{}", socket.local_addr().unwrap());
     let v3 = format!("-v3 -e 0x8000000001020304 -l authPriv -u aes -a SHA -A {AUTH} -x AES -X {PRIVACY}");
     let what = "'' .1.3.6.1.6.3.1.1.5.3 .1.3.6.1.2.1.2.2.1.1.7 i 7";

@@ -1,0 +1,58 @@
+//! Imports and exports captures of IPMI.
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use fencelab_recorder::export::pcapng::export;
+use fencelab_recorder::import::pcap::{Imported, Options, import_file};
+use fencelab_transcript::{Body, Kind, Side, Transcript};
+use fencelab_wire::ipmi::tap::Credential;
+use serde_json::Value;
+
+use crate::common::ipmi;
+
+pub(crate) fn with(credentials: Vec<Credential>) -> Options {
+    Options::new(ipmi(&credentials))
+}
+
+pub(crate) fn only(imported: Imported) -> (SocketAddr, Transcript, Vec<String>) {
+    let [dialogue]: [_; 1] = imported.dialogues.try_into().unwrap();
+    (dialogue.device, dialogue.transcript, imported.warnings)
+}
+
+pub(crate) fn load(path: &Path, credentials: Vec<Credential>) -> (SocketAddr, Transcript, Vec<String>) {
+    only(import_file(path, &with(credentials)).unwrap())
+}
+
+/// (netfn, command, completion) of each IPMI message.
+pub(crate) type Commands = Vec<(u64, u64, Option<u64>)>;
+
+pub(crate) fn commands(transcript: &Transcript) -> Commands {
+    let ipmi = |kind: &Kind| match kind {
+        Kind::Say { body: Body::Object { protocol, value }, .. } if protocol == "ipmi" => Some(value.clone()),
+        _ => None,
+    };
+    let number = |value: &Value, field: &str| value.get(field).and_then(Value::as_u64);
+    transcript
+        .events
+        .iter()
+        .filter_map(|event| ipmi(&event.kind))
+        .map(|value| (number(&value, "netfn").unwrap(), number(&value, "cmd").unwrap(), number(&value, "cc")))
+        .collect()
+}
+
+pub(crate) fn exported(transcript: &Transcript, directory: &Path) -> PathBuf {
+    let path = directory.join("export.pcapng");
+    let report = export(transcript, std::fs::File::create(&path).unwrap()).unwrap();
+    assert_eq!(report.warnings, [""; 0]);
+    path
+}
+
+/// Who said which bytes, in order, without the sessions.
+pub(crate) fn payloads(transcript: &Transcript) -> Vec<(Side, Body)> {
+    let say = |kind: &Kind| match kind {
+        Kind::Say { from, body } => Some((*from, body.clone())),
+        _ => None,
+    };
+    transcript.events.iter().filter_map(|event| say(&event.kind)).collect()
+}

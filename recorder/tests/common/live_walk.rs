@@ -1,0 +1,40 @@
+//! Walks a device and checks the transcript.
+
+use fencelab_link::{Target, World};
+use fencelab_recorder::Tape;
+use fencelab_recorder::walk::{Walk, WalkError, Walked, live};
+use fencelab_transcript::Transcript;
+use fencelab_wire::Secret;
+use fencelab_wire::snmp::manager::Config;
+use fencelab_wire::snmp::usm::Level;
+use fencelab_wire::snmp::{Oid, Version};
+
+use crate::common::{Shared, assert_clean, header};
+
+pub(crate) const COMMUNITY: &str = "s3cr3t-Zebra";
+
+pub(crate) fn oid(text: &str) -> Oid {
+    text.parse().unwrap()
+}
+
+pub(crate) fn community(version: Version) -> Config {
+    let (community, context) = (Some(Secret::from(COMMUNITY)), String::new());
+    Config { version, community, user: None, level: Level::NoAuthNoPriv, context }
+}
+
+/// Walks; answers what came of it, and what is on the tape.
+pub(crate) fn walk(
+    walk: &Walk,
+    target: &Target,
+    world: &mut dyn World,
+) -> (Result<Walked, WalkError>, Transcript) {
+    let shared = Shared::default();
+    let link = walk.link();
+    let mut tape = Tape::to(Box::new(shared.clone()), header(&link), link.secrets().clone()).unwrap();
+    let walked = live(walk, target, world, &mut tape, &mut |_| true);
+    let text = shared.text();
+    assert!(!text.contains(COMMUNITY), "the community is in the file");
+    let transcript = Transcript::parse("walk", &text).unwrap();
+    assert_clean("walk", &transcript, &link);
+    (walked, transcript)
+}

@@ -1,0 +1,48 @@
+//! A pseudo-terminal as a serial line.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::PathBuf;
+
+use fencelab_link::live::LiveWorld;
+use fencelab_link::{Heard, LinkError, Stream, Target, Way, World};
+use fencelab_peers::HANG_LIMIT;
+use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
+
+/// Both ends of a line: ours as the device's, and the path of the other.
+pub(crate) struct Pair {
+    pub(crate) device: File,
+    pub(crate) path: PathBuf,
+}
+
+impl Pair {
+    pub(crate) fn new() -> Self {
+        let device = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC)
+            .expect("a pseudo-terminal");
+        grantpt(&device).expect("it may be used");
+        unlockpt(&device).expect("it may be opened");
+        let name = ptsname(&device, Vec::new()).expect("its name");
+        Self { device: device.into(), path: name.to_str().expect("a path").into() }
+    }
+
+    pub(crate) fn hear(&mut self, length: usize) -> Vec<u8> {
+        let mut heard = vec![0; length];
+        self.device.read_exact(&mut heard).expect("the other end writes");
+        heard
+    }
+}
+
+pub(crate) fn open(world: &mut LiveWorld, path: &str, line: &str) -> Result<Box<dyn Stream>, LinkError> {
+    world.stream(&Target::new(path, 0), &Way::Serial(line.parse().unwrap()), HANG_LIMIT)
+}
+
+pub(crate) fn receive(stream: &mut dyn Stream, wanted: &[u8]) {
+    let (until, mut heard) = (stream.now() + HANG_LIMIT, Vec::new());
+    while heard.len() < wanted.len() {
+        match stream.receive(until) {
+            Ok(Heard::Bytes(bytes)) => heard.extend(bytes),
+            other => panic!("{other:?} after {heard:?}"),
+        }
+    }
+    assert_eq!(heard, wanted);
+}

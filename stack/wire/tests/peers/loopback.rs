@@ -1,0 +1,148 @@
+//! The BMC and the SNMP device of `support` on loopback sockets, where real programs reach them.
+
+use std::net::{SocketAddr, UdpSocket};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+
+use fencelab_peers::HANG_LIMIT;
+use fencelab_wire::ipmi::server::{Config, Received, Server};
+use fencelab_wire::snmp::agent;
+use fencelab_wire::tap::Direction;
+
+use crate::support::bmc::{answer, generator};
+use crate::support::snmp::{Device, Said};
+
+/// A running BMC; it stops when dropped.
+pub(crate) struct Bmc {
+    pub(crate) address: SocketAddr,
+    sessions: Arc<AtomicUsize>,
+    stop: Arc<AtomicBool>,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl Bmc {
+    pub(crate) fn start(config: Config) -> Self {
+        let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
+        let address = socket.local_addr().expect("its address");
+        let stop = Arc::new(AtomicBool::new(false));
+        let sessions = Arc::new(AtomicUsize::new(0));
+        let (stopped, counted) = (Arc::clone(&stop), Arc::clone(&sessions));
+        let thread = std::thread::spawn(move || {
+            let (mut server, mut power, start) = (Server::new(Arc::new(config)), true, Instant::now());
+            let mut random = generator(address.port().into());
+            let mut buffer = [0; 2048];
+            while let Ok((length, peer)) = socket.recv_from(&mut buffer) {
+                if stopped.load(Ordering::SeqCst) {
+                    break;
+                }
+                let reply = match server.receive(start.elapsed(), peer, &mut random, &buffer[..length]) {
+                    Received::Nothing => continue,
+                    Received::Reply(bytes) => bytes,
+                    Received::Command { ticket, request, privilege, .. } => {
+                        server.respond(ticket, &answer(&mut power, &request, privilege), &mut random)
+                    }
+                };
+                // Before the reply: the peer may end as soon as it has it.
+                counted.store(server.sessions(), Ordering::SeqCst);
+                let _ = socket.send_to(&reply, peer);
+            }
+        });
+        Self { address, sessions, stop, thread: Some(thread) }
+    }
+
+    /// Active sessions after the last answer.
+    pub(crate) fn sessions(&self) -> usize {
+        self.sessions.load(Ordering::SeqCst)
+    }
+}
+
+impl Drop for Bmc {
+    fn drop(&mut self) {
+        self.stop.store(true, Ordering::SeqCst);
+        if let Ok(socket) = UdpSocket::bind("127.0.0.1:0") {
+            let _ = socket.send_to(&[0], self.address);
+        }
+        if let Some(thread) = self.thread.take() {
+            let _ = thread.join();
+        }
+    }
+}
+
+/// Carries datagrams to a real agent that will answer, on however busy a machine.
+pub(crate) fn by_udp(address: SocketAddr) -> impl FnMut(&[u8]) -> Option<Vec<u8>> {
+    by_udp_within(address, HANG_LIMIT)
+}
+
+/// Carries datagrams to a real agent, and waits for each answer for at most `patience`.
+pub(crate) fn by_udp_within(address: SocketAddr, patience: Duration) -> impl FnMut(&[u8]) -> Option<Vec<u8>> {
+    let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
+    socket.connect(address).expect("connected");
+    socket.set_read_timeout(Some(patience)).expect("a timeout");
+    move |datagram| {
+        socket.send(datagram).expect("sent");
+        let mut buffer = vec![0; 65536];
+        let length = socket.recv(&mut buffer).ok()?;
+        buffer.truncate(length);
+        Some(buffer)
+    }
+}
+
+/// A device on loopback; it stops when dropped.
+pub(crate) struct Served {
+    pub(crate) address: SocketAddr,
+    said: Arc<Mutex<Said>>,
+    stop: Arc<AtomicBool>,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl Served {
+    pub(crate) fn start(config: agent::Config) -> Self {
+        let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
+        let address = socket.local_addr().expect("its address");
+        let (stop, said) = (Arc::new(AtomicBool::new(false)), Arc::new(Mutex::new(Vec::new())));
+        let (stopped, heard) = (Arc::clone(&stop), Arc::clone(&said));
+        let thread = std::thread::spawn(move || {
+            let (mut device, start) = (Device::new(config), Instant::now());
+            let mut buffer = [0; 65536];
+            while let Ok((length, peer)) = socket.recv_from(&mut buffer) {
+                if stopped.load(Ordering::SeqCst) {
+                    break;
+                }
+                let datagram = buffer[..length].to_vec();
+                let reply = device.handle(start.elapsed(), &datagram).0;
+                let mut said = heard.lock().expect("not poisoned");
+                said.push((Direction::ToDevice, datagram));
+                said.extend(reply.clone().map(|reply| (Direction::FromDevice, reply)));
+                drop(said);
+                if let Some(reply) = reply {
+                    let _ = socket.send_to(&reply, peer);
+                }
+            }
+        });
+        Self { address, said, stop, thread: Some(thread) }
+    }
+
+    /// As net-snmp's tools take it.
+    pub(crate) fn peer(&self) -> String {
+        format!("udp:{}", self.address)
+    }
+
+    /// What went by since the last call.
+    pub(crate) fn said(&self) -> Said {
+        std::mem::take(&mut self.said.lock().expect("not poisoned"))
+    }
+}
+
+impl Drop for Served {
+    fn drop(&mut self) {
+        self.stop.store(true, Ordering::SeqCst);
+        if let Ok(socket) = UdpSocket::bind("127.0.0.1:0") {
+            let _ = socket.send_to(&[0], self.address);
+        }
+        if let Some(thread) = self.thread.take() {
+            let _ = thread.join();
+        }
+    }
+}
