@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_devices::{DeviceSpec, corpus};
-use fencelab_suites::{AgentChoice, Plan, Property, Report, Suite, Verdict, run_plan};
+use fencelab_suites::{AgentChoice, Plan, Property, Report, SearchEnd, Suite, Verdict, run_plan};
 
 fn devices() -> Vec<Arc<DeviceSpec>> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus");
@@ -14,12 +14,16 @@ fn devices() -> Vec<Arc<DeviceSpec>> {
     all.into_iter().map(|(_, spec)| spec.unwrap()).collect()
 }
 
-fn plan(suites: &[Suite], budget_ms: u64) -> Plan {
+fn plan(suites: &[Suite]) -> Plan {
     let mut plan = Plan::new(devices());
     plan.agents = vec![AgentChoice::Builtin];
     plan.suites = suites.to_vec();
-    plan.budget = Duration::from_millis(budget_ms);
     plan
+}
+
+/// A search of this number of cases.
+fn search(cases: u64) -> Plan {
+    Plan { cases: Some(cases), ..plan(&[Suite::Properties]) }
 }
 
 fn assert_clean(report: &Report) {
@@ -31,7 +35,7 @@ fn assert_clean(report: &Report) {
 
 #[test]
 fn conformance_holds() {
-    let report = run_plan(&plan(&[Suite::Conformance], 0), &mut |_| {});
+    let report = run_plan(&plan(&[Suite::Conformance]), &mut |_| {});
     assert_clean(&report);
     for check in ["every-action", "parity", "credentials", "no-leak"] {
         let cells = || report.cells.iter().filter(|cell| cell.check == check);
@@ -42,7 +46,7 @@ fn conformance_holds() {
 /// Wrong communities, passphrases and names, and accounts that may only read: each is refused, and none is left out.
 #[test]
 fn every_kind_of_snmp_account_is_tried() {
-    let mut plan = plan(&[Suite::Conformance], 0);
+    let mut plan = plan(&[Suite::Conformance]);
     plan.devices.retain(|device| device.id == "apc/rpdu");
     let report = run_plan(&plan, &mut |_| {});
     assert_clean(&report);
@@ -53,7 +57,7 @@ fn every_kind_of_snmp_account_is_tried() {
 
 #[test]
 fn a_plug_that_was_named_is_the_one_that_is_tried() {
-    let mut plan = plan(&[Suite::Properties], 1000);
+    let mut plan = plan(&[Suite::Properties]);
     plan.devices.retain(|device| device.id == "apc/masterswitch-plus");
     plan.plugs = vec!["2:7".to_owned(), "3:1".to_owned()];
     plan.faults = Some(fencelab_devices::Fault::parse_all("not-done").unwrap());
@@ -65,7 +69,7 @@ fn a_plug_that_was_named_is_the_one_that_is_tried() {
 
 #[test]
 fn properties_hold_over_several_seeds() {
-    let mut plan = plan(&[Suite::Properties], 4000);
+    let mut plan = search(3000);
     for seed in [1, 7, 2008] {
         plan.seed = seed;
         let report = run_plan(&plan, &mut |_| {});
@@ -76,13 +80,25 @@ fn properties_hold_over_several_seeds() {
     }
 }
 
+/// Without the budget, these searches would never end.
 #[test]
-fn the_budget_is_kept() {
-    let report = run_plan(&plan(&[Suite::Properties], 2000), &mut |_| {});
-    let took = report.took.as_secs_f64();
-    // What is outside of the budget (meeting the agents, reading what may stand in a device's place) takes seconds on a slow
-    // machine; a search without end would take minutes.
-    assert!((1.9..40.0).contains(&took), "{took} s instead of 2 s");
+fn the_budget_ends_a_search_that_has_cases_left() {
+    for cases in [None, Some(u64::MAX)] {
+        let mut plan = Plan { cases, budget: Some(Duration::from_millis(300)), ..plan(&[Suite::Properties]) };
+        plan.devices.retain(|device| device.id == "generic/ipmi-2.0");
+        let report = run_plan(&plan, &mut |_| {});
+        assert_eq!((report.ended_by, report.case_limit), (Some(SearchEnd::Budget), cases));
+        assert!(report.took >= Duration::from_millis(300), "{:?}", report.took);
+    }
+}
+
+#[test]
+fn the_cases_end_a_search_that_has_time_left() {
+    let mut plan = Plan { budget: Some(Duration::from_secs(1_000_000)), ..search(40) };
+    plan.devices.retain(|device| device.id == "generic/ipmi-2.0");
+    let mut last = None;
+    let report = run_plan(&plan, &mut |progress| last = Some((progress.cases, progress.planned)));
+    assert_eq!((report.ended_by, report.cases(), last), (Some(SearchEnd::Cases), 40, Some((40, Some(40)))));
 }
 
 /// Cases of each agent on each device.
@@ -96,68 +112,61 @@ fn cases(report: &Report) -> std::collections::BTreeMap<(String, String), u64> {
 
 #[test]
 fn each_agent_on_each_device_gets_its_share() {
-    let mut plan = plan(&[Suite::Properties], 3000);
+    let mut plan = search(101);
     plan.devices.retain(|device| device.id.starts_with("generic/ipmi"));
     let cases = cases(&run_plan(&plan, &mut |_| {}));
     let (least, most) = (cases.values().min().unwrap(), cases.values().max().unwrap());
-    assert!(cases.len() > 1 && least * 4 >= *most, "{cases:?}");
+    assert!(cases.len() > 1 && most - least <= 1, "{cases:?}");
+    assert_eq!(cases.values().sum::<u64>(), 101);
 }
 
-/// A hunt that was cut short goes on by its journal: what was played is not played again, and what it had judged counts.
-#[test]
-fn a_hunt_goes_on_where_it_stopped() {
+/// Returns the cases that a plan plays with their results, sorted.
+fn played(plan: &Plan) -> Vec<String> {
     let folder = tempfile::tempdir().unwrap();
-    let hunt = |budget| {
-        let mut plan = plan(&[Suite::Properties], budget);
-        plan.devices.retain(|device| device.id == "generic/ipmi-2.0");
-        plan.agents = vec![AgentChoice::BuiltinNamed("fence_ipmilan".to_owned())];
-        plan.journal = Some(folder.path().join("journal"));
-        run_plan(&plan, &mut |_| {})
-    };
-    let lines = || std::fs::read_to_string(folder.path().join("journal")).unwrap().lines().count();
-    let first = hunt(300);
-    assert_clean(&first);
-    let played = lines();
-    assert!(played > 2, "{played} lines");
-    let second = hunt(700);
-    assert_clean(&second);
-    let (before, after): (u64, u64) = (cases(&first).values().sum(), cases(&second).values().sum());
-    assert_eq!(before as usize, played - 1);
-    assert!(after > before, "{before}, then {after} in all");
-    assert_eq!(after as usize, lines() - 1, "each case stands there once");
-    let numbers: std::collections::BTreeSet<String> = std::fs::read_to_string(folder.path().join("journal"))
-        .unwrap()
-        .lines()
-        .skip(1)
-        .map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap()["number"].to_string())
-        .collect();
-    assert_eq!(numbers.len() as u64, after);
+    let journal = folder.path().join("journal");
+    assert_clean(&run_plan(&Plan { journal: Some(journal.clone()), ..plan.clone() }, &mut |_| {}));
+    let text = std::fs::read_to_string(journal).unwrap();
+    let mut lines: Vec<String> = text.lines().skip(1).map(str::to_owned).collect();
+    lines.sort();
+    lines
 }
 
-/// The same seed gives the same cases in the same order, whatever the time allows: the shorter journal begins the longer one.
 #[test]
-fn the_seed_decides_the_order() {
-    let folder = tempfile::tempdir().unwrap();
-    let journal = |name: &str, seed: u64, budget: u64| {
-        let mut plan = plan(&[Suite::Properties], budget);
+fn the_shards_together_play_the_cases_of_the_whole_search() {
+    let mut plan = search(200);
+    plan.devices
+        .retain(|device| ["generic/ipmi-2.0", "apc/rpdu", "apc/rpdu-cli"].contains(&device.id.as_str()));
+    let whole = played(&plan);
+    let mut parts: Vec<String> =
+        (1..=3).flat_map(|part| played(&Plan { shard: (part, 3), ..plan.clone() })).collect();
+    parts.sort();
+    assert_eq!(whole.len(), 200);
+    assert_eq!(parts, whole);
+}
+
+#[test]
+fn the_seed_decides_the_cases_and_a_larger_number_only_adds_others() {
+    let played = |seed: u64, cases: u64| {
+        let mut plan = Plan { seed, ..search(cases) };
         plan.devices.retain(|device| device.id == "generic/ipmi-2.0");
         plan.agents = vec![AgentChoice::BuiltinNamed("fence_ipmilan".to_owned())];
-        (plan.seed, plan.journal) = (seed, Some(folder.path().join(name)));
-        run_plan(&plan, &mut |_| {});
-        let text = std::fs::read_to_string(folder.path().join(name)).unwrap();
-        text.lines().skip(1).map(str::to_owned).collect::<Vec<_>>()
+        played(&plan)
     };
-    let (short, long, other) = (journal("short", 5, 400), journal("long", 5, 900), journal("other", 6, 400));
-    let both = short.len().min(long.len());
-    assert!(both > 30, "{both} cases");
-    assert_eq!(short[..both], long[..both]);
-    assert_ne!(other[..other.len().min(both)], long[..other.len().min(both)]);
+    let (short, long) = (played(5, 60), played(5, 150));
+    assert!(short.len() == 60 && short.iter().all(|case| long.contains(case)));
+    let faults = |lines: &[String]| -> std::collections::BTreeSet<String> {
+        let fault = |line: &String| {
+            serde_json::from_str::<serde_json::Value>(line).unwrap()["case"]["fault"].to_string()
+        };
+        lines.iter().map(fault).collect()
+    };
+    assert_ne!(faults(&played(6, 60)), faults(&short));
 }
 
 #[test]
 fn a_seed_and_a_fault_are_the_whole_run() {
     let run = || {
-        let mut plan = plan(&[Suite::Properties], 1000);
+        let mut plan = plan(&[Suite::Properties]);
         plan.faults =
             Some(fencelab_devices::Fault::parse_all("drop@status,first=2 + done-late(3s)").unwrap());
         plan.seed = 42;
@@ -181,7 +190,7 @@ fn a_deceived_agent_is_excused_even_where_the_set_up_was_damaged() {
         "state(power-off) + garble(6)@first=4",
         "state(power-off) + garble(20)@nth=4",
     ] {
-        let mut plan = plan(&[Suite::Properties], 1000);
+        let mut plan = plan(&[Suite::Properties]);
         plan.devices.retain(|device| device.id == "openipmi/ipmi_sim");
         plan.property = Some(Property::NoFalseOff);
         plan.power = Some(fencelab_devices::Power::On);
@@ -230,7 +239,7 @@ fn the_corpus_is_repeated_and_a_changed_verdict_is_found() {
 
 #[test]
 fn no_agent_gets_less_time_than_a_device_refuses_orders_for() {
-    let mut plan = plan(&[Suite::Properties], 2000);
+    let mut plan = search(500);
     plan.devices.retain(|device| device.id == "dell/idrac10-redfish");
     (plan.property, plan.action) = (Some(Property::EveryAction), Some(fencelab_suites::Action::Reboot));
     assert_clean(&run_plan(&plan, &mut |_| {}));

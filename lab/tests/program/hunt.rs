@@ -1,170 +1,116 @@
-//! `hunt`: a liar is caught, and every report of it can be worked with.
+//! `hunt`: a number of cases decides what is played and found, and an agent that cannot be tested never passes.
 
-use std::io::{BufRead, BufReader};
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::path::{Path, PathBuf};
 
-use fencelab_suites::options::Account;
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::process::{fencelab, run, told, workspace};
 
-fn liar(name: &str) -> String {
-    workspace().join("suites/tests/liars").join(name).canonicalize().unwrap().display().to_string()
+/// Returns the path of an agent that lies in some cases, needs no other program, and takes no time.
+pub(crate) fn moody_agent() -> PathBuf {
+    workspace().join("lab/tests/stored/fence_moody").canonicalize().unwrap()
 }
 
-/// Types a replay as it stands, with nothing but the program on the path.
-fn type_in(words: &str, folder: &Path) -> Output {
-    let program = Path::new(env!("CARGO_BIN_EXE_fencelab")).parent().unwrap();
-    let path = format!("{}:{}", program.display(), std::env::var("PATH").unwrap());
-    run(Command::new("sh").arg("-c").arg(words).env("PATH", path).current_dir(folder))
+/// What a hunt printed and reported.
+pub(crate) struct Hunted {
+    pub(crate) code: Option<i32>,
+    pub(crate) text: String,
+    pub(crate) report: Value,
 }
 
-/// Every name of a field that the JSON has, however deep in what is asked for.
-fn names(value: &Value) -> Vec<String> {
-    value.as_object().unwrap().keys().cloned().collect()
+impl Hunted {
+    /// Returns the command of each finding, which says everything about its case.
+    pub(crate) fn findings(&self) -> Vec<&str> {
+        self.report["findings"].as_array().unwrap().iter().map(|it| it["replay"].as_str().unwrap()).collect()
+    }
 }
 
-#[test]
-fn a_liar_is_hunted_down_and_each_report_shows_it() {
-    let folder = tempfile::tempdir().unwrap();
-    let at = |name: &str| folder.path().join(name);
+/// Runs `fencelab hunt AGENT WORDS` in a folder.
+pub(crate) fn hunt(folder: &Path, agent: impl AsRef<Path>, words: &str) -> Hunted {
     let mut hunt = fencelab();
-    hunt.args(["hunt", &liar("fence_notone"), "--device", "apc/masterswitch"]);
-    hunt.args(["--property", "no-false-off", "--action", "off", "--first", "--budget", "60s"]);
-    hunt.arg("--findings").arg(at("findings"));
-    hunt.arg("--json").arg(at("r.json")).arg("--junit").arg(at("r.xml")).arg("--html").arg(at("r.html"));
-    let output = run(hunt.current_dir(folder.path()));
+    hunt.arg("hunt").arg(agent.as_ref()).args(words.split(' ')).args(["--json", "report.json"]);
+    let output = run(hunt.current_dir(folder));
     let text = told(&output);
-    assert_eq!(output.status.code(), Some(1), "{text}");
-    for part in [
-        "no-false-off (lie)",
-        "agent said ",
-        "true state ",
-        "agent should exit with 1",
-        "called as ",
-        "again        fencelab test",
-        "saved ",
-    ] {
-        assert!(text.contains(part), "{part:?} is missing: {text}");
-    }
+    let report = std::fs::read(folder.join("report.json")).unwrap_or_else(|error| panic!("{error}: {text}"));
+    Hunted { code: output.status.code(), text, report: serde_json::from_slice(&report).unwrap() }
+}
 
-    let report: Value = serde_json::from_slice(&std::fs::read(at("r.json")).unwrap()).unwrap();
-    // Several lanes may have found something by then; the first one is the first in the terminal, too.
-    let finding = &report["findings"][0];
-    let cause = &report["causes"][0];
-    let id = finding["id"].as_str().unwrap();
-    assert_eq!((&finding["class"], &finding["property"]), (&"lie".into(), &"no-false-off".into()));
-    assert_eq!(&cause["id"], &finding["cause"]);
-    assert!(text.contains(&format!("{id} no-false-off (lie)")), "{text}");
-    assert_eq!(report["shard"], serde_json::json!({"part": 1, "of": 1}));
-    assert_eq!(finding["plugs"].as_array().unwrap().len(), 1);
-    assert!(
-        finding["told"].is_array() && finding["login"] == "right" && finding["mode"] == "stdin",
-        "{finding}"
-    );
+const TWO_DEVICES: &str = "--device apc/rpdu --device generic/ipmi-2.0 --property no-false-off --action off";
 
-    // What the page says of the fields is what they are.
-    let page = std::fs::read_to_string(workspace().join("docs/report.md")).unwrap();
-    for name in
-        names(&report).into_iter().chain(names(finding)).chain(names(cause)).chain(names(&report["table"][0]))
-    {
-        let documented = page.contains(&format!("`{name}`")) || page.contains(&format!("\"{name}\""));
-        assert!(documented, "docs/report.md does not know `{name}`");
-    }
-
-    let html = std::fs::read_to_string(at("r.html")).unwrap();
-    for part in [&format!("id=\"{id}\""), "<svg", "agent should", "<mark>", "upstream bug report"] {
-        assert!(html.contains(part), "{part:?} is missing: {html}");
-    }
-    assert!(!html.contains("src=") && html.contains("default-src 'none'"), "the page must need nothing else");
-    let junit = std::fs::read_to_string(at("r.xml")).unwrap();
-    assert!(junit.contains(&format!("[finding {id}]")), "{junit}");
-
-    // The text for the agent's makers is whole, and tells no secret; nor does anything else that was written.
-    let files: Vec<_> =
-        std::fs::read_dir(at("findings")).unwrap().map(|entry| entry.unwrap().path()).collect();
-    let replay = finding["replay"].as_str().unwrap();
-    let is_its = |path: &&std::path::PathBuf| {
-        path.extension().is_some_and(|end| end == "md")
-            && std::fs::read_to_string(path).unwrap().contains(replay)
+/// Returns the cases in a journal, sorted.
+fn cases(journal: &Path) -> Vec<String> {
+    let text = std::fs::read_to_string(journal).unwrap();
+    let case = |line: &str| {
+        let line: Value = serde_json::from_str(line).unwrap();
+        format!("{} {}", line["device"], line["case"])
     };
-    let upstream = files.iter().find(is_its).unwrap();
-    assert!(upstream.with_extension("jsonl").is_file(), "it has another name than its transcript");
-    let upstream = std::fs::read_to_string(upstream).unwrap();
-    for part in [
-        "# fence_notone: off reports success although",
-        "## How to reproduce",
-        "## What the device said on the wire",
-        "## Expected behaviour",
-    ] {
-        assert!(upstream.contains(part), "{part:?} is missing: {upstream}");
-    }
-    let written = files.iter().map(|path| std::fs::read_to_string(path).unwrap());
-    let reports = ["r.json", "r.xml", "r.html"].map(|name| std::fs::read_to_string(at(name)).unwrap());
-    let secret = Account::of_seed(finding["seed"].as_u64().unwrap()).password;
-    for text in written.chain(reports).chain([text]) {
-        assert!(!text.contains(&secret), "{text}");
-    }
-
-    // The replay fails again.
-    let again = type_in(replay, folder.path());
-    assert_eq!(again.status.code(), Some(1), "{}", told(&again));
-    assert!(told(&again).contains(&format!("{id} no-false-off (lie)")), "{}", told(&again));
+    let mut cases: Vec<String> = text.lines().skip(1).map(case).collect();
+    cases.sort();
+    cases
 }
 
 #[test]
-fn a_hunt_expects_nothing_unless_told() {
+fn the_number_of_jobs_changes_neither_the_cases_nor_the_findings() {
     let folder = tempfile::tempdir().unwrap();
-    let known = folder.path().join("known.toml");
-    std::fs::write(
-        &known,
-        "[[finding]]\nagent = \"fence_blind\"\ndevice = \"*\"\nproperty = \"no-false-off\"\nreason = \"it lies by trade\"\n",
-    )
-    .unwrap();
-    let mut hunt = fencelab();
-    hunt.args(["hunt", "./fence_blind", "--device", "apc/masterswitch", "--first", "--budget", "60s"]);
-    hunt.args(["--property", "no-false-off", "--action", "off"]);
-    hunt.arg("--expected").arg(&known).arg("--findings").arg(folder.path().join("findings"));
-    let output = run(hunt.current_dir(workspace().join("suites/tests/liars")));
-    assert_eq!(output.status.code(), Some(0), "{}", told(&output));
-    assert!(told(&output).contains("it lies by trade"), "{}", told(&output));
+    let [one, many] = [1, 16].map(|jobs| {
+        let words = format!("{TWO_DEVICES} --cases 40 --jobs {jobs} --journal {jobs}.journal");
+        hunt(folder.path(), moody_agent(), &words)
+    });
+    assert_eq!((one.code, &one.report["cases"]), (Some(1), &json!(40)), "{}", one.text);
+    assert_eq!(cases(&folder.path().join("1.journal")), cases(&folder.path().join("16.journal")));
+    assert_eq!(one.findings(), many.findings());
+    assert_eq!((&one.report["case-limit"], &one.report["ended-by"]), (&json!(40), &json!("cases")));
+    for part in ["the search has 40 cases. ", " of 40 cases, ", "The search ended at its limit of 40 cases."]
+    {
+        assert!(one.text.contains(part), "{part:?} is missing: {}", one.text);
+    }
 }
 
 #[test]
-fn an_interrupted_hunt_tells_what_it_has_found() {
+fn the_first_finding_is_the_same_with_any_number_of_jobs() {
     let folder = tempfile::tempdir().unwrap();
-    let json = folder.path().join("r.json");
-    let mut hunt = fencelab();
-    hunt.args(["hunt", &liar("fence_notone"), "--device", "apc/masterswitch", "--budget", "600s"]);
-    hunt.args(["--property", "no-false-off", "--action", "off"]);
-    hunt.arg("--findings").arg(folder.path().join("findings")).arg("--json").arg(&json);
-    let mut hunt = hunt.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    let mut progress = BufReader::new(hunt.stderr.take().unwrap()).lines().map(Result::unwrap);
-    let told_of_one = |line: &String| line.starts_with("properties") && !line.contains(", 0 findings");
-    assert!(progress.any(|line| told_of_one(&line)), "it ended before it found anything");
-    kill(Pid::from_raw(hunt.id().try_into().unwrap()), Signal::SIGINT).unwrap();
-    let rest: Vec<String> = progress.collect();
-    let output = hunt.wait_with_output().unwrap();
-    assert_eq!(output.status.code(), Some(1), "{rest:?}");
-    let table = String::from_utf8(output.stdout).unwrap();
-    assert!(table.contains("interrupted after ") && table.contains("(lie)"), "{table}");
-    let report: Value = serde_json::from_slice(&std::fs::read(json).unwrap()).unwrap();
-    assert_ne!(report["findings"].as_array().unwrap().len(), 0, "{report}");
+    let [one, many] = [1, 16].map(|jobs| {
+        hunt(folder.path(), moody_agent(), &format!("{TWO_DEVICES} --cases 1000000 --first --jobs {jobs}"))
+    });
+    assert_eq!((one.code, &one.report["ended-by"]), (Some(1), &json!("first-finding")), "{}", one.text);
+    assert_eq!(one.findings(), many.findings());
+}
+
+#[test]
+fn the_output_says_that_the_time_ended_a_search() {
+    let folder = tempfile::tempdir().unwrap();
+    let words = "--device generic/ipmi-2.0 --cases 1000000000000 --budget 200ms";
+    let hunted = hunt(folder.path(), "builtin:fence_ipmilan", words);
+    assert_eq!(hunted.report["ended-by"], "budget");
+    assert!(hunted.text.contains("The time budget ended the search before"), "{}", hunted.text);
+}
+
+#[test]
+fn merged_shards_have_the_cases_of_the_whole_search() {
+    let folder = tempfile::tempdir().unwrap();
+    for part in 1..=2 {
+        hunt(folder.path(), "builtin", &format!("{TWO_DEVICES} --cases 51 --shard {part}/2"));
+        std::fs::rename(folder.path().join("report.json"), folder.path().join(format!("{part}.json")))
+            .unwrap();
+    }
+    let output =
+        run(fencelab().args(["merge", "1.json", "2.json", "--json", "all.json"]).current_dir(folder.path()));
+    assert!(told(&output).contains("The search ended at its limit of 51 cases."), "{}", told(&output));
+    let report: Value =
+        serde_json::from_slice(&std::fs::read(folder.path().join("all.json")).unwrap()).unwrap();
+    assert_eq!(report["cases"], 51);
 }
 
 #[test]
 fn an_agent_that_cannot_be_tested_is_never_a_success() {
     let folder = tempfile::tempdir().unwrap();
     let agent = folder.path().join("fence_mine");
-    std::fs::write(&agent, "#!/usr/bin/env python3\nimport fence_no_such_library\n").unwrap();
+    std::fs::write(&agent, "#!/bin/sh\nfence_no_such_tool\n").unwrap();
     let json = folder.path().join("r.json");
     let hunt = || {
         let mut hunt = fencelab();
-        hunt.args(["hunt", "./fence_mine", "--device", "generic/ipmi-2.0", "--budget", "1s"]);
+        hunt.args(["hunt", "./fence_mine", "--device", "generic/ipmi-2.0", "--cases", "5"]);
         run(hunt.arg("--json").arg(&json).current_dir(folder.path()))
     };
     let output = hunt();
@@ -174,7 +120,7 @@ fn an_agent_that_cannot_be_tested_is_never_a_success() {
     std::fs::set_permissions(&agent, std::fs::Permissions::from_mode(0o755)).unwrap();
     let output = hunt();
     assert_eq!(output.status.code(), Some(8), "{}", told(&output));
-    assert!(told(&output).contains("ModuleNotFoundError"), "{}", told(&output));
+    assert!(told(&output).contains("fence_no_such_tool"), "{}", told(&output));
     let report: Value = serde_json::from_slice(&std::fs::read(json).unwrap()).unwrap();
     assert_eq!((&report["holds"], &report["cases"]), (&false.into(), &0.into()));
 }

@@ -253,6 +253,14 @@ fn our_lane(hunt: &Hunt<'_>, fields: &[&Field]) {
         .iter()
         .map(|field| (*field, MemoryStage::new(field.subject.clone(), field.stand_ins.clone())))
         .collect();
+    // The findings of a journal take milliseconds here, so the budget does not cut them short.
+    for (field, stage) in &stages {
+        while !hunt.is_counted && field.may_lack_findings() && !hunt.plan.stop.is_asked() {
+            let Next::Case(task) = hunt.next_of(field) else { break };
+            play(hunt, field, [stage, stage], &task, None);
+            hunt.end(field, &task);
+        }
+    }
     let mut open = true;
     while open && !hunt.cut.is_over() {
         open = false;
