@@ -24,7 +24,7 @@ hunt:
     - apt-get update && apt-get install -y ipmitool snmp # the tools that the agent calls
     # Findings (exit code 1) are judged by the merged report. Anything else, such as an agent that does not start, fails here.
     - >-
-      bin/fencelab hunt ./fence_mine --device apc/rpdu --device hpe/ilo4 --budget 5m
+      bin/fencelab hunt ./fence_mine --device apc/rpdu-cli --device my/pdu --budget 5m
       --shard auto --json "part-$CI_NODE_INDEX.json" || [ $? -eq 1 ]
   artifacts:
     when: always

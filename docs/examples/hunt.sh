@@ -8,7 +8,8 @@
 #   FENCELAB         the program, if it is installed
 #   FENCELAB_SOURCE  else the source to build it from, with git and a Rust toolchain: an address for git, or a folder. The program
 #                    is kept in the folder `fencelab-program`: cache it, and the next run builds nothing
-#   BUDGET           how long to search; 5m if not set
+#   CASES            the number of cases to search. They are the same on any machine, so set it if you use BASELINE
+#   BUDGET           how long to search; 5m if neither this nor CASES is set
 #   BASELINE         the JSON report of an earlier run, if there is one: then only what is new fails
 #
 # Exit codes: 0 if nothing (new) was found, 1 for (new) findings, more than 1 if not everything could be tested, for example
@@ -41,9 +42,12 @@ if [ ! -x "$FENCELAB" ]; then
 	FENCELAB=$PWD/fencelab-program/bin/fencelab
 fi
 
+if [ -z "${CASES:-}" ]; then
+	BUDGET=${BUDGET:-5m}
+fi
 mkdir -p hunt
 code=0
-"$FENCELAB" hunt "$agent" "$@" --budget "${BUDGET:-5m}" --findings hunt/findings \
+"$FENCELAB" hunt "$agent" "$@" ${CASES:+--cases "$CASES"} ${BUDGET:+--budget "$BUDGET"} --findings hunt/findings \
 	--json hunt/hunt.json --junit hunt/hunt.xml --html hunt/hunt.html || code=$?
 
 # Findings (1) are compared with the baseline. Whatever could not be tested fails in any case.

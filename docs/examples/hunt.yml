@@ -49,7 +49,7 @@ jobs:
       - name: Hunt
         run: |
           chmod +x fencelab
-          ./fencelab hunt ./fence_mine --device apc/rpdu --device hpe/ilo4 --budget 5m \
+          ./fencelab hunt ./fence_mine --device apc/rpdu-cli --device my/pdu --budget 5m \
             --shard ${{ matrix.part }}/${{ strategy.job-total }} --json part-${{ matrix.part }}.json || [ $? -eq 1 ]
       - uses: actions/upload-artifact@v4
         if: always()

@@ -1,7 +1,7 @@
-# Searches for faults of a fence agent in four pods at once, and merges their reports.
+# Searches for faults of a fence agent in two pods at once, and merges their reports.
 #
-# The image needs fencelab, your agent and the tools that it calls. The claim must be one that several pods can write to
-# (ReadWriteMany).
+# The image needs fencelab, your agent, the tools that it calls, and your own devices. The claim must be one that several pods can
+# write to (ReadWriteMany).
 #
 #   kubectl apply -f kubernetes.yml
 #   kubectl wait --for=condition=complete --timeout=30m job/fencelab-hunt
@@ -13,8 +13,8 @@ metadata:
   name: fencelab-hunt
 spec:
   completionMode: Indexed
-  completions: 4
-  parallelism: 4
+  completions: 2
+  parallelism: 2
   backoffLimit: 0
   template:
     spec:
@@ -26,7 +26,7 @@ spec:
           # Findings (exit code 1) are judged by the merged report. Anything else, such as an agent that does not start, fails here.
           args:
             - >-
-              fencelab hunt /opt/fence_mine --device apc/rpdu --device hpe/ilo4 --budget 5m --shard auto/4
+              fencelab hunt /opt/fence_mine --device apc/rpdu-cli --device /opt/my/pdu --budget 5m --shard auto/2
               --json "/reports/part-$JOB_COMPLETION_INDEX.json" --findings /reports/findings || [ $? -eq 1 ]
           volumeMounts:
             - name: reports

@@ -8,8 +8,8 @@ use fencelab_blackbox::Flight;
 use tracing_subscriber::prelude::*;
 
 use crate::verb::{
-    beat, bench, blackbox, compare, completions, emulate, export, fmt, hunt, import, lab, learn, lint, list,
-    man, merge, ocf, quorum, record, replay, show, stack, test,
+    beat, bench, blackbox, compare, completions, demo, emulate, export, fmt, hunt, import, lab, learn, lint,
+    list, man, merge, ocf, quorum, record, replay, show, stack, test,
 };
 
 /// Test fence agents against emulated devices, and judge them by what the plugs really did.
@@ -19,9 +19,10 @@ use crate::verb::{
 #[derive(Debug, Parser)]
 #[command(name = "fencelab", version, propagate_version = true, max_term_width = 100)]
 #[command(
-    after_help = "Examples:\n  fencelab emulate dell/idrac9 --port 6230       a BMC for ipmitool or any fence agent\n  \
-                  fencelab hunt ./fence_mine --device apc/rpdu   what your agent does wrong\n  \
-                  fencelab test                                  all agents on this machine, on all devices\n\n\
+    after_help = "Examples:\n  fencelab demo                                      record, learn and hunt\n  \
+                  fencelab emulate dell/idrac9 --port 6230           a BMC for ipmitool or any fence agent\n  \
+                  fencelab hunt ./fence_mine --device apc/rpdu-cli   what your agent does wrong\n  \
+                  fencelab test                                      all agents on this machine, on all devices\n\n\
                   Exit codes: 0 success, 1 findings; `fencelab help VERB` and docs/exit-codes.md have the others."
 )]
 pub(crate) struct Cli {
@@ -32,6 +33,8 @@ pub(crate) struct Cli {
 /// What to do.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
+    /// See it work: record a device, learn it, and find the bug of a sample agent.
+    Demo(demo::DemoArgs),
     /// Emulate devices of the corpus, or of folders, on real sockets.
     Emulate(emulate::EmulateArgs),
     /// Record the traffic between any client and a real device.

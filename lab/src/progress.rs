@@ -48,8 +48,8 @@ impl Bar {
         let left = progress.left.or_else(|| left(since, progress.done));
         let left = left.map(|left| format!(", {} left", spelled(left))).unwrap_or_default();
         let of = progress.planned.map(|planned| format!(" of {planned}")).unwrap_or_default();
-        let words =
-            format!("{}{of} cases, {} findings{left}: {}", progress.cases, progress.findings, progress.doing);
+        let doing = if progress.doing.is_empty() { String::new() } else { format!(": {}", progress.doing) };
+        let words = format!("{}{of} cases, {} findings{left}{doing}", progress.cases, progress.findings);
         match &self.bar {
             Some(bar) => {
                 bar.set_prefix(progress.suite.name());

@@ -2,7 +2,6 @@
 
 import os
 import select
-import shutil
 import signal
 import subprocess
 import sys
@@ -59,7 +58,7 @@ def test_the_first_example_of_the_manual_works(tmp_path, page):
     text = (Path(__file__).parents[2] / page).read_text()
     example = tmp_path / "test_example.py"
     example.write_text(text.split("```python\n")[1].split("```")[0])
-    (tmp_path / "fence_mine").symlink_to(shutil.which("fence_apc_snmp", path="/usr/sbin"))
+    (tmp_path / "fence_mine").symlink_to(Path(__file__).parents[2] / "docs/examples/fence_mine")
     runner = ["-m", "pytest", "-q"] if "def test" in example.read_text() else []
     subprocess.run([sys.executable, *runner, example], check=True, cwd=tmp_path)
 

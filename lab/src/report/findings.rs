@@ -39,7 +39,7 @@ pub(crate) fn render(finding: &Finding, lines: usize, width: Option<u16>, pen: P
     field("expected", &prose(&harmless(finding.expected.as_deref().unwrap_or_default())));
     field("called as", &harmless(&called(&finding.call)));
     field("again", &harmless(&finding.replay));
-    text + &dialogue(finding, lines, pen)
+    text + &dialogue(finding, lines, width, pen)
 }
 
 /// `no-false-off (lie): off by fence_mine on apc/rpdu, where the device answers with an error`.
@@ -128,7 +128,7 @@ fn told(finding: &Finding) -> String {
 }
 
 /// The part of the dialogue around what matters most.
-fn dialogue(finding: &Finding, most: usize, pen: Pen) -> String {
+fn dialogue(finding: &Finding, most: usize, width: Option<u16>, pen: Pen) -> String {
     let lines = marked::lines(finding);
     if lines.is_empty() || most == 0 {
         return String::new();
@@ -147,7 +147,8 @@ fn dialogue(finding: &Finding, most: usize, pen: Pen) -> String {
         };
         let sign = if line.is_marked() { ">" } else { " " };
         let note = line.note.as_ref().map(|note| format!("   {}", pen.ink(ink, format_args!("<- {note}"))));
-        text += &format!("  {} {}{}\n", pen.ink(ink, sign), words(line, ink, pen), note.unwrap_or_default());
+        let words = if line.is_marked() { words(line, ink, pen) } else { shortened(&line.text, width) };
+        text += &format!("  {} {words}{}\n", pen.ink(ink, sign), note.unwrap_or_default());
         if let Some(bytes) = line.offence.as_ref().and_then(|offence| offence.bytes.as_ref()) {
             let (before, mark, after) = offence::cut(&bytes.hex, &bytes.mark);
             text +=
@@ -159,6 +160,15 @@ fn dialogue(finding: &Finding, most: usize, pen: Pen) -> String {
         text += &format!("    … {after} lines after\n");
     }
     text
+}
+
+/// Cuts a line of the dialogue to the width of the terminal, so that a long banner does not hide the marked lines.
+fn shortened(line: &str, width: Option<u16>) -> String {
+    let room = width.map_or(usize::MAX, |width| usize::from(width).saturating_sub("  > ".len()));
+    if line.chars().count() <= room {
+        return line.to_owned();
+    }
+    line.chars().take(room.saturating_sub(1)).chain(['…']).collect()
 }
 
 /// A line with its marked part in its colour.

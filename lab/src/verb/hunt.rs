@@ -55,10 +55,10 @@ pub(crate) struct HuntArgs {
 
 const EXAMPLES: &str = "\
 Examples:
-  fencelab hunt ./fence_mine --device apc/rpdu --html report.html
-  fencelab hunt ./fence_mine --device apc/rpdu --cases 200 --seed 7
+  fencelab hunt ./fence_mine --device apc/rpdu-cli --html report.html
+  fencelab hunt ./fence_mine --device apc/rpdu-cli --cases 200 --seed 7
   fencelab hunt fence_ipmilan --budget 10m --json report.json
-  fencelab hunt ./fence_mine --device ./my-pdu --env PYTHONPATH=$PWD/lib --first";
+  fencelab hunt ./fence_mine --device my/pdu --env PYTHONPATH=$PWD/lib --first";
 
 pub(crate) fn run(args: HuntArgs) -> Result<Exit, Failure> {
     args.reports.check()?;

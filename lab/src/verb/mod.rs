@@ -5,6 +5,7 @@ pub(crate) mod bench;
 pub(crate) mod blackbox;
 pub(crate) mod compare;
 pub(crate) mod completions;
+pub(crate) mod demo;
 pub(crate) mod emulate;
 pub(crate) mod export;
 pub(crate) mod fmt;
@@ -34,6 +35,7 @@ use crate::exit::{Exit, Failure};
 /// Does what was asked.
 pub(crate) fn run(verb: Verb) -> Result<Exit, Failure> {
     match verb {
+        Verb::Demo(args) => demo::run(&args),
         Verb::Emulate(args) => emulate::run(args),
         Verb::Record(args) => record::run(args),
         Verb::Import(args) => import::run(args),

@@ -80,9 +80,9 @@ const DEFAULT_BUDGET: Duration = Duration::from_secs(30);
 
 const EXAMPLES: &str = "\
 Examples:
-  fencelab test hpe/ilo4 --agent ./fence_mine
-  fencelab test hpe/ilo4 --agent ./fence_mine --action off --fault 'drop@from-device'
-  fencelab test ./my-pdu --agent ./fence_mine --env PYTHONPATH=$PWD/lib --junit report.xml
+  fencelab test apc/rpdu-cli --agent ./fence_mine
+  fencelab test apc/rpdu-cli --agent ./fence_mine --action off --fault 'drop@from-device'
+  fencelab test my/pdu --agent ./fence_mine --env PYTHONPATH=$PWD/lib --junit report.xml
   fencelab test node1 --lab lab.toml --agent ./fence_mine --plan ID";
 
 pub(super) fn power(text: &str) -> Result<Power, String> {

@@ -48,7 +48,7 @@ pub(crate) fn missing<'a>(shown: &'a [String], printed: &str) -> Option<&'a str>
         .find(|line| !printed.any(|candidate| matches(line, candidate.trim_end())))
 }
 
-fn matches(pattern: &str, text: &str) -> bool {
+pub(crate) fn matches(pattern: &str, text: &str) -> bool {
     let mut parts = pattern.split('…');
     let Some(mut rest) = parts.next().and_then(|first| text.strip_prefix(first)) else { return false };
     let mut open = false;
@@ -59,23 +59,4 @@ fn matches(pattern: &str, text: &str) -> bool {
         open = open && part.is_empty();
     }
     rest.is_empty() || open
-}
-
-#[test]
-fn blocks_are_read_with_what_they_show() {
-    let page = "text\n```console\n$ one \\\n    two\nshown\n$ three\n```\n```sh\n$ not this\n```\n";
-    let expected = [
-        Command { line: 3, typed: "one two".into(), shown: vec!["shown".into()] },
-        Command { line: 6, typed: "three".into(), shown: Vec::new() },
-    ];
-    assert_eq!(commands(page), expected);
-}
-
-#[test]
-fn what_is_shown_must_be_printed_in_order() {
-    let shown = ["plug … off at …".to_owned(), "end".to_owned()];
-    assert_eq!(missing(&shown, "start\nplug 3: off at 1.2 s\nmore\nend\n"), None);
-    assert_eq!(missing(&shown, "end\nplug 3: off at 1.2 s\n"), Some("end"));
-    assert_eq!(missing(&shown, "plug 3: on\nend\n"), Some("plug … off at …"));
-    assert!(!matches("end", "end of it") && !matches("…end", "end of it"));
 }

@@ -1,30 +1,26 @@
-//! One shell for a page: in a folder that has what a reader brings along, with `fencelab` on its PATH, and in a network namespace
-//! of its own, because pages use fixed ports.
+//! One shell for a page, in a folder that has what a reader brings along, and with `fencelab` on its PATH.
 
 use std::io::{BufRead, BufReader, Write};
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
-use std::time::Duration;
 
-use fencelab_peers::captures;
+use fencelab_peers::{HANG_LIMIT, captures};
 use tempfile::TempDir;
 
-/// No command of a page takes longer than this.
-const PATIENCE: Duration = Duration::from_secs(240);
+use super::page;
+use crate::process::workspace;
+
+/// What `cargo xtask ci` runs in steps of its own.
+const STEPS_OF_CI: [&str; 3] = ["cargo install --path lab", "cargo xtask ci", "cargo xtask package"];
 
 /// Printed by the shell after each command, with its exit code.
 const MARK: &str = "--- this command has ended with ";
 
-/// The reader's own agent, in two versions, the examples of the manual, and captures of the reader's cluster.
-fn brought_along() -> [(&'static str, PathBuf); 6] {
-    let agent = || PathBuf::from("/usr/sbin/fence_apc_snmp");
+/// The examples of the manual, and captures of the reader's cluster.
+fn brought_along() -> [(&'static str, PathBuf); 3] {
     [
-        ("fence_mine", agent()),
-        ("old/fence_mine", agent()),
-        ("new/fence_mine", agent()),
-        ("docs", Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs")),
+        ("docs", workspace().join("docs")),
         ("corosync.pcap", captures::own("corosync/corosync3-knet-nocrypto.pcap")),
         ("ib.pcap", captures::own("infiniband/softroce-rping.pcap")),
     ]
@@ -38,19 +34,17 @@ pub(crate) struct Shell {
 }
 
 impl Shell {
-    pub(crate) fn start() -> Self {
+    /// Starts bash through `wrapper`, a command such as `unshare --net`, which may be empty.
+    pub(crate) fn start(wrapper: &[&str]) -> Self {
         let home = TempDir::new().unwrap();
         let programs = Path::new(env!("CARGO_BIN_EXE_fencelab")).parent().unwrap();
         for (name, file) in brought_along() {
-            let link = home.path().join(name);
-            std::fs::create_dir_all(link.parent().unwrap()).unwrap();
-            std::os::unix::fs::symlink(file, link).unwrap();
+            std::os::unix::fs::symlink(file, home.path().join(name)).unwrap();
         }
         let path = format!("{}:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin", programs.display());
-        let root = std::fs::metadata("/proc/self").unwrap().uid() == 0;
-        let mut bash = Command::new("unshare")
-            .args(if root { &["--net"][..] } else { &["--net", "--map-root-user"] })
-            .args(["bash", "--noprofile", "--norc"])
+        let words = [wrapper, &["bash", "--noprofile", "--norc"]].concat();
+        let mut bash = Command::new(words[0])
+            .args(&words[1..])
             .current_dir(home.path())
             .env_clear()
             .envs([("PATH", path.as_str()), ("LANG", "C.UTF-8"), ("TERM", "dumb"), ("USER", "lab")])
@@ -58,7 +52,7 @@ impl Shell {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
-            .unwrap();
+            .unwrap_or_else(|error| panic!("{}: {error}; is it installed?", words[0]));
         let (sender, lines) = channel();
         let output = bash.stdout.take().unwrap();
         std::thread::spawn(move || {
@@ -74,8 +68,37 @@ impl Shell {
         let keys = bash.stdin.take().unwrap();
         let mut shell = Self { bash, keys, lines, _home: home };
         // What runs in the background ends with the shell.
-        shell.run("exec 2>&1; trap 'kill $(jobs -p); wait' EXIT; ip link set lo up");
+        shell.succeed("exec 2>&1; trap 'kill $(jobs -p); wait' EXIT");
         shell
+    }
+
+    /// Runs the demo, and changes into the folder that it leaves.
+    pub(crate) fn in_demo_folder(mut self) -> Self {
+        self.succeed("fencelab demo --keep demo && cd demo");
+        self
+    }
+
+    /// Types the commands of a page, and checks that each prints what the page shows.
+    pub(crate) fn follow(mut self, name: &str) {
+        let text = std::fs::read_to_string(workspace().join(name)).unwrap();
+        let commands = page::commands(&text);
+        assert!(!commands.is_empty(), "{name} has no `console` block");
+        for page::Command { line, typed, shown } in commands {
+            if STEPS_OF_CI.contains(&typed.split(" #").next().unwrap_or_default().trim_end()) {
+                continue;
+            }
+            let (code, printed) = self.run(&typed);
+            assert!(code <= 1, "{name}:{line}: `{typed}` ended with {code}:\n{printed}");
+            if let Some(missing) = page::missing(&shown, &printed) {
+                panic!("{name}:{line}: `{typed}` does not print `{missing}`, but:\n{printed}");
+            }
+        }
+    }
+
+    /// Types a command that must end with 0.
+    pub(crate) fn succeed(&mut self, command: &str) {
+        let (code, printed) = self.run(command);
+        assert_eq!(code, 0, "`{command}`:\n{printed}");
     }
 
     /// Types a command; returns its exit code and what was printed until it ended. What runs in the background has said
@@ -93,7 +116,7 @@ impl Shell {
         while ended.is_none() || (waits && printed.trim().is_empty()) {
             let line = self
                 .lines
-                .recv_timeout(PATIENCE)
+                .recv_timeout(HANG_LIMIT)
                 .unwrap_or_else(|error| panic!("`{command}`: {error} after:\n{printed}"));
             match line.strip_prefix(MARK) {
                 Some(code) => ended = code.parse().ok(),

@@ -23,7 +23,7 @@ use figures::{FORMAT, Row, Series, Sheet};
 pub(super) const EXAMPLES: &str = "\
 Examples:
   fencelab bench agent                                     all agents on all devices, once
-  fencelab bench agent ./new/fence_mine --against fence_mine --device apc/rpdu
+  fencelab bench agent ./new/fence_mine --against ./fence_mine --device apc/rpdu-cli
   fencelab bench agent fence_ilo4 --device hpe/ilo4 --option cipher=3 --json before.json
   fencelab bench agent fence_ilo4 --device hpe/ilo4 --option cipher=3 --baseline before.json";
 

@@ -1,0 +1,293 @@
+//! Prints commands and runs them as child processes of this program.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::{ExitStatus, Stdio};
+
+use anyhow::Context;
+use nix::sys::signal::{Signal, kill, killpg};
+use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
+use nix::unistd::Pid;
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::net::unix::pipe::Receiver;
+use tokio::process::{Child, Command};
+
+use crate::exit::{Exit, Failure, OrExit};
+use crate::output;
+use crate::signals::Signals;
+use crate::terminal::{self, ColorChoice, Ink, Pen};
+
+/// What stands before each line that a command prints.
+const INDENT: &str = "  ";
+
+/// What stands before the further lines of a command.
+const CONTINUED: &str = "    ";
+
+/// The emulator's port is one of these. They are below the ports that Linux gives to clients, so the printed port is still
+/// free when the user repeats the commands.
+const PORTS: std::ops::Range<u16> = 20000..30000;
+
+/// The number of ports that are tried.
+const PORT_ATTEMPTS: usize = 50;
+
+/// Runs `fencelab` commands. An interrupt ends the running command, and is returned as an error.
+pub(super) struct Runner {
+    program: PathBuf,
+    signals: Signals,
+    pen: Pen,
+}
+
+/// A running `fencelab emulate`.
+pub(super) struct Emulator {
+    pub(super) port: u16,
+    process: Process,
+}
+
+/// A child process, whose standard output and standard error share one pipe. That keeps its lines in order, and lets it
+/// finish when the reader of our own output has gone (`| head`).
+struct Process {
+    child: Child,
+    pid: Pid,
+    output: BufReader<Receiver>,
+}
+
+impl Runner {
+    pub(super) fn new() -> Result<Self, Failure> {
+        let program = std::env::current_exe().context("cannot find this program").or_exit(Exit::System)?;
+        // Process 1 of a container may never reap the children of an agent that was killed.
+        nix::sys::prctl::set_child_subreaper(true).context("cannot adopt orphans").or_exit(Exit::System)?;
+        Ok(Self { program, signals: Signals::catch()?, pen: Pen::stdout(ColorChoice::Auto) })
+    }
+
+    /// Returns the folder of this program, unless typing `fencelab` already starts it.
+    pub(super) fn folder_missing_from_path(&self) -> Option<&Path> {
+        let path = std::env::var_os("PATH").unwrap_or_default();
+        let found =
+            std::env::split_paths(&path).find_map(|folder| folder.join("fencelab").canonicalize().ok());
+        self.program.parent().filter(|_| found.as_ref() != Some(&self.program))
+    }
+
+    /// Prints a command after a prompt.
+    pub(super) fn print_command(&self, command: &str) -> Result<(), Failure> {
+        output::line(format_args!("$ {}", self.pen.ink(Ink::Agent, command)))
+    }
+
+    /// Prints and runs `fencelab ARGUMENTS`, which must end with one of the `accepted` codes. The arguments are separated by
+    /// blanks, and need no quotes in a shell.
+    pub(super) async fn run(
+        &mut self,
+        folder: &Path,
+        arguments: &str,
+        accepted: &[Exit],
+    ) -> Result<(), Failure> {
+        self.print_command(&broken_into_lines(arguments))?;
+        self.execute(folder, arguments, accepted).await
+    }
+
+    /// Prints a shell loop, and runs `fencelab ARGUMENTS` with each action in place of `$action`. Each must succeed.
+    pub(super) async fn run_for_each_action(
+        &mut self,
+        folder: &Path,
+        actions: &[&str],
+        arguments: &str,
+    ) -> Result<(), Failure> {
+        let body = broken_into_lines(&format!("{arguments}; done"));
+        self.print_command(&format!("for action in {}; do \\\n{CONTINUED}{body}", actions.join(" ")))?;
+        for action in actions {
+            self.execute(folder, &arguments.replace("$action", action), &[Exit::Success]).await?;
+        }
+        Ok(())
+    }
+
+    async fn execute(&mut self, folder: &Path, arguments: &str, accepted: &[Exit]) -> Result<(), Failure> {
+        // In a group of its own, the command gets one signal for Ctrl-C and not two. A second one would end a hunt before
+        // it has stopped its agents.
+        let mut process = Process::start(self.command(folder, arguments).process_group(0))?;
+        let ended = tokio::select! {
+            biased;
+            () = self.signals.wait() => Err(interrupted()),
+            printed = process.print_output() => printed,
+        };
+        if ended.is_err() {
+            let _ = killpg(process.pid, Signal::SIGTERM);
+            // A hunt still reports what it has found.
+            let _ = process.print_output().await;
+        }
+        let group = Pid::from_raw(-process.pid.as_raw());
+        let status = process.wait().await;
+        // The agent of a recording may have outlived the recorder.
+        let _ = kill(group, Signal::SIGKILL);
+        while waitpid(group, None).is_ok() {}
+        ended?;
+        let status = status?;
+        if accepted.iter().any(|exit| has_code(status, *exit)) {
+            Ok(())
+        } else {
+            Err(failed(arguments, status))
+        }
+    }
+
+    /// Starts an emulator on a free port, and prints the command and its first line.
+    pub(super) async fn emulate(&mut self, folder: &Path, device: &str) -> Result<Emulator, Failure> {
+        // The device needs two ports, for telnet and SSH. Demos that run at the same time start at different ones.
+        let ports = PORTS.step_by(2);
+        let first = std::process::id() as usize % ports.len();
+        let mut last_error = String::new();
+        for port in ports.cycle().skip(first).take(PORT_ATTEMPTS) {
+            let arguments = format!("emulate {device} --port {port}");
+            // It stays in our process group, so that it also ends when the terminal is closed.
+            let mut process = Process::start(&mut self.command(folder, &arguments))?;
+            let started = tokio::select! {
+                biased;
+                () = self.signals.wait() => Err(interrupted()),
+                started = process.wait_until_ready() => started,
+            };
+            let printed = match started {
+                Ok(Start::Failed(printed)) => printed,
+                Ok(Start::Ready(line)) => {
+                    self.print_command(&format!("fencelab {arguments} &"))?;
+                    print_line(&line)?;
+                    return Ok(Emulator { port, process });
+                }
+                Err(failure) => {
+                    Emulator { port, process }.stop().await;
+                    return Err(failure);
+                }
+            };
+            let status = process.wait().await?;
+            if !has_code(status, Exit::Network) {
+                printed.lines().try_for_each(print_line)?;
+                return Err(failed(&arguments, status));
+            }
+            last_error = printed;
+        }
+        Err(Failure::new(
+            Exit::Network,
+            format!("the emulator found no free port:\n{}", last_error.trim_end()),
+        ))
+    }
+
+    fn command(&self, folder: &Path, arguments: &str) -> Command {
+        let mut command = Command::new(&self.program);
+        command.args(arguments.split(' ')).current_dir(folder).stdin(Stdio::null()).kill_on_drop(true);
+        // The user's own logins and devices must not change the demo.
+        for (name, _) in std::env::vars_os() {
+            if name.as_encoded_bytes().starts_with(b"FENCELAB_") && name != "FENCELAB_LOG" {
+                command.env_remove(name);
+            }
+        }
+        command.env("COLUMNS", usize::from(width()).saturating_sub(INDENT.len()).to_string());
+        command
+    }
+}
+
+impl Drop for Runner {
+    fn drop(&mut self) {
+        while waitpid(None, Some(WaitPidFlag::WNOHANG)).is_ok_and(|status| status != WaitStatus::StillAlive) {
+        }
+    }
+}
+
+impl Emulator {
+    pub(super) async fn stop(self) {
+        let _ = kill(self.process.pid, Signal::SIGTERM);
+        let _ = self.process.wait().await;
+    }
+}
+
+/// How the start of an emulator went.
+enum Start {
+    /// It listens, and has printed this line of JSON.
+    Ready(String),
+    /// It has printed this and ended.
+    Failed(String),
+}
+
+impl Process {
+    fn start(command: &mut Command) -> Result<Self, Failure> {
+        let mut start = || -> io::Result<Self> {
+            let (reader, writer) = io::pipe()?;
+            let output = BufReader::new(Receiver::from_owned_fd(reader.into())?);
+            let child = command.stdout(writer.try_clone()?).stderr(writer).spawn();
+            // The output ends only when our copies of the writing end are closed, too.
+            command.stdout(Stdio::null()).stderr(Stdio::null());
+            let child = child?;
+            let pid = child.id().and_then(|id| i32::try_from(id).ok()).ok_or(io::ErrorKind::NotFound)?;
+            Ok(Self { child, pid: Pid::from_raw(pid), output })
+        };
+        start().context("cannot start fencelab as a child process").or_exit(Exit::System)
+    }
+
+    async fn next_line(&mut self) -> Result<Option<String>, Failure> {
+        let mut line = Vec::new();
+        let read = self.output.read_until(b'\n', &mut line).await;
+        let length = read.context("cannot read the output of a command").or_exit(Exit::System)?;
+        Ok((length > 0).then(|| String::from_utf8_lossy(&line).trim_end().to_owned()))
+    }
+
+    async fn print_output(&mut self) -> Result<(), Failure> {
+        while let Some(line) = self.next_line().await? {
+            print_line(&line)?;
+        }
+        Ok(())
+    }
+
+    async fn wait_until_ready(&mut self) -> Result<Start, Failure> {
+        let mut printed = String::new();
+        while let Some(line) = self.next_line().await? {
+            if line.starts_with('{') {
+                return Ok(Start::Ready(line));
+            }
+            printed += &format!("{line}\n");
+        }
+        Ok(Start::Failed(printed))
+    }
+
+    /// Waits for the end, and discards further output so that a full pipe cannot block the process.
+    async fn wait(mut self) -> Result<ExitStatus, Failure> {
+        let _ = tokio::io::copy(&mut self.output, &mut tokio::io::sink()).await;
+        self.child.wait().await.context("cannot wait for a command").or_exit(Exit::System)
+    }
+}
+
+/// Returns the width of the demo's text: that of the terminal, but no more than is easy to read.
+pub(super) fn width() -> u16 {
+    terminal::width().map_or(100, |width| width.min(120))
+}
+
+fn print_line(line: &str) -> Result<(), Failure> {
+    output::line(format!("{INDENT}{line}").trim_end())
+}
+
+/// Returns the command as a shell reads it. Long lines continue after a backslash, and the command after `--` starts a line.
+fn broken_into_lines(arguments: &str) -> String {
+    let room = usize::from(width()).saturating_sub(CONTINUED.len() + " \\".len());
+    let mut lines = vec![String::from("fencelab")];
+    // Each part is an option with its value, so that these stay together.
+    for (index, part) in arguments.split(" -").enumerate() {
+        let part = if index == 0 { part.to_owned() } else { format!("-{part}") };
+        match lines.last_mut() {
+            Some(line) if line.len() + part.len() < room && !part.starts_with("-- ") => {
+                *line += &format!(" {part}")
+            }
+            _ => lines.push(part),
+        }
+    }
+    lines.join(&format!(" \\\n{CONTINUED}"))
+}
+
+fn has_code(status: ExitStatus, exit: Exit) -> bool {
+    status.code() == Some(exit.code().into())
+}
+
+fn interrupted() -> Failure {
+    Failure::new(Exit::Untested, "the demo was interrupted")
+}
+
+fn failed(arguments: &str, status: ExitStatus) -> Failure {
+    let verb = arguments.split(' ').next().unwrap_or_default();
+    Failure::new(
+        Exit::Command,
+        format!("the demo stopped because `fencelab {verb}` failed ({status}); its output is above"),
+    )
+}

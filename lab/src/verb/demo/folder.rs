@@ -1,0 +1,119 @@
+//! The folder in which the demo works, and the files that it starts with.
+
+use std::fs::{self, OpenOptions};
+use std::io::{self, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use nix::unistd::{AccessFlags, access};
+
+use crate::exit::{Exit, Failure, OrExit};
+
+const REPORT: &str = "report.html";
+
+const PASSWORD_SCRIPT: &str = "\
+#!/bin/sh
+# Prints the password for --password-script, so that it is never an argument.
+. ./login.txt
+echo \"$password\"
+";
+
+/// The name, mode and content of each file.
+const FILES: [(&str, u32, &str); 6] = [
+    ("fence_mine", 0o755, include_str!("../../../../docs/examples/fence_mine")),
+    ("login.txt", 0o600, "user=lab\npassword=fencelab\n"),
+    ("pw", 0o700, PASSWORD_SCRIPT),
+    ("lab.toml", 0o644, include_str!("../../../../docs/examples/lab/lab.toml")),
+    ("lab.credentials", 0o600, include_str!("../../../../docs/examples/lab/lab.credentials")),
+    ("nodes.toml", 0o644, include_str!("../../../../docs/examples/lab/nodes.toml")),
+];
+
+/// The demo's folder. When a temporary one is dropped, everything in it but the HTML report is removed.
+pub(super) struct Folder {
+    path: PathBuf,
+    is_kept: bool,
+}
+
+impl Folder {
+    /// Creates the folder that the user has named, or else a temporary one, and writes the files.
+    pub(super) fn create(keep: Option<&Path>) -> Result<Self, Failure> {
+        let path = match keep {
+            Some(path) => new_or_empty(path)?,
+            None => temporary()?,
+        };
+        let folder = Self { path, is_kept: keep.is_some() };
+        for (name, mode, content) in FILES {
+            let path = folder.path.join(name);
+            let file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&path);
+            file.and_then(|mut file| file.write_all(content.as_bytes()))
+                .with_context(|| format!("cannot write {}", path.display()))
+                .or_exit(Exit::System)?;
+        }
+        if access(&folder.path.join("fence_mine"), AccessFlags::X_OK).is_err() {
+            let words = format!(
+                "programs cannot be run in {}, perhaps because it is mounted with noexec; name another folder with --keep DIR",
+                folder.path.display()
+            );
+            return Err(Failure::new(Exit::System, words));
+        }
+        Ok(folder)
+    }
+
+    /// Returns the absolute path.
+    pub(super) fn path(&self) -> &Path {
+        &self.path
+    }
+
+    pub(super) fn is_kept(&self) -> bool {
+        self.is_kept
+    }
+
+    /// Returns the path to which the hunt writes the HTML report.
+    pub(super) fn report(&self) -> PathBuf {
+        self.path.join(REPORT)
+    }
+
+    fn remove_all_but_the_report(&self) -> io::Result<()> {
+        for entry in fs::read_dir(&self.path)? {
+            let entry = entry?;
+            if entry.file_type()?.is_dir() {
+                fs::remove_dir_all(entry.path())?;
+            } else if entry.file_name() != REPORT {
+                fs::remove_file(entry.path())?;
+            }
+        }
+        if self.report().exists() { Ok(()) } else { fs::remove_dir(&self.path) }
+    }
+}
+
+impl Drop for Folder {
+    fn drop(&mut self) {
+        if !self.is_kept
+            && let Err(error) = self.remove_all_but_the_report()
+        {
+            tracing::warn!("cannot clean up {}: {error}", self.path.display());
+        }
+    }
+}
+
+fn new_or_empty(path: &Path) -> Result<PathBuf, Failure> {
+    let name = path.display();
+    let mut entries = fs::create_dir_all(path)
+        .and_then(|()| fs::read_dir(path))
+        .with_context(|| format!("cannot use {name} as a folder"))
+        .or_exit(Exit::System)?;
+    if entries.next().is_some() {
+        let words = format!(
+            "{name} is not empty, and the demo could overwrite its files; name a new or empty folder"
+        );
+        return Err(Failure::new(Exit::Refused, words));
+    }
+    path.canonicalize().with_context(|| format!("cannot find {name}")).or_exit(Exit::System)
+}
+
+fn temporary() -> Result<PathBuf, Failure> {
+    let folder = tempfile::Builder::new().prefix("fencelab-demo-").tempdir();
+    let folder = folder.context("cannot create a temporary folder; set TMPDIR, or use --keep DIR");
+    Ok(folder.or_exit(Exit::System)?.keep())
+}

@@ -1,0 +1,160 @@
+//! `fencelab demo`: records, learns and hunts by running the commands that it prints.
+
+mod commands;
+mod folder;
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use fencelab_devices::Power;
+use fencelab_suites::{Action, Class, Finding, Property, quoted};
+
+use self::commands::{Emulator, Runner};
+use self::folder::Folder;
+use crate::exit::{Exit, Failure};
+use crate::output;
+use crate::report::{self, Outcome};
+use crate::signals::runtime;
+use crate::terminal::{ColorChoice, Ink, Pen, wrapped};
+
+/// The device of the corpus that the sample agent speaks to.
+const DEVICE: &str = "apc/rpdu-cli";
+
+/// The actions that are recorded. The learner needs `status` to tell a question from a command.
+const RECORDED: [&str; 4] = ["monitor", "status", "off", "on"];
+
+/// With `--first` there is one finding, which the hunt prints with its dialogue. With this seed, it needs no timeout to expire.
+const HUNT: &str = "hunt ./fence_mine --device my/pdu --action off --property no-false-off \
+                    --cases 60 --seed 9 --first --html report.html --json report.json";
+
+const STEPS: usize = 4;
+
+/// Options of `demo`.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:\n  fencelab demo\n  fencelab demo --keep demo\n\n\
+                        The exit code is 0 only if the bug was found. docs/demo.md describes the files.")]
+pub(crate) struct DemoArgs {
+    /// Work in this new or empty folder, and leave all files there, among them the sample agent.
+    ///
+    /// Without it, the demo works in a temporary folder and leaves only the HTML report.
+    #[arg(long, value_name = "DIR")]
+    keep: Option<PathBuf>,
+}
+
+pub(crate) fn run(args: &DemoArgs) -> Result<Exit, Failure> {
+    runtime()?.block_on(async {
+        // The runner catches signals from here on, so that the folder is always cleaned up.
+        let runner = Runner::new()?;
+        let folder = Folder::create(args.keep.as_deref())?;
+        Demo { runner, folder, pen: Pen::stdout(ColorChoice::Auto) }.run().await
+    })
+}
+
+struct Demo {
+    runner: Runner,
+    folder: Folder,
+    pen: Pen,
+}
+
+impl Demo {
+    async fn run(mut self) -> Result<Exit, Failure> {
+        let result = self.steps().await;
+        if result.is_err() && self.folder.report().exists() {
+            output::line(format_args!("\nReport: {}", self.folder.report().display()))?;
+        }
+        result.map(|()| Exit::Success)
+    }
+
+    async fn steps(&mut self) -> Result<(), Failure> {
+        self.introduce()?;
+        let folder = self.folder.path().to_owned();
+
+        self.title(1, "Emulate a power distribution unit (PDU). It stands in for your hardware.")?;
+        let emulator = self.runner.emulate(&folder, DEVICE).await?;
+
+        self.title(2, "Record what the agent and the PDU say to each other.")?;
+        let recorded = self.record(&emulator).await;
+        emulator.stop().await;
+        recorded?;
+
+        self.title(3, "Learn a device from the recordings. The PDU is no longer needed.")?;
+        let recordings = RECORDED.map(|action| format!("{action}.jsonl")).join(" ");
+        let learn = format!("learn {recordings} --vendor my --model pdu -o my/pdu --force");
+        self.runner.run(&folder, &learn, &[Exit::Success]).await?;
+
+        self.title(4, "Hunt: inject faults into the learned device, and check each \"off\" of the agent.")?;
+        self.runner.run(&folder, HUNT, &[Exit::Success, Exit::Findings]).await?;
+        let outcome = report::read::load(&folder.join("report.json"))?;
+        let finding = planted_bug(&outcome).ok_or_else(|| {
+            let words = "the hunt did not find the bug of the sample agent; please report this, with the output above";
+            Failure::new(Exit::Findings, words)
+        })?;
+        self.conclude(finding)
+    }
+
+    async fn record(&mut self, emulator: &Emulator) -> Result<(), Failure> {
+        let record = format!(
+            "record --link telnet --device 127.0.0.1:{} --credentials login.txt -o $action.jsonl --force -- \
+             ./fence_mine --ip={{host}} --ipport={{port}} --username=lab --password-script=./pw --plug=3 \
+             --action=$action",
+            emulator.port
+        );
+        self.runner.run_for_each_action(self.folder.path(), &RECORDED, &record).await
+    }
+
+    fn introduce(&self) -> Result<(), Failure> {
+        paragraph(
+            "A fence agent switches a cluster node off. The sample agent ./fence_mine has one bug, and this demo \
+             finds it by running the commands below.",
+        )?;
+        if !self.folder.is_kept() {
+            return Ok(());
+        }
+        output::line("")?;
+        self.runner.print_command(&format!("cd {}", shell_word(self.folder.path())))?;
+        match self.runner.folder_missing_from_path() {
+            Some(folder) => {
+                self.runner.print_command(&format!("export PATH={}:\"$PATH\"", shell_word(folder)))
+            }
+            None => Ok(()),
+        }
+    }
+
+    fn title(&self, step: usize, text: &str) -> Result<(), Failure> {
+        let text = wrapped(text, "[1/4] ".len(), Some(commands::width()));
+        output::line(format_args!("\n{}", self.pen.ink(Ink::Strong, format_args!("[{step}/{STEPS}] {text}"))))
+    }
+
+    fn conclude(&self, finding: &Finding) -> Result<(), Failure> {
+        output::line(format_args!("\n{}", self.pen.ink(Ink::Good, "The bug was found.")))?;
+        paragraph(&format!(
+            "The agent reported plug {} as off, although the PDU had never said so. The plug was on all the time, \
+             so a cluster would take over the disks of a node that still writes to them.",
+            finding.plugs.join(", ")
+        ))?;
+        output::line(format_args!("\nReport: {}", self.folder.report().display()))?;
+        paragraph(if self.folder.is_kept() {
+            "Next:   fix the line marked BUG in ./fence_mine, and repeat step 4."
+        } else {
+            "Next:   run the demo with `--keep DIR` to get the agent and all other files."
+        })
+    }
+}
+
+/// Returns a finding in which `off` succeeded although the device had never reported "off".
+fn planted_bug(outcome: &Outcome) -> Option<&Finding> {
+    outcome.unexpected().flat_map(|(_, findings)| findings).find(|finding| {
+        finding.check == Property::NoFalseOff.name()
+            && finding.class == Class::Lie
+            && finding.action == Action::Off
+            && finding.told.iter().all(|state| state.power != Some(Power::Off))
+    })
+}
+
+fn paragraph(text: &str) -> Result<(), Failure> {
+    output::line(wrapped(text, 0, Some(commands::width())))
+}
+
+fn shell_word(path: &Path) -> String {
+    quoted(&path.display().to_string())
+}

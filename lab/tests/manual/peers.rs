@@ -1,0 +1,59 @@
+//! The pages of the manual that use foreign programs or fixed ports work as printed. `program.rs` has the others.
+
+mod page;
+mod shell;
+
+use shell::Shell;
+
+/// Starts a shell in a network namespace of its own, where every port is free.
+fn shell() -> Shell {
+    let unshare = ["unshare", "--net", "--map-root-user"];
+    let mut shell = Shell::start(if nix::unistd::geteuid().is_root() { &unshare[..2] } else { &unshare });
+    shell.succeed("ip link set lo up");
+    shell
+}
+
+#[test]
+fn readme() {
+    shell().follow("README.md");
+}
+
+#[test]
+fn control() {
+    shell().follow("docs/control.md");
+}
+
+#[test]
+fn emulating() {
+    shell().follow("docs/emulating.md");
+}
+
+#[test]
+fn lab() {
+    shell().in_demo_folder().follow("docs/lab.md");
+}
+
+#[test]
+fn learning() {
+    shell().follow("docs/learning.md");
+}
+
+#[test]
+fn machines() {
+    shell().follow("docs/machines.md");
+}
+
+#[test]
+fn quirks() {
+    shell().follow("docs/quirks.md");
+}
+
+#[test]
+fn recording() {
+    shell().follow("docs/recording.md");
+}
+
+#[test]
+fn timing() {
+    shell().follow("docs/timing.md");
+}

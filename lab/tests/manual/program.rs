@@ -1,0 +1,92 @@
+//! The manual works as printed: every `console` block of a page is typed into one shell, in order, and prints what the page
+//! shows. These are the pages that need no foreign program and no fixed port; `peers.rs` has the others.
+
+pub(crate) mod page;
+pub(crate) mod shell;
+
+use page::{Command, commands, matches, missing};
+use shell::Shell;
+
+use crate::process::workspace;
+
+fn shell() -> Shell {
+    Shell::start(&[])
+}
+
+#[test]
+fn ci() {
+    shell().in_demo_folder().follow("docs/ci.md");
+}
+
+#[test]
+fn cib() {
+    shell().follow("docs/stack/cib.md");
+}
+
+#[test]
+fn demo() {
+    shell().follow("docs/demo.md");
+}
+
+#[test]
+fn fabric_captures() {
+    shell().follow("docs/fabric/captures.md");
+}
+
+#[test]
+fn hunting() {
+    shell().in_demo_folder().follow("docs/hunting.md");
+}
+
+#[test]
+fn install() {
+    shell().follow("docs/install.md");
+}
+
+#[test]
+fn quorum() {
+    shell().follow("docs/stack/quorum.md");
+}
+
+#[test]
+fn report() {
+    shell().in_demo_folder().follow("docs/report.md");
+}
+
+/// A page with commands that nobody follows would go out of date unseen.
+#[test]
+fn every_page_with_commands_is_followed() {
+    let tests = [include_str!("program.rs"), include_str!("peers.rs")].concat();
+    let mut pages = vec!["README.md".to_owned()];
+    for folder in ["docs", "docs/fabric", "docs/stack"] {
+        let entries = std::fs::read_dir(workspace().join(folder)).unwrap();
+        let names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
+        pages.extend(names.filter(|name| name.ends_with(".md")).map(|name| format!("{folder}/{name}")));
+    }
+    for page in pages {
+        let text = std::fs::read_to_string(workspace().join(&page)).unwrap();
+        let followed = tests.contains(&format!(".follow(\"{page}\")"));
+        // The test of `fencelab-guest` starts the guests of that page.
+        let has_commands = !commands(&text).is_empty() && page != "docs/fabric/guests.md";
+        assert_eq!(has_commands, followed, "{page}");
+    }
+}
+
+#[test]
+fn blocks_are_read_with_what_they_show() {
+    let page = "text\n```console\n$ one \\\n    two\nshown\n$ three\n```\n```sh\n$ not this\n```\n";
+    let expected = [
+        Command { line: 3, typed: "one two".into(), shown: vec!["shown".into()] },
+        Command { line: 6, typed: "three".into(), shown: Vec::new() },
+    ];
+    assert_eq!(commands(page), expected);
+}
+
+#[test]
+fn what_is_shown_must_be_printed_in_order() {
+    let shown = ["plug … off at …".to_owned(), "end".to_owned()];
+    assert_eq!(missing(&shown, "start\nplug 3: off at 1.2 s\nmore\nend\n"), None);
+    assert_eq!(missing(&shown, "end\nplug 3: off at 1.2 s\n"), Some("end"));
+    assert_eq!(missing(&shown, "plug 3: on\nend\n"), Some("plug … off at …"));
+    assert!(!matches("end", "end of it") && !matches("…end", "end of it"));
+}
