@@ -2,9 +2,11 @@
 
 use crate::process::{fencelab, run, succeed, told};
 
-/// Runs with these words; answers the exit code and what was said.
+/// Runs with these words in a folder that holds only a Cargo.toml, and returns the exit code and the output.
 fn refused(words: &[&str]) -> (Option<i32>, String) {
-    let output = run(fencelab().args(words));
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("Cargo.toml"), "[package]\n").unwrap();
+    let output = run(fencelab().args(words).current_dir(&folder));
     (output.status.code(), told(&output))
 }
 

@@ -4,8 +4,8 @@ use crate::process::fencelab;
 
 #[test]
 fn a_test_shows_its_progress_and_then_the_verdict() {
-    let mut command = fencelab();
-    command.args([
+    let (folder, mut command) = (tempfile::tempdir().unwrap(), fencelab());
+    command.current_dir(&folder).args([
         "test",
         "generic/ipmi-2.0",
         "--agent",

@@ -31,6 +31,10 @@ impl Pdu {
         self.emulator.address().port().to_string()
     }
 
+    pub(crate) fn set_fault(&self, fault: &str) {
+        control::ask(&self.emulator, "PUT", "/devices/0/faults", &serde_json::json!([fault]).to_string());
+    }
+
     /// What each plug really is: on?
     pub(crate) fn plugs(&self) -> BTreeMap<String, bool> {
         let device = control::ask(&self.emulator, "GET", "/devices/0", "");

@@ -133,6 +133,8 @@ fn what_is_recorded_becomes_a_device() {
     let folder = tempfile::tempdir().unwrap();
     let fencelab = Path::new(env!("CARGO_BIN_EXE_fencelab"));
     let service = Pdu::start("hpe/ilo5-redfish");
+    // The agent reads the state twice before its order. Its next look sees the plug still on, however late it comes.
+    service.set_fault("stale(1h)@status,nth=3");
     let device = format!("{}:{}", service.host(), service.port());
     let mut learn = Command::new(fencelab);
     learn.arg("learn");

@@ -141,6 +141,8 @@ fn a_device_that_takes_over_the_address_during_a_run_is_not_switched() {
 #[test]
 fn no_order_passes_that_is_not_in_the_journal() {
     let rack = Rack::new();
+    // Restoring waits that long for the order that was dropped.
+    rack.shorten_off_within();
     let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(&format!("{ONE_OFF} {GIVES_UP}"))));
     let journal = rack.path("state/PDU-0001.3.journal");
     std::fs::remove_file(&journal).unwrap();

@@ -6,6 +6,10 @@ use crate::support::rack::Rack;
 fn a_truthful_agent_passes_through_the_pdu_and_through_both_protocols_of_the_bmc() {
     let passes = |agent: &str, options: &str| {
         let rack = Rack::new();
+        if options.contains("conformance") {
+            // A witness has to see the node without power during the reboot, also on a busy machine.
+            rack.edit("lab.toml", "off-at-least = \"1s\"", "off-at-least = \"10s\"");
+        }
         if agent != "apc_snmp" {
             rack.use_bmc();
         }
