@@ -38,7 +38,7 @@ fn main() -> Result<()> {
     plan.agents = vec![AgentChoice::Builtin];
     plan.suites = vec![Suite::Properties];
     plan.seed = options.seed;
-    plan.budget = Duration::from_secs_f64(options.seconds);
+    plan.budget = Some(Duration::from_secs_f64(options.seconds));
     let (wall, cpu) = (Instant::now(), cpu_time()?);
     let report = run_plan(&plan, &mut |_| {});
     let (wall, cpu) = (wall.elapsed(), cpu_time()? - cpu);

@@ -118,7 +118,7 @@ fn hunt(kind: &Kind, budget: Duration, jobs: Option<usize>) -> Result<Took> {
     plan.property = Some(Property::Bounded);
     plan.action = Some(kind.action);
     plan.options = kind.options.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
-    plan.budget = budget;
+    plan.budget = Some(budget);
     if let Some(jobs) = jobs {
         (plan.concurrency, plan.warm) = (jobs, false);
     }

@@ -21,12 +21,14 @@ use crate::replay::Replayed;
 use crate::spec::raw::Written;
 use crate::spec::reader::ReadError;
 
+type ReadTable = for<'a> fn(&'a Spanned<DeValue<'a>>) -> Result<Box<dyn Written>, ReadError>;
+
 /// What the rest of the crate has to know of a protocol.
 pub(crate) struct Protocol {
     /// As a table of `[face]` in a `device.toml`.
     pub(crate) name: &'static str,
     /// Reads that table.
-    pub(crate) read: for<'a> fn(&'a Spanned<DeValue<'a>>) -> Result<Box<dyn Written>, ReadError>,
+    pub(crate) read: ReadTable,
     /// How its transcripts are replayed, if they can be.
     pub(crate) replayed: Option<Replayed>,
 }

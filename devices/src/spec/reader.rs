@@ -141,7 +141,7 @@ impl<'a> de::Deserializer<'a> for Reader<'a> {
             Content::Bool(truth) => visitor.visit_bool(truth),
             Content::Integer(number) => visitor.visit_i64(number),
             Content::Float(number) => visitor.visit_f64(number),
-            Content::Text(text) => visitor.visit_str(text),
+            Content::Text(text) => visitor.visit_borrowed_str(text),
             Content::List(items) => visitor.visit_seq(items),
             Content::Table(entries) => visitor.visit_map(entries),
         }
@@ -150,7 +150,7 @@ impl<'a> de::Deserializer<'a> for Reader<'a> {
     accept!(Bool, visit_bool: deserialize_bool);
     accept!(Integer, visit_i64: deserialize_i8 deserialize_i16 deserialize_i32 deserialize_i64);
     accept!(Integer, visit_i64: deserialize_u8 deserialize_u16 deserialize_u32 deserialize_u64);
-    accept!(Text, visit_str: deserialize_char deserialize_str deserialize_string deserialize_identifier);
+    accept!(Text, visit_borrowed_str: deserialize_char deserialize_str deserialize_string deserialize_identifier);
     accept!(List, visit_seq: deserialize_seq);
     accept!(Table, visit_map: deserialize_map);
 
