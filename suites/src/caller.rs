@@ -116,7 +116,8 @@ impl Caller {
         let mut case = stage::named(spec, job.case).into_owned();
         let witnesses =
             if job.watches_tools { set_witnesses(folder, subject, &mut case) } else { Vec::new() };
-        let (link, script) = (link::of(spec), self.script.display().to_string());
+        // Agents run the password script in a shell, and TMPDIR may contain a blank.
+        let (link, script) = (link::of(spec), crate::quoted(&self.script.display().to_string()));
         let mut call = Words::new(&case, &subject.advert, &*link, &job.place, &job.account, &script);
         let secret = job.account.as_told(case.login).password;
         let mut hidden = vec![secret.as_str(), &script];
