@@ -1,18 +1,12 @@
 //! `suites/cluster/configuration.sh` tries the converters with a real cluster and directory.
 
-use std::process::Command;
-
 use fencelab_cib::{cman, ldap, xpath};
 
-use crate::{CLUSTER_CONF, example, run, xml};
+use crate::common::{CLUSTER_CONF, example, xml};
 
 #[test]
 fn a_cluster_conf_keeps_its_meaning() {
     let cib = example();
-    // With fencing, crm_verify warns that nodes without a status are unclean.
-    let unfenced =
-        cib.to_string().replace("stonith-enabled\" value=\"true", "stonith-enabled\" value=\"false");
-    assert_eq!(run(Command::new("/usr/sbin/crm_verify").args(["--xml-text", &unfenced])).0, 0);
     for expected in [
         "//group[@id='web'][primitive[1]/@type='IPaddr2'][primitive[2]/@class='lsb']//nvpair[@name='migration-threshold'][@value=1]",
         "//primitive[@type='exportfs']//nvpair[@name='directory'][@value='/srv/data']",

@@ -1,12 +1,14 @@
-//! libqb on both sides of the format, and damaged files.
+//! libqb on both sides of the format.
 
-use std::fs::File;
+#[path = "../common/mod.rs"]
+mod common;
+
 use std::path::Path;
 use std::process::Command;
 
-use fencelab_blackbox::{Recorder, parse, read};
-use proptest::prelude::*;
-use tracing_subscriber::prelude::*;
+use fencelab_blackbox::read;
+
+use crate::common::wrapped_ring;
 
 /// Runs a script with a `/dev/shm` of its own, because libqb uses fixed names there.
 fn run(folder: &Path, script: &str) -> String {
@@ -15,8 +17,8 @@ fn run(folder: &Path, script: &str) -> String {
         .args(["--map-root-user", "--mount", "sh", "-c", &script])
         .current_dir(folder)
         .output()
-        .unwrap();
-    assert!(output.status.success(), "{output:?}");
+        .expect("this test needs unshare of util-linux");
+    assert!(output.status.success(), "this test needs libqb-tools, libqb-dev and gcc: {output:?}");
     String::from_utf8(output.stdout).unwrap()
 }
 
@@ -24,20 +26,6 @@ fn messages(path: &Path) -> Vec<String> {
     let dump = read(path).unwrap();
     assert_eq!(dump.damaged, 0);
     dump.records.into_iter().map(|record| record.message).collect()
-}
-
-fn wrapped_ring(path: &Path) -> Vec<u8> {
-    let file = File::options().read(true).write(true).create_new(true).open(path).unwrap();
-    tracing::subscriber::with_default(
-        tracing_subscriber::registry().with(Recorder::new(&file, 0).unwrap()),
-        || {
-            for number in 0..1000 {
-                tracing::debug!(long = "ä".repeat(number % 400), number);
-                tracing::trace!(number, below = -1, part = 0.25, text = "100%s\0", "{number}% done");
-            }
-        },
-    );
-    std::fs::read(path).unwrap()
 }
 
 #[test]
@@ -52,7 +40,7 @@ fn qb_blackbox_reads_our_ring_as_we_do() {
 #[test]
 fn the_dump_of_libqb_and_the_ring_of_a_killed_process_give_the_text_of_printf() {
     let (folder, source) =
-        (tempfile::tempdir().unwrap(), concat!(env!("CARGO_MANIFEST_DIR"), "/tests/writer.c"));
+        (tempfile::tempdir().unwrap(), concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/writer.c"));
     let script = format!(
         "cc '{source}' -lqb && ./a.out; for part in header data; do cp /dev/shm/qb-*-$part blackbox-$part; done"
     );
@@ -80,23 +68,4 @@ fn version_1_is_read_as_qb_blackbox_reads_it() {
     std::fs::write(folder.path().join("old"), file).unwrap();
     assert!(run(folder.path(), "qb-blackbox old").contains("f(7):0: n=42"));
     assert_eq!(messages(&folder.path().join("old")), ["n=42"]);
-}
-
-#[test]
-fn a_damaged_byte_costs_at_most_one_record() {
-    let whole = wrapped_ring(&tempfile::tempdir().unwrap().path().join("ring"));
-    let count = parse(&whole).unwrap().records.len();
-    let damage = prop::collection::vec(
-        (prop_oneof![0..40_usize, 0..whole.len()], prop_oneof![any::<u8>(), Just(b'%'), Just(b'*')]),
-        1..40,
-    );
-    let mut runner = proptest::test_runner::TestRunner::deterministic();
-    let check = |damage: Vec<(usize, u8)>| {
-        let mut bytes = whole.clone();
-        damage.iter().for_each(|(at, byte)| bytes[*at] = *byte);
-        let _ = parse(&bytes[..damage[0].0]);
-        prop_assert!(parse(&bytes).unwrap().records.len() + damage.len() >= count);
-        Ok(())
-    };
-    runner.run(&damage, check).unwrap();
 }

@@ -3,7 +3,8 @@
 use std::fs;
 use std::process::Command;
 
-use crate::{example, run};
+use crate::common::{example, xml};
+use crate::run;
 
 /// Each line is one call, with ` ; ` between its arguments.
 fn both_agree(schema: &str, calls: &str) {
@@ -20,7 +21,7 @@ fn both_agree(schema: &str, calls: &str) {
         let (code, output) =
             run(Command::new("/usr/sbin/cibadmin").args(call.split(" ; ")).env("CIB_file", &files[1]));
         assert_eq!(ours, (code, if code == 0 { output } else { String::new() }), "{call}");
-        let [ours, mut theirs] = files.each_ref().map(|file| crate::xml(&fs::read_to_string(file).unwrap()));
+        let [ours, mut theirs] = files.each_ref().map(|file| xml(&fs::read_to_string(file).unwrap()));
         // Pacemaker does not always count this as a change of the configuration.
         if call.starts_with("-Mc") {
             theirs = theirs.copying(&ours, &["epoch", "num_updates"]);

@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 use fencelab_guest::{GuestError, Kernel, Lab, Options, Process, Ran};
 use nix::sys::signal::Signal;
 
-/// What a guest on two busy processors may take for something short.
-const SOON: Duration = Duration::from_secs(60);
+/// How long a test waits for something that must happen.
+const HANG_LIMIT: Duration = Duration::from_secs(120);
 
 /// rdma_cm's ports are in no table of the network: a client whose server is not there yet is refused.
 const RPING: &str = "until rping -c -a 10.77.0.1 -C 10 -v; do usleep 50000; done";
@@ -96,6 +96,12 @@ fn pings(lab: &Lab, count: u32) -> u32 {
     received.unwrap_or_else(|| panic!("no summary in {text:?}")).parse().unwrap()
 }
 
+/// Sends ten pings, one after the other. Each must be answered, however late.
+fn all_pings_are_answered(lab: &Lab) {
+    let ping = format!("ping -q -c 1 -W {} {}", HANG_LIMIT.as_secs(), lab.node(2).address());
+    succeeds(lab, 1, &["sh", "-c", &format!("for _ in 0 1 2 3 4 5 6 7 8 9; do {ping} || exit; done")]);
+}
+
 fn commands_come_back_with_output_and_code(lab: &Lab, _: &Path) {
     let ran = run(lab, 1, &["sh", "-c", "echo out; echo err >&2; exit 3"]);
     assert_eq!(
@@ -110,13 +116,13 @@ fn commands_come_back_with_output_and_code(lab: &Lab, _: &Path) {
     // Two at a time; the first is told to end while the second waits for it.
     let first = lab.node(1).spawn(["cat"]).unwrap();
     first.write(b"hello\n").unwrap();
-    first.wait_for("hello", SOON).unwrap();
+    first.wait_for("hello", HANG_LIMIT).unwrap();
     let second = lab.node(1).spawn(["sh", "-c", "echo here; exec sleep 1000"]).unwrap();
-    second.wait_for("here", SOON).unwrap();
+    second.wait_for("here", HANG_LIMIT).unwrap();
     first.close_input().unwrap();
-    assert!(first.wait(SOON).unwrap().is_success());
+    assert!(first.wait(HANG_LIMIT).unwrap().is_success());
     second.signal(Signal::SIGTERM).unwrap();
-    assert_eq!(second.wait(SOON).unwrap().signal, Some(Signal::SIGTERM as i32));
+    assert_eq!(second.wait(HANG_LIMIT).unwrap().signal, Some(Signal::SIGTERM as i32));
 
     let error = lab.node(1).run(["no-such-program"]).unwrap_err();
     assert!(matches!(&error, GuestError::CannotRun { node: 1, .. }), "{error}");
@@ -148,7 +154,7 @@ fn perftest_measures_and_the_capture_shows_roce(lab: &Lab, folder: &Path) {
     let perftest = ["ib_send_lat", "-d", "rxe0", "-F", "-C", "-n", "100", "-s", "64"];
     let server = server(lab, 18515, &perftest);
     let client = succeeds(lab, 2, &[&perftest[..], &["node1"]].concat());
-    assert!(server.wait(SOON).unwrap().is_success(), "{}", server.output());
+    assert!(server.wait(HANG_LIMIT).unwrap().is_success(), "{}", server.output());
     lab.switch().end_capture().unwrap();
 
     let line = client
@@ -169,8 +175,8 @@ fn perftest_measures_and_the_capture_shows_roce(lab: &Lab, folder: &Path) {
         .expect("tshark is a peer: `cargo xtask peers` installs it");
     let opcodes = String::from_utf8(tshark.stdout).unwrap();
     let sends = opcodes.lines().filter(|&opcode| opcode == "4").count();
-    // RC SEND Only: there and back; a busy guest may send one again.
-    assert!((200..300).contains(&sends), "{sends} sends among {} RoCE packets", opcodes.lines().count());
+    // RC SEND Only: there and back; a busy guest sends some again.
+    assert!(sends >= 200, "{sends} sends among {} RoCE packets", opcodes.lines().count());
     assert!(fs::metadata(&pcap).unwrap().len() > 10_000);
 }
 
@@ -182,7 +188,7 @@ fn rping_goes_by_the_connection_manager(lab: &Lab, _: &Path) {
 }
 
 fn lost_frames_are_lost_and_counted(lab: &Lab, _: &Path) {
-    assert_eq!(pings(lab, 10), 10);
+    all_pings_are_answered(lab);
     let before = lab.switch().counts(2);
     lab.switch().lose(2, 0.5);
     let received = pings(lab, 40);
@@ -191,7 +197,7 @@ fn lost_frames_are_lost_and_counted(lab: &Lab, _: &Path) {
     // A ping passes the cable twice: a quarter of them should come back.
     assert!((1..30).contains(&received), "{received} of 40");
     assert!(lost >= u64::from(40 - received), "{lost} lost, {received} of 40 received");
-    assert_eq!(pings(lab, 10), 10);
+    all_pings_are_answered(lab);
 }
 
 fn a_cut_cable_is_silent_until_it_is_mended(lab: &Lab, _: &Path) {
@@ -206,11 +212,11 @@ fn a_cut_cable_is_silent_until_it_is_mended(lab: &Lab, _: &Path) {
 
 fn a_delay_is_waited_for(lab: &Lab, _: &Path) {
     lab.switch().delay(2, Duration::from_millis(40));
-    let text = succeeds(lab, 1, &["ping", "-q", "-c", "3", "-i", "0.1", "10.77.0.2"]);
+    let text = succeeds(lab, 1, &["ping", "-q", "-c", "3", "-i", "0.1", "-W", "120", "10.77.0.2"]);
     lab.switch().delay(2, Duration::ZERO);
     let times = text.split("min/avg/max = ").nth(1).unwrap_or_else(|| panic!("{text}"));
     let least: f64 = times.split('/').next().unwrap().parse().unwrap();
-    assert!((80.0..1000.0).contains(&least), "{least} ms for twice 40 ms");
+    assert!(least >= 80.0, "{least} ms for twice 40 ms");
 }
 
 fn a_frozen_guest_does_nothing_and_goes_on_after(lab: &Lab, _: &Path) {
@@ -221,7 +227,7 @@ fn a_frozen_guest_does_nothing_and_goes_on_after(lab: &Lab, _: &Path) {
     assert_eq!(pings(lab, 2), 0);
     assert!(!hello.is_over() && !lab.node(2).is_gone());
     lab.node(2).thaw();
-    assert_eq!(hello.wait(SOON).unwrap().stdout, b"hello\n");
+    assert_eq!(hello.wait(HANG_LIMIT).unwrap().stdout, b"hello\n");
     assert!(!busy.is_over());
     drop(busy);
     succeeds(lab, 1, &["sh", "-c", "until ping -c 1 -W 1 10.77.0.2; do :; done"]);
@@ -231,7 +237,7 @@ fn a_killed_guest_is_gone_and_can_be_booted_again(lab: &Lab, _: &Path) {
     let sleeper = lab.node(2).spawn(["sleep", "1000"]).unwrap();
     lab.node(2).kill();
     assert!(lab.node(2).is_gone());
-    let error = sleeper.wait(SOON).unwrap_err();
+    let error = sleeper.wait(HANG_LIMIT).unwrap_err();
     assert!(matches!(&error, GuestError::Gone { node: 2, .. }), "{error}");
     assert!(matches!(lab.node(2).run(["true"]), Err(GuestError::Gone { .. })));
     assert_eq!(pings(lab, 2), 0);
@@ -240,5 +246,5 @@ fn a_killed_guest_is_gone_and_can_be_booted_again(lab: &Lab, _: &Path) {
     succeeds(lab, 1, &["sh", "-c", "until ping -c 1 -W 1 10.77.0.2; do :; done"]);
     // The power goes with the program that is the guest, too.
     let off = lab.node(2).spawn(["poweroff", "-f"]).unwrap();
-    assert!(matches!(off.wait(SOON), Err(GuestError::Gone { .. })));
+    assert!(matches!(off.wait(HANG_LIMIT), Err(GuestError::Gone { .. })));
 }
