@@ -5,7 +5,9 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
+use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
+use nix::sys::wait::{WaitPidFlag, WaitStatus, wait, waitpid};
 use nix::unistd::Pid;
 
 use crate::exit::{Exit, Failure, OrExit};
@@ -27,6 +29,8 @@ const WALK: [(&str, &str, &[i32], i32); 12] = [
     ("restart", "stopped", &[0], 0),
 ];
 const KILL: &str = "SIGKILL";
+/// How long a killed daemon may take to disappear.
+const KILL_LIMIT: Duration = Duration::from_secs(60);
 
 #[derive(clap::Args, Debug)]
 pub(super) struct InitArgs {
@@ -39,16 +43,10 @@ pub(super) struct InitArgs {
 
 pub(super) fn run(args: &InitArgs) -> Result<Exit, Failure> {
     let script = std::path::absolute(&args.script).or_exit(Exit::Input)?;
-    let call = |action: &str| {
-        let status = Command::new("timeout")
-            .args(["--foreground", "60"])
-            .arg(&script)
-            .arg(action)
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .status();
-        status.map(|status| status.code().unwrap_or(-1)).context("cannot run timeout").or_exit(Exit::Command)
-    };
+    // Many scripts take a zombie for a running daemon, and in many containers process 1 reaps no orphans. So this process does.
+    nix::sys::prctl::set_child_subreaper(true).context("cannot adopt the daemon").or_exit(Exit::System)?;
+    let call =
+        |action: &str| run_script(&script, action).context("cannot run timeout").or_exit(Exit::Command);
     match call("status")? {
         0 => {
             return Err(Failure::new(
@@ -80,13 +78,32 @@ pub(super) fn run(args: &InitArgs) -> Result<Exit, Failure> {
     call("stop").map(|_| exit)
 }
 
+/// Runs the script and returns its exit code. Meanwhile it reaps every adopted process that ends.
+fn run_script(script: &Path, action: &str) -> std::io::Result<i32> {
+    let mut command = Command::new("timeout");
+    command.args(["--foreground", "60"]).arg(script).arg(action).stdin(Stdio::null()).stdout(Stdio::null());
+    let id = Pid::from_raw(command.spawn()?.id().cast_signed());
+    loop {
+        match wait() {
+            Ok(WaitStatus::Exited(ended, code)) if ended == id => return Ok(code),
+            Ok(WaitStatus::Signaled(ended, ..)) if ended == id => return Ok(-1),
+            // EINVAL is how nix reports a process that a real-time signal has ended.
+            Err(Errno::EINVAL) if kill(id, None).is_err() => return Ok(-1),
+            Ok(_) | Err(Errno::EINTR | Errno::EINVAL) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+}
+
 /// Kills the daemon, and waits until it is gone.
 fn end(pidfile: &Path) -> Option<()> {
     let (id, begun) =
         (std::fs::read_to_string(pidfile).ok()?.trim().parse().ok().filter(|id| *id > 1)?, Instant::now());
     kill(Pid::from_raw(id), Signal::SIGKILL).ok()?;
-    while kill(Pid::from_raw(id), None).is_ok() && begun.elapsed() < Duration::from_secs(2) {
+    while kill(Pid::from_raw(id), None).is_ok() && begun.elapsed() < KILL_LIMIT {
         std::thread::sleep(Duration::from_millis(10));
+        while waitpid(None, Some(WaitPidFlag::WNOHANG)).is_ok_and(|status| status != WaitStatus::StillAlive) {
+        }
     }
     Some(())
 }
