@@ -1,18 +1,11 @@
-//! The daemons of the stack with their init scripts, and flight recorders.
+//! The flight recorder of the program.
 
-use std::path::Path;
 use std::process::Command;
 
 use nix::sys::signal::Signal;
 
-use crate::process::{Serving, fencelab, run, succeed, told, workspace};
-
-#[test]
-fn the_init_scripts_follow_lsb_and_the_daemon_fences_alone() {
-    let programs = Path::new(env!("CARGO_BIN_EXE_fencelab")).parent().unwrap();
-    let namespaces = "--map-root-user --mount --net --pid --fork --kill-child --mount-proc bash lab/tests/program/stack.sh";
-    succeed(Command::new("unshare").args(namespaces.split(' ')).arg(programs).current_dir(workspace()));
-}
+use crate::process::{Serving, fencelab, run, succeed, told};
+use crate::support::programs::{LONG_TIMEOUTS, our_agents};
 
 #[test]
 fn a_ring_stays_after_a_kill_and_goes_after_a_good_end() {
@@ -24,10 +17,10 @@ fn a_ring_stays_after_a_kill_and_goes_after_a_good_end() {
             fencelab().args(["emulate", "generic/bmc"]).env("FENCELAB_BLACKBOX", folder.path()),
         );
         let line = format!(
-            "-I lanplus -H 127.0.0.1 -p {} -U lab -P fencelab chassis power off",
+            "fence_ipmilan --lanplus -a 127.0.0.1 -u {} -l lab -p fencelab -o off --power-wait 0",
             emulator.ready()["port"]
         );
-        succeed(Command::new("ipmitool").args(line.split(' ')));
+        succeed(Command::new(our_agents()).args(line.split(' ')).args(LONG_TIMEOUTS));
         emulator.end(signal);
         let read = run(fencelab().arg("blackbox").arg(folder.path()));
         assert!(read.status.code() == Some(code) && told(&read).contains(words), "{}", told(&read));

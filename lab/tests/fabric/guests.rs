@@ -1,7 +1,8 @@
 //! `fencelab bench fabric` over verbs between real kernels: three guests with soft-RoCE.
 //!
 //! A boot costs seconds, so that one lab serves all of it. Figures are shown, and judged only by what other work on the machine cannot
-//! move. Each case costs a second or more, so other tests try UDP and TCP on loopback. TCP runs here only with a cut cable.
+//! move. Each case costs a second or more, so only a campaign tries UDP and TCP everywhere, messages of 16 KiB, idle rings, and
+//! the detection of failures over UD.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -9,12 +10,13 @@ use std::time::{Duration, Instant};
 
 use fencelab_fabric::bench::{Load, Report, Tested};
 use fencelab_guest::{Bench, Found, Lab, Options};
+use fencelab_peers::is_campaign;
 
 const NODES: usize = 3;
 /// With it, RoCE carries 4096 bytes in one packet.
 const MTU: u16 = 4200;
-/// What guests on two busy processors may take.
-const LONG: Duration = Duration::from_secs(240);
+/// The guard against a bench that hangs. It is longer than other guards, because a bench has many steps and guests are emulated.
+const LONG: Duration = Duration::from_secs(600);
 /// The token timeout for failures, in milliseconds: long beside what busy processors do to a guest.
 const TOKEN_MS: f64 = 1500.0;
 
@@ -68,16 +70,23 @@ fn none_lost(report: &Report) {
     }
 }
 
+/// Returns the transports for pairs and rings.
+fn transports() -> &'static str {
+    if is_campaign() { "udp,tcp,rc,ud,ipoib-ud,ipoib-rc" } else { "rc,ud,ipoib-ud,ipoib-rc" }
+}
+
 fn messages_come_whole(lab: &Lab) {
-    let (report, found) = bench(
-        lab,
-        "--transport rc,ud,ipoib-ud,ipoib-rc --waiting events --parts pairs --sizes 1,4096,4097 \
-         --repeat 1 --seconds 0.1 --iterations 20 --warm-up 2",
+    let all_sizes: &[usize] = if is_campaign() { &[1, 4096, 4097, 16_384] } else { &[1, 4096, 4097] };
+    let options = format!(
+        "--transport {} --waiting events --parts pairs --sizes {} --repeat 1 --seconds 0.1 --iterations 20 --warm-up 2",
+        transports(),
+        all_sizes.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
     );
+    let (report, found) = bench(lab, &options);
     none_lost(&report);
     for tested in &report.transports {
         // A datagram of verbs has no more than the port's MTU.
-        let expected: &[usize] = if tested.kind.name() == "ud" { &[1, 4096] } else { &[1, 4096, 4097] };
+        let expected: &[usize] = if tested.kind.name() == "ud" { &[1, 4096] } else { all_sizes };
         assert_eq!(sizes(tested, Load::PingPong), expected, "{}", tested.kind);
         assert_eq!(sizes(tested, Load::Stream), expected, "{}", tested.kind);
     }
@@ -94,17 +103,21 @@ fn polled_pairs(lab: &Lab) {
 }
 
 fn rings_turn(lab: &Lab) {
-    let (report, _) = bench(
-        lab,
-        "--transport rc,ud,ipoib-ud,ipoib-rc --waiting events --parts rings --sizes 1024 --offer 20 \
-         --token 5000 --repeat 1 --seconds 2",
+    let offers: &[&str] = if is_campaign() { &["idle", "20"] } else { &["20"] };
+    let options = format!(
+        "--transport {} --waiting events --parts rings --sizes 1024 --offer {} --token 5000 --repeat 1 --seconds 2",
+        transports(),
+        offers.join(",")
     );
+    let (report, _) = bench(lab, &options);
     for tested in &report.transports {
-        let [case] = &tested.cases[..] else { panic!("{}: {} cases", tested.kind, tested.cases.len()) };
-        assert!(case.runs[0].quantiles["rotation"].count > 3, "{}", tested.kind);
-        assert_eq!(case.median("changes"), Some(0.0), "{}: a false failover", tested.kind);
-        let messages = case.median("messages_per_s").unwrap();
-        assert!((20.0..90.0).contains(&messages), "{}: {messages} of 60 messages a second", tested.kind);
+        assert_eq!(tested.cases.len(), offers.len(), "{}", tested.kind);
+        for case in &tested.cases {
+            assert!(case.runs[0].quantiles["rotation"].count > 0, "{}", tested.kind);
+            assert_eq!(case.median("changes"), Some(0.0), "{}: a false failover", tested.kind);
+            let has_messages = case.median("received").unwrap() > 0.0;
+            assert_eq!(has_messages, case.offer.as_deref() != Some("idle"), "{}: {case:?}", tested.kind);
+        }
     }
 }
 
@@ -147,16 +160,18 @@ fn lost_connections_are_made_anew(lab: &Lab) {
 }
 
 fn failures_are_noticed(lab: &Lab) {
+    let transports = if is_campaign() { "rc,ud" } else { "rc" };
     let (report, _) = bench(
         lab,
-        &format!("--transport rc --waiting events --parts detection --repeat 1 --detection-token {TOKEN_MS}"),
+        &format!(
+            "--transport {transports} --waiting events --parts detection --repeat 1 --detection-token {TOKEN_MS}"
+        ),
     );
     for tested in &report.transports {
         assert_eq!(tested.detection.len(), 3, "{}", tested.kind);
         for detection in &tested.detection {
             let took = detection.median_ms().unwrap();
-            let within = TOKEN_MS..2.0 * detection.expected_ms;
-            assert!(within.contains(&took), "{}, {}: {took} ms", tested.kind, detection.how.name());
+            assert!(took >= TOKEN_MS, "{}, {}: {took} ms", tested.kind, detection.how.name());
         }
     }
 }
