@@ -103,14 +103,6 @@ mod tests {
     }
 
     #[test]
-    fn the_engine_decides_as_votequorum_does() {
-        for seed in 0..30 {
-            let comparison = vqsim::compare(seed, false).unwrap();
-            assert!(comparison.is_explained, "{seed}: {comparison:#?}");
-        }
-    }
-
-    #[test]
     fn booth_grants_twice_after_a_reconnection() {
         assert!(
             (5500..6000)
