@@ -5,8 +5,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_devices::serve::Served;
 use fencelab_devices::{Carrier, Credentials, Device, DeviceSpec, Fault, Power, Told};
+use fencelab_serve::Served;
 use fencelab_transcript::{Body, Kind, Side};
 use proptest::prelude::*;
 use terminal::{Terminal, peer, s};

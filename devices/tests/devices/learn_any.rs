@@ -1,7 +1,7 @@
 //! Whatever became of a recording, learning from it ends: with a device, or with an error. Never with a panic.
 
 use crate::learn::tape::{Pdu8, Tape};
-use fencelab_devices::learn::{Named, Options, learn};
+use fencelab_learn::{Named, Options, learn};
 use fencelab_transcript::{Body, Event, Kind};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -148,7 +148,7 @@ proptest! {
                 prop_assert_eq!(learned.proof.asked, learned.proof.agreed + learned.proof.differences.len());
                 prop_assert!(!learned.notes.is_empty());
             }
-            Err(fencelab_devices::learn::LearnError::Broken(error)) => prop_assert!(false, "{}", error),
+            Err(fencelab_learn::LearnError::Broken(error)) => prop_assert!(false, "{}", error),
             Err(error) => prop_assert!(!error.to_string().is_empty()),
         }
     }

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use fencelab_devices::learn::{Certainty, LearnError, Learned, Named, Options, check, learn};
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
+use fencelab_learn::{Certainty, LearnError, Learned, Named, Options, check, learn};
 use fencelab_transcript::{DeviceIdentity, Header, LinkInfo, Transcript};
 use support::{Bench, LAN, LANPLUS, ms};
 

@@ -1,8 +1,7 @@
-//! The tests of the emulated devices. They are one program, which builds much faster than one for each file.
+//! The tests of the emulated devices that need no other program. They are one program, which builds much faster than one for each file.
 
 mod console;
 mod console_fuzz_corpus;
-mod console_ssh;
 mod corpus;
 mod corpus_replay;
 mod description;
@@ -12,20 +11,17 @@ mod http;
 mod learn;
 mod learn_any;
 mod learn_ipmi;
-mod peers;
 mod redfish;
 mod replay;
 mod replay_console;
 mod replay_snmp;
 mod rules;
 mod serial;
-mod serial_peers;
 mod serving;
 mod shapes;
 mod snmp;
 mod snmp_description;
 mod snmp_faults;
-mod snmp_peers;
 mod snmp_serving;
 mod support;
 mod web_fuzz_corpus;

@@ -1,19 +1,18 @@
-//! Redfish services in virtual time, and one behind a real socket, with curl.
+//! Redfish services in virtual time.
 
 use std::net::SocketAddr;
 use std::path::Path;
-use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_devices::quirk::Quirk;
-use fencelab_devices::serve::{Served, authority_certificate};
 use fencelab_devices::{Credentials, Device, DeviceSpec, Fault, Power};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
 const SYSTEMS: &str = "/redfish/v1/Systems";
 const SESSIONS: &str = "/redfish/v1/SessionService/Sessions";
+
 /// `lab:fencelab`
 const LOGIN: &str = "Authorization: Basic bGFiOmZlbmNlbGFi\r\n";
 
@@ -249,31 +248,6 @@ fn faults_change_what_is_said() {
     assert_eq!((status, &body["PowerState"]), (500, &json!("On")));
     assert_eq!(faulty("plug-absent").0, 404);
     assert_eq!(faulty("empty"), (200, faulty("empty").1, Value::Null));
-}
-
-#[test]
-fn a_client_that_checks_certificates_trusts_the_authority_of_the_run() {
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
-    let _guard = runtime.enter();
-    let device = Device::new(spec("generic/redfish"), &Credentials::default(), 1);
-    let served = Served::start(device, 0, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
-    let folder = tempfile::tempdir().unwrap();
-    let authority = folder.path().join("ca.pem");
-    std::fs::write(&authority, authority_certificate().unwrap()).unwrap();
-    let url = format!("https://{}{SYSTEMS}/1", served.address);
-    let curl = |more: &[&str]| {
-        let mut command = Command::new("curl");
-        command
-            .args(["--silent", "--show-error", "--noproxy", "*", "--user", "lab:fencelab", &url])
-            .args(more);
-        command.output().unwrap()
-    };
-    assert_eq!(curl(&[]).status.code(), Some(60), "nobody knows the authority");
-    for version in ["1.2", "1.3"] {
-        let answer = curl(&["--cacert", authority.to_str().unwrap(), "--tls-max", version]);
-        let system: Value = serde_json::from_slice(&answer.stdout).unwrap_or_else(|_| panic!("{answer:?}"));
-        assert_eq!(system["PowerState"], "On");
-    }
 }
 
 proptest! {

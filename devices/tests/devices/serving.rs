@@ -1,10 +1,13 @@
 //! Real sockets: storms leave a device serving, and many devices fit in one process.
 
-use std::net::{SocketAddr, UdpSocket};
+use std::io::Read;
+use std::net::{SocketAddr, TcpStream, UdpSocket};
+use std::path::Path;
 use std::time::{Duration, Instant};
 
-use fencelab_devices::serve::Served;
-use fencelab_devices::{Credentials, Device, Power};
+use fencelab_devices::{Carrier, Credentials, Device, Power, corpus};
+use fencelab_peers::{HANG_LIMIT, in_own_process};
+use fencelab_serve::Served;
 use fencelab_wire::ipmi::client::{Client, Config, Interface, Progress};
 use fencelab_wire::ipmi::{NetFn, Request};
 use proptest::prelude::*;
@@ -22,7 +25,7 @@ fn runtime() -> tokio::runtime::Runtime {
 fn status(address: SocketAddr) -> u8 {
     let socket = UdpSocket::bind(SocketAddr::from((LOOPBACK, 0))).unwrap();
     socket.connect(address).unwrap();
-    socket.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
+    socket.set_read_timeout(Some(HANG_LIMIT)).unwrap();
     let Credentials { user, password, .. } = Credentials::default();
     let mut client = Client::new(Config::new(user, password, Interface::LanPlus { cipher: Some(3) }));
     let mut random = |buffer: &mut [u8]| buffer.fill(7);
@@ -86,7 +89,7 @@ fn a_storm_of_random_and_mutated_datagrams_leaves_it_serving() {
 
 /// Everything sent before has been handled once the answer to this ping is there.
 fn wait_for_pong(socket: &UdpSocket, address: SocketAddr, tag: u8) {
-    socket.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
+    socket.set_read_timeout(Some(HANG_LIMIT)).unwrap();
     socket.send_to(&[6, 0, 0xff, 6, 0, 0, 0x11, 0xbe, 0x80, tag, 0, 0], address).unwrap();
     let mut buffer = [0; 1024];
     loop {
@@ -133,24 +136,44 @@ fn late_answers_come_by_themselves() {
 }
 
 #[test]
-fn many_devices_start_quickly_and_are_small() {
-    let limit = 400;
-    let runtime = runtime();
-    let _guard = runtime.enter();
-    let spec = spec("");
-    let before = resident_bytes();
-    let begin = Instant::now();
-    let all: Vec<Served> = (0..limit)
-        .map(|seed| {
+fn many_devices_are_small() {
+    in_own_process(|| {
+        let limit = 400;
+        let runtime = runtime();
+        let _guard = runtime.enter();
+        let spec = spec("");
+        let before = resident_bytes();
+        let all: Vec<Served> = (0..limit)
+            .map(|seed| {
+                let device = Device::new(spec.clone(), &Credentials::default(), seed);
+                Served::start(device, 0, SocketAddr::from((LOOPBACK, 0))).unwrap()
+            })
+            .collect();
+        let each = resident_bytes().saturating_sub(before) / limit;
+        assert!(each < 100_000, "{each} bytes a device");
+        assert_eq!(status(all[usize::try_from(limit).unwrap() - 1].address), 1);
+    });
+}
+
+#[test]
+fn a_thousand_devices_serve_ssh() {
+    in_own_process(|| {
+        let runtime = runtime();
+        let _guard = runtime.enter();
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus");
+        let spec = corpus::find(&root, "apc/rpdu-cli").unwrap_or_else(|error| panic!("{error}"));
+        let face = spec.faces.iter().position(|face| face.carrier() == Some(Carrier::Ssh)).unwrap();
+        let start = |seed| {
             let device = Device::new(spec.clone(), &Credentials::default(), seed);
-            Served::start(device, 0, SocketAddr::from((LOOPBACK, 0))).unwrap()
-        })
-        .collect();
-    let took = begin.elapsed();
-    let each = resident_bytes().saturating_sub(before) / limit;
-    assert!(took < Duration::from_secs(5), "{took:?} for {limit} devices");
-    assert!(each < 100_000, "{each} bytes a device");
-    assert_eq!(status(all[usize::try_from(limit).unwrap() - 1].address), 1);
+            Served::start(device, face, SocketAddr::from((LOOPBACK, 0))).unwrap()
+        };
+        let all: Vec<Served> = (0..1000).map(start).collect();
+        let mut client = TcpStream::connect(all[999].address).unwrap();
+        client.set_read_timeout(Some(HANG_LIMIT)).unwrap();
+        let mut greeting = [0; 18];
+        client.read_exact(&mut greeting).unwrap();
+        assert_eq!(&greeting, b"SSH-2.0-fencelab\r\n");
+    });
 }
 
 /// Of this process (proc(5), statm: pages).

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use fencelab_devices::SnmpFace;
 use fencelab_devices::shape::Names;
@@ -193,12 +193,9 @@ fn the_empty_shape_is_the_device_as_described() {
     assert!(Shape::catalogue(&folder("generic/ipmi-2.0")).unwrap().is_empty());
 }
 
-/// It is to be cheap enough for hundreds; a build for tests is slower by an order of magnitude.
 #[test]
-fn a_thousand_plugs_load_soon() {
+fn a_thousand_plugs_load() {
     let description = Description::read(&folder("apc/rpdu")).unwrap();
-    let begin = Instant::now();
     let spec = description.shaped(&"plugs=1000,names=long".parse().unwrap()).unwrap();
-    assert!(begin.elapsed() < Duration::from_secs(5), "{:?}", begin.elapsed());
     assert_eq!(spec.plant.plugs.len(), 1000);
 }

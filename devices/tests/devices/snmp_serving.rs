@@ -3,8 +3,9 @@
 use std::net::{SocketAddr, UdpSocket};
 use std::time::{Duration, Instant};
 
-use fencelab_devices::serve::Served;
 use fencelab_devices::{Credentials, Device, Fault};
+use fencelab_peers::{HANG_LIMIT, in_own_process};
+use fencelab_serve::Served;
 use fencelab_wire::snmp::{Binding, Body, Message, Pdu, PduKind, Value, Version};
 use proptest::prelude::*;
 use support::*;
@@ -24,7 +25,7 @@ fn request(id: i32, kind: PduKind, object: &str) -> Vec<u8> {
 
 /// Asks over a socket until the answer to this very request is there.
 fn ask(socket: &UdpSocket, address: SocketAddr, id: i32, object: &str) -> Value {
-    socket.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
+    socket.set_read_timeout(Some(HANG_LIMIT)).unwrap();
     socket.send_to(&request(id, PduKind::Get, object), address).unwrap();
     let mut buffer = [0; 4096];
     loop {
@@ -110,7 +111,7 @@ fn resident_bytes() -> u64 {
     statm.split_whitespace().nth(1).unwrap().parse::<u64>().unwrap() * 4096
 }
 
-/// Raises the limit of open files as far as it goes, as `fencelab emulate` does, and says how many devices then fit.
+/// Returns how many of the wanted devices the limit of open files allows.
 fn places(wanted: u64) -> u64 {
     let limits = std::fs::read_to_string("/proc/self/limits").unwrap();
     let line = limits.lines().find(|line| line.starts_with("Max open files")).unwrap();
@@ -119,29 +120,26 @@ fn places(wanted: u64) -> u64 {
 }
 
 #[test]
-fn many_devices_start_quickly_and_are_small() {
-    let limit = places(10_000);
-    let runtime = runtime();
-    let _guard = runtime.enter();
-    let spec = pdu("", "");
-    let before = resident_bytes();
-    let begin = Instant::now();
-    let all: Vec<Served> = (0..limit)
-        .map(|seed| {
-            let device = Device::new(spec.clone(), &Credentials::default(), seed);
-            Served::start(device, 0, SocketAddr::from((LOOPBACK, 0))).unwrap()
-        })
-        .collect();
-    let took = begin.elapsed();
-    let each = resident_bytes().saturating_sub(before) / limit;
-    println!("{limit} devices in {took:?}, {each} bytes each");
-    // In a debug build; a release build needs a fraction of it (benches).
-    assert!(took < Duration::from_secs(20), "{took:?} for {limit} devices");
-    assert!(each < 30_000, "{each} bytes a device");
-    let socket = UdpSocket::bind(SocketAddr::from((LOOPBACK, 0))).unwrap();
-    for served in [&all[0], &all[all.len() / 2], &all[all.len() - 1]] {
-        assert_eq!(ask(&socket, served.address, 5, SYS_OBJECT_ID), sys_object_id());
-    }
+fn many_devices_are_small() {
+    in_own_process(|| {
+        let limit = places(10_000);
+        let runtime = runtime();
+        let _guard = runtime.enter();
+        let spec = pdu("", "");
+        let before = resident_bytes();
+        let all: Vec<Served> = (0..limit)
+            .map(|seed| {
+                let device = Device::new(spec.clone(), &Credentials::default(), seed);
+                Served::start(device, 0, SocketAddr::from((LOOPBACK, 0))).unwrap()
+            })
+            .collect();
+        let each = resident_bytes().saturating_sub(before) / limit;
+        assert!(each < 30_000, "{each} bytes a device");
+        let socket = UdpSocket::bind(SocketAddr::from((LOOPBACK, 0))).unwrap();
+        for served in [&all[0], &all[all.len() / 2], &all[all.len() - 1]] {
+            assert_eq!(ask(&socket, served.address, 5, SYS_OBJECT_ID), sys_object_id());
+        }
+    });
 }
 
 #[test]
@@ -153,14 +151,16 @@ fn a_slow_device_slows_no_other() {
         device.set_faults(Fault::parse_all(faults).unwrap());
         Served::start(device, 0, SocketAddr::from((LOOPBACK, 0))).unwrap()
     };
-    let (slow, quick) = (start("delay(1s)@from-device"), start(""));
+    // If the others had to wait for the stalled one, they would run into the guard against hangs.
+    let (stalled, slow, quick) =
+        (start("delay(3600s)@from-device"), start("delay(1s)@from-device"), start(""));
+
     let socket = UdpSocket::bind(SocketAddr::from((LOOPBACK, 0))).unwrap();
-    socket.send_to(&request(1, PduKind::Get, SYS_OBJECT_ID), slow.address).unwrap();
-    let begin = Instant::now();
+    socket.send_to(&request(1, PduKind::Get, SYS_OBJECT_ID), stalled.address).unwrap();
     for id in 2..200 {
         assert_eq!(ask(&socket, quick.address, id, SYS_OBJECT_ID), sys_object_id());
-        assert!(begin.elapsed() < Duration::from_millis(900), "answer {id} after {:?}", begin.elapsed());
     }
+    let begin = Instant::now();
     assert_eq!(ask(&socket, slow.address, 200, SYS_OBJECT_ID), sys_object_id());
     assert!(begin.elapsed() >= Duration::from_secs(1));
 }

@@ -5,8 +5,8 @@ pub(crate) mod tape;
 
 use std::time::Duration;
 
-use fencelab_devices::learn::{Certainty, LearnError, Learned, Named, Options, learn};
 use fencelab_devices::{Credentials, Device, Power};
+use fencelab_learn::{Certainty, LearnError, Learned, Named, Options, learn};
 use fencelab_transcript::{Event, Side};
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::{Binding, Body, Message, Pdu, PduKind, Value, Version};

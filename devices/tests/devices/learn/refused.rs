@@ -1,6 +1,6 @@
 //! What is no device that can be learnt is refused, with what to record.
 
-use fencelab_devices::learn::{LearnError, Named, Options, learn};
+use fencelab_learn::{LearnError, Named, Options, learn};
 
 use super::tape::{CONTROL, Pdu8, STATUS, Tape};
 use super::{refused, whole};

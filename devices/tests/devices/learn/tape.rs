@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use fencelab_devices::learn::Named;
+use fencelab_learn::Named;
 use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Map, Mark, Side, Transcript};
 use fencelab_wire::snmp::{Binding, Body, ErrorStatus, Oid, Pdu, PduKind, Value, body};
 use serde_json::json;

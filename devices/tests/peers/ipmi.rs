@@ -4,8 +4,9 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-use fencelab_devices::serve::Served;
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power, corpus};
+use fencelab_peers::HANG_LIMIT;
+use fencelab_serve::Served;
 use fencelab_transcript::{DeviceIdentity, Header, LinkInfo, Transcript};
 
 use crate::support;
@@ -17,6 +18,8 @@ fn device() -> Device {
     let mut spec: DeviceSpec = (*generic).clone();
     spec.plant.timing.off = std::time::Duration::ZERO;
     spec.plant.timing.on = std::time::Duration::ZERO;
+    // A power cycle stays in its off phase for the rest of the test.
+    spec.plant.timing.cycle = std::time::Duration::from_secs(3600);
     Device::new(spec.into(), &Credentials::default(), 7)
 }
 
@@ -62,8 +65,9 @@ impl Bench {
 
     fn ipmitool(&self, interface: &[&str], command: &[&str]) -> (i32, String) {
         let port = self.served.address.port().to_string();
+        let timeout = HANG_LIMIT.as_secs().to_string();
         let mut args = interface.to_vec();
-        args.extend(["-H", "127.0.0.1", "-p", &port, "-U", "lab", "-E", "-N", "2"]);
+        args.extend(["-H", "127.0.0.1", "-p", &port, "-U", "lab", "-E", "-N", &timeout]);
         args.extend(command);
         self.run("ipmitool", &args)
     }
@@ -71,7 +75,8 @@ impl Bench {
     fn freeipmi(&self, program: &str, args: &[&str]) -> (i32, String) {
         let config = format!("--config-file={}", self.folder.path().join("freeipmi.conf").display());
         let host = format!("127.0.0.1:{}", self.served.address.port());
-        let mut all = vec![config.as_str(), "-h", &host];
+        let timeout = format!("--session-timeout={}", HANG_LIMIT.as_millis());
+        let mut all = vec![config.as_str(), &timeout, "-h", &host];
         all.extend(args);
         self.run(program, &all)
     }
@@ -217,7 +222,8 @@ fn freeipmi_speaks_to_it() {
 fn wrong_logins_are_refused_in_the_usual_words() {
     let bench = Bench::new();
     let port = bench.served.address.port().to_string();
-    let lan = ["-I", "lanplus", "-C", "3", "-H", "127.0.0.1", "-p", &port, "-N", "2", "-R", "1", "-E"];
+    let timeout = HANG_LIMIT.as_secs().to_string();
+    let lan = ["-I", "lanplus", "-C", "3", "-H", "127.0.0.1", "-p", &port, "-N", &timeout, "-R", "1", "-E"];
     let (exit, text) = bench.run("ipmitool", &[&lan[..], &["-U", "nobody", "power", "status"]].concat());
     assert!(exit != 0 && text.contains("Unable to establish IPMI v2"), "{text}");
     let output = Command::new("ipmitool")

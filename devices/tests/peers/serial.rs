@@ -1,24 +1,22 @@
 //! Real programs at the serial line of a console: picocom and socat on a pseudo-terminal, pyserial there and as a client of the
 //! port server.
 
+use std::io::{Read, Write};
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::time::Duration;
 
-use fencelab_devices::serve::{Pty, Served, Shared};
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
+use fencelab_peers::HANG_LIMIT;
+use fencelab_serve::{Pty, Served, Shared};
 use rexpect::process::WaitStatus;
 use rexpect::session::{PtySession, spawn_command};
-
-/// Longer than anything takes, and the end of a test that waits for nothing.
-const PATIENCE: Duration = Duration::from_secs(60);
 
 const SERIAL: usize = 0;
 const PORT_SERVER: usize = 1;
 
 fn device() -> Shared {
-    let text = include_str!("support/line.toml");
+    let text = include_str!("../devices/support/line.toml");
     let spec = DeviceSpec::parse(Path::new("device.toml"), text, Path::new("."));
     Shared::new(Device::new(spec.unwrap_or_else(|error| panic!("{error}")), &Credentials::default(), 1))
 }
@@ -34,7 +32,7 @@ fn power(device: &Shared, plug: &str) -> Option<Power> {
 /// A person's terminal program; it says `ready` when it has the port.
 fn terminal(command: Command, ready: &str) -> PtySession {
     let program = command.get_program().to_owned();
-    let mut session = spawn_command(command, Some(PATIENCE.as_millis() as u64))
+    let mut session = spawn_command(command, Some(HANG_LIMIT.as_millis() as u64))
         .unwrap_or_else(|error| panic!("can't run {}: {error}; apt-get has it", program.display()));
     session.exp_string(ready).unwrap();
     session
@@ -98,27 +96,31 @@ fn socat_writes_and_reads() {
     let (runtime, device) = (runtime(), device());
     let _inside = runtime.enter();
     let pty = Pty::share(&device, SERIAL).unwrap();
-    // It has done its work when the line has said no more for two seconds after the end of the input.
     let mut socat = Command::new("socat")
-        .args(["-t", "2", "-"])
+        .args(["-T", &HANG_LIMIT.as_secs().to_string(), "-"])
         .arg(format!("{},rawer,b9600", pty.path.display()))
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()
         .expect("Debian's package socat has it");
-    use std::io::Write;
-    socat.stdin.take().unwrap().write_all(b"\rlab\rfencelab\roff 1\rstatus 1\r").unwrap();
-    let output = socat.wait_with_output().unwrap();
-    let heard = String::from_utf8_lossy(&output.stdout);
-    assert!(heard.ends_with("off 1\r\nok\r\n> status 1\r\n1 is OFF\r\n> "), "{heard:?}");
+    socat.stdin.as_mut().unwrap().write_all(b"\rlab\rfencelab\roff 1\rstatus 1\r").unwrap();
+    // The input stays open until the answer is there, because socat ends soon after its input.
+    let (mut heard, mut byte) = (Vec::new(), [0]);
+    while !heard.ends_with(b"off 1\r\nok\r\n> status 1\r\n1 is OFF\r\n> ") {
+        let read = socat.stdout.as_mut().unwrap().read_exact(&mut byte);
+        read.unwrap_or_else(|error| panic!("{error} after {}", heard.escape_ascii()));
+        heard.extend(byte);
+    }
+    assert_eq!(socat.wait_with_output().unwrap().stdout, b"");
     assert_eq!(power(&device, "1"), Some(Power::Off));
 }
 
-/// Runs a program of Python with pyserial; what it prints.
+/// Runs a program of Python with pyserial, and returns what it prints. Its last argument is a timeout in seconds.
 fn python(program: &str, arguments: &[&str]) -> String {
     let output = Command::new("/usr/bin/python3")
         .args(["-c", program])
         .args(arguments)
+        .arg(HANG_LIMIT.as_secs().to_string())
         .output()
         .expect("Debian's python3 is there");
     let errors = String::from_utf8_lossy(&output.stderr);
@@ -130,7 +132,7 @@ fn python(program: &str, arguments: &[&str]) -> String {
 const DIALOGUE: &str = r#"
 import serial, sys
 place, plug = sys.argv[1], sys.argv[2]
-port = serial.serial_for_url(place, baudrate=9600, timeout=30)
+port = serial.serial_for_url(place, baudrate=9600, timeout=int(sys.argv[-1]))
 def say(text, end):
     port.write(text)
     heard = port.read_until(end)
@@ -169,7 +171,7 @@ fn pyserial_at_a_port_server() {
     // Settings, wires, and noise at the wrong speed.
     let program = r#"
 import serial, sys
-port = serial.serial_for_url(sys.argv[1], baudrate=19200, bytesize=7, parity="E", stopbits=2, timeout=30)
+port = serial.serial_for_url(sys.argv[1], baudrate=19200, bytesize=7, parity="E", stopbits=2, timeout=int(sys.argv[-1]))
 port.write(b"\r\r")
 noise = port.read(2)
 print(len(noise), all(byte >= 128 for byte in noise))

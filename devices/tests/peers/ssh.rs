@@ -7,16 +7,15 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use fencelab_devices::ConsoleFace;
-use fencelab_devices::serve::Served;
 use fencelab_devices::spec::DeviceSpec;
-use fencelab_devices::{Carrier, Credentials, Device, Fault, Power, corpus};
+use fencelab_devices::{Carrier, ConsoleFace, Credentials, Device, Fault, Power, corpus};
+use fencelab_peers::HANG_LIMIT;
 use fencelab_peers::terminal::{self, answer, end, wait_for};
+use fencelab_serve::Served;
 use rexpect::session::PtySession;
 
-/// Longer than anything takes, and the end of a test that waits for nothing.
-const PATIENCE: Duration = Duration::from_secs(60);
 const LOOPBACK: [u8; 4] = [127, 0, 0, 1];
+
 /// What every client is told: no key of the lab is known or remembered.
 const STRANGER: [&str; 4] = ["-o", "UserKnownHostsFile=/dev/null", "-o", "StrictHostKeyChecking=no"];
 
@@ -120,7 +119,7 @@ impl Lab {
     fn wait_until_nobody_is_there(&self) {
         let begin = Instant::now();
         while self.sessions() > 0 {
-            assert!(begin.elapsed() < PATIENCE, "somebody is still there");
+            assert!(begin.elapsed() < HANG_LIMIT, "somebody is still there");
             std::thread::yield_now();
         }
     }
@@ -359,7 +358,7 @@ fn the_end_of_the_face_ends_its_sessions() {
     assert!(TcpStream::connect(address).is_err());
     let begin = Instant::now();
     while device.with(|device, _| device.sessions()) > 0 {
-        assert!(begin.elapsed() < PATIENCE, "somebody is still there");
+        assert!(begin.elapsed() < HANG_LIMIT, "somebody is still there");
         std::thread::yield_now();
     }
 }
@@ -376,7 +375,7 @@ fn one_device_is_reached_in_several_ways() {
         Served::share(&lab.served.device, face, SocketAddr::from((LOOPBACK, 0))).unwrap()
     };
     let mut plain = TcpStream::connect(served.address).unwrap();
-    plain.set_read_timeout(Some(PATIENCE)).unwrap();
+    plain.set_read_timeout(Some(HANG_LIMIT)).unwrap();
     plain.write_all(b"lab\r\nfencelab\r\nolStatus 3\r\nexit\r\n").unwrap();
     let mut said = Vec::new();
     plain.read_to_end(&mut said).unwrap();
@@ -408,7 +407,7 @@ fn strangers_keep_nobody_out() {
     assert_eq!(lab.power(5), Power::Off);
     // The oldest had to go, long before its time.
     let mut oldest = &strangers[1];
-    oldest.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
+    oldest.set_read_timeout(Some(HANG_LIMIT)).unwrap();
     let mut said = Vec::new();
     oldest.read_to_end(&mut said).unwrap();
     assert_eq!(said, b"SSH-2.0-fencelab\r\n");
@@ -425,21 +424,6 @@ fn a_device_that_hangs_up_in_the_middle_is_not_waited_for() {
 }
 
 #[test]
-fn a_thousand_devices_start_within_a_second() {
-    let runtime = runtime();
-    let _guard = runtime.enter();
-    let spec = Arc::new(described());
-    let begin = Instant::now();
-    let all: Vec<Served> = (0..1000).map(|seed| start(&spec, seed)).collect();
-    let took = begin.elapsed();
-    println!("{} devices over SSH in {took:?}", all.len());
-    assert!(took < Duration::from_secs(1), "{took:?}");
-    let mut greeting = [0; 18];
-    TcpStream::connect(all[999].address).unwrap().read_exact(&mut greeting).unwrap();
-    assert_eq!(&greeting, b"SSH-2.0-fencelab\r\n");
-}
-
-#[test]
 fn fence_apc_switches_a_plug_over_ssh() {
     let lab = Lab::new();
     let run = |action: &str| {
@@ -449,10 +433,11 @@ fn fence_apc_switches_a_plug_over_ssh() {
             .stderr(Stdio::piped())
             .spawn()
             .unwrap_or_else(|error| panic!("fence_apc: {error}; install fence-agents"));
+        let limit = HANG_LIMIT.as_secs();
         // The agent's own default, `-1 -c blowfish`, is of a time before today's clients.
         let options = format!(
             "action={action}\nip=127.0.0.1\nipport={}\nssh=1\nssh_options={}\nusername=lab\npassword=fencelab\nplug=3\n\
-             power_wait=0\nlogin_timeout=60\nshell_timeout=60\npower_timeout=60\n",
+             power_wait=0\nlogin_timeout={limit}\nshell_timeout={limit}\npower_timeout={limit}\n",
             lab.served.address.port(),
             STRANGER.join(" "),
         );

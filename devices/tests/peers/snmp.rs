@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::process::{Command, Output, Stdio};
 
-use fencelab_devices::serve::{By, Rack, Served};
 use fencelab_devices::{Credentials, Device, Power};
+use fencelab_peers::HANG_LIMIT;
+use fencelab_serve::{By, Rack, Served};
 use fencelab_wire::snmp::Value;
 use support::*;
 
@@ -59,7 +60,8 @@ impl Bench {
 fn run(address: SocketAddr, program: &str, login: &[&str], args: &[&str]) -> (i32, String) {
     let address = address.to_string();
     let (options, objects): (Vec<&str>, Vec<&str>) = args.iter().partition(|arg| arg.starts_with('-'));
-    let mut all = vec!["-m", "", "-r", "1", "-t", "5", "-On", "-Oe"];
+    let timeout = HANG_LIMIT.as_secs().to_string();
+    let mut all = vec!["-m", "", "-r", "0", "-t", &timeout, "-On", "-Oe"];
     all.extend(login);
     all.extend(options);
     all.push(&address);
@@ -129,18 +131,12 @@ fn every_algorithm_of_v3_that_the_tools_have() {
         ("lab", "", ""),
         ("md5des", "MD5", "DES"),
         ("sha224", "SHA-224", "AES"),
+        ("sha256", "SHA-256", "AES-192"),
         ("sha384", "SHA-384", "AES"),
+        ("sha512", "SHA-512", "AES-256"),
         ("authonly", "SHA", ""),
     ] {
         says(bench.run("snmpget", &login(user, auth, privacy), &[&state]), "INTEGER: 1");
-    }
-    // Longer AES keys are there where net-snmp was built with them.
-    for (user, auth, privacy) in [("sha256", "SHA-256", "AES-192"), ("sha512", "SHA-512", "AES-256")] {
-        let (exit, text) = bench.run("snmpget", &login(user, auth, privacy), &[&state]);
-        assert!(
-            exit == 0 && text.contains("INTEGER: 1") || text.contains("Invalid privacy protocol"),
-            "{text}"
-        );
     }
 }
 
@@ -201,6 +197,7 @@ END
                 "-Cf",
                 ";",
             ])
+            .arg(format!("-t{}", HANG_LIMIT.as_secs()))
             .args(login)
             .args([&bench.served.address.to_string(), "FENCELAB-TEST-MIB::outlets"])
             .stdin(Stdio::null())
