@@ -18,6 +18,12 @@ fn readme() {
     shell().follow("README.md");
 }
 
+/// It needs the schemas of Pacemaker.
+#[test]
+fn cib() {
+    shell().follow("docs/stack/cib.md");
+}
+
 #[test]
 fn control() {
     shell().follow("docs/control.md");

@@ -19,11 +19,6 @@ fn ci() {
 }
 
 #[test]
-fn cib() {
-    shell().follow("docs/stack/cib.md");
-}
-
-#[test]
 fn demo() {
     shell().follow("docs/demo.md");
 }
