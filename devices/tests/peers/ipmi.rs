@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power, corpus};
-use fencelab_peers::HANG_LIMIT;
+use fencelab_peers::{HANG_LIMIT, SILENCE_LIMIT};
 use fencelab_serve::Served;
 use fencelab_transcript::{DeviceIdentity, Header, LinkInfo, Transcript};
 
@@ -256,7 +256,9 @@ fn a_level_that_is_too_high_is_refused_where_the_device_says() {
         (&in_session, &lan, "Set Session Privilege Level to ADMINISTRATOR failed: Unknown (0x80)"),
     ] {
         let at = |level: &'static str| [interface, &["-L", level]].concat();
-        let (exit, text) = bench.ipmitool(&at("ADMINISTRATOR"), &["power", "status"]);
+        // After a refused login of IPMI 1.5, ipmitool runs into its timeout.
+        let timeout = if interface == lan { SILENCE_LIMIT } else { HANG_LIMIT }.as_secs().to_string();
+        let (exit, text) = bench.ipmitool(&at("ADMINISTRATOR"), &["-N", &timeout, "power", "status"]);
         assert!(exit != 0 && text.contains(refused), "wanted `{refused}`:\n{text}");
         let (exit, text) = bench.ipmitool(&at("USER"), &["power", "off"]);
         assert!(exit != 0 && text.contains("Insufficient privilege level"), "{text}");
