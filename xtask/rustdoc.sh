@@ -3,12 +3,10 @@
 # cargo passes the dependencies that it has built for the tests. `cargo doc` would check all of them once more, which takes minutes.
 set -eu
 arguments=()
-has_old_tls=
 while [ $# -gt 0 ]; do
   case "$1 ${2-}" in
   "--test "*) ;;
   "--test-args "* | "--test-run-directory "*) shift ;;
-  '--cfg feature="old-tls"') has_old_tls=yes && shift ;;
   *) arguments+=("$1") ;;
   esac
   shift
@@ -16,7 +14,3 @@ done
 folder=$(mktemp -d)
 trap 'rm -r "$folder"' EXIT
 rustdoc "${arguments[@]}" -D warnings --out-dir "$folder"
-# All other steps have this feature, but most users build without it.
-if [ -n "$has_old_tls" ]; then
-  rustc "${arguments[@]}" -D warnings --emit=metadata --out-dir "$folder"
-fi

@@ -1,50 +1,62 @@
 //! Installs Debian's packages.
 
-use std::process::Command;
+use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::bail;
 
-use crate::peers::{as_root, find};
-use crate::step::run;
+use crate::host::{as_root, find};
+use crate::step::{run, workspace_root};
 
-/// Installs these packages.
+/// The name of a program or an absolute path, and the package that has it.
+pub(crate) type Package = (&'static str, &'static str);
+
+/// Returns the names of the packages whose program or file is missing, each once.
+pub(crate) fn missing(packages: &[Package]) -> Vec<&'static str> {
+    let is_there =
+        |file: &str| if file.starts_with('/') { Path::new(file).exists() } else { find(file).is_some() };
+    let mut names: Vec<_> =
+        packages.iter().filter(|(file, _)| !is_there(file)).map(|(_, name)| *name).collect();
+    names.sort_unstable();
+    names.dedup();
+    names
+}
+
+/// Installs the packages that are missing. None of their services is started or enabled.
 ///
 /// # Errors
-/// When apt-get is missing or fails.
-pub(crate) fn install(packages: &[&str]) -> anyhow::Result<()> {
-    // Steps that run at the same time take turns, and only the first one fetches the lists.
-    static HAS_LISTS: Mutex<bool> = Mutex::new(false);
-    if packages.is_empty() {
+/// When apt-get is missing or fails, or a file is still missing afterwards.
+pub(crate) fn install(packages: &[Package]) -> anyhow::Result<()> {
+    let names = missing(packages);
+    if names.is_empty() {
         return Ok(());
     }
     if find("apt-get").is_none() {
-        bail!(
-            "the packages {} are missing and there is no apt-get; install them by hand",
-            packages.join(", ")
-        );
+        bail!("the packages {} are missing and there is no apt-get; install them by hand", names.join(", "));
     }
-    let mut has_lists = HAS_LISTS.lock().unwrap_or_else(PoisonError::into_inner);
-    if !*has_lists {
-        run("apt-get update", apt_get().arg("update"))?;
-        *has_lists = true;
+    update()?;
+    {
+        // Steps that run at the same time take turns.
+        static TURN: Mutex<()> = Mutex::new(());
+        let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+        run("apt-get install", as_root(workspace_root().join("xtask/apt-install.sh")).args(names))?;
     }
-    run("apt-get install", apt_get().args(["install", "-y", "--no-install-recommends"]).args(packages))
+    match packages.iter().find(|package| !missing(&[**package]).is_empty()) {
+        Some((file, name)) => bail!("{file} is missing although the package {name} was installed"),
+        None => Ok(()),
+    }
 }
 
-/// Installs the packages of those programs that are missing. Each pair is a program and its package.
+/// Fetches the lists of packages, unless this run has done so.
 ///
 /// # Errors
 /// When apt-get is missing or fails.
-pub(crate) fn install_programs(programs: &[(&str, &str)]) -> anyhow::Result<()> {
-    let missing = programs.iter().filter(|(program, _)| find(program).is_none());
-    install(&missing.map(|(_, package)| *package).collect::<Vec<_>>())
-}
-
-/// Returns apt-get without questions, and through sudo where we are not root.
-fn apt_get() -> Command {
-    let mut command = as_root("env");
-    // Another installation, such as the automatic updates of a fresh machine, may hold the lock.
-    command.args(["DEBIAN_FRONTEND=noninteractive", "apt-get", "-q", "-o", "DPkg::Lock::Timeout=600"]);
-    command
+pub(crate) fn update() -> anyhow::Result<()> {
+    static HAS_LISTS: Mutex<bool> = Mutex::new(false);
+    let mut has_lists = HAS_LISTS.lock().unwrap_or_else(PoisonError::into_inner);
+    if !*has_lists {
+        run("apt-get update", as_root("apt-get").args(["-q", "update"]))?;
+        *has_lists = true;
+    }
+    Ok(())
 }

@@ -112,14 +112,6 @@ fn millis(text: &str) -> Result<f64, String> {
     if (0.0..=60_000.0).contains(&number) { Ok(number) } else { Err("not between 0 and 60000".to_owned()) }
 }
 
-/// Makes the guests' image if need be, so that no test has to.
-///
-/// # Errors
-/// When it can't be made.
-pub(crate) fn prepare() -> anyhow::Result<()> {
-    Image::ready().map(drop).context("guests: the image can't be made")
-}
-
 impl Guest {
     /// Boots the guests and does in them what is asked.
     ///
@@ -133,10 +125,13 @@ impl Guest {
                 self.nodes
             );
         }
-        step::run("guest: agent", step::cargo().args(["build", "-q", "-p", "fencelab-guest", "--bins"]))?;
+        step::run(
+            "guest: agent",
+            step::cargo().args(["build", "-q", "--profile=test", "--bin=fencelab-guest-agent"]),
+        )?;
         let mut options = self.options();
         if self.bench.is_some() {
-            let program = ["build", "--release", "--workspace", "--bins"];
+            let program = ["build", "--release", "--bin=fencelab"];
             step::run("guest: fencelab", step::cargo().args(program))?;
             options = options.program(concat!(env!("CARGO_MANIFEST_DIR"), "/../target/release/fencelab"));
         }

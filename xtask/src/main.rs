@@ -1,14 +1,23 @@
 //! `cargo xtask ci` and friends: what CI runs is what everybody runs.
 
 mod apt;
+mod benches;
+mod campaign;
 mod ci;
+mod feature;
 mod guest;
+mod host;
 mod judges;
+mod lint;
+mod needs;
 mod package;
 mod peers;
+mod python;
 mod stack;
 mod step;
 mod tools;
+
+use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
@@ -22,14 +31,14 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum Chore {
-    /// Everything that must hold before a change lands: peers, fmt, clippy, tests, docs, deny.
-    Ci {
-        /// Run only the steps whose name contains this word.
-        #[arg(long)]
-        only: Option<String>,
+    Ci(ci::Ci),
+    Campaign(campaign::Campaigns),
+    /// Install the real peers that the tests talk to (Debian, apt-get), without running the tests.
+    Peers {
+        /// The parts of CI to install for.
+        #[arg(value_enum, value_name = "PART", default_values = ["lab", "cluster", "fabric"])]
+        parts: Vec<ci::Part>,
     },
-    /// Install the real peers that the tests talk to (Debian, apt-get), and make the guests' image.
-    Peers,
     /// Run Pacemaker's own tests of its fencing daemon against ours. It needs root.
     Cts {
         /// Options for cts-fencing, such as `--run-only-pattern remap`.
@@ -42,12 +51,23 @@ enum Chore {
     Package(package::Package),
 }
 
-fn main() -> anyhow::Result<()> {
-    match Cli::parse().chore {
-        Chore::Ci { only } => ci::run_steps(only.as_deref()),
-        Chore::Peers => peers::install(),
-        Chore::Cts { options } => stack::cts(&options),
-        Chore::CtsCli => stack::cts_cli(),
+fn main() -> ExitCode {
+    match run(Cli::parse().chore) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("error: {error:#}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn run(chore: Chore) -> anyhow::Result<()> {
+    match chore {
+        Chore::Ci(ci) => ci.run(),
+        Chore::Campaign(campaigns) => campaigns.run(),
+        Chore::Peers { parts } => ci::Build::new(parts).needs().install(),
+        Chore::Cts { options } => stack::cts_needs().install().and_then(|()| stack::cts(&options)),
+        Chore::CtsCli => stack::cts_needs().install().and_then(|()| stack::cts_cli()),
         Chore::Guest(guest) => guest.run(),
         Chore::Package(package) => package.run(),
     }

@@ -1,135 +1,131 @@
-//! The real peers that the tests talk to. Our own code on both ends of a test proves nothing,
-//! so a missing peer fails the run instead of skipping the test.
+//! The real programs that the tests talk to. Our own code on both ends of a test proves nothing, so a missing peer fails the
+//! run instead of skipping the test.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::Context;
+use fencelab_guest::Image;
 
-use crate::{apt, guest, step, tools};
+use crate::apt::{self, Package};
+use crate::needs::Download;
+use crate::{step, tools};
 
-/// A program that tests start, and the Debian package that has it.
-struct Peer {
-    program: &'static str,
-    package: &'static str,
-}
-
-const PEERS: &[Peer] = &[
-    Peer { program: "asciinema", package: "asciinema" },
-    Peer { program: "corosync", package: "corosync" },
-    Peer { program: "corosync-vqsim", package: "corosync-vqsim" },
-    Peer { program: "cpio", package: "cpio" },
-    Peer { program: "curl", package: "curl" },
-    Peer { program: "fence_ipmilan", package: "fence-agents" },
-    Peer { program: "fence_virt", package: "fence-virt" },
-    // fence_ilo speaks TLS by it.
-    Peer { program: "gnutls-cli", package: "gnutls-bin" },
-    Peer { program: "ip", package: "iproute2" },
-    Peer { program: "ipmi_sim", package: "openipmi" },
-    Peer { program: "ipmipower", package: "freeipmi-tools" },
-    Peer { program: "ipmitool", package: "ipmitool" },
-    Peer { program: "pacemakerd", package: "pacemaker" },
-    Peer { program: "stonith_admin", package: "pacemaker-cli-utils" },
-    Peer { program: "qb-blackbox", package: "libqb-tools" },
-    Peer { program: "picocom", package: "picocom" },
-    Peer { program: "pyserial-miniterm", package: "python3-serial" },
-    Peer { program: "python3", package: "python3" },
-    Peer { program: "qemu-system-x86_64", package: "qemu-system-x86" },
-    Peer { program: "script", package: "bsdutils" },
-    Peer { program: "ser2net", package: "ser2net" },
-    // QEMU dies with its owner by it.
-    Peer { program: "setpriv", package: "util-linux" },
-    Peer { program: "snmpd", package: "snmpd" },
-    Peer { program: "snmpget", package: "snmp" },
-    Peer { program: "socat", package: "socat" },
-    Peer { program: "ssh-keygen", package: "openssh-client" },
-    Peer { program: "sshd", package: "openssh-server" },
-    Peer { program: "telnet", package: "inetutils-telnet" },
-    Peer { program: "telnetd", package: "inetutils-telnetd" },
-    Peer { program: "tshark", package: "tshark" },
-    Peer { program: "xmllint", package: "libxml2-utils" },
-    Peer { program: "xsltproc", package: "xsltproc" },
+/// Clients, servers and agents of fencing devices, and the tools that read what we write.
+pub(crate) const LAB: &[Package] = &[
+    ("/usr/share/doc/libvirt0", "libvirt0"),
+    // The schemas of the CIB, for the manual.
+    ("/usr/share/pacemaker/pacemaker.rng", "pacemaker-common"),
+    ("asciinema", "asciinema"),
+    ("curl", "curl"),
+    ("fence_ipmilan", "fence-agents"),
+    ("fence_virt", "fence-virt"),
+    // fence_ilo speaks TLS through it.
+    ("gnutls-cli", "gnutls-bin"),
+    ("ip", "iproute2"),
+    ("ipmi_sim", "openipmi"),
+    ("ipmipower", "freeipmi-tools"),
+    ("ipmitool", "ipmitool"),
+    ("openssl", "openssl"),
+    ("picocom", "picocom"),
+    ("pyserial-miniterm", "python3-serial"),
+    ("script", "bsdutils"),
+    ("ser2net", "ser2net"),
+    ("snmpd", "snmpd"),
+    ("snmpget", "snmp"),
+    ("socat", "socat"),
+    ("ssh-keygen", "openssh-client"),
+    ("sshd", "openssh-server"),
+    ("telnet", "inetutils-telnet"),
+    ("telnetd", "inetutils-telnetd"),
+    ("tshark", "tshark"),
+    ("xmllint", "libxml2-utils"),
+    ("xsltproc", "xsltproc"),
 ];
 
-/// Where a program may stand; agents are in `sbin`, which not every PATH has.
-pub(crate) fn find(program: &str) -> Option<PathBuf> {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    std::env::split_paths(&path)
-        .chain(["/usr/sbin", "/sbin", "/usr/local/sbin"].map(PathBuf::from))
-        .map(|folder| folder.join(program))
-        .find(|file| file.is_file())
-}
-
-/// Installs the packages of the peers that are not there yet, and makes the image of the guests.
-///
-/// # Errors
-/// When apt-get is missing or fails, a peer is still missing afterwards, or the image can't be made.
-pub(crate) fn install() -> anyhow::Result<()> {
-    let missing: Vec<&str> =
-        PEERS.iter().filter(|peer| find(peer.program).is_none()).map(|peer| peer.package).collect();
-    if missing.is_empty() {
-        eprintln!("peers: all {} are there", PEERS.len());
-        return guest::prepare();
-    }
-    apt::install(&missing)?;
-    for peer in PEERS {
-        find(peer.program).with_context(|| {
-            format!("peers: {} is missing even with package {}", peer.program, peer.package)
-        })?;
-    }
-    guest::prepare()
-}
-
-/// The C libraries that the features `verbs`, `corosync` and `old-tls` are built with: a header, and the package that has it.
-const LIBRARIES: &[(&str, &str)] = &[
-    ("corosync/cfg.h", "libcfg-dev"),
-    ("corosync/cmap.h", "libcmap-dev"),
-    ("corosync/cpg.h", "libcpg-dev"),
-    ("corosync/quorum.h", "libquorum-dev"),
-    ("corosync/votequorum.h", "libvotequorum-dev"),
-    ("infiniband/verbs.h", "libibverbs-dev"),
-    ("openssl/ssl.h", "libssl-dev"),
-    ("qb/qbdefs.h", "libqb-dev"),
-    ("stdio.h", "libc6-dev"),
+/// The daemons and tools of a cluster, and the services that our resource agents manage.
+pub(crate) const CLUSTER: &[Package] = &[
+    ("bird", "bird2"),
+    ("boothd", "booth"),
+    ("corosync", "corosync"),
+    ("corosync-qdevice", "corosync-qdevice"),
+    ("corosync-qnetd", "corosync-qnetd"),
+    ("corosync-vqsim", "corosync-vqsim"),
+    ("cpio", "cpio"),
+    ("ctdbd", "ctdb"),
+    ("curl", "curl"),
+    ("dig", "bind9-dnsutils"),
+    ("fence_ipmilan", "fence-agents"),
+    ("ip", "iproute2"),
+    ("ldapadd", "ldap-utils"),
+    ("named", "bind9"),
+    ("nft", "nftables"),
+    ("ocf-tester", "resource-agents"),
+    ("pacemakerd", "pacemaker"),
+    ("pgrep", "procps"),
+    ("python3", "python3"),
+    ("qb-blackbox", "libqb-tools"),
+    ("qemu-system-x86_64", "qemu-system-x86"),
+    ("slapd", "slapd"),
+    ("smbclient", "smbclient"),
+    ("smbd", "samba"),
+    ("snmpget", "snmp"),
+    ("stonith_admin", "pacemaker-cli-utils"),
+    ("vtysh", "frr"),
+    ("xmllint", "libxml2-utils"),
+    ("xsltproc", "xsltproc"),
 ];
 
-/// Installs what is needed to build with all features.
-///
-/// # Errors
-/// When apt-get is missing or fails.
-pub(crate) fn install_libraries() -> anyhow::Result<()> {
-    let libraries = LIBRARIES.iter().filter(|(header, _)| !Path::new("/usr/include").join(header).is_file());
-    let programs = ["gcc", "pkg-config"].into_iter().filter(|program| find(program).is_none());
-    apt::install(&libraries.map(|(_, package)| *package).chain(programs).collect::<Vec<_>>())
-}
+/// What rings in namespaces and RDMA guests need.
+pub(crate) const FABRIC: &[Package] = &[
+    ("corosync", "corosync"),
+    ("ip", "iproute2"),
+    ("qemu-system-x86_64", "qemu-system-x86"),
+    // It ends QEMU when the test dies.
+    ("setpriv", "util-linux"),
+    ("tshark", "tshark"),
+    ("xz", "xz-utils"),
+];
 
-/// Unpacks fence_virtd once, and returns the root of its files. Installing the package would start a daemon that can destroy the
-/// virtual machines of this host.
-///
-/// # Errors
-/// When apt-get is missing or fails.
-pub(crate) fn fence_virtd() -> anyhow::Result<PathBuf> {
-    let folder = tools::own_root().join("fence-virtd");
-    if !folder.join("usr/sbin/fence_virtd").is_file() {
-        std::fs::create_dir_all(&folder)?;
-        apt::install(&["libvirt0"])?;
+/// The image of the RDMA guests.
+pub(crate) const GUEST_IMAGE: Download = Download {
+    name: "from Debian: a kernel and RDMA tools for guests",
+    is_there: Image::is_ready,
+    fetch: || Image::ready().map(drop).context("the image of the guests can't be made"),
+};
+
+/// fence_virtd is only unpacked, because its package sets up a daemon that can destroy the virtual machines of this host.
+pub(crate) const FENCE_VIRTD: Download = Download {
+    name: "from Debian: fence_virtd",
+    is_there: || fence_virtd().join("usr/sbin/fence_virtd").is_file(),
+    fetch: || {
+        apt::update()?;
+        std::fs::create_dir_all(fence_virtd())?;
         let unpack = "apt-get download fence-virtd && dpkg-deb -x fence-virtd_*.deb .";
-        step::run("fence_virtd: unpack", Command::new("sh").args(["-c", unpack]).current_dir(&folder))?;
-    }
-    Ok(folder)
+        step::run("fence_virtd: unpack", Command::new("sh").args(["-c", unpack]).current_dir(fence_virtd()))
+    },
+};
+
+/// Returns the root of the files of fence_virtd.
+pub(crate) fn fence_virtd() -> PathBuf {
+    tools::own_root().join("fence-virtd")
 }
 
-/// Builds `test/cpgbench.c` of corosync's source, which no package has, once. Each of its sizes takes two seconds in place of ten.
-/// Answers where it is.
-///
-/// # Errors
-/// When the source can't be had, or does not build.
-pub(crate) fn cpgbench() -> anyhow::Result<PathBuf> {
+/// `test/cpgbench.c` of corosync's source, which no package has.
+pub(crate) const CPGBENCH: Download = Download {
+    name: "from Debian's source of corosync: cpgbench",
+    is_there: || cpgbench().is_file(),
+    fetch: build_cpgbench,
+};
+
+/// Returns the path of cpgbench.
+pub(crate) fn cpgbench() -> PathBuf {
+    tools::own_root().join("cpgbench/cpgbench")
+}
+
+/// Builds it so that each of its sizes takes two seconds in place of ten.
+fn build_cpgbench() -> anyhow::Result<()> {
     let folder = tools::own_root().join("cpgbench");
-    let program = folder.join("cpgbench");
-    if program.is_file() {
-        return Ok(program);
-    }
     let archive = source("corosync", &folder)?;
     let mut unpack = Command::new("tar");
     unpack.arg("-C").arg(&folder).arg("-xf").arg(archive);
@@ -141,12 +137,12 @@ pub(crate) fn cpgbench() -> anyhow::Result<PathBuf> {
     std::fs::write(folder.join("config.h"), "#include <unistd.h>\n#define alarm(seconds) alarm(2)\n")?;
     let mut gcc = Command::new("gcc");
     gcc.current_dir(&folder).args(["-O2", "-I.", "-o", "cpgbench", "cpgbench.c"]);
-    step::run("corosync: cpgbench", gcc.args(["-lcpg", "-lqb", "-lpthread"]))?;
-    Ok(program)
+    step::run("corosync: cpgbench", gcc.args(["-lcpg", "-lqb", "-lpthread"]))
 }
 
 /// The machine's own places for packages, as places for sources.
 pub(crate) fn source_list() -> anyhow::Result<String> {
+    apt::update()?;
     let format = "$(ORIGIN)|$(REPO_URI) $(RELEASE) $(COMPONENT)";
     let output = Command::new("apt-get")
         .args(["indextargets", "--format", format, "Created-By: Packages"])
@@ -156,19 +152,6 @@ pub(crate) fn source_list() -> anyhow::Result<String> {
     let signed = if Path::new(keys).is_file() { format!("[signed-by={keys}] ") } else { String::new() };
     let places = text.lines().filter_map(|line| line.strip_prefix("Debian|"));
     Ok(places.map(|place| format!("deb-src {signed}{place}\n")).collect())
-}
-
-/// A program as root, by sudo if that is needed.
-pub(crate) fn as_root(program: impl AsRef<std::ffi::OsStr>) -> Command {
-    let is_root = std::env::var_os("USER").is_some_and(|user| user == "root") || find("sudo").is_none();
-    let mut command = Command::new(if is_root { "env" } else { "sudo" });
-    command.arg(program);
-    command
-}
-
-/// Installs labgrid, and returns the folder of its programs. Debian 12 has a version from before its gRPC.
-pub(crate) fn labgrid() -> anyhow::Result<PathBuf> {
-    crate::package::tools::environment("labgrid", &[("labgrid", "26.0.1")])
 }
 
 /// Downloads the source of a Debian package into a folder, and returns the archive.

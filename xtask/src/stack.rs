@@ -3,23 +3,32 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use crate::step::{cargo, run, workspace_root};
+use anyhow::ensure;
+
+use crate::host::as_root;
+use crate::needs::{Download, Needs};
+use crate::step::{cargo, run, side_by_side, workspace_root};
 use crate::{apt, peers, tools};
 
 fn programs() -> PathBuf {
-    tools::own_root().with_file_name("debug")
+    tools::target().join("debug")
 }
 
-/// Unpacks what a guest needs to crash and dump, and returns the folder.
-pub(crate) fn crash_packages() -> anyhow::Result<PathBuf> {
-    const UNPACK: &str = "apt-get download busybox-static $(apt-cache depends linux-image-cloud-amd64 | sed -n 's/.*Depends: //p') \
-                          && for file in *.deb; do dpkg-deb -x $file . || exit; done && touch unpacked";
-    let folder = tools::own_root().join("kdump");
-    if !folder.join("unpacked").exists() {
-        std::fs::create_dir_all(&folder)?;
-        run("kdump: packages", Command::new("sh").args(["-c", UNPACK]).current_dir(&folder))?;
-    }
-    Ok(folder)
+/// What a guest needs to crash and dump.
+pub(crate) const CRASH_KERNEL: Download = Download {
+    name: "from Debian: a kernel and busybox for a guest that crashes",
+    is_there: || crash_packages().join("unpacked").exists(),
+    fetch: || {
+        const UNPACK: &str = "apt-get download busybox-static $(apt-cache depends linux-image-cloud-amd64 | sed -n 's/.*Depends: //p') \
+                              && for file in *.deb; do dpkg-deb -x $file . || exit; done && touch unpacked";
+        apt::update()?;
+        std::fs::create_dir_all(crash_packages())?;
+        run("kdump: packages", Command::new("sh").args(["-c", UNPACK]).current_dir(crash_packages()))
+    },
+};
+
+fn crash_packages() -> PathBuf {
+    tools::own_root().join("kdump")
 }
 
 pub(crate) fn kdump(step: &str) -> anyhow::Result<()> {
@@ -27,40 +36,19 @@ pub(crate) fn kdump(step: &str) -> anyhow::Result<()> {
         step,
         Command::new(workspace_root().join("stack/kdump/tests/panic.sh"))
             .arg(programs())
-            .arg(crash_packages()?),
+            .arg(crash_packages()),
     )
 }
 
 pub(crate) fn pacemaker(step: &str) -> anyhow::Result<()> {
-    run(step, peers::as_root(programs().join("fencelab")).args(["stack", "pacemaker", "--our-fencer", "n1"]))
-}
-
-/// Installs what the scripts in `suites/cluster` run.
-pub(crate) fn install() -> anyhow::Result<()> {
-    apt::install_programs(&[
-        ("bird", "bird2"),
-        ("boothd", "booth"),
-        ("corosync-qdevice", "corosync-qdevice"),
-        ("corosync-qnetd", "corosync-qnetd"),
-        ("ctdbd", "ctdb"),
-        ("dig", "bind9-dnsutils"),
-        ("ldapadd", "ldap-utils"),
-        ("named", "bind9"),
-        ("nft", "nftables"),
-        ("ocf-tester", "resource-agents"),
-        ("pgrep", "procps"),
-        ("slapd", "slapd"),
-        ("smbclient", "smbclient"),
-        ("smbd", "samba"),
-        ("vtysh", "frr"),
-    ])
+    run(step, as_root(programs().join("fencelab")).args(["stack", "pacemaker", "--our-fencer", "n1"]))
 }
 
 /// Runs the script of a step in `suites/cluster`, once for each list of arguments.
 pub(crate) fn script(step: &str, runs: &[&str]) -> anyhow::Result<()> {
-    crate::ci::side_by_side(runs.iter().map(|arguments| {
+    side_by_side(runs.iter().map(|arguments| {
         move || {
-            let mut command = peers::as_root(format!("PROGRAMS={}", programs().display()));
+            let mut command = as_root(format!("PROGRAMS={}", programs().display()));
             // A site of booth can break its own rules when datagrams are lost, which must not fail CI.
             command
                 .arg("LOSS=0")
@@ -71,46 +59,79 @@ pub(crate) fn script(step: &str, runs: &[&str]) -> anyhow::Result<()> {
     }))
 }
 
-/// Returns Debian's source of Pacemaker. It is GPL, so it is fetched and never committed.
-fn pacemaker_source() -> anyhow::Result<PathBuf> {
-    let folder = tools::own_root().join("pacemaker");
-    if !folder.join("cts/cts-fencing.in").exists() {
-        apt::install(&[
-            "corosync",
-            "gcc",
-            "libxml2-utils",
-            "pacemaker",
-            "pacemaker-cli-utils",
-            "pacemaker-dev",
-            "pkg-config",
-            "python3-psutil",
-            "xsltproc",
-        ])?;
+/// Debian's source of Pacemaker. It is GPL, so it is fetched and never committed.
+const PACEMAKER_SOURCE: Download = Download {
+    name: "from Debian: the source of Pacemaker",
+    is_there: || pacemaker_source().join("cts/cts-fencing.in").exists(),
+    fetch: || {
+        let archive = peers::source("pacemaker", &pacemaker_source())?;
+        let mut tar = Command::new("tar");
         run(
             "cts: unpack",
-            Command::new("tar")
-                .args(["--strip-components=1", "-xf"])
-                .arg(peers::source("pacemaker", &folder)?)
-                .current_dir(&folder),
-        )?;
-    }
-    Ok(folder)
+            tar.args(["--strip-components=1", "-xf"]).arg(archive).current_dir(pacemaker_source()),
+        )
+    },
+};
+
+fn pacemaker_source() -> PathBuf {
+    tools::own_root().join("pacemaker")
+}
+
+/// Returns what Pacemaker's own tests need.
+pub(crate) fn cts_needs() -> Needs {
+    let programs = vec![
+        ("/usr/include/pacemaker", "pacemaker-dev"),
+        ("/usr/lib/python3/dist-packages/psutil", "python3-psutil"),
+        ("corosync", "corosync"),
+        ("ip", "iproute2"),
+        ("pacemakerd", "pacemaker"),
+        ("pkg-config", "pkg-config"),
+        ("stonith_admin", "pacemaker-cli-utils"),
+        ("xmllint", "libxml2-utils"),
+        ("xsltproc", "xsltproc"),
+    ];
+    Needs { libraries: Vec::new(), programs, downloads: vec![&PACEMAKER_SOURCE] }
 }
 
 /// Runs cts-cli with our cibadmin, and exchanges patches for the scheduler's configurations.
 pub(crate) fn cts_cli() -> anyhow::Result<()> {
-    let folder = pacemaker_source()?;
-    let test = ["test", "--locked", "-p", "fencelab-cib", "patches_of_each_side", "--", "--nocapture"];
+    let folder = pacemaker_source();
+    let test = [
+        "test",
+        "--locked",
+        "-p",
+        "fencelab-cib",
+        "--test=cluster",
+        "patches_of_each_side",
+        "--",
+        "--nocapture",
+    ];
     run("cts: patches", cargo().args(test).env("FENCELAB_CIBS", folder.join("cts/scheduler/xml")))?;
     run("cts-cli", Command::new(workspace_root().join("xtask/cts-cli.sh")).arg(programs()).arg(folder))
 }
 
 /// Runs cts-fencing against our daemon.
 pub(crate) fn cts(options: &[String]) -> anyhow::Result<()> {
-    let folder = pacemaker_source()?;
-    run("cts: daemon", cargo().args(["build", "--locked", "-p", "fencelab-fenced"]))?;
-    run(
-        "cts",
-        peers::as_root(workspace_root().join("xtask/cts.sh")).arg(programs()).arg(folder).args(options),
-    )
+    run("cts", cts_command()?.args(options))
+}
+
+/// Runs cts-fencing, and fails unless all tests pass but the one that docs/stack/fenced.md explains.
+pub(crate) fn cts_with_known_failure() -> anyhow::Result<()> {
+    const KNOWN: &str = "FAILURE - 'standalone_low_level_api_test'";
+    let log = tools::own_root().join("cts-fencing.log");
+    let mut command = cts_command()?;
+    eprintln!("cts-fencing writes to {}", log.display());
+    let Err(error) = run("cts", command.stdout(std::fs::File::create(&log)?)) else { return Ok(()) };
+    let text = std::fs::read_to_string(&log)?;
+    let has_one_failure = text.lines().any(|line| line.trim() == "Fail:1");
+    ensure!(has_one_failure && text.contains(KNOWN), "{error}; see {}", log.display());
+    eprintln!("=== cts: only the known test failed");
+    Ok(())
+}
+
+fn cts_command() -> anyhow::Result<Command> {
+    run("cts: daemon", cargo().args(["build", "--profile=test", "--locked", "--bin=fencelab-fenced"]))?;
+    let mut command = as_root(workspace_root().join("xtask/cts.sh"));
+    command.arg(programs()).arg(pacemaker_source());
+    Ok(command)
 }

@@ -2,9 +2,10 @@
 
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
+use std::thread;
 use std::time::Instant;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, anyhow, bail};
 
 /// The root of the workspace: the folder above this crate.
 pub(crate) fn workspace_root() -> PathBuf {
@@ -60,5 +61,33 @@ fn report(name: &str, status: ExitStatus, started: Instant) -> anyhow::Result<()
         eprintln!("=== {name}: ok, {seconds} s");
         return Ok(());
     }
-    bail!("{name} failed after {seconds} s with {status}; run it alone with `cargo xtask ci --only '{name}'`")
+    bail!("{name} failed after {seconds} s with {status}")
+}
+
+/// What a command prints.
+///
+/// # Errors
+/// When it can't be started or fails.
+pub(crate) fn output(command: &mut Command) -> anyhow::Result<Vec<u8>> {
+    let output = command.output().with_context(|| format!("cannot start {:?}", command.get_program()))?;
+    if !output.status.success() {
+        bail!("{command:?} failed: {}", String::from_utf8_lossy(&output.stderr));
+    }
+    Ok(output.stdout)
+}
+
+/// Does all of it at the same time.
+///
+/// # Errors
+/// When one has failed, after the others are done.
+pub(crate) fn side_by_side<F: FnOnce() -> anyhow::Result<()> + Send>(
+    all: impl Iterator<Item = F>,
+) -> anyhow::Result<()> {
+    thread::scope(|scope| {
+        let running: Vec<_> = all.map(|one| scope.spawn(one)).collect();
+        let ended =
+            running.into_iter().map(|one| one.join().unwrap_or_else(|_| Err(anyhow!("it has panicked"))));
+        // Each is waited for before the first error counts.
+        ended.collect::<Vec<_>>().into_iter().collect()
+    })
 }

@@ -5,6 +5,9 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use anyhow::Context;
+
+use crate::needs::Download;
 use crate::step;
 
 /// A cargo subcommand and the version that is built where it is missing.
@@ -19,35 +22,63 @@ pub(crate) const NEXTEST: Tool = Tool { name: "cargo-nextest", version: "0.9.143
 /// Checks licences, sources and duplicate versions of the dependencies.
 pub(crate) const DENY: Tool = Tool { name: "cargo-deny", version: "0.20.2" };
 
-/// Where what is built for CI stays.
-pub(crate) fn own_root() -> PathBuf {
-    let target = std::env::var_os("CARGO_TARGET_DIR")
-        .map_or_else(|| step::workspace_root().join("target"), PathBuf::from);
-    target.join("tools")
+pub(crate) const GET_NEXTEST: Download = Download {
+    name: "from conda-forge if micromamba is there, else from its source: cargo-nextest",
+    is_there: || NEXTEST.find().is_some(),
+    fetch: || NEXTEST.install(),
+};
+
+pub(crate) const GET_DENY: Download = Download {
+    name: "from conda-forge if micromamba is there, else from its source: cargo-deny",
+    is_there: || DENY.find().is_some(),
+    fetch: || DENY.install(),
+};
+
+/// Returns the folder that cargo builds in.
+pub(crate) fn target() -> PathBuf {
+    step::workspace_root().join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
 }
 
-/// The tool's program: the machine's own, or ours, installed now if need be.
-///
-/// # Errors
-/// When it has to be built and can't be.
-pub(crate) fn command(tool: &Tool) -> anyhow::Result<Command> {
-    let prefix = own_root().join("conda").join(tool.name);
-    let [fetched, built] = [&prefix, &own_root()].map(|root| root.join("bin").join(tool.name));
-    let known = [PathBuf::from(tool.name), fetched.clone(), built.clone()];
-    if let Some(program) = known.into_iter().find(|program| works(program)) {
-        return Ok(at_root(program));
+/// Returns the folder of what is downloaded and built for CI.
+pub(crate) fn own_root() -> PathBuf {
+    target().join("tools")
+}
+
+impl Tool {
+    /// Returns a command that runs the tool in the root of the workspace.
+    ///
+    /// # Errors
+    /// When it is not installed.
+    pub(crate) fn command(&self) -> anyhow::Result<Command> {
+        let program =
+            self.find().with_context(|| format!("{} is missing; the step `install` gets it", self.name))?;
+        let mut command = Command::new(program);
+        command.current_dir(step::workspace_root());
+        Ok(command)
     }
-    if fetch(tool, &prefix) && works(&fetched) {
-        return Ok(at_root(fetched));
+
+    /// Returns the machine's own program, or ours.
+    fn find(&self) -> Option<PathBuf> {
+        let ours = [self.conda_prefix(), own_root()].map(|root| root.join("bin").join(self.name));
+        [PathBuf::from(self.name)].into_iter().chain(ours).find(|program| works(program))
     }
-    // A debug build: it compiles in a third of the time, and the tool waits for others anyway.
-    step::run(
-        &format!("tools: {}", tool.name),
-        step::cargo()
-            .args(["install", "--locked", "--debug", "--version", tool.version, tool.name, "--root"])
-            .arg(own_root()),
-    )?;
-    Ok(at_root(built))
+
+    fn conda_prefix(&self) -> PathBuf {
+        own_root().join("conda").join(self.name)
+    }
+
+    fn install(&self) -> anyhow::Result<()> {
+        if fetch(self, &self.conda_prefix()) && self.find().is_some() {
+            return Ok(());
+        }
+        // A debug build: it compiles in a third of the time, and the tool waits for others anyway.
+        let mut cargo = step::cargo();
+        cargo
+            .args(["install", "--locked", "--debug", "--version", self.version, self.name, "--root"])
+            .arg(own_root());
+        // cargo takes the tool for a workspace, whose code is not ours to lint.
+        step::run(&format!("tools: {}", self.name), cargo.env_remove("RUSTC_WORKSPACE_WRAPPER"))
+    }
 }
 
 fn works(program: &Path) -> bool {
@@ -59,10 +90,4 @@ fn fetch(tool: &Tool, prefix: &Path) -> bool {
     let mut micromamba = Command::new("micromamba");
     micromamba.args(["create", "--yes", "--quiet", "--channel", "conda-forge", "--prefix"]).arg(prefix);
     micromamba.arg(tool.name).output().is_ok_and(|output| output.status.success())
-}
-
-fn at_root(program: PathBuf) -> Command {
-    let mut command = Command::new(program);
-    command.current_dir(step::workspace_root());
-    command
 }

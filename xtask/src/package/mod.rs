@@ -5,37 +5,44 @@ mod manifest;
 mod notices;
 mod python;
 mod rpm;
-mod scripts;
-pub(crate) mod tools;
 mod tree;
 mod trial;
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::Context;
 use clap::Args;
 
 use crate::apt;
+use crate::ci::{self, Part};
+use crate::feature::Feature;
+use crate::needs::Needs;
 use crate::step::{self, cargo, run};
-use crate::tools::own_root;
+use crate::tools;
 
-/// The crates of the programs, as options of cargo.
-const CRATES: [&str; 6] = [
-    "--workspace",
-    "--exclude=xtask",
-    "--exclude=fencelab-benches",
-    "--exclude=fencelab-guest",
-    "--exclude=fencelab-peers",
-    FEATURES,
-];
+/// The features of the packaged programs. Only the quorum device may link the libraries of corosync.
 const FEATURES: &str = "--features=fencelab/labgrid,fencelab-quorum/corosync";
+
+/// What builds packages.
+pub(crate) const BUILD_TOOLS: &[apt::Package] =
+    &[("dpkg-shlibdeps", "dpkg-dev"), ("git", "git"), ("rpmbuild", "rpm"), ("strip", "binutils")];
+
+/// What checks packages. The tests of the wheel run an agent of ClusterLabs.
+pub(crate) const TRIAL_TOOLS: &[apt::Package] = &[
+    ("fence_ipmilan", "fence-agents"),
+    ("ipmitool", "ipmitool"),
+    ("lintian", "lintian"),
+    ("mmdebstrap", "mmdebstrap"),
+    ("rpmlint", "rpmlint"),
+    ("snmpget", "snmp"),
+];
 
 /// Build the .deb and .rpm packages of packaging/manifest.toml, and a Python wheel, into target/package.
 #[derive(Args)]
 pub(crate) struct Package {
-    /// The profile of cargo to build with. CI uses `dev`, and packages what its tests have built.
+    /// The profile of cargo to build with.
     #[arg(long, value_name = "NAME", default_value = "release")]
     profile: String,
 }
@@ -46,7 +53,10 @@ impl Package {
     /// # Errors
     /// When a tool can't be installed or fails.
     pub(crate) fn run(self) -> anyhow::Result<()> {
-        let packages = build(&self.profile)?;
+        let needs = Part::Packages.needs();
+        Needs { programs: [BUILD_TOOLS, crate::python::PACKAGES].concat(), ..needs }.install()?;
+        build_programs(cargo().args(["build", "--profile", &self.profile]), &self.profile)?;
+        let packages = build(self.profile == "dev")?;
         for file in [packages.debs, packages.rpms, vec![packages.wheel]].concat() {
             println!("{}", file.strip_prefix(step::workspace_root()).unwrap_or(&file).display());
         }
@@ -54,22 +64,25 @@ impl Package {
     }
 }
 
-pub(crate) use scripts::check_scripts;
-
-/// Installs what builds and checks packages.
+/// Builds the programs for [`try_out`], from the libraries that the other parts of CI use.
 ///
 /// # Errors
-/// When apt-get is missing or fails.
-pub(crate) fn install_tools() -> anyhow::Result<()> {
-    apt::install_programs(&[tools::BUILD, trial::PROGRAMS].concat())
+/// When they can't be built.
+pub(crate) fn build_trial_programs(shared: &ci::Build) -> anyhow::Result<()> {
+    let mut command = step::linting(cargo());
+    // With a test and this feature, the libraries get the features that they have in the other steps.
+    command.args(["build", "--profile=test", "--workspace", "--test=tidy"]);
+    command.args(shared.features().get(&Feature::OldTls).map(|feature| feature.option()));
+    // This one has fewer features in a package, so it is built again. The trial does not need it to be fast.
+    build_programs(command.arg("--config=profile.test.package.fencelab-fabric.opt-level=0"), "test")
 }
 
-/// Packages what the tests have built, and uses each package in a minimal Debian.
+/// Packages the programs of [`build_trial_programs`], and uses each package in a minimal Debian.
 ///
 /// # Errors
 /// When one of them can't be built, has a fault or does not work.
 pub(crate) fn try_out() -> anyhow::Result<()> {
-    trial::run_all(&build("dev")?)
+    trial::run_all(&build(true)?)
 }
 
 /// The files of the finished packages.
@@ -91,40 +104,38 @@ struct Build {
     is_trial: bool,
 }
 
-/// Builds the programs and all packages.
-fn build(profile: &str) -> anyhow::Result<Packages> {
-    apt::install_programs(tools::BUILD)?;
-    crate::peers::install_libraries()?;
+/// Returns the folder of the packaged programs.
+fn programs() -> PathBuf {
+    tools::target().join("package-programs")
+}
+
+/// Builds the programs with a command of cargo, and copies them to [`programs`].
+fn build_programs(cargo: &mut Command, profile: &str) -> anyhow::Result<()> {
     let entries = manifest::read()?;
     let names = || entries.iter().flat_map(manifest::Entry::programs);
-    let target = own_root().parent().map(Path::to_owned).context("there is no folder target")?;
-    let output = target.join("package");
+    cargo.args(["--locked", FEATURES]).args(names().map(|program| format!("--bin={program}")));
+    run("package: programs", cargo)?;
+    let built = tools::target().join(if ["dev", "test"].contains(&profile) { "debug" } else { profile });
+    fs::create_dir_all(programs())?;
+    for program in names() {
+        fs::copy(built.join(program), programs().join(program))
+            .with_context(|| format!("cannot copy {program}"))?;
+    }
+    Ok(())
+}
+
+/// Builds all packages from the programs.
+fn build(is_trial: bool) -> anyhow::Result<Packages> {
+    let entries = manifest::read()?;
+    let output = tools::target().join("package");
     if output.exists() {
         fs::remove_dir_all(&output).with_context(|| format!("cannot empty {}", output.display()))?;
     }
-    let programs = output.join("programs");
-    fs::create_dir_all(&programs)?;
-    let is_trial = profile == "dev";
-    let mut command = if is_trial { step::linting(cargo()) } else { cargo() };
-    command
-        .args(["build", "--locked", "--profile", profile])
-        .args(names().map(|program| format!("--bin={program}")));
-    if is_trial {
-        // With a test and these features, libraries have the features that the tests' build gave them, and are not built again.
-        command.args(["--workspace", "--test", "tidy", FEATURES, "--features=fencelab/old-tls"]);
-        // This one has fewer features in a package, so it is built again. The trial does not need it to be fast.
-        command.arg("--config=profile.dev.package.fencelab-fabric.opt-level=0");
-    } else {
-        command.args(CRATES);
+    fs::create_dir_all(&output)?;
+    for program in entries.iter().flat_map(manifest::Entry::programs) {
+        run("package: strip", Command::new("strip").arg("--strip-unneeded").arg(programs().join(program)))?;
     }
-    run("package: programs", &mut command)?;
-    let built = target.join(if is_trial { "debug" } else { profile });
-    for program in names() {
-        let mut strip = Command::new("strip");
-        strip.arg("--strip-unneeded").arg(built.join(program)).arg("-o").arg(programs.join(program));
-        run("package: strip", &mut strip)?;
-    }
-    let build = Build { output, programs, notices: notices::collect()?, is_trial };
+    let build = Build { output, programs: programs(), notices: notices::collect()?, is_trial };
     fs::write(build.output.join("manifest.toml"), manifest::TEXT)?;
     let [debs, rpms] = [deb::build, rpm::build]
         .map(|make| entries.iter().map(|entry| make(&build, entry)).collect::<anyhow::Result<_>>());

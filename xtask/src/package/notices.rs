@@ -8,8 +8,18 @@ use std::path::Path;
 use anyhow::Context;
 use serde_json::Value;
 
-use super::tree::output;
-use crate::step::cargo;
+use crate::step::{cargo, output};
+
+/// The crates of the programs, as options of cargo.
+const CRATES: [&str; 7] = [
+    "--workspace",
+    "--exclude=xtask",
+    "--exclude=fencelab-benches",
+    "--exclude=fencelab-microbenches",
+    "--exclude=fencelab-guest",
+    "--exclude=fencelab-peers",
+    super::FEATURES,
+];
 
 /// Files with such names hold licences and notices.
 const NAMES: [&str; 5] = ["LICENSE", "LICENCE", "COPYING", "COPYRIGHT", "NOTICE"];
@@ -19,7 +29,7 @@ const NAMES: [&str; 5] = ["LICENSE", "LICENCE", "COPYING", "COPYRIGHT", "NOTICE"
 /// # Errors
 /// When cargo can't say what the programs are made of.
 pub(super) fn collect() -> anyhow::Result<String> {
-    let tree = ["tree", "--locked", "-e", "normal,no-proc-macro"].into_iter().chain(super::CRATES);
+    let tree = ["tree", "--locked", "-e", "normal,no-proc-macro"].into_iter().chain(CRATES);
     let tree = output(cargo().args(tree).args(["--prefix", "none", "--format", "{p}"]))?;
     let tree = String::from_utf8(tree)?;
     // Such as `serde v1.0.229`; what is ours, or shown a second time, has more words.

@@ -6,9 +6,10 @@ use std::process::Command;
 
 use anyhow::Context;
 
-use super::tree::{Tree, output};
-use super::{Build, tools};
-use crate::step::{run, workspace_root};
+use super::Build;
+use super::tree::Tree;
+use crate::python::PACKAGING;
+use crate::step::{output, run, workspace_root};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
@@ -30,13 +31,13 @@ pub(super) fn wheel(build: &Build) -> anyhow::Result<PathBuf> {
             tree.put(&format!("fencelab/{name}"), fs::read(&path)?)?;
         }
     }
-    let mut maturin = tools::python("maturin")?;
+    let mut maturin = PACKAGING.command("maturin");
     maturin.current_dir(&project).args(["pep517", "write-dist-info", "--metadata-directory"]);
     output(maturin.arg(tree.root()))?;
     let description = format!("fencelab-{VERSION}.dist-info/WHEEL");
     let text = fs::read_to_string(tree.root().join(&description))?;
     tree.put(&description, text.replace("-linux_", &format!("-manylinux_2_{}_", glibc_minor(&program)?)))?;
-    let mut pack = tools::python("wheel")?;
+    let mut pack = PACKAGING.command("wheel");
     output(pack.arg("pack").arg(tree.root()).arg("--dest-dir").arg(&build.output))?;
     fs::read_dir(&build.output)?
         .filter_map(|entry| Some(entry.ok()?.path()))
@@ -59,8 +60,8 @@ fn glibc_minor(program: &Path) -> anyhow::Result<u32> {
 /// # Errors
 /// When one of them fails.
 pub(super) fn test(wheel: &Path) -> anyhow::Result<()> {
-    let mut pytest = tools::python("pytest")?;
-    let mut pip = tools::pip(&tools::for_packaging()?)?;
+    let mut pytest = PACKAGING.command("pytest");
+    let mut pip = PACKAGING.pip()?;
     pip.args(["install", "--quiet", "--force-reinstall", "--no-deps"]).arg(wheel);
     run("python: install the wheel", &mut pip)?;
     // Away from the source, whose module would be found first.

@@ -7,8 +7,9 @@ use std::process::Command;
 use anyhow::Context;
 
 use super::manifest::Entry;
-use super::tree::{Tree, output};
+use super::tree::Tree;
 use super::{Build, source_date};
+use crate::step::output;
 use crate::step::{run, workspace_root};
 
 /// Builds the package, and returns its file.

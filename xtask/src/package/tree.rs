@@ -5,11 +5,11 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, bail};
+use anyhow::Context;
 
 use super::Build;
 use super::manifest::Entry;
-use crate::step::workspace_root;
+use crate::step::{output, workspace_root};
 
 const MAN: &str = "usr/share/man/man1";
 
@@ -109,16 +109,4 @@ impl Tree {
 /// When gzip fails.
 pub(super) fn gzip(file: &Path) -> anyhow::Result<()> {
     output(Command::new("gzip").arg("-9n").arg(file)).map(drop)
-}
-
-/// What a command prints.
-///
-/// # Errors
-/// When it can't be started or fails.
-pub(super) fn output(command: &mut Command) -> anyhow::Result<Vec<u8>> {
-    let output = command.output().with_context(|| format!("cannot start {:?}", command.get_program()))?;
-    if !output.status.success() {
-        bail!("{command:?} failed: {}", String::from_utf8_lossy(&output.stderr));
-    }
-    Ok(output.stdout)
 }

@@ -4,22 +4,15 @@ use std::process::Command;
 
 use anyhow::bail;
 
-use super::tree::output;
 use super::{Packages, python};
-use crate::ci::side_by_side;
-use crate::step::{run, workspace_root};
-use crate::{apt, peers};
-
-/// What the trial needs beyond what builds packages.
-pub(super) const PROGRAMS: &[(&str, &str)] =
-    &[("lintian", "lintian"), ("mmdebstrap", "mmdebstrap"), ("rpmlint", "rpmlint")];
+use crate::peers;
+use crate::step::{output, run, side_by_side, workspace_root};
 
 /// Checks the packages, and installs each in a minimal Debian.
 ///
 /// # Errors
 /// When one of them has a fault or does not work.
 pub(super) fn run_all(packages: &Packages) -> anyhow::Result<()> {
-    apt::install_programs(PROGRAMS)?;
     let mut clean_root = in_clean_root(packages)?;
     let checks: [Box<dyn FnOnce() -> anyhow::Result<()> + Send + '_>; 2] =
         [Box::new(|| check(packages)), Box::new(|| run("packages: in a minimal Debian", &mut clean_root))];

@@ -1,28 +1,12 @@
 //! The repository keeps its own habits: sizes of files, no leftovers, documents that name real files.
 
 use std::path::Path;
-use std::process::Command;
 
-const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
-
-/// Files that git tracks, relative to the root.
-fn tracked(pattern: &str) -> Vec<String> {
-    let output =
-        Command::new("git").args(["ls-files", pattern]).current_dir(ROOT).output().expect("git starts");
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let files: Vec<String> =
-        String::from_utf8(output.stdout).expect("UTF-8").lines().map(str::to_owned).collect();
-    assert!(!files.is_empty(), "no file matches {pattern}");
-    files.into_iter().filter(|file| Path::new(ROOT).join(file).exists()).collect()
-}
-
-fn read(file: &str) -> String {
-    std::fs::read_to_string(Path::new(ROOT).join(file)).unwrap_or_else(|error| panic!("{file}: {error}"))
-}
+use crate::workspace::{ROOT, files, read};
 
 #[test]
 fn a_source_file_holds_one_thing() {
-    for file in tracked("*.rs") {
+    for file in files("", ".rs") {
         let lines = read(&file).lines().count();
         assert!(lines <= 700, "{file} has {lines} lines: split it by what it holds");
         let name = Path::new(&file).file_stem().and_then(|stem| stem.to_str()).unwrap_or_default();
@@ -39,7 +23,7 @@ fn a_source_file_holds_one_thing() {
 fn nothing_is_left_unfinished() {
     // Spelled in two parts so that this file does not find itself.
     let banned = [["to", "do!("], ["unimple", "mented!("], ["db", "g!("], ["#[ign", "ore"], ["FIX", "ME"]];
-    for file in tracked("*.rs") {
+    for file in files("", ".rs") {
         let text = read(&file);
         for parts in &banned {
             let word = parts.concat();
@@ -50,7 +34,7 @@ fn nothing_is_left_unfinished() {
 
 #[test]
 fn links_between_documents_lead_somewhere() {
-    for file in tracked("*.md") {
+    for file in files("", ".md") {
         let folder = Path::new(&file).parent().unwrap_or(Path::new("")).to_owned();
         for target in read(&file).split("](").skip(1).filter_map(|rest| rest.split(')').next()) {
             let target = target.split('#').next().unwrap_or_default();
@@ -67,7 +51,7 @@ fn links_between_documents_lead_somewhere() {
 
 #[test]
 fn every_device_folder_says_where_its_knowledge_comes_from() {
-    for file in tracked("transcripts/corpus/*device.toml") {
+    for file in files("transcripts/corpus", "device.toml") {
         assert!(read(&file).contains("provenance"), "{file} has no provenance");
     }
 }

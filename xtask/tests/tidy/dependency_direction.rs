@@ -1,15 +1,17 @@
 //! Who may use whom, as the design says: a crate that reaches the wrong way fails here, with both names.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::process::Command;
 
 use serde_json::Value;
+
+use crate::workspace::{files, metadata, read};
 
 /// Each crate of ours and the crates of ours that it may use in its normal build.
 const ALLOWED: &[(&str, &[&str])] = &[
     ("fencelab-transcript", &[]),
     ("fencelab-wire", &[]),
-    ("fencelab-link", &["fencelab-wire"]),
+    ("fencelab-ssh", &[]),
+    ("fencelab-link", &["fencelab-ssh", "fencelab-wire"]),
     ("fencelab-blackbox", &[]),
     ("fencelab-fenced", &["fencelab-blackbox", "fencelab-cib", "fencelab-host"]),
     ("fencelab-host", &["fencelab-blackbox", "fencelab-transcript"]),
@@ -24,9 +26,24 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("fencelab-agents", &["fencelab-blackbox", "fencelab-link", "fencelab-wire"]),
     ("fencelab-fabric", &[]),
     ("fencelab-pty", &[]),
-    ("fencelab-devices", &["fencelab-pty", "fencelab-transcript", "fencelab-wire"]),
-    ("fencelab-recorder", &["fencelab-link", "fencelab-pty", "fencelab-transcript", "fencelab-wire"]),
-    ("fencelab-suites", &["fencelab-agents", "fencelab-devices", "fencelab-link", "fencelab-transcript"]),
+    ("fencelab-devices", &["fencelab-transcript", "fencelab-wire"]),
+    ("fencelab-learn", &["fencelab-devices", "fencelab-transcript", "fencelab-wire"]),
+    ("fencelab-serve", &["fencelab-devices", "fencelab-pty", "fencelab-ssh", "fencelab-wire"]),
+    (
+        "fencelab-recorder",
+        &["fencelab-link", "fencelab-pty", "fencelab-ssh", "fencelab-transcript", "fencelab-wire"],
+    ),
+    (
+        "fencelab-suites",
+        &[
+            "fencelab-agents",
+            "fencelab-devices",
+            "fencelab-learn",
+            "fencelab-link",
+            "fencelab-serve",
+            "fencelab-transcript",
+        ],
+    ),
     (
         "fencelab",
         &[
@@ -41,6 +58,8 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "fencelab-quorum",
             "fencelab-splits",
             "fencelab-hardware",
+            "fencelab-learn",
+            "fencelab-serve",
             "fencelab-link",
             "fencelab-recorder",
             "fencelab-suites",
@@ -54,7 +73,6 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "fencelab-agents",
             "fencelab-devices",
             "fencelab-fabric",
-            "fencelab-blackbox",
             "fencelab-guest",
             "fencelab-link",
             "fencelab-peers",
@@ -64,6 +82,10 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "fencelab-wire",
         ],
     ),
+    (
+        "fencelab-microbenches",
+        &["fencelab-benches", "fencelab-blackbox", "fencelab-peers", "fencelab-transcript", "fencelab-wire"],
+    ),
     ("fencelab-beat", &[]),
     (
         "fencelab-hardware",
@@ -71,6 +93,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "fencelab-beat",
             "fencelab-devices",
             "fencelab-link",
+            "fencelab-serve",
             "fencelab-suites",
             "fencelab-transcript",
             "fencelab-wire",
@@ -80,16 +103,6 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("fencelab-peers", &[]),
     ("xtask", &["fencelab-guest"]),
 ];
-
-fn metadata() -> Value {
-    let output = Command::new(env!("CARGO"))
-        .args(["metadata", "--format-version=1", "--no-deps", "--offline"])
-        .current_dir(env!("CARGO_MANIFEST_DIR"))
-        .output()
-        .expect("cargo starts");
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    serde_json::from_slice(&output.stdout).expect("cargo metadata prints JSON")
-}
 
 /// Package name → names of the packages of ours that its normal and build dependencies name.
 fn arrows(metadata: &Value) -> BTreeMap<String, BTreeSet<String>> {
@@ -136,16 +149,9 @@ fn every_crate_of_the_design_is_there() {
 /// Sources below the line of I/O: no socket, clock or random source may be named there.
 #[test]
 fn sans_io_crates_name_no_clock_and_no_socket() {
-    let root = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
-    let listed = Command::new("git")
-        .args(["ls-files", "stack/wire/src", "devices/src", "transcripts/src"])
-        .current_dir(root)
-        .output()
-        .expect("git starts");
-    let files = String::from_utf8(listed.stdout).expect("file names are UTF-8");
-    assert!(files.lines().count() > 10, "the folders moved: {files}");
-    for file in files.lines().filter(|file| !file.starts_with("devices/src/serve")) {
-        let text = std::fs::read_to_string(format!("{root}/{file}")).expect("a listed file can be read");
+    let folders = ["stack/wire/src", "devices/src", "devices/learn/src", "transcripts/src"];
+    for file in folders.iter().flat_map(|folder| files(folder, ".rs")) {
+        let text = read(&file);
         for banned in ["Instant::now", "SystemTime::now", "UdpSocket", "TcpStream", "TcpListener"] {
             assert!(!text.contains(banned), "{file} names {banned}: I/O belongs above this line");
         }
@@ -154,7 +160,7 @@ fn sans_io_crates_name_no_clock_and_no_socket() {
 
 /// The parts of the crate of devices, the lowest first: a part uses only its own layer and those below. Files that join what
 /// is above them stand in a layer of their own.
-const LAYERS: [&[&str]; 5] = [
+const LAYERS: [&[&str]; 4] = [
     &[
         "corpus",
         "credentials",
@@ -167,10 +173,9 @@ const LAYERS: [&[&str]; 5] = [
         "quirks.toml",
         "shape",
     ],
-    &["face", "learn", "replay", "screen", "spec"],
+    &["face", "replay", "screen", "spec"],
     &["protocol"],
-    &["device", "learn/mod", "load"],
-    &["serve"],
+    &["device", "load"],
 ];
 
 /// A corpus is asked for devices, and loads them.
@@ -184,12 +189,12 @@ fn layer(path: &str) -> Option<usize> {
 
 #[test]
 fn the_parts_of_a_device_use_only_what_is_below_them() {
-    let root = concat!(env!("CARGO_MANIFEST_DIR"), "/../devices/src");
-    let listed = Command::new("git").args(["ls-files"]).current_dir(root).output().expect("git starts");
-    let files = String::from_utf8(listed.stdout).expect("file names are UTF-8");
-    for file in files.lines().filter(|file| *file != "lib.rs") {
+    let files = files("devices/src", "");
+    for file in
+        files.iter().map(|file| file.trim_start_matches("devices/src/")).filter(|file| *file != "lib.rs")
+    {
         let own = layer(file).unwrap_or_else(|| panic!("{file} is new: give it its layer in this test"));
-        let text = std::fs::read_to_string(format!("{root}/{file}")).expect("a listed file can be read");
+        let text = read(&format!("devices/src/{file}"));
         let text = text.split("#[cfg(test)]").next().unwrap_or_default();
         let lines = text.lines().map(str::trim_start).filter(|line| !line.starts_with("//"));
         for used in lines.flat_map(|line| line.split("crate::").skip(1)) {
@@ -203,16 +208,14 @@ fn the_parts_of_a_device_use_only_what_is_below_them() {
 
 #[test]
 fn the_program_and_the_suites_name_protocols_only_in_their_tables() {
-    const TABLES: [&str; 3] = ["lab/src/protocol/", "suites/src/link/", "suites/src/hunt/older/"];
-    let root = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
-    let listed =
-        Command::new("git").args(["ls-files", "lab/src/*.rs", "suites/src/*.rs"]).current_dir(root).output();
-    let files = String::from_utf8(listed.expect("git starts").stdout).expect("file names are UTF-8");
-    let is_test = |file: &&str| file.ends_with("/tests.rs") || file.ends_with("/sample.rs");
+    // The demo types commands as a user does.
+    const TABLES: [&str; 3] = ["lab/src/protocol/", "suites/src/link/", "lab/src/verb/demo/"];
+    let files = [files("lab/src", ".rs"), files("suites/src", ".rs")].concat();
+    let is_test = |file: &str| file.ends_with("/tests.rs") || file.ends_with("/sample.rs");
     for file in
-        files.lines().filter(|file| !is_test(file) && !TABLES.iter().any(|table| file.starts_with(table)))
+        files.iter().filter(|file| !is_test(file) && !TABLES.iter().any(|table| file.starts_with(table)))
     {
-        let text = std::fs::read_to_string(format!("{root}/{file}")).expect("a listed file can be read");
+        let text = read(file);
         // Comments and the examples of the help are for people.
         let mut is_help = false;
         for line in text.lines().map(str::trim).take_while(|line| *line != "#[cfg(test)]") {

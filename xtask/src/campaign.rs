@@ -1,0 +1,135 @@
+//! `cargo xtask campaign`: the checks that take too long for CI.
+
+use std::process::Command;
+
+use anyhow::bail;
+use clap::{Args, ValueEnum};
+
+use crate::ci::{Build, Part};
+use crate::feature::Feature;
+use crate::needs::Needs;
+use crate::step::{cargo, run, workspace_root};
+use crate::{benches, peers, stack, tools};
+
+/// Run the checks that take too long for CI. All of them together take hours.
+#[derive(Args)]
+pub(crate) struct Campaigns {
+    /// The campaigns to run. Without any, all of them run.
+    #[arg(value_enum, value_name = "CAMPAIGN")]
+    campaigns: Vec<Campaign>,
+    /// Of the benches, run only the one of this name, or those whose name contains this word.
+    #[arg(long, value_name = "BENCH")]
+    only: Option<String>,
+    /// Install what is missing without asking.
+    #[arg(long, short)]
+    yes: bool,
+    /// Print what would be installed, and do nothing.
+    #[arg(long)]
+    dry_run: bool,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Campaign {
+    /// The tests with real peers, with every action, version, state and transport.
+    Matrix,
+    /// Pacemaker's own tests of its fencing daemon and of cibadmin, run against ours. It needs root.
+    Cts,
+    /// Long searches for faults in our agents and daemons, and all suites for ClusterLabs' agents.
+    Hunts,
+    /// The documentation of all programs and libraries.
+    Docs,
+    /// The measurements of benches/README.md, each of which fails if it misses a target.
+    Benches,
+}
+
+impl Campaigns {
+    /// Runs each campaign, also after one has failed.
+    ///
+    /// # Errors
+    /// When one of them has failed.
+    pub(crate) fn run(&self) -> anyhow::Result<()> {
+        let campaigns = if self.campaigns.is_empty() { Campaign::value_variants() } else { &self.campaigns };
+        let benches = benches::select(self.only.as_deref())?;
+        let needs =
+            campaigns.iter().map(|campaign| campaign.needs(&benches)).fold(Needs::default(), Needs::and);
+        if self.dry_run {
+            print!("{}", needs.missing());
+            return Ok(());
+        }
+        needs.confirm(self.yes)?;
+        needs.install()?;
+        all_of(campaigns.iter().map(|campaign| campaign.run(&benches)))
+    }
+}
+
+impl Campaign {
+    fn needs(self, benches: &[&benches::Bench]) -> Needs {
+        match self {
+            Self::Matrix => matrix().needs(),
+            Self::Cts => stack::cts_needs(),
+            Self::Hunts => Needs { programs: peers::LAB.to_vec(), ..Needs::default() },
+            Self::Docs => Needs { libraries: Part::Lint.needs().libraries, ..Needs::default() },
+            Self::Benches => benches.iter().map(|bench| bench.needs()).fold(Needs::default(), Needs::and),
+        }
+    }
+
+    fn run(self, benches: &[&benches::Bench]) -> anyhow::Result<()> {
+        match self {
+            Self::Matrix => {
+                let build = matrix();
+                build.compile("matrix: build")?;
+                build.list_tests("matrix: list")?;
+                run("matrix", Build::nextest()?.arg("--profile=campaign").env("FENCELAB_CAMPAIGN", "1"))
+            }
+            Self::Cts => all_of([stack::cts_with_known_failure(), stack::cts_cli()]),
+            Self::Hunts => hunts(),
+            Self::Docs => {
+                let mut doc = cargo();
+                doc.args(["doc", "--workspace", "--no-deps", "--locked"]).env("RUSTDOCFLAGS", "-D warnings");
+                run("docs", doc.args(Feature::ALL.iter().map(|feature| feature.option())))
+            }
+            Self::Benches => {
+                build_release()?;
+                all_of(benches.iter().map(|bench| bench.run()))
+            }
+        }
+    }
+}
+
+fn matrix() -> Build {
+    Build::new([Part::Lab, Part::Fabric])
+}
+
+/// Builds the programs with the features and the profile of `cargo install`.
+fn build_release() -> anyhow::Result<()> {
+    run("release build", cargo().args(["build", "--release", "--locked"]))
+}
+
+/// The searches. `test` knows the findings in ClusterLabs' agents that docs/findings describes, and fails on any other.
+const HUNTS: &[&str] = &[
+    "hunt builtin --cases 2000000",
+    "test --agent external --budget 30m",
+    "stack search --scenarios 200000",
+    "stack search quorum --scenarios 200000",
+    "stack search tickets --scenarios 200000",
+];
+
+fn hunts() -> anyhow::Result<()> {
+    build_release()?;
+    let program = tools::target().join("release/fencelab");
+    all_of(
+        HUNTS.iter().map(|hunt| {
+            run(hunt, Command::new(&program).args(hunt.split(' ')).current_dir(workspace_root()))
+        }),
+    )
+}
+
+/// Takes every result, and fails with all errors among them.
+fn all_of(results: impl IntoIterator<Item = anyhow::Result<()>>) -> anyhow::Result<()> {
+    let errors: Vec<String> =
+        results.into_iter().filter_map(Result::err).map(|error| format!("{error:#}")).collect();
+    if errors.is_empty() {
+        return Ok(());
+    }
+    bail!("{}", errors.join("\n"))
+}

@@ -1,0 +1,97 @@
+//! One build of the workspace for several parts of CI, and the tests in it.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::path::PathBuf;
+use std::process::Command;
+use std::thread;
+
+use super::Part;
+use crate::feature::Feature;
+use crate::needs::Needs;
+use crate::step::{cargo, linting, run, workspace_root};
+use crate::{peers, python, tools};
+
+/// The parts that run. They share one build with all their features, because other features would rebuild most crates.
+pub(crate) struct Build {
+    parts: BTreeSet<Part>,
+}
+
+impl Build {
+    pub(crate) fn new(parts: impl IntoIterator<Item = Part>) -> Self {
+        Self { parts: parts.into_iter().collect() }
+    }
+
+    pub(crate) fn has(&self, part: Part) -> bool {
+        self.parts.contains(&part)
+    }
+
+    pub(crate) fn needs(&self) -> Needs {
+        self.parts.iter().map(|part| part.needs()).fold(Needs::default(), Needs::and)
+    }
+
+    pub(crate) fn features(&self) -> BTreeSet<Feature> {
+        self.parts.iter().flat_map(|part| part.features()).copied().collect()
+    }
+
+    /// Returns the options of cargo that every command on this build needs.
+    pub(crate) fn options(&self) -> Vec<&'static str> {
+        self.features().into_iter().map(Feature::option).chain(["--locked"]).collect()
+    }
+
+    /// Builds and lints the programs and the tests. Tests of one crate start the programs of another.
+    pub(crate) fn compile(&self, name: &str) -> anyhow::Result<()> {
+        let mut command = linting(cargo());
+        command.args(["build", "--profile=test", "--workspace", "--bins"]).args(self.options());
+        if self.has(Part::Lint) {
+            command.args(["--examples", "--bench=*"]);
+            command.args(test_targets([Part::Lab, Part::Cluster, Part::Fabric]));
+        } else {
+            // With any test, the libraries get the features that they have in the later steps.
+            command.arg("--test=tidy").args(test_targets(self.parts.iter().copied()));
+        }
+        run(name, &mut command)
+    }
+
+    /// Runs the unit tests that `cargo test` leaves out because they are behind the features `corosync` and `verbs`.
+    pub(crate) fn test_features(&self, name: &str) -> anyhow::Result<()> {
+        let mut command = linting(cargo());
+        // The other two have no library. They give the dependencies the features of the whole workspace.
+        let packages = ["fencelab-fabric", "fencelab", "fencelab-microbenches"];
+        command.args(["test", "--lib"]).args(packages.map(|package| format!("--package={package}")));
+        run(name, command.args(self.options()).args(["--", "corosync::", "verbs::ffi::"]))
+    }
+
+    /// Writes the list of the test programs. With it, nextest does not wait for the lock of cargo, which `docs` holds.
+    pub(crate) fn list_tests(&self, name: &str) -> anyhow::Result<()> {
+        let mut nextest = linting(tools::NEXTEST.command()?);
+        nextest.args(["nextest", "list", "--workspace"]).args(self.options());
+        nextest.args(test_targets(self.parts.iter().copied()));
+        nextest.args(["--list-type", "binaries-only", "--message-format", "json"]);
+        fs::create_dir_all(tools::own_root())?;
+        run(name, nextest.stdout(File::create(test_list())?))
+    }
+
+    /// Returns the command that runs the listed tests.
+    pub(crate) fn nextest() -> anyhow::Result<Command> {
+        let mut nextest = Command::new(workspace_root().join("xtask/short-tables.sh"));
+        nextest.arg(tools::NEXTEST.command()?.get_program()).current_dir(workspace_root());
+        nextest.args(["nextest", "run", "--binaries-metadata"]).arg(test_list());
+        // ClusterLabs' agents sleep for most of their time: with one test a processor, the machine would do so, too.
+        let threads = thread::available_parallelism().map_or(2, usize::from) * 3;
+        nextest.args(["--test-threads", &threads.to_string()]);
+        nextest.env("FENCELAB_CPGBENCH", peers::cpgbench());
+        nextest.env("FENCELAB_FENCE_VIRTD", peers::fence_virtd());
+        nextest.env("FENCELAB_LABGRID", python::LABGRID.bin());
+        nextest.env("SNMPCONFPATH", workspace_root().join("xtask/net-snmp"));
+        Ok(nextest)
+    }
+}
+
+fn test_targets(parts: impl IntoIterator<Item = Part>) -> impl Iterator<Item = String> {
+    parts.into_iter().filter_map(Part::test_target).map(|target| format!("--test={target}"))
+}
+
+fn test_list() -> PathBuf {
+    tools::own_root().join("tests.json")
+}

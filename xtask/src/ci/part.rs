@@ -1,0 +1,103 @@
+//! The parts of CI, and what each of them needs.
+
+use clap::ValueEnum;
+
+use crate::feature::Feature;
+use crate::needs::Needs;
+use crate::{judges, lint, package, peers, python, stack, tools};
+
+/// A part of CI that runs alone.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, ValueEnum)]
+pub(crate) enum Part {
+    /// `cargo test`: all tests that need no other program.
+    Test,
+    /// Formatting, clippy, documentation, licences, and the linters of scripts.
+    Lint,
+    /// Emulated devices, the recorder and our agents with real clients, servers and agents.
+    Lab,
+    /// The cluster stack with real Pacemaker, corosync, booth and services. It needs root.
+    Cluster,
+    /// Transports in network namespaces, beside real corosync, and between RDMA guests.
+    Fabric,
+    /// The .deb and .rpm packages and the wheel, installed in a minimal Debian.
+    Packages,
+}
+
+impl Part {
+    /// Returns the features that the program is built with for this part.
+    pub(crate) fn features(self) -> &'static [Feature] {
+        match self {
+            Self::Test => &[],
+            Self::Lint => Feature::ALL,
+            Self::Lab => &[Feature::Labgrid, Feature::OldTls],
+            Self::Cluster => &[Feature::Corosync],
+            Self::Fabric => &[Feature::Corosync, Feature::Verbs],
+            Self::Packages => &[Feature::Corosync, Feature::Labgrid],
+        }
+    }
+
+    /// Returns the name that the test targets of this part have in every crate.
+    pub(crate) fn test_target(self) -> Option<&'static str> {
+        match self {
+            Self::Lab => Some("peers"),
+            Self::Cluster => Some("cluster"),
+            Self::Fabric => Some("fabric"),
+            Self::Test | Self::Lint | Self::Packages => None,
+        }
+    }
+
+    /// Returns what must be installed for this part.
+    pub(crate) fn needs(self) -> Needs {
+        let (programs, downloads) = match self {
+            Self::Test => (Vec::new(), Vec::new()),
+            Self::Lint => {
+                ([lint::PACKAGES, python::PACKAGES].concat(), vec![&python::GET_LINTERS, &tools::GET_DENY])
+            }
+            Self::Lab => (
+                [peers::LAB, python::PACKAGES].concat(),
+                vec![
+                    &tools::GET_NEXTEST,
+                    &peers::FENCE_VIRTD,
+                    &python::GET_LABGRID,
+                    &python::GET_JUDGES,
+                    &judges::SCHEMAS,
+                ],
+            ),
+            Self::Cluster => (peers::CLUSTER.to_vec(), vec![&tools::GET_NEXTEST, &stack::CRASH_KERNEL]),
+            Self::Fabric => {
+                (peers::FABRIC.to_vec(), vec![&tools::GET_NEXTEST, &peers::GUEST_IMAGE, &peers::CPGBENCH])
+            }
+            Self::Packages => (
+                [package::BUILD_TOOLS, package::TRIAL_TOOLS, python::PACKAGES].concat(),
+                vec![&python::GET_PACKAGING],
+            ),
+        };
+        let libraries = self.features().iter().flat_map(|feature| feature.libraries()).copied().collect();
+        Needs { libraries, programs, downloads }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn installs(part: Part, package: &str) -> bool {
+        let needs = part.needs();
+        needs.libraries.iter().chain(&needs.programs).any(|(_, name)| *name == package)
+    }
+
+    #[test]
+    fn the_quick_tests_need_nothing() {
+        let needs = Part::Test.needs();
+        assert!(needs.libraries.is_empty() && needs.programs.is_empty() && needs.downloads.is_empty());
+    }
+
+    #[test]
+    fn only_the_cluster_installs_its_servers() {
+        for package in ["bind9", "frr", "pacemaker", "samba", "slapd"] {
+            let parts: Vec<_> =
+                Part::value_variants().iter().filter(|part| installs(**part, package)).collect();
+            assert_eq!(parts, [&Part::Cluster], "{package}");
+        }
+    }
+}

@@ -1,0 +1,99 @@
+//! The steps of CI, and their order.
+
+use self::Work::{InOrder, SideBySide, Step};
+use super::Build;
+use super::Part::{self, Cluster, Fabric, Lab, Lint, Packages, Test};
+use crate::step::{cargo, linting, run, side_by_side};
+use crate::{judges, lint, package, stack};
+
+/// A step, or several of them.
+pub(super) enum Work {
+    /// Its name, the parts that it belongs to, and what it does.
+    Step(&'static str, &'static [Part], fn(&str, &Build) -> anyhow::Result<()>),
+    InOrder(&'static [Work]),
+    SideBySide(&'static [Work]),
+}
+
+const WITH_FEATURES: &[Part] = &[Lint, Lab, Cluster, Fabric, Packages];
+const WITH_PEERS: &[Part] = &[Lab, Cluster, Fabric];
+
+/// Work that waits for the network or for timeouts runs beside work that computes.
+pub(super) const ALL: Work = InOrder(&[
+    Step("fmt", &[Lint], |name, _| lint::format(name)),
+    Step("quick tests", &[Test], |name, _| {
+        run(
+            name,
+            linting(cargo()).args(["test", "--locked", "--no-fail-fast"]).env("FENCELAB_TEST_TIMES", "1"),
+        )
+    }),
+    Step("clippy", &[Lint], |name, _| lint::clippy(name)),
+    Step("libraries", WITH_FEATURES, |_, build| build.needs().install_libraries()),
+    SideBySide(&[
+        InOrder(&[
+            // The packages have fewer features, so they come first, and the next step puts its own programs in their place.
+            Step("package programs", &[Packages], |_, build| package::build_trial_programs(build)),
+            Step("build", &[Lint, Lab, Cluster, Fabric], |name, build| build.compile(name)),
+            Step("features", &[Fabric], |name, build| build.test_features(name)),
+        ]),
+        InOrder(&[
+            Step("install", WITH_FEATURES, |_, build| build.needs().install()),
+            Step("scripts", &[Lint], |_, _| lint::scripts()),
+            Step("deny", &[Lint], |name, _| lint::dependencies(name)),
+        ]),
+    ]),
+    SideBySide(&[
+        Step("packages", &[Packages], |_, _| package::try_out()),
+        Step("kdump", &[Cluster], |name, _| stack::kdump(name)),
+        Step("pacemaker", &[Cluster], |name, _| stack::pacemaker(name)),
+        Step("judges", &[Lab], |name, _| judges::judge(name)),
+    ]),
+    Step("tests", WITH_PEERS, |name, build| build.list_tests(name)),
+    SideBySide(&[
+        Step("docs", &[Lint], lint::documentation),
+        InOrder(&[Step("tests", WITH_PEERS, |name, _| run(name, &mut Build::nextest()?)), CLUSTERS]),
+    ]),
+]);
+
+/// The scripts in `suites/cluster`.
+const CLUSTERS: Work = SideBySide(&[
+    Step("configuration", &[Cluster], |name, _| stack::script(name, &[""])),
+    Step("ocf", &[Cluster], |name, _| stack::script(name, &[""])),
+    Step("quorum", &[Cluster], |name, _| {
+        stack::script(
+            name,
+            &["by_command by_http master_wins downscale", "our_arbiter their_arbiter their_lms"],
+        )
+    }),
+    Step("resources", &[Cluster], |name, _| stack::script(name, &["bird frr dns", "samba"])),
+    Step("tickets", &[Cluster], |name, _| {
+        stack::script(
+            name,
+            &["obb failover", "bob failover", "obo their_client", "ooo reconnection", "ooo manual"],
+        )
+    }),
+]);
+
+impl Work {
+    /// Returns the names of the steps that belong to the parts of a build.
+    pub(super) fn names(&self, build: &Build) -> Vec<&'static str> {
+        match self {
+            Step(name, parts, _) if parts.iter().any(|part| build.has(*part)) => vec![name],
+            Step(..) => Vec::new(),
+            InOrder(all) | SideBySide(all) => all.iter().flat_map(|work| work.names(build)).collect(),
+        }
+    }
+
+    /// Runs the steps that have these names.
+    pub(super) fn run(&self, build: &Build, names: &[&str]) -> anyhow::Result<()> {
+        match self {
+            Step(name, _, step) if names.contains(name) => step(name, build).map_err(|error| {
+                error.context(format!(
+                    "the step `{name}` failed; add `--only '{name}'` to run it again by itself"
+                ))
+            }),
+            Step(..) => Ok(()),
+            InOrder(all) => all.iter().try_for_each(|work| work.run(build, names)),
+            SideBySide(all) => side_by_side(all.iter().map(|work| || work.run(build, names))),
+        }
+    }
+}

@@ -1,0 +1,70 @@
+//! Checks of the source: formatting, lints, documentation and dependencies.
+
+use std::fs;
+use std::process::Command;
+
+use crate::apt::Package;
+use crate::ci::Build;
+use crate::python::LINTERS;
+use crate::step::{cargo, linting, output, run, workspace_root};
+use crate::tools;
+
+/// The linters that Debian has.
+pub(crate) const PACKAGES: &[Package] = &[("git", "git"), ("shellcheck", "shellcheck")];
+
+pub(crate) fn format(name: &str) -> anyhow::Result<()> {
+    run(name, cargo().args(["fmt", "--all", "--check"]))
+}
+
+/// Lints the code without features, in the build that `cargo test` uses. The step `build` lints the rest.
+pub(crate) fn clippy(name: &str) -> anyhow::Result<()> {
+    run(name, linting(cargo()).args(["test", "--locked", "--no-run", "--quiet"]))
+}
+
+/// Checks licences, sources and duplicate versions. Advisories change without a commit, so they must not fail one.
+pub(crate) fn dependencies(name: &str) -> anyhow::Result<()> {
+    run(name, tools::DENY.command()?.args(["check", "bans", "licenses", "sources"]))
+}
+
+/// Builds the documentation of the libraries, only while a processor has nothing else to do.
+pub(crate) fn documentation(name: &str, build: &Build) -> anyhow::Result<()> {
+    let mut idle = linting(Command::new("chrt"));
+    idle.args(["--idle", "0"]).arg(cargo().get_program()).current_dir(workspace_root());
+    idle.args(["test", "--workspace", "--doc"]).args(build.options());
+    run(name, idle.env("RUSTDOC", workspace_root().join("xtask/rustdoc.sh")))
+}
+
+/// Checks our shell scripts, and the style and the types of our Python sources.
+pub(crate) fn scripts() -> anyhow::Result<()> {
+    let mut shellcheck = Command::new("shellcheck");
+    shellcheck.args(["--severity=warning", "--external-sources", "--source-path=SCRIPTDIR"]);
+    run("scripts: shellcheck", shellcheck.current_dir(workspace_root()).args(shell_scripts()?))?;
+    let configuration = "--config=python/pyproject.toml";
+    let mut ruff = LINTERS.command("ruff");
+    ruff.current_dir(workspace_root()).args([
+        "check",
+        configuration,
+        "python",
+        "suites/src/warm",
+        "benches/src",
+    ]);
+    run("scripts: ruff", &mut ruff)?;
+    let mut mypy = LINTERS.command("mypy");
+    mypy.current_dir(workspace_root()).args(["--config-file=python/pyproject.toml", "python/fencelab"]);
+    run(
+        "scripts: mypy",
+        mypy.args(["suites/src/warm/plan.py", "suites/src/warm/server.py", "benches/src/static_server.py"]),
+    )
+}
+
+/// The files that git has and a shell runs.
+fn shell_scripts() -> anyhow::Result<Vec<String>> {
+    let files = output(Command::new("git").current_dir(workspace_root()).args(["ls-files", "-z"]))?;
+    let files = String::from_utf8(files)?;
+    let is_script = |file: &&str| {
+        let start = fs::read(workspace_root().join(file)).unwrap_or_default();
+        let first = String::from_utf8_lossy(start.split(|byte| *byte == b'\n').next().unwrap_or_default());
+        first.starts_with("#!") && first.ends_with("sh")
+    };
+    Ok(files.split('\0').filter(is_script).map(str::to_owned).collect())
+}

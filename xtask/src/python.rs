@@ -1,0 +1,111 @@
+//! Programs from PyPI, in virtual environments below the folder `target`.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::apt::Package;
+use crate::needs::Download;
+use crate::step::run;
+use crate::tools;
+
+/// What makes environments. Debian's python3 comes without pip for them, and python3-venv has no program of its own.
+pub(crate) const PACKAGES: &[Package] =
+    &[("python3", "python3"), ("/usr/share/python-wheels", "python3-venv")];
+
+/// A virtual environment.
+pub(crate) struct Environment {
+    /// Its folder in `target/tools`.
+    pub(crate) name: &'static str,
+    /// Its packages, as pip takes them.
+    pub(crate) requirements: &'static [&'static str],
+}
+
+impl Environment {
+    /// Returns the folder of its programs.
+    pub(crate) fn bin(&self) -> PathBuf {
+        tools::own_root().join(self.name).join("bin")
+    }
+
+    /// Returns a command that runs one of its programs.
+    pub(crate) fn command(&self, program: &str) -> Command {
+        Command::new(self.bin().join(program))
+    }
+
+    /// Returns whether it was made with today's requirements.
+    pub(crate) fn is_installed(&self) -> bool {
+        std::fs::read_to_string(self.record())
+            .is_ok_and(|installed| installed == self.requirements.join("\n"))
+    }
+
+    /// Makes it anew.
+    ///
+    /// # Errors
+    /// When Python or pip fails.
+    pub(crate) fn install(&self) -> anyhow::Result<()> {
+        make_environment(&tools::own_root().join(self.name), &["--without-pip"])?;
+        // Python compiles a module when it is first imported, and most of them never are.
+        run("pip install", self.pip()?.args(["install", "--quiet", "--no-compile"]).args(self.requirements))?;
+        // Written last, so that an environment that was not finished is made again.
+        Ok(std::fs::write(self.record(), self.requirements.join("\n"))?)
+    }
+
+    /// Returns pip for this environment. All environments share one pip, which takes seconds to install.
+    ///
+    /// # Errors
+    /// When it can't be installed.
+    pub(crate) fn pip(&self) -> anyhow::Result<Command> {
+        let folder = tools::own_root().join("pip");
+        let program = folder.join("bin/pip");
+        if !program.is_file() {
+            make_environment(&folder, &[])?;
+        }
+        let mut pip = Command::new(program);
+        pip.arg("--python").arg(self.bin().join("python3"));
+        Ok(pip)
+    }
+
+    fn record(&self) -> PathBuf {
+        tools::own_root().join(self.name).join("installed")
+    }
+}
+
+/// Declares an environment, and the download that makes it.
+macro_rules! environment {
+    ($environment:ident, $download:ident, $name:literal, [$first:literal $(, $other:literal)* $(,)?]) => {
+        pub(crate) const $environment: Environment = Environment { name: $name, requirements: &[$first $(, $other)*] };
+        pub(crate) const $download: Download = Download {
+            name: concat!("from PyPI: ", $first $(, " ", $other)*),
+            is_there: || $environment.is_installed(),
+            fetch: || $environment.install(),
+        };
+    };
+}
+
+environment!(LINTERS, GET_LINTERS, "linters", ["mypy==2.4.1", "pytest==9.2.0", "ruff==0.17.7"]);
+environment!(PACKAGING, GET_PACKAGING, "packaging", ["maturin==1.16.0", "pytest==9.2.0", "wheel==0.48.0"]);
+// Debian 12 has a version from before its gRPC.
+environment!(LABGRID, GET_LABGRID, "labgrid", ["labgrid==26.0.1"]);
+environment!(
+    JUDGES,
+    GET_JUDGES,
+    "judges",
+    [
+        "python-hpilo==4.4.3",
+        "redfish-protocol-validator==1.3.2",
+        "redfish-service-validator==3.1.8",
+        "redfish-use-case-checkers==2.1.1",
+        "redfish-utilities==3.5.2",
+        "redfishtool==1.1.8",
+        "sushy==5.14.0",
+    ]
+);
+// The peers of the benches, whose requirements contradict each other.
+environment!(FAKENOS, GET_FAKENOS, "fakenos", ["fakenos==1.2.1"]);
+environment!(MITMPROXY, GET_MITMPROXY, "mitmproxy", ["mitmproxy==11.0.2"]);
+environment!(SNMPSIM, GET_SNMPSIM, "snmpsim", ["snmpsim==1.2.2", "pysmi"]);
+environment!(SUSHY_TOOLS, GET_SUSHY_TOOLS, "sushy-tools", ["sushy-tools==2.2.0"]);
+environment!(VIRTUALBMC, GET_VIRTUALBMC, "virtualbmc", ["virtualbmc", "sushy"]);
+
+fn make_environment(folder: &Path, options: &[&str]) -> anyhow::Result<()> {
+    run("python3 -m venv", Command::new("python3").args(["-m", "venv", "--clear"]).args(options).arg(folder))
+}

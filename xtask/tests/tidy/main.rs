@@ -1,0 +1,6 @@
+//! Rules for the repository itself.
+
+mod build;
+mod dependency_direction;
+mod habits;
+mod workspace;
