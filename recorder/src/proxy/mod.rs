@@ -29,9 +29,6 @@ use datagrams::Relay;
 use scribe::Scribe;
 use streams::{Clients, Exchange};
 
-/// How long the end of a command waits for its connections to end.
-const FAREWELL: Duration = Duration::from_millis(500);
-
 /// How long what relays streams may take to stop.
 const STOP: Duration = Duration::from_secs(2);
 
@@ -46,12 +43,14 @@ pub struct Limits {
     pub clients_max: usize,
     /// Such a client silent for longer than this is forgotten. Streams end by themselves.
     pub idle: Duration,
+    /// How long the end of a command waits for its connections to end.
+    pub settle: Duration,
 }
 
 impl Default for Limits {
-    /// 256 clients, 5 minutes.
+    /// 256 clients, 5 minutes, half a second.
     fn default() -> Self {
-        Self { clients_max: 256, idle: Duration::from_secs(300) }
+        Self { clients_max: 256, idle: Duration::from_secs(300), settle: Duration::from_millis(500) }
     }
 }
 
@@ -77,6 +76,7 @@ pub struct Summary {
 pub struct Proxy {
     place: Place,
     started: Instant,
+    settle_limit: Duration,
     notes: SyncSender<Note>,
     relaying: Mutex<Option<Relaying>>,
     scribe: Mutex<Option<JoinHandle<Result<Summary, fencelab_transcript::Error>>>>,
@@ -139,7 +139,7 @@ impl Proxy {
         tape: Tape,
         limits: Limits,
     ) -> io::Result<Self> {
-        Self::begin(link, tape, |carries, notes| match carries {
+        Self::begin(link, tape, limits.settle, |carries, notes| match carries {
             Carries::Datagrams(_) => relay_datagrams(listen, device, limits, notes),
             Carries::Streams(streams) => {
                 let exchange = Exchange::new(notes);
@@ -155,7 +155,7 @@ impl Proxy {
     /// # Errors
     /// The port cannot be opened or set, there are no more pseudo-terminals, or the link is no serial line.
     pub fn at_port(port: &Path, link: Link, tape: Tape) -> io::Result<Self> {
-        Self::begin(link, tape, |carries, notes| match carries {
+        Self::begin(link, tape, Limits::default().settle, |carries, notes| match carries {
             Carries::Streams(Streams { carrier: Carrier::Serial(line), .. }) => {
                 let exchange = Exchange::new(notes);
                 let clients = Arc::clone(exchange.clients());
@@ -169,6 +169,7 @@ impl Proxy {
     fn begin(
         link: Link,
         tape: Tape,
+        settle_limit: Duration,
         relay: impl FnOnce(&Carries, SyncSender<Note>) -> io::Result<(Place, Relaying)>,
     ) -> io::Result<Self> {
         let started = Instant::now();
@@ -180,6 +181,7 @@ impl Proxy {
         Ok(Self {
             place,
             started,
+            settle_limit,
             notes,
             relaying: Mutex::new(Some(relaying)),
             scribe: Mutex::new(Some(scribe)),
@@ -209,7 +211,7 @@ impl Proxy {
             Some(Relaying::Streams(_, clients)) => Arc::clone(clients),
             _ => return,
         };
-        clients.wait_until_gone(FAREWELL);
+        clients.wait_until_gone(self.settle_limit);
     }
 
     /// Stops relaying, writes what is left, and tells what it amounted to; a second time there is nothing to tell. A command

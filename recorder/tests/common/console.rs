@@ -54,7 +54,7 @@ pub(crate) fn person(command: &mut Command) {
     }
     let mut person =
         spawn_command(with_terminal, Some(HANG_LIMIT.as_secs() * 1000)).unwrap_or_else(|error| {
-            panic!("can't run {program}: {error}; `cargo xtask ci --only peers` installs what tests talk to")
+            panic!("can't run {program}: {error}; `cargo xtask peers lab` installs what tests talk to")
         });
     for (prompt, typed) in
         [("login: ", "lab\r"), ("Password: ", "s3cr3t-Zebra\r"), ("> ", "st\r"), ("on\r\n> ", "quit\r")]

@@ -7,7 +7,7 @@ use std::thread::{self, JoinHandle};
 
 use fencelab_peers::{HANG_LIMIT, in_own_process};
 use fencelab_recorder::link::console::{self, Login};
-use fencelab_recorder::proxy::Summary;
+use fencelab_recorder::proxy::{Limits, Summary};
 use fencelab_recorder::{Link, Proxy};
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{Body, Event, Kind, Side, Transcript};
@@ -300,7 +300,9 @@ fn what_was_said_before_a_command_ended_stands_before_its_mark() {
         assert_eq!(rest(&mut client), b"");
     });
     let link = console::raw(&[]);
-    let (shared, proxy) = start(&link, address);
+    let (shared, tape) = tape(&link);
+    let limits = Limits { settle: HANG_LIMIT, ..Limits::default() };
+    let proxy = Proxy::start_limited(anywhere(), address, link.clone(), tape, limits).unwrap();
     let words = ["bash", "-c", "exec 3<>/dev/tcp/{host}/{port}; read -r -u 3 line; test \"$line\" = welcome"];
     let words = words.map(String::from);
     assert_eq!(fencelab_recorder::run::run(&words, &proxy).unwrap().code(), Some(0));
