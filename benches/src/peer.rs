@@ -78,10 +78,7 @@ pub fn program(name: &str) -> Result<PathBuf> {
     let here = std::env::current_exe().context("failed to find this program itself")?;
     let path = here.with_file_name(name);
     if !path.exists() {
-        bail!(
-            "{} is missing: build it first, with `cargo build --release`",
-            path.display()
-        );
+        bail!("{} is missing: build it first, with `cargo build --release`", path.display());
     }
     Ok(path)
 }

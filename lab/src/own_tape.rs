@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use fencelab_devices::DeviceSpec;
-use fencelab_serve::Shared;
 use fencelab_recorder::Tape;
 use fencelab_recorder::tape::captured_now;
+use fencelab_serve::Shared;
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{DeviceIdentity, Header, LinkInfo};
 

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use fencelab_devices::serve::Served;
 use fencelab_devices::{Device, DeviceSpec};
+use fencelab_serve::Served;
 
 use crate::agent::Subject;
 use crate::caller::{Caller, Job, Start};
@@ -49,7 +49,7 @@ impl Arena {
     fn serve(&self, face: usize, target: Device, neighbour: Device) -> io::Result<(Served, Served)> {
         let _inside = self.caller.runtime.enter();
         let (target, neighbour) =
-            (fencelab_devices::serve::Shared::new(target), fencelab_devices::serve::Shared::new(neighbour));
+            (fencelab_serve::Shared::new(target), fencelab_serve::Shared::new(neighbour));
         let mut attempt = 0;
         loop {
             attempt += 1;

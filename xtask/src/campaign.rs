@@ -30,7 +30,7 @@ pub(crate) struct Campaigns {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Campaign {
-    /// The tests with real peers, with every action, version, state and transport.
+    /// All tests, with every action, version, state, transport and planted defect.
     Matrix,
     /// Pacemaker's own tests of its fencing daemon and of cibadmin, run against ours. It needs root.
     Cts,
@@ -75,12 +75,7 @@ impl Campaign {
 
     fn run(self, benches: &[&benches::Bench]) -> anyhow::Result<()> {
         match self {
-            Self::Matrix => {
-                let build = matrix();
-                build.compile("matrix: build")?;
-                build.list_tests("matrix: list")?;
-                run("matrix", Build::nextest()?.arg("--profile=campaign").env("FENCELAB_CAMPAIGN", "1"))
-            }
+            Self::Matrix => all_of([quick_matrix(), matrix_with_peers()]),
             Self::Cts => all_of([stack::cts_with_known_failure(), stack::cts_cli()]),
             Self::Hunts => hunts(),
             Self::Docs => {
@@ -98,6 +93,19 @@ impl Campaign {
 
 fn matrix() -> Build {
     Build::new([Part::Lab, Part::Fabric])
+}
+
+fn quick_matrix() -> anyhow::Result<()> {
+    let mut test = cargo();
+    test.args(["test", "--locked", "--no-fail-fast"]).env("FENCELAB_TEST_LIMIT", "3h");
+    run("matrix: quick tests", test.env("FENCELAB_CAMPAIGN", "1"))
+}
+
+fn matrix_with_peers() -> anyhow::Result<()> {
+    let build = matrix();
+    build.compile("matrix: build")?;
+    build.list_tests("matrix: list")?;
+    run("matrix: tests", Build::nextest()?.arg("--profile=campaign").env("FENCELAB_CAMPAIGN", "1"))
 }
 
 /// Builds the programs with the features and the profile of `cargo install`.

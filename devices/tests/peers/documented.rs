@@ -18,7 +18,7 @@ fn each_agent_of_the_field_has_a_device_or_a_reason() {
     let names: Vec<String> = installed
         .filter_map(|file| file.file_name().to_str()?.strip_prefix("fence_").map(str::to_owned))
         .collect();
-    assert!(!names.is_empty(), "`cargo xtask ci --only peers` installs them");
+    assert!(!names.is_empty(), "`cargo xtask peers lab` installs them");
     let unknown: Vec<&String> = names.iter().filter(|name| !known.contains(*name)).collect();
     assert!(unknown.is_empty(), "{unknown:?}");
 }

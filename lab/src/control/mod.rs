@@ -12,11 +12,11 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use fencelab_serve::Shared;
 use fencelab_hardware::Store;
 use fencelab_hardware::inventory::Node;
 use fencelab_hardware::machine::Running;
 use fencelab_recorder::Place;
+use fencelab_serve::Shared;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::TcpListener;

@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use clap::Args;
 use fencelab_devices::fault::{Fault, FaultError};
-use fencelab_serve::{Pty, Rack, Served, Shared};
 use fencelab_devices::spec::{Labels, Transport};
 use fencelab_devices::{Device, DeviceSpec, Power};
 use fencelab_hardware::machine::Machine;
 use fencelab_recorder::Place;
+use fencelab_serve::{Pty, Rack, Served, Shared};
 use serde_json::Value;
 
 use crate::address;

@@ -9,11 +9,11 @@ use std::path::PathBuf;
 use anyhow::anyhow;
 use clap::Args;
 use fencelab_devices::recorded_requests;
-use fencelab_serve::{Pty, Served, Shared};
 use fencelab_devices::spec::Transport;
 use fencelab_devices::{Device, DeviceSpec};
 use fencelab_recorder::Place;
 use fencelab_recorder::run::exit_code;
+use fencelab_serve::{Pty, Served, Shared};
 use fencelab_transcript::{Kind, Mark, Transcript};
 
 use crate::address;

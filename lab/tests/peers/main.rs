@@ -1,11 +1,5 @@
 //! The program with real peers: clients, servers and agents of fencing devices. Run them with `cargo test --test peers`.
 
-#[path = "../program/process.rs"]
-#[allow(dead_code, reason = "each test program uses a part of it")]
-mod process;
-#[path = "../support/mod.rs"]
-#[allow(dead_code, reason = "each test program uses a part of it")]
-mod support;
 mod captures;
 mod clients;
 mod consoles;
@@ -15,7 +9,13 @@ mod hunt;
 mod learn;
 #[path = "../manual/peers.rs"]
 mod manual;
+#[path = "../program/process.rs"]
+#[allow(dead_code, reason = "each test program uses a part of it")]
+mod process;
 mod record;
 mod sessions;
 mod snmp;
+#[path = "../support/mod.rs"]
+#[allow(dead_code, reason = "each test program uses a part of it")]
+mod support;
 mod verdicts;

@@ -28,6 +28,12 @@ impl Image {
         Self::ready_in(&cache())
     }
 
+    /// Returns whether [`ready`](Self::ready) has nothing to download or make.
+    #[must_use]
+    pub fn is_ready() -> bool {
+        is_made(&cache())
+    }
+
     /// Forgets the image and the downloads, so that the next guest gets the newest packages. A User-Mode Linux kernel stays if
     /// it is of the newest source.
     ///
@@ -51,11 +57,10 @@ impl Image {
             base: cache.join("base.cpio"),
             packages: cache.join("packages.txt"),
         };
-        // Written last: whoever was interrupted before has made nothing.
-        let stamp = cache.join("recipe.txt");
-        if fs::read_to_string(&stamp).is_ok_and(|made| made == recipe()) {
+        if is_made(cache) {
             return Ok(image);
         }
+        let stamp = cache.join(STAMP);
         let started = Instant::now();
         let root = cache.join("root");
         for old in [&stamp, &root] {
@@ -74,6 +79,13 @@ impl Image {
         eprintln!("guest: the image is made, {} s", started.elapsed().as_secs());
         Ok(image)
     }
+}
+
+/// Holds the recipe. It is written last, so that an interrupted image is made again.
+const STAMP: &str = "recipe.txt";
+
+fn is_made(cache: &Path) -> bool {
+    fs::read_to_string(cache.join(STAMP)).is_ok_and(|made| made == recipe())
 }
 
 /// Everything of ours that decides what is in the image.

@@ -12,7 +12,7 @@ fn both_agents_work(daemon: &str) {
     let (folder, programs) = (tempfile::tempdir().unwrap(), Path::new(FENCELAB).parent().unwrap());
     let real = std::env::var_os("FENCELAB_FENCE_VIRTD")
         .map_or_else(|| programs.join("../tools/fence-virtd"), PathBuf::from);
-    assert!(real.exists(), "`cargo xtask ci --only tools` unpacks fence_virtd");
+    assert!(real.exists(), "`cargo xtask peers lab` unpacks fence_virtd");
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/peers/clients/virt.sh");
     let mut command = Command::new("unshare");
     let ran = run(command

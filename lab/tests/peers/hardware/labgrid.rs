@@ -13,7 +13,7 @@ use crate::support::rack::{FENCELAB, GIVES_UP, ONE_OFF, Rack, ends, moves};
 fn a_place_is_held_for_the_run_and_checked_before_each_order() {
     let bin = std::env::var_os("FENCELAB_LABGRID")
         .map_or_else(|| Path::new(FENCELAB).with_file_name("../tools/labgrid/bin"), PathBuf::from);
-    assert!(bin.exists(), "`cargo xtask ci --only tools` installs labgrid");
+    assert!(bin.exists(), "`cargo xtask peers lab` installs labgrid");
     let (coordinator, rack) =
         (Server::start(&bin.join("labgrid-coordinator"), "-l 127.0.0.1:{port}"), Rack::new());
     let client = |line: &str| {

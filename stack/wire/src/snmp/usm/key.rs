@@ -208,7 +208,7 @@ mod tests {
         }
     }
 
-    /// RFC 7860 and draft-blumenthal-aes-usm-04 have no vectors: net-snmp is the oracle (tests/wire/snmp_net_snmp.rs).
+    /// RFC 7860 and draft-blumenthal-aes-usm-04 have no vectors: net-snmp is the oracle (tests/peers/net_snmp.rs).
     #[test]
     fn what_is_encrypted_is_decrypted_and_the_key_matters() {
         for privacy in PrivProtocol::ALL {
