@@ -146,7 +146,9 @@ fn findings_outlive_a_change_of_the_device_that_reorders_the_search() {
     // Two cases are only the healthy runs, so all findings come from the journal.
     let second = hunt.run(2);
     assert!(
-        second.resumed[0].contains("; generic/ipmi-2.0 has changed since. The findings"),
+        second.resumed[0].contains(
+            "; generic/ipmi-2.0 has changed since, so the cases that passed there do not count. The"
+        ),
         "{:?}",
         second.resumed
     );
@@ -156,6 +158,29 @@ fn findings_outlive_a_change_of_the_device_that_reorders_the_search() {
     let third = hunt.run(90);
     assert!(third.resumed.len() == 1 && !third.resumed[0].contains("changed"), "{:?}", third.resumed);
     assert!(third.report.cases() >= 90 && hunt.text().lines().count() > lines);
+}
+
+#[test]
+fn cases_that_passed_are_played_again_on_a_changed_device() {
+    let hunt = Hunt::new();
+    hunt.run(30);
+    let passed = || {
+        hunt.text().lines().filter(|line| line.contains("\"held\"") && !line.contains("\"broke\"")).count()
+    };
+    let before = passed();
+    assert!(before > 10, "{before}");
+    // This changes the device, but not the cases of the search.
+    hunt.edit_device(|text| text.replacen("the baseline", "a baseline", 1));
+    hunt.run(30);
+    assert_eq!(passed(), 2 * before);
+}
+
+#[test]
+fn a_fault_that_cannot_be_read_is_damage() {
+    let hunt = Hunt::new();
+    hunt.run(30);
+    std::fs::write(hunt.journal(), hunt.text().replace("\"fault\":\"", "\"fault\":\"zz")).unwrap();
+    assert_refused(&hunt, &hunt.plan(30), "is damaged: its fault cannot be read");
 }
 
 #[test]

@@ -40,7 +40,7 @@ pub(super) type Devices = BTreeMap<String, Device>;
 /// A device, and the agents that are tried on it.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) struct Device {
-    /// A checksum of the values in its `device.toml`. It only serves to notice a change.
+    /// A checksum of the values in its `device.toml` and of the files with its answers. It only serves to notice a change.
     pub(super) description: String,
     /// Each agent with a checksum of its program; a built-in one has none.
     pub(super) agents: BTreeMap<String, Option<String>>,
@@ -165,6 +165,14 @@ impl StoredCase {
                 Needs::Witness => Runs::WithToolsWatched,
             },
         }
+    }
+
+    /// Checks what the parser of JSON cannot check.
+    pub(super) fn check(&self) -> Result<(), String> {
+        if self.plugs.is_empty() {
+            return Err("the case has no plug".to_owned());
+        }
+        Fault::parse_all(&self.fault).map(drop).map_err(|_| "its fault cannot be read".to_owned())
     }
 
     /// Returns the case on the device as it is now; `None` if it has no plug, or its fault is not known.

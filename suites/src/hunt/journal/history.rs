@@ -68,9 +68,9 @@ impl History {
         }
     }
 
-    /// Forgets the healthy runs, because a changed device may have another dialogue.
-    pub(super) fn forget_healthy_runs(&mut self) {
-        self.passed.values_mut().for_each(|results| results.retain(|result| result.places.is_none()));
+    /// Forgets the cases that passed, because they prove nothing about a changed device.
+    pub(super) fn forget_passed(&mut self) {
+        self.passed.clear();
     }
 
     /// Returns the numbers of all cases and of those that broke something.

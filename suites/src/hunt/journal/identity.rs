@@ -35,8 +35,7 @@ pub(super) fn head(plan: &Plan, pairs: &[Pair]) -> Head {
     let mut devices = Devices::new();
     for Pair { spec, subject, .. } in pairs {
         let device = devices.entry(spec.id.clone()).or_insert_with(|| Device {
-            // A device that is a lone transcript has no such file.
-            description: description(&spec.folder.read("device.toml").unwrap_or_default()),
+            description: description(&|name| spec.folder.read(name).ok()),
             agents: std::collections::BTreeMap::new(),
         });
         let program = match &subject.agent {
@@ -53,11 +52,20 @@ pub(super) fn head(plan: &Plan, pairs: &[Pair]) -> Head {
     }
 }
 
-/// Returns a checksum of the values in a `device.toml`. Comments, layout and the order of keys do not count.
-fn description(file: &[u8]) -> String {
-    let mut values: Value = toml::from_str(&String::from_utf8_lossy(file)).unwrap_or_default();
+/// Returns a checksum of the values in a `device.toml`, and of the files that the device answers from. Comments, layout and the order
+/// of keys do not count. `read` returns a file of the device's folder.
+fn description(read: &dyn Fn(&str) -> Option<Vec<u8>>) -> String {
+    let file = read("device.toml").unwrap_or_default();
+    let Ok(mut values) = toml::from_str::<Value>(&fencelab_transcript::encoding::decode(&file).text) else {
+        return checksum(&file);
+    };
     values.sort_all_objects();
-    checksum(values.to_string().as_bytes())
+    let faces = values["face"].as_object().into_iter().flat_map(Map::values);
+    let named = faces.flat_map(|face| [&face["answers"], &face["resources"]]);
+    let names = named.flat_map(|value| value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice));
+    let mut bytes = values.to_string().into_bytes();
+    bytes.extend(names.filter_map(|name| read(name.as_str()?)).flatten());
+    checksum(&bytes)
 }
 
 fn checksum(bytes: &[u8]) -> String {
@@ -111,11 +119,22 @@ pub(super) fn changed_devices<'a>(then: &Devices, now: &'a Devices) -> Result<Ve
 mod tests {
     use super::*;
 
+    fn folder(toml: &str, other_files: &str) -> String {
+        description(&|name| Some(if name == "device.toml" { toml } else { other_files }.into()))
+    }
+
     #[test]
     fn only_the_values_of_a_description_count() {
-        let plain = description(b"a = 1\nb = \"x\"\n");
-        assert_eq!(plain, description(b"# A comment.\nb = 'x'\n\na   = 1\n"));
-        assert_ne!(plain, description(b"a = 2\nb = \"x\"\n"));
+        let plain = folder("a = 1\nb = \"x\"\n", "");
+        assert_eq!(plain, folder("\u{feff}# A comment.\nb = 'x'\n\na   = 1\n", "unused"));
+        assert_ne!(plain, folder("a = 2\nb = \"x\"\n", ""));
+    }
+
+    #[test]
+    fn the_files_that_a_device_answers_from_count() {
+        for toml in ["face.a.answers = ['file']", "face.b.resources = 'file'"] {
+            assert_ne!(folder(toml, "one"), folder(toml, "two"), "{toml}");
+        }
     }
 
     #[test]

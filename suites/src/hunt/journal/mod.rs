@@ -102,7 +102,10 @@ impl Journal {
             file::write_line(&mut file, &DevicesChanged { devices: head.devices.clone() })?;
             contents.change_to(head.devices.clone());
             let has = if changed.len() == 1 { "has" } else { "have" };
-            news.push(format!("{} {has} changed since", changed.join(", ")));
+            news.push(format!(
+                "{} {has} changed since, so the cases that passed there do not count",
+                changed.join(", ")
+            ));
         }
         let mut impossible = 0;
         for field in fields {
@@ -148,6 +151,7 @@ impl Contents {
         while let Some(line) = lines.read()? {
             match serde_json::from_slice(line) {
                 Ok(Entry { agent, device, case, result }) => {
+                    case.check().map_err(|why| Error::Damaged { line: lines.number, why })?;
                     contents.histories.entry((device, agent)).or_default().add(case, result);
                 }
                 Err(error) => match serde_json::from_slice(line) {
@@ -162,7 +166,7 @@ impl Contents {
     fn change_to(&mut self, devices: Devices) {
         self.histories.retain(|(id, agent), history| {
             if self.devices.get(id) != devices.get(id) {
-                history.forget_healthy_runs();
+                history.forget_passed();
             }
             devices.get(id).is_some_and(|device| device.agents.contains_key(agent))
         });
