@@ -17,8 +17,13 @@ restore_policy() {
   if [ -e $saved ] || [ -L $saved ]; then mv $saved $policy; fi
 }
 
+# Only services of the packages that this call has added are disabled: another installation may have run meanwhile.
 disable_new_services() {
+  local link services
+  services=$(xargs -r dpkg-query --listfiles <<<"$added" 2>/dev/null | grep -E '^/(etc/init\.d|(usr/)?lib/systemd/system)/' || true)
   comm -13 <(echo "$before") <(boot_links) | while read -r link; do
+    grep -qxF "$(basename "$(readlink "$link")")" <(xargs -rn 1 basename <<<"$services") || continue
+    echo "Disabling $link"
     case $link in
     /etc/rc?.d/*) mv "$link" "${link/.d\/S/.d/K}" ;;
     *) rm "$link" ;;
@@ -29,6 +34,8 @@ disable_new_services() {
 # An earlier run may have been killed.
 restore_policy
 before=$(boot_links)
+# An upgrade has the old version in brackets behind the name.
+added=$(apt-get --simulate install --no-install-recommends "$@" | awk '$1 == "Inst" && $3 !~ /^\[/ { print $2 }')
 trap 'restore_policy; disable_new_services' EXIT
 if [ -e $policy ] || [ -L $policy ]; then mv $policy $saved; fi
 # A package asks this program before it starts a service. Other installations, which lack the variable, get the usual answer.

@@ -3,7 +3,7 @@
 set -euo pipefail
 # It kills processes by their names, so it must see no others.
 if [ $$ != 1 ]; then
-  exec unshare --mount --net --uts --ipc --pid --fork --kill-child --mount-proc "$0" "$@"
+  exec timeout --foreground --signal KILL 3h unshare --mount --net --uts --ipc --pid --fork --kill-child --mount-proc "$0" "$@"
 fi
 ip link set lo up
 hostname cts

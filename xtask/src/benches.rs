@@ -64,6 +64,7 @@ const ALL: &[Bench] = &[
             ("/usr/share/doc/python3-dev", "python3-dev"),
             ("corosync", "corosync"),
             ("fence_ipmilan", "fence-agents"),
+            ("ip", "iproute2"),
             ("ipmitool", "ipmitool"),
             ("libvirtd", "libvirt-daemon"),
             ("pacemakerd", "pacemaker"),

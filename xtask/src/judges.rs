@@ -1,11 +1,10 @@
 //! Emulated Redfish services before the programs with which DMTF judges services, and emulated iLOs before python-hpilo.
 
 use std::path::PathBuf;
-use std::process::Command;
 
 use crate::needs::Download;
 use crate::python::JUDGES;
-use crate::step::{cargo, run, workspace_root};
+use crate::step::{cargo, guarded, run, workspace_root};
 use crate::tools;
 
 /// DMTF publishes its schemas in no package registry. This crate carries the folder `csdl` of DMTF's Redfish-Publications, and nothing
@@ -37,6 +36,6 @@ fn download_schemas() -> anyhow::Result<()> {
 /// # Errors
 /// When they find a mistake.
 pub(crate) fn judge(step: &str) -> anyhow::Result<()> {
-    let mut script = Command::new(workspace_root().join("xtask/judges.sh"));
+    let mut script = guarded(workspace_root().join("xtask/judges.sh"));
     run(step, script.arg(tools::target().join("debug/fencelab")).arg(JUDGES.bin()).arg(schemas()))
 }

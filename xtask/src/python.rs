@@ -8,9 +8,9 @@ use crate::needs::Download;
 use crate::step::run;
 use crate::tools;
 
-/// What makes environments. Debian's python3 comes without pip for them, and python3-venv has no program of its own.
+/// What makes environments. Debian's python3 comes without pip for them, and python3-venv only pulls in the package that has it.
 pub(crate) const PACKAGES: &[Package] =
-    &[("python3", "python3"), ("/usr/share/python-wheels", "python3-venv")];
+    &[("python3", "python3"), ("/usr/share/doc/python3-venv", "python3-venv")];
 
 /// A virtual environment.
 pub(crate) struct Environment {

@@ -7,7 +7,7 @@ use anyhow::ensure;
 
 use crate::host::as_root;
 use crate::needs::{Download, Needs};
-use crate::step::{cargo, run, side_by_side, workspace_root};
+use crate::step::{cargo, guarded, run, side_by_side, workspace_root};
 use crate::{apt, peers, tools};
 
 fn programs() -> PathBuf {
@@ -34,9 +34,7 @@ fn crash_packages() -> PathBuf {
 pub(crate) fn kdump(step: &str) -> anyhow::Result<()> {
     run(
         step,
-        Command::new(workspace_root().join("stack/kdump/tests/panic.sh"))
-            .arg(programs())
-            .arg(crash_packages()),
+        guarded(workspace_root().join("stack/kdump/tests/panic.sh")).arg(programs()).arg(crash_packages()),
     )
 }
 
@@ -107,7 +105,7 @@ pub(crate) fn cts_cli() -> anyhow::Result<()> {
         "--nocapture",
     ];
     run("cts: patches", cargo().args(test).env("FENCELAB_CIBS", folder.join("cts/scheduler/xml")))?;
-    run("cts-cli", Command::new(workspace_root().join("xtask/cts-cli.sh")).arg(programs()).arg(folder))
+    run("cts-cli", guarded(workspace_root().join("xtask/cts-cli.sh")).arg(programs()).arg(folder))
 }
 
 /// Runs cts-fencing against our daemon.

@@ -27,6 +27,13 @@ pub(crate) fn linting(mut cargo: Command) -> Command {
     cargo
 }
 
+/// Returns a command that runs a script with a generous limit, as a guard against hangs.
+pub(crate) fn guarded(program: impl AsRef<std::ffi::OsStr>) -> Command {
+    let mut command = Command::new("timeout");
+    command.args(["--foreground", "--verbose", "--kill-after=30s", "30m"]).arg(program);
+    command
+}
+
 /// Runs `command`, shows how long it took, and fails if it failed.
 ///
 /// # Errors

@@ -35,6 +35,8 @@ pub(crate) const TRIAL_TOOLS: &[apt::Package] = &[
     ("ipmitool", "ipmitool"),
     ("lintian", "lintian"),
     ("mmdebstrap", "mmdebstrap"),
+    // mmdebstrap needs it where it does not run as root.
+    ("newuidmap", "uidmap"),
     ("rpmlint", "rpmlint"),
     ("snmpget", "snmp"),
 ];

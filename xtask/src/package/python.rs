@@ -9,7 +9,7 @@ use anyhow::Context;
 use super::Build;
 use super::tree::Tree;
 use crate::python::PACKAGING;
-use crate::step::{output, run, workspace_root};
+use crate::step::{guarded, output, run, workspace_root};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
@@ -60,7 +60,7 @@ fn glibc_minor(program: &Path) -> anyhow::Result<u32> {
 /// # Errors
 /// When one of them fails.
 pub(super) fn test(wheel: &Path) -> anyhow::Result<()> {
-    let mut pytest = PACKAGING.command("pytest");
+    let mut pytest = guarded(PACKAGING.bin().join("pytest"));
     let mut pip = PACKAGING.pip()?;
     pip.args(["install", "--quiet", "--force-reinstall", "--no-deps"]).arg(wheel);
     run("python: install the wheel", &mut pip)?;

@@ -6,7 +6,7 @@ use anyhow::bail;
 
 use super::{Packages, python};
 use crate::peers;
-use crate::step::{output, run, side_by_side, workspace_root};
+use crate::step::{guarded, output, run, side_by_side, workspace_root};
 
 /// Checks the packages, and installs each in a minimal Debian.
 ///
@@ -49,7 +49,7 @@ fn in_clean_root(packages: &Packages) -> anyhow::Result<Command> {
     let [debs, rpms, others] = [&packages.debs[..], &packages.rpms, &[packages.wheel.clone(), script]]
         .map(|files| files.iter().map(|file| format!(" '{}'", file.display())).collect::<String>());
     let sources = peers::source_list()?.replace("deb-src ", "deb ");
-    let mut command = Command::new("mmdebstrap");
+    let mut command = guarded("mmdebstrap");
     // Nothing of it has to survive a power failure.
     command.args(["--variant=apt", "--dpkgopt=force-unsafe-io", "--include=ipmitool,python3-venv"]);
     for hook in [
