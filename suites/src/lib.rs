@@ -29,7 +29,7 @@ pub mod metadata;
 pub mod options;
 mod pair;
 pub mod plan;
-mod process;
+pub mod process;
 pub mod promise;
 pub mod properties;
 mod regression;
@@ -44,7 +44,7 @@ pub mod stopwatch;
 mod throttle;
 pub mod truth;
 pub mod verdict;
-mod warm;
+pub mod warm;
 
 pub use agent::{Agent, AgentChoice, AgentError, AgentFn, Subject, agents_for, builtin_names};
 pub use caller::{Caller, Job};

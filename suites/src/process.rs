@@ -27,30 +27,30 @@ const METADATA_BOUND: Duration = Duration::from_secs(30);
 
 /// A program to run.
 #[derive(Clone, Debug)]
-pub(crate) struct Program {
+pub struct Program {
     /// Its path.
-    pub(crate) path: PathBuf,
+    pub path: PathBuf,
     /// Its arguments. None of them is a secret.
-    pub(crate) args: Vec<String>,
+    pub args: Vec<String>,
     /// Its environment, over the few variables that every agent gets.
-    pub(crate) env: BTreeMap<String, String>,
+    pub env: BTreeMap<String, String>,
     /// The folder it runs in, which is also its `HOME` and `TMPDIR`.
-    pub(crate) folder: PathBuf,
+    pub folder: PathBuf,
 }
 
 /// What a program left.
 #[derive(Clone, Debug)]
-pub(crate) struct Finished {
+pub struct Finished {
     /// How it ended.
-    pub(crate) exit: Exit,
+    pub exit: Exit,
     /// Standard output.
-    pub(crate) stdout: String,
+    pub stdout: String,
     /// Standard error.
-    pub(crate) stderr: String,
+    pub stderr: String,
 }
 
 /// Runs a program to its end, or until `bound`, when its whole group is killed.
-pub(crate) async fn run(program: &Program, stdin: &str, bound: Duration) -> Finished {
+pub async fn run(program: &Program, stdin: &str, bound: Duration) -> Finished {
     match start(program).await {
         Ok(child) => attend(child, stdin, bound).await,
         Err(error) => {

@@ -20,8 +20,6 @@
 mod agents;
 mod ledger;
 mod shebang;
-#[cfg(test)]
-mod tests;
 mod wire;
 
 use std::collections::BTreeMap;
@@ -55,7 +53,7 @@ const WARMING: Duration = Duration::from_secs(30);
 /// How long a run may wait for its fork. A fork takes milliseconds: an interpreter that is so late does nothing any more.
 const FORKING: Duration = Duration::from_secs(30);
 /// How long the interpreter may take to end its runs and itself.
-const ENDING: Duration = Duration::from_secs(5);
+pub const ENDING: Duration = Duration::from_secs(5);
 /// Beginnings of variables that are read before any Python code runs: by the loader, the C library, the interpreter, and
 /// the libraries under it. A run that sets one needs an interpreter of its own.
 const EARLY: &[&str] = &[
@@ -72,7 +70,7 @@ fn early(env: &BTreeMap<String, String>) -> BTreeMap<String, String> {
 ///
 /// Dropping it ends the interpreter and everything it started, and waits for that: milliseconds, or [`ENDING`] at worst.
 #[derive(Debug)]
-pub(crate) struct Warm {
+pub struct Warm {
     /// The script.
     path: PathBuf,
     /// Variables that were set before it started.
@@ -89,11 +87,16 @@ pub(crate) struct Warm {
 }
 
 impl Warm {
+    /// Returns the process id of the interpreter.
+    pub fn id(&self) -> u32 {
+        self.interpreter.id()
+    }
+
     /// Starts an interpreter for the script at `path`, in `folder`.
     ///
     /// `None` where it is no Python script, or its libraries cannot be shared; the log has the reason.
     #[cfg(test)]
-    pub(crate) async fn start(path: &Path, folder: &Path) -> Option<Warm> {
+    pub async fn start(path: &Path, folder: &Path) -> Option<Warm> {
         Self::start_with(path, BTreeMap::new(), folder).await
     }
 
@@ -186,7 +189,7 @@ impl Warm {
     /// Runs the program as [`process::run`] does, from a fork of the interpreter.
     ///
     /// `None` where the script was not touched: the interpreter is gone, or the run is not one that it can do.
-    pub(crate) async fn run(&self, program: &Program, stdin: &str, bound: Duration) -> Option<Finished> {
+    pub async fn run(&self, program: &Program, stdin: &str, bound: Duration) -> Option<Finished> {
         if program.path != self.path || early(&program.env) != self.early {
             return None;
         }

@@ -3,3 +3,4 @@
 mod consoles;
 mod liars;
 mod toy;
+mod warm;

@@ -1,11 +1,17 @@
 //! A warm run against a cold one of the same script, and the real agents of the field.
 
+use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
-use std::time::Instant;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
-use super::*;
+use fencelab_peers::{HANG_LIMIT, SILENCE_LIMIT};
+use fencelab_suites::process::{self, Finished, Program};
+use fencelab_suites::run::Exit;
+use fencelab_suites::warm::{ENDING, Warm};
+use tokio::time::timeout;
 
-const LONG: Duration = Duration::from_secs(60);
 /// Where the field's agents are installed.
 const FIELD: &str = "/usr/sbin";
 
@@ -49,8 +55,8 @@ impl Bench {
 
     /// Runs it both ways, and gives the one result that both must have.
     fn same(&self, args: &[&str], stdin: &str) -> Finished {
-        let cold = self.runtime.block_on(process::run(&self.program(args), stdin, LONG));
-        let warm = self.run(args, stdin, LONG);
+        let cold = self.runtime.block_on(process::run(&self.program(args), stdin, HANG_LIMIT));
+        let warm = self.run(args, stdin, HANG_LIMIT);
         assert_eq!(
             (&warm.exit, &warm.stdout, &warm.stderr),
             (&cold.exit, &cold.stdout, &cold.stderr),
@@ -173,8 +179,8 @@ fn a_run_finds_the_world_of_a_cold_run() {
 #[test]
 fn children_end_with_the_run() {
     let bench = Bench::new(SCRIPT);
-    assert_eq!(bench.run(&["child"], "", LONG).stdout, "begin child\nend\nat exit\n");
-    let hang = bench.run(&["hang"], "", Duration::from_millis(500));
+    assert_eq!(bench.run(&["child"], "", HANG_LIMIT).stdout, "begin child\nend\nat exit\n");
+    let hang = bench.run(&["hang"], "", SILENCE_LIMIT);
     assert_eq!(hang.exit, Exit::Killed);
     assert_eq!(hang.stdout, "begin hang\nstarted\n", "collected, so no child holds the pipe");
 }
@@ -192,7 +198,7 @@ fn runs_go_on_side_by_side() {
             let program = Program { path: path.clone(), args, env, folder: folder.clone() };
             let warm = Arc::clone(&warm);
             runs.spawn(async move {
-                let bound = if number % 8 == 7 { Duration::from_millis(100) } else { LONG };
+                let bound = if number % 8 == 7 { Duration::from_millis(100) } else { HANG_LIMIT };
                 (number, warm.run(&program, &number.to_string(), bound).await.unwrap())
             });
         }
@@ -211,9 +217,9 @@ fn runs_go_on_side_by_side() {
 fn the_interpreter_and_its_runs_end_together() {
     let bench = Bench::new(SCRIPT);
     // An agent that ends the interpreter: it is not known how the run would have ended, and the next is for a cold start.
-    let finished = bench.run(&["patricide"], "", LONG);
+    let finished = bench.run(&["patricide"], "", HANG_LIMIT);
     assert!(matches!(finished.exit, Exit::NotStarted(_)), "{}", finished.exit);
-    let next = bench.runtime.block_on(bench.warm().run(&bench.program(&["echo"]), "", LONG));
+    let next = bench.runtime.block_on(bench.warm().run(&bench.program(&["echo"]), "", HANG_LIMIT));
     assert!(next.is_none());
     drop(bench);
 
@@ -230,10 +236,10 @@ fn the_interpreter_and_its_runs_end_together() {
     bench.runtime.block_on(async {
         // A run that nobody waits for any more, in the middle of things or before it.
         for wait in [Duration::ZERO, Duration::from_millis(200)] {
-            assert!(timeout(wait, warm.run(&program, "", LONG)).await.is_err());
+            assert!(timeout(wait, warm.run(&program, "", HANG_LIMIT)).await.is_err());
         }
     });
-    let interpreter = warm.interpreter.id();
+    let interpreter = warm.id();
     let start = Instant::now();
     drop(warm);
     assert!(start.elapsed() < ENDING, "it ended by itself");
@@ -243,7 +249,7 @@ fn the_interpreter_and_its_runs_end_together() {
 #[test]
 fn what_a_run_cannot_be_given_is_left_to_a_cold_start() {
     let bench = Bench::new(SCRIPT);
-    let run = |program: &Program| bench.runtime.block_on(bench.warm().run(program, "", LONG));
+    let run = |program: &Program| bench.runtime.block_on(bench.warm().run(program, "", HANG_LIMIT));
     let mut program = bench.program(&["echo"]);
     program.env.insert("PYTHONHASHSEED".to_owned(), "0".to_owned());
     assert!(run(&program).is_none(), "the interpreter has read it already");
@@ -333,7 +339,7 @@ fn only_what_is_clean_is_shared() {
     let shared = "import os\nseen = [name in sys.modules for name in ('clean', 'inner', 'reads', 'late')]\n\
                   import clean, reads\nprint(seen)\n";
     let bench = with_libraries(shared, &libraries);
-    assert_eq!(bench.run(&[], "", LONG).stdout, "[True, True, False, False]\n");
+    assert_eq!(bench.run(&[], "", HANG_LIMIT).stdout, "[True, True, False, False]\n");
 }
 
 #[test]
@@ -348,7 +354,7 @@ fn random_numbers_differ_and_a_changed_script_is_read_anew() {
     let bench = Bench::new(
         "#!/usr/bin/python3\nimport random, uuid, tempfile\nprint(random.random(), uuid.uuid4())\n",
     );
-    assert_ne!(bench.run(&[], "", LONG).stdout, bench.run(&[], "", LONG).stdout);
+    assert_ne!(bench.run(&[], "", HANG_LIMIT).stdout, bench.run(&[], "", HANG_LIMIT).stdout);
     std::fs::write(&bench.path, "#!/usr/bin/python3\nimport sys\nprint('\\d', file=sys.stderr)\n").unwrap();
     bench.same(&[], "");
     std::fs::write(&bench.path, "#!/usr/bin/python3\n1 +\n").unwrap();
@@ -374,8 +380,8 @@ fn silent_port() -> (std::net::UdpSocket, String) {
 fn field_agent(name: &str, options: &str) {
     let bench = field(name);
     let same = |stdin: &str| {
-        let cold = bench.runtime.block_on(process::run(&bench.program(&[]), stdin, LONG));
-        let warm = bench.run(&[], stdin, LONG);
+        let cold = bench.runtime.block_on(process::run(&bench.program(&[]), stdin, HANG_LIMIT));
+        let warm = bench.run(&[], stdin, HANG_LIMIT);
         assert_eq!(
             (&warm.exit, &warm.stdout),
             (&cold.exit, &cold.stdout),
@@ -394,8 +400,8 @@ fn field_agent(name: &str, options: &str) {
     let (_silence, port) = silent_port();
     let unreachable = same(&format!("action=status\nip=127.0.0.1\nipport={port}\n{options}"));
     assert_eq!(unreachable.exit, Exit::Code(1), "{}", unreachable.stderr);
-    let cold = bench.runtime.block_on(process::run(&bench.program(&["--help"]), "", LONG));
-    let warm = bench.run(&["--help"], "", LONG);
+    let cold = bench.runtime.block_on(process::run(&bench.program(&["--help"]), "", HANG_LIMIT));
+    let warm = bench.run(&["--help"], "", HANG_LIMIT);
     assert_eq!((warm.exit, warm.stdout, warm.stderr), (cold.exit, cold.stdout, cold.stderr));
 }
 
