@@ -95,7 +95,6 @@ impl Warm {
     /// Starts an interpreter for the script at `path`, in `folder`.
     ///
     /// `None` where it is no Python script, or its libraries cannot be shared; the log has the reason.
-    #[cfg(test)]
     pub async fn start(path: &Path, folder: &Path) -> Option<Warm> {
         Self::start_with(path, BTreeMap::new(), folder).await
     }
