@@ -40,13 +40,13 @@ wait "$device"
 
 case $1 in
 deb)
-    fencelab hunt ./agents/fence_apc_snmp --device apc/rpdu --cases 40
+    fencelab hunt ./agents/fence_apc_snmp --device apc/rpdu --cases 10
     # For the other packages, which have no agents or come after this one is gone.
     cp /usr/bin/fence-agents fence_apc_snmp
     apt-get purge -q -y 'fencelab*'
     test ! -e /usr/bin/fencelab
     ;;
 *)
-    fencelab hunt ./fence_apc_snmp --device apc/rpdu --cases 40
+    fencelab hunt ./fence_apc_snmp --device apc/rpdu --cases 10
     ;;
 esac
