@@ -247,7 +247,8 @@ mod tests {
             port.send();
             // The socket has taken a part, which makes room.
             assert!(port.has_waiting() && port.queue(&[0; 1500]));
-            drop(guest);
+            // Closing is not enough while a child that another test is starting has a copy of the socket.
+            guest.shutdown(std::net::Shutdown::Both).unwrap();
             assert!(received(&mut port).is_empty());
             assert!(!port.has_waiting() && !port.queue(b"late"));
         }
