@@ -31,7 +31,7 @@ impl fmt::Debug for Credentials {
     }
 }
 
-/// How one of several devices behind one socket is spoken to, see [`Rack`](crate::serve::Rack).
+/// How one of several devices behind one socket is spoken to, see `fencelab_serve::Rack`.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Address {
     /// SNMP v1 and v2c: each community with `@` and this name.
