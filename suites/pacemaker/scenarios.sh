@@ -46,9 +46,11 @@ scenario() {
 }
 
 echo 'Starting three nodes. The suite takes about two minutes.'
+# Pacemaker's fencing daemon registers a device only if its own node is in the CIB at that moment, and does not look again
+# when the node is added (ClusterLabs/pacemaker#3855). So the nodes come together with the devices.
 await on n1 cibadmin --replace --scope configuration --xml-text "<configuration>
   <crm_config><cluster_property_set id='options'><nvpair id='deadtime' name='dc-deadtime' value='5s'/></cluster_property_set></crm_config>
-  <nodes/>
+  <nodes><node id='1' uname='n1'/><node id='2' uname='n2'/><node id='3' uname='n3'/></nodes>
   <resources>
     $(device bmc1 fence_ilo4 ipport=6231 username=lab password=fencelab pcmk_host_list=n1 pcmk_reboot_timeout=120)
     $(device bmc3 fence_ilo4 ipport=6233 username=lab password=fencelab pcmk_host_list=n3 pcmk_reboot_timeout=120 pcmk_reboot_retries=1)
