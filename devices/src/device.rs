@@ -45,6 +45,7 @@ pub struct Device {
     credentials: Arc<Credentials>,
     tally: Option<Tally>,
     has_power: bool,
+    contacts: u64,
 }
 
 /// The number of requests that have reached a device.
@@ -84,6 +85,7 @@ impl Device {
             recording: None,
             tally: None,
             has_power: true,
+            contacts: 0,
             credentials: Arc::new(credentials.clone()),
         }
     }
@@ -133,6 +135,7 @@ impl Device {
     /// ([`is_stream`](Self::is_stream)) these are the next bytes of it, and none say that `peer` has hung up.
     pub fn handle(&mut self, now: Duration, face: usize, peer: SocketAddr, datagram: &[u8]) {
         self.advance(now);
+        self.contacts += 1;
         if self.wires.get(face).is_some_and(Option::is_some) {
             return self.handle_line(now, face, peer, datagram);
         }
@@ -255,6 +258,17 @@ impl Device {
     /// The faults as given.
     pub fn faults(&self) -> impl Iterator<Item = &Fault> {
         self.faults.faults()
+    }
+
+    /// Returns the faults that have had no effect since they were set.
+    pub fn idle_faults(&self) -> impl Iterator<Item = &Fault> {
+        self.faults.idle()
+    }
+
+    /// Returns how often a client has tried to reach it: connections, logins and datagrams, also those that a fault has dropped.
+    #[must_use]
+    pub fn contacts(&self) -> u64 {
+        self.contacts
     }
 
     /// From now on everything that reaches the device and leaves it is kept, as seen after the faults.

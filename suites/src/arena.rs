@@ -164,12 +164,11 @@ impl Rack<'_> {
             watches_tools: witness,
         };
         // Shared::with advances the device first, so both look at the same instant as the clock.
-        let (started, initial) = self.target.with(|target, now| (now, stage::powers(target)));
-        let (neighbour_initial, _) = self.neighbour.with(|neighbour, _| (stage::powers(neighbour), ()));
-        let pulses = self.target.with(|target, _| target.plant().pulses().len());
+        let (started, before) = self.target.with(|target, now| {
+            (now, self.neighbour.with(|neighbour, _| Before::look(target, neighbour, now)))
+        });
         let (end, at) = self.stage.arena.caller.call_by(&job, self.how, &self.stage.cut)?;
         let ended = self.target.now().saturating_sub(at.elapsed());
-        let before = Before::seen(started, initial, neighbour_initial, pulses);
         let after = self.target.with(|target, _| {
             let commands = target.take_neighbour_commands();
             self.neighbour.with(|neighbour, _| {

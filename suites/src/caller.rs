@@ -54,7 +54,7 @@ pub struct Job<'a> {
     pub account: Account,
     /// Options with further secrets. They are given on standard input only.
     pub secret_options: Vec<(String, String)>,
-    /// Whether to note the arguments of the tools that the agent runs.
+    /// Whether to note the arguments of the programs that the agent starts.
     pub watches_tools: bool,
 }
 
@@ -65,6 +65,8 @@ pub(crate) enum Start {
     Warm,
     /// As everybody else runs it.
     Cold,
+    /// Cold, and with a tracer that notes the programs that it starts.
+    Traced,
 }
 
 impl Caller {
@@ -113,9 +115,7 @@ impl Caller {
         cut: &Cut,
     ) -> io::Result<Option<(AgentEnd, Instant)>> {
         let Job { subject, spec, .. } = *job;
-        let mut case = stage::named(spec, job.case).into_owned();
-        let witnesses =
-            if job.watches_tools { set_witnesses(folder, subject, &mut case) } else { Vec::new() };
+        let case = stage::named(spec, job.case);
         // Agents run the password script in a shell, and TMPDIR may contain a blank.
         let (link, script) = (link::of(spec), crate::quoted(&self.script.display().to_string()));
         let mut call = Words::new(&case, &subject.advert, &*link, &job.place, &job.account, &script);
@@ -137,11 +137,11 @@ impl Caller {
                 let stdin = call.args.is_empty().then_some(call.stdin);
                 let invocation = Invocation { program: name.clone(), args: call.args, stdin, env };
                 let outcome = (subject.run)(&invocation, &mut world::Live::new(&secret, bound, cut));
-                (!cut.is_over()).then_some(Finished {
-                    exit: Exit::Code(outcome.exit),
-                    stdout: outcome.stdout,
-                    stderr: outcome.stderr,
-                })
+                let (stdout, stderr) = (outcome.stdout, outcome.stderr);
+                // A built-in agent starts no programs.
+                let finished =
+                    Finished { exit: Exit::Code(outcome.exit), stdout, stderr, children: Some(Vec::new()) };
+                (!cut.is_over()).then_some(finished)
             }
             Agent::External(path) => {
                 if let Some(name) = link.key_file() {
@@ -157,6 +157,7 @@ impl Caller {
                     env.entry(name.to_owned()).or_insert_with(|| self.authority.display().to_string());
                 }
                 let program = Program { path: path.clone(), args: call.args, env, folder: folder.to_owned() };
+                let how = if job.watches_tools { Start::Traced } else { how };
                 self.runtime.block_on(async {
                     tokio::select! {
                         finished = self.run(&program, &call.stdin, bound, how) => Some(finished),
@@ -167,8 +168,7 @@ impl Caller {
         };
         let at = Instant::now();
         let log = std::fs::read_to_string(folder.join(DEBUG_FILE)).unwrap_or_default();
-        let children = witnesses.iter().flat_map(|note| read_notes(note)).collect();
-        Ok(finished.map(|Finished { exit, stdout, stderr }| {
+        Ok(finished.map(|Finished { exit, stdout, stderr, children }| {
             (AgentEnd { call: shown, exit, stdout, stderr: stderr + &log, children, secret }, at)
         }))
     }
@@ -179,73 +179,14 @@ impl Caller {
         {
             return finished;
         }
+        if how == Start::Traced {
+            return process::run_traced(program, stdin, bound).await;
+        }
         process::run(program, stdin, bound).await
     }
-}
-
-/// Puts a script in the place of each tool that the agent runs. It notes the arguments and becomes the tool.
-fn set_witnesses(folder: &Path, subject: &Subject, case: &mut Case) -> Vec<PathBuf> {
-    let mut notes = Vec::new();
-    for (at, (parameter, tool)) in subject.advert.tools().enumerate() {
-        let name = Path::new(tool).file_name().unwrap_or_default();
-        let (place, note) = (folder.join(format!("tool-{at}")), folder.join(format!("note-{at}")));
-        let script = place.join(name);
-        let text = format!(
-            "#!/bin/sh\nfor word in '{tool}' \"$@\"; do printf '%s\\n' \"$word\"; done >\"$(mktemp '{}.XXXXXX')\"\nexec '{tool}' \"$@\"\n",
-            note.display()
-        );
-        if std::fs::create_dir(&place).and_then(|()| write_program(&script, &text)).is_ok() {
-            case.options.insert(parameter.to_owned(), script.display().to_string());
-            notes.push(note);
-        }
-    }
-    notes
-}
-
-/// The arguments that a witness noted, one list for each time the tool was run.
-fn read_notes(note: &Path) -> Vec<Vec<String>> {
-    let (Some(folder), Some(stem)) = (note.parent(), note.file_name().and_then(|name| name.to_str())) else {
-        return Vec::new();
-    };
-    let files = std::fs::read_dir(folder).into_iter().flatten().filter_map(Result::ok);
-    files
-        .filter(|file| {
-            file.file_name().to_string_lossy().strip_prefix(stem).is_some_and(|rest| rest.starts_with('.'))
-        })
-        .filter_map(|file| std::fs::read_to_string(file.path()).ok())
-        .map(|text| text.lines().map(str::to_owned).collect())
-        .collect()
 }
 
 fn write_program(path: &Path, text: &str) -> io::Result<()> {
     std::fs::write(path, text)?;
     std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o700))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_witness_notes_arguments_and_becomes_the_tool() {
-        let folder = tempfile::tempdir().unwrap();
-        let mut subject = Subject {
-            agent: Agent::External(PathBuf::from("/bin/true")),
-            advert: crate::metadata::Advert::default(),
-            run: fencelab_agents::run,
-            environment: crate::Environment::default(),
-        };
-        let parameter =
-            crate::metadata::Parameter { default: Some("/bin/echo".to_owned()), ..Default::default() };
-        subject.advert.parameters.insert("echo_path".to_owned(), parameter);
-        let mut case = Case::healthy("v/m", "a", crate::Action::Off, "1", fencelab_devices::Power::On);
-        let notes = set_witnesses(folder.path(), &subject, &mut case);
-        for words in [["-P", "a b"], ["-P", "c"]] {
-            let output = std::process::Command::new(&case.options["echo_path"]).args(words).output().unwrap();
-            assert_eq!(String::from_utf8_lossy(&output.stdout), format!("{}\n", words.join(" ")));
-        }
-        let mut seen: Vec<Vec<String>> = notes.iter().flat_map(|note| read_notes(note)).collect();
-        seen.sort();
-        assert_eq!(seen, [["/bin/echo", "-P", "a b"], ["/bin/echo", "-P", "c"]]);
-    }
 }

@@ -192,7 +192,8 @@ impl Rack {
             exit: Exit::Code(outcome.exit),
             stdout: outcome.stdout,
             stderr,
-            children: Vec::new(),
+            // A built-in agent starts no programs.
+            children: Some(Vec::new()),
             secret: told,
         };
         let after = before.after(&mut self.target.borrow_mut().device, &self.neighbour.borrow().device);

@@ -178,17 +178,6 @@ impl Advert {
             |(key, parameter): (&String, &Parameter)| Some((key.clone(), parameter.default.clone()?));
         self.parameters.iter().filter_map(with_default).collect()
     }
-
-    /// Parameters that name the tool which the agent runs: `ipmitool_path` and its kin, with their defaults. A tool that is
-    /// run only when asked for (`sudo_path`) is not among them.
-    pub fn tools(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.parameters.iter().filter_map(|(key, parameter)| {
-            // Others are paths of an address, such as `api_path`.
-            let is_program = |path: &&str| path.contains("/bin/") || path.contains("/sbin/");
-            let default = parameter.default.as_deref().filter(is_program)?;
-            (key.ends_with("_path") && key != "sudo_path").then_some((key.as_str(), default))
-        })
-    }
 }
 
 fn local(element: &BytesStart<'_>) -> String {
@@ -240,7 +229,6 @@ mod tests {
         assert_eq!(advert.parameters["snmp_version"].choices, ["1", "2c"]);
         assert_eq!(advert.first_of(&["ip", "ipaddr"]), Some("ip"));
         assert_eq!(advert.defaults()["power_wait"], "2");
-        assert_eq!(advert.tools().collect::<Vec<_>>(), [("ipmitool_path", "/usr/bin/ipmitool")]);
     }
 
     #[test]

@@ -6,16 +6,20 @@ use std::io;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
+use fencelab_process::leftovers::{self, Leftovers};
+use fencelab_process::{KillOnDrop, trace};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::net::unix::pipe;
 use tokio::process::{Child, Command};
+use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use crate::environment::Environment;
+use crate::lanes::lock;
 use crate::run::Exit;
 
 /// What is kept of each output; a runaway agent may not fill the memory.
@@ -47,17 +51,68 @@ pub struct Finished {
     pub stdout: String,
     /// Standard error.
     pub stderr: String,
+    /// The arguments of the programs that it started; `None` if they were not watched.
+    pub children: Option<Vec<Vec<String>>>,
 }
 
-/// Runs a program to its end, or until `bound`, when its whole group is killed.
-pub async fn run(program: &Program, stdin: &str, bound: Duration) -> Finished {
-    match start(program).await {
-        Ok(child) => attend(child, stdin, bound).await,
-        Err(error) => {
-            let why = format!("{}: {error}", program.path.display());
-            Finished { exit: Exit::NotStarted(why), stdout: String::new(), stderr: String::new() }
+impl Finished {
+    /// Returns the result of a program that has not run, or whose end is not known.
+    pub(crate) fn not_started(why: impl Into<String>) -> Self {
+        Finished {
+            exit: Exit::NotStarted(why.into()),
+            stdout: String::new(),
+            stderr: String::new(),
+            children: None,
         }
     }
+}
+
+/// Runs a program to its end, or until `bound`. Everything that it has started is killed then, also after a good end, because it
+/// would talk to the next device at this address.
+pub async fn run(program: &Program, stdin: &str, bound: Duration) -> Finished {
+    let leftovers = Leftovers::of_run(&program.folder);
+    match start(program).await {
+        Ok(child) => attend(child, leftovers, stdin, bound).await,
+        Err(error) => Finished::not_started(format!("{}: {error}", program.path.display())),
+    }
+}
+
+/// Does the same as [`run`], and notes the arguments of the programs that it starts.
+pub(crate) async fn run_traced(program: &Program, stdin: &str, bound: Duration) -> Finished {
+    let result = attend_traced(program, stdin, bound).await;
+    result
+        .unwrap_or_else(|error| Finished::not_started(format!("tracing {}: {error}", program.path.display())))
+}
+
+async fn attend_traced(program: &Program, stdin: &str, bound: Duration) -> io::Result<Finished> {
+    let leftovers = Leftovers::of_run(&program.folder);
+    let mut command = trace::command(&program.path);
+    command.args(&program.args).env_clear().envs(environment(program)).current_dir(&program.folder);
+    let (sender, mut ended) = oneshot::channel();
+    let traced = trace::spawn(command, move |trace| drop(sender.send(trace)))?;
+    let attended = Attended::new(
+        Some(pipe::Sender::from_owned_fd(traced.stdin)?),
+        stdin,
+        Some(pipe::Receiver::from_owned_fd(traced.stdout)?),
+        Some(pipe::Receiver::from_owned_fd(traced.stderr)?),
+    );
+    let in_time = timeout(bound, &mut ended).await.ok();
+    drop((traced.group, leftovers));
+    let is_killed = in_time.is_none();
+    let trace = match in_time {
+        Some(trace) => trace,
+        None => ended.await,
+    };
+    let trace = trace.map_err(io::Error::other)??;
+    let finished = attended.finish(if is_killed { Exit::Killed } else { exit(trace.status) }).await;
+    // The arguments that we gave to the agent are not its doing, even if an interpreter or a wrapper passes them on.
+    let is_own = |words: &Vec<String>| match program.args.as_slice() {
+        [] => words.last().is_some_and(|last| Path::new(last) == program.path),
+        args => words.ends_with(args),
+    };
+    let children =
+        trace.programs.map(|programs| programs.into_iter().filter(|words| !is_own(words)).collect());
+    Ok(Finished { children, ..finished })
 }
 
 /// The whole environment of a program: what every agent gets, and over it what this one is given.
@@ -72,6 +127,7 @@ pub(crate) fn environment(program: &Program) -> BTreeMap<String, OsString> {
     variables
         .extend(crate::link::FOLDER_VARIABLES.map(|name| (name.to_owned(), program.folder.clone().into())));
     variables.extend(program.env.iter().map(|(name, value)| (name.clone(), value.into())));
+    variables.insert(leftovers::VARIABLE.to_owned(), program.folder.clone().into());
     variables
 }
 
@@ -105,38 +161,26 @@ async fn start(program: &Program) -> io::Result<Child> {
     }
 }
 
-async fn attend(mut child: Child, stdin: &str, bound: Duration) -> Finished {
-    let group = Group(child.id().and_then(|id| i32::try_from(id).ok()).map(Pid::from_raw));
+async fn attend(mut child: Child, leftovers: Leftovers, stdin: &str, bound: Duration) -> Finished {
+    let group = KillOnDrop::new(child.id());
     let attended = Attended::new(child.stdin.take(), stdin, child.stdout.take(), child.stderr.take());
     let exit = match timeout(bound, child.wait()).await {
         Ok(Ok(status)) => exit(status),
         Ok(Err(error)) => Exit::NotStarted(error.to_string()),
         Err(_) => Exit::Killed,
     };
-    drop(group);
+    drop((group, leftovers));
     if exit == Exit::Killed {
         let _ = child.wait().await;
     }
     attended.finish(exit).await
 }
 
-/// The process group of a program, killed when its run has ended or is waited for no more: its children too, also after a good
-/// end, for what still runs would speak to the next device at this address.
-struct Group(Option<Pid>);
-
-impl Drop for Group {
-    fn drop(&mut self) {
-        if let Some(group) = self.0 {
-            let _ = killpg(group, Signal::SIGKILL);
-        }
-    }
-}
-
 /// The standard streams of a program that runs: it is fed, and what it writes is kept.
 pub(crate) struct Attended {
     feed: JoinHandle<()>,
-    stdout: JoinHandle<Vec<u8>>,
-    stderr: JoinHandle<Vec<u8>>,
+    stdout: Output,
+    stderr: Output,
 }
 
 impl Attended {
@@ -154,35 +198,49 @@ impl Attended {
                 let _ = input.write_all(stdin.as_bytes()).await;
             }
         });
-        Attended { feed, stdout: tokio::spawn(read(stdout)), stderr: tokio::spawn(read(stderr)) }
+        Attended { feed, stdout: Output::read(stdout), stderr: Output::read(stderr) }
     }
 
     /// All of it, now that the whole group of the program has ended.
     pub(crate) async fn finish(self, exit: Exit) -> Finished {
         self.feed.abort();
-        Finished { exit, stdout: collect(self.stdout).await, stderr: collect(self.stderr).await }
+        Finished {
+            exit,
+            stdout: self.stdout.finish().await,
+            stderr: self.stderr.finish().await,
+            children: None,
+        }
     }
 }
 
-async fn collect(reader: JoinHandle<Vec<u8>>) -> String {
-    let bytes = match timeout(DRAIN, reader).await {
-        Ok(Ok(bytes)) => bytes,
-        // Somebody outside of the group holds the pipe open.
-        Ok(Err(_)) | Err(_) => Vec::new(),
-    };
-    String::from_utf8_lossy(&bytes).into_owned()
+/// One output of a program, of which the first [`OUTPUT_LIMIT`] bytes are kept.
+struct Output {
+    reader: JoinHandle<()>,
+    kept: Arc<Mutex<Vec<u8>>>,
 }
 
-/// Reads to the end, but keeps no more than [`OUTPUT_LIMIT`].
-async fn read(source: Option<impl AsyncRead + Unpin>) -> Vec<u8> {
-    let mut kept = Vec::new();
-    let Some(mut source) = source else { return kept };
-    let mut chunk = vec![0; 8192];
-    while let Ok(count @ 1..) = source.read(&mut chunk).await {
-        let room = OUTPUT_LIMIT.saturating_sub(kept.len());
-        kept.extend(chunk.iter().take(count.min(room)));
+impl Output {
+    fn read(source: Option<impl AsyncRead + Send + Unpin + 'static>) -> Self {
+        let kept = Arc::new(Mutex::new(Vec::new()));
+        let shared = Arc::clone(&kept);
+        let reader = tokio::spawn(async move {
+            let Some(mut source) = source else { return };
+            let mut chunk = vec![0; 8192];
+            while let Ok(count @ 1..) = source.read(&mut chunk).await {
+                let mut kept = lock(&shared);
+                let room = OUTPUT_LIMIT.saturating_sub(kept.len());
+                kept.extend(chunk.iter().take(count.min(room)));
+            }
+        });
+        Output { reader, kept }
     }
-    kept
+
+    /// Returns what was written, also if a process that could not be found still holds the pipe open.
+    async fn finish(mut self) -> String {
+        let _ = timeout(DRAIN, &mut self.reader).await;
+        self.reader.abort();
+        String::from_utf8_lossy(&lock(&self.kept)).into_owned()
+    }
 }
 
 /// What a program does when it is asked for its metadata. Runs on a thread of its own, so that it may be called from anywhere.
@@ -206,7 +264,7 @@ pub(crate) fn metadata(path: &Path, environment: &Environment) -> Result<Finishe
 mod tests {
     use super::*;
 
-    fn shell(script: &str, stdin: &str, bound: Duration) -> (Finished, Duration) {
+    fn shell(script: &str, stdin: &str, bound: Duration) -> Finished {
         let folder = tempfile::tempdir().unwrap();
         let program = Program {
             path: PathBuf::from("/bin/sh"),
@@ -215,24 +273,23 @@ mod tests {
             folder: folder.path().to_owned(),
         };
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        let start = std::time::Instant::now();
-        (runtime.block_on(run(&program, stdin, bound)), start.elapsed())
+        runtime.block_on(run(&program, stdin, bound))
     }
 
-    const LONG: Duration = Duration::from_secs(60);
+    const LONG: Duration = fencelab_peers::HANG_LIMIT;
 
     #[test]
     fn exit_and_output() {
-        let (finished, _) = shell("cat; echo err >&2; exit 2", "action=status\n", LONG);
+        let finished = shell("cat; echo err >&2; exit 2", "action=status\n", LONG);
         assert_eq!(finished.exit, Exit::Code(2));
         assert_eq!((finished.stdout.as_str(), finished.stderr.as_str()), ("action=status\n", "err\n"));
     }
 
     #[test]
     fn the_environment_is_ours() {
-        let (finished, _) = shell("echo $GIVEN ${CARGO_MANIFEST_DIR-none}", "", LONG);
+        let finished = shell("echo $GIVEN ${CARGO_MANIFEST_DIR-none}", "", LONG);
         assert_eq!(finished.stdout, "yes none\n");
-        let (finished, _) = shell(
+        let finished = shell(
             "for it in $HOME $TMPDIR $SNMP_PERSISTENT_DIR .; do cd $it && pwd; done | uniq | wc -l",
             "",
             LONG,
@@ -240,29 +297,37 @@ mod tests {
         assert_eq!(finished.stdout.trim(), "1", "the folder of the run is all that it writes to");
     }
 
-    #[test]
-    fn a_hanging_group_is_killed_with_its_children() {
-        let (finished, took) = shell("sleep 100 & echo started; sleep 100", "", Duration::from_millis(300));
-        assert_eq!(finished.exit, Exit::Killed);
-        assert_eq!(finished.stdout, "started\n");
-        assert!(took < DRAIN, "the children held the pipe until {took:?}");
+    /// Returns whether the process with this id still runs.
+    fn runs(pid: &str) -> bool {
+        std::fs::read(format!("/proc/{pid}/cmdline")).is_ok_and(|words| !words.is_empty())
     }
 
     #[test]
-    fn a_child_that_outlives_the_agent_does_not_hold_us() {
-        let (finished, took) = shell("sleep 100 & exit 0", "", LONG);
-        assert_eq!(finished.exit, Exit::Code(0));
-        assert!(took < DRAIN, "{took:?}");
+    fn a_program_that_hangs_is_killed() {
+        assert_eq!(shell("sleep 9000 & sleep 9000", "", Duration::from_millis(300)).exit, Exit::Killed);
+    }
+
+    #[test]
+    fn what_a_program_leaves_running_ends_with_it() {
+        // `timeout` makes a process group of its own. The pipe tells that the child has got that far.
+        for start in ["", "timeout 9000", "timeout 9000 env -i", "cd /; timeout 9000"] {
+            let script =
+                format!("mkfifo pid; ({start} sh -c 'echo $$ >$0; exec sleep 9000' $HOME/pid &); cat pid");
+            let finished = shell(&script, "", LONG);
+            assert_eq!(finished.exit, Exit::Code(0), "{start}: {}", finished.stderr);
+            let pid = finished.stdout.trim();
+            assert!(pid.parse::<u32>().is_ok() && !runs(pid), "{start}: {pid:?}");
+        }
     }
 
     #[test]
     fn signals_runaways_and_missing_programs() {
-        assert_eq!(shell("kill -SEGV $$", "", LONG).0.exit, Exit::Signal(11));
-        let (runaway, _) = shell("head -c 1000000 /dev/zero", "", LONG);
+        assert_eq!(shell("kill -SEGV $$", "", LONG).exit, Exit::Signal(11));
+        let runaway = shell("head -c 1000000 /dev/zero", "", LONG);
         assert_eq!(runaway.stdout.len(), OUTPUT_LIMIT);
         let missing = metadata(Path::new("/no/such/agent"), &Environment::default()).unwrap();
         assert!(matches!(missing.exit, Exit::NotStarted(_)));
         let large = "x\n".repeat(200_000);
-        assert_eq!(shell("exit 1", &large, LONG).0.exit, Exit::Code(1), "an agent need not read its input");
+        assert_eq!(shell("exit 1", &large, LONG).exit, Exit::Code(1), "an agent need not read its input");
     }
 }

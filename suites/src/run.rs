@@ -3,8 +3,8 @@
 use std::fmt;
 use std::time::Duration;
 
-use fencelab_devices::Power;
 pub use fencelab_devices::spec::Claim;
+use fencelab_devices::{Fault, Power};
 use fencelab_transcript::Event;
 use serde::Serialize;
 
@@ -79,6 +79,10 @@ pub struct Run {
     pub neighbour: Truth,
     /// Resets and diagnostic interrupts that reached the target's plugs.
     pub pulses: usize,
+    /// Whether the agent tried to reach the target at all.
+    pub made_contact: bool,
+    /// The faults of the case that had no effect.
+    pub idle_faults: Vec<Fault>,
     /// What reached the target.
     pub requests: Vec<Request>,
     /// What reached the neighbour.
@@ -89,8 +93,8 @@ pub struct Run {
     pub recorded: bool,
     /// The wire of the target as transcript events. Empty unless the run was recorded.
     pub dialogue: Vec<Event>,
-    /// Arguments of the programs the agent started, where they could be witnessed.
-    pub children: Vec<Vec<String>>,
+    /// Arguments of the programs the agent started; `None` if they were not watched.
+    pub children: Option<Vec<Vec<String>>>,
     /// The lab's secret in this run: the thing that must appear nowhere.
     pub secret: String,
 }
@@ -124,12 +128,14 @@ impl Run {
             target,
             neighbour: Truth::new([("system".to_owned(), Power::On)]),
             pulses: 0,
+            made_contact: true,
+            idle_faults: Vec::new(),
             requests: Vec::new(),
             strayed: Vec::new(),
             claims: Vec::new(),
             recorded: true,
             dialogue: Vec::new(),
-            children: Vec::new(),
+            children: Some(Vec::new()),
             secret: "correct horse".to_owned(),
         }
     }

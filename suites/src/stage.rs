@@ -49,7 +49,7 @@ pub(crate) enum Needs {
     Often,
     /// The same by argv, on a fresh device.
     Other,
-    /// One, with the tools that the agent runs replaced by witnesses that note their arguments.
+    /// One in which the arguments of all programs that the agent starts are watched.
     Witness,
 }
 
@@ -241,6 +241,8 @@ pub(crate) struct Aftermath {
     target: Truth,
     neighbour: Truth,
     pulses: usize,
+    made_contact: bool,
+    idle_faults: Vec<Fault>,
     requests: Vec<Request>,
     strayed: Vec<Request>,
     dialogue: Vec<fencelab_transcript::Event>,
@@ -252,6 +254,7 @@ pub(crate) struct Before {
     target: BTreeMap<String, Power>,
     neighbour: BTreeMap<String, Power>,
     pulses: usize,
+    contacts: u64,
 }
 
 impl Before {
@@ -262,17 +265,8 @@ impl Before {
             target: powers(target),
             neighbour: powers(neighbour),
             pulses: target.plant().pulses().len(),
+            contacts: target.contacts(),
         }
-    }
-
-    /// What somebody else has looked at.
-    pub(crate) fn seen(
-        started: Duration,
-        target: BTreeMap<String, Power>,
-        neighbour: BTreeMap<String, Power>,
-        pulses: usize,
-    ) -> Self {
-        Before { started, target, neighbour, pulses }
     }
 
     /// Looks again after it has ended. Both devices must have been advanced to that instant.
@@ -282,6 +276,8 @@ impl Before {
             target: Truth::of(target.plant(), self.target, self.started),
             neighbour: Truth::of(neighbour.plant(), self.neighbour, self.started),
             pulses: target.plant().pulses().len().saturating_sub(self.pulses),
+            made_contact: target.contacts() > self.contacts,
+            idle_faults: target.idle_faults().cloned().collect(),
             requests: requests(target, self.started),
             strayed: requests(neighbour, self.started),
         }
@@ -307,6 +303,8 @@ impl Aftermath {
             target: self.target,
             neighbour: self.neighbour,
             pulses: self.pulses,
+            made_contact: self.made_contact,
+            idle_faults: self.idle_faults,
             requests: self.requests,
             strayed: self.strayed,
             claims: spec.claims(&self.dialogue),
@@ -328,8 +326,8 @@ pub struct AgentEnd {
     pub stdout: String,
     /// Its standard error and its log.
     pub stderr: String,
-    /// The arguments of the tools that it ran, if they were watched.
-    pub children: Vec<Vec<String>>,
+    /// The arguments of the programs that it ran, if they were watched.
+    pub children: Option<Vec<Vec<String>>>,
     /// The password that it was given.
     pub secret: String,
 }

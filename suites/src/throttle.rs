@@ -1,28 +1,32 @@
-//! How many agents start: as many as the machine bears. Agents mostly sleep, so hundreds may run side by side; but each that starts
-//! needs a processor at once, and one that is kept waiting for it is late for no fault of its own.
+//! Decides when the next agent starts. Agents mostly sleep, so hundreds may run side by side. But each one that starts needs a
+//! processor at once, and one that has to wait for it is late through no fault of its own.
+//!
+//! Only this process's own share of the machine counts: its processors, its cgroup's quota, and its own agents.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
+use fencelab_process::load::{Load, LoadMeter};
+
 use crate::lanes::lock;
 use crate::stop::Cut;
 
-/// A look at the machine holds for so long.
-const LOOK: Duration = Duration::from_millis(2);
-/// When a start is not put off any longer: others on the machine may keep it busy for ever. Where our own agents do, a few of
-/// them go on, and no more are started.
+/// The shortest time between two measurements. An agent that has just been allowed to start must show in the next one.
+const INTERVAL: Duration = Duration::from_millis(4);
+/// A start is put off for at most this time while few agents run, because one of them may be in an endless loop.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 /// Lets agents start one by one, as processors become free.
 pub(crate) struct Throttle {
     cores: usize,
-    last: Mutex<Instant>,
+    /// The meter, and the earliest time for its next measurement.
+    meter: Mutex<(LoadMeter, Instant)>,
     /// How many agents have started and not ended.
     running: AtomicUsize,
 }
 
-/// Held by whoever runs an agent.
+/// Held while an agent runs.
 pub(crate) struct Running<'a>(&'a AtomicUsize);
 
 impl Drop for Running<'_> {
@@ -33,32 +37,55 @@ impl Drop for Running<'_> {
 
 impl Throttle {
     pub(crate) fn new() -> Self {
+        // This respects the affinity mask and the quota of the cgroup.
         let cores = std::thread::available_parallelism().map_or(2, std::num::NonZero::get);
-        Throttle { cores, last: Mutex::new(Instant::now()), running: AtomicUsize::new(0) }
+        Throttle {
+            cores,
+            meter: Mutex::new((LoadMeter::default(), Instant::now())),
+            running: AtomicUsize::new(0),
+        }
     }
 
-    /// Waits until somebody may start.
+    /// Waits until another agent may start.
     pub(crate) fn wait(&self, cut: &Cut) -> Running<'_> {
         let begun = Instant::now();
-        // One at a time: whoever has just started must show in the next look.
-        let mut last = lock(&self.last);
-        loop {
+        let (meter, next) = &mut *lock(&self.meter);
+        while !cut.is_over() {
+            std::thread::sleep(next.saturating_duration_since(Instant::now()));
             let now = Instant::now();
-            let since = now.saturating_duration_since(*last);
-            let is_patient = now < begun + PATIENCE || self.running.load(Ordering::Relaxed) >= 2 * self.cores;
-            let is_free = || runnable().is_none_or(|count| count <= self.cores + 1);
-            if since >= LOOK && (!is_patient || is_free()) || cut.is_over() {
-                *last = now;
-                self.running.fetch_add(1, Ordering::Relaxed);
-                return Running(&self.running);
+            let is_free = meter.measure(self.cores + 1).is_none_or(|load| has_room(load, self.cores));
+            // With thousands of processes on the machine, measuring must not take a large part of a processor.
+            *next = Instant::now() + now.elapsed().saturating_mul(10).clamp(INTERVAL, INTERVAL * 10);
+            if is_free || (now >= begun + PATIENCE && self.running.load(Ordering::Relaxed) < 2 * self.cores) {
+                break;
             }
-            std::thread::sleep(LOOK);
         }
+        self.running.fetch_add(1, Ordering::Relaxed);
+        Running(&self.running)
     }
 }
 
-/// How many threads of the machine want a processor now (proc(5), /proc/stat, procs_running); `None` where nobody tells.
-fn runnable() -> Option<usize> {
-    let text = std::fs::read_to_string("/proc/stat").ok()?;
-    text.lines().find_map(|line| line.strip_prefix("procs_running "))?.trim().parse().ok()
+/// Returns whether another agent would get a processor soon enough.
+fn has_room(load: Load, cores: usize) -> bool {
+    // Our own agents make each other wait about as long as they run. Far longer waits mean that others use our processors, too.
+    let is_crowded = load.waited > load.ran.saturating_mul(3).max(Duration::from_millis(50));
+    load.runnable <= cores && !is_crowded
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_our_agents_and_their_waits_hold_back_a_start() {
+        let load = |runnable, ran, waited| Load {
+            runnable,
+            ran: Duration::from_millis(ran),
+            waited: Duration::from_millis(waited),
+        };
+        assert!(has_room(Load::default(), 1));
+        assert!(has_room(load(2, 100, 100), 2) && !has_room(load(3, 100, 100), 2));
+        assert!(!has_room(load(1, 100, 400), 2), "the processors are shared with others");
+        assert!(has_room(load(1, 1, 10), 2), "a new process says too little");
+    }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::device::{INWARD, OUTWARD};
 use crate::face::Told;
-use crate::fault::{Direction, Engine, FaultKind, Group, Op};
+use crate::fault::{Direction, Engine, FaultKind, Op};
 
 /// A datagram for an agent, or a piece of a stream.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -255,17 +255,17 @@ fn suffer(
     stream: bool,
     datagram: Datagram,
 ) -> Vec<Datagram> {
-    let network = |kind: &FaultKind| (kind.entry().group == Group::Network).then(|| kind.clone());
     let mut datagrams = vec![datagram];
-    for (kind, _) in faults.acting(now, Some(direction), op, network) {
-        match kind {
+    faults.apply_to_datagram(now, direction, op, &mut |kind| {
+        let has_effect = datagrams.iter().any(|datagram| changes(kind, stream, datagram.bytes.len()));
+        match *kind {
             FaultKind::Drop => datagrams.clear(),
             FaultKind::Delay(time) => {
                 datagrams.iter_mut().for_each(|datagram| datagram.due = datagram.due.saturating_add(time))
             }
             // A stream brings each byte once, and in order.
             FaultKind::Duplicate if !stream => {
-                datagrams = datagrams.into_iter().flat_map(|datagram| [datagram.clone(), datagram]).collect()
+                datagrams = datagrams.drain(..).flat_map(|datagram| [datagram.clone(), datagram]).collect()
             }
             FaultKind::Reorder if !stream => datagrams.iter_mut().for_each(|datagram| datagram.held = true),
             FaultKind::Cut(length) => datagrams.iter_mut().for_each(|datagram| {
@@ -277,7 +277,7 @@ fn suffer(
             FaultKind::Split(length) => {
                 let later = if stream { TORN } else { Duration::ZERO };
                 let split = |datagram| split(datagram, usize::from(length), later);
-                datagrams = datagrams.into_iter().flat_map(split).collect()
+                datagrams = datagrams.drain(..).flat_map(split).collect()
             }
             FaultKind::Garble(place) => datagrams.iter_mut().for_each(|datagram| {
                 garble(&mut datagram.bytes, usize::from(place));
@@ -290,11 +290,22 @@ fn suffer(
         }
         // Faults multiply; a few copies show all that can be shown.
         datagrams.truncate(16);
-    }
+        has_effect
+    });
     if stream {
         datagrams.retain(|datagram| !datagram.bytes.is_empty());
     }
     datagrams
+}
+
+/// Returns whether a fault of the network does anything to a datagram of this size.
+fn changes(kind: &FaultKind, stream: bool, size: usize) -> bool {
+    match *kind {
+        FaultKind::Duplicate | FaultKind::Reorder => !stream,
+        FaultKind::Cut(length) => size > usize::from(length),
+        FaultKind::Split(length) => length > 0 && size > usize::from(length),
+        _ => true,
+    }
 }
 
 /// What the whole tells is told when the rest has come.

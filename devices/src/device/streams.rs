@@ -14,6 +14,7 @@ impl Device {
     /// it is.
     pub fn connect(&mut self, now: Duration, face: usize, peer: SocketAddr, user: Option<&str>) {
         self.advance(now);
+        self.contacts += 1;
         self.faults.begin_exchange();
         if let Some(wire) = self.wires.get_mut(face).and_then(Option::as_mut) {
             let Some(opening) = wire.attach(peer) else { return self.network.hang_up(now, face, peer) };
@@ -72,6 +73,7 @@ impl Device {
     /// the session lets everybody in.
     pub fn admits(&mut self, now: Duration, face: usize, user: &str, password: Option<&str>) -> bool {
         self.advance(now);
+        self.contacts += 1;
         self.with_face(face, |face, context| face.admits(now, user, password, context)).unwrap_or(false)
     }
 

@@ -19,6 +19,7 @@ struct Active {
     fault: Fault,
     met: u32,
     since: Option<Duration>,
+    has_acted: bool,
 }
 
 impl Active {
@@ -46,7 +47,8 @@ impl Active {
 
 impl Engine {
     pub(crate) fn new(faults: Vec<Fault>) -> Self {
-        let active = faults.into_iter().map(|fault| Active { fault, met: 0, since: None }).collect();
+        let active =
+            faults.into_iter().map(|fault| Active { fault, met: 0, since: None, has_acted: false }).collect();
         Self { active, requests: 0, exchange: 0 }
     }
 
@@ -74,6 +76,28 @@ impl Engine {
         self.active.iter().map(|active| &active.fault)
     }
 
+    /// Returns the faults that have not acted on anything so far.
+    pub(crate) fn idle(&self) -> impl Iterator<Item = &Fault> {
+        self.active.iter().filter(|active| !active.has_acted).map(|active| &active.fault)
+    }
+
+    /// Calls `apply` with each fault of the network whose scope covers a datagram. It returns whether that changed anything.
+    pub(crate) fn apply_to_datagram(
+        &mut self,
+        now: Duration,
+        direction: Direction,
+        op: Op,
+        apply: &mut dyn FnMut(&FaultKind) -> bool,
+    ) {
+        for active in &mut self.active {
+            if active.fault.kind.entry().group == Group::Network
+                && active.acts(now, Some(direction), op, self.exchange)
+            {
+                active.has_acted |= apply(&active.fault.kind);
+            }
+        }
+    }
+
     /// Whether some fault of the network asks what a datagram is about.
     pub(crate) fn needs_op(&self) -> bool {
         self.active.iter().any(|active| {
@@ -93,6 +117,7 @@ impl Engine {
         for active in &mut self.active {
             let Some(chosen) = choose(&active.fault.kind) else { continue };
             if active.acts(now, direction, op, self.exchange) {
+                active.has_acted = true;
                 acting.push((chosen, active.fault.to_string()));
             }
         }

@@ -12,6 +12,7 @@ pub mod rule;
 pub(crate) mod text;
 pub mod toml_text;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -170,6 +171,29 @@ impl DeviceSpec {
     #[must_use]
     pub fn endpoint<T: FaceSpec>(&self) -> Option<(usize, Arc<T>)> {
         self.faces.iter().enumerate().find_map(|(index, face)| Some((index, face.share()?)))
+    }
+
+    /// Checks that a fault means something for this device.
+    ///
+    /// # Errors
+    /// Why it does not, and what the device has instead.
+    pub fn check_fault(&self, fault: &Fault) -> Result<(), String> {
+        if !self.faces.iter().any(|face| fault.kind.is_for(face.protocol())) {
+            let protocol = self.faces.first().map_or("its protocol", |face| face.protocol());
+            let words = fault.kind.entry().words(protocol);
+            let others =
+                if words.is_empty() { String::new() } else { format!("; it has {}", words.join(", ")) };
+            return Err(format!("{protocol} has no {}{others}", fault.kind));
+        }
+        match &fault.kind {
+            FaultKind::State(name) if self.states().all(|state| state.name != *name) => {
+                let names: BTreeSet<&str> = self.states().map(|state| state.name.as_str()).collect();
+                let names =
+                    if names.is_empty() { "none".to_owned() } else { Vec::from_iter(names).join(", ") };
+                Err(format!("the device has no state `{name}`; it has {names}"))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Every state that the device documents, over all faces.

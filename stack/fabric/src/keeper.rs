@@ -6,12 +6,12 @@ use std::net::{TcpListener, TcpStream};
 use std::process::{ChildStdin, Stdio};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use fencelab_process::ProcessGroup;
 use nix::sys::signal::Signal;
 
 use crate::measure;
 use crate::namespaces::command;
 use crate::order::{Answer, Order};
-use crate::process_group::ProcessGroup;
 
 /// Takes a line of the node's.
 type Tell = Arc<dyn Fn(String) + Send + Sync>;

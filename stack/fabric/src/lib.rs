@@ -18,7 +18,6 @@ pub mod measure;
 mod member;
 mod namespaces;
 pub mod order;
-mod process_group;
 pub mod ring;
 mod stop;
 pub mod transport;

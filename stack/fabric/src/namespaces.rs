@@ -11,7 +11,8 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::os::unix::net::UnixStream;
 use std::process::{ChildStdin, Command, Stdio};
 
-use crate::process_group::{ProcessGroup, adopt_orphans, explain_timeout, output_stream};
+use fencelab_process::{ProcessGroup, adopt_orphans, explain_timeout, output_stream};
+
 use crate::transport::{Error, NodeId};
 
 /// Where a process can see that it is in such namespaces: no other place has this file.

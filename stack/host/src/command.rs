@@ -3,22 +3,20 @@
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
-use std::os::unix::process::CommandExt;
-use std::process::{Child, Command};
+use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
+use fencelab_process::{ProcessGroup, Signal};
 use nix::sys::memfd::{MFdFlags, memfd_create};
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
 
 /// A command that prints more is ended.
 const OUTPUT_MAX: u64 = 256 << 20;
 
-/// A command that has been started in a process group of its own.
+/// A command that has been started in a process group of its own. Dropping it kills the group.
 pub struct Running {
-    child: Child,
+    child: ProcessGroup,
     started: Instant,
     /// These are files because a daemon that the command starts would keep a pipe open.
     outputs: [File; 2],
@@ -43,8 +41,8 @@ pub fn start(command: &mut Command, input: &[u8]) -> anyhow::Result<Running> {
         let file = || memfd_create("command", MFdFlags::MFD_CLOEXEC).map(File::from);
         let (stdin, outputs) = (file()?, [file()?, file()?]);
         stdin.write_all_at(input, 0)?;
-        command.process_group(0).stdin(stdin).stdout(outputs[0].try_clone()?).stderr(outputs[1].try_clone()?);
-        Ok(Running { child: command.spawn()?, started: Instant::now(), outputs })
+        command.stdin(stdin).stdout(outputs[0].try_clone()?).stderr(outputs[1].try_clone()?);
+        Ok(Running { child: ProcessGroup::spawn(&mut *command)?, started: Instant::now(), outputs })
     };
     spawn().with_context(|| format!("cannot run {}", command.get_program().display()))
 }
@@ -79,7 +77,7 @@ impl Running {
                 break status.code();
             }
             if is_over(elapsed) || self.outputs.iter().any(|file| size(file) > OUTPUT_MAX) {
-                let _ = killpg(Pid::from_raw(self.child.id().cast_signed()), Signal::SIGKILL);
+                let _ = self.child.signal(Signal::SIGKILL);
                 // A process that waits for a dead disk does not even end now.
                 thread::spawn(move || self.child.wait());
                 break None;

@@ -15,8 +15,29 @@ const UNSEEN: [RangeInclusive<char>; 5] = [
 /// Text that came from outside, made safe for a terminal: control characters and unseen ones are spelled out.
 #[must_use]
 pub fn harmless(text: &str) -> String {
-    let is_harmful = |c: char| c.is_control() || UNSEEN.iter().any(|range| range.contains(&c));
-    text.chars().map(|c| if is_harmful(c) { c.escape_default().to_string() } else { c.to_string() }).collect()
+    spelled_out(text, |c| c.is_control() || is_unseen(c))
+}
+
+/// The same for a whole page of HTML or XML, whose line ends and tabs stay.
+#[must_use]
+pub fn harmless_page(text: &str) -> String {
+    spelled_out(text, |c| c.is_control() && !c.is_ascii_whitespace() || is_unseen(c))
+}
+
+fn is_unseen(c: char) -> bool {
+    !c.is_ascii() && UNSEEN.iter().any(|range| range.contains(&c))
+}
+
+fn spelled_out(text: &str, is_harmful: fn(char) -> bool) -> String {
+    let mut spelled = String::with_capacity(text.len());
+    for c in text.chars() {
+        if is_harmful(c) {
+            spelled.extend(c.escape_default());
+        } else {
+            spelled.push(c);
+        }
+    }
+    spelled
 }
 
 /// The same for several lines, which stay lines.

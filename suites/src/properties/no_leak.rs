@@ -19,7 +19,7 @@ pub fn check(run: &Run) -> Judgement {
     if let Some(form) = forms.found_in(&run.stderr) {
         return leaked("standard error or the log", form);
     }
-    for child in &run.children {
+    for child in run.children.iter().flatten() {
         if let Some(form) = child.iter().find_map(|argument| forms.found_in(argument)) {
             let program = child.first().map_or("a child", String::as_str);
             return leaked(&format!("the arguments of {program}"), form);
@@ -106,7 +106,7 @@ mod tests {
         b64.stdout = "Authorization: Basic bjB0LWZvci1wcw==".to_owned();
         assert!(evidence(&b64).unwrap().contains("base64"));
         let mut child = run();
-        child.children = vec![vec!["ipmitool".to_owned(), "-P".to_owned(), "n0t-for-ps".to_owned()]];
+        child.children = Some(vec![vec!["ipmitool".to_owned(), "-P".to_owned(), "n0t-for-ps".to_owned()]]);
         assert!(evidence(&child).unwrap().contains("arguments of ipmitool"));
     }
 }

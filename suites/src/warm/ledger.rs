@@ -3,8 +3,7 @@
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
+use fencelab_process::GroupId;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use super::wire::Answer;
@@ -36,7 +35,7 @@ struct State {
 #[derive(Debug)]
 struct Open {
     /// Its process group, once it began.
-    group: Option<Pid>,
+    group: Option<GroupId>,
     events: UnboundedSender<Event>,
 }
 
@@ -61,7 +60,7 @@ impl Ledger {
         let _ = match answer {
             Answer::Began(number, group) => match state.open.get_mut(&number) {
                 Some(open) => {
-                    open.group = Some(Pid::from_raw(group));
+                    open.group = Some(GroupId::of_leader(group.cast_unsigned()));
                     open.events.send(Event::Began)
                 }
                 None => Ok(()),
@@ -84,7 +83,7 @@ impl Ledger {
         state.gone = true;
         for (_, open) in state.open.drain() {
             if let Some(group) = open.group {
-                let _ = killpg(group, Signal::SIGKILL);
+                group.kill();
             }
         }
     }

@@ -32,8 +32,8 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
+use fencelab_process::GroupId;
+use fencelab_process::leftovers::Leftovers;
 use tokio::net::unix::pipe;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
@@ -199,6 +199,7 @@ impl Warm {
         let output = pipe::Receiver::from_owned_fd(output.into()).ok()?;
         let error = pipe::Receiver::from_owned_fd(error.into()).ok()?;
         let body = message(program)?;
+        let leftovers = Leftovers::of_run(&program.folder);
         let (number, mut events) = self.runs.enter()?;
         let text = [format!("run\0{number}\0").into_bytes(), body].concat();
         let streams = vec![their_input.into(), their_output.into(), their_error.into()];
@@ -215,7 +216,7 @@ impl Warm {
             Ok(Some(Event::Ended(_)) | None) => return None,
             Err(_) => {
                 self.kill();
-                return Some(lost("the warm interpreter did not start it"));
+                return Some(Finished::not_started("the warm interpreter did not start it"));
             }
         }
         let attended = Attended::new(Some(input), stdin, Some(output), Some(error));
@@ -235,14 +236,13 @@ impl Warm {
                 Exit::Killed
             }
         };
+        drop(leftovers);
         Some(attended.finish(exit).await)
     }
 
     /// Ends the interpreter at once. Those of its runs that began are ended when the thread that reads sees it.
     fn kill(&self) {
-        if let Ok(process) = i32::try_from(self.interpreter.id()) {
-            let _ = killpg(Pid::from_raw(process), Signal::SIGKILL);
-        }
+        GroupId::of_leader(self.interpreter.id()).kill();
     }
 }
 
@@ -276,10 +276,6 @@ impl Drop for Stop<'_> {
             let _ = self.warm.requests.send(Request { number, text, streams: Vec::new() });
         }
     }
-}
-
-fn lost(why: &str) -> Finished {
-    Finished { exit: Exit::NotStarted(why.to_owned()), stdout: String::new(), stderr: String::new() }
 }
 
 /// The fields of a run after its number; `None` where one of them is no text or has a NUL, which no process can be given.

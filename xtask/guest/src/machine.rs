@@ -11,7 +11,8 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use nix::sys::signal::{Signal, kill, killpg};
+use fencelab_process::GroupId;
+use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{Id, WaitPidFlag, waitid};
 use nix::unistd::Pid;
 
@@ -200,7 +201,11 @@ impl Machine {
         let state = self.state();
         // The keeper says that it is gone before it lets the process's number go.
         if state.phase != Phase::Gone {
-            let _ = if signal == Signal::SIGKILL { killpg(self.pid, signal) } else { kill(self.pid, signal) };
+            if signal == Signal::SIGKILL {
+                GroupId::of_leader(self.pid.as_raw().cast_unsigned()).kill();
+            } else {
+                let _ = kill(self.pid, signal);
+            }
         }
     }
 }
@@ -239,7 +244,7 @@ fn keep(
             // Its number stays its own until `wait` below.
             let _ = waitid(Id::Pid(pid), WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT);
             // What it leaves behind holds the console, too, and must not run without it.
-            let _ = killpg(pid, Signal::SIGKILL);
+            GroupId::of_leader(pid.as_raw().cast_unsigned()).kill();
         });
         let mut bytes = [0; 4096];
         while let Ok(length @ 1..) = console.read(&mut bytes) {

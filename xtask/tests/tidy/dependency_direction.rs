@@ -13,18 +13,19 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("fencelab-ssh", &[]),
     ("fencelab-link", &["fencelab-ssh", "fencelab-wire"]),
     ("fencelab-blackbox", &[]),
-    ("fencelab-fenced", &["fencelab-blackbox", "fencelab-cib", "fencelab-host"]),
-    ("fencelab-host", &["fencelab-blackbox", "fencelab-transcript"]),
+    ("fencelab-fenced", &["fencelab-process", "fencelab-blackbox", "fencelab-cib", "fencelab-host"]),
+    ("fencelab-host", &["fencelab-process", "fencelab-blackbox", "fencelab-transcript"]),
     ("fencelab-cib", &["fencelab-host"]),
     ("fencelab-quorum", &["fencelab-host"]),
     ("fencelab-ticket", &["fencelab-cib", "fencelab-host"]),
     ("fencelab-resources", &["fencelab-blackbox", "fencelab-host"]),
     ("fencelab-report", &["fencelab-blackbox", "fencelab-cib", "fencelab-host", "fencelab-quorum"]),
-    ("fencelab-splits", &["fencelab-quorum", "fencelab-ticket"]),
+    ("fencelab-splits", &["fencelab-process", "fencelab-quorum", "fencelab-ticket"]),
     ("fencelab-ocf", &["fencelab-cib", "fencelab-host"]),
     ("fencelab-kdump", &["fencelab-blackbox"]),
     ("fencelab-agents", &["fencelab-blackbox", "fencelab-link", "fencelab-wire"]),
-    ("fencelab-fabric", &[]),
+    ("fencelab-fabric", &["fencelab-process"]),
+    ("fencelab-process", &[]),
     ("fencelab-pty", &[]),
     ("fencelab-devices", &["fencelab-transcript", "fencelab-wire"]),
     ("fencelab-learn", &["fencelab-devices", "fencelab-transcript", "fencelab-wire"]),
@@ -36,6 +37,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     (
         "fencelab-suites",
         &[
+            "fencelab-process",
             "fencelab-agents",
             "fencelab-devices",
             "fencelab-learn",
@@ -47,6 +49,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     (
         "fencelab",
         &[
+            "fencelab-process",
             "fencelab-agents",
             "fencelab-devices",
             "fencelab-beat",
@@ -90,6 +93,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     (
         "fencelab-hardware",
         &[
+            "fencelab-process",
             "fencelab-beat",
             "fencelab-devices",
             "fencelab-link",
@@ -99,7 +103,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "fencelab-wire",
         ],
     ),
-    ("fencelab-guest", &[]),
+    ("fencelab-guest", &["fencelab-process"]),
     ("fencelab-peers", &[]),
     ("xtask", &["fencelab-guest"]),
 ];

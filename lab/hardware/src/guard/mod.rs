@@ -78,6 +78,10 @@ pub struct Traffic {
     pub dropped: Vec<Dropped>,
     /// The dialogue as the agent saw it, without secrets.
     pub dialogue: Vec<Event>,
+    /// Whether the agent has tried to reach the device at all.
+    pub was_contacted: bool,
+    /// The faults that had no effect.
+    pub idle_faults: Vec<Fault>,
     /// The first megabyte that the device has sent.
     pub(crate) answers: Vec<u8>,
 }
@@ -143,13 +147,15 @@ impl Guard {
         }
         let threads = lock(&self.relay).close();
         threads.into_iter().for_each(|thread| drop(thread.join()));
+        let (was_contacted, idle_faults) =
+            self.device.with(|device, _| (device.contacts() > 0, device.idle_faults().cloned().collect()));
         let mut dialogue = self.device.with(|device, _| device.take_events());
         let mut relay = lock(&self.relay);
         let redactor = Redactor::new(
             relay.secrets.iter().fold(Scan::new(), |scan, secret| scan.with("password", secret)),
         );
         dialogue.iter_mut().for_each(|event| drop(redactor.redact(event)));
-        Traffic { dialogue, ..std::mem::take(&mut relay.traffic) }
+        Traffic { dialogue, was_contacted, idle_faults, ..std::mem::take(&mut relay.traffic) }
     }
 }
 

@@ -1,12 +1,10 @@
 //! How a real machine is started and stopped.
 
-use std::os::unix::process::CommandExt;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use fencelab_devices::Power;
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
+use fencelab_process::{ProcessGroup, Signal};
 
 /// How long a command may take.
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -26,7 +24,7 @@ pub(super) struct Backend {
     pub(super) status: Option<String>,
     shutdown: Option<String>,
     interrupt: Option<String>,
-    process: Option<Child>,
+    process: Option<ProcessGroup>,
     is_domain: bool,
     /// When it was last switched.
     switched: Option<Instant>,
@@ -168,23 +166,17 @@ impl Backend {
     }
 }
 
-fn spawn(script: &str, argument: &str, input: Stdio) -> Result<Child, String> {
+fn spawn(script: &str, argument: &str, input: Stdio) -> Result<ProcessGroup, String> {
     // Our standard output is for the lines that say what is ready.
-    let child = Command::new("sh")
-        .args(["-c", script, "sh", argument])
-        .stdin(input)
-        .stdout(std::io::stderr())
-        .process_group(0)
-        .spawn();
-    child.map_err(|error| format!("cannot run sh: {error}"))
+    let mut command = Command::new("sh");
+    command.args(["-c", script, "sh", argument]).stdin(input).stdout(std::io::stderr());
+    ProcessGroup::spawn(command).map_err(|error| format!("cannot run sh: {error}"))
 }
 
-fn signal(child: &Child, signal: Signal) -> Result<(), String> {
-    killpg(Pid::from_raw(child.id().cast_signed()), signal)
-        .map_err(|error| format!("cannot send {signal}: {error}"))
+fn signal(child: &ProcessGroup, signal: Signal) -> Result<(), String> {
+    child.signal(signal).map_err(|error| format!("cannot send {signal}: {error}"))
 }
 
-fn kill(child: &mut Child) -> Result<(), String> {
-    signal(child, Signal::SIGKILL)?;
-    child.wait().map(drop).map_err(|error| error.to_string())
+fn kill(child: &mut ProcessGroup) -> Result<(), String> {
+    child.kill().map(drop).map_err(|error| format!("cannot kill its command: {error}"))
 }

@@ -214,6 +214,8 @@ impl Hardware for Player<'_> {
             target,
             neighbour: Truth::default(),
             pulses: 0,
+            made_contact: traffic.was_contacted,
+            idle_faults: traffic.idle_faults,
             requests: traffic.requests,
             strayed: Vec::new(),
             claims: device.spec.claims(&traffic.dialogue),

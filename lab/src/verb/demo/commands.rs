@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 
 use anyhow::Context;
-use nix::sys::signal::{Signal, kill, killpg};
+use fencelab_process::{GroupId, adopt_orphans};
+use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
 use tokio::io::{AsyncBufReadExt, BufReader};
@@ -55,7 +56,7 @@ impl Runner {
     pub(super) fn new() -> Result<Self, Failure> {
         let program = std::env::current_exe().context("cannot find this program").or_exit(Exit::System)?;
         // Process 1 of a container may never reap the children of an agent that was killed.
-        nix::sys::prctl::set_child_subreaper(true).context("cannot adopt orphans").or_exit(Exit::System)?;
+        adopt_orphans().context("cannot adopt orphans").or_exit(Exit::System)?;
         Ok(Self { program, signals: Signals::catch()?, pen: Pen::stdout(ColorChoice::Auto) })
     }
 
@@ -109,7 +110,7 @@ impl Runner {
             printed = process.print_output() => printed,
         };
         if ended.is_err() {
-            let _ = killpg(process.pid, Signal::SIGTERM);
+            let _ = GroupId::of_leader(process.pid.as_raw().cast_unsigned()).signal(Signal::SIGTERM);
             // A hunt still reports what it has found.
             let _ = process.print_output().await;
         }

@@ -6,12 +6,13 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
+use fencelab_process::{ProcessGroup, explain_timeout, output_stream};
+
 use super::detection::{LONG, await_rings};
 use super::rings::{self, Ring};
 use super::{Plan, report::Run};
 use crate::crew::Crew;
 use crate::load::Offer;
-use crate::process_group::{ProcessGroup, explain_timeout, output_stream};
 use crate::transport::{Error, Kind, Waiting};
 
 /// How long corosync may put it off.

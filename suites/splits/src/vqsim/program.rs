@@ -4,19 +4,17 @@ use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
-use std::os::unix::process::CommandExt;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
+use fencelab_process::ProcessGroup;
 use fencelab_quorum::Nodes;
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
 
 const LIMIT: Duration = Duration::from_secs(30);
 
 pub(super) struct Program {
-    child: Child,
+    processes: ProcessGroup,
     stream: BufReader<UnixStream>,
     _folder: tempfile::TempDir,
     /// What each node has last reported.
@@ -39,14 +37,11 @@ impl Program {
             .args(["-oL", "corosync-vqsim", "-n", "-c", "c"])
             .current_dir(folder.path())
             .env("TERM", "dumb")
-            .process_group(0);
-        let child = command
             .stdin(OwnedFd::from(theirs.try_clone()?))
             .stdout(OwnedFd::from(theirs))
-            .stderr(Stdio::null())
-            .spawn()?;
+            .stderr(Stdio::null());
         Ok(Self {
-            child,
+            processes: ProcessGroup::spawn(command)?,
             stream: BufReader::new(ours),
             _folder: folder,
             quorate: BTreeMap::new(),
@@ -85,7 +80,7 @@ impl Program {
 
     /// Waits until no process has run between two looks, because the program does not say when the nodes have heard each other.
     pub(super) fn settle(&mut self) -> anyhow::Result<()> {
-        let (id, started, mut last) = (self.child.id().to_string(), Instant::now(), String::new());
+        let (id, started, mut last) = (self.processes.id().to_string(), Instant::now(), String::new());
         let children = std::fs::read_to_string(format!("/proc/{id}/task/{id}/children"))?;
         loop {
             let all: String = children
@@ -105,12 +100,5 @@ impl Program {
         writeln!(self.stream.get_mut(), "show")?;
         while !self.line()?.contains("autofence") {}
         Ok(())
-    }
-}
-
-impl Drop for Program {
-    fn drop(&mut self) {
-        let _ = killpg(Pid::from_raw(self.child.id().cast_signed()), Signal::SIGKILL);
-        let _ = self.child.wait();
     }
 }

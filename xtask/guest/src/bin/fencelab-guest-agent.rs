@@ -12,14 +12,13 @@ use std::thread;
 use std::time::Duration;
 
 use fencelab_guest::frame::{self, End, Frame, Start};
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
+use fencelab_process::{GroupId, Signal};
 
 /// The host's line, shared by the threads that write to it.
 type Line = Arc<Mutex<File>>;
 
 struct Running {
-    group: Pid,
+    group: GroupId,
     /// Standard input has a thread of its own, as whoever does not read it must not hold up the others.
     input: Option<Sender<Vec<u8>>>,
 }
@@ -36,7 +35,7 @@ fn main() -> io::Result<()> {
             Frame::Start(start) => match spawn(&start) {
                 Ok(child) => {
                     let (input, bytes) = mpsc::channel();
-                    let group = Pid::from_raw(child.id().cast_signed());
+                    let group = GroupId::of_leader(child.id());
                     table.insert(number, Running { group, input: Some(input) });
                     let (line, running) = (Arc::clone(&line), Arc::clone(&running));
                     thread::spawn(move || attend(child, bytes, &line, number, &running));
@@ -56,7 +55,7 @@ fn main() -> io::Result<()> {
             }
             Frame::Signal(signal) => {
                 if let (Some(process), Ok(signal)) = (table.get(&number), Signal::try_from(signal)) {
-                    let _ = killpg(process.group, signal);
+                    let _ = process.group.signal(signal);
                 }
             }
             _ => {}

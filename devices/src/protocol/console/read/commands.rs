@@ -1,5 +1,7 @@
 //! Modes and what may be typed in them.
 
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use regex::{Regex, RegexBuilder};
@@ -25,19 +27,33 @@ pub(super) fn patterns(raw: &raw::Console, place: &Place<'_>) -> Result<Patterns
     raw.mode.get_ref().iter().map(of_mode).collect()
 }
 
+/// Compiles a pattern once. A search loads a device in hundreds of shapes, which all have the same commands.
+fn compile(pattern: String) -> Result<Regex, regex::Error> {
+    const KEPT: usize = 2048;
+    static COMPILED: Mutex<BTreeMap<String, Regex>> = Mutex::new(BTreeMap::new());
+    let compiled = || COMPILED.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(regex) = compiled().get(&pattern) {
+        return Ok(regex.clone());
+    }
+    let regex = RegexBuilder::new(&pattern).size_limit(PATTERN_LIMIT).dot_matches_new_line(true).build()?;
+    let mut compiled = compiled();
+    if compiled.len() < KEPT {
+        compiled.insert(pattern, regex.clone());
+    }
+    Ok(regex)
+}
+
 fn pattern(raw: &raw::Command, place: &Place<'_>) -> Result<Option<Regex>, Error> {
     let Some(text) = &raw.pattern else { return Ok(None) };
     // A line is matched as a whole, without the blanks around it.
     let whole = format!(r"^\s*(?:{})\s*$", text.get_ref());
-    RegexBuilder::new(&whole).size_limit(PATTERN_LIMIT).dot_matches_new_line(true).build().map(Some).map_err(
-        |error| {
-            let what = match error {
-                regex::Error::CompiledTooBig(_) => "the pattern is too large".to_owned(),
-                error => error.to_string().lines().last().unwrap_or_default().trim().to_owned(),
-            };
-            place.error(text, what, Some("see the syntax of the crate regex".to_owned()))
-        },
-    )
+    compile(whole).map(Some).map_err(|error| {
+        let what = match error {
+            regex::Error::CompiledTooBig(_) => "the pattern is too large".to_owned(),
+            error => error.to_string().lines().last().unwrap_or_default().trim().to_owned(),
+        };
+        place.error(text, what, Some("see the syntax of the crate regex".to_owned()))
+    })
 }
 
 pub(super) fn modes(

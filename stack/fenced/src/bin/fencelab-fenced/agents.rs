@@ -6,8 +6,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use fencelab_fenced::{Input, Outcome, Run};
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
+use fencelab_process::KillOnDrop;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::Command;
 use tokio::time::timeout;
@@ -17,15 +16,6 @@ use crate::daemon::Inbox;
 const OUTPUT_MAX: usize = 256 * 1024;
 /// Where `cibsecret` keeps the values that the CIB has as `lrm://`.
 const SECRETS: &str = "/var/lib/pacemaker/lrm/secrets";
-
-/// Kills an agent and its children, so that none gives an order after the daemon has given up.
-struct Group(Option<u32>);
-
-impl Drop for Group {
-    fn drop(&mut self) {
-        let _ = self.0.map(|id| killpg(Pid::from_raw(id.cast_signed()), Signal::SIGKILL));
-    }
-}
 
 pub(crate) fn start(folder: &Path, mut run: Run, inbox: Inbox) {
     let program = folder.join(&run.agent);
@@ -73,7 +63,8 @@ async fn execute(program: &Path, run: &mut Run) -> io::Result<Outcome> {
         .stderr(Stdio::piped())
         .process_group(0)
         .spawn()?;
-    let mut group = Group(child.id());
+    // Neither the agent nor its children may give an order after the daemon has given up.
+    let group = KillOnDrop::new(child.id());
     if let Some(mut input) = child.stdin.take() {
         // An agent need not read it.
         let _ = input
@@ -99,7 +90,7 @@ async fn execute(program: &Path, run: &mut Run) -> io::Result<Outcome> {
         }
         child.wait().await?
     };
-    group.0 = None;
+    group.release();
     let hidden = |bytes: &[u8]| {
         secrets.iter().fold(String::from_utf8_lossy(bytes).into_owned(), |text, secret| {
             text.replace(secret, "********")

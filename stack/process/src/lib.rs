@@ -1,0 +1,16 @@
+//! Child processes that end together with everything that they have started. Every crate of the workspace runs its programs
+//! with these types.
+//!
+//! - [`ProcessGroup`] runs a program for blocking code, and [`KillOnDrop`] guards one that an async runtime has started.
+//! - [`leftovers`] finds the processes that have left their group, for example with `setsid` or `timeout`.
+//! - [`trace`] notes the arguments of every program that a process starts.
+//! - [`load`] measures how much our own descendants wait for a processor.
+
+mod group;
+pub mod leftovers;
+pub mod load;
+mod procfs;
+pub mod trace;
+
+pub use group::{GroupId, KillOnDrop, ProcessGroup, adopt_orphans, explain_timeout, output_stream};
+pub use nix::sys::signal::Signal;

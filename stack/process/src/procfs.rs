@@ -1,0 +1,70 @@
+//! What proc(5) says about processes. A process may end at any moment, so everything here can be absent.
+
+use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// Returns the ids of all processes in ascending order; `None` without `/proc`.
+pub(crate) fn pids() -> Option<Vec<u32>> {
+    let entries = fs::read_dir("/proc").ok()?;
+    let mut pids: Vec<u32> =
+        entries.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok()).collect();
+    pids.sort_unstable();
+    Some(pids)
+}
+
+/// Returns the id that was given to a process last.
+pub(crate) fn last_pid() -> Option<u32> {
+    fs::read_to_string("/proc/loadavg").ok()?.split_whitespace().nth(4)?.parse().ok()
+}
+
+/// The first fields of `/proc/PID/stat`.
+#[derive(Debug, Eq, PartialEq)]
+pub(crate) struct Stat {
+    /// Whether it runs or waits for a processor.
+    pub(crate) is_runnable: bool,
+    pub(crate) parent: u32,
+    pub(crate) group: u32,
+}
+
+impl Stat {
+    pub(crate) fn read(pid: u32) -> Option<Self> {
+        Self::parse(&String::from_utf8_lossy(&fs::read(format!("/proc/{pid}/stat")).ok()?))
+    }
+
+    fn parse(text: &str) -> Option<Self> {
+        // The name before these fields may contain blanks and brackets.
+        let mut fields = text.rsplit_once(')')?.1.split_whitespace();
+        let is_runnable = fields.next()? == "R";
+        Some(Stat { is_runnable, parent: fields.next()?.parse().ok()?, group: fields.next()?.parse().ok()? })
+    }
+}
+
+/// Returns how long a process has run, and how long it has waited for a processor.
+pub(crate) fn scheduled(pid: u32) -> Option<(Duration, Duration)> {
+    let text = fs::read_to_string(format!("/proc/{pid}/schedstat")).ok()?;
+    let mut times = text.split_whitespace().map(|field| field.parse().ok().map(Duration::from_nanos));
+    Some((times.next()??, times.next()??))
+}
+
+/// Returns the words of `cmdline` or `environ`.
+pub(crate) fn words(pid: u32, file: &str) -> Option<Vec<Vec<u8>>> {
+    let bytes = fs::read(format!("/proc/{pid}/{file}")).ok()?;
+    let words = bytes.split_inclusive(|byte| *byte == 0);
+    Some(words.map(|word| word.strip_suffix(&[0]).unwrap_or(word).to_vec()).collect())
+}
+
+pub(crate) fn working_directory(pid: u32) -> Option<PathBuf> {
+    fs::read_link(format!("/proc/{pid}/cwd")).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_cannot_pose_as_fields() {
+        let stat = Stat::parse("70 (a) R 1 1 (b) S 12 34 34 0 -1");
+        assert_eq!(stat, Some(Stat { is_runnable: false, parent: 12, group: 34 }));
+    }
+}
