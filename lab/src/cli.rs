@@ -12,25 +12,42 @@ use crate::verb::{
     list, man, merge, ocf, quorum, record, replay, show, stack, test,
 };
 
+/// The text below the options of `fencelab --help`.
+const NOTES: &str = "\
+Examples:
+  fencelab demo                                      # record, learn and hunt
+  fencelab hunt ./fence_mine --device apc/rpdu-cli   # find your agent's bugs
+  fencelab emulate dell/idrac9 --port 6230           # a BMC for any client
+  fencelab help hunt                                 # the options of a verb
+
+Other programs:
+  fence-agents        Native fence agents in one program
+  fencelab-fenced     A fencing daemon that can replace pacemaker-fenced
+  fencelab-kdump      Fencing that waits for crash dumps
+  fencelab-arbiter    An arbiter that decides which partition keeps quorum
+  fencelab-qdevice    The quorum device that connects a node to the arbiter
+  fencelab-ticket     Tickets between sites, in the protocol of booth
+  fencelab-cib        Read, edit and convert Pacemaker's configuration
+  fencelab-report     Collect logs and state from all nodes of a cluster
+  fencelab-resources  Resource agents for routed addresses, DNS and Samba
+  fencelab-beat       The verb `beat` as a small program for the nodes of a lab
+
+Some have a package of their own (docs/install.md).
+
+Exit codes: 0 success, 1 findings; `fencelab help VERB` and docs/exit-codes.md have the others.";
+
 /// Test fence agents against emulated devices, and judge them by what the plugs really did.
 ///
 /// Passwords come from the environment or a file, never from an argument. FENCELAB_LOG sets what is logged to standard
 /// error, for example "debug" or "fencelab_recorder=trace".
 #[derive(Debug, Parser)]
-#[command(name = "fencelab", version, propagate_version = true, max_term_width = 100)]
-#[command(
-    after_help = "Examples:\n  fencelab demo                                      record, learn and hunt\n  \
-                  fencelab emulate dell/idrac9 --port 6230           a BMC for ipmitool or any fence agent\n  \
-                  fencelab hunt ./fence_mine --device apc/rpdu-cli   what your agent does wrong\n  \
-                  fencelab test                                      all agents on this machine, on all devices\n\n\
-                  Exit codes: 0 success, 1 findings; `fencelab help VERB` and docs/exit-codes.md have the others."
-)]
+#[command(name = "fencelab", version, propagate_version = true, after_help = NOTES)]
 pub(crate) struct Cli {
     #[command(subcommand)]
     pub(crate) verb: Verb,
 }
 
-/// What to do.
+/// What to do. Each verb that is not hidden also needs a group in `help.rs`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
     /// See it work: record a device, learn it, and find the bug of a sample agent.
@@ -119,8 +136,12 @@ pub(crate) fn start_logging(verb: &Verb) -> Option<Flight> {
         .unwrap_or_else(|_| tracing_subscriber::EnvFilter::new("warn"));
     let colours =
         std::io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|it| it.is_empty());
-    let log =
-        tracing_subscriber::fmt::layer().with_writer(std::io::stderr).with_ansi(colours).with_filter(filter);
+    let log = tracing_subscriber::fmt::layer()
+        .with_writer(std::io::stderr)
+        .with_ansi(colours)
+        // The layer would report a failed write with `eprintln!`, which panics if standard error is a closed pipe.
+        .log_internal_errors(false)
+        .with_filter(filter);
     let registry = tracing_subscriber::registry().with(log);
     // `init` could also take in what libraries write with `log`, and that is not checked for secrets.
     let _ = tracing::dispatcher::set_global_default(match recorder {

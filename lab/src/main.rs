@@ -2,12 +2,14 @@
 
 mod address;
 mod cli;
+mod columns;
 mod compare;
 mod control;
 mod corpus;
 mod credentials;
 mod dialogue;
 mod exit;
+mod help;
 mod identity;
 mod input;
 mod output;
@@ -22,13 +24,11 @@ mod verb;
 
 use std::process::ExitCode;
 
-use clap::Parser;
-
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    let cli = cli::Cli::parse();
+    let cli = help::parse();
     let flight = cli::start_logging(&cli.verb);
     match verb::run(cli.verb) {
         Ok(exit) => {

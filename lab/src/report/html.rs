@@ -3,8 +3,9 @@
 use fencelab_suites::{Cause, Finding};
 use maud::{Markup, html};
 
+use super::matrix::{self, Anchors};
 use super::page::{self, thousands};
-use super::{Column, Outcome, Row, Square, agent_label, card, common, counted};
+use super::{Outcome, agent_label, card, common, counted};
 
 /// In how many groups the first finding is unfolded.
 const UNFOLDED: usize = 3;
@@ -19,20 +20,19 @@ pub(crate) fn render(outcome: &Outcome) -> String {
     let name = format!("fencelab {}", outcome.verb);
     let causes: Vec<(&Cause, Vec<&Finding>)> = outcome.causes().collect();
     let unexpected: Vec<&Finding> = outcome.unexpected().flat_map(|(_, findings)| findings).collect();
-    let places = Places(causes.iter().flat_map(|(_, findings)| findings).copied().collect());
+    let anchors = Anchors::new(causes.iter().flat_map(|(_, findings)| findings).copied());
     let made = html! { (outcome.started) " · " code { (outcome.command) } };
     let body = html! {
         (page::head(&name, &made, (look, &words)))
         @if let Some(sentence) = common::sentence(&unexpected) { p.common { (sentence) } }
         (tiles(outcome))
-        h2 { "Properties by agent and device" }
-        (table(outcome, &places))
         (notes(outcome))
+        (matrix::render(outcome, &anchors))
         @if !causes.is_empty() {
             h2 id="findings" { "Findings" }
-            (overview(&places, &causes))
+            (overview(&anchors, &causes))
             @for (index, (cause, findings)) in causes.iter().enumerate() {
-                (section(outcome, &places, cause, findings, index < UNFOLDED && !cause.expected))
+                (section(outcome, &anchors, cause, findings, index < UNFOLDED && !cause.expected))
             }
         }
         h2 { "Sources of the devices" }
@@ -41,25 +41,7 @@ pub(crate) fn render(outcome: &Outcome) -> String {
         } }
         (page::foot())
     };
-    page::render(&format!("{name}: {words}"), body)
-}
-
-/// The findings in the order in which they stand on the page.
-struct Places<'a>(Vec<&'a Finding>);
-
-impl Places<'_> {
-    fn anchor(&self, wanted: impl Fn(&Finding) -> bool) -> Option<String> {
-        self.0.iter().find(|finding| wanted(finding)).map(|finding| self.of(finding))
-    }
-
-    /// The id of a finding. Where two suites or two agents of one name have the same, the later ones are numbered.
-    fn of(&self, finding: &Finding) -> String {
-        let same = self.0.iter().filter(|other| other.id == finding.id);
-        match same.take_while(|other| !std::ptr::eq(**other, finding)).count() {
-            0 => finding.id.clone(),
-            earlier => format!("{}-{}", finding.id, earlier + 1),
-        }
-    }
+    page::render_with(&format!("{name}: {words}"), body, matrix::SCRIPT)
 }
 
 fn verdict(outcome: &Outcome) -> (&'static str, String) {
@@ -94,68 +76,6 @@ fn tiles(outcome: &Outcome) -> Markup {
     page::tiles(&tiles)
 }
 
-fn table(outcome: &Outcome, places: &Places<'_>) -> Markup {
-    let (columns, rows) = (outcome.columns(), outcome.rows());
-    let begins = |index: usize| {
-        let of = |index: usize| rows.get(index).map(|row| row.device);
-        index.checked_sub(1).and_then(of) != of(index)
-    };
-    let span = |device: &str| rows.iter().filter(|row| row.device == device).count();
-    html! {
-        div.scroll.tall { table.squares {
-            thead { tr {
-                th { "device" } th { "agent" }
-                @for column in &columns { th.square title=(column.says()) { (soft(column.name())) } }
-            } }
-            tbody { @for (index, row) in rows.iter().enumerate() {
-                tr.first[begins(index) && index > 0] {
-                    @if begins(index) { td.device rowspan=(span(row.device)) { b { (row.device) } } }
-                    @let (name, whose) = agent_label(row.agent);
-                    td title=(row.agent) { (name) span.tag { (whose) } }
-                    @for (column, square) in columns.iter().zip(&row.squares) {
-                        td.square.found[square.found > 0] { (cell(outcome, places, row, *column, *square)) }
-                    }
-                }
-            } }
-        } }
-        p.faint { span.ok { "✓" } " held in every case that exercised it · " span.pill.bad { "2" } " findings · " span.pill.odd { "1" }
-            " expected findings · – not run, or not exercised" }
-    }
-}
-
-/// A title that may be broken in the middle of its long words.
-fn soft(title: &str) -> String {
-    let words = title.split('-').map(|word| match word.split_at_checked(6) {
-        Some((head, tail)) if word.len() > 8 => format!("{head}\u{ad}{tail}"),
-        _ => word.to_owned(),
-    });
-    words.collect::<Vec<_>>().join("-")
-}
-
-fn cell(outcome: &Outcome, places: &Places<'_>, row: &Row<'_>, column: Column, square: Square) -> Markup {
-    // A finding of another suite than the property suite keeps its property's name: the first of the row will do.
-    let of_row = |finding: &Finding| finding.agent == row.agent && finding.device == row.device;
-    let link = |expected: bool| {
-        let it = |finding: &Finding| of_row(finding) && finding.expected.is_some() == expected;
-        places
-            .anchor(|finding| it(finding) && finding.check == column.name())
-            .or_else(|| places.anchor(it))
-            .map_or_else(|| String::from("#findings"), |anchor| format!("#{anchor}"))
-    };
-    match square {
-        Square { found: 0, known: 0, run, judged } if run == 0 || judged == 0 => {
-            html! { span.none title=(outcome.why_not(row, column)) { "–" } }
-        }
-        Square { found: 0, known: 0, judged, .. } => {
-            html! { span.ok title=(format!("{judged} judgements")) { "✓" } }
-        }
-        Square { found, known, .. } => html! {
-            @if found > 0 { a.pill.bad href=(link(false)) { (found) } }
-            @if known > 0 { a.pill.odd href=(link(true)) { (known) } }
-        },
-    }
-}
-
 fn notes(outcome: &Outcome) -> Markup {
     let report = &outcome.report;
     html! {
@@ -177,13 +97,13 @@ fn names(agents: &[String]) -> String {
 }
 
 /// A line for each group, which leads to its simplest finding.
-fn overview(places: &Places<'_>, groups: &[(&Cause, Vec<&Finding>)]) -> Markup {
+fn overview(anchors: &Anchors<'_>, groups: &[(&Cause, Vec<&Finding>)]) -> Markup {
     html! {
         // A long list must not push the gravest finding off the screen.
         details.overview open[groups.len() <= LISTED] { summary { (counted(groups.len(), "group")) " of findings" } div.scroll { table {
             thead { tr { th { "first finding" } th { "class" } th { "condition" } th { "agents" } th { "devices" } th { "findings" } } }
             tbody { @for (group, findings) in groups { @if let Some(first) = findings.first() { tr {
-                td { a.mono href={ "#" (places.of(first)) } { (first.id) } }
+                td { a.mono href={ "#" (anchors.of(first)) } { (first.id) } }
                 td { span.pill.(if group.expected { "odd" } else { "bad" }) { (group.class) } }
                 td.wide { (group.condition) @if group.expected { span.tag { "expected" } } }
                 td.wide { (names(&group.agents)) }
@@ -196,7 +116,7 @@ fn overview(places: &Places<'_>, groups: &[(&Cause, Vec<&Finding>)]) -> Markup {
 
 fn section(
     outcome: &Outcome,
-    places: &Places<'_>,
+    anchors: &Anchors<'_>,
     group: &Cause,
     findings: &[&Finding],
     open: bool,
@@ -207,7 +127,7 @@ fn section(
             p.faint { (counted(findings.len(), "finding")) " · " (group.properties.join(", ")) " · " (names(&group.agents))
                 " · " (group.devices.join(", ")) }
             @for (index, finding) in findings.iter().enumerate() {
-                (card::render(finding, &outcome.report, &places.of(finding), open && index == 0))
+                (card::render(finding, &outcome.report, anchors.of(finding), open && index == 0))
             }
         }
     }

@@ -56,7 +56,7 @@ pub(crate) fn render(nodes: &[Status], devices: &[Card], hidden: usize) -> Strin
         }
         @if hidden > 0 { p { a href="devices" { (hidden) " more devices" } } }
     };
-    page::frame(&format!("{name} - fencelab"), body, SCRIPT, "; connect-src 'self'")
+    page::frame(&format!("{name} - fencelab"), body, &[SCRIPT], "; connect-src 'self'")
 }
 
 fn node(status: &Status) -> Markup {

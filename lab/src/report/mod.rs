@@ -13,6 +13,7 @@ pub(crate) mod junit;
 pub(crate) mod live;
 mod markdown;
 mod marked;
+mod matrix;
 pub(crate) mod merge;
 pub(crate) mod ocf;
 pub(crate) mod offence;

@@ -1,10 +1,12 @@
 //! The reports of `fencelab ocf`.
 
+use fencelab_host::terminal::harmless_page;
 use fencelab_ocf::{Finding, Outcome, PROPERTIES};
 use maud::html;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use super::page;
+use crate::columns::TextTable;
 use crate::exit::Exit;
 use crate::terminal::{self, harmless, harmless_lines};
 
@@ -71,13 +73,9 @@ pub(crate) fn text(outcomes: &[Outcome]) -> String {
     let findings = outcomes.iter().flat_map(|outcome| {
         outcome.findings.iter().map(|it| format!("{}\n{}\n\n", title(outcome, it), story(it)))
     });
-    let mut table = terminal::table(COLUMNS, terminal::width());
-    format!(
-        "{}{}\n{}",
-        findings.collect::<String>(),
-        table.add_rows(outcomes.iter().map(row)),
-        verdict(outcomes).1
-    )
+    let mut table = TextTable::new(COLUMNS).may_drop(&["service", "cases"]).align_right(&["cases"]);
+    outcomes.iter().for_each(|outcome| table.add_row(row(outcome)));
+    findings.collect::<String>() + &table.render(terminal::width()) + &verdict(outcomes).1
 }
 
 pub(crate) fn json(seed: u64, outcomes: &[Outcome]) -> String {
@@ -114,7 +112,7 @@ pub(crate) fn junit(outcomes: &[Outcome]) -> String {
         }
         report.add_test_suite(suite);
     }
-    report.to_string().unwrap_or_default()
+    harmless_page(&report.to_string().unwrap_or_default())
 }
 
 pub(crate) fn page(seed: u64, outcomes: &[Outcome]) -> String {

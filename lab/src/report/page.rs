@@ -1,5 +1,6 @@
-//! The frame of every page: it needs nothing else, neither font nor network, and its one script only copies and unfolds.
+//! The frame of every page: it needs no font and no network, and its scripts are constants of this program.
 
+use fencelab_host::terminal::harmless_page;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::style;
@@ -32,11 +33,18 @@ unfold();
 
 /// A whole page.
 pub(super) fn render(title: &str, body: Markup) -> String {
-    frame(title, body, SCRIPT, "")
+    frame(title, body, &[SCRIPT], "")
 }
 
-/// A whole page with a script of its own, and what that needs to be allowed.
-pub(super) fn frame(title: &str, body: Markup, code: &'static str, allowed: &str) -> String {
+/// A whole page with one more script.
+pub(super) fn render_with(title: &str, body: Markup, script: &'static str) -> String {
+    frame(title, body, &[SCRIPT, script], "")
+}
+
+/// A whole page with only these scripts. `allowed` is added to the content security policy.
+///
+/// Invisible characters are spelled out, because a name with U+202E could look like another one.
+pub(super) fn frame(title: &str, body: Markup, scripts: &[&'static str], allowed: &str) -> String {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -49,11 +57,11 @@ pub(super) fn frame(title: &str, body: Markup, code: &'static str, allowed: &str
             }
             body {
                 main { (body) }
-                script { (PreEscaped(code)) }
+                @for code in scripts { script { (PreEscaped(code)) } }
             }
         }
     };
-    page.into_string()
+    harmless_page(&page.into_string())
 }
 
 /// The head of a page: what it is of, how it was made, and the verdict.
@@ -103,6 +111,14 @@ pub(super) fn foot() -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn invisible_characters_are_spelled_out() {
+        let name = "\u{202e}abc\x1b";
+        let page = frame(name, html! { pre title=(name) { (name) "\n\tnext" } }, &[], "");
+        assert_eq!(page.matches(r"\u{202e}abc\u{1b}").count(), 3, "{page}");
+        assert!(page.contains("\n\tnext"), "{page}");
+    }
 
     #[test]
     fn numbers_are_grouped() {

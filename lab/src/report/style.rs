@@ -32,12 +32,22 @@ code, pre, .mono { font-family: ui-monospace, 'SF Mono', Menlo, 'DejaVu Sans Mon
 .tile b { display: block; font-size: 24px; font-weight: 650; line-height: 1.2; font-variant-numeric: tabular-nums; }
 .scroll { overflow-x: auto; background: var(--card); border: 1px solid var(--line); border-radius: 10px; }
 .scroll.tall { max-height: 85vh; overflow: auto; }
-.scroll.tall thead th { height: 62px; position: sticky; top: 0; z-index: 1; box-shadow: inset 0 -1px 0 var(--line); }
-.squares tbody tr:hover td:not(.device) { background: var(--soft); }
+.scroll.tall thead th { position: sticky; top: 0; z-index: 1; box-shadow: inset 0 -1px 0 var(--line); }
+#filter:not([hidden]) { display: flex; flex-wrap: wrap; align-items: center; gap: 8px 18px; margin-bottom: 10px; }
+#filter input[type=search] { font: inherit; color: inherit; width: 300px; max-width: 100%; padding: 5px 10px;
+  background: var(--card); border: 1px solid var(--line); border-radius: 8px; }
+#filter output { margin-left: auto; }
+table.squares { table-layout: fixed; min-width: 1080px; font-size: 14px; }
+.squares td { white-space: normal; overflow-wrap: anywhere; padding: 4px 6px 4px 10px; }
+.squares .tag { display: inline-block; line-height: 1.3; }
+.squares thead th.square { width: 62px; min-width: 0; font-size: 11px; }
+.squares th.square, .squares td.square { padding-left: 1px; padding-right: 1px; }
+.legend.signs { margin-top: 8px; font-size: 13px; }
+.totals td { padding-top: 4px; padding-bottom: 4px; } .totals .pill { margin-right: -9px; } .totals .number { padding-right: 20px; }
+.squares tbody tr:hover td { background: var(--soft); }
 .squares td.square.found { background: var(--bad-soft); }
 .squares td.square.found .pill.bad { text-decoration: underline; text-underline-offset: 2px; }
-td.device { vertical-align: top; } td.device b { position: sticky; top: 68px; }
-td.wide { white-space: normal; overflow-wrap: break-word; } td.number { text-align: right; font-variant-numeric: tabular-nums; }
+td.wide { white-space: normal; overflow-wrap: break-word; } th.number, td.number { text-align: right; font-variant-numeric: tabular-nums; }
 table { border-collapse: collapse; width: 100%; }
 th, td { padding: 6px 10px; border-bottom: 1px solid var(--line); text-align: left; white-space: nowrap; }
 tr:last-child td { border-bottom: 0; }
@@ -45,7 +55,6 @@ thead th { font-size: 12.5px; font-weight: 600; vertical-align: bottom; color: v
 td.square { text-align: center; font-variant-numeric: tabular-nums; }
 thead th.square { text-align: center; white-space: normal; min-width: 64px; line-height: 1.3; }
 th.square, td.square { padding-left: 6px; padding-right: 6px; }
-tr.first td { border-top: 2px solid var(--line); }
 .ok { color: var(--good); } .none { color: var(--faint); }
 .pill { display: inline-block; border-radius: 999px; padding: 0 9px; font-weight: 650; text-decoration: none; font-size: 13px; }
 .pill.bad { background: var(--bad-soft); color: var(--bad); } .pill.odd { background: var(--odd-soft); color: var(--odd); }

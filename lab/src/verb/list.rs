@@ -1,4 +1,4 @@
-//! `fencelab list [WORD...]`.
+//! `fencelab list [devices|agents|faults] [WORD...]`.
 
 use clap::Args;
 use fencelab_devices::Summary;
@@ -8,21 +8,24 @@ use fencelab_suites::builtin_names;
 use serde_json::{Value, json};
 
 use crate::cli::CorpusArgs;
+use crate::columns::TextTable;
 use crate::exit::{Exit, Failure, OrExit};
 use crate::output;
-use crate::terminal::{harmless, table, width, wrapped};
+use crate::terminal::{harmless, width, wrapped};
 
 /// Options of `list`.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
-  fencelab list                 everything
-  fencelab list apc             what has to do with APC
-  fencelab list apc ssh         the devices of APC that speak SSH
-  fencelab list apc/rpdu        a device with its plugs and the sources of its description
-  fencelab list delay           the faults that delay something
-  fencelab list --json          everything, for programs")]
+  fencelab list                 # everything
+  fencelab list faults          # one part: devices, agents or faults
+  fencelab list apc             # what has to do with APC
+  fencelab list devices ssh     # the devices that speak SSH
+  fencelab list dell/idrac6     # one device, with its plugs and sources
+  fencelab list --json          # everything, for programs")]
 pub(crate) struct ListArgs {
     /// List only the rows that contain all of these words. Case does not matter.
+    ///
+    /// If the first word is `devices`, `agents` or `faults`, only that part is listed.
     #[arg(value_name = "WORD")]
     words: Vec<String>,
     #[command(flatten)]
@@ -42,14 +45,22 @@ pub(crate) fn run(args: ListArgs) -> Result<Exit, Failure> {
     names.sort_unstable();
     names.dedup();
 
-    let filter = Filter(args.words.iter().map(|word| word.to_lowercase()).collect());
-    let devices: Vec<&Summary> = all.iter().filter(|device| filter.fits(&device_row(device))).collect();
-    names.retain(|name| filter.fits(&[(*name).to_owned()]));
-    let faults: Vec<&Entry> = CATALOGUE.iter().filter(|entry| filter.fits(&fault_row(entry))).collect();
+    let filter = Filter::new(&args.words);
+    let devices: Vec<&Summary> =
+        all.iter().filter(|device| filter.fits(Part::Devices, &device_row(device))).collect();
+    names.retain(|name| filter.fits(Part::Agents, &[(*name).to_owned()]));
+    let faults: Vec<&Entry> =
+        CATALOGUE.iter().filter(|entry| filter.fits(Part::Faults, &fault_row(entry))).collect();
     if devices.is_empty() && names.is_empty() && faults.is_empty() {
+        let what = match filter.part {
+            Some(Part::Devices) => "device",
+            Some(Part::Agents) => "agent",
+            Some(Part::Faults) => "fault",
+            None => "device, agent or fault",
+        };
         let words = format!(
-            "no device, agent or fault has `{}` in its row; `fencelab list` shows all of them",
-            args.words.join(" ")
+            "no {what} has `{}` in its row; `fencelab list` shows all of them",
+            filter.words.join(" ")
         );
         return Err(Failure::new(Exit::Input, words));
     }
@@ -59,40 +70,72 @@ pub(crate) fn run(args: ListArgs) -> Result<Exit, Failure> {
             .iter()
             .map(|name| json!({"name": name, "built-in": builtin_names().contains(name), "external": find(name)}))
             .collect();
-        output::line(format_args!("{:#}", json!({"devices": devices, "agents": agents})))?;
+        let faults: Vec<Value> =
+            faults.iter().map(|entry| json!({"usage": entry.usage(), "description": entry.what})).collect();
+        output::line(format_args!("{:#}", json!({"devices": devices, "agents": agents, "faults": faults})))?;
         return Ok(Exit::Success);
     }
+    let mut agent_table = TextTable::new(["agent", "built-in", "on this machine"]).may_drop(&["built-in"]);
+    names.into_iter().for_each(|name| agent_table.add_row(agent_row(name).map(|text| harmless(&text))));
+    let mut fault_table = TextTable::new(["fault", "what goes wrong"]);
+    faults.into_iter().for_each(|entry| fault_table.add_row(fault_row(entry)));
+
     let mut parts = Vec::new();
     if !devices.is_empty() {
-        let mut rows = table(["device", "model", "speaks", "fence agents", "known from"], width());
-        rows.add_rows(devices.iter().map(|device| device_row(device).map(|text| harmless(&text))));
-        parts.push(rows.to_string());
-        if let [only] = devices.as_slice() {
-            parts.push(details(only));
-        }
+        parts.push(device_table(&devices).render(width()));
     }
-    if !names.is_empty() {
-        let mut rows = table(["agent", "built-in", "on this machine"], width());
-        rows.add_rows(names.into_iter().map(|name| agent_row(name).map(|text| harmless(&text))));
-        parts.push(rows.to_string());
+    if let [only] = devices.as_slice() {
+        parts.push(details(only) + "\n");
     }
-    if !faults.is_empty() {
-        let mut rows = table(["fault", "what goes wrong"], width());
-        rows.add_rows(faults.into_iter().map(fault_row));
-        parts.push(format!("{rows}\n{SCOPES}"));
+    if !agent_table.is_empty() {
+        parts.push(agent_table.render(width()));
     }
-    output::line(parts.join("\n\n"))?;
+    if !fault_table.is_empty() {
+        parts.push(format!("{}{SCOPES}\n", fault_table.render(width())));
+    }
+    output::to_stdout(parts.join("\n").as_bytes())?;
     Ok(Exit::Success)
 }
 
-/// Words that a row must have, in lower case.
-struct Filter(Vec<String>);
+/// A table of the output.
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum Part {
+    Devices,
+    Agents,
+    Faults,
+}
+
+/// Which rows are listed.
+struct Filter {
+    part: Option<Part>,
+    /// The words that a row must have.
+    words: Vec<String>,
+}
 
 impl Filter {
-    fn fits(&self, row: &[String]) -> bool {
-        let row = row.join("\n").to_lowercase();
-        self.0.iter().all(|word| row.contains(word))
+    fn new(words: &[String]) -> Self {
+        let part = match words.first().map(|word| word.to_lowercase()).as_deref() {
+            Some("devices") => Some(Part::Devices),
+            Some("agents") => Some(Part::Agents),
+            Some("faults") => Some(Part::Faults),
+            _ => None,
+        };
+        Self { part, words: words[usize::from(part.is_some())..].to_vec() }
     }
+
+    fn fits(&self, part: Part, row: &[String]) -> bool {
+        let row = row.join("\n").to_lowercase();
+        self.part.is_none_or(|wanted| wanted == part)
+            && self.words.iter().all(|word| row.contains(&word.to_lowercase()))
+    }
+}
+
+fn device_table(devices: &[&Summary]) -> TextTable {
+    let mut table = TextTable::new(["device", "model", "speaks", "fence agents", "known from"])
+        .may_drop(&["model", "speaks", "known from"])
+        .pad_at_most(28);
+    devices.iter().for_each(|device| table.add_row(device_row(device).map(|text| harmless(&text))));
+    table
 }
 
 fn device_json(device: &Summary) -> Value {
@@ -103,11 +146,15 @@ fn device_json(device: &Summary) -> Value {
     })
 }
 
-fn device_row(device: &Summary) -> [String; 5] {
+fn model(device: &Summary) -> String {
     let firmware = device.firmware.as_ref().map_or_else(String::new, |firmware| format!(", {firmware}"));
+    format!("{} {}{firmware}", device.vendor, device.model)
+}
+
+fn device_row(device: &Summary) -> [String; 5] {
     [
         device.id.clone(),
-        format!("{} {}{firmware}", device.vendor, device.model),
+        model(device),
         device.protocols.join(", "),
         device.agents.join(", "),
         device.provenance.to_string(),
@@ -117,6 +164,7 @@ fn device_row(device: &Summary) -> [String; 5] {
 /// What is known of a device that was asked for.
 fn details(device: &Summary) -> String {
     let rows = [
+        ("model   ", Some(model(device))),
         ("plugs   ", Some(device.plugs.join(", "))),
         ("note    ", device.note.clone()),
         ("sources ", Some(device.provenance.from.join("; "))),

@@ -1,13 +1,16 @@
 //! `fencelab show FILE`.
 
+use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::fs::File;
-use std::path::PathBuf;
+use std::io::Read;
+use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use clap::Args;
 use fencelab_recorder::fabric::Counter;
 use fencelab_transcript::{Header, Reader, Side, encoding};
+use serde::de::IgnoredAny;
 
 use crate::dialogue::{self, Line};
 use crate::exit::{Exit, Failure, OrExit};
@@ -24,6 +27,21 @@ Examples:
 
 /// The number of bytes that are printed at once.
 const PORTION: usize = 1 << 20;
+
+/// The number of bytes that are read to find out whether a file is a report.
+const REPORT_LIMIT: u64 = 1 << 30;
+
+/// The JSON files that other verbs write: the fields by which each is recognized, what it is, and what reads it.
+const REPORTS: [(&[&str], &str, &str); 4] = [
+    (
+        &["format", "findings", "table"],
+        "`test` or `hunt`",
+        "`fencelab merge FILE` prints it, and `fencelab compare OLD NEW` compares two",
+    ),
+    (&["format", "action", "rows"], "`bench agent`", "`fencelab bench agent --baseline FILE` reads it"),
+    (&["fabric", "transports"], "`bench fabric`", "`fencelab bench fabric --baseline FILE` reads it"),
+    (&["ocf_report"], "`ocf`", "no verb reads it, but `fencelab ocf --html FILE` writes a page"),
+];
 
 /// Options of `show`.
 #[derive(Args, Debug)]
@@ -44,7 +62,8 @@ pub(crate) fn run(args: ShowArgs) -> Result<Exit, Failure> {
     if args.statistics {
         return statistics(&args, pen);
     }
-    let reader = input::events(&args.file)?;
+    let reader =
+        input::events(&args.file).map_err(|failure| explain_report(&args.file).unwrap_or(failure))?;
     let (mut text, mut describe) = (header(pen, reader.header()), dialogue::describer());
     for event in reader {
         text += &one(pen, &describe(&event.or_exit(Exit::Input)?));
@@ -56,12 +75,28 @@ pub(crate) fn run(args: ShowArgs) -> Result<Exit, Failure> {
     Ok(Exit::Success)
 }
 
+/// Returns a failure that says what the file is, if it is a report of another verb.
+fn explain_report(path: &Path) -> Option<Failure> {
+    // A pipe cannot be read a second time.
+    if !path.is_file() {
+        return None;
+    }
+    let text = input::text(path).ok()?.take(REPORT_LIMIT);
+    let fields: BTreeMap<String, IgnoredAny> = serde_json::from_reader(text).ok()?;
+    let (_, verb, hint) =
+        REPORTS.iter().find(|(names, ..)| names.iter().all(|name| fields.contains_key(*name)))?;
+    let words = format!("{} is a report of {verb}, not a transcript; {hint}", path.display());
+    Some(Failure::new(Exit::Input, words))
+}
+
 /// Counts and measures event by event: a transcript of a cluster may be larger than the memory.
 fn statistics(args: &ShowArgs, pen: Pen) -> Result<Exit, Failure> {
     let name = args.file.display();
     let text = File::open(&args.file).and_then(|file| encoding::read(Watched::new(file, &name.to_string())?));
     let text = text.map_err(|error| anyhow!("cannot read {name}: {error}")).or_exit(Exit::Input)?;
-    let reader = Reader::new(name.to_string(), text).or_exit(Exit::Input)?;
+    let reader = Reader::new(name.to_string(), text)
+        .or_exit(Exit::Input)
+        .map_err(|failure| explain_report(&args.file).unwrap_or(failure))?;
     let mut shown = header(pen, reader.header());
     let Some(mut counter) = Counter::new(reader.header()) else {
         let protocol = &reader.header().link.protocol;

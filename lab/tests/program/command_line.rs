@@ -35,6 +35,7 @@ fn exit_codes_tell_what_kind_of_trouble_it_is() {
         (3, &["emulate", "Cargo.toml"], "is no device"),
         (3, &["emulate", "hpe/ilo4", "--plug", "7=off"], "has no plug `7`"),
         (3, &["list", "no-such-word"], "`no-such-word`"),
+        (3, &["list", "faults", "apc/rpdu"], "no fault has `apc/rpdu`"),
         (3, &["emulate", "hpe/ilo4", "--corpus", "/nowhere"], "/nowhere"),
         (3, &["test", "hpe/ilo4", "--agent", "./no-such-agent"], "there is no file /"),
         (3, &["show", "/no/such/file.jsonl"], "/no/such/file.jsonl"),
@@ -70,6 +71,52 @@ fn the_corpus_is_listed_with_its_provenance() {
     let text = succeed(list.args(["list", "ILO", "ssh"]).env("COLUMNS", "80"));
     assert!(text.contains("hpe/ilo-smash") && !text.contains("hpe/ilo4 ") && !text.contains("apc"), "{text}");
     assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
+}
+
+#[test]
+fn one_part_of_the_list_can_be_asked_for() {
+    let parts = [("devices", "known from"), ("agents", "on this machine"), ("faults", "what goes wrong")];
+    for (asked, _) in parts {
+        let text = succeed(fencelab().args(["list", asked]).env_remove("COLUMNS"));
+        for (part, title) in parts {
+            assert_eq!(text.contains(title), part == asked, "list {asked}: {text}");
+        }
+    }
+}
+
+#[test]
+fn the_list_keeps_names_whole_in_a_terminal_and_rows_whole_in_a_pipe() {
+    let narrow = succeed(fencelab().args(["list", "devices"]).env("COLUMNS", "80"));
+    assert!(narrow.lines().all(|line| line.chars().count() <= 80), "{narrow}");
+    let piped = succeed(fencelab().args(["list", "devices"]).env_remove("COLUMNS"));
+    assert!(piped.lines().next().unwrap().chars().count() <= 160, "{piped}");
+    let list: serde_json::Value =
+        serde_json::from_str(&succeed(fencelab().args(["list", "--json"]))).unwrap();
+    for device in list["devices"].as_array().unwrap() {
+        let id = format!("│ {} ", device["id"].as_str().unwrap());
+        assert!(narrow.contains(&id), "{id} is missing: {narrow}");
+        let row = piped.lines().find(|line| line.starts_with(&id)).unwrap();
+        for name in device["agents"].as_array().unwrap().iter().chain([&device["model"]]) {
+            assert!(row.contains(name.as_str().unwrap()), "{name} is missing: {row}");
+        }
+    }
+}
+
+#[test]
+fn the_help_begins_with_the_main_verbs_and_names_the_other_programs() {
+    let help = succeed(fencelab().arg("--help").env("COLUMNS", "80"));
+    let parts =
+        ["Test fence agents:\n  demo ", "\n  hunt ", "\n  record ", "\n  fmt ", "--version", "fencelab-cib"];
+    assert!(parts.map(|part| help.find(part).unwrap()).is_sorted(), "{help}");
+    assert!(help.lines().all(|line| line.chars().count() <= 80), "{help}");
+}
+
+#[test]
+fn the_argument_of_lab_plan_is_a_node() {
+    for flag in ["-h", "--help"] {
+        let help = succeed(fencelab().args(["lab", "plan", flag]));
+        assert!(help.contains("One node of the lab's file") && !help.contains("[DEVICE]"), "{help}");
+    }
 }
 
 #[test]

@@ -120,6 +120,24 @@ fn show_tells_the_dialogue_and_no_escape_reaches_the_terminal() {
 }
 
 #[test]
+fn show_says_which_verb_reads_a_report() {
+    let folder = tempfile::tempdir().unwrap();
+    let test = "test apc/rpdu --agent builtin --action status --json r.json --fault";
+    succeed(fencelab().args(test.split(' ')).arg("").current_dir(&folder));
+    let output = run(fencelab().args(["show", "r.json"]).current_dir(&folder));
+    assert_eq!(output.status.code(), Some(3));
+    let expected =
+        "r.json is a report of `test` or `hunt`, not a transcript; `fencelab merge FILE` prints it";
+    assert!(told(&output).contains(expected), "{}", told(&output));
+    assert!(succeed(fencelab().args(["merge", "r.json"]).current_dir(&folder)).contains("seed"));
+
+    let other = file(folder.path(), "other.json", &["{", r#""findings": []}"#]);
+    let output = run(fencelab().args(["show", &other]));
+    assert_eq!(output.status.code(), Some(3));
+    assert!(!told(&output).contains("is a report"), "{}", told(&output));
+}
+
+#[test]
 fn a_log_is_the_same_with_the_line_ends_of_other_systems() {
     let folder = tempfile::tempdir().unwrap();
     let events = |text: &str| {

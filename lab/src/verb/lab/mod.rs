@@ -5,7 +5,7 @@ pub(super) mod suites;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use clap::{Args, Subcommand};
+use clap::{Arg, Args, Subcommand};
 use fencelab_hardware::access::Access;
 use fencelab_hardware::inventory::{Lab, Node};
 use fencelab_hardware::{Session, Status, Store};
@@ -44,6 +44,8 @@ enum What {
     Check(NodeArgs),
     /// Show what `fencelab test NODE --lab FILE` would do with the same options, and print the id that allows it.
     #[command(
+        mut_args = describe_for_plan,
+        override_usage = "fencelab lab plan [OPTIONS] --agent <AGENT> <NODE>",
         after_help = "Examples:\n  fencelab lab plan node1 --agent fence_mine\n  fencelab test node1 --lab lab.toml --agent fence_mine --plan ID"
     )]
     Plan(Box<TestArgs>),
@@ -68,6 +70,17 @@ enum What {
         #[arg(long)]
         expose: bool,
     },
+}
+
+/// `lab plan` has the arguments of `test`, but it takes exactly one node and one agent.
+fn describe_for_plan(arg: Arg) -> Arg {
+    if arg.is_positional() {
+        arg.value_name("NODE").help("One node of the lab's file").long_help(None)
+    } else if arg.get_long() == Some("agent") {
+        arg.help("The agent to test: a PATH, a NAME or builtin:NAME").long_help(None)
+    } else {
+        arg
+    }
 }
 
 /// Where a lab is described, and where its state is kept.

@@ -1,37 +1,16 @@
 //! The figures for a terminal.
 
-use comfy_table::CellAlignment;
-
 use super::figures::{FIGURES, Figure, Kind, ROUNDS_MIN, Row, SAID, Series, Sheet};
+use crate::columns::TextTable;
 use crate::terminal::{self, harmless};
 
 /// Pacemaker's default of `stonith-timeout`, in seconds.
 const PACEMAKER: f64 = 60.0;
 
 pub(super) fn render(sheet: &Sheet, compares: bool) -> String {
-    let titles = ["device", "agent"].into_iter().chain(FIGURES.map(|figure| figure.name));
-    let mut table = terminal::table(titles, terminal::width());
-    let mut add = |device: &str, agent: &str, cell: &dyn Fn(&Figure) -> Option<String>| {
-        table.add_row(
-            [harmless(device), harmless(agent)]
-                .into_iter()
-                .chain(FIGURES.iter().map(|figure| cell(figure).unwrap_or_default())),
-        );
-    };
-    for row in &sheet.rows {
-        add(&row.device, row.series.name(), &|figure| Some(value(&row.series, figure)));
-        if let Some(old) = &row.against {
-            add("", &format!("against {}", old.name()), &|figure| Some(value(old, figure)));
-        }
-        if row.ratio(&SAID).is_some() {
-            add("", "ratio and its interval", &|figure| {
-                row.ratio(figure).map(|it| format!("{:.3}\n{:.3}-{:.3}", it.ratio, it.low, it.high))
-            });
-        }
-    }
-    table.column_iter_mut().skip(2).for_each(|column| column.set_cell_alignment(CellAlignment::Right));
-    let mut text = format!(
-        "{table}\nThe figures are medians for {}. Times are seconds from the start of the agent.\n",
+    let mut text = tables(&sheet.rows, terminal::width());
+    text += &format!(
+        "The figures are medians for {}. Times are seconds from the start of the agent.\n",
         sheet.action
     );
     for row in &sheet.rows {
@@ -40,6 +19,54 @@ pub(super) fn render(sheet: &Sheet, compares: bool) -> String {
         }
     }
     text
+}
+
+/// Draws one table with a column for each figure. If that is too wide, each device and agent gets a table with a row for each
+/// figure, so that no figure is lost.
+fn tables(rows: &[Row], width: Option<u16>) -> String {
+    let names = FIGURES.map(|figure| figure.name);
+    let mut table = TextTable::new(["device", "agent"].into_iter().chain(names)).align_right(&names);
+    for row in rows {
+        for (index, (label, values)) in labelled_values(row).into_iter().enumerate() {
+            let device = if index == 0 { harmless(&row.device) } else { String::new() };
+            table.add_row([device, label].into_iter().chain(values));
+        }
+    }
+    if table.fits(width) {
+        table.render(width)
+    } else {
+        rows.iter().map(|row| turned(row).render(width)).collect()
+    }
+}
+
+fn turned(row: &Row) -> TextTable {
+    let columns = labelled_values(row);
+    let labels: Vec<&str> = columns.iter().map(|(label, _)| label.as_str()).collect();
+    let device = harmless(&row.device);
+    let mut table =
+        TextTable::new([device.as_str()].into_iter().chain(labels.iter().copied())).align_right(&labels);
+    for (index, figure) in FIGURES.iter().enumerate() {
+        table.add_row(
+            [figure.name].into_iter().chain(columns.iter().map(|(_, values)| values[index].as_str())),
+        );
+    }
+    table
+}
+
+/// Returns the figures of the agent, those of the one that it is compared with, and their ratios.
+fn labelled_values(row: &Row) -> Vec<(String, [String; FIGURES.len()])> {
+    let values = |series: &Series| FIGURES.map(|figure| value(series, &figure));
+    let mut all = vec![(harmless(row.series.name()), values(&row.series))];
+    all.extend(row.against.iter().map(|old| (format!("against {}", harmless(old.name())), values(old))));
+    if row.ratio(&SAID).is_some() {
+        let ratio =
+            |figure| row.ratio(&figure).map(|it| format!("{:.3}\n{:.3}-{:.3}", it.ratio, it.low, it.high));
+        all.push((
+            "ratio and its interval".to_owned(),
+            FIGURES.map(|figure| ratio(figure).unwrap_or_default()),
+        ));
+    }
+    all
 }
 
 fn value(series: &Series, figure: &Figure) -> String {
@@ -79,6 +106,24 @@ mod tests {
     use fencelab_suites::stopwatch::Lap;
 
     use super::*;
+
+    #[test]
+    fn a_narrow_terminal_loses_no_figure() {
+        let lap = Lap { said: 2.5, truly_off: Some(1.0), ..Lap::default() };
+        let series =
+            Series { agent: "builtin:fence_idrac".to_owned(), laps: vec![lap; ROUNDS_MIN], failure: None };
+        let rows = [Row { device: "dell/idrac9".to_owned(), against: Some(series.clone()), series }];
+        for width in [Some(80), Some(120), None] {
+            let text = tables(&rows, width);
+            for word in
+                ["dell/idrac9", "builtin:fence_idrac", "unanswered", "processor", "2.50", "1.000-1.000"]
+            {
+                assert!(text.contains(word), "{word} is missing:\n{text}");
+            }
+            let limit = width.map_or(usize::MAX, usize::from);
+            assert!(text.lines().all(|line| line.chars().count() <= limit), "{text}");
+        }
+    }
 
     #[test]
     fn a_run_beyond_the_limit_of_pacemaker_gets_a_warning() {

@@ -1,0 +1,213 @@
+//! The layout of `--help`: verbs in groups, and examples that can be pasted at any width.
+//!
+//! clap wraps the text below the options like prose, which breaks commands. It prints a template as it is, so the text is laid out
+//! here and becomes a part of the template.
+
+use clap::{Command, CommandFactory, FromArgMatches};
+
+use crate::cli::Cli;
+use crate::terminal::{self, wrapped};
+
+/// The headings of `fencelab --help` with their verbs, the main ones first.
+const GROUPS: [(&str, &[&str]); 7] = [
+    ("Test fence agents", &["demo", "hunt", "test", "emulate", "list"]),
+    ("Add a device", &["record", "learn", "import"]),
+    ("Use real hardware", &["lab", "beat"]),
+    ("Measure and test a cluster", &["bench", "ocf", "quorum", "stack", "blackbox"]),
+    ("Work with reports", &["compare", "merge"]),
+    ("Work with transcripts", &["show", "replay", "lint", "fmt", "export"]),
+    ("Set up", &["completions", "man"]),
+];
+
+/// The help is no wider than this, even in a wide terminal.
+const MAX_WIDTH: u16 = 100;
+
+/// The beginning of each help, in the syntax of clap's templates.
+const HEAD: &str = "{about-with-newline}\n{usage-heading} {usage}\n\n";
+
+/// Parses the command line. For `--help` or an error, it prints the text and exits.
+pub(crate) fn parse() -> Cli {
+    let mut command = command(terminal::width().map_or(MAX_WIDTH, |width| width.min(MAX_WIDTH)));
+    let mut matches = command.get_matches_mut();
+    Cli::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.format(&mut command).exit())
+}
+
+/// Returns the command line with its help laid out for `width`.
+fn command(width: u16) -> Command {
+    let root = Cli::command().term_width(width.into());
+    let heading = root.get_styles().get_header();
+    let body = format!("{}{heading}Options:{heading:#}\n{{options}}", groups(&root, width));
+    lay_out(root, &body, width)
+}
+
+/// Sets the templates of a command and of all its subcommands.
+fn lay_out(command: Command, body: &str, width: u16) -> Command {
+    let notes = command.get_after_help().map(|text| notes(&text.to_string(), width)).unwrap_or_default();
+    command
+        .help_template(format!("{HEAD}{body}\n\n{notes}"))
+        .mut_subcommands(|verb| lay_out(verb, "{all-args}", width))
+}
+
+/// Lists the verbs below their headings.
+fn groups(root: &Command, width: u16) -> String {
+    let (heading, literal) = (root.get_styles().get_header(), root.get_styles().get_literal());
+    let longest = GROUPS.iter().flat_map(|(_, names)| *names).map(|name| name.len()).max().unwrap_or(0);
+    let mut text = String::new();
+    for (title, names) in GROUPS {
+        text += &format!("{heading}{title}:{heading:#}\n");
+        for verb in names.iter().filter_map(|name| root.find_subcommand(name)) {
+            let about = verb.get_about().map(ToString::to_string).unwrap_or_default();
+            let about = wrapped(&about, longest + 4, Some(width));
+            text += &format!("  {literal}{:longest$}{literal:#}  {about}\n", verb.get_name());
+        }
+        text += "\n";
+    }
+    text
+}
+
+/// A line of the text below the options.
+struct Line<'a> {
+    indent: usize,
+    /// The command of an example, or prose.
+    text: &'a str,
+    is_command: bool,
+    /// What stands beside a command, after two spaces or more.
+    comment: Option<&'a str>,
+}
+
+impl<'a> Line<'a> {
+    /// An example is an indented line that begins with the name of the program, or that continues such a line.
+    fn read(line: &'a str, previous: &str) -> Self {
+        let text = line.trim_start();
+        let indent = line.len() - text.len();
+        let is_command = indent > 0 && (text.starts_with("fencelab ") || previous.ends_with('\\'));
+        match text.split_once("  ").filter(|_| is_command) {
+            Some((text, comment)) => {
+                Self { indent, text, is_command, comment: Some(comment.trim_start_matches([' ', '#'])) }
+            }
+            None => Self { indent, text, is_command, comment: None },
+        }
+    }
+}
+
+/// Lays out the text below the options.
+fn notes(text: &str, width: u16) -> String {
+    let previous = std::iter::once("").chain(text.lines());
+    let lines: Vec<(&str, Line<'_>)> =
+        text.lines().zip(previous).map(|(line, previous)| (line, Line::read(line, previous))).collect();
+    let fits = |line: &str| line.chars().count() <= usize::from(width);
+    // If one comment has no room beside its command, all move above theirs, so that the examples look alike.
+    let moves_comments = lines.iter().any(|(whole, line)| line.comment.is_some() && !fits(whole));
+    let mut result = String::new();
+    for (whole, line) in lines {
+        let margin = " ".repeat(line.indent);
+        if let Some(comment) = line.comment.filter(|_| moves_comments) {
+            for part in wrapped(comment, line.indent + 2, Some(width)).lines() {
+                result += &format!("{margin}# {}\n", part.trim_start());
+            }
+        } else if fits(whole) {
+            result += &format!("{whole}\n");
+            continue;
+        }
+        let text = if line.is_command {
+            continued(line.text, line.indent, width.into())
+        } else {
+            wrapped(line.text, line.indent, Some(width))
+        };
+        result += &format!("{margin}{text}\n");
+    }
+    result
+}
+
+/// Breaks a command with backslashes, so that a shell still reads it as one.
+fn continued(command: &str, indent: usize, width: usize) -> String {
+    const BREAK: &str = " \\";
+    let pieces = pieces(command);
+    let (mut text, mut used) = (String::new(), indent);
+    for (index, piece) in pieces.iter().enumerate() {
+        let length = piece.chars().count();
+        let reserved = if index + 1 < pieces.len() { BREAK.len() } else { 0 };
+        if index > 0 && used + 1 + length + reserved > width {
+            used = indent + 4;
+            text += &format!("{BREAK}\n{}", " ".repeat(used));
+        } else if index > 0 {
+            text.push(' ');
+            used += 1;
+        }
+        text += piece;
+        used += length;
+    }
+    text
+}
+
+/// Splits a command where it may be broken: not inside quotes, and not between an option and its value.
+fn pieces(command: &str) -> Vec<String> {
+    let mut pieces: Vec<String> = Vec::new();
+    for word in command.split(' ') {
+        let takes_word = |last: &str| {
+            let is_quoted = ['\'', '"'].iter().any(|quote| last.matches(*quote).count() % 2 == 1);
+            let is_option = (last.starts_with('-') || last == ">") && !last.contains([' ', '=']);
+            is_quoted || word == "\\" || is_option && !word.starts_with('-')
+        };
+        match pieces.last_mut().filter(|last| takes_word(last)) {
+            Some(last) => *last += &format!(" {word}"),
+            None => pieces.push(word.to_owned()),
+        }
+    }
+    pieces
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_visible_verb_is_in_exactly_one_group() {
+        let root = Cli::command();
+        let mut visible: Vec<&str> =
+            root.get_subcommands().filter(|verb| !verb.is_hide_set()).map(Command::get_name).collect();
+        let mut grouped: Vec<&str> = GROUPS.iter().flat_map(|(_, names)| *names).copied().collect();
+        visible.sort_unstable();
+        grouped.sort_unstable();
+        assert_eq!(grouped, visible);
+    }
+
+    #[test]
+    fn a_long_example_is_continued_below_its_comment() {
+        let text =
+            "Examples:\n  fencelab a  # one\n  fencelab test --agent ./mine --fault 'drop + drop' -x   two";
+        let expected = "Examples:\n  # one\n  fencelab a\n  # two\n  fencelab test --agent ./mine \\\n      \
+                        --fault 'drop + drop' -x\n";
+        assert_eq!(notes(text, 44), expected);
+        assert_eq!(notes(text, 80), format!("{text}\n"));
+    }
+
+    /// Returns the examples in a text as a shell would read them.
+    fn examples(text: &str) -> Vec<String> {
+        let joined = text.split("\\\n").map(str::trim).collect::<Vec<_>>().join(" ");
+        let lines = joined.lines().map(|line| Line::read(line, ""));
+        lines.filter(|line| line.is_command).map(|line| line.text.to_owned()).collect()
+    }
+
+    #[test]
+    fn every_example_of_every_verb_is_whole_at_80_columns() {
+        let mut root = command(80);
+        root.build();
+        let (mut commands, mut checked) = (vec![root], 0);
+        while let Some(mut command) = commands.pop() {
+            commands.extend(command.get_subcommands().cloned());
+            let name = command.get_name().to_owned();
+            assert!(command.get_after_long_help().is_none(), "{name}: only `after_help` is laid out");
+            let Some(source) = command.get_after_help().map(ToString::to_string) else { continue };
+            let help = command.render_long_help().to_string();
+            let shown = examples(&help);
+            for example in examples(&source) {
+                assert!(shown.contains(&example), "{name}: `{example}` is broken:\n{help}");
+                checked += 1;
+            }
+            let notes = notes(&source, 80);
+            assert!(notes.lines().all(|line| line.chars().count() <= 80), "{name}:\n{notes}");
+        }
+        assert!(checked > 50, "only {checked} examples were found");
+    }
+}
