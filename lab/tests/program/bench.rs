@@ -56,6 +56,7 @@ fn a_bench_measures_pairs_and_rings_over_every_transport_of_the_machine() {
     let text = told(&output);
     assert_eq!(output.status.code(), Some(0), "{text}");
     assert!(text.contains("EMULATED") && text.contains("loopback"), "{text}");
+    assert!(text.contains("Skipped: rc, ud, ipoib-ud, ipoib-rc."), "{text}");
     let report = report.unwrap();
     let measured = |kind: &str| report.transports.iter().find(|tested| tested.kind.name() == kind).unwrap();
     for kind in ["udp", "multicast", "tcp"] {
@@ -261,7 +262,7 @@ fn rings_that_fail(fails: fn(usize) -> bool, is_gone_then: bool) -> (Output, Rep
         .arg("--html")
         .arg(&page);
     for address in &addresses {
-        command.arg("--node").arg(address.to_string());
+        command.arg("--node").arg(format!("localhost:{}", address.port()));
     }
     let output = run(&mut command);
     let bytes = std::fs::read(&json).unwrap_or_else(|error| panic!("{error}: {}", told(&output)));
@@ -355,7 +356,7 @@ fn a_program_without_corosync_says_so_and_goes_on() {
         "corosync-knet,udp",
     ];
     let (output, report) = bench(folder.path(), &more);
-    assert_eq!(output.status.code(), Some(0), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(8), "{}", told(&output));
     assert!(told(&output).contains("built without the feature `corosync`"), "{}", told(&output));
     let report = report.unwrap();
     let kinds: Vec<(&str, bool)> =
@@ -369,15 +370,32 @@ fn the_first_answer_has_a_verdict() {
     let more = ["--quick", "--transport", "udp,rdma", "--waiting", "events"];
     let (output, report) = bench(folder.path(), &more);
     let text = told(&output);
-    assert_eq!(output.status.code(), Some(0), "{text}");
+    assert_eq!(output.status.code(), Some(8), "{text}");
+    assert!(text.contains("named in --transport, but not measured: rc, ud"), "{text}");
     let report = report.unwrap();
     let [udp, rc, ud] = &report.transports[..] else { panic!("{text}") };
     let timeout = udp.timeout.as_ref().unwrap();
     assert!(timeout.interval().0 <= timeout.milliseconds && timeout.milliseconds <= timeout.interval().1);
     assert_eq!((udp.emulated, rc.emulated, ud.emulated), (Some(true), None, None));
-    for words in ["udp events: a token timeout of", "Whether RDMA is worth it is open", "This takes about"] {
+    for words in [
+        "held in 3 runs (0.6 s in all)",
+        "\nAdvice: ",
+        "Whether RDMA is worth it is open",
+        "This takes about",
+    ] {
         assert!(text.contains(words), "{text}");
     }
+    for words in ["safe", "medians of", "ping-pong"] {
+        assert!(!text.contains(words), "{text}");
+    }
+}
+
+#[test]
+fn a_named_transport_that_is_missing_is_no_success() {
+    let folder = tempfile::tempdir().unwrap();
+    let (output, report) = bench(folder.path(), &["--transport", "rc", "--parts", "pairs"]);
+    assert_eq!(output.status.code(), Some(8), "{}", told(&output));
+    assert!(report.unwrap().transports.iter().all(|tested| tested.unavailable.is_some()));
 }
 
 /// Counts the steps of a bench.

@@ -1,5 +1,6 @@
 //! Charts as inline SVG: they need no script, and follow the page's colours.
 
+use fencelab_fabric::bench::median;
 use maud::{Markup, html};
 
 use super::number;
@@ -36,6 +37,29 @@ pub(super) struct Strip {
     pub(super) look: Look,
     /// What each value is, and how much.
     pub(super) marks: Vec<(&'static str, f64)>,
+}
+
+/// A bar of a chart.
+pub(super) struct Bar {
+    pub(super) label: String,
+    pub(super) look: Look,
+    pub(super) value: f64,
+    /// The ends of its whisker. A single run has none.
+    pub(super) interval: Option<(f64, f64)>,
+}
+
+impl Bar {
+    /// A bar for the median of some runs, with a whisker from the lowest to the highest.
+    pub(super) fn of_runs(label: String, look: Look, runs: Vec<f64>) -> Option<Self> {
+        let (low, high) = (runs.iter().copied().reduce(f64::min)?, runs.iter().copied().reduce(f64::max)?);
+        let interval = (runs.len() > 1).then_some((low, high));
+        Some(Self { label, look, value: median(runs)?, interval })
+    }
+
+    /// The highest value that is drawn.
+    fn end(&self) -> f64 {
+        self.interval.map_or(self.value, |(_, high)| high.max(self.value))
+    }
 }
 
 /// A line of a chart.
@@ -115,22 +139,29 @@ pub(super) fn strips(strips: &[Strip], unit: &str) -> Markup {
     }
 }
 
-/// A bar for each row, from nought.
-pub(super) fn bars(rows_of: &[(String, Look, f64)], unit: &str) -> Markup {
-    let greatest = rows_of.iter().map(|(_, _, value)| *value).fold(0.0, f64::max);
+/// Draws bars from zero, each with its whisker.
+pub(super) fn bars(bars: &[Bar], unit: &str) -> Markup {
+    let greatest = bars.iter().map(Bar::end).fold(0.0, f64::max);
     if greatest <= 0.0 {
         return html! {};
     }
     let wide = |value: f64| (WIDTH - LEFT - RIGHT) * value / greatest;
+    let whisker = |(low, high): (f64, f64), y: f64| {
+        let (left, right, top) = (LEFT + wide(low), LEFT + wide(high), y - 6.0);
+        format!("M{left:.1} {top}v12M{left:.1} {y}H{right:.1}M{right:.1} {top}v12")
+    };
     html! {
-        svg.plot viewBox=(format!("0 0 {WIDTH} {}", rows(rows_of.len()) + TOP)) role="img" {
-            @for ((label, look, value), y) in rows_of.iter().zip(centres()) {
-                g.(look.classes()) {
-                    text.name x=(LEFT - 12.0) y=(y + 4.0) text-anchor="end" { (label) }
-                    rect.bar x=(LEFT) y=(y - 9.0) width=(wide(*value)) height="18" rx="3" {
-                        title { (label) ": " (number(*value)) " " (unit) }
+        svg.plot viewBox=(format!("0 0 {WIDTH} {}", rows(bars.len()) + TOP)) role="img" {
+            @for (bar, y) in bars.iter().zip(centres()) {
+                g.(bar.look.classes()) {
+                    text.name x=(LEFT - 12.0) y=(y + 4.0) text-anchor="end" { (bar.label) }
+                    rect.bar x=(LEFT) y=(y - 9.0) width=(wide(bar.value)) height="18" rx="3" {
+                        title { (bar.label) ": " (number(bar.value)) " " (unit) }
                     }
-                    text.value x=(LEFT + wide(*value) + 9.0) y=(y + 4.0) { (number(*value)) " " (unit) }
+                    @if let Some(interval) = bar.interval {
+                        path.whisker d=(whisker(interval, y)) fill="none" stroke="currentColor" stroke-width="1.5" {}
+                    }
+                    text.value x=(LEFT + wide(bar.end()) + 9.0) y=(y + 4.0) { (number(bar.value)) " " (unit) }
                 }
             }
         }
@@ -190,5 +221,23 @@ fn vertical(axis: &Log, bottom: f64, unit: &str) -> Markup {
             text.tick x=(axis.at(tick)) y=(bottom + 18.0) text-anchor="middle" { (number(tick)) }
         }
         text.unit x=(WIDTH - 4.0) y=(bottom + 18.0) text-anchor="end" { (unit) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn drawn(runs: &[f64]) -> String {
+        let bar = Bar::of_runs(String::from("udp"), Look { place: 0, is_polled: false }, runs.to_vec());
+        bars(&[bar.unwrap()], "ms").into_string()
+    }
+
+    #[test]
+    fn a_whisker_spans_the_runs_and_sets_the_scale() {
+        // The axis is 740 units long and starts at 250.
+        let svg = drawn(&[20.0, 40.0, 10.0]);
+        assert!(svg.contains(r#"width="370""#) && svg.contains("M435.0 29H990.0"), "{svg}");
+        assert!(!drawn(&[20.0]).contains("whisker"));
     }
 }

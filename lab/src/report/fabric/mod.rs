@@ -1,15 +1,30 @@
 //! What `bench fabric` shows: a table for the terminal, and a page with charts.
 
 mod chart;
+mod evidence;
 mod page;
 mod table;
 mod verdict;
 
 use fencelab_fabric::bench::{Case, Comparison, Load, Report, Tested};
 use fencelab_fabric::device::Device;
+use serde::Serialize;
+
+use verdict::Verdict;
 
 pub(crate) use page::render as page;
 pub(crate) use table::{render as terminal, verdict};
+
+/// Returns the report as JSON, with its verdicts.
+pub(crate) fn json(report: &Report) -> serde_json::Result<String> {
+    #[derive(Serialize)]
+    struct WithVerdicts<'a> {
+        #[serde(flatten)]
+        report: &'a Report,
+        verdicts: Vec<Verdict>,
+    }
+    serde_json::to_string_pretty(&WithVerdicts { report, verdicts: Verdict::all(report) })
+}
 
 /// A transport and how it is waited for.
 fn name(tested: &Tested) -> String {
@@ -81,9 +96,49 @@ fn number(value: f64) -> String {
     }
 }
 
+/// A duration, to the millisecond.
+fn seconds(value: f64) -> String {
+    format!("{} s", (value * 1e3).round() / 1e3)
+}
+
+/// Describes the settings of the parts that have results, and of no others.
+fn method(report: &Report) -> String {
+    let settings = &report.settings;
+    let cases = || report.transports.iter().flat_map(|tested| &tested.cases);
+    let has = |load| cases().any(|case| case.load == load);
+    let detections = report.transports.iter().flat_map(|tested| &tested.detection);
+    let runs: Vec<usize> =
+        cases().map(|case| case.runs.len()).chain(detections.map(|found| found.runs_ms.len())).collect();
+    let run = seconds(settings.seconds);
+    let mut parts = vec![format!("{} nodes", settings.nodes)];
+    match (runs.iter().min(), runs.iter().max()) {
+        (Some(1), Some(1)) => parts.push(String::from("figures of 1 run")),
+        (Some(least), Some(most)) if least == most => parts.push(format!("medians of {most} runs")),
+        (Some(least), Some(most)) => parts.push(format!("medians of {least} to {most} runs")),
+        _ => {}
+    }
+    if has(Load::PingPong) {
+        parts.push(format!(
+            "ping-pong of {} round trips after {} to warm up",
+            settings.iterations, settings.warm_up
+        ));
+    }
+    if has(Load::Stream) {
+        parts.push(format!("streams of {run}"));
+    }
+    if has(Load::Ring) {
+        parts.push(format!("rings of {run} with a token timeout of {} ms", settings.token_ms));
+    }
+    if report.transports.iter().any(|tested| tested.timeout.is_some()) {
+        parts.push(format!("token timeouts tried in runs of {run}"));
+    }
+    parts.push(format!("packets of {} bytes at most", settings.packet));
+    parts.push(format!("clocks agree to {:.0} us", report.clock_error_us));
+    parts.join("; ")
+}
+
 /// The circumstances, a line each.
 fn environment(report: &Report) -> Vec<String> {
-    let settings = &report.settings;
     let mut lines = Vec::new();
     let mut seen = std::collections::BTreeSet::new();
     for (node, machine) in report.environments.iter().enumerate() {
@@ -106,18 +161,7 @@ fn environment(report: &Report) -> Vec<String> {
             lines.extend(machine.devices.iter().map(device));
         }
     }
-    lines.push(format!(
-        "{} nodes; medians of {} runs; ping-pong of {} round trips after {} to warm up; streams and rings of {} s; token timeout \
-         {} ms; packets of {} bytes at most; clocks agree to {:.0} us",
-        settings.nodes,
-        settings.repeat,
-        settings.iterations,
-        settings.warm_up,
-        settings.seconds,
-        settings.token_ms,
-        settings.packet,
-        report.clock_error_us
-    ));
+    lines.push(method(report));
     for tested in &report.transports {
         if let (Some(limits), Some(promises)) = (&tested.limits, &tested.guarantees) {
             let yes = |is: bool, words: &'static str| if is { words } else { "" };
@@ -171,4 +215,60 @@ fn direction(one: &Comparison) -> Option<(bool, &'static str)> {
     let less_is_better = one.figure.less_is_better.filter(|_| one.ratio.is_sure())?;
     let is_better = (one.ratio.ratio < 1.0) == less_is_better;
     Some((is_better, if is_better { "better" } else { "worse" }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A report that version 1.4 of the format stored.
+    pub(super) fn stored_report() -> Report {
+        serde_json::from_str(include_str!("../../../../stack/fabric/tests/data/report-1.4.json")).unwrap()
+    }
+
+    #[test]
+    fn only_parts_that_ran_are_described() {
+        let mut report = stored_report();
+        report.clock_error_us = 0.0;
+        assert_eq!(
+            method(&report),
+            "2 nodes; medians of 5 runs; ping-pong of 20 round trips after 2 to warm up; streams of 0.05 s; rings of 0.05 s with a \
+             token timeout of 1000 ms; token timeouts tried in runs of 0.05 s; packets of 1408 bytes at most; clocks agree to 0 us"
+        );
+        report.transports[0].cases[0].runs.truncate(2);
+        assert!(method(&report).contains("medians of 2 to 5 runs"));
+        report.transports[0].cases.clear();
+        report.transports[0].detection.clear();
+        assert_eq!(
+            method(&report),
+            "2 nodes; token timeouts tried in runs of 0.05 s; packets of 1408 bytes at most; clocks agree to 0 us"
+        );
+    }
+
+    #[test]
+    fn the_json_has_the_verdict_and_is_still_a_report() {
+        let text = json(&stored_report()).unwrap();
+        assert_eq!(serde_json::from_str::<Report>(&text).unwrap().transports.len(), 2);
+        let value: serde_json::Value = serde_json::from_str(&text).unwrap();
+        let udp = &value["verdicts"][0]["transports"][0];
+        assert_eq!(
+            udp["held"][0],
+            serde_json::json!({"token_ms": 16.122_239, "runs": 30, "failures": 0, "held_s": 1.5})
+        );
+        assert_eq!(udp["failed"].as_array().unwrap().len(), 4);
+        assert_eq!(
+            udp["advice"],
+            serde_json::json!({"token_ms": 3000.0, "margin": 3.0, "doubts": ["emulated", "too-short"]})
+        );
+    }
+
+    #[test]
+    fn the_page_has_the_verdict_and_a_whisker_on_each_bar() {
+        let page = page(&stored_report(), None);
+        assert!(page.contains("16.1 ms held in 30 runs") && page.contains("Advice: keep"), "{page}");
+        assert!(!page.contains(" safe"), "{page}");
+        // One timeout, three kinds of failure, and one load of the ring.
+        let count = |class: &str| page.matches(&format!("class=\"{class}\"")).count();
+        assert_eq!((count("bar"), count("whisker")), (5, 5));
+    }
 }

@@ -4,10 +4,14 @@ use fencelab_fabric::bench::{Case, Comparison, FIGURES, Figure, Load, Report, Te
 use fencelab_fabric::transport::{Kind, Waiting};
 use maud::{Markup, html};
 
-use super::chart::{self, Look, Series, Strip};
+use super::chart::{self, Bar, Look, Series, Strip};
+use super::evidence;
 use super::verdict::Verdict;
 use super::{load, name, number, size};
 use crate::report::page;
+
+/// How to read a chart of several runs.
+const RUNS: &str = "A bar is the median, and its whisker spans all runs.";
 
 /// The page.
 pub(crate) fn render(report: &Report, comparison: Option<&[Comparison]>) -> String {
@@ -15,19 +19,19 @@ pub(crate) fn render(report: &Report, comparison: Option<&[Comparison]>) -> Stri
     let verdict = match groups.iter().any(|(why, _)| why.is_some()) {
         _ if report.interrupted => ("bad", "interrupted: incomplete"),
         _ if report.is_incomplete() => ("bad", "incomplete"),
+        _ if groups.is_empty() => ("bad", "nothing measured"),
         true => ("bad", "emulated: functional results"),
         false => ("good", "measured on hardware"),
     };
     let made = html! { (report.started) " · " code { (report.command) } };
     let body = html! {
         (page::head("fencelab bench fabric", &made, verdict))
-        @for (emulated, group) in &groups {
-            @if let Some(verdict) = Verdict::of(report, emulated.is_some(), group) {
-                h2 { "Verdict" @if emulated.is_some() { " (emulated)" } }
-                ul { @for line in &verdict.transports { li { (line) } } }
-                p { b { (verdict.overall) } }
-                @for note in &verdict.notes { p { (note) } }
-            }
+        @for verdict in Verdict::all(report) {
+            h2 { "Verdict" @if verdict.emulated { " (emulated)" } }
+            ul { @for transport in &verdict.transports { li { (transport.text) } } }
+            p { (verdict.overall) }
+            @for advice in &verdict.advice { p { b { (advice) } } }
+            @for note in &verdict.notes { p { (note) } }
         }
         ul.facts { @for line in super::environment(report) { li { (line) } } }
         @for (kinds, why) in super::unavailable(report) { p.faint { (kinds) ": not measured: " (why) } }
@@ -70,19 +74,18 @@ fn charts(shown: &[&Tested]) -> Markup {
 }
 
 fn timeouts(shown: &[&Tested]) -> Markup {
-    let rows: Vec<(String, Look, f64)> = shown
+    let rows: Vec<Bar> = shown
         .iter()
         .filter_map(|tested| {
-            let timeout = tested.timeout.as_ref()?;
-            let (low, high) = timeout.interval();
-            let label = format!("{} ({} – {})", name(tested), number(low), number(high));
-            Some((label, look(tested), timeout.milliseconds))
+            let noise = evidence::noise(tested.timeout.as_ref()?);
+            let interval = Some((noise.low, noise.high));
+            Some(Bar { label: name(tested), look: look(tested), value: noise.value, interval })
         })
         .collect();
     html! { @if !rows.is_empty() {
-        h2 { "Lowest token timeout without a false failover, under load" }
-        p.faint { "How soon a cluster may take a silent node for failed. The lowest safe timeout lies in the interval in parentheses: its lower end \
-             failed, and its upper end held in every run." }
+        h2 { "Token timeout at which the search ended, under load" }
+        p.faint { "These are measurements, not advice. A whisker shows the estimated noise of a result; its ends need not have been \
+             tried. Where two whiskers overlap, the difference is below the noise." }
         div.plate { (chart::bars(&rows, "ms")) }
     } }
 }
@@ -93,18 +96,15 @@ fn detections(shown: &[&Tested]) -> Markup {
     for tested in shown {
         for detection in &tested.detection {
             expected = Some((detection.token_ms, detection.expected_ms));
-            rows.extend(
-                detection.median_ms().map(|median| {
-                    (format!("{}, {}", name(tested), detection.how.name()), look(tested), median)
-                }),
-            );
+            let label = format!("{}, {}", name(tested), detection.how.name());
+            rows.extend(Bar::of_runs(label, look(tested), detection.runs_ms.clone()));
         }
     }
     html! { @if let Some((token, expected)) = expected {
         h2 { "Until a failed node is out" }
         p.faint {
             "With a token timeout of " (number(token)) " ms. Token timeout, consensus (1.2 times as long) and the making of the ring: "
-            (number(expected)) " ms at most. A faster fabric does not shorten it; a lower timeout does."
+            (number(expected)) " ms at most. A faster fabric does not shorten it; a lower timeout does. " (RUNS)
         }
         div.plate { (chart::bars(&rows, "ms")) }
     } }
@@ -157,15 +157,13 @@ fn shares(shown: &[&Tested]) -> Markup {
     let mut rows = Vec::new();
     for tested in shown {
         for case in tested.cases.iter().filter(|case| case.load == Load::Ring) {
-            rows.extend(
-                case.median("wire_share")
-                    .map(|share| (format!("{}, {}", name(tested), load(case)), look(tested), share * 100.0)),
-            );
+            let percent = case.values("wire_share").iter().map(|share| share * 100.0).collect();
+            rows.extend(Bar::of_runs(format!("{}, {}", name(tested), load(case)), look(tested), percent));
         }
     }
     html! { @if !rows.is_empty() {
         h2 { "The wire's share of a rotation" }
-        p.faint { "The rest is the nodes' own: they hold the token while they order and send. Only the wire's share can a faster fabric shorten." }
+        p.faint { "The rest is the nodes' own: they hold the token while they order and send. Only the wire's share can a faster fabric shorten. " (RUNS) }
         div.plate { (chart::bars(&rows, "%")) }
     } }
 }

@@ -3,8 +3,9 @@
 use comfy_table::{Cell, CellAlignment, ColumnConstraint, Table};
 use fencelab_fabric::bench::{Case, Comparison, Load, Report, Tested};
 
+use super::evidence::Evidence;
 use super::verdict::Verdict;
-use super::{load, name, number, size};
+use super::{load, name, number, seconds, size};
 use crate::terminal::{self, Ink, Pen, wrapped};
 
 /// Everything that a person needs to read the figures right, then the figures: those of hardware, and apart from them those that are
@@ -27,7 +28,7 @@ pub(crate) fn render(
         section("Two nodes (microseconds, one way)", pairs(&measured));
         section("The ring (microseconds)", rings(&measured));
         section("corosync's CPG, in the columns of cpgbench and cpghum", groups(&measured));
-        section("Lowest token timeout without a false failover (milliseconds)", timeouts(&measured));
+        section("The search for the lowest token timeout that holds (milliseconds)", timeouts(&measured));
         section("Until a failed node is out (milliseconds)", detections(&measured));
     }
     if let Some(comparison) = comparison {
@@ -40,9 +41,8 @@ pub(crate) fn render(
 /// The sentences about the choice of an interconnect.
 pub(crate) fn verdict(report: &Report, pen: Pen, width: Option<u16>) -> String {
     let mut text = String::new();
-    for (emulated, measured) in super::groups(report) {
-        let Some(verdict) = Verdict::of(report, emulated.is_some(), &measured) else { continue };
-        let title = if emulated.is_some() { "Verdict (EMULATED)" } else { "Verdict" };
+    for verdict in Verdict::all(report) {
+        let title = if verdict.emulated { "Verdict (EMULATED)" } else { "Verdict" };
         text += &format!("\n{}\n", pen.ink(Ink::Strong, title));
         for line in verdict.lines() {
             text += &format!("{}\n", wrapped(line, 0, width));
@@ -273,28 +273,23 @@ fn groups(measured: &[&Tested]) -> Option<Shown> {
 }
 
 fn timeouts(measured: &[&Tested]) -> Option<Shown> {
-    let mut shown =
-        table(&["transport", "lowest", "between", "held in", "half of it failed in", "longest gap seen"]);
+    let mut shown = table(&["transport", "result", "held in", "for", "highest that failed", "longest gap"]);
     for tested in measured {
-        let Some(timeout) = &tested.timeout else { continue };
-        shown.add_row(vec![
-            Cell::new(name(tested)),
-            right(number(timeout.milliseconds)),
-            right(format!("{} - {}", number(timeout.interval().0), number(timeout.interval().1))),
-            right(format!("{} runs of {} s", timeout.runs + timeout.further_runs, timeout.seconds)),
-            right(match timeout.half_failed {
-                Some(failed) => format!("{failed} of {}", timeout.runs),
-                None if timeout.unfinished => "interrupted".to_owned(),
-                None => "takes no less".to_owned(),
-            }),
-            right(if timeout.longest_gap_ms > 0.0 {
-                number(timeout.longest_gap_ms)
-            } else {
-                "–".to_owned()
-            }),
-        ]);
+        let Some(evidence) = tested.timeout.as_ref().map(Evidence::of) else { continue };
+        let result = evidence.result();
+        let figures = [
+            Some(number(evidence.result_ms)),
+            result
+                .map(|tried| format!("{} of {} runs", tried.runs.saturating_sub(tried.failures), tried.runs)),
+            result.map(|tried| seconds(tried.held_s)),
+            evidence.highest_failed_ms().map(number),
+            evidence.longest_gap_ms.map(number),
+        ];
+        let mut row = vec![Cell::new(name(tested))];
+        row.extend(figures.map(|figure| right(figure.unwrap_or_else(|| String::from("-")))));
+        shown.add_row(row);
     }
-    Shown::of(shown, &[5, 4, 3])
+    Shown::of(shown, &[5, 3, 2])
 }
 
 fn detections(measured: &[&Tested]) -> Option<Shown> {
@@ -344,16 +339,9 @@ fn compared(comparison: &[Comparison], pen: Pen) -> Option<Shown> {
 
 #[cfg(test)]
 mod tests {
-    use fencelab_fabric::transport::Kind;
-
     use super::*;
+    use crate::report::fabric::tests::stored_report as report;
     use crate::terminal::ColorChoice;
-
-    /// A report that version 1.4 of the format stored.
-    fn report() -> Report {
-        let text = include_str!("../../../../stack/fabric/tests/data/report-1.4.json");
-        serde_json::from_str(text).unwrap()
-    }
 
     #[test]
     fn tables_fit_the_terminal_and_a_pipe_gets_all_columns() {
@@ -372,35 +360,11 @@ mod tests {
     }
 
     #[test]
-    fn the_verdict_says_whether_rdma_is_worth_it() {
-        // RDMA with a token timeout of so many milliseconds, beside UDP with one of 40.
-        let overall = |rdma: f64| {
-            let mut report = report();
-            let rc = report.transports.iter().position(|tested| tested.kind == Kind::Rc).unwrap();
-            report.transports[rc] = Tested { kind: Kind::Rc, ..report.transports[0].clone() };
-            for (place, milliseconds) in [(0, 40.0), (rc, rdma)] {
-                let timeout = report.transports[place].timeout.as_mut().unwrap();
-                timeout.milliseconds = milliseconds;
-                timeout.interval_ms = Some((milliseconds / 2.0, milliseconds));
-            }
-            let text = verdict(&report, Pen::stdout(ColorChoice::Never), None);
-            text.lines().find(|line| line.starts_with("Overall")).unwrap().to_owned()
-        };
-        assert_eq!(
-            overall(10.0),
-            "Overall: with RDMA (rc) a failure is detected 22.0 to 77.0 ms sooner than with plain IP (udp)."
-        );
-        assert_eq!(
-            overall(30.0),
-            "Overall: RDMA (rc) does not detect a failure sooner than plain IP (udp) by more than the noise."
-        );
-    }
-
-    #[test]
     fn the_report_ends_in_a_verdict() {
         let text = render(&report(), None, Pen::stdout(ColorChoice::Never), None);
         let (_, verdict) = text.split_once("Verdict").unwrap();
-        for words in ["a token timeout of 16.1 ms is safe", "Whether RDMA is worth it is open", "bench node"]
+        for words in
+            ["16.1 ms held in 30 runs", "\nAdvice: ", "Whether RDMA is worth it is open", "bench node"]
         {
             assert!(verdict.contains(words), "{verdict}");
         }

@@ -1,117 +1,217 @@
-//! What a report says about the choice of an interconnect, in sentences.
+//! The verdict: which token timeouts held and failed, how the transports compare, and what to configure.
 
-use fencelab_fabric::bench::{Difference, Estimate, Headline, Report, Tested, headlines};
+use fencelab_fabric::bench::{Difference, Headline, Report, Tested, headlines};
+use fencelab_fabric::transport::{Kind, Waiting};
+use serde::Serialize;
 
-use super::{name, number};
+use super::evidence::{self, Advice, COROSYNC_DEFAULT_MS, Doubt, Evidence, LONG_ENOUGH_S, Tried};
+use super::{name, number, seconds};
 
 /// Fewer busy processors than this part of a machine's do not disturb a bench.
 const QUIET: f64 = 0.1;
 
-/// A sentence for each transport, one for all of them, and notes on how far to trust them.
+/// The verdict on transports that may be compared: either all of them are emulated, or none is.
+#[derive(Serialize)]
 pub(super) struct Verdict {
-    pub(super) transports: Vec<String>,
+    pub(super) emulated: bool,
+    pub(super) transports: Vec<Transport>,
     pub(super) overall: String,
+    /// Transports with the same advice share a line.
+    pub(super) advice: Vec<String>,
     pub(super) notes: Vec<String>,
 }
 
+/// The verdict on one transport in one way of waiting.
+#[derive(Serialize)]
+pub(super) struct Transport {
+    kind: Kind,
+    waiting: Waiting,
+    #[serde(flatten)]
+    evidence: Evidence,
+    pub(super) text: String,
+    advice: Advice,
+}
+
 impl Verdict {
-    /// Of transports that may be compared. `None`: no token timeout was measured.
-    pub(super) fn of(report: &Report, is_emulated: bool, measured: &[&Tested]) -> Option<Self> {
+    /// Returns the verdict on hardware and that on emulated transports, each if a token timeout was measured there.
+    pub(super) fn all(report: &Report) -> Vec<Self> {
+        let groups = super::groups(report);
+        groups.iter().filter_map(|(why, measured)| Self::of(report, why.is_some(), measured)).collect()
+    }
+
+    fn of(report: &Report, emulated: bool, measured: &[&Tested]) -> Option<Self> {
         let headlines = headlines(measured);
-        let plain_ip = Headline::of_plain_ip(&headlines);
-        let transports: Vec<String> =
-            headlines.iter().map(|headline| sentence(headline, plain_ip.as_ref())).collect();
-        (!transports.is_empty()).then(|| Self {
-            transports,
-            overall: overall(report, &headlines, plain_ip.as_ref()),
-            notes: notes(report, is_emulated),
-        })
-    }
-
-    /// All of it.
-    pub(super) fn lines(&self) -> impl Iterator<Item = &String> {
-        self.transports.iter().chain(std::iter::once(&self.overall)).chain(&self.notes)
-    }
-}
-
-/// An interval in milliseconds.
-fn between(estimate: Estimate) -> String {
-    format!("{} to {} ms", number(estimate.low), number(estimate.high))
-}
-
-fn sentence(headline: &Headline<'_>, plain_ip: Option<&Headline<'_>>) -> String {
-    let (timeout, out) = (headline.timeout_ms, headline.out_after_ms);
-    let unfinished = headline.tested.timeout.as_ref().is_some_and(|timeout| timeout.unfinished);
-    let mut text = format!(
-        "{}: a token timeout of {} ms is safe under load (the lowest safe one lies between {}{}); a failed node is then out of \
-         the cluster after {} ms at most",
-        name(headline.tested),
-        number(timeout.value),
-        between(timeout).replace(" to ", " and "),
-        if unfinished { ", and may be lower, for the search was interrupted" } else { "" },
-        number(out.value),
-    );
-    if let Some(plain_ip) = plain_ip.filter(|plain_ip| plain_ip.tested.kind != headline.tested.kind) {
-        let other = plain_ip.tested.kind;
-        text += &match out.beside(plain_ip.out_after_ms) {
-            Difference::Less(by) => format!(", {} sooner than over {other}", between(by)),
-            Difference::More(by) => format!(", {} later than over {other}", between(by)),
-            Difference::Noise => format!("; the difference from {other} is below the noise"),
+        let plain_ip = Headline::of_plain_ip(&headlines).map(|headline| headline.tested);
+        let mut transports = Vec::new();
+        let mut advised: Vec<(Vec<String>, String)> = Vec::new();
+        for tested in measured {
+            let Some(search) = &tested.timeout else { continue };
+            let evidence = Evidence::of(search);
+            let advice = Advice::of(&evidence, emulated);
+            let words = advice_text(&advice);
+            match advised.iter_mut().find(|(_, other)| *other == words) {
+                Some((names, _)) => names.push(name(tested)),
+                None => advised.push((vec![name(tested)], words)),
+            }
+            let text = format!("{}: {}{}", name(tested), observed(&evidence), compared(tested, plain_ip));
+            transports.push(Transport { kind: tested.kind, waiting: tested.waiting, evidence, text, advice });
+        }
+        let advice = match &advised[..] {
+            [] => return None,
+            [(_, words)] => vec![format!("Advice: {words}")],
+            many => many
+                .iter()
+                .map(|(names, words)| format!("Advice for {}: {words}", names.join(", ")))
+                .collect(),
         };
+        let best: Vec<&Tested> = headlines.iter().map(|headline| headline.tested).collect();
+        let overall = overall(report, &best, plain_ip);
+        Some(Self { emulated, transports, overall, advice, notes: notes(report, emulated) })
     }
-    text + "."
+
+    /// Returns all sentences, in the order in which they are shown.
+    pub(super) fn lines(&self) -> impl Iterator<Item = &String> {
+        let transports = self.transports.iter().map(|transport| &transport.text);
+        transports.chain([&self.overall]).chain(&self.advice).chain(&self.notes)
+    }
 }
 
-fn overall(report: &Report, headlines: &[Headline<'_>], plain_ip: Option<&Headline<'_>>) -> String {
-    let unavailable = report
-        .transports
-        .iter()
-        .filter(|tested| tested.kind.is_rdma() && !tested.kind.is_emulated())
-        .find_map(|tested| tested.unavailable.as_ref());
-    let rdma = headlines
-        .iter()
-        .filter(|headline| headline.tested.kind.is_rdma() && !headline.tested.kind.is_emulated())
-        .min_by(|a, b| a.timeout_ms.value.total_cmp(&b.timeout_ms.value));
+/// Lists every timeout that was tried, and no other.
+fn observed(evidence: &Evidence) -> String {
+    let runs = |count: usize| if count == 1 { String::from("1 run") } else { format!("{count} runs") };
+    let held = |tried: &Tried| {
+        format!(
+            "{} ms held in {} ({} in all)",
+            number(tried.token_ms),
+            runs(tried.runs),
+            seconds(tried.held_s)
+        )
+    };
+    let failed = |tried: &Tried| {
+        format!("{} ms failed in {} of {}", number(tried.token_ms), tried.failures, runs(tried.runs))
+    };
+    let lists = [
+        evidence.held.iter().map(held).collect::<Vec<_>>().join(", "),
+        evidence.failed.iter().map(failed).collect::<Vec<_>>().join(", "),
+    ];
+    let lists: Vec<String> = lists.into_iter().filter(|list| !list.is_empty()).collect();
+    let mut sentences = vec![if lists.is_empty() {
+        format!("the search ended at {} ms; the report does not list its runs.", number(evidence.result_ms))
+    } else {
+        format!("under load, a token timeout of {}.", lists.join("; "))
+    }];
+    if let (Some(lowest), Some(failed)) = (evidence.held.first(), evidence.highest_failed_ms())
+        && failed > lowest.token_ms
+    {
+        sentences.push(format!("A higher timeout failed, so {} ms can fail too.", number(lowest.token_ms)));
+    }
+    if let Some(gap) = evidence.longest_gap_ms {
+        sentences.push(format!("The longest gap between tokens before the search was {} ms.", number(gap)));
+    }
+    if evidence.unfinished {
+        sentences.push(String::from("The search was interrupted."));
+    }
+    sentences.join(" ")
+}
+
+fn advice_text(advice: &Advice) -> String {
+    let margin = format!(
+        "That is at least {} times the result of the search, any timeout that failed, and the longest gap seen.",
+        advice.margin
+    );
+    let token = advice.token_ms;
+    if token > COROSYNC_DEFAULT_MS || advice.doubts.is_empty() {
+        let rough = if advice.doubts.is_empty() {
+            String::new()
+        } else {
+            format!(" The figure is rough, because {}.", doubts(&advice.doubts))
+        };
+        return format!(
+            "use a token timeout of {token} ms or more. {margin} corosync's default is {COROSYNC_DEFAULT_MS} ms, and it accepts \
+             nothing below {} ms.{rough}",
+            evidence::corosync_minimum_ms()
+        );
+    }
+    format!(
+        "keep corosync's default token timeout of {COROSYNC_DEFAULT_MS} ms. {margin} This measurement does not justify a lower \
+         one, because {}. corosync accepts nothing below {} ms.",
+        doubts(&advice.doubts),
+        evidence::corosync_minimum_ms()
+    )
+}
+
+fn doubts(doubts: &[Doubt]) -> String {
+    let words = doubts.iter().map(|doubt| match doubt {
+        Doubt::Emulated => String::from("the network is emulated"),
+        Doubt::Unfinished => String::from("the search was interrupted"),
+        Doubt::TooShort => {
+            format!("the runs are too short (the result must hold for {} in all)", seconds(LONG_ENOUGH_S))
+        }
+    });
+    words.collect::<Vec<_>>().join(" and ")
+}
+
+/// Compares the results of two searches.
+fn difference(one: &Tested, other: &Tested) -> Difference {
+    match (&one.timeout, &other.timeout) {
+        (Some(one), Some(other)) => evidence::noise(one).beside(evidence::noise(other)),
+        _ => Difference::Noise,
+    }
+}
+
+fn compared(tested: &Tested, plain_ip: Option<&Tested>) -> String {
+    let Some(plain_ip) = plain_ip.filter(|plain_ip| plain_ip.kind != tested.kind) else {
+        return String::new();
+    };
+    let other = name(plain_ip);
+    match difference(tested, plain_ip) {
+        Difference::Less(by) => format!(" The result is {} ms lower than that of {other}.", number(by.value)),
+        Difference::More(by) => {
+            format!(" The result is {} ms higher than that of {other}.", number(by.value))
+        }
+        Difference::Noise => format!(" The difference from {other} is below the noise."),
+    }
+}
+
+/// `best` has each transport once, in the way of waiting that served it best.
+fn overall(report: &Report, best: &[&Tested], plain_ip: Option<&Tested>) -> String {
     let Some(plain_ip) = plain_ip else {
         return String::from(
             "Overall: plain IP was not measured, so there is nothing to compare with; add `--transport ip`.",
         );
     };
-    let ip = plain_ip.tested.kind;
+    let ip = plain_ip.kind;
+    let is_rdma = |tested: &Tested| tested.kind.is_rdma() && !tested.kind.is_emulated();
+    let result =
+        |tested: &Tested| tested.timeout.as_ref().map_or(f64::INFINITY, |search| search.milliseconds);
+    let rdma = best.iter().filter(|tested| is_rdma(tested)).min_by(|a, b| result(a).total_cmp(&result(b)));
     if let Some(rdma) = rdma {
-        let kind = rdma.tested.kind;
-        return match rdma.out_after_ms.beside(plain_ip.out_after_ms) {
-            Difference::Less(by) => {
-                format!(
-                    "Overall: with RDMA ({kind}) a failure is detected {} sooner than with plain IP ({ip}).",
-                    between(by)
-                )
-            }
-            Difference::More(by) => {
-                format!(
-                    "Overall: with RDMA ({kind}) a failure is detected {} later than with plain IP ({ip}).",
-                    between(by)
-                )
-            }
-            Difference::Noise => format!(
-                "Overall: RDMA ({kind}) does not detect a failure sooner than plain IP ({ip}) by more than the noise."
-            ),
+        let how = match difference(rdma, plain_ip) {
+            Difference::Less(_) => "RDMA held a lower one, by more than the noise",
+            Difference::More(_) => "RDMA needed a higher one, by more than the noise",
+            Difference::Noise => "the difference is below the noise",
         };
+        return format!(
+            "Overall: the search ended at a token timeout of {} ms with RDMA ({}) and of {} ms with plain IP ({ip}); {how}.",
+            number(result(rdma)),
+            rdma.kind,
+            number(result(plain_ip))
+        );
     }
-    let faster: Vec<String> = headlines
+    let lower: Vec<String> = best
         .iter()
-        .filter(|headline| matches!(headline.out_after_ms.beside(plain_ip.out_after_ms), Difference::Less(_)))
-        .map(|headline| headline.tested.kind.to_string())
+        .filter(|tested| matches!(difference(tested, plain_ip), Difference::Less(_)))
+        .map(|tested| tested.kind.to_string())
         .collect();
-    let among = match &faster[..] {
-        [] => format!("no measured transport detects a failure sooner than {ip} by more than the noise"),
-        faster => format!("a failure is detected sooner over {} than over {ip}", faster.join(" and ")),
+    let among = match &lower[..] {
+        [] if best.len() == 1 => format!("only {ip} was measured, so there is nothing to compare"),
+        [] => format!("no measured transport held a lower token timeout than {ip} by more than the noise"),
+        lower => format!("{} held a lower token timeout than {ip}", lower.join(" and ")),
     };
-    match unavailable {
-        Some(_) => {
-            format!("Overall: {among}. Whether RDMA is worth it is open: this run had no RDMA device.")
-        }
-        None => format!("Overall: {among}."),
+    if report.transports.iter().any(|tested| is_rdma(tested) && tested.unavailable.is_some()) {
+        format!("Overall: {among}. Whether RDMA is worth it is open: it was not measured.")
+    } else {
+        format!("Overall: {among}.")
     }
 }
 
@@ -139,4 +239,106 @@ fn notes(report: &Report, is_emulated: bool) -> Vec<String> {
         ));
     }
     notes
+}
+
+#[cfg(test)]
+mod tests {
+    use fencelab_fabric::bench::SafeTimeout;
+
+    use super::*;
+    use crate::report::fabric::evidence::tests::search;
+    use crate::report::fabric::tests::stored_report;
+
+    /// The verdict on hardware with these searches.
+    fn verdict(searches: &[(Kind, SafeTimeout)]) -> Verdict {
+        let report = stored_report();
+        let tested: Vec<Tested> = searches
+            .iter()
+            .map(|(kind, search)| Tested {
+                kind: *kind,
+                timeout: Some(search.clone()),
+                ..report.transports[0].clone()
+            })
+            .collect();
+        Verdict::of(&report, false, &tested.iter().collect::<Vec<_>>()).unwrap()
+    }
+
+    fn halved(result_ms: f64, seconds: f64) -> SafeTimeout {
+        search(result_ms, seconds, &[(result_ms, 20, 0), (result_ms / 2.0, 10, 4)])
+    }
+
+    #[test]
+    fn only_timeouts_that_were_tried_are_named() {
+        let quick = SafeTimeout {
+            interval_ms: Some((6.38, 28.7)),
+            ..search(19.1, 1.0, &[(19.1, 3, 0), (9.56, 3, 2)])
+        };
+        let verdict = verdict(&[(Kind::Udp, quick)]);
+        assert_eq!(
+            verdict.transports[0].text,
+            "udp events: under load, a token timeout of 19.1 ms held in 3 runs (3 s in all); 9.56 ms failed in 2 of 3 runs."
+        );
+        for line in verdict.lines() {
+            assert!(["safe", "6.38", "28.7"].iter().all(|word| !line.contains(word)), "{line}");
+        }
+    }
+
+    #[test]
+    fn a_stored_report_shows_the_failures_above_its_result() {
+        let [verdict] = &Verdict::all(&stored_report())[..] else { panic!("one verdict was expected") };
+        assert_eq!(
+            verdict.transports[0].text,
+            "udp events: under load, a token timeout of 16.1 ms held in 30 runs (1.5 s in all), 32.2 ms held in 10 runs (0.5 s in \
+             all), 43.0 ms held in 10 runs (0.5 s in all); 8.06 ms failed in 4 of 10 runs, 19.1 ms failed in 1 of 6 runs, 21.5 ms \
+             failed in 1 of 20 runs, 28.7 ms failed in 1 of 8 runs. A higher timeout failed, so 16.1 ms can fail too. The longest \
+             gap between tokens before the search was 15.3 ms."
+        );
+        assert_eq!(
+            verdict.advice,
+            [
+                "Advice: keep corosync's default token timeout of 3000 ms. That is at least 3 times the result of the search, any \
+              timeout that failed, and the longest gap seen. This measurement does not justify a lower one, because the network \
+              is emulated and the runs are too short (the result must hold for 600 s in all). corosync accepts nothing below 127 ms."
+            ]
+        );
+    }
+
+    #[test]
+    fn a_report_without_runs_claims_none() {
+        assert_eq!(
+            verdict(&[(Kind::Udp, search(20.0, 1.0, &[]))]).transports[0].text,
+            "udp events: the search ended at 20.0 ms; the report does not list its runs."
+        );
+    }
+
+    #[test]
+    fn transports_with_the_same_advice_share_a_line() {
+        let searches = [
+            (Kind::Udp, halved(100.0, 30.0)),
+            (Kind::Tcp, halved(2000.0, 1.0)),
+            (Kind::Rc, halved(99.0, 30.0)),
+        ];
+        let [low, high] = &verdict(&searches).advice[..] else { panic!("two lines were expected") };
+        assert!(
+            low.starts_with("Advice for udp events, rc events: use a token timeout of 300 ms or more."),
+            "{low}"
+        );
+        assert!(low.ends_with("default is 3000 ms, and it accepts nothing below 127 ms."), "{low}");
+        assert!(high.starts_with("Advice for tcp events: use a token timeout of 6000 ms or more."), "{high}");
+        assert!(high.contains("rough, because the runs are too short"), "{high}");
+    }
+
+    #[test]
+    fn rdma_differs_from_plain_ip_only_beyond_the_noise() {
+        let overall = |rdma| verdict(&[(Kind::Udp, halved(40.0, 1.0)), (Kind::Rc, rdma)]).overall;
+        assert_eq!(
+            overall(halved(10.0, 1.0)),
+            "Overall: the search ended at a token timeout of 10.0 ms with RDMA (rc) and of 40.0 ms with plain IP (udp); RDMA held \
+             a lower one, by more than the noise."
+        );
+        assert!(overall(halved(100.0, 1.0)).contains("RDMA needed a higher one"));
+        assert!(overall(halved(30.0, 1.0)).ends_with("below the noise."));
+        let lucky = search(10.0, 1.0, &[(25.0, 2, 1), (10.0, 20, 0), (5.0, 10, 4)]);
+        assert!(overall(lucky).ends_with("below the noise."));
+    }
 }

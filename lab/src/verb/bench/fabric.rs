@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use clap::{Args, Parser, ValueEnum};
-use fencelab_fabric::bench::{self, Comparison, Parts, Plan, Report, Settings};
+use fencelab_fabric::bench::{self, Comparison, Parts, Plan, Report, Settings, Tested};
 use fencelab_fabric::load::Offer;
 use fencelab_fabric::transport::{Error, Kind, Waiting};
 use fencelab_fabric::{Nodes, Stop};
 use fencelab_transcript::Whole;
 
-use super::node::worker;
+use super::node::{address, worker};
 use super::recorded::Recorded;
 use super::watch::Watch;
 use crate::exit::{Exit, Failure, OrExit};
@@ -23,26 +23,32 @@ use crate::{output, signals};
 pub(super) const EXAMPLES: &str = "\
 Examples:
   fencelab bench fabric --quick
-      The first answer only: a token timeout for each transport, with all nodes on this machine.
+      The first answer only: which token timeouts hold in a few short runs, with all nodes on this machine.
   fencelab bench fabric --transport udp,rdma --html now.html --node 10.0.0.1:7400 --node 10.0.0.2:7400 --node 10.0.0.3:7400
       Compares RDMA with UDP between three machines, on each of which `fencelab bench node` runs.
   fencelab bench fabric --parts pairs,rings --baseline before.json
       Compares latency and throughput with those of an earlier run.
 
-Exit codes: 0 everything was measured; 4 the baseline cannot be compared; 5 a transport or a node failed, or nothing could be \
-measured; 8 interrupted by SIGINT or SIGTERM: what was measured by then is reported and written.";
+Exit codes: 0 every transport named in --transport was measured (without that option, those that the machine lacks are skipped); \
+4 the baseline cannot be compared; 5 a transport or a node failed, or none of the default transports could be measured; 8 a transport \
+named in --transport was not measured, or SIGINT or SIGTERM interrupted the bench. What was measured is always reported and written.";
 
 /// Options of `bench fabric`.
 #[derive(Args, Debug)]
 pub(crate) struct FabricArgs {
-    /// The transports to measure: udp, multicast, tcp (together: ip), rc, ud (together: rdma), ipoib-ud, ipoib-rc (together: ipoib),
-    /// corosync-knet, corosync-udpu (together: corosync).
+    /// The transports to measure: udp, multicast, tcp (together: ip), rc, ud (together: rdma), ipoib-ud, ipoib-rc (together: ipoib, an
+    /// emulation of IPoIB), corosync-knet, corosync-udpu (together: corosync).
     ///
-    /// A transport that this machine has no device for is reported as not measured. Those of corosync are rings of real corosync; they
-    /// imply --namespaces.
-    #[arg(long, value_name = "NAMES", value_delimiter = ',', default_value = "ip,rdma,ipoib", value_parser = transports)]
+    /// To compare RDMA with real IPoIB, give `--transport udp,rdma` and the addresses of the IPoIB interfaces in --node. The transports
+    /// of corosync are rings of real corosync; they imply --namespaces.
+    ///
+    /// If a transport that is named here cannot be measured, the exit code is 8. Without this option, the bench tries ip, rdma and ipoib,
+    /// and skips those that the machine lacks.
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = transports)]
     transport: Vec<Transports>,
-    /// End with the first answer: the lowest safe token timeout of each transport, from a few short runs.
+    /// End with the first answer: a search for the lowest token timeout that holds in three runs, in the first way of --waiting.
+    ///
+    /// No other part runs. The option has no effect if --parts leaves out `timeout`.
     #[arg(long)]
     quick: bool,
     /// Put each node into network namespaces of its own on this machine, with a link between them. Needs root, or user namespaces.
@@ -58,7 +64,7 @@ pub(crate) struct FabricArgs {
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(2..=64))]
     nodes: u8,
     /// The address of a node on another machine, where `fencelab bench node` runs. Give it once for each node.
-    #[arg(long, value_name = "IP:PORT", conflicts_with_all = ["nodes", "ip"])]
+    #[arg(long, value_name = "HOST:PORT", value_parser = address, conflicts_with_all = ["nodes", "ip"])]
     node: Vec<SocketAddr>,
     /// The address of this machine that its nodes use.
     #[arg(long, default_value_t = IpAddr::V4(Ipv4Addr::LOCALHOST))]
@@ -91,7 +97,7 @@ pub(crate) struct FabricArgs {
     /// The number of round trips before the measured ones, which do not count.
     #[arg(long, default_value_t = 200)]
     warm_up: u64,
-    /// The token timeout while the ring is measured, in milliseconds (corosync's default: 1000).
+    /// The token timeout while the ring is measured, in milliseconds. corosync 3.1.7 uses 3000 unless it is configured otherwise.
     #[arg(long, default_value_t = 1000.0, value_parser = milliseconds)]
     token: f64,
     /// The token timeout for the detection of failures, in milliseconds.
@@ -123,7 +129,7 @@ pub(crate) struct Over {
     pub(crate) transport: Vec<Transports>,
     /// The address of a node on another machine, where `fencelab bench node` runs. Give it once for each node; without it, all nodes are
     /// on this machine.
-    #[arg(long, value_name = "IP:PORT", requires = "transport", help_heading = "A cluster's load")]
+    #[arg(long, value_name = "HOST:PORT", value_parser = address, requires = "transport", help_heading = "A cluster's load")]
     node: Vec<SocketAddr>,
     /// Write the results to this file as JSON (docs/fabric/README.md).
     #[arg(long, value_name = "FILE", requires = "transport", help_heading = "A cluster's load")]
@@ -302,9 +308,7 @@ impl Files {
     ) -> Result<(), Failure> {
         (report.started, report.command) = (self.started.clone(), command());
         if let Some(path) = &self.json {
-            let text = serde_json::to_string_pretty(&report)
-                .map_err(|error| anyhow!(error))
-                .or_exit(Exit::System)?;
+            let text = render::json(report).map_err(|error| anyhow!(error)).or_exit(Exit::System)?;
             output::to_file(path, format!("{text}\n").as_bytes())?;
         }
         if let Some(path) = &self.html {
@@ -334,9 +338,34 @@ fn measure(args: &FabricArgs, recorded: Option<Recorded>) -> Result<Exit, Failur
     if report.interrupted {
         return Ok(Exit::Untested);
     }
+    let missing = not_measured(&plan.kinds, &report);
+    let are_named = !args.transport.is_empty();
+    let names = missing.iter().map(|kind| kind.name()).collect::<Vec<_>>().join(", ");
+    if !missing.is_empty() && are_named {
+        eprintln!("fencelab: named in --transport, but not measured: {names}");
+    } else if !missing.is_empty() {
+        eprintln!("Skipped: {names}. To require a transport, name it in --transport.");
+    }
     compared.map_err(|why| Failure::new(Exit::Refused, why))?;
-    let measured = report.transports.iter().any(|tested| tested.unavailable.is_none());
-    Ok(if measured && !report.is_incomplete() { Exit::Success } else { Exit::Network })
+    Ok(if report.is_incomplete() || (!are_named && missing == plan.kinds) {
+        Exit::Network
+    } else if are_named && !missing.is_empty() {
+        Exit::Untested
+    } else {
+        Exit::Success
+    })
+}
+
+/// Returns the transports that were unavailable or have no result.
+fn not_measured(kinds: &[Kind], report: &Report) -> Vec<Kind> {
+    let has_result = |tested: &Tested| {
+        !tested.cases.is_empty() || tested.timeout.is_some() || !tested.detection.is_empty()
+    };
+    let is_measured = |kind: Kind| {
+        let entries = || report.transports.iter().filter(|tested| tested.kind == kind);
+        entries().any(has_result) && entries().all(|tested| tested.unavailable.is_none())
+    };
+    kinds.iter().copied().filter(|kind| !is_measured(*kind)).collect()
 }
 
 fn plan(args: &FabricArgs, recorded: Option<Recorded>) -> Result<Plan, Failure> {
@@ -359,7 +388,7 @@ fn plan(args: &FabricArgs, recorded: Option<Recorded>) -> Result<Plan, Failure> 
     let has = |part| args.parts.contains(&part);
     Ok(Plan {
         nodes,
-        kinds: kinds(&args.transport),
+        kinds: if args.transport.is_empty() { Kind::OURS.to_vec() } else { kinds(&args.transport) },
         waitings: args.waiting.iter().copied().map(Waiting::from).collect(),
         device: args.device.clone(),
         settings: Settings {

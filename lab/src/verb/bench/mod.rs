@@ -24,7 +24,7 @@ enum What {
     /// Measure how long an agent takes to fence, and compare it with another one or with an earlier run.
     #[command(after_help = agent::EXAMPLES)]
     Agent(Box<agent::AgentBenchArgs>),
-    /// Compare transports for a cluster's interconnect: which token timeout is safe, and how soon a failed node is detected.
+    /// Compare transports for a cluster's interconnect: which token timeouts hold under load, and how soon a failed node is detected.
     #[command(after_help = fabric::EXAMPLES)]
     Fabric(Box<fabric::FabricArgs>),
     /// Run a node of a bench that is started on another machine.

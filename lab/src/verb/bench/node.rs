@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 use std::io::BufReader;
-use std::net::{IpAddr, SocketAddr, TcpListener};
+use std::net::{IpAddr, SocketAddr, TcpListener, ToSocketAddrs};
 
 use anyhow::anyhow;
 use clap::Args;
@@ -37,6 +37,32 @@ pub(crate) struct WorkerArgs {
     ip: Option<IpAddr>,
 }
 
+/// Resolves the `HOST:PORT` of a node.
+pub(super) fn address(text: &str) -> Result<SocketAddr, String> {
+    let found = text.to_socket_addrs().map_err(|error| format!("expected HOST:PORT: {error}"))?;
+    only_address(found.collect())
+}
+
+/// Prefers IPv4. Several addresses are refused, because the address decides which network is measured.
+fn only_address(mut found: Vec<SocketAddr>) -> Result<SocketAddr, String> {
+    if found.iter().any(SocketAddr::is_ipv4) {
+        found.retain(SocketAddr::is_ipv4);
+    }
+    found.sort_unstable();
+    found.dedup();
+    match &found[..] {
+        [] => Err(String::from("the host has no address")),
+        [address] => Ok(*address),
+        many => {
+            let many: Vec<String> = many.iter().map(ToString::to_string).collect();
+            Err(format!(
+                "the host has several addresses; give the one on the network to measure: {}",
+                many.join(", ")
+            ))
+        }
+    }
+}
+
 /// What makes the process of a node; `--ip` and an address may be put behind it.
 pub(super) fn worker() -> Result<Vec<OsString>, Failure> {
     let own = std::env::current_exe()
@@ -62,4 +88,23 @@ pub(super) fn work(args: &WorkerArgs) -> Result<Exit, Failure> {
     // Who leads has gone: nobody is left to tell.
     let _ = fencelab_fabric::work(BufReader::new(std::io::stdin()), std::io::stdout(), args.ip);
     Ok(Exit::Success)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_is_named_by_its_host_or_its_address() {
+        assert_eq!(address("localhost:7400").unwrap().to_string(), "127.0.0.1:7400");
+        assert_eq!(address("[::1]:7400").unwrap().to_string(), "[::1]:7400");
+        assert!(address("localhost").unwrap_err().starts_with("expected HOST:PORT"));
+    }
+
+    #[test]
+    fn a_host_with_several_addresses_is_refused() {
+        let only = |all: &[&str]| only_address(all.iter().map(|one| one.parse().unwrap()).collect());
+        assert_eq!(only(&["[::1]:1", "127.0.0.1:1", "127.0.0.1:1"]).unwrap().to_string(), "127.0.0.1:1");
+        assert!(only(&["127.0.0.2:1", "127.0.0.1:1"]).unwrap_err().ends_with("127.0.0.1:1, 127.0.0.2:1"));
+    }
 }

@@ -11,7 +11,7 @@ use crate::measure::{Environment, Quantiles, Work};
 use crate::transport::{Counters, Guarantees, Kind, Limits, Waiting};
 
 /// The version of the report's form: another first number is another form.
-const VERSION: &str = "1.5";
+const VERSION: &str = "1.6";
 
 /// A bench.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
@@ -131,7 +131,7 @@ pub struct Run {
     pub quantiles: BTreeMap<String, Quantiles>,
 }
 
-/// A token timeout that is safe.
+/// The result of a search for the lowest token timeout that holds.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 pub struct SafeTimeout {
     /// The lowest that held, in milliseconds.
@@ -199,7 +199,7 @@ pub struct Detection {
 }
 
 impl SafeTimeout {
-    /// Between which timeouts, in milliseconds, the lowest safe one lies.
+    /// The noise of the result, in milliseconds. Its ends need not have been tried.
     #[must_use]
     pub fn interval(&self) -> (f64, f64) {
         self.interval_ms.unwrap_or_else(|| self.bracket())
@@ -223,7 +223,10 @@ impl SafeTimeout {
         let (low, high) = self.bracket();
         let (earlier_low, earlier_high) = earlier.map_or((low, high), Self::bracket);
         let wider = if self.further_runs == 0 && self.half_failed.is_some() { STEP } else { 1.0 };
-        Self { interval_ms: Some((low.min(earlier_low) / wider, high.max(earlier_high) * wider)), ..self }
+        let interval_ms = Some((low.min(earlier_low) / wider, high.max(earlier_high) * wider));
+        // A failure in the earlier search was observed too, so it stays in the report.
+        let tried = earlier.into_iter().chain([&self]).flat_map(|search| search.tried.clone()).collect();
+        Self { interval_ms, tried, ..self }
     }
 }
 

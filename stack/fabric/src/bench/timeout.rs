@@ -58,7 +58,7 @@ pub(super) fn measure(team: &mut Team<'_, '_>, kind: Kind, waiting: Waiting) -> 
 fn find(team: &mut Team<'_, '_>, kind: Kind, waiting: Waiting, effort: Effort) -> Result<(), Error> {
     let seconds = team.plan.settings.seconds;
     let mut found = None;
-    let ended = team.attempt(kind, waiting, "the lowest safe token timeout", |team| {
+    let ended = team.attempt(kind, waiting, "the search for a token timeout", |team| {
         let mut run = |token, doing: &str| {
             team.steps.begin(kind, waiting, doing);
             trial(team, kind, waiting, token, effort.finding)
@@ -253,6 +253,7 @@ mod tests {
         assert!((second.milliseconds - 50.0).abs() < 1e-9);
         assert!(first.interval().0 < 12.5);
         assert_eq!(second.interval(), (12.5, 50.0));
+        assert!(second.tried.starts_with(&first.tried) && second.tried.len() > first.tried.len());
     }
 
     #[test]
