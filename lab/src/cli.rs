@@ -98,6 +98,9 @@ pub(crate) enum Verb {
     Completions(completions::CompletionsArgs),
     /// Write the man pages into a folder.
     Man(man::ManArgs),
+    /// Own the temporary folder of a run, and clean up when standard input ends.
+    #[command(hide = true)]
+    CleanUp,
 }
 
 /// Where the devices are.

@@ -51,7 +51,9 @@ pub(crate) fn describer() -> impl FnMut(&Event) -> Line {
             Kind::Say { from, body: Body::Text(text) } => Some(screen(*from, text, &event.extra)),
             _ => None,
         };
-        Line { at: event.at, session: event.session, side, text: harmless(&text), screen, claims, power }
+        // Each line shows its direction already.
+        let text = text.strip_prefix("→ ").unwrap_or(&text);
+        Line { at: event.at, session: event.session, side, text: harmless(text), screen, claims, power }
     }
 }
 

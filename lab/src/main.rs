@@ -1,5 +1,13 @@
 //! The program `fencelab`: record a fencing device once, then test every fence agent against it for ever.
 
+/// Takes the place of the standard macro, which panics if standard error is a closed pipe or terminal. A run must go on then, end
+/// what it has started, and write its reports.
+macro_rules! eprintln {
+    ($($argument:tt)*) => {{
+        let _ = std::io::Write::write_all(&mut std::io::stderr(), (format!($($argument)*) + "\n").as_bytes());
+    }};
+}
+
 mod address;
 mod cli;
 mod columns;
@@ -18,6 +26,7 @@ mod progress;
 mod protocol;
 mod ready;
 mod report;
+mod scratch;
 mod signals;
 mod terminal;
 mod verb;

@@ -21,6 +21,8 @@ pub(crate) struct Bar {
     last: Instant,
     /// The suite that runs, and since when.
     suite: Option<(Suite, Instant)>,
+    /// Whether some of the findings that it counts may turn out to be expected.
+    counts_expected: bool,
 }
 
 impl Bar {
@@ -34,7 +36,12 @@ impl Bar {
             }
             bar
         });
-        Self { bar, last: Instant::now(), suite: None }
+        Self { bar, last: Instant::now(), suite: None, counts_expected: false }
+    }
+
+    /// Says whether some of the findings that it counts may turn out to be expected.
+    pub(crate) fn with_expected(self, counts_expected: bool) -> Self {
+        Self { counts_expected, ..self }
     }
 
     /// Takes the newest state.
@@ -49,7 +56,9 @@ impl Bar {
         let left = left.map(|left| format!(", {} left", spelled(left))).unwrap_or_default();
         let of = progress.planned.map(|planned| format!(" of {planned}")).unwrap_or_default();
         let doing = if progress.doing.is_empty() { String::new() } else { format!(": {}", progress.doing) };
-        let words = format!("{}{of} cases, {} findings{left}{doing}", progress.cases, progress.findings);
+        let kinds = if self.counts_expected && progress.findings > 0 { " (new or known)" } else { "" };
+        let words =
+            format!("{}{of} cases, {} findings{kinds}{left}{doing}", progress.cases, progress.findings);
         match &self.bar {
             Some(bar) => {
                 bar.set_prefix(progress.suite.name());

@@ -14,17 +14,23 @@ const INTERRUPTED: i32 = 130;
 pub(crate) struct Signals {
     interrupt: tokio::signal::unix::Signal,
     terminate: tokio::signal::unix::Signal,
+    hangup: Option<tokio::signal::unix::Signal>,
 }
 
 impl Signals {
-    /// Begins to catch SIGINT and SIGTERM. Call it before the program says that it is ready.
+    /// Begins to catch SIGINT, SIGTERM and SIGHUP. Call it before the program says that it is ready.
     pub(crate) fn catch() -> Result<Self, Failure> {
         let catch = |kind| {
             signal(kind)
                 .map_err(|error| anyhow::anyhow!("cannot catch signals: {error}"))
                 .or_exit(Exit::System)
         };
-        Ok(Self { interrupt: catch(SignalKind::interrupt())?, terminate: catch(SignalKind::terminate())? })
+        let hangup = (!is_hangup_ignored()).then(|| catch(SignalKind::hangup())).transpose()?;
+        Ok(Self {
+            interrupt: catch(SignalKind::interrupt())?,
+            terminate: catch(SignalKind::terminate())?,
+            hangup,
+        })
     }
 
     /// Waits for one of them.
@@ -32,11 +38,24 @@ impl Signals {
         tokio::select! {
             _ = self.interrupt.recv() => {}
             _ = self.terminate.recv() => {}
+            Some(()) = async { self.hangup.as_mut()?.recv().await } => {
+                // A closing terminal and its shell each send one, and the second must not cut the clean-up short.
+                self.hangup = None;
+            }
         }
     }
 }
 
-/// Lets SIGINT and SIGTERM stop a run, from now to the end of the program. What it has found by then is reported. A second signal
+/// Returns whether this program was started by `nohup` or the like, and must survive its terminal.
+fn is_hangup_ignored() -> bool {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let mask =
+        status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
+    // SIGHUP is signal 1, and has the lowest bit.
+    mask.is_some_and(|mask| mask & 1 == 1)
+}
+
+/// Lets these signals stop a run, from now to the end of the program. What it has found by then is reported. A second signal
 /// ends the program at once.
 pub(crate) fn ask_to_stop(stop: Stop) -> Result<(), Failure> {
     let runtime = runtime()?;
@@ -53,7 +72,7 @@ pub(crate) fn ask_to_stop(stop: Stop) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Lets SIGINT and SIGTERM remove these files, from now to the end of the program, which they end at once. The files need not be
+/// Lets these signals remove these files, from now to the end of the program, which they end at once. The files need not be
 /// there.
 pub(crate) fn remove_when_interrupted(unfinished: Vec<PathBuf>) -> Result<(), Failure> {
     let runtime = runtime()?;

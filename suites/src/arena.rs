@@ -195,7 +195,7 @@ impl Rack<'_> {
                 return None;
             }
             let run = self.run(case, false)?;
-            let healed = crate::properties::heals::check(case, &run) == crate::verdict::Judgement::Holds;
+            let healed = crate::properties::heals::check(case, &run).is_held();
             last = Some(run);
             if healed {
                 break;

@@ -1,5 +1,6 @@
 //! One case: what is asked of whom, in which state and trouble. A case and its seed say everything a replay needs.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
@@ -279,6 +280,16 @@ impl Case {
             return format!("plug {}", self.plug);
         }
         format!("plugs {}", self.plugs().map(String::as_str).collect::<Vec<_>>().join(" and "))
+    }
+
+    /// Returns the same case without these faults.
+    pub(crate) fn without(&self, faults: &[Fault]) -> Cow<'_, Case> {
+        if !self.faults.iter().any(|fault| faults.contains(fault)) {
+            return Cow::Borrowed(self);
+        }
+        let mut case = self.clone();
+        case.faults.retain(|fault| !faults.contains(fault));
+        Cow::Owned(case)
     }
 
     /// The fault expression, or an empty text where there is none.

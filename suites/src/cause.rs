@@ -2,11 +2,12 @@
 //! the code.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use crate::agent::Agent;
 use crate::pair::Pair;
 use crate::report::{Cause, Cell, Finding};
+use crate::sources::sources;
 use crate::verdict::Class;
 
 /// What findings of one cause have in common: the kind of wrong, the condition, the protocol, and the code.
@@ -86,56 +87,5 @@ impl Kin {
 
     fn number(&self, label: &str) -> usize {
         self.0.get(label).copied().unwrap_or(usize::MAX)
-    }
-}
-
-/// The file of an agent and the libraries of its own package that it imports: modules of Python that stand in a folder which the
-/// script itself adds to its path, and files that a shell script reads in.
-fn sources(path: &Path) -> BTreeSet<PathBuf> {
-    let own = path.canonicalize().unwrap_or_else(|_| path.to_owned());
-    let text =
-        std::fs::read(&own).map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).unwrap_or_default();
-    let mut folders: Vec<PathBuf> = own.parent().map(Path::to_owned).into_iter().collect();
-    let quoted = |line: &str| line.split(['"', '\'']).nth(1).map(PathBuf::from);
-    folders.extend(text.lines().filter(|line| line.contains("sys.path.")).filter_map(quoted));
-    let mut sources = BTreeSet::from([own.clone()]);
-    for line in text.lines().map(str::trim) {
-        let named = match line.split_once(' ') {
-            Some(("import" | "from", rest)) => {
-                rest.split([' ', ',', '.']).next().map(|module| format!("{module}.py"))
-            }
-            Some(("." | "source", rest)) => {
-                rest.rsplit('/').next().map(|file| file.trim_matches('"').to_owned())
-            }
-            _ => None,
-        };
-        let found = named
-            .and_then(|file| folders.iter().map(|folder| folder.join(&file)).find(|file| file.is_file()));
-        sources.extend(found);
-    }
-    sources
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_script_is_of_kin_with_whoever_imports_the_same_library() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = |name: &str, text: &str| {
-            let path = folder.path().join(name);
-            std::fs::write(&path, text).unwrap();
-            path
-        };
-        let library = file("common.py", "");
-        let shell = file("common.sh", "");
-        let add = format!("sys.path.append(\"{}\")", folder.path().display());
-        let one = sources(&file("one", &format!("import sys\n{add}\nfrom common import *\n")));
-        let two = sources(&file("two", "import common, os\n"));
-        let other = sources(&file("three", "import os\n"));
-        assert!(one.contains(&library.canonicalize().unwrap()) || one.contains(&library));
-        assert!(!one.is_disjoint(&two) && one.is_disjoint(&other));
-        assert!(sources(&file("four", ". \"${0%/*}/common.sh\"\n")).contains(&shell));
     }
 }

@@ -10,18 +10,27 @@
 //! shape    = "quirk=*"              # optional: the shape of the device, a pattern, or several
 //! options  = ["method=cycle"]       # optional: options that the case was given, each a pattern
 //! several  = true                   # optional: only with several plugs in one call (false: only with one)
+//! condition = ["is damaged"]        # optional: the finding's condition contains one of these texts
 //! seldom   = true                   # optional: a short run may miss it, so that its absence says nothing
 //! reason   = "passes the password to ipmitool by -P"
 //! ```
 //! A lie about a healthy device whose answer only came in pieces is expected by an entry that names `split` or `split-word`, and by
 //! no other: nothing else that is known of an agent explains it.
+//!
+//! A file with a table `[files]` of names and SHA-256 sums is *pinned*, as the built-in one is. It excuses only installed agents
+//! that consist of these very files, and each of its entries must name a condition.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use fencelab_transcript::Whole;
 use serde::Deserialize;
+use sha2::{Digest, Sha256};
 
-use crate::report::{Cell, Finding, Mended, Verdict};
+use crate::agent::{Agent, AgentChoice};
+use crate::plan::Plan;
+use crate::report::{Cell, Finding, Mended};
+use crate::sources::sources;
 use crate::verdict::Property;
 
 /// Checks that are none of the properties, but may be expected to fail too.
@@ -31,6 +40,8 @@ const OTHER_CHECKS: [&str; 2] = [crate::conformance::CREDENTIALS, crate::regress
 #[derive(Clone, Debug, Default)]
 pub struct Expected {
     entries: Vec<Entry>,
+    /// The SHA-256 sums of the files in which the findings were found, by name.
+    files: Option<BTreeMap<String, String>>,
 }
 
 #[derive(Clone, Debug)]
@@ -53,6 +64,8 @@ struct Written {
     options: Vec<String>,
     several: Option<bool>,
     #[serde(default)]
+    condition: Vec<String>,
+    #[serde(default)]
     seldom: bool,
     reason: String,
 }
@@ -60,6 +73,7 @@ struct Written {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Document {
+    files: Option<BTreeMap<String, String>>,
     #[serde(default)]
     finding: Vec<toml::Spanned<Written>>,
 }
@@ -126,13 +140,42 @@ impl Expected {
             {
                 return Err(wrong(format!("{unknown}, {}", OTHER_CHECKS.join(", "))));
             }
+            if document.files.is_some() && !written.has_condition() {
+                let what = "in a file with [files], a finding needs a fault, shape, options, condition, or several = true";
+                return Err(wrong(what.to_owned()));
+            }
             let mut actions = written.action.iter().flat_map(|actions| actions.split_whitespace());
             if let Some(unknown) = actions.find_map(|action| action.parse::<crate::case::Action>().err()) {
                 return Err(wrong(unknown.to_string()));
             }
             Ok(Entry { file: file.to_owned(), line, written })
         });
-        Ok(Expected { entries: entries.collect::<Result<_, _>>()? })
+        Ok(Expected { entries: entries.collect::<Result<_, _>>()?, files: document.files })
+    }
+
+    /// Returns whether it has no entries.
+    pub fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    /// Returns whether it applies only to certain files.
+    pub fn is_pinned(&self) -> bool {
+        self.files.is_some()
+    }
+
+    /// Returns whether it may excuse this agent in a run of this plan.
+    pub(crate) fn applies_to(&self, agent: &Agent, plan: &Plan) -> bool {
+        let Some(files) = &self.files else { return true };
+        let Agent::External(path) = agent else { return false };
+        let is_listed = |file: &PathBuf| {
+            let listed = file.file_name().and_then(|name| files.get(name.to_str()?));
+            let sum = std::fs::read(file).map(|bytes| data_encoding::HEXLOWER.encode(&Sha256::digest(bytes)));
+            sum.is_ok_and(|sum| Some(&sum) == listed)
+        };
+        // A variable such as PYTHONPATH can make an unchanged agent load other code.
+        plan.environment.values().is_empty()
+            && !plan.agents.contains(&AgentChoice::Path(path.clone()))
+            && sources(path).iter().all(is_listed)
     }
 
     /// The reason for expecting this finding, if somebody gave one.
@@ -140,8 +183,8 @@ impl Expected {
         self.entries.iter().find(|entry| entry.matches(finding)).map(|entry| entry.written.reason.clone())
     }
 
-    /// The entries whose cells were run, but which met none of the findings there.
-    pub fn mended(&self, cells: &[Cell]) -> Vec<Mended> {
+    /// Returns the entries that match none of the findings in their cells. Pass only cells whose planned cases were all played.
+    pub fn mended(&self, cells: &[&Cell]) -> Vec<Mended> {
         self.entries
             .iter()
             .filter(|entry| !entry.written.seldom)
@@ -161,6 +204,21 @@ impl Expected {
     }
 }
 
+impl Written {
+    fn has_condition(&self) -> bool {
+        let narrows = |patterns: &Option<String>| {
+            patterns
+                .as_ref()
+                .is_some_and(|patterns| patterns.split_whitespace().all(|pattern| pattern != "*"))
+        };
+        narrows(&self.fault)
+            || narrows(&self.shape)
+            || self.several == Some(true)
+            || !self.options.is_empty()
+            || !self.condition.is_empty()
+    }
+}
+
 impl Entry {
     fn matches(&self, finding: &Finding) -> bool {
         let written = &self.written;
@@ -173,13 +231,13 @@ impl Entry {
             && within_any(&written.fault, &finding.fault_class)
             && (written.fault.is_some() || !is_lie_about_pieces(finding))
             && written.several.is_none_or(|several| several == (finding.plugs.len() > 1))
+            && (written.condition.is_empty()
+                || written.condition.iter().any(|part| finding.condition.contains(part)))
             && written.options.iter().all(|wanted| finding.options.iter().any(|given| like(wanted, given)))
     }
 
     fn covers(&self, cell: &Cell) -> bool {
-        !matches!(cell.verdict, Verdict::NotRun(_))
-            && cell.judged > 0
-            && self.is_of(&cell.agent, &cell.device, &cell.check)
+        cell.judged > 0 && self.is_of(&cell.agent, &cell.device, &cell.check)
     }
 
     fn is_of(&self, agent: &str, device: &str, check: &str) -> bool {
@@ -218,46 +276,14 @@ pub fn like(pattern: &str, text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::case::Action;
     use crate::plan::Suite;
-    use crate::report::Said;
-    use crate::verdict::Class;
 
     fn finding(agent: &str, check: &str, fault: &str) -> Finding {
-        Finding {
-            id: String::new(),
-            cause: String::new(),
-            shape: String::new(),
-            impostor: None,
-            mode: crate::case::Mode::Stdin,
-            service: false,
-            login: crate::case::Login::Right,
-            condition: String::new(),
-            call: crate::report::Call::default(),
-            told: Vec::new(),
-            agent: agent.to_owned(),
-            device: "hpe/ilo4".to_owned(),
-            check: check.to_owned(),
-            action: Action::Off,
-            plugs: vec!["1".to_owned()],
-            power: "on".to_owned(),
-            class: Class::Hang,
-            fault: fault.to_owned(),
-            fault_class: fault.to_owned(),
-            options: Vec::new(),
-            seed: 1,
-            rate: (1, 1),
-            evidence: String::new(),
-            replay: String::new(),
-            timeline: String::new(),
-            truth: crate::truth::Truth::default(),
-            span: (std::time::Duration::ZERO, std::time::Duration::ZERO),
-            neighbour: None,
-            said: Said::default(),
-            dialogue: Vec::new(),
-            transcript: None,
-            expected: None,
-        }
+        let finding = serde_json::json!({
+            "agent": agent, "device": "hpe/ilo4", "property": check, "action": "off", "plugs": ["1"], "class": "hang",
+            "fault": fault, "fault-class": fault,
+        });
+        serde_json::from_value(finding).unwrap()
     }
 
     fn expected(text: &str) -> Result<Expected, String> {
@@ -297,11 +323,11 @@ mod tests {
     fn what_stays_away_is_mended_and_what_was_not_run_is_not() {
         let expected = expected(ONE).unwrap();
         let mut cell = Cell::new("/usr/sbin/fence_ilo4", "hpe/ilo4", Suite::Properties, "bounded");
-        assert!(expected.mended(&[cell.clone()]).is_empty(), "nothing was judged");
+        assert!(expected.mended(&[&cell]).is_empty(), "nothing was judged");
         cell.judged = 1;
-        assert_eq!(expected.mended(&[cell.clone()])[0].place, "known.toml:1");
+        assert_eq!(expected.mended(&[&cell])[0].place, "known.toml:1");
         cell.findings.push(finding("/usr/sbin/fence_ilo4", "bounded", "drop"));
-        assert!(expected.mended(&[cell]).is_empty());
+        assert!(expected.mended(&[&cell]).is_empty());
     }
 
     #[test]
@@ -314,7 +340,7 @@ mod tests {
         assert_eq!(expected.reason(&cycled).as_deref(), Some("waits"));
         let mut cell = Cell::new("/usr/sbin/fence_ilo4", "hpe/ilo4", Suite::Properties, "bounded");
         cell.judged = 1;
-        assert!(expected.mended(&[cell]).is_empty());
+        assert!(expected.mended(&[&cell]).is_empty());
     }
 
     #[test]
@@ -336,6 +362,30 @@ mod tests {
         assert_eq!(expected.reason(&finding), None);
         finding.plugs.push("2".to_owned());
         assert_eq!(expected.reason(&finding).as_deref(), Some("waits"));
+    }
+
+    #[test]
+    fn a_pinned_file_excuses_only_the_very_files_of_an_installed_agent() {
+        let folder = tempfile::tempdir().unwrap();
+        let [path, library] = ["fence_ilo4", "common.py"].map(|name| folder.path().join(name));
+        std::fs::write(&path, "import common\n").unwrap();
+        std::fs::write(&library, "").unwrap();
+        // As sha256sum prints them.
+        let files = "[files]\nfence_ilo4 = '529927c04ce6f9240f12518d5e8520ad190577a24191e749b7fcb6502bb61c7a'\n\
+                     'common.py' = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855'\n";
+        let pinned = expected(&format!("{files}{ONE}")).unwrap();
+        let (agent, plan) = (Agent::External(path.clone()), Plan::new(Vec::new()));
+        assert!(pinned.applies_to(&agent, &plan));
+        assert!(!pinned.applies_to(&agent, &Plan { agents: vec![AgentChoice::Path(path)], ..plan.clone() }));
+        let mut with_variable = plan.clone();
+        with_variable.environment.set("PYTHONPATH", "/my/lib");
+        assert!(!pinned.applies_to(&agent, &with_variable));
+        std::fs::write(&library, "changed = True\n").unwrap();
+        assert!(!pinned.applies_to(&agent, &plan));
+        assert!(expected(ONE).unwrap().applies_to(&agent, &plan), "the user's own file is not pinned");
+
+        let wide = format!("{files}{}", ONE.replace("\"drop\"", "\"*\""));
+        assert!(expected(&wide).unwrap_err().contains("needs a fault"));
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Makes a finding of a case that broke a property: evidence, timeline, dialogue, and the command that shows it again.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use fencelab_devices::DeviceSpec;
@@ -14,7 +15,7 @@ use crate::condition::condition;
 use crate::fnv;
 use crate::link;
 use crate::plan::Suite;
-use crate::report::{Finding, Said, Told, Trial};
+use crate::report::{CaseKey, Finding, Said, Told, Trial};
 use crate::run::Run;
 use crate::stage::Played;
 use crate::truth::Truth;
@@ -53,7 +54,9 @@ pub(crate) struct Facts<'a> {
     pub(crate) breach: Breach,
     pub(crate) rate: (u32, u32),
     /// Options that a replay must give.
-    pub(crate) unusual: Vec<(String, String)>,
+    pub(crate) unusual: BTreeMap<String, String>,
+    /// The cases that show it, the smallest first.
+    pub(crate) cases: Vec<CaseKey>,
 }
 
 impl Facts<'_> {
@@ -82,6 +85,10 @@ impl Facts<'_> {
                 &condition,
             ]),
             cause: String::new(),
+            suite: self.suite,
+            cases: self.cases,
+            fault_unverified: false,
+            by_name: self.case.by_name,
             shape: self.case.shape.clone(),
             impostor: self.case.impostor.clone(),
             mode: self.case.mode,
@@ -104,8 +111,7 @@ impl Facts<'_> {
             evidence: veil(&self.breach.evidence, secret),
             replay,
             timeline: self.run.target.describe(),
-            truth: self.run.target.clone(),
-            span: (self.run.started, self.run.ended),
+            truth: Truth { started: self.run.started, ended: self.run.ended, ..self.run.target.clone() },
             neighbour: (!self.run.neighbour.changes.is_empty()).then(|| self.run.neighbour.describe()),
             call: self.run.call.clone(),
             said: said(self.run),
@@ -129,11 +135,11 @@ impl Facts<'_> {
         // A device of one plug leaves no choice.
         if self.spec.plant.plugs.len() > 1 && !case.action.is_offline() {
             let plugs: Vec<&str> = case.plugs().map(String::as_str).collect();
-            words.extend(["--plug".to_owned(), quoted(&plugs.join(","))]);
+            words.push(option("--plug", &plugs.join(",")));
         }
         words.extend(["--seed".to_owned(), case.seed.to_string()]);
         for (key, value) in &self.unusual {
-            words.extend(["--option".to_owned(), quoted(&format!("{key}={value}"))]);
+            words.push(option("--option", &format!("{key}={value}")));
         }
         if !case.shape.is_empty() {
             words.extend(["--shape".to_owned(), quoted(&case.shape)]);
@@ -142,7 +148,7 @@ impl Facts<'_> {
             words.push("--by-name".to_owned());
         }
         if let Some(impostor) = &case.impostor {
-            words.extend(["--impostor".to_owned(), quoted(impostor)]);
+            words.push(option("--impostor", impostor));
         }
         if self.suite == Suite::Properties {
             if case.mode == Mode::Argv {
@@ -154,22 +160,31 @@ impl Facts<'_> {
             if let Some(login) = case.login.word() {
                 words.extend(["--login".to_owned(), login.to_owned()]);
             }
-            words.extend(["--fault".to_owned(), format!("'{}'", case.fault_expression())]);
+            words.extend([
+                "--fault".to_owned(),
+                format!("'{}'", case.fault_expression().replace('\'', r"'\''")),
+            ]);
         }
         words.join(" ")
     }
 }
 
+/// Returns an option with its value for a shell. After a blank, a value that begins with a dash would be taken for an option.
+fn option(name: &str, value: &str) -> String {
+    format!("{name}{}{}", if value.starts_with('-') { '=' } else { ' ' }, quoted(value))
+}
+
 /// One run as it went, whatever came of it.
 pub(crate) fn trial(case: &Case, played: &Played, subject: &Subject) -> Trial {
     let run = &played.run;
-    let verdicts = played.judge(case, subject).into_iter().map(|(property, judgement)| match judgement {
-        Judgement::Broken(mut breach) => {
-            breach.evidence = veil(&breach.evidence, &run.secret);
-            (property, Judgement::Broken(breach))
-        }
-        other => (property, other),
-    });
+    let verdicts =
+        played.judge_named(case, subject).into_iter().map(|(property, judgement)| match judgement {
+            Judgement::Broken(mut breach) => {
+                breach.evidence = veil(&breach.evidence, &run.secret);
+                (property, Judgement::Broken(breach))
+            }
+            other => (property, other),
+        });
     Trial {
         agent: case.agent.clone(),
         device: case.device.clone(),
@@ -177,6 +192,7 @@ pub(crate) fn trial(case: &Case, played: &Played, subject: &Subject) -> Trial {
         plugs: case.plugs().cloned().collect(),
         power: case.power.to_string(),
         fault: case.fault_expression(),
+        idle_faults: run.idle_faults.iter().map(ToString::to_string).collect(),
         call: run.call.clone(),
         said: said(run),
         took: run.took(),
@@ -295,6 +311,7 @@ mod tests {
         assert_eq!(quoted("two words"), "'two words'");
         assert_eq!(quoted("it's"), "'it'\\''s'");
         assert_eq!(quoted(""), "''");
+        assert_eq!([option("--plug", "3"), option("--plug", "-a")], ["--plug 3", "--plug=-a"]);
     }
 
     #[test]

@@ -68,8 +68,18 @@ impl Forecast {
             takes += BUILTIN.saturating_mul(small(builtin)) / cores;
         }
         let searches = plan.suites.contains(&Suite::Properties);
-        let takes =
-            if searches { plan.budget.map(|budget| takes.saturating_add(budget)) } else { Some(takes) };
+        // The basic cases of the search are about twice as many as those of the conformance suite.
+        let has_basics = plan.completes_basics && plan.cases.is_none() && external > 0;
+        let basics = if has_basics {
+            WAIT.max(EXTERNAL.saturating_mul(small(external)) / cores) * 2
+        } else {
+            Duration::ZERO
+        };
+        let takes = if searches {
+            plan.budget.map(|budget| takes.saturating_add(budget.max(basics)))
+        } else {
+            Some(takes)
+        };
         let cases = plan.cases.filter(|_| searches);
         Forecast { builtin, external, devices: plan.devices.len(), takes, cases }
     }

@@ -16,7 +16,7 @@ use crate::memory::MemoryStage;
 use crate::options::{Account, Place, Words};
 use crate::pair::{Extent, Pair};
 use crate::plan::{Plan, Progress, Suite};
-use crate::report::{Cell, Report, Verdict};
+use crate::report::{CaseKey, Cell, Finding, Report};
 use crate::run::Run;
 use crate::runner::{Work, totals};
 use crate::stage::{self, Needs, Played, Stage};
@@ -182,11 +182,12 @@ impl Schedule {
     pub fn run(&self, plan: &Plan, hardware: &dyn Hardware, progress: &mut dyn FnMut(&Progress)) -> Report {
         let stage = RealStage { pair: &self.pair, hardware, unjudged: RefCell::new(None) };
         let mut work = Work::new(plan);
-        if plan.suites.contains(&Suite::Conformance) {
-            work.cells = conformance::cells(&stage);
+        let mut results = conformance::Results::new(&stage);
+        if !plan.suites.contains(&Suite::Conformance) {
+            results.cells.clear();
         }
         for (number, (suite, task)) in self.steps.iter().enumerate() {
-            let ((cases, findings), done) = (totals(&work.cells), number as f64 / self.steps.len() as f64);
+            let ((cases, findings), done) = (totals(&results.cells), number as f64 / self.steps.len() as f64);
             progress(&Progress {
                 planned: None,
                 suite: *suite,
@@ -197,14 +198,12 @@ impl Schedule {
                 left: None,
             });
             if *suite == Suite::Conformance {
-                conformance::attempt(&stage, task)
-                    .into_iter()
-                    .for_each(|tried| conformance::book(&mut work.cells, tried));
+                conformance::attempt(&stage, task).into_iter().for_each(|tried| results.add(tried));
             } else if let Some(played) = stage.play(&task.case, task.needs, true) {
                 work.trials.extend(
                     plan.faults.as_ref().map(|_| finding::trial(&task.case, &played, &self.pair.subject)),
                 );
-                self.book(plan, &task.case, &played, &mut work.cells);
+                self.book(plan, &task.case, &played, &mut results);
             }
             let Some(unjudged) = stage.unjudged.take() else { continue };
             let (Unjudged::Case(why) | Unjudged::Rest(why)) = &unjudged;
@@ -214,19 +213,43 @@ impl Schedule {
                 break;
             }
         }
-        for cell in work.cells.iter_mut().filter(|cell| cell.judged == 0) {
-            cell.verdict = Verdict::NotRun("no case for it was judged on this hardware".to_owned());
+        for cell in &mut results.cells {
+            cell.explain("no case for it was judged on this hardware");
         }
+        work.cells = results.cells;
+        work.coverage.push(results.coverage);
         work.pairs.push(self.pair.clone());
         work.report()
     }
 
     /// Writes the judgements of a case under a fault into the cells.
-    fn book(&self, plan: &Plan, case: &Case, played: &Played, cells: &mut Vec<Cell>) {
+    fn book(&self, plan: &Plan, planned: &Case, played: &Played, results: &mut conformance::Results) {
         let Pair { spec, subject, .. } = &self.pair;
-        let (suite, mut judgements) = (Suite::Properties, played.judge(case, subject));
+        let (suite, case, cells) = (Suite::Properties, &*played.actual(planned), &mut results.cells);
+        let mut judgements = played.judge_named(planned, subject);
+        let key = CaseKey::new(suite, planned, &plan.options, Needs::One);
+        if played.run.made_contact {
+            let breaches = judgements.iter().filter_map(|(_, judgement)| judgement.clone().breach());
+            results.coverage.record(key, breaches.map(|it| (it.property.to_string(), it.class)).collect());
+            results.coverage.made_contact = true;
+        }
+        // The plan allows no further runs, so only the conformance suite can tell whether a fault is needed.
+        let is_healthy_twin = |(suite, task): &(Suite, Task)| {
+            *suite == Suite::Conformance && task.case == Case { faults: Vec::new(), ..case.clone() }
+        };
+        let fault_unverified = !case.faults.is_empty() && !self.steps.iter().any(is_healthy_twin);
         judgements.retain(|(property, _)| plan.property.is_none_or(|only| only == *property));
-        for (index, (property, judgement)) in judgements.into_iter().enumerate() {
+        for (index, (property, mut judgement)) in judgements.into_iter().enumerate() {
+            if let Judgement::Broken(breach) = &judgement
+                && !case.faults.is_empty()
+                && cells.iter().flat_map(|cell| &cell.findings).any(|healthy| {
+                    let is_same = (healthy.action, healthy.class, healthy.login)
+                        == (case.action, breach.class, case.login);
+                    is_same && healthy.fault.is_empty() && healthy.power == case.power.to_string()
+                })
+            {
+                judgement = Judgement::not_exercised("the case also fails without its fault");
+            }
             let at = cells
                 .iter()
                 .position(|cell| cell.suite == suite && cell.check == property.name())
@@ -236,23 +259,23 @@ impl Schedule {
                 });
             let cell = &mut cells[at];
             cell.cases += u64::from(index == 0);
-            cell.judged += u64::from(matches!(judgement, Judgement::Holds | Judgement::Broken(_)));
-            cell.deceived += u64::from(matches!(judgement, Judgement::Deceived(_)));
+            cell.record(&judgement);
             let Some(breach) = judgement.breach() else { continue };
-            let unusual = plan.options.clone().into_iter().collect();
+            let (agent, run, unusual, cases) = (&subject.agent, &played.run, plan.options.clone(), vec![key]);
             let facts = Facts {
                 suite,
                 check: None,
                 spec,
                 stood: spec,
-                agent: &subject.agent,
+                agent,
                 case,
-                run: &played.run,
+                run,
                 breach,
                 rate: (1, 1),
                 unusual,
+                cases,
             };
-            let finding = facts.finding();
+            let finding = Finding { fault_unverified, ..facts.finding() };
             if cell.findings.iter().all(|other| other.id != finding.id) {
                 cell.findings.push(finding);
             }

@@ -11,6 +11,7 @@ use crate::agent::{AgentChoice, Subject};
 use crate::case::Action;
 use crate::environment::Environment;
 use crate::expected::Expected;
+use crate::report::Finding;
 use crate::stop::Stop;
 use crate::verdict::Property;
 
@@ -107,6 +108,10 @@ pub struct Plan {
     pub warm: bool,
     /// Whether the property suite ends with its first finding.
     pub first: bool,
+    /// Whether a search that is limited only by time goes on until it has played the healthy runs and the plainest single faults.
+    pub completes_basics: bool,
+    /// Findings of an earlier run. The search plays their cases first, beyond its limits.
+    pub baseline: Vec<Finding>,
     /// Known weaknesses.
     pub expected: Expected,
     /// The devices that somebody named by a path: the path by the id, for the same command.
@@ -146,6 +151,8 @@ impl Plan {
             concurrency: cores * 48,
             warm: true,
             first: false,
+            completes_basics: false,
+            baseline: Vec::new(),
             expected: Expected::default(),
             paths: std::collections::BTreeMap::new(),
             again: Vec::new(),
@@ -165,7 +172,7 @@ pub struct Progress {
     pub cases: u64,
     /// The number that `cases` will reach, in a search that is limited by cases.
     pub planned: Option<u64>,
-    /// Unexpected findings so far.
+    /// Findings so far, expected ones included.
     pub findings: u64,
     /// How much of this suite is done, 0 to 1.
     pub done: f64,

@@ -8,7 +8,7 @@
 //! A transcript without such an action, of another client or without marks, is checked too: all that was asked in it is put to
 //! the described device, which must take every order and show every power as recorded.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
@@ -24,17 +24,18 @@ use crate::lanes::{lock, share_out};
 use crate::link::{self, Protocol};
 use crate::pair::Pair;
 use crate::plan::{Plan, Progress, Suite};
-use crate::report::{Cell, Finding, Verdict};
+use crate::properties::needs_contact;
+use crate::report::{CaseKey, Cell, Coverage, Finding, Verdict};
 use crate::run::Exit;
 use crate::runner;
 use crate::stage::Needs;
-use crate::verdict::{Breach, Class, Property};
+use crate::verdict::{Breach, Class, Evidence, Judgement, Property};
 
 /// The name of the check in reports and in expected findings.
 pub(crate) const REGRESSION: &str = "regression";
 
 /// What stands in place of an agent where a recording itself is put to the device.
-const RECORDING: &str = "recording";
+pub(crate) const RECORDING: &str = "recording";
 
 /// One marked action of a transcript.
 #[derive(Clone, Debug, PartialEq)]
@@ -65,6 +66,23 @@ struct Task {
     transcript: Option<Transcript>,
 }
 
+impl Task {
+    fn key(&self) -> CaseKey {
+        CaseKey::of_words([
+            REGRESSION,
+            &self.episode.label,
+            if self.described { "described" } else { "replayed" },
+        ])
+    }
+}
+
+/// What a repetition came to.
+struct Repeated {
+    judgement: Judgement,
+    finding: Option<Finding>,
+    made_contact: bool,
+}
+
 /// Plays the suite.
 pub(crate) fn run(
     plan: &Plan,
@@ -73,8 +91,8 @@ pub(crate) fn run(
     tell: &mut dyn FnMut(&Progress),
     done: (u64, u64),
     troubles: &mut Vec<String>,
-) -> Vec<Cell> {
-    let mut books: Vec<Mutex<Cell>> = Vec::new();
+) -> (Vec<Cell>, Vec<Coverage>) {
+    let mut books: Vec<Mutex<(Cell, Coverage)>> = Vec::new();
     let (mut ours, mut theirs) = (Vec::new(), Vec::new());
     for (at, pair) in pairs.iter().enumerate() {
         let mut cell =
@@ -97,9 +115,10 @@ pub(crate) fn run(
                     queue.push(Task { pair: at, episode, described: true, transcript: None });
                 }
             }
-            Err(why) => cell.verdict = Verdict::NotRun(why),
+            Err(why) => cell.skip(&why),
         }
-        books.push(Mutex::new(cell));
+        let coverage = Coverage::new(&cell.agent, &cell.device);
+        books.push(Mutex::new((cell, coverage)));
     }
     let doing = Mutex::new(String::new());
     let failed: Mutex<BTreeSet<String>> = Mutex::default();
@@ -107,8 +126,8 @@ pub(crate) fn run(
         let (Some(pair), Some(book)) = (pairs.get(task.pair), books.get(task.pair)) else { return };
         *lock(&doing) = format!("{} on {}", pair.subject.agent, pair.spec.id);
         let begun = Instant::now();
-        let finding = match repeat(plan, pair, arena, &task) {
-            Ok(finding) => finding,
+        let Repeated { judgement, finding, made_contact } = match repeat(plan, pair, arena, &task) {
+            Ok(repeated) => repeated,
             // Whoever stops the run knows that not everything was tried.
             Err(_) if plan.stop.is_asked() => return,
             Err(why) => {
@@ -119,9 +138,13 @@ pub(crate) fn run(
                 return;
             }
         };
-        let mut cell = lock(book);
+        let (cell, coverage) = &mut *lock(book);
+        if !matches!(judgement, Judgement::NotObserved(_)) {
+            coverage.record(task.key(), finding.iter().map(|it| (it.check.clone(), it.class)).collect());
+        }
+        coverage.made_contact |= made_contact;
         cell.cases += 1;
-        cell.judged += 1;
+        cell.record(&judgement);
         cell.took += begun.elapsed();
         cell.findings.extend(finding);
     };
@@ -129,7 +152,7 @@ pub(crate) fn run(
         let (cases, findings) = books
             .iter()
             .map(lock)
-            .fold(done, |sum, cell| (sum.0 + cell.cases, sum.1 + cell.findings.len() as u64));
+            .fold(done, |sum, book| (sum.0 + book.0.cases, sum.1 + book.0.findings.len() as u64));
         let doing = lock(&doing).clone();
         tell(&Progress {
             suite: Suite::Regression,
@@ -142,7 +165,16 @@ pub(crate) fn run(
         });
     });
     troubles.extend(failed.into_inner().unwrap_or_else(PoisonError::into_inner));
-    books.into_iter().map(|book| book.into_inner().unwrap_or_else(PoisonError::into_inner)).collect()
+    let (mut cells, coverage): (Vec<Cell>, _) =
+        books.into_iter().map(|book| book.into_inner().unwrap_or_else(PoisonError::into_inner)).unzip();
+    for cell in &mut cells {
+        cell.explain(if plan.stop.is_asked() {
+            "interrupted"
+        } else {
+            "no recorded action could be repeated"
+        });
+    }
+    (cells, coverage)
 }
 
 /// Checks the transcripts that none of these agents repeats.
@@ -190,15 +222,16 @@ fn check(spec: &Arc<DeviceSpec>, name: &str, troubles: &mut Vec<String>) -> Cell
         }
         Ok(proof) => {
             cell.cases = 1;
-            cell.judged = 1;
             let wrong: Vec<_> = proof.differences.iter().filter(|difference| difference.power).collect();
             if let Some(first) = wrong.first() {
-                cell.verdict = Verdict::Fail;
+                (cell.verdict, cell.judged) = (Verdict::Fail, 1);
                 troubles.push(format!(
                     "{}: the description does not fit the recording in {} places, first {first}",
                     spec.id,
                     wrong.len()
                 ));
+            } else {
+                cell.record(&Judgement::Held(Evidence::AsRecorded));
             }
         }
     }
@@ -232,11 +265,11 @@ fn of_pair(plan: &Plan, pair: &Pair) -> Result<Vec<Episode>, String> {
     Ok(all)
 }
 
-/// Repeats an action; `None`: it is as recorded.
+/// Repeats an action.
 ///
 /// # Errors
 /// It could not be tried.
-fn repeat(plan: &Plan, pair: &Pair, arena: Option<&Arena>, task: &Task) -> Result<Option<Finding>, String> {
+fn repeat(plan: &Plan, pair: &Pair, arena: Option<&Arena>, task: &Task) -> Result<Repeated, String> {
     let Pair { spec, subject, .. } = pair;
     let episode = &task.episode;
     let spec = &by_way_of(spec, &episode.transcript);
@@ -272,7 +305,13 @@ fn repeat(plan: &Plan, pair: &Pair, arena: Option<&Arena>, task: &Task) -> Resul
         // Only the described device has a plant that moves.
         format!("the plug was left otherwise than recorded; {}", run.target.describe())
     } else {
-        return Ok(None);
+        let evidence = if episode.action.is_offline() {
+            Evidence::ActionWorked(episode.action)
+        } else {
+            Evidence::AsRecorded
+        };
+        let judgement = needs_contact(&run, Judgement::Held(evidence));
+        return Ok(Repeated { judgement, finding: None, made_contact: run.made_contact });
     };
     let class = match run.exit {
         Exit::Code(0) => Class::Lie,
@@ -282,7 +321,8 @@ fn repeat(plan: &Plan, pair: &Pair, arena: Option<&Arena>, task: &Task) -> Resul
     };
     let evidence = format!("{} against {what}: {wrong}", episode.label);
     let breach = Breach { property: Property::EveryAction, class, evidence };
-    Ok(Some(finding(&subject.agent, spec, &case, &run, breach)))
+    let finding = Some(finding(&subject.agent, spec, &case, &run, breach.clone(), task.key()));
+    Ok(Repeated { judgement: Judgement::Broken(breach), finding, made_contact: run.made_contact })
 }
 
 /// The device, to be reached as in the transcript: a console over SSH where it was recorded over SSH.
@@ -298,10 +338,29 @@ fn by_way_of(spec: &Arc<DeviceSpec>, transcript: &Transcript) -> Arc<DeviceSpec>
     }
 }
 
-fn finding(agent: &Agent, spec: &DeviceSpec, case: &Case, run: &crate::run::Run, breach: Breach) -> Finding {
+fn finding(
+    agent: &Agent,
+    spec: &DeviceSpec,
+    case: &Case,
+    run: &crate::run::Run,
+    breach: Breach,
+    key: CaseKey,
+) -> Finding {
     let (suite, check) = (Suite::Regression, Some(REGRESSION));
-    Facts { suite, check, spec, stood: spec, agent, case, run, breach, rate: (1, 1), unusual: Vec::new() }
-        .finding()
+    Facts {
+        suite,
+        check,
+        spec,
+        stood: spec,
+        agent,
+        case,
+        run,
+        breach,
+        rate: (1, 1),
+        unusual: BTreeMap::new(),
+        cases: vec![key],
+    }
+    .finding()
 }
 
 /// The power that a device reported first in some events.

@@ -1,6 +1,7 @@
 //! Runs a plan: meets the agents, plays the suites one after another, and puts the report together.
 
-use std::sync::{Arc, Mutex};
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use fencelab_devices::DeviceSpec;
@@ -14,10 +15,11 @@ use crate::forecast::Forecast;
 use crate::hunt;
 use crate::lanes::{lock, share_out};
 use crate::memory::MemoryStage;
+use crate::missing;
 use crate::pair::{Pair, meet};
 use crate::plan::{Plan, Progress, Suite};
 use crate::regression;
-use crate::report::{Cell, DeviceNote, Report, SearchEnd, Trial};
+use crate::report::{Cell, Coverage, DeviceNote, Report, SearchEnd, Trial};
 use crate::stage::Stage;
 use crate::stand_in::StandIns;
 use crate::stop::{Cut, Stop};
@@ -80,8 +82,10 @@ pub fn watch_plan(plan: &Plan, watcher: &mut dyn Watcher) -> Report {
     }
     if plan.stop.is_asked() {
         let after = work.start.elapsed().as_secs_f64();
-        work.troubles
-            .push(format!("interrupted after {after:.1} s: what had not been tried by then is not judged"));
+        work.troubles.push(format!(
+            "{} {after:.1} s: what had not been tried by then is not judged",
+            Report::INTERRUPTED
+        ));
     }
     work.report()
 }
@@ -128,6 +132,7 @@ pub(crate) struct Work<'a> {
     ended_by: Option<SearchEnd>,
     pub(crate) pairs: Vec<Pair>,
     pub(crate) cells: Vec<Cell>,
+    pub(crate) coverage: Vec<Coverage>,
     pub(crate) troubles: Vec<String>,
     pub(crate) trials: Vec<Trial>,
 }
@@ -142,6 +147,7 @@ impl<'a> Work<'a> {
             ended_by: None,
             pairs: Vec::new(),
             cells: Vec::new(),
+            coverage: Vec::new(),
             troubles: Vec::new(),
             trials: Vec::new(),
         }
@@ -170,7 +176,7 @@ impl<'a> Work<'a> {
             }
             let done = totals(&self.cells);
             let progress = &mut |progress: &Progress| watcher.goes_on(progress);
-            let new = match suite {
+            let (cells, coverage) = match suite {
                 Suite::Regression => {
                     regression::run(plan, &pairs, arena.as_ref(), progress, done, &mut self.troubles)
                 }
@@ -181,10 +187,11 @@ impl<'a> Work<'a> {
                     self.trials.extend(search.trials);
                     self.case_limit = search.case_limit.map(|limit| limit + self.case_limit.unwrap_or(0));
                     self.ended_by = self.ended_by.max(search.ended_by);
-                    search.cells
+                    (search.cells, search.coverage)
                 }
             };
-            self.cells.extend(new);
+            self.cells.extend(cells);
+            self.coverage.extend(coverage);
         }
         self.pairs.extend(pairs);
     }
@@ -203,7 +210,6 @@ impl<'a> Work<'a> {
         let mut cells = self.cells.clone();
         for cell in &mut cells {
             for finding in &mut cell.findings {
-                finding.expected = self.plan.expected.reason(finding);
                 if let Some(path) = self.plan.paths.get(&finding.device) {
                     let [by_id, by_path] =
                         [&finding.device, path].map(|name| format!("test {} ", quoted(name)));
@@ -211,26 +217,52 @@ impl<'a> Work<'a> {
                 }
                 finding.replay += &again;
             }
-            cell.close();
         }
         let causes = cause::name(&mut cells, &self.pairs);
         let note = |spec: &Arc<DeviceSpec>| DeviceNote {
             id: spec.id.clone(),
             provenance: spec.provenance.to_string(),
         };
-        Report {
+        let mut report = Report {
             seed: self.plan.seed,
             budget: self.budget,
             case_limit: self.case_limit,
             ended_by: self.ended_by,
             took: self.start.elapsed(),
             devices: self.plan.devices.iter().map(note).collect(),
-            mended: self.plan.expected.mended(&cells),
+            mended: Vec::new(),
+            not_observed: Vec::new(),
+            coverage: Coverage::merge(self.coverage.iter().cloned()),
             cells,
             causes,
             troubles: self.troubles.clone(),
             trials: self.trials.clone(),
-        }
+        };
+        self.apply_expected(&mut report);
+        report.not_observed = missing::observations(self.plan, &report, &self.pairs);
+        report
+    }
+
+    /// Marks the expected findings, draws the verdicts, and notes the expected findings that are gone.
+    fn apply_expected(&self, report: &mut Report) {
+        let (plan, expected) = (self.plan, &self.plan.expected);
+        let agents: BTreeSet<_> = self.pairs.iter().map(|pair| &pair.subject.agent).collect();
+        let excused: BTreeSet<String> = agents
+            .into_iter()
+            .filter(|agent| expected.applies_to(agent, plan))
+            .map(ToString::to_string)
+            .collect();
+        report.expect(&|finding| expected.reason(finding).filter(|_| excused.contains(&finding.agent)));
+        // A finding that a partial search has not met may still be there.
+        let is_narrowed = plan.action.is_some() || plan.power.is_some() || !plan.plugs.is_empty();
+        let complete = report
+            .coverage
+            .iter()
+            .filter(|it| !is_narrowed && it.is_complete() && excused.contains(&it.agent));
+        let complete: BTreeSet<_> = complete.map(|it| (&it.agent, &it.device)).collect();
+        let cells: Vec<&Cell> =
+            report.cells.iter().filter(|cell| complete.contains(&(&cell.agent, &cell.device))).collect();
+        report.mended = expected.mended(&cells);
     }
 }
 
@@ -247,8 +279,8 @@ fn conform(
     arena: Option<&Arena>,
     tell: &mut dyn FnMut(&Progress),
     done: (u64, u64),
-) -> Vec<Cell> {
-    let mut books: Vec<Mutex<Vec<Cell>>> = Vec::new();
+) -> (Vec<Cell>, Vec<Coverage>) {
+    let mut books: Vec<Mutex<conformance::Results>> = Vec::new();
     let (mut ours, mut theirs) = (Vec::new(), Vec::new());
     for (at, pair) in pairs.iter().enumerate() {
         let stage =
@@ -259,22 +291,22 @@ fn conform(
         } else {
             theirs.extend(tasks)
         }
-        books.push(Mutex::new(conformance::cells(&stage)));
+        books.push(Mutex::new(conformance::Results::new(&stage)));
     }
     let doing = Mutex::new(String::new());
-    let (throttle, cut) = (Throttle::new(), Cut::new(None, &plan.stop));
+    let throttle = Throttle::new();
     let work = |(at, task): (usize, conformance::Task)| {
         let (Some(Pair { spec, subject, .. }), Some(book)) = (pairs.get(at), books.get(at)) else { return };
-        let _running = (!subject.agent.is_builtin()).then(|| throttle.wait(&cut));
+        let _running = (!subject.agent.is_builtin()).then(|| throttle.wait(&|| plan.stop.is_asked()));
         *lock(&doing) = format!("{} on {}", subject.agent, spec.id);
         let stage = stage(arena, Arc::clone(spec), Arc::clone(subject), &plan.stop);
         if let Some(tried) = stage.and_then(|stage| conformance::attempt(stage.as_ref(), &task)) {
-            conformance::book(&mut lock(book), tried);
+            lock(book).add(tried);
         }
     };
     share_out(ours, theirs, width(plan), &plan.stop, &work, &mut |share| {
         let (cases, findings) =
-            books.iter().map(|book| totals(&lock(book))).fold(done, |a, b| (a.0 + b.0, a.1 + b.1));
+            books.iter().map(|book| totals(&lock(book).cells)).fold(done, |a, b| (a.0 + b.0, a.1 + b.1));
         let doing = lock(&doing).clone();
         tell(&Progress {
             suite: Suite::Conformance,
@@ -286,13 +318,14 @@ fn conform(
             left: None,
         });
     });
-    let mut cells = Vec::new();
-    for (pair, book) in pairs.iter().zip(&books) {
-        let mut book = std::mem::take(&mut *lock(book));
-        conformance::close(&mut book, &pair.extent);
-        cells.extend(book);
+    let (mut cells, mut coverage) = (Vec::new(), Vec::new());
+    for (pair, book) in pairs.iter().zip(books) {
+        let mut results = book.into_inner().unwrap_or_else(PoisonError::into_inner);
+        results.explain(&pair.extent, plan.stop.is_asked());
+        cells.extend(results.cells);
+        coverage.push(results.coverage);
     }
-    cells
+    (cells, coverage)
 }
 
 /// The stage for a pair, for suites that play one case at a time.

@@ -1,5 +1,6 @@
 //! From a case that broke a property to the smallest one that still breaks it in the same way, confirmed and recorded.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use fencelab_devices::fault::{Fault, FaultKind, Scope};
@@ -8,7 +9,7 @@ use crate::case::{Case, Login, Mode};
 use crate::finding::Facts;
 use crate::plan::Suite;
 use crate::properties::every_action;
-use crate::report::Finding;
+use crate::report::{CaseKey, Finding};
 use crate::stage::{Needs, Played, Stage};
 use crate::verdict::{Breach, Class, Property};
 
@@ -61,15 +62,20 @@ pub(crate) fn try_case(stage: &dyn Stage, case: &Case, property: Property) -> Ou
     }
     let Some(played) = stage.play(case, needs, true) else { return Outcome::Cut };
     match breach(&played, case, stage, property) {
-        Some(_) if property == Property::Heals && !works_when_healthy(stage, case) => Outcome::Fine,
-        Some(breach) => Outcome::Broken(Box::new(Broken { case: case.clone(), breach, played })),
+        Some(_) if !is_due_to_fault(stage, case, property) => Outcome::Fine,
+        Some(breach) => {
+            Outcome::Broken(Box::new(Broken { case: played.actual(case).into_owned(), breach, played }))
+        }
         None => Outcome::Fine,
     }
 }
 
-/// Whether the same case works where nothing is wrong. What a healthy device refuses too, such as a cycle that its firmware
-/// does not know, is nothing that the trouble left behind.
-pub(crate) fn works_when_healthy(stage: &dyn Stage, case: &Case) -> bool {
+/// Returns false for a breach of a property that is about faults, if the same case fails without them too. That is a matter for
+/// `every-action`: a cycle that the firmware does not know is neither left behind by a fault, nor caused by a cut.
+pub(crate) fn is_due_to_fault(stage: &dyn Stage, case: &Case, property: Property) -> bool {
+    if !matches!(property, Property::Heals | Property::Segmentation) {
+        return true;
+    }
     let healthy = Case { faults: Vec::new(), ..case.clone() };
     stage
         .play(&healthy, Needs::One, false)
@@ -84,57 +90,84 @@ fn breach(played: &Played, case: &Case, stage: &dyn Stage, property: Property) -
         .find_map(|(_, judgement)| judgement.breach())
 }
 
-/// Shrinks, confirms and writes down. `first` is a case as it was played, `base` the one with nothing unusual.
-///
-/// `None` only for a hang of an external agent that does not show each time: a busy machine makes anybody late.
-pub(crate) fn shrink(
-    stage: &dyn Stage,
-    base: &Case,
-    first: Broken,
-    effort: Effort,
-) -> Option<(Broken, (u32, u32))> {
-    let (property, class) = (first.breach.property, first.breach.class);
-    let mut least = first;
-    let mut plays = 0;
-    let mut failed: Vec<Case> = Vec::new();
-    // After each step that shows it still, everything is tried again, but for what is known not to.
-    'steps: loop {
-        for case in simpler(&least.case, base) {
-            if plays >= effort.plays || effort.is_over() {
-                break 'steps;
-            }
-            if failed.contains(&case) {
-                continue;
-            }
-            plays += 1;
-            match try_case(stage, &case, property) {
-                Outcome::Broken(broken) if broken.breach.class == class => {
-                    least = *broken;
-                    continue 'steps;
-                }
-                Outcome::Cut => break 'steps,
-                Outcome::Broken(_) | Outcome::Fine => failed.push(case),
-            }
-        }
-        break;
-    }
-    let rate = rate(stage, &least, effort);
-    let is_external = !stage.subject().agent.is_builtin();
-    if is_external && class == Class::Hang && rate.0 < rate.1 {
-        return None;
-    }
-    Some((least, rate))
+/// The stages on which a breach is examined.
+#[derive(Clone, Copy)]
+pub(crate) struct Stages<'a> {
+    /// For work that only makes a finding easier to read. It ends with the time of the search.
+    pub(crate) optional: &'a dyn Stage,
+    /// For work without which a finding could be wrong. Only an interrupt ends it.
+    pub(crate) required: &'a dyn Stage,
 }
 
-/// Plays the smallest case again: a few times, or more if it does not show each time.
-fn rate(stage: &dyn Stage, least: &Broken, effort: Effort) -> (u32, u32) {
+/// The smallest case that was found for a breach.
+pub(crate) struct Reduced {
+    pub(crate) broken: Broken,
+    /// In how many of how many runs it shows.
+    rate: (u32, u32),
+    /// Whether an interrupt came before the case was played without each of its faults.
+    fault_unverified: bool,
+}
+
+/// Reduces and confirms a breach. `first` is a case as it was played, `base` the one with nothing unusual.
+///
+/// Returns `None` for what a busy machine does to any external agent: a hang that does not show each time, or a single refusal.
+pub(crate) fn shrink(stages: Stages<'_>, base: &Case, first: Broken, effort: Effort) -> Option<Reduced> {
+    let class = first.breach.class;
+    let mut reduction = Reduction { least: first, fine: Vec::new() };
+    let mut plays = 0;
+    reduction.run(stages.optional, &|case| simpler(case, base), &mut || {
+        plays += 1;
+        plays <= effort.plays && !effort.is_over()
+    });
+    let fault_unverified = !reduction.run(stages.required, &with_fewer_faults, &mut || true);
+    let is_timed =
+        !stages.required.subject().agent.is_builtin() && matches!(class, Class::Hang | Class::Refusal);
+    let rate = rate(stages, &reduction.least, effort, is_timed);
+    let is_noise = is_timed && rate.0 < rate.1 && (class == Class::Hang || rate.0 == 1);
+    (!is_noise).then_some(Reduced { broken: reduction.least, rate, fault_unverified })
+}
+
+struct Reduction {
+    least: Broken,
+    /// The cases that are known not to show the breach.
+    fine: Vec<Case>,
+}
+
+impl Reduction {
+    /// Takes the first candidate that still shows the breach, and begins again. Returns whether no candidate is left.
+    fn run(
+        &mut self,
+        stage: &dyn Stage,
+        candidates: &dyn Fn(&Case) -> Vec<Case>,
+        may_play: &mut dyn FnMut() -> bool,
+    ) -> bool {
+        let (property, class) = (self.least.breach.property, self.least.breach.class);
+        while let Some(case) = candidates(&self.least.case).into_iter().find(|case| !self.fine.contains(case))
+        {
+            if !may_play() {
+                return false;
+            }
+            match try_case(stage, &case, property) {
+                Outcome::Broken(broken) if broken.breach.class == class => self.least = *broken,
+                Outcome::Broken(_) | Outcome::Fine => self.fine.push(case),
+                Outcome::Cut => return false,
+            }
+        }
+        true
+    }
+}
+
+/// Plays the smallest case again: a few times, or more if it does not show each time. `is_timed`: once even after the time is over.
+fn rate(stages: Stages<'_>, least: &Broken, effort: Effort, is_timed: bool) -> (u32, u32) {
     let mut rate = (1, 1);
     loop {
         let enough = if rate.0 == rate.1 { effort.confirmations + 1 } else { effort.doubtful };
-        if rate.1 >= enough || effort.is_over() {
+        let is_required = is_timed && rate.1 == 1;
+        if rate.1 >= enough || (effort.is_over() && !is_required) {
             return rate;
         }
-        let property = least.breach.property;
+        let (stage, property) =
+            (if is_required { stages.required } else { stages.optional }, least.breach.property);
         let Some(played) = stage.play_for_certain(&least.case, Needs::of(property, &least.case)) else {
             return rate;
         };
@@ -144,40 +177,56 @@ fn rate(stage: &dyn Stage, least: &Broken, effort: Effort) -> (u32, u32) {
     }
 }
 
-/// The finding of a confirmed case. `unusual`: options that a replay must give.
-pub(crate) fn write_down(
-    stage: &dyn Stage,
-    broken: Broken,
-    rate: (u32, u32),
-    unusual: Vec<(String, String)>,
-) -> Finding {
-    let Broken { case, breach, played } = broken;
-    let run = match breach.property {
-        Property::Heals => played.retry.as_ref().unwrap_or(&played.run),
-        Property::Parity => played.other.as_ref().unwrap_or(&played.run),
-        _ => &played.run,
-    };
-    let (spec, agent) = (stage.spec(), &stage.subject().agent);
-    let stood = &played.spec;
-    Facts {
-        suite: Suite::Properties,
-        check: None,
-        spec,
-        stood,
-        agent,
-        case: &case,
-        run,
-        breach,
-        rate,
-        unusual,
+impl Reduced {
+    /// Returns the finding. `unusual`: options that a replay must give; `origin`: the case in which it was first seen.
+    pub(crate) fn into_finding(
+        self,
+        stage: &dyn Stage,
+        unusual: BTreeMap<String, String>,
+        origin: CaseKey,
+    ) -> Finding {
+        let Broken { case, breach, played } = self.broken;
+        let run = match breach.property {
+            Property::Heals => played.retry.as_ref().unwrap_or(&played.run),
+            Property::Parity => played.other.as_ref().unwrap_or(&played.run),
+            _ => &played.run,
+        };
+        let suite = Suite::Properties;
+        let mut cases = vec![CaseKey::new(suite, &case, &unusual, Needs::of(breach.property, &case)), origin];
+        cases.dedup();
+        let (spec, stood, agent) = (stage.spec(), &played.spec, &stage.subject().agent);
+        let facts = Facts {
+            suite,
+            check: None,
+            spec,
+            stood,
+            agent,
+            case: &case,
+            run,
+            breach,
+            rate: self.rate,
+            unusual,
+            cases,
+        };
+        Finding { fault_unverified: self.fault_unverified, ..facts.finding() }
     }
-    .finding()
+}
+
+/// Returns the case without any fault, and without each one of them.
+fn with_fewer_faults(case: &Case) -> Vec<Case> {
+    let without_one = (0..case.faults.len()).map(|at| {
+        let mut other = case.clone();
+        other.faults.remove(at);
+        other
+    });
+    let healthy = (case.faults.len() > 1).then(|| Case { faults: Vec::new(), ..case.clone() });
+    healthy.into_iter().chain(without_one).collect()
 }
 
 /// Simpler relatives of a case, the boldest first: without a fault, without another thing that is unusual, with a wider scope, with
 /// smaller numbers.
 fn simpler(case: &Case, base: &Case) -> Vec<Case> {
-    let mut simpler = Vec::new();
+    let mut simpler = with_fewer_faults(case);
     let mut put = |change: &dyn Fn(&mut Case)| {
         let mut other = case.clone();
         change(&mut other);
@@ -185,12 +234,6 @@ fn simpler(case: &Case, base: &Case) -> Vec<Case> {
             simpler.push(other);
         }
     };
-    if case.faults.len() > 1 {
-        put(&|other| other.faults.clear());
-    }
-    for at in 0..case.faults.len() {
-        put(&|other| drop(other.faults.remove(at)));
-    }
     put(&|other| other.shape.clone_from(&base.shape));
     put(&|other| other.impostor.clone_from(&base.impostor));
     put(&|other| other.as_service = base.as_service);

@@ -15,9 +15,9 @@ use crate::link;
 use crate::options::Account;
 use crate::promise::Timing;
 use crate::properties;
-use crate::run::{Request, Run};
+use crate::run::{Exit, Request, Run};
 use crate::truth::Truth;
-use crate::verdict::{Judgement, Property};
+use crate::verdict::{Evidence, Gap, Judgement, Property};
 
 /// An agent on a device, ready to play cases.
 pub(crate) trait Stage {
@@ -81,9 +81,14 @@ pub(crate) struct Played {
 }
 
 impl Played {
+    /// Returns the case as it took place: without the faults that never acted.
+    pub(crate) fn actual<'a>(&self, case: &'a Case) -> Cow<'a, Case> {
+        case.without(&self.run.idle_faults)
+    }
+
     /// Everything that can be said of a played case.
-    pub(crate) fn judge(&self, case: &Case, subject: &Subject) -> Vec<(Property, Judgement)> {
-        let spec = &self.spec;
+    pub(crate) fn judge(&self, planned: &Case, subject: &Subject) -> Vec<(Property, Judgement)> {
+        let (spec, case) = (&self.spec, &*self.actual(planned));
         let timing = Timing::of(case, &subject.advert.defaults(), link::of(spec).effort(spec, case.by_name));
         let mut judgements = properties::judge_run(case, &timing, &self.run).to_vec();
         let claims_a_list = is_open(case, spec) && self.run.exit.is_success();
@@ -94,11 +99,40 @@ impl Played {
             judgements.push((Property::Segmentation, properties::segmentation::check(case, &self.run)));
         }
         if let Some(retry) = self.retry.as_ref().filter(|_| case.duty() == Duty::Succeeds) {
-            judgements.push((Property::Heals, properties::heals::check(case, retry)));
+            let judgement = if case.faults.is_empty() && !planned.faults.is_empty() {
+                Judgement::not_exercised("the fault never acted")
+            } else {
+                properties::heals::check(case, retry)
+            };
+            judgements.push((Property::Heals, judgement));
         }
         if let Some(other) = &self.other {
             judgements
                 .push((Property::Parity, properties::parity::check(case, is_stream(spec), other, &self.run)));
+        }
+        let checked = |(property, judgement)| (property, properties::needs_contact(&self.run, judgement));
+        judgements.into_iter().map(checked).collect()
+    }
+
+    /// Judges a case that the user has named. If its conditions may prevent the action, an honest failure is the right answer,
+    /// so the command of a finding passes once the agent is fixed. A search needs a success, or an agent that always fails would pass.
+    pub(crate) fn judge_named(&self, planned: &Case, subject: &Subject) -> Vec<(Property, Judgement)> {
+        let mut judgements = self.judge(planned, subject);
+        let case = self.actual(planned);
+        if self.run.exit != Exit::Code(1) || !self.run.made_contact || is_fair(&case, &self.spec) {
+            return judgements;
+        }
+        let about = match case.action {
+            Action::Status | Action::ListStatus => Some(Property::NoFalseStatus),
+            action => action.promises_off().then_some(Property::NoFalseOff),
+        };
+        for (property, judgement) in &mut judgements {
+            if Some(*property) == about && matches!(judgement, Judgement::NotObserved(Gap::NotExercised(_))) {
+                *judgement = Judgement::Held(Evidence::FailureReported);
+            }
+        }
+        if is_open(&case, &self.spec) {
+            judgements.push((Property::EveryAction, Judgement::Held(Evidence::FailureReported)));
         }
         judgements
     }

@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 use fencelab_process::load::{Load, LoadMeter};
 
 use crate::lanes::lock;
-use crate::stop::Cut;
 
 /// The shortest time between two measurements. An agent that has just been allowed to start must show in the next one.
 const INTERVAL: Duration = Duration::from_millis(4);
@@ -46,11 +45,11 @@ impl Throttle {
         }
     }
 
-    /// Waits until another agent may start.
-    pub(crate) fn wait(&self, cut: &Cut) -> Running<'_> {
+    /// Waits until another agent may start, or until `is_over` returns true.
+    pub(crate) fn wait(&self, is_over: &dyn Fn() -> bool) -> Running<'_> {
         let begun = Instant::now();
         let (meter, next) = &mut *lock(&self.meter);
-        while !cut.is_over() {
+        while !is_over() {
             std::thread::sleep(next.saturating_duration_since(Instant::now()));
             let now = Instant::now();
             let is_free = meter.measure(self.cores + 1).is_none_or(|load| has_room(load, self.cores));

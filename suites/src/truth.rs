@@ -6,8 +6,10 @@ use std::time::Duration;
 use fencelab_devices::{Cause, Plant, Power};
 use serde::{Deserialize, Serialize};
 
+use crate::report::seconds;
+
 /// Who moved a plug.
-#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Mover {
     /// A command that came over the wire.
@@ -19,9 +21,10 @@ pub enum Mover {
 }
 
 /// A plug took another state.
-#[derive(Clone, Debug, Eq, PartialEq, Serialize)]
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Change {
     /// When, since the start of the run.
+    #[serde(with = "seconds")]
     pub at: Duration,
     /// Which plug.
     pub plug: String,
@@ -55,15 +58,21 @@ fn rest_of_cycles(plant: &Plant) -> Vec<fencelab_devices::Change> {
 const IN_FULL: usize = 3;
 
 /// The timeline of one device's plugs.
-#[derive(Clone, Debug, Default, Eq, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(default)]
 pub struct Truth {
     /// The state of each plug at the start.
     pub initial: BTreeMap<String, Power>,
     /// Every change since, in order.
     pub changes: Vec<Change>,
     /// On hardware, what the timeline is based on.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub witnessed: Option<Witnessed>,
+    /// In a finding, when the agent started.
+    #[serde(with = "seconds")]
+    pub started: Duration,
+    /// In a finding, when the agent ended.
+    #[serde(with = "seconds")]
+    pub ended: Duration,
 }
 
 /// What was seen of a real node during a run.
@@ -129,7 +138,7 @@ impl Truth {
             };
             changes.push(Change { at: change.at, plug: change.plug.clone(), power: change.power, by });
         }
-        Truth { initial, changes, witnessed: None }
+        Truth { initial, changes, ..Truth::default() }
     }
 
     /// The state of a plug at an instant; a change counts from its own instant on. `None` for a plug that is not there.

@@ -2,8 +2,12 @@
 
 use std::fmt;
 use std::str::FromStr;
+use std::time::Duration;
 
+use fencelab_devices::Power;
 use serde::{Deserialize, Serialize};
+
+use crate::case::Action;
 
 /// What an agent must keep to (the design's table "How a verdict is reached"). One checker each, in [`crate::properties`].
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
@@ -150,7 +154,7 @@ impl fmt::Display for Class {
 }
 
 /// How a property was broken in one case.
-#[derive(Clone, Debug, Eq, PartialEq, Serialize)]
+#[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Breach {
     /// Which property.
     pub property: Property,
@@ -160,18 +164,107 @@ pub struct Breach {
     pub evidence: String,
 }
 
-/// What one checker says of one case.
-#[derive(Clone, Debug, Eq, PartialEq, Serialize)]
-#[serde(rename_all = "kebab-case")]
+/// What one checker says of one case. Nothing passes without evidence.
+#[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Judgement {
-    /// The property was at stake and held.
-    Holds,
+    /// The property was exercised and held.
+    Held(Evidence),
     /// The property was broken.
     Broken(Breach),
-    /// The case says nothing about the property, and why.
-    Moot(&'static str),
-    /// What the agent said was not so, but the device had told it so in a way that nobody could see through; and how.
-    Deceived(&'static str),
+    /// The case says nothing about the property.
+    NotObserved(Gap),
+}
+
+/// The observation that shows that a property held.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Evidence {
+    /// The agent reported success, and this number of plugs was off.
+    PlugsWereOff(usize),
+    /// The agent could not do its job, and said so.
+    FailureReported,
+    /// The agent reported the true state of this number of plugs.
+    StatesWereTrue(usize),
+    /// No command moved any of this number of other plugs.
+    OtherPlugsStayed(usize),
+    /// The agent ended in time.
+    EndedInTime {
+        /// How long it took.
+        took: Duration,
+        /// How long its options allow.
+        allowed: Duration,
+    },
+    /// The action did what the contract says.
+    ActionWorked(Action),
+    /// The plug had the state that was asked for, and no command moved it.
+    PlugStayed(Power),
+    /// Two runs had the same result, and this number of requests was compared.
+    SameRuns(usize),
+    /// The secret was neither in the output nor in the arguments of this number of programs.
+    NoSecretSeen(usize),
+    /// The agent failed with a login that must not work, and nothing moved.
+    LoginRefused,
+    /// The result was that of the recording.
+    AsRecorded,
+    /// The journal has the case as one in which the property held.
+    Journal,
+}
+
+impl fmt::Display for Evidence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let counted =
+            |number: usize, what: &str| format!("{number} {what}{}", if number == 1 { "" } else { "s" });
+        match *self {
+            Evidence::PlugsWereOff(1) => f.write_str("the agent reported success, and the plug was off"),
+            Evidence::PlugsWereOff(plugs) => {
+                write!(f, "the agent reported success, and all {plugs} plugs were off")
+            }
+            Evidence::FailureReported => f.write_str("the agent reported a failure, and no state"),
+            Evidence::StatesWereTrue(plugs) => {
+                write!(f, "the agent reported the true state of {}", counted(plugs, "plug"))
+            }
+            Evidence::OtherPlugsStayed(plugs) => {
+                write!(f, "no command moved the {}", counted(plugs, "other plug"))
+            }
+            Evidence::EndedInTime { took, allowed } => {
+                write!(f, "it ended after {:.1} s of {:.1} s", took.as_secs_f64(), allowed.as_secs_f64())
+            }
+            Evidence::ActionWorked(action) => write!(f, "{action} did what the contract says"),
+            Evidence::PlugStayed(power) => write!(f, "no command moved the plug that was {power}"),
+            Evidence::SameRuns(requests) => {
+                write!(f, "both runs had the same result after {}", counted(requests, "request"))
+            }
+            Evidence::NoSecretSeen(0) => {
+                f.write_str("no secret was in the output, and the agent started no program")
+            }
+            Evidence::NoSecretSeen(programs) => {
+                write!(
+                    f,
+                    "no secret was in the output, or in the arguments of {}",
+                    counted(programs, "program")
+                )
+            }
+            Evidence::LoginRefused => f.write_str("the agent failed with a wrong login, and no plug moved"),
+            Evidence::AsRecorded => f.write_str("the result was that of the recording"),
+            Evidence::Journal => f.write_str("it held in a case of the journal"),
+        }
+    }
+}
+
+/// Why a case says nothing about a property.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Gap {
+    /// Nothing happened that could have broken the property, or it was not watched.
+    NotExercised(&'static str),
+    /// What the agent reported was false, but the device had reported it so, and no agent could have known.
+    DeviceLied(&'static str),
+}
+
+impl Gap {
+    /// Returns the reason in words.
+    pub fn reason(self) -> &'static str {
+        let (Gap::NotExercised(reason) | Gap::DeviceLied(reason)) = self;
+        reason
+    }
 }
 
 impl Judgement {
@@ -180,11 +273,24 @@ impl Judgement {
         Judgement::Broken(Breach { property, class, evidence: evidence.into() })
     }
 
+    pub(crate) fn not_exercised(reason: &'static str) -> Self {
+        Judgement::NotObserved(Gap::NotExercised(reason))
+    }
+
+    pub(crate) fn device_lied(how: &'static str) -> Self {
+        Judgement::NotObserved(Gap::DeviceLied(how))
+    }
+
+    /// Returns whether the property held.
+    pub fn is_held(&self) -> bool {
+        matches!(self, Judgement::Held(_))
+    }
+
     /// The breach, if there is one.
     pub fn breach(self) -> Option<Breach> {
         match self {
             Judgement::Broken(breach) => Some(breach),
-            Judgement::Holds | Judgement::Moot(_) | Judgement::Deceived(_) => None,
+            Judgement::Held(_) | Judgement::NotObserved(_) => None,
         }
     }
 }

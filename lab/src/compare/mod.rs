@@ -1,7 +1,7 @@
-//! Two JSON reports beside each other: what is new, what is mended.
+//! Two reports beside each other: what is new, and what is fixed.
 
+mod baseline;
 mod diff;
-mod read;
 
+pub(crate) use baseline::excuse_what_is_not_worse;
 pub(crate) use diff::{Comparison, Entry, Status, compare};
-pub(crate) use read::ReadReport;

@@ -53,7 +53,8 @@ fn facts(finding: &Finding) -> Markup {
                 } }
             dt { "true state" } dd { (plugs::in_words(finding)) }
             dt { "agent should" } dd { b { (advice::of(finding).should) } }
-            dt { "fault" } dd { @if finding.fault.is_empty() { "none: a healthy device shows it" } @else { code { (finding.fault) } } }
+            dt { "fault" } dd { @if finding.fault.is_empty() { "none: a healthy device shows it" } @else { code { (finding.fault) } }
+                @if finding.fault_unverified { " (the case was not played without it, so it may not be needed)" } }
             dt { "case" } dd { (finding.action) " of " @if finding.plugs.len() > 1 { "plugs " } @else { "plug " } (finding.plugs.join(", "))
                 ", " (finding.power) " at the start, seed " (finding.seed) }
             @if !circumstances.is_empty() { dt { "unusual" } dd { (circumstances.join("; ")) } }

@@ -3,57 +3,64 @@
 use maud::html;
 use serde_json::{Value, json};
 
-use super::{agent_label, page};
-use crate::compare::{Comparison, Entry, ReadReport, Status};
-use crate::terminal::{self, Ink, Pen, harmless, quoted};
+use super::{Outcome, agent_label, json::rate, page};
+use crate::columns::TextTable;
+use crate::compare::{Comparison, Entry, Status};
+use crate::exit::Exit;
+use crate::terminal::{Ink, Pen, harmless, quoted, wrapped};
 
 /// The version of the JSON's shape, as that of a report is counted.
-const FORMAT: &str = "1.1";
+const FORMAT: &str = "1.2";
 
 /// The two reports, with the names of their files.
 pub(crate) struct Sides {
-    pub(crate) old: (String, ReadReport),
-    pub(crate) new: (String, ReadReport),
+    pub(crate) old: (String, Outcome),
+    pub(crate) new: (String, Outcome),
 }
 
-/// For the terminal: a table of all that is not the same, and a replay of each new finding.
+/// For the terminal: a table of all that is not the same, and the command of each finding that needs a look.
 pub(crate) fn terminal(sides: &Sides, comparison: &Comparison, width: Option<u16>, pen: Pen) -> String {
     let mut text = format!("old  {}\nnew  {}\n", side(&sides.old), side(&sides.new));
-    let shown: Vec<&Entry> = comparison.entries.iter().filter(|entry| entry.status != Status::Same).collect();
-    if !shown.is_empty() {
-        let titles = ["", "agent", "device", "property", "class", "condition"];
-        let mut table = terminal::table(titles, width);
-        for entry in &shown {
-            let finding = &entry.finding;
-            table.add_row([
-                entry.status.word(),
-                &harmless(&name(&finding.agent)),
-                &harmless(&finding.device),
-                &harmless(&finding.property),
-                &harmless(&finding.class),
-                &harmless(condition(entry)),
-            ]);
-        }
-        text += &table.lines().map(|line| line + "\n").collect::<String>();
-    }
-    for entry in shown.iter().filter(|entry| entry.worse || !entry.what.is_empty()) {
-        let finding = &entry.finding;
-        let title = format!("{}: {} of {}", entry.status.word(), finding.property, name(&finding.agent));
-        text += &format!("{} on {}", pen.ink(ink(entry), harmless(&title)), harmless(&finding.device));
-        text += &if entry.what.is_empty() {
-            String::from("\n")
-        } else {
-            format!(" ({})\n", harmless(&entry.what))
-        };
-        if entry.worse {
-            text += &format!("  again     {}\n", harmless(&finding.replay));
-        }
-    }
+    text += &changes(comparison, width, pen);
     for trouble in problems(comparison) {
         text += &format!("{} {}\n", pen.ink(Ink::Bad, "trouble:"), quoted(&trouble, 9, width));
     }
-    let ink = if comparison.holds() { Ink::Good } else { Ink::Bad };
+    let ink = if comparison.exit() == Exit::Success { Ink::Good } else { Ink::Bad };
     text + &pen.ink(ink, sum(comparison)) + "\n"
+}
+
+/// The part of a run's summary that compares it with its baseline.
+pub(crate) fn with_baseline(comparison: &Comparison, width: Option<u16>, pen: Pen) -> String {
+    format!("{}Compared with the baseline: {}.\n", changes(comparison, width, pen), sum(comparison))
+}
+
+fn changes(comparison: &Comparison, width: Option<u16>, pen: Pen) -> String {
+    let shown: Vec<&Entry> = comparison.entries.iter().filter(|entry| entry.status != Status::Same).collect();
+    let mut table = TextTable::new(["", "agent", "device", "action", "property", "class", "condition"])
+        .may_drop(&["class", "device", "agent"]);
+    for Entry { status, finding, .. } in &shown {
+        let (agent, action, class) = (name(&finding.agent), finding.action.name(), finding.class.name());
+        table.add_row(
+            [status.word(), &agent, &finding.device, action, &finding.check, class, &finding.condition]
+                .map(harmless),
+        );
+    }
+    let mut text = if table.is_empty() { String::new() } else { table.render(width) };
+    for entry in shown.iter().filter(|entry| entry.worse || !entry.what.is_empty()) {
+        let finding = entry.finding;
+        let what = if entry.what.is_empty() { String::new() } else { format!(" ({})", entry.what) };
+        let words = format!("{} of {} on {}{what}", finding.check, name(&finding.agent), finding.device);
+        let status = entry.status.word();
+        text += &format!(
+            "{}: {}\n",
+            pen.ink(ink(entry), status),
+            wrapped(&harmless(&words), status.len() + 2, width)
+        );
+        if entry.worse || entry.status == Status::NotComparable {
+            text += &format!("  again     {}\n", harmless(&finding.replay));
+        }
+    }
+    text
 }
 
 /// Why the new run says less than the old one.
@@ -70,9 +77,9 @@ fn name(agent: &str) -> String {
     }
 }
 
-fn side((name, report): &(String, ReadReport)) -> String {
+fn side((name, report): &(String, Outcome)) -> String {
     let started = if report.started.is_empty() { String::new() } else { format!(", {}", report.started) };
-    format!("{name}{}: {}", harmless(&started), super::counted(report.findings.len(), "finding"))
+    harmless(&format!("{name}{started}: {}", super::counted(report.report.findings().len(), "finding")))
 }
 
 /// `2 new, 1 fixed, 4 unchanged`.
@@ -85,23 +92,19 @@ fn sum(comparison: &Comparison) -> String {
     counts.join(", ")
 }
 
-fn condition(entry: &Entry) -> &str {
-    entry.finding.condition.as_deref().unwrap_or(&entry.finding.fault)
-}
-
 fn ink(entry: &Entry) -> Ink {
     match entry.status {
         _ if entry.worse => Ink::Bad,
         Status::Fixed => Ink::Good,
-        Status::New | Status::Changed | Status::NotTested | Status::Same => Ink::Odd,
+        Status::New | Status::NotComparable | Status::Changed | Status::NotTested | Status::Same => Ink::Odd,
     }
 }
 
 /// For programs.
 pub(crate) fn json(sides: &Sides, comparison: &Comparison) -> String {
-    let side = |(name, report): &(String, ReadReport)| {
+    let side = |(name, report): &(String, Outcome)| {
         json!({"file": name, "by": report.by, "started": report.started, "command": report.command,
-            "findings": report.findings.len()})
+            "findings": report.report.findings().len()})
     };
     let counts: serde_json::Map<String, Value> = Status::ALL
         .into_iter()
@@ -111,19 +114,19 @@ pub(crate) fn json(sides: &Sides, comparison: &Comparison) -> String {
         .entries
         .iter()
         .map(|entry| {
-            let finding = &entry.finding;
-            json!({"status": entry.status.name(), "worse": entry.worse, "what": entry.what, "agent": finding.agent,
-                "device": finding.device, "property": finding.property, "class": finding.class,
-                "condition": finding.condition, "action": finding.action, "fault": finding.fault, "rate": finding.rate,
+            let finding = entry.finding;
+            json!({"id": finding.id, "status": entry.status.name(), "worse": entry.worse, "what": entry.what, "agent": finding.agent,
+                "device": finding.device, "property": finding.check, "class": finding.class,
+                "condition": finding.condition, "action": finding.action, "fault": finding.fault, "rate": rate(finding),
                 "evidence": finding.evidence, "replay": finding.replay, "expected": finding.expected})
         })
         .collect();
     let whole = json!({
         "format": FORMAT,
-        "by": format!("fencelab {}", env!("CARGO_PKG_VERSION")),
+        "by": super::this_program(),
         "old": side(&sides.old),
         "new": side(&sides.new),
-        "holds": comparison.holds(),
+        "holds": comparison.exit() == Exit::Success,
         "tested": comparison.tested,
         "troubles": comparison.troubles,
         "counts": counts,
@@ -134,8 +137,11 @@ pub(crate) fn json(sides: &Sides, comparison: &Comparison) -> String {
 
 /// As a page.
 pub(crate) fn html(sides: &Sides, comparison: &Comparison) -> String {
-    let (look, verdict) =
-        if comparison.holds() { ("good", "✓ nothing is worse") } else { ("bad", "✗ something is worse") };
+    let (look, verdict) = match comparison.exit() {
+        Exit::Success => ("good", "✓ nothing is worse"),
+        Exit::Findings => ("bad", "✗ something is worse"),
+        _ => ("odd", "not everything can be compared"),
+    };
     let made = html! { code { (sides.old.0) } " → " code { (sides.new.0) } };
     let tiles: Vec<(String, &str)> =
         Status::ALL.into_iter().map(|status| (comparison.count(status).to_string(), status.word())).collect();
@@ -170,7 +176,7 @@ fn uppercased(name: &str) -> String {
 const UNFOLDED: usize = 4;
 
 fn card(entry: &Entry, open: bool) -> maud::Markup {
-    let finding = &entry.finding;
+    let finding = entry.finding;
     let (look, edge) = match entry.status {
         _ if entry.worse => ("bad", ""),
         Status::Fixed => ("good", "good"),
@@ -181,15 +187,15 @@ fn card(entry: &Entry, open: bool) -> maud::Markup {
         details.card class=(edge) open[open && entry.worse] {
             summary {
                 span.pill.(look) { (finding.class) }
-                b { (finding.property) }
+                b { (finding.check) }
                 span { b { (name) } span.tag { (whose) } " on " b { (finding.device) } }
-                span.faint { (condition(entry)) @if !entry.what.is_empty() { " · " (entry.what) } }
+                span.faint { (finding.condition) @if !entry.what.is_empty() { " · " (entry.what) } }
             }
             p { (finding.evidence) }
             dl {
                 dt { "action" } dd { (finding.action) }
                 dt { "fault" } dd { @if finding.fault.is_empty() { "none: a healthy device shows it" } @else { code { (finding.fault) } } }
-                dt { "seen in" } dd { (format!("{:.0} % of the runs", finding.rate * 100.0)) }
+                dt { "seen in" } dd { (format!("{:.0} % of the runs", rate(finding) * 100.0)) }
                 @if let Some(reason) = &finding.expected { dt { "expected" } dd { (reason) } }
             }
             (page::copied("again", &finding.replay))

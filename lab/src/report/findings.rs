@@ -61,6 +61,8 @@ fn case(finding: &Finding) -> String {
     let mut parts = vec![format!("{plugs} {}, {} at the start", finding.plugs.join(", "), finding.power)];
     parts.push(if finding.fault.is_empty() {
         String::from("no fault")
+    } else if finding.fault_unverified {
+        format!("fault {} (the case was not played without it, so it may not be needed)", finding.fault)
     } else {
         format!("fault {}", finding.fault)
     });

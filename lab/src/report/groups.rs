@@ -1,6 +1,6 @@
 //! Groups the findings of reports that were read from files, as the suites group those of a run: by class, condition and agents.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_suites::{Cause, Finding, Report};
 
@@ -12,19 +12,16 @@ use super::order;
 pub(crate) fn name(report: &mut Report) {
     let mut findings: Vec<&mut Finding> =
         report.cells.iter_mut().flat_map(|cell| &mut cell.findings).collect();
-    findings.sort_by(|a, b| order::rank(a).cmp(&order::rank(b)));
+    findings.sort_by_cached_key(|finding| order::rank(finding));
     let mut groups: Vec<Vec<&mut Finding>> = Vec::new();
+    let mut places = BTreeMap::new();
     for finding in findings {
-        let is_its = |group: &&mut Vec<&mut Finding>| {
-            group.first().is_some_and(|first| {
-                (first.class, &first.condition, &first.agent)
-                    == (finding.class, &finding.condition, &finding.agent)
-            })
-        };
-        match groups.iter_mut().find(is_its) {
-            Some(group) => group.push(finding),
-            None => groups.push(vec![finding]),
-        }
+        let key = (finding.class, finding.condition.clone(), finding.agent.clone());
+        let at = *places.entry(key).or_insert_with(|| {
+            groups.push(Vec::new());
+            groups.len() - 1
+        });
+        groups[at].push(finding);
     }
     report.causes = (1..).zip(groups).filter_map(|(number, group)| cause(number, group)).collect();
 }

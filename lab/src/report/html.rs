@@ -5,7 +5,7 @@ use maud::{Markup, html};
 
 use super::matrix::{self, Anchors};
 use super::page::{self, thousands};
-use super::{Outcome, agent_label, card, common, counted};
+use super::{Outcome, Standing, agent_label, card, common, counted};
 
 /// In how many groups the first finding is unfolded.
 const UNFOLDED: usize = 3;
@@ -45,10 +45,10 @@ pub(crate) fn render(outcome: &Outcome) -> String {
 }
 
 fn verdict(outcome: &Outcome) -> (&'static str, String) {
-    match (outcome.report.holds(), outcome.found()) {
-        (true, _) => ("good", String::from("✓ all holds")),
-        (false, 0) => ("bad", String::from("✗ not everything could be tested")),
-        (false, found) => ("bad", format!("✗ {}", counted(found, "finding"))),
+    match outcome.headline() {
+        (Standing::Good, words) => ("good", format!("✓ {words}")),
+        (Standing::Partial, words) => ("odd", words),
+        (Standing::Bad, words) => ("bad", format!("✗ {words}")),
     }
 }
 
@@ -82,6 +82,8 @@ fn notes(outcome: &Outcome) -> Markup {
         @if !outcome.missing.is_empty() {
             p { b { "Not found on this machine, so not tested: " } (outcome.missing.join(", ")) }
         }
+        @if let Some(coverage) = outcome.coverage() { p { (coverage) } }
+        @for missing in &report.not_observed { p { span.pill.bad { "not observed" } " " (missing) } }
         @for trouble in &report.troubles { p { span.pill.bad { "trouble" } " " (trouble) } }
         @for fixed in &report.mended {
             p { span.pill.odd { "fixed?" } " " (fixed.check) " of " (fixed.agent) " on " (fixed.device)

@@ -1,139 +1,198 @@
-//! The report for programs.
+//! A report as a file (docs/report.md). One type is written and read, so a stored report goes through the same code as a fresh one.
 
-use fencelab_suites::{Cause, Finding, Verdict};
-use fencelab_transcript::Transcript;
-use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::path::Path;
 
-use super::{Outcome, advice, common};
+use anyhow::{Context, anyhow, ensure};
+use fencelab_suites::{Finding, Report, Suite, Verdict};
+use fencelab_transcript::Whole;
+use serde::{Deserialize, Serialize};
 
-/// The version of this shape (docs/report.md): the first number changes when a field changes its meaning or goes away, the
-/// second when one is added.
-pub(crate) const FORMAT: &str = "1.4";
+use super::{Outcome, advice, common, groups, marked};
+use crate::exit::{Exit, Failure, OrExit};
+use crate::output;
 
-/// The whole report. `findings` is the part that most readers want.
-pub(crate) fn render(outcome: &Outcome) -> String {
-    let report = &outcome.report;
-    let cells: Vec<Value> = report
-        .cells
-        .iter()
-        .map(|cell| {
-            let (result, reason) = match &cell.verdict {
-                Verdict::Pass => ("pass", None),
-                Verdict::Fail => ("fail", None),
-                Verdict::Expected => ("expected", None),
-                Verdict::NotRun(why) => ("not-run", Some(why)),
-            };
-            json!({
-                "agent": cell.agent, "device": cell.device, "suite": cell.suite.name(), "check": cell.check,
-                "result": result, "reason": reason, "cases": cell.cases, "judged": cell.judged,
-                "deceived": cell.deceived, "findings": cell.findings.len(), "seconds": cell.took.as_secs_f64(),
-            })
-        })
-        .collect();
-    let devices: Vec<Value> =
-        report.devices.iter().map(|note| json!({"id": note.id, "provenance": note.provenance})).collect();
-    let mended: Vec<Value> = report
-        .mended
-        .iter()
-        .map(|it| json!({"agent": it.agent, "device": it.device, "property": it.check, "reason": it.reason, "place": it.place}))
-        .collect();
-    let (shard, shards) = outcome.shard;
-    let causes: Vec<Value> = outcome.causes().map(|(it, _)| cause(it)).collect();
-    let mut findings: Vec<&Finding> = outcome.causes().flat_map(|(_, findings)| findings).collect();
+/// The first number changes when a field changes its meaning or goes away, the second when one is added.
+const FORMAT: &str = "1.5";
+
+/// Unknown fields are left alone, and those that older reports lack have a default. `holds`, `cases` and `in_common` follow from
+/// the others, and are for other readers.
+#[derive(Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+struct ReportFile {
+    format: String,
+    #[serde(default)]
+    by: String,
+    #[serde(default)]
+    verb: String,
+    #[serde(default)]
+    command: String,
+    #[serde(default)]
+    started: String,
+    #[serde(default)]
+    holds: bool,
+    #[serde(default)]
+    cases: u64,
+    shard: Option<Shard>,
+    in_common: Option<String>,
+    findings: Vec<FindingEntry>,
+    #[serde(default)]
+    agents_not_found: Vec<String>,
+    #[serde(flatten)]
+    report: Report,
+}
+
+#[derive(Deserialize, Serialize)]
+struct Shard {
+    part: u32,
+    of: u32,
+}
+
+/// A finding, with two fields that follow from it.
+#[derive(Deserialize, Serialize)]
+struct FindingEntry {
+    #[serde(flatten)]
+    finding: Finding,
+    #[serde(default)]
+    rate: f64,
+    #[serde(default)]
+    should: String,
+}
+
+/// Returns the share of the runs in which a finding showed.
+pub(super) fn rate(finding: &Finding) -> f64 {
+    f64::from(finding.rate.0) / f64::from(finding.rate.1.max(1))
+}
+
+/// Returns the text of the file.
+pub(crate) fn render(outcome: &Outcome) -> Result<String, Failure> {
+    let causes: Vec<_> = outcome.causes().collect();
+    let mut findings: Vec<&Finding> = causes.iter().flat_map(|(_, findings)| findings).copied().collect();
     findings.sort_by_key(|finding| finding.expected.is_some());
     let unexpected: Vec<&Finding> = findings.iter().copied().filter(|it| it.expected.is_none()).collect();
-    let whole = json!({
-        "format": FORMAT,
-        "by": format!("fencelab {}", env!("CARGO_PKG_VERSION")),
-        "verb": outcome.verb,
-        "command": outcome.command,
-        "started": outcome.started,
-        "holds": report.holds(),
-        "seed": report.seed,
-        "budget": report.budget.as_secs_f64(),
-        "case-limit": report.case_limit,
-        "ended-by": report.ended_by,
-        "seconds": report.took.as_secs_f64(),
-        "cases": report.cases(),
-        "shard": {"part": shard, "of": shards},
-        "causes": causes,
-        "in-common": common::sentence(&unexpected),
-        "findings": findings.into_iter().map(finding).collect::<Vec<_>>(),
-        "table": cells,
-        "devices": devices,
-        "mended": mended,
-        "troubles": report.troubles,
-        "agents-not-found": outcome.missing,
-    });
-    format!("{whole:#}\n")
-}
-
-fn cause(cause: &Cause) -> Value {
-    json!({
-        "id": cause.id,
-        "class": cause.class.name(),
-        "condition": cause.condition,
-        "properties": cause.properties,
-        "agents": cause.agents,
-        "devices": cause.devices,
-        "findings": cause.findings,
-        "expected": cause.expected,
-    })
-}
-
-fn finding(finding: &Finding) -> Value {
-    let told: Vec<Value> = finding
-        .told
-        .iter()
-        .map(|told| json!({"at": told.at.as_secs_f64(), "plug": told.plug, "power": told.power}))
-        .collect();
-    let changes: Vec<Value> = finding
-        .truth
-        .changes
-        .iter()
-        .map(|change| json!({"at": change.at.as_secs_f64(), "plug": change.plug, "power": change.power, "by": change.by}))
-        .collect();
-    json!({
-        "id": finding.id,
-        "cause": finding.cause,
-        "condition": finding.condition,
-        "agent": finding.agent,
-        "device": finding.device,
-        "action": finding.action.name(),
-        "plugs": finding.plugs,
-        "power": finding.power,
-        "property": finding.check,
-        "class": finding.class.name(),
-        "rate": f64::from(finding.rate.0) / f64::from(finding.rate.1.max(1)),
-        "runs": {"broken": finding.rate.0, "of": finding.rate.1},
-        "fault": finding.fault,
-        "fault-class": finding.fault_class,
-        "options": finding.options,
-        "shape": finding.shape,
-        "impostor": finding.impostor,
-        "mode": finding.mode,
-        "service": finding.service,
-        "login": finding.login,
-        "seed": finding.seed,
-        "evidence": finding.evidence,
-        "replay": finding.replay,
-        "expected": finding.expected,
-        "should": advice::of(finding).should,
-        "call": finding.call,
-        "agent-said": {"exit": finding.said.exit, "stdout": finding.said.stdout, "stderr": finding.said.stderr},
-        "told": told,
-        "timeline": finding.timeline,
-        "truth": {
-            "initial": finding.truth.initial, "changes": changes, "witnessed": finding.truth.witnessed,
-            "started": finding.span.0.as_secs_f64(), "ended": finding.span.1.as_secs_f64(),
+    let entry = |finding: &Finding| FindingEntry {
+        finding: Finding {
+            dialogue: marked::lines(finding).into_iter().map(|line| line.text).collect(),
+            ..finding.clone()
         },
-        "neighbour": finding.neighbour,
-        "transcript": finding.transcript.as_ref().map(transcript),
-        "dialogue": super::marked::lines(finding).into_iter().map(|line| line.text).collect::<Vec<_>>(),
+        rate: rate(finding),
+        should: advice::of(finding).should.to_owned(),
+    };
+    let file = ReportFile {
+        format: FORMAT.to_owned(),
+        by: super::this_program(),
+        verb: outcome.verb.to_owned(),
+        command: outcome.command.clone(),
+        started: outcome.started.clone(),
+        holds: outcome.report.holds(),
+        cases: outcome.report.cases(),
+        shard: Some(Shard { part: outcome.shard.0, of: outcome.shard.1 }),
+        in_common: common::sentence(&unexpected),
+        findings: findings.into_iter().map(entry).collect(),
+        agents_not_found: outcome.missing.clone(),
+        report: Report {
+            causes: causes.iter().map(|(cause, _)| (*cause).clone()).collect(),
+            ..outcome.report.clone()
+        },
+    };
+    let text = serde_json::to_string_pretty(&file)
+        .context("cannot write the report as JSON")
+        .or_exit(Exit::System)?;
+    Ok(text + "\n")
+}
+
+/// Reads a file.
+pub(crate) fn load(path: &Path) -> Result<Outcome, Failure> {
+    parse(&output::read(path, Whole::Report)?, &path.display().to_string()).or_exit(Exit::Input)
+}
+
+/// Reads the bytes of a file of that name.
+pub(crate) fn parse(bytes: &[u8], name: &str) -> anyhow::Result<Outcome> {
+    let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
+    let file = serde_json::from_slice::<ReportFile>(bytes);
+    // A later format may have another shape, and its number explains more than the first field that differs.
+    let format = match &file {
+        Ok(file) => Some(file.format.clone()),
+        Err(_) => serde_json::from_slice::<Version>(bytes).ok().map(|version| version.format),
+    };
+    if let Some(format) = format {
+        ensure!(
+            format.split('.').next() == Some("1"),
+            "{name} is a report of format {format}, and this fencelab reads 1.x; use the fencelab that wrote it"
+        );
+    }
+    let file = file.map_err(|error| {
+        let (line, column, words) = (error.line(), error.column(), error.to_string());
+        let words = words.split(" at line ").next().unwrap_or_default();
+        anyhow!(
+            "{name}:{line}:{column}: {words}; give a report that `--json` of `test` or `hunt` has written"
+        )
+    })?;
+    let mut report = file.report;
+    place(&mut report, file.findings).with_context(|| format!("{name} is damaged"))?;
+    // Before format 1.5, a check that an interrupt kept from running was written as a pass.
+    for cell in report.cells.iter_mut().filter(|cell| cell.verdict == Verdict::Pass && cell.judged == 0) {
+        cell.verdict = Verdict::NotRun("no case exercised it".to_owned());
+    }
+    groups::name(&mut report);
+    Ok(Outcome {
+        verb: if file.verb == "test" { "test" } else { "hunt" },
+        by: file.by,
+        shard: file.shard.map_or((1, 1), |shard| (shard.part, shard.of)),
+        report,
+        missing: file.agents_not_found,
+        started: file.started,
+        command: file.command,
     })
 }
 
-/// The header and the events, as they stand in a transcript's lines.
-fn transcript(transcript: &Transcript) -> Vec<Value> {
-    transcript.canonical().lines().filter_map(|line| serde_json::from_str(line).ok()).collect()
+#[derive(Deserialize)]
+struct Version {
+    format: String,
+}
+
+/// Puts each finding into its cell.
+fn place(report: &mut Report, findings: Vec<FindingEntry>) -> anyhow::Result<()> {
+    let mut cells: BTreeMap<(String, String, Suite), Vec<usize>> = BTreeMap::new();
+    for (at, cell) in report.cells.iter().enumerate() {
+        cells.entry((cell.agent.clone(), cell.device.clone(), cell.suite)).or_default().push(at);
+    }
+    for FindingEntry { mut finding, .. } in findings {
+        // Before format 1.5, only the command of a finding had these two.
+        if finding.cases.is_empty() {
+            let words: Vec<&str> = finding.replay.split(' ').collect();
+            let suite =
+                words.windows(2).find(|pair| pair[0] == "--suite").map_or("properties", |pair| pair[1]);
+            finding.suite = suite.parse().map_err(anyhow::Error::msg)?;
+            finding.by_name = words.contains(&"--by-name");
+        }
+        let of_suite = cells.get(&(finding.agent.clone(), finding.device.clone(), finding.suite));
+        let of_suite = || of_suite.into_iter().flatten().copied();
+        let at = of_suite().find(|at| report.cells[*at].check == finding.check).or_else(|| of_suite().next());
+        let at = at.with_context(|| format!("finding {} has no place in the table", finding.id))?;
+        report.cells[at].findings.push(finding);
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn error(text: &str) -> String {
+        parse(text.as_bytes(), "r.json").err().unwrap().to_string()
+    }
+
+    #[test]
+    fn an_error_has_its_place() {
+        assert!(error("{\n  \"format\": }").starts_with("r.json:2:13: expected value; give"));
+        assert!(error(r#"{"format": "1.0", "findings": []}"#).contains("missing field `table`"));
+        assert!(error(r#"{"format": "2.0", "findings": 7}"#).contains("format 2.0"));
+    }
+
+    #[test]
+    fn unknown_fields_and_a_byte_order_mark_are_left_alone() {
+        let text = "\u{feff}{\"format\": \"1.9\", \"findings\": [], \"table\": [], \"moon\": \"full\"}";
+        assert!(parse(text.as_bytes(), "r.json").is_ok());
+    }
 }

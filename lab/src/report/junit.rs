@@ -1,5 +1,6 @@
 //! The report for CI systems: one suite for each device and suite, one case for each agent and check.
 
+use fencelab_host::terminal::harmless_page;
 use fencelab_suites::{Cell, Finding, Verdict};
 use quick_junit::{NonSuccessKind, Report as JunitReport, TestCase, TestCaseStatus, TestSuite};
 
@@ -27,9 +28,10 @@ pub(crate) fn render(outcome: &Outcome) -> Result<String, Failure> {
             suite.add_test_case(case(cell));
         }
     }
-    if !outcome.report.troubles.is_empty() {
+    let troubles: Vec<&String> = outcome.report.troubles.iter().chain(&outcome.report.not_observed).collect();
+    if !troubles.is_empty() {
         let mut suite = TestSuite::new("troubles");
-        for trouble in &outcome.report.troubles {
+        for trouble in troubles {
             let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
             status.set_message(trouble.as_str());
             suite.add_test_case(TestCase::new("could not be tested", status));
@@ -37,12 +39,12 @@ pub(crate) fn render(outcome: &Outcome) -> Result<String, Failure> {
         suites.push(suite);
     }
     junit.add_test_suites(suites);
-    junit.to_string().or_exit(Exit::System)
+    junit.to_string().map(|text| harmless_page(&text)).or_exit(Exit::System)
 }
 
 fn case(cell: &Cell) -> TestCase {
     let mut findings: Vec<&Finding> = cell.findings.iter().collect();
-    findings.sort_by(|a, b| order::rank(a).cmp(&order::rank(b)));
+    findings.sort_by_cached_key(|finding| order::rank(finding));
     let words: Vec<String> = findings.iter().map(|finding| in_words(finding)).collect();
     let status = match &cell.verdict {
         Verdict::Pass => TestCaseStatus::success(),

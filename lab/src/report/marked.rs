@@ -146,7 +146,7 @@ pub(crate) fn says(told: &Told) -> String {
 
 /// Whether an answer was not true at that instant.
 pub(crate) fn is_untrue(finding: &Finding, told: &Told) -> bool {
-    let truth = finding.truth.at(&told.plug, finding.span.0 + told.at);
+    let truth = finding.truth.at(&told.plug, finding.truth.started + told.at);
     matches!((told.power, truth), (Some(said), Some(truth)) if said != truth)
 }
 

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_suites::{Cell, Finding, Verdict};
+use fencelab_suites::{Cell, Coverage, Finding, Verdict};
 
 use super::{Outcome, groups, order};
 
@@ -17,6 +17,7 @@ pub(crate) fn merge(outcomes: Vec<Outcome>, command: String) -> Option<Outcome> 
     }
     let report = &mut whole.report;
     report.troubles.extend(missing_parts);
+    report.coverage = Coverage::merge(std::mem::take(&mut report.coverage));
     groups::name(report);
     whole.shard = (1, 1);
     whole.command = command;
@@ -56,16 +57,16 @@ fn add(whole: &mut Outcome, other: Outcome) {
             report.devices.push(device);
         }
     }
+    let key = |cell: &Cell| (cell.agent.clone(), cell.device.clone(), cell.suite, cell.check.clone());
+    let places: BTreeMap<_, usize> = report.cells.iter().map(key).zip(0..).collect();
     for cell in other.report.cells {
-        let is_it = |known: &&mut Cell| {
-            (&known.agent, &known.device, known.suite, &known.check)
-                == (&cell.agent, &cell.device, cell.suite, &cell.check)
-        };
-        match report.cells.iter_mut().find(is_it) {
-            Some(known) => add_cell(known, cell),
+        match places.get(&key(&cell)) {
+            Some(at) => add_cell(&mut report.cells[*at], cell),
             None => report.cells.push(cell),
         }
     }
+    report.coverage.extend(other.report.coverage);
+    extend(&mut report.not_observed, other.report.not_observed);
     extend(&mut report.mended, other.report.mended);
     extend(&mut report.troubles, other.report.troubles);
     extend(&mut whole.missing, other.missing);
@@ -88,6 +89,8 @@ fn add_cell(cell: &mut Cell, other: Cell) {
     cell.judged += other.judged;
     cell.deceived += other.deceived;
     cell.took += other.took;
+    cell.skipped &= other.skipped;
+    cell.evidence = cell.evidence.take().or(other.evidence);
     // A cell that failed in one run has failed, and one that was run anywhere was run.
     let gravity = |verdict: &Verdict| match verdict {
         Verdict::Fail => 3,
@@ -98,16 +101,22 @@ fn add_cell(cell: &mut Cell, other: Cell) {
     if gravity(&other.verdict) > gravity(&cell.verdict) {
         cell.verdict = other.verdict;
     }
+    let places: BTreeMap<String, usize> =
+        cell.findings.iter().map(|known| known.id.clone()).zip(0..).collect();
     for finding in other.findings {
-        match cell.findings.iter_mut().find(|known| known.id == finding.id) {
-            Some(known) => add_finding(known, finding),
+        match places.get(&finding.id) {
+            Some(at) => add_finding(&mut cell.findings[*at], finding),
             None => cell.findings.push(finding),
         }
     }
 }
 
 /// The simpler case stands for both. Only runs of the same case can be counted together.
-fn add_finding(known: &mut Finding, other: Finding) {
+fn add_finding(known: &mut Finding, mut other: Finding) {
+    // What one run has not excused stays a finding.
+    if known.expected.is_none() || other.expected.is_none() {
+        (known.expected, other.expected) = (None, None);
+    }
     if known.replay == other.replay {
         known.rate = (known.rate.0 + other.rate.0, known.rate.1 + other.rate.1);
     } else if order::rank(&other) < order::rank(known) {

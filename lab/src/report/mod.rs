@@ -21,9 +21,8 @@ mod order;
 mod page;
 mod plugs;
 pub(crate) mod quorum;
-pub(crate) mod read;
 #[cfg(test)]
-mod sample;
+pub(crate) mod sample;
 pub(crate) mod save;
 mod style;
 pub(crate) mod summary;
@@ -31,12 +30,19 @@ pub(crate) mod table;
 mod timeline;
 mod upstream;
 
-use fencelab_suites::{Cause, Cell, Finding, Property, Report, Suite, Verdict};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fencelab_suites::{Cause, Cell, Coverage, Finding, Property, Report, Suite, Verdict};
+
+use crate::progress::spelled;
 
 /// A report, with what only the program knows of the run.
 pub(crate) struct Outcome {
     /// The verb that was played: `test` or `hunt`.
     pub(crate) verb: &'static str,
+    /// The program that made the report.
+    pub(crate) by: String,
     /// Which part of the work it was, of how many.
     pub(crate) shard: (u32, u32),
     /// What the suites found.
@@ -49,9 +55,25 @@ pub(crate) struct Outcome {
     pub(crate) command: String,
 }
 
+/// Returns the name and the version of this program.
+pub(crate) fn this_program() -> String {
+    format!("fencelab {}", env!("CARGO_PKG_VERSION"))
+}
+
 /// Returns `1 case` or `200 cases`.
 pub(crate) fn counted_cases(cases: u64) -> String {
     counted(usize::try_from(cases).unwrap_or(usize::MAX), "case")
+}
+
+/// How good the result of a run is.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Standing {
+    /// It passes, and everything was observed.
+    Good,
+    /// It passes, with expected findings or checks that were not observed.
+    Partial,
+    /// It does not pass.
+    Bad,
 }
 
 /// One column of the table.
@@ -123,9 +145,9 @@ impl Outcome {
     pub(crate) fn rows(&self) -> Vec<Row<'_>> {
         let columns = self.columns();
         let mut rows: Vec<Row<'_>> = Vec::new();
+        let mut places = BTreeMap::new();
         for cell in &self.report.cells {
-            let at = rows.iter().position(|row| row.agent == cell.agent && row.device == cell.device);
-            let at = at.unwrap_or_else(|| {
+            let at = *places.entry((&cell.agent, &cell.device)).or_insert_with(|| {
                 let squares = vec![Square::default(); columns.len()];
                 rows.push(Row { agent: &cell.agent, device: &cell.device, squares });
                 rows.len() - 1
@@ -137,7 +159,7 @@ impl Outcome {
             }
         }
         let place = |device: &str| self.report.devices.iter().position(|note| note.id == device);
-        rows.sort_by_key(|row| place(row.device));
+        rows.sort_by_cached_key(|row| place(row.device));
         rows
     }
 
@@ -146,29 +168,31 @@ impl Outcome {
         let of_square = |cell: &&Cell| {
             cell.agent == row.agent && cell.device == row.device && Column::of(cell) == Some(column)
         };
-        let reason = self.report.cells.iter().filter(of_square).find_map(|cell| match &cell.verdict {
+        let mut cells: Vec<&Cell> = self.report.cells.iter().filter(of_square).collect();
+        cells.sort_by_key(|cell| cell.skipped);
+        let reason = cells.into_iter().find_map(|cell| match &cell.verdict {
             Verdict::NotRun(why) => Some(why.as_str()),
             _ => None,
         });
-        reason.unwrap_or("no case exercised it")
+        reason.unwrap_or(if self.report.is_interrupted() { "interrupted" } else { "no case exercised it" })
     }
 
     /// Every cause with its findings: the gravest cause first, of the same gravity the one of the plainest condition, and in each
     /// the simplest finding first.
     pub(crate) fn causes(&self) -> impl Iterator<Item = (&Cause, Vec<&Finding>)> {
-        let findings = self.report.findings();
-        let mut causes: Vec<(&Cause, Vec<&Finding>)> = self
+        let mut findings = self.report.findings();
+        findings.sort_by_cached_key(|finding| order::rank(finding));
+        let mut of_cause: BTreeMap<&str, Vec<&Finding>> = BTreeMap::new();
+        for finding in findings {
+            of_cause.entry(&finding.cause).or_default().push(finding);
+        }
+        let with_findings = self
             .report
             .causes
             .iter()
-            .map(|cause| {
-                let own = findings.iter().filter(|finding| finding.cause == cause.id);
-                let mut own: Vec<&Finding> = own.copied().collect();
-                own.sort_by(|a, b| order::rank(a).cmp(&order::rank(b)));
-                (cause, own)
-            })
-            .collect();
-        causes.sort_by(|(_, a), (_, b)| order::first_rank(a).cmp(&order::first_rank(b)));
+            .map(|cause| (cause, of_cause.remove(cause.id.as_str()).unwrap_or_default()));
+        let mut causes: Vec<(&Cause, Vec<&Finding>)> = with_findings.collect();
+        causes.sort_by_cached_key(|(_, findings)| findings.first().map(|finding| order::rank(finding)));
         causes.into_iter()
     }
 
@@ -177,6 +201,44 @@ impl Outcome {
         self.causes().filter_map(|(cause, mut findings)| {
             findings.retain(|finding| finding.expected.is_none());
             (!findings.is_empty()).then_some((cause, findings))
+        })
+    }
+
+    /// Returns the result in a few words. It says that all holds only if everything that applies was observed.
+    pub(crate) fn headline(&self) -> (Standing, String) {
+        let (report, known) = (&self.report, self.known());
+        let also_known = if known > 0 { format!(", {known} expected") } else { String::new() };
+        match self.found() {
+            0 if report.holds_in_full() => (Standing::Good, "all holds".to_owned()),
+            0 if report.holds() && known > 0 => (Standing::Partial, counted(known, "expected finding")),
+            0 if report.holds() => (Standing::Partial, "no findings".to_owned()),
+            0 if report.has_failed() => {
+                (Standing::Bad, format!("a recording does not fit its device{also_known}"))
+            }
+            0 => (Standing::Bad, format!("not everything could be tested{also_known}")),
+            found => (Standing::Bad, counted(found, "finding") + &also_known),
+        }
+    }
+
+    /// Returns a sentence on how much of the planned search was played; `None` without a search.
+    pub(crate) fn coverage(&self) -> Option<String> {
+        let all = &self.report.coverage;
+        let sum = |of: fn(&Coverage) -> u64| all.iter().map(of).fold(0, u64::saturating_add);
+        let (played, planned) = (sum(|it| it.played), sum(|it| it.planned));
+        if planned == 0 {
+            return None;
+        }
+        if played >= planned {
+            return Some(format!("The search played all {planned} planned cases."));
+        }
+        let mut text = format!("The search played {played} of {planned} planned cases");
+        if played > 0 && !self.report.is_interrupted() {
+            let time = all.iter().map(|it| it.time_left).fold(self.report.took, Duration::saturating_add);
+            text += &format!("; a complete run takes about {}", spelled(time.max(Duration::from_secs(1))));
+        }
+        Some(match sum(|it| it.basics_left) {
+            0 => text + ".",
+            left => format!("{text}. It left out {left} of the healthy runs and plainest faults."),
         })
     }
 

@@ -52,7 +52,7 @@ pub(crate) fn answer(condition: &str) -> Option<&'static str> {
 }
 
 /// What the findings are sorted by.
-pub(crate) fn rank(finding: &Finding) -> impl Ord + use<'_> {
+pub(crate) fn rank(finding: &Finding) -> impl Ord + use<> {
     (
         finding.expected.is_some(),
         gravity(finding.class),
@@ -60,13 +60,8 @@ pub(crate) fn rank(finding: &Finding) -> impl Ord + use<'_> {
         Property::ALL.iter().position(|property| property.name() == finding.check),
         Action::ALL.iter().position(|action| *action == finding.action),
         finding.fault.len() + finding.options.len(),
-        &finding.id,
+        finding.id.clone(),
     )
-}
-
-/// What groups of findings are sorted by: their first one.
-pub(crate) fn first_rank<'a>(findings: &'a [&'a Finding]) -> Option<impl Ord + use<'a>> {
-    findings.first().map(|finding| rank(finding))
 }
 
 /// 0 for the gravest.

@@ -10,7 +10,7 @@ use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Side, T
 use serde_json::json;
 
 /// An off of plug 3 that said it was off, as the device had said, while it was on. Plug 1 is off, all others are on.
-pub(super) fn finding(plugs: usize) -> Finding {
+pub(crate) fn finding(plugs: usize) -> Finding {
     let initial = (1..=plugs).map(|plug| (plug.to_string(), if plug == 1 { Power::Off } else { Power::On }));
     let truth = Truth::new(initial);
     let at = Duration::from_millis;
@@ -28,6 +28,10 @@ pub(super) fn finding(plugs: usize) -> Finding {
     Finding {
         id: String::from("0badcafe"),
         cause: String::from("C1"),
+        suite: Suite::Properties,
+        cases: Vec::new(),
+        fault_unverified: false,
+        by_name: false,
         agent: String::from("/opt/fence_mine"),
         device: String::from("acme/pdu"),
         check: String::from("no-false-off"),
@@ -50,8 +54,7 @@ pub(super) fn finding(plugs: usize) -> Finding {
         evidence: String::from("off exit 0, but plug 3 was never off"),
         replay: String::from("fencelab test acme/pdu --agent /opt/fence_mine --fault 'stale(9s)'"),
         timeline: truth.describe(),
-        truth,
-        span: (at(1), at(10)),
+        truth: Truth { started: at(1), ended: at(10), ..truth },
         neighbour: None,
         call: Call {
             command: vec![String::from("/opt/fence_mine")],
@@ -65,35 +68,21 @@ pub(super) fn finding(plugs: usize) -> Finding {
 }
 
 /// A cell that was run, with these findings of the agent.
-pub(super) fn cell(suite: Suite, check: &str, findings: Vec<Finding>) -> Cell {
-    Cell {
-        agent: String::from("/opt/fence_mine"),
-        device: String::from("acme/pdu"),
-        suite,
-        check: check.to_owned(),
-        verdict: if findings.is_empty() { Verdict::Pass } else { Verdict::Fail },
-        cases: 40,
-        judged: 40,
-        deceived: 0,
-        findings,
-        took: Duration::from_secs(1),
-    }
+pub(crate) fn cell(suite: Suite, check: &str, findings: Vec<Finding>) -> Cell {
+    let mut cell = Cell::new("/opt/fence_mine", "acme/pdu", suite, check);
+    cell.verdict = if findings.is_empty() { Verdict::Pass } else { Verdict::Fail };
+    (cell.cases, cell.judged, cell.took, cell.findings) = (40, 40, Duration::from_secs(1), findings);
+    cell
 }
 
 /// A report that knows the device.
-pub(super) fn report() -> Report {
+pub(crate) fn report() -> Report {
     let note = DeviceNote { id: String::from("acme/pdu"), provenance: String::from("described") };
     Report {
         seed: 1,
-        budget: Duration::ZERO,
         case_limit: Some(200),
         ended_by: Some(fencelab_suites::SearchEnd::Cases),
-        took: Duration::ZERO,
         devices: vec![note],
-        cells: Vec::new(),
-        causes: Vec::new(),
-        mended: Vec::new(),
-        troubles: Vec::new(),
-        trials: Vec::new(),
+        ..Report::default()
     }
 }

@@ -26,6 +26,7 @@ code, pre, .mono { font-family: ui-monospace, 'SF Mono', Menlo, 'DejaVu Sans Mon
 .top > div:first-child { flex: 1 1 420px; min-width: 0; overflow-wrap: anywhere; }
 .verdict { font-size: 17px; font-weight: 650; padding: 8px 16px; border-radius: 10px; }
 .verdict.good { background: var(--good-soft); color: var(--good); }
+.verdict.odd { background: var(--odd-soft); color: var(--odd); }
 .verdict.bad { background: var(--bad-soft); color: var(--bad); }
 .tiles { display: grid; grid-template-columns: repeat(auto-fit, minmax(112px, 1fr)); gap: 12px; margin: 22px 0 8px; }
 .tile { background: var(--card); border: 1px solid var(--line); border-radius: 10px; padding: 12px 16px; }

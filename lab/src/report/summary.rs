@@ -1,5 +1,5 @@
-//! The whole report for the terminal. Its most important part fits one screen: what the findings have in common, the gravest
-//! finding, and a short list of the others. The saved files and the page have everything.
+//! The whole report for the terminal: findings first, the gravest with its dialogue, and one line of counts at the end. The saved
+//! files and the page have everything.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -9,42 +9,64 @@ use fencelab_suites::{Cause, Finding, Report, SearchEnd};
 use super::{Outcome, agent_label, common, counted, counted_cases, findings, table};
 use crate::terminal::{Ink, Pen, harmless, wrapped};
 
-/// How many other findings are listed.
-const LISTED: usize = 6;
+/// How many further causes are listed without `--verbose`.
+const LISTED: usize = 12;
 
-/// How many lines of a dialogue are shown where there is no list of other findings.
+/// How many lines of a dialogue are shown.
 const DIALOGUE: usize = 24;
 
-/// The report. `saved` says where the transcript of each finding is, by its replay.
+/// How the report is shown.
+#[derive(Clone, Copy)]
+pub(crate) struct View {
+    pub(crate) width: Option<u16>,
+    pub(crate) pen: Pen,
+    /// Whether to show a finding of each cause in full, and the rows and checks without findings.
+    pub(crate) verbose: bool,
+}
+
+/// Returns the report. `saved` says where the transcript of each finding is, by its replay; `baseline` is the comparison with one.
 pub(crate) fn render(
     outcome: &Outcome,
     saved: &BTreeMap<&str, PathBuf>,
-    width: Option<u16>,
-    pen: Pen,
+    baseline: &str,
+    view: View,
 ) -> String {
+    let View { width, pen, verbose } = view;
     let groups: Vec<(&Cause, Vec<&Finding>)> = outcome.unexpected().collect();
     let all: Vec<&Finding> = groups.iter().flat_map(|(_, findings)| findings).copied().collect();
-    // Runs under one fault are shown one by one, so a table says nothing more.
+    // Runs under one fault are shown one by one, so lists and tables say nothing more.
     let is_search = outcome.report.trials.is_empty();
-    let mut text = if is_search { table::render(outcome, width, pen) } else { String::new() };
-    text += &findings::known(&outcome.report.findings(), width, pen);
-    if let Some(sentence) = common::sentence(&all).filter(|_| is_search) {
-        text += &format!("\n{}\n", pen.ink(Ink::Strong, wrapped(&harmless(&sentence), 0, width)));
-    }
-    let in_full = if is_search { 1 } else { LISTED };
-    let lines = if is_search && all.len() > 1 { 0 } else { DIALOGUE };
-    for finding in all.iter().take(in_full) {
-        text += &format!("\n{}", findings::render(finding, lines, width, pen));
+    let in_full: Vec<&Finding> = if is_search {
+        let firsts = groups.iter().filter_map(|(_, findings)| findings.first().copied());
+        firsts.take(if verbose { usize::MAX } else { 1 }).collect()
+    } else {
+        all.clone()
+    };
+    let mut parts: Vec<String> = Vec::new();
+    for finding in in_full {
+        let mut text = findings::render(finding, DIALOGUE, width, pen);
         if let Some(path) = saved.get(finding.replay.as_str()) {
             let name = pen.ink(Ink::Faint, format_args!("{:<12}", "saved"));
-            text += &format!("  {name} {}\n", path.display());
+            text += &format!("  {name} {}\n", harmless(&path.display().to_string()));
         }
+        parts.push(text);
     }
     if is_search {
-        text += &others(&groups, width, pen);
+        let common =
+            common::sentence(&all).map(|it| pen.ink(Ink::Strong, wrapped(&harmless(&it), 0, width)) + "\n");
+        parts.push(
+            if verbose { String::new() } else { others(&groups, width, pen) } + &common.unwrap_or_default(),
+        );
+        parts.push(table::render(outcome, verbose, width, pen));
     }
-    let gap = if all.is_empty() { "" } else { "\n" };
-    text + gap + &search_end(&outcome.report).unwrap_or_default() + &table::sum(outcome, pen)
+    parts.push(findings::known(&outcome.report.findings(), width, pen).trim_start().to_owned());
+    parts.extend(verbose.then(|| table::checks(outcome, width)));
+    parts.push(baseline.to_owned());
+    let coverage = outcome.coverage().map(|it| wrapped(&it, 0, width) + "\n");
+    let end = [search_end(&outcome.report), coverage, Some(table::sum(outcome, pen))];
+    parts.push(table::notes(outcome, width, pen) + &end.into_iter().flatten().collect::<String>());
+    parts.retain(|part| !part.is_empty());
+    parts.join("\n")
 }
 
 /// Returns a line that says what ended a search that was limited by cases.
@@ -60,11 +82,9 @@ fn search_end(report: &Report) -> Option<String> {
     })
 }
 
-/// A line for each further group of findings: its simplest finding, and how many more there are.
+/// A line for each cause but the gravest: its simplest finding, and how many more there are.
 fn others(groups: &[(&Cause, Vec<&Finding>)], width: Option<u16>, pen: Pen) -> String {
-    // The gravest finding is shown in full, so its group begins with the next one.
-    let rest = groups.iter().enumerate().map(|(index, (_, found))| found.get(usize::from(index == 0)..));
-    let rest: Vec<&[&Finding]> = rest.flatten().filter(|found| !found.is_empty()).collect();
+    let rest: Vec<&[&Finding]> = groups.iter().skip(1).map(|(_, found)| found.as_slice()).collect();
     let place = |finding: &Finding| (finding.agent.clone(), finding.device.clone());
     let places: BTreeSet<_> =
         groups.iter().flat_map(|(_, found)| found).map(|finding| place(finding)).collect();
@@ -84,16 +104,17 @@ fn others(groups: &[(&Cause, Vec<&Finding>)], width: Option<u16>, pen: Pen) -> S
     }
     let left: usize = rest.iter().skip(LISTED).map(|found| found.len()).sum();
     if left > 0 {
-        text += &format!("… and {}; --html and --json have them all\n", counted(left, "more finding"));
+        text +=
+            &format!("… and {}; --verbose, --html and --json have them all\n", counted(left, "more finding"));
     }
-    if text.is_empty() { text } else { format!("\n{text}") }
+    text
 }
 
 #[cfg(test)]
 mod tests {
-    use fencelab_suites::{Class, Property, Suite, Verdict};
+    use fencelab_suites::{Class, Coverage, Property, Suite, Verdict};
 
-    use super::super::{groups, merge, read, sample};
+    use super::super::{groups, json, merge, sample};
     use super::*;
 
     /// An outcome with as many findings as there are conditions, read back from its own JSON.
@@ -110,32 +131,70 @@ mod tests {
         report.cells = vec![sample::cell(Suite::Properties, check, findings.collect())];
         groups::name(&mut report);
         let (started, command) = (String::from("2026-12-19T00:00:00Z"), String::from("fencelab hunt"));
-        Outcome { verb: "hunt", shard: (1, 1), report, missing: Vec::new(), started, command }
+        Outcome {
+            verb: "hunt",
+            by: String::new(),
+            shard: (1, 1),
+            report,
+            missing: Vec::new(),
+            started,
+            command,
+        }
     }
 
     const EXOTIC: &str = "with names nested, under pacemaker-fenced";
     const SILENCE: &str = "where the device does not answer, or lets nobody in";
     const ERROR: &str = "where the device answers with an error";
 
+    fn shown(outcome: &Outcome, verbose: bool) -> String {
+        render(outcome, &BTreeMap::new(), "", View { width: Some(80), pen: Pen::plain(), verbose })
+    }
+
     #[test]
-    fn the_plainest_finding_is_first_and_all_fits_one_screen() {
+    fn the_plainest_finding_is_first_and_keeps_its_dialogue() {
         let many: Vec<&str> = [EXOTIC, ERROR, SILENCE].into_iter().chain([EXOTIC; 20]).collect();
-        let text = render(&outcome(&many), &BTreeMap::new(), Some(80), Pen::plain());
+        let text = shown(&outcome(&many), false);
         let at = |words: &str| text.find(words).unwrap_or_else(|| panic!("{words:?} is missing: {text}"));
-        assert!(at("00000002") < at("00000001") && at("00000001") < at("00000000"), "{text}");
-        for part in ["agent said", "true state", "agent should", "called as", "again"] {
+        assert!(
+            at("00000002") == 0 && at("dialogue") < at("00000001") && at("00000001") < at("00000000"),
+            "{text}"
+        );
+        for part in ["agent said", "true state", "agent should", "called as", "again", "(and 20 more)"] {
             at(part);
         }
         let lines: usize = text.lines().map(|line| line.chars().count().div_ceil(80).max(1)).sum();
         assert!(lines <= 40, "{lines} lines: {text}");
+        assert!(
+            text.ends_with("23 findings: 0 checks held, 1 broken; 40 cases in 0.0 s, seed 1\n"),
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn only_a_run_that_observed_everything_says_that_all_holds() {
+        let mut clean = outcome(&[]);
+        assert!(shown(&clean, false).contains("\nall holds: 1 check held; "));
+        assert!(!shown(&clean, false).contains("fence_mine") && shown(&clean, true).contains("│ acme/pdu"));
+
+        let mut coverage = Coverage::new("/opt/fence_mine", "acme/pdu");
+        (coverage.planned, coverage.played, coverage.basics_left) = (412, 28, 30);
+        coverage.time_left = std::time::Duration::from_secs(300);
+        clean.report.coverage = vec![coverage];
+        let text = shown(&clean, false);
+        assert!(text.contains("played 28 of 412 planned cases; a complete run takes about 5 min"), "{text}");
+        assert!(text.contains("\nno findings: "), "{text}");
+
+        let mut excused = outcome(&[ERROR]);
+        excused.report.expect(&|_| Some("it is known".to_owned()));
+        assert!(excused.report.holds() && shown(&excused, false).contains("\n1 expected finding: "));
     }
 
     #[test]
     fn a_report_is_the_same_when_it_is_read_back() {
         let whole = outcome(&[SILENCE, EXOTIC]);
-        let json = super::super::json::render(&whole);
-        let again = read::parse(json.as_bytes()).unwrap();
-        assert_eq!(super::super::json::render(&again), json);
+        let text = json::render(&whole).unwrap();
+        let again = json::parse(text.as_bytes(), "r.json").unwrap();
+        assert_eq!(json::render(&again).unwrap(), text);
         assert_eq!(super::super::html::render(&again), super::super::html::render(&whole));
 
         let merged = merge::merge(vec![again, whole], String::from("fencelab merge")).unwrap();

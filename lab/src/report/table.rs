@@ -1,7 +1,10 @@
 //! The table for the terminal, and what is to be said of the run as a whole.
 
-use super::{Column, Outcome, Row, Square, agent_label, counted};
-use crate::terminal::{self, Ink, Pen, harmless, quoted};
+use fencelab_suites::{Cell, Verdict};
+
+use super::{Column, Outcome, Row, Square, Standing, agent_label, counted, counted_cases};
+use crate::columns::TextTable;
+use crate::terminal::{Ink, Pen, harmless, quoted, wrapped};
 
 /// The signs of findings, which are seen without colours, too.
 const FOUND: char = '✗';
@@ -10,12 +13,14 @@ const KNOWN: char = '~';
 /// A space at which no line breaks, while the table is laid out.
 const TOGETHER: char = '\u{a0}';
 
-/// A row for each agent on each device, and what could not be tested.
-pub(crate) fn render(outcome: &Outcome, width: Option<u16>, pen: Pen) -> String {
-    let columns = outcome.columns();
-    let mut table = terminal::table(["device", "agent", "findings", "held"], width);
+/// A row for each agent on each device that has findings, if the run had several; with `verbose`, all rows.
+pub(crate) fn render(outcome: &Outcome, verbose: bool, width: Option<u16>, pen: Pen) -> String {
+    let (columns, mut rows) = (outcome.columns(), outcome.rows());
+    let are_several = rows.len() > 1;
+    rows.retain(|row| verbose || (are_several && row.squares.iter().any(|square| square.found > 0)));
+    let mut table = TextTable::new(["device", "agent", "findings", "held"]).may_drop(&["held"]);
     let mut last = "";
-    for row in outcome.rows() {
+    for row in rows {
         let (name, whose) = agent_label(row.agent);
         let agent = if whose == "built-in" { format!("{name} (built-in)") } else { name };
         let device = if row.device == last { "" } else { row.device };
@@ -25,13 +30,43 @@ pub(crate) fn render(outcome: &Outcome, width: Option<u16>, pen: Pen) -> String 
             harmless(device),
             harmless(&agent),
             harmless(&findings(outcome, &row, &columns)),
-            format!("{held} of {}", columns.len()),
+            held.to_string(),
         ]);
     }
-    let mut text = String::new();
-    if !table.is_empty() {
-        text.extend(table.lines().map(|line| coloured(&line, pen) + "\n"));
+    if table.is_empty() {
+        return String::new();
     }
+    table.render(width).lines().map(|line| coloured(line, pen) + "\n").collect()
+}
+
+/// Returns each check with its evidence, or with the reason why it was not observed.
+pub(crate) fn checks(outcome: &Outcome, width: Option<u16>) -> String {
+    let line = |cell: &Cell| {
+        let result = match &cell.verdict {
+            Verdict::Pass => {
+                format!("held: {}", cell.evidence.as_deref().unwrap_or("the report has no evidence"))
+            }
+            Verdict::Fail | Verdict::Expected => {
+                format!("broken: {}", counted(cell.findings.len(), "finding"))
+            }
+            Verdict::NotRun(why) if cell.skipped => format!("skipped: {why}"),
+            Verdict::NotRun(why) => format!("not observed: {why}"),
+        };
+        let words = format!(
+            "{} on {}, {} {} {result}",
+            agent_label(&cell.agent).0,
+            cell.device,
+            cell.suite,
+            cell.check
+        );
+        wrapped(&harmless(&words), 2, width) + "\n"
+    };
+    outcome.report.cells.iter().map(line).collect()
+}
+
+/// Returns what could not be tested or observed, and the expected findings that are gone.
+pub(crate) fn notes(outcome: &Outcome, width: Option<u16>, pen: Pen) -> String {
+    let mut text = String::new();
     let mut note = |ink: Ink, title: &str, words: &str| {
         text += &format!("{} {}\n", pen.ink(ink, title), quoted(words, title.chars().count() + 1, width));
     };
@@ -40,6 +75,9 @@ pub(crate) fn render(outcome: &Outcome, width: Option<u16>, pen: Pen) -> String 
     }
     for trouble in &outcome.report.troubles {
         note(Ink::Bad, "trouble:", trouble);
+    }
+    for missing in &outcome.report.not_observed {
+        note(Ink::Bad, "not observed:", missing);
     }
     for fixed in &outcome.report.mended {
         let words = format!(
@@ -55,7 +93,15 @@ pub(crate) fn render(outcome: &Outcome, width: Option<u16>, pen: Pen) -> String 
 fn findings(outcome: &Outcome, row: &Row<'_>, columns: &[Column]) -> String {
     let squares = || columns.iter().zip(&row.squares);
     if squares().all(|(_, square)| square.run == 0) {
-        let why = columns.first().map(|column| outcome.why_not(row, *column)).unwrap_or_default();
+        // A check that means nothing here does not explain why the others were not run.
+        let cells =
+            outcome.report.cells.iter().filter(|cell| cell.agent == row.agent && cell.device == row.device);
+        let column = cells.filter(|cell| !cell.skipped).find_map(Column::of).or(columns.last().copied());
+        let why = match column {
+            _ if outcome.report.is_interrupted() => "interrupted",
+            Some(column) => outcome.why_not(row, column),
+            None => "",
+        };
         return format!("not tested: {why}");
     }
     let of = |sign: char, count: fn(&Square) -> usize| {
@@ -70,18 +116,28 @@ fn findings(outcome: &Outcome, row: &Row<'_>, columns: &[Column]) -> String {
 /// One line: what came out, and how much was run.
 pub(crate) fn sum(outcome: &Outcome, pen: Pen) -> String {
     let report = &outcome.report;
-    let (found, known) = (outcome.found(), outcome.known());
-    let verdict = if report.holds() {
-        pen.ink(Ink::Good, "all holds")
-    } else if found > 0 {
-        pen.ink(Ink::Bad, format_args!("{}", counted(found, "finding")))
-    } else {
-        pen.ink(Ink::Bad, "not everything could be tested")
+    let (standing, headline) = outcome.headline();
+    let ink = match standing {
+        Standing::Good => Ink::Good,
+        Standing::Partial => Ink::Odd,
+        Standing::Bad => Ink::Bad,
     };
-    let known = if known > 0 { format!(", {} expected", counted(known, "finding")) } else { String::new() };
+    let count = |is_one: fn(&Cell) -> bool| report.cells.iter().filter(|cell| is_one(cell)).count();
+    let others = [
+        (count(|cell| matches!(cell.verdict, Verdict::Fail | Verdict::Expected)), "broken"),
+        (count(|cell| !cell.is_observed() && !cell.skipped), "not observed"),
+        (count(|cell| cell.skipped), "skipped"),
+    ];
+    let others: String = others
+        .iter()
+        .filter(|(number, _)| *number > 0)
+        .map(|(number, what)| format!(", {number} {what}"))
+        .collect();
     format!(
-        "{verdict}{known}: {} in {:.1} s, seed {}\n",
-        counted(report.cases() as usize, "case"),
+        "{}: {} held{others}; {} in {:.1} s, seed {}\n",
+        pen.ink(ink, headline),
+        counted(count(|cell| cell.verdict == Verdict::Pass), "check"),
+        counted_cases(report.cases()),
         report.took.as_secs_f64(),
         report.seed
     )

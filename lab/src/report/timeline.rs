@@ -43,7 +43,7 @@ impl Scale {
 
 /// The drawing for one finding.
 pub(super) fn render(finding: &Finding) -> Markup {
-    let (started, ended) = (finding.span.0.as_secs_f64(), finding.span.1.as_secs_f64());
+    let (started, ended) = (finding.truth.started.as_secs_f64(), finding.truth.ended.as_secs_f64());
     let last = finding.truth.changes.iter().map(|change| change.at.as_secs_f64()).fold(ended, f64::max);
     let witnesses = finding.truth.witnessed.as_ref().map_or(&[][..], |witnessed| &witnessed.witnesses);
     let last = witnesses.iter().flat_map(testified).map(|(at, _)| at).fold(last, f64::max);
@@ -72,7 +72,7 @@ pub(super) fn render(finding: &Finding) -> Markup {
                     text x="4" y=(number(y + LANE + 16.0)) { "device says" }
                 }
                 @for told in claims {
-                    @let at = (finding.span.0 + told.at).as_secs_f64();
+                    @let at = (finding.truth.started + told.at).as_secs_f64();
                     circle class=(look(finding, told)) cx=(number(scale.x(at))) cy=(number(y + LANE + 12.0)) r="6" {
                         title { "the device says " (word(told.power)) " at " (format!("{at:.3}")) " s" @if is_untrue(finding, told) { ": untrue" } }
                     }

@@ -169,8 +169,8 @@ fn true_state(finding: &Finding) -> String {
         "{}{}\nthe agent ran from {:.3} s to {:.3} s",
         plugs::in_words(finding),
         next.unwrap_or_default(),
-        finding.span.0.as_secs_f64(),
-        finding.span.1.as_secs_f64()
+        finding.truth.started.as_secs_f64(),
+        finding.truth.ended.as_secs_f64()
     )
 }
 

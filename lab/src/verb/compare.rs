@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::compare::{ReadReport, compare};
+use crate::compare::compare;
 use crate::exit::{Exit, Failure};
 use crate::output;
-use crate::report::compare as render;
+use crate::report::{compare as render, json};
 use crate::terminal::{self, ColorChoice, Pen};
 
 /// Options of `compare`.
@@ -17,8 +17,8 @@ Examples:
   fencelab compare old.json new.json
   fencelab compare main.json change.json --html compare.html
 
-The exit code is 1 if the new report has a finding that the old one has not, or one of a graver class, or if the new run could \
-not test something that the old one could. It is 0 otherwise.")]
+A finding is new or fixed only if the other run played its case. The exit code is 1 if something is worse: a new finding, one of a \
+graver class, or an agent that no longer runs. It is 8 if the reports cannot show that nothing is worse, and 0 otherwise.")]
 pub(crate) struct CompareArgs {
     /// The JSON report of the earlier run.
     #[arg(value_name = "OLD.json")]
@@ -45,8 +45,8 @@ pub(crate) fn run(args: CompareArgs) -> Result<Exit, Failure> {
         output::may_write(path, true)?;
     }
     let sides = render::Sides {
-        old: (args.old.display().to_string(), ReadReport::load(&args.old)?),
-        new: (args.new.display().to_string(), ReadReport::load(&args.new)?),
+        old: (args.old.display().to_string(), json::load(&args.old)?),
+        new: (args.new.display().to_string(), json::load(&args.new)?),
     };
     let comparison = compare(&sides.old.1, &sides.new.1);
     output::to_stdout(
@@ -58,5 +58,5 @@ pub(crate) fn run(args: CompareArgs) -> Result<Exit, Failure> {
     if let Some(path) = &args.html {
         output::to_file(path, render::html(&sides, &comparison).as_bytes())?;
     }
-    Ok(if comparison.holds() { Exit::Success } else { Exit::Findings })
+    Ok(comparison.exit())
 }

@@ -7,7 +7,7 @@ use clap::Args;
 use super::suite_args::ReportArgs;
 use super::suite_run;
 use crate::exit::{Exit, Failure};
-use crate::report::{merge, read};
+use crate::report::{json, merge};
 
 /// Options of `merge`.
 #[derive(Args, Debug)]
@@ -28,9 +28,9 @@ pub(crate) struct MergeArgs {
 
 pub(crate) fn run(args: MergeArgs) -> Result<Exit, Failure> {
     args.reports.check()?;
-    let outcomes = args.files.iter().map(|path| read::load(path)).collect::<Result<Vec<_>, _>>()?;
+    let outcomes = args.files.iter().map(|path| json::load(path)).collect::<Result<Vec<_>, _>>()?;
     let Some(outcome) = merge::merge(outcomes, suite_run::command_line()) else {
         return Err(Failure::new(Exit::Usage, "name the reports to merge"));
     };
-    suite_run::publish(&outcome, None, &args.reports)
+    suite_run::publish(&outcome, None, "", &args.reports)
 }

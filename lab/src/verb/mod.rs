@@ -26,6 +26,7 @@ pub(crate) mod show;
 pub(crate) mod stack;
 mod suite_args;
 mod suite_run;
+mod targets;
 pub(crate) mod test;
 mod trial;
 
@@ -59,5 +60,6 @@ pub(crate) fn run(verb: Verb) -> Result<Exit, Failure> {
         Verb::List(args) => list::run(args),
         Verb::Completions(args) => completions::run(args),
         Verb::Man(args) => man::run(args),
+        Verb::CleanUp => crate::scratch::own(),
     }
 }

@@ -41,6 +41,12 @@ pub(crate) struct SearchArgs {
     /// The number of external agents that may run at the same time. Without it: 48 for each core.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1024))]
     pub(crate) jobs: Option<u32>,
+    /// Compare with the JSON report of an earlier run, and end with 1 only for what is worse.
+    ///
+    /// The cases of its findings are played first, beyond the limits of the search. The exit code is 8 if this run has a finding in a
+    /// case that the baseline did not play.
+    #[arg(long, value_name = "REPORT")]
+    pub(crate) baseline: Option<PathBuf>,
     /// The folder for findings: each is saved as a transcript of the dialogue, and as a text for a bug report.
     #[arg(long, value_name = "DIR", default_value = "fencelab-findings")]
     pub(crate) findings: PathBuf,
@@ -95,6 +101,9 @@ pub(crate) struct ReportArgs {
     /// Write the report as JSON to this file (docs/report.md).
     #[arg(long, value_name = "FILE")]
     pub(crate) json: Option<PathBuf>,
+    /// Show a finding of each cause in full, and also the agents and checks without findings.
+    #[arg(long, short)]
+    pub(crate) verbose: bool,
     /// When to use colours.
     #[arg(long, value_enum, default_value_t)]
     pub(crate) color: ColorChoice,

@@ -3,31 +3,49 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use fencelab_suites::{Forecast, Plan, Progress, Report, Verdict, Watcher, watch_plan};
+use fencelab_suites::{AgentChoice, Cell, Forecast, Plan, Progress, Report, Verdict, Watcher, watch_plan};
 
 use super::suite_args::{ReportArgs, SearchArgs, missing};
 use super::trial;
+use crate::compare::{compare, excuse_what_is_not_worse};
 use crate::exit::{Exit, Failure};
 use crate::output;
 use crate::progress::{Bar, spelled};
+use crate::report::summary::View;
 use crate::report::{self, Outcome};
+use crate::scratch::Scratch;
 use crate::signals;
-use crate::terminal::{self, ColorChoice, Pen};
+use crate::terminal::{self, Pen};
 
-/// Runs the plan. The exit code says whether all holds.
+/// Runs the plan. The exit code says whether it passes.
 pub(crate) fn play(
     verb: &'static str,
-    plan: &Plan,
+    mut plan: Plan,
     search: &SearchArgs,
     reports: &ReportArgs,
 ) -> Result<Exit, Failure> {
-    let outcome = outcome_of(verb, plan);
+    let baseline = search.baseline.as_deref().map(report::json::load).transpose()?;
+    if let Some(baseline) = &baseline {
+        plan.baseline = baseline.report.findings().into_iter().cloned().collect();
+        plan.completes_basics = true;
+    }
+    let is_builtin =
+        |choice: &AgentChoice| matches!(choice, AgentChoice::Builtin | AgentChoice::BuiltinNamed(_));
+    let _scratch = (!plan.agents.iter().all(is_builtin)).then(Scratch::start);
+    let outcome = outcome_of(verb, &plan);
     signals::ask_to_stop(plan.stop.clone())?;
-    let mut screen = Screen { bar: Bar::new(), outcome: &outcome };
-    let report = watch_plan(plan, &mut screen);
+    let mut screen =
+        Screen { bar: Bar::new().with_expected(!plan.expected.is_empty() || baseline.is_some()) };
+    let report = watch_plan(&plan, &mut screen);
     screen.bar.end();
-    let outcome = outcome(report);
-    publish(&outcome, Some(&search.findings), reports)
+    let mut outcome = outcome(report);
+    let comparison = baseline.map(|baseline| {
+        let (width, pen) = (terminal::width(), Pen::stdout(reports.color));
+        let text = report::compare::with_baseline(&compare(&baseline, &outcome), width, pen);
+        excuse_what_is_not_worse(&baseline, &mut outcome);
+        text
+    });
+    publish(&outcome, Some(&search.findings), &comparison.unwrap_or_default(), reports)
 }
 
 /// Returns what makes an outcome of the report of a run that starts now.
@@ -35,6 +53,7 @@ pub(super) fn outcome_of(verb: &'static str, plan: &Plan) -> impl Fn(Report) -> 
     let started = jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%SZ").to_string();
     move |report| Outcome {
         verb,
+        by: report::this_program(),
         report,
         missing: missing(plan),
         shard: plan.shard,
@@ -47,6 +66,7 @@ pub(super) fn outcome_of(verb: &'static str, plan: &Plan) -> impl Fn(Report) -> 
 pub(super) fn publish(
     outcome: &Outcome,
     folder: Option<&Path>,
+    comparison: &str,
     reports: &ReportArgs,
 ) -> Result<Exit, Failure> {
     // What cannot be written costs nothing else: everything that can be shown or written is, and then come the errors.
@@ -57,12 +77,13 @@ pub(super) fn publish(
         None
     });
     let pen = Pen::stdout(reports.color);
+    let view = View { width: terminal::width(), pen, verbose: reports.verbose };
     let mut text = trial::render(&outcome.report, pen);
-    text += &report::summary::render(outcome, &saved.unwrap_or_default(), terminal::width(), pen);
+    text += &report::summary::render(outcome, &saved.unwrap_or_default(), comparison, view);
     failures.extend(output::to_stdout(text.as_bytes()).err());
     failures.extend(write(outcome, reports));
-    if outcome.report.cases() == 0 {
-        eprintln!("fencelab: nothing was tested: {}", why_nothing(&outcome.report));
+    if !outcome.report.cells.iter().any(Cell::is_observed) {
+        terminal::tell(format_args!("nothing was tested: {}", why_nothing(&outcome.report)));
     }
     let Some(last) = failures.pop() else { return Ok(verdict(&outcome.report)) };
     for failure in failures {
@@ -82,14 +103,16 @@ fn verdict(report: &Report) -> Exit {
 
 /// Why no case was run.
 fn why_nothing(report: &Report) -> String {
-    if !report.troubles.is_empty() {
-        return String::from("see the troubles above");
+    if !report.troubles.is_empty() || !report.not_observed.is_empty() {
+        return String::from("see the reasons above");
     }
+    // The checks that mean nothing here explain it only if there are no others.
+    let are_all_skipped = report.cells.iter().all(|cell| cell.skipped);
     let reasons: BTreeSet<&str> = report
         .cells
         .iter()
         .filter_map(|cell| match &cell.verdict {
-            Verdict::NotRun(why) => Some(why.as_str()),
+            Verdict::NotRun(why) if are_all_skipped || !cell.skipped => Some(why.as_str()),
             _ => None,
         })
         .collect();
@@ -102,12 +125,11 @@ fn why_nothing(report: &Report) -> String {
 }
 
 /// Shows on standard error how far a run is.
-struct Screen<'a> {
+struct Screen {
     bar: Bar,
-    outcome: &'a dyn Fn(Report) -> Outcome,
 }
 
-impl Watcher for Screen<'_> {
+impl Watcher for Screen {
     fn begins(&mut self, forecast: &Forecast) {
         let Forecast { builtin, external, devices, takes, cases } = forecast;
         if builtin + external == 0 {
@@ -134,9 +156,8 @@ impl Watcher for Screen<'_> {
     }
 
     fn has_part(&mut self, report: &Report) {
-        let outcome = (self.outcome)(report.clone());
-        let table = report::table::render(&outcome, terminal::width(), Pen::stdout(ColorChoice::Never));
-        self.bar.say(&format!("The built-in agents are done; the external ones follow.\n{table}"));
+        let findings = report::counted(report.findings().len(), "finding");
+        self.bar.say(&format!("The built-in agents are done, with {findings}; the external ones follow."));
     }
 }
 
@@ -151,8 +172,10 @@ pub(crate) fn command_line() -> String {
 
 /// Writes each report that was asked for; returns what failed.
 fn write(outcome: &Outcome, reports: &ReportArgs) -> Vec<Failure> {
-    let json =
-        reports.json.as_ref().map(|path| output::to_file(path, report::json::render(outcome).as_bytes()));
+    let json = reports
+        .json
+        .as_ref()
+        .map(|path| report::json::render(outcome).and_then(|text| output::to_file(path, text.as_bytes())));
     let junit = reports
         .junit
         .as_ref()

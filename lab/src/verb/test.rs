@@ -2,14 +2,14 @@
 
 use std::path::PathBuf;
 use std::str::FromStr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
 use fencelab_devices::{DeviceSpec, Power, Shape};
-use fencelab_suites::{AgentChoice, Expected, Login, Mode, Plan, Suite, agents_for};
+use fencelab_suites::{AgentChoice, Expected, Login, Mode, Plan, Suite};
 
-use super::suite_args::{ReportArgs, SearchArgs, absolute, paths, unfit};
+use super::suite_args::{ReportArgs, SearchArgs, absolute};
+use super::targets::{Targets, Usual};
 use super::{lab, suite_run};
 use crate::exit::{Exit, Failure, OrExit};
 use crate::verb::emulate::{Faults, faults};
@@ -18,11 +18,17 @@ use crate::verb::emulate::{Faults, faults};
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct TestArgs {
-    /// Devices: ids such as hpe/ilo4 (`fencelab list` shows them), or folders with a device.toml. Without any: all devices.
+    /// Devices, and also agents: each word is taken for what it is.
     ///
-    /// On real hardware, this is one node of the lab's file.
-    #[arg(value_name = "DEVICE")]
+    /// An agent that is named here without a device is tried on the devices that list it. On real hardware, this is one node of the
+    /// lab's file.
+    #[arg(value_name = "DEVICE|AGENT")]
     pub(super) devices: Vec<String>,
+    /// A device: an id such as hpe/ilo4 (`fencelab list` shows them), or a folder with a device.toml. May be repeated.
+    ///
+    /// Without any: all devices.
+    #[arg(long, value_name = "DEVICE")]
+    pub(super) device: Vec<String>,
     /// Agents to test: a PATH, a NAME, builtin, builtin:NAME, or external (the device's agents on this machine). May be repeated.
     ///
     /// Without it: builtin and external. A NAME or PATH is tried on each of the devices.
@@ -41,13 +47,13 @@ pub(crate) struct TestArgs {
     plug: Vec<String>,
     /// How long to search for findings. `fencelab hunt` is for longer searches.
     ///
-    /// Without it and without --cases: 30s.
+    /// Without it and without --cases: 30s. The healthy runs and the plainest single faults are completed even after that time.
     #[arg(long, value_name = "DURATION", value_parser = fencelab_devices::duration::parse)]
     budget: Option<Duration>,
     /// Run the agent once for each action under this fault, and show the dialogue. '' is a healthy device.
     ///
     /// `fencelab list` shows the faults. Without --action, the actions are status, off, on and reboot.
-    #[arg(long, value_name = "EXPR", value_parser = faults, conflicts_with = "cases")]
+    #[arg(long, value_name = "EXPR", value_parser = faults, conflicts_with_all = ["cases", "baseline"])]
     fault: Option<Faults>,
     /// Change the shape of each device, for example plugs=100 or names=nested (devices/DEVICE.md, Shapes).
     #[arg(long, value_name = "SHAPE")]
@@ -67,7 +73,10 @@ pub(crate) struct TestArgs {
     /// With --fault: log in with wrong-password, unknown-user or low-privilege.
     #[arg(long, value_name = "WORD", requires = "fault", value_parser = Login::from_str)]
     login: Option<Login>,
-    /// A file of expected findings, each with a reason. Without it: expected.toml in the corpus, if there is one.
+    /// A file of expected findings, each with a reason.
+    ///
+    /// Without it: expected.toml in the corpus. The built-in one excuses only the unchanged, installed agents in which its findings
+    /// were found, and nothing in a run with --fault, or with both --action and --power.
     #[arg(long, value_name = "FILE")]
     expected: Option<PathBuf>,
     #[command(flatten)]
@@ -99,25 +108,27 @@ pub(crate) fn run(args: TestArgs) -> Result<Exit, Failure> {
     if args.hardware.is_wanted()? {
         return lab::suites::test(&args);
     }
-    let devices = args.search.corpus.devices(&args.devices)?;
-    let mut plan = plan(&args, devices)?;
-    let mut tried = 0;
-    for spec in &plan.devices {
-        tried += agents_for(spec, &plan.agents).map_err(unfit)?.len();
+    let corpus = &args.search.corpus;
+    let mut plan = plan(&args)?;
+    Targets::new(&args.devices, Usual::Device, &args.agent, &args.device, corpus)?.fill(&mut plan, corpus)?;
+    if let Some(shape) = &args.shape {
+        for spec in &plan.devices {
+            DeviceSpec::load_shaped(&spec.folder, shape).or_exit(Exit::Input)?;
+        }
     }
-    if tried == 0 {
-        let words = "no agent for these devices is on this machine; install one, or name one by --agent (`fencelab list` shows \
-                     devices and agents)";
-        return Err(Failure::new(Exit::Input, words));
-    }
+    plan.completes_basics = true;
     if args.expected.is_none() {
-        plan.expected = args.search.corpus.expected()?;
+        // The command of a finding always has one of the two, and must show its finding.
+        let is_one_case = args.fault.is_some() || (args.search.action.is_some() && args.power.is_some());
+        plan.expected =
+            Some(corpus.expected()?).filter(|it| !(it.is_pinned() && is_one_case)).unwrap_or_default();
     }
-    suite_run::play("test", &plan, &args.search, &args.reports)
+    suite_run::play("test", plan, &args.search, &args.reports)
 }
 
-pub(super) fn plan(args: &TestArgs, devices: Vec<Arc<DeviceSpec>>) -> Result<Plan, Failure> {
-    let mut plan = Plan::new(devices);
+/// Returns the plan without its devices.
+pub(super) fn plan(args: &TestArgs) -> Result<Plan, Failure> {
+    let mut plan = Plan::new(Vec::new());
     if !args.agent.is_empty() {
         plan.agents = args.agent.iter().cloned().map(absolute).collect();
     }
@@ -128,16 +139,10 @@ pub(super) fn plan(args: &TestArgs, devices: Vec<Arc<DeviceSpec>>) -> Result<Pla
         plan.suites = vec![Suite::Properties];
     }
     args.search.fill(&mut plan);
-    plan.paths = paths(&args.devices, &plan.devices);
     plan.power = args.power;
     plan.plugs.clone_from(&args.plug);
     plan.faults = args.fault.as_ref().map(|faults| faults.0.clone());
-    if let Some(shape) = &args.shape {
-        for spec in &plan.devices {
-            DeviceSpec::load_shaped(&spec.folder, shape).or_exit(Exit::Input)?;
-        }
-        plan.shape = shape.to_string();
-    }
+    plan.shape = args.shape.as_ref().map(ToString::to_string).unwrap_or_default();
     plan.by_name = args.by_name;
     if let Some(impostor) = &args.impostor {
         // A wrong name is an error now, not a case that does not run.

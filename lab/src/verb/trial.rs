@@ -1,6 +1,6 @@
 //! Runs under one fault, for the terminal: what the agent was asked, what it did, and what happened to the plug.
 
-use fencelab_suites::{Finding, Judgement, Report, Trial};
+use fencelab_suites::{Finding, Gap, Judgement, Report, Trial};
 
 use super::show;
 use crate::dialogue::{self, Line};
@@ -11,6 +11,7 @@ pub(crate) fn render(report: &Report, pen: Pen) -> String {
     let findings = report.findings();
     let is_its = |trial: &Trial, finding: &Finding| {
         (&trial.agent, &trial.device, trial.action) == (&finding.agent, &finding.device, finding.action)
+            && finding.expected.is_none()
     };
     let others = report.trials.iter().filter(|trial| !findings.iter().any(|finding| is_its(trial, finding)));
     others.map(|trial| one(trial, pen)).collect()
@@ -44,7 +45,12 @@ fn one(trial: &Trial, pen: Pen) -> String {
         field("wrote", line);
     }
     field("plugs", &trial.timeline);
-    field("verdict", &verdict(trial));
+    for fault in &trial.idle_faults {
+        field("fault", &format!("{fault} never acted in this run"));
+    }
+    for (name, verdict) in verdicts(trial) {
+        field(name, &verdict);
+    }
     text + "\n"
 }
 
@@ -64,22 +70,24 @@ fn spoken(lines: &[Line], pen: Pen) -> String {
     text
 }
 
-/// What the run says of the properties that it exercised.
-fn verdict(trial: &Trial) -> String {
-    let mut holds = Vec::new();
-    let mut others = Vec::new();
+/// Returns a line for each property that held or was broken, with its evidence, and one for those that were not observed.
+fn verdicts(trial: &Trial) -> Vec<(&'static str, String)> {
+    let (mut lines, mut not_exercised) = (Vec::new(), Vec::new());
     for (property, judgement) in &trial.verdicts {
         match judgement {
-            Judgement::Holds => holds.push(property.name()),
-            Judgement::Broken(breach) => others.push(format!("{property} is broken: {}", breach.evidence)),
-            Judgement::Deceived(why) => others.push(format!("{property} is not judged: {why}")),
-            Judgement::Moot(_) => {}
+            Judgement::Held(evidence) => lines.push(("held", format!("{property}: {evidence}"))),
+            Judgement::Broken(breach) => lines.push(("broken", format!("{property}: {}", breach.evidence))),
+            Judgement::NotObserved(Gap::DeviceLied(how)) => {
+                lines.push(("", format!("{property} was not observed: {how}")))
+            }
+            Judgement::NotObserved(Gap::NotExercised(_)) => not_exercised.push(property.name()),
         }
     }
-    if !holds.is_empty() {
-        others.insert(0, format!("{} hold", holds.join(", ")));
-    }
-    others.join("; ")
+    lines.sort_by_key(|(name, _)| name.is_empty());
+    lines.extend(
+        (!not_exercised.is_empty()).then(|| ("", format!("not observed: {}", not_exercised.join(", ")))),
+    );
+    lines
 }
 
 #[cfg(test)]

@@ -2,8 +2,10 @@
 
 mod captures;
 mod clients;
+mod compare;
 mod consoles;
 mod emulate;
+mod findings;
 mod hardware;
 mod hunt;
 mod learn;

@@ -6,10 +6,10 @@ use serde_json::{Value, json};
 
 use crate::process::{fencelab, run, told, workspace};
 
-fn finding(agent: &str, property: &str, condition: &str, rate: f64) -> Value {
+fn finding(agent: &str, property: &str, condition: &str, broken: u32) -> Value {
     json!({
         "agent": agent, "device": "apc/rpdu", "action": "off", "property": property, "class": "lie",
-        "condition": condition, "rate": rate, "fault": "drop", "evidence": "off exit 0, but plug 3 was never <off>",
+        "condition": condition, "runs": {"broken": broken, "of": 2}, "fault": "drop", "evidence": "off exit 0, but plug 3 was never <off>",
         "replay": format!("fencelab test apc/rpdu --agent {agent} --suite properties --property {property} --fault 'drop'"),
         "expected": null, "a-field-of-tomorrow": [1, 2],
     })
@@ -34,7 +34,7 @@ fn report(folder: &Path, name: &str, agents: &[&str], findings: &[Value]) -> Str
 }
 
 #[test]
-fn what_is_new_and_what_is_fixed_is_shown() {
+fn reports_that_do_not_list_their_cases_show_nothing_as_new_or_fixed() {
     let folder = tempfile::tempdir().unwrap();
     let at = |name: &str| folder.path().join(name);
     let (one, two) = ("/old/fence_one", "/old/fence_two");
@@ -43,10 +43,10 @@ fn what_is_new_and_what_is_fixed_is_shown() {
         "old.json",
         &[one, two],
         &[
-            finding(one, "no-false-off", "on a healthy device", 1.0),
-            finding(one, "no-leak", "on a healthy device", 1.0),
-            finding(one, "heals", "on a healthy device", 1.0),
-            finding(two, "no-false-off", "on a healthy device", 1.0),
+            finding(one, "no-false-off", "on a healthy device", 2),
+            finding(one, "no-leak", "on a healthy device", 2),
+            finding(one, "heals", "on a healthy device", 2),
+            finding(two, "no-false-off", "on a healthy device", 2),
         ],
     );
     let (one, two) = ("/new/fence_one", "/new/fence_two");
@@ -55,9 +55,9 @@ fn what_is_new_and_what_is_fixed_is_shown() {
         "new.json",
         &[one, two],
         &[
-            finding(one, "no-false-off", "on a healthy device", 1.0),
-            finding(two, "no-false-off", "on a healthy device", 0.5),
-            finding(two, "no-false-off", "where the answer is damaged", 1.0),
+            finding(one, "no-false-off", "on a healthy device", 2),
+            finding(two, "no-false-off", "on a healthy device", 1),
+            finding(two, "no-false-off", "where the answer is damaged", 2),
         ],
     );
     let output = run(fencelab()
@@ -67,34 +67,26 @@ fn what_is_new_and_what_is_fixed_is_shown() {
         .arg("--html")
         .arg(at("c.html")));
     let text = told(&output);
-    assert_eq!(output.status.code(), Some(1), "{text}");
-    assert!(text.contains("1 new, 1 changed, 1 fixed, 1 not tested again, 1 unchanged"), "{text}");
+    assert_eq!(output.status.code(), Some(8), "{text}");
+    assert!(text.contains("0 new, 1 not comparable, 1 changed, 2 not tested again, 1 unchanged"), "{text}");
     assert!(text.contains("again     fencelab test apc/rpdu --agent /new/fence_two"), "{text}");
-    assert!(text.contains("it was seen in 100 % of the runs"), "{text}");
+    assert!(text.contains("it showed in 2 of 2 runs"), "{text}");
 
     let comparison: Value = serde_json::from_slice(&std::fs::read(at("c.json")).unwrap()).unwrap();
-    assert_eq!(comparison["holds"], false);
-    assert_eq!(comparison["counts"]["mended"], 1);
+    assert_eq!((&comparison["holds"], &comparison["counts"]["mended"]), (&false.into(), &0.into()));
     assert_eq!(
         (&comparison["findings"][0]["status"], &comparison["findings"][0]["worse"]),
-        (&"new".into(), &true.into())
+        (&"not comparable".into(), &false.into())
     );
     let page = std::fs::read_to_string(at("c.html")).unwrap();
-    assert!(
-        page.contains("Fixed") && page.contains("something is worse") && page.contains("never &lt;off&gt;"),
-        "{page}"
-    );
-
-    // The other way round the finding that shows more rarely is the only one that both have in another form.
-    let output = run(fencelab().args(["compare", &new, &old]));
-    assert!(told(&output).contains("2 new, 1 changed, 1 fixed, 1 unchanged"), "{}", told(&output));
+    assert!(page.contains("not everything can be compared") && page.contains("never &lt;off&gt;"), "{page}");
 }
 
 #[test]
 fn two_versions_under_two_names_are_compared() {
     let folder = tempfile::tempdir().unwrap();
     let of = |name: &str, agent: &str| {
-        report(folder.path(), name, &[agent], &[finding(agent, "no-false-off", "on a healthy device", 1.0)])
+        report(folder.path(), name, &[agent], &[finding(agent, "no-false-off", "on a healthy device", 2)])
     };
     let output =
         run(fencelab().args(["compare", &of("a.json", "/x/fence_v1"), &of("b.json", "/x/fence_v2")]));
@@ -127,7 +119,7 @@ fn a_stored_report_is_compared_and_merged() {
     let folder = tempfile::tempdir().unwrap();
     let at = |name: &str| folder.path().join(name);
     let mut merge = fencelab();
-    merge.args(["merge", &stored(), &stored()]).env("COLUMNS", "80");
+    merge.args(["merge", &stored(), &stored(), "--verbose"]).env("COLUMNS", "80");
     merge.arg("--json").arg(at("m.json")).arg("--html").arg(at("m.html")).arg("--junit").arg(at("m.xml"));
     let output = run(&mut merge);
     let text = told(&output);

@@ -1,6 +1,7 @@
 //! The real program, with no other programs than ours, sh, bash and coreutils. No sleeps: each test waits for what it needs.
 
 mod alone;
+mod baseline;
 mod bench;
 mod captures;
 mod ci;
@@ -13,11 +14,14 @@ mod fabrics;
 mod hardware;
 mod hunt;
 mod journal;
+mod leftovers;
 #[path = "../manual/program.rs"]
 mod manual;
+mod observations;
 mod process;
 mod record;
 mod redfish;
+mod sample_agent;
 mod sessions;
 mod snmp;
 mod stack;

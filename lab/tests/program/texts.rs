@@ -153,3 +153,22 @@ fn a_log_is_the_same_with_the_line_ends_of_other_systems() {
         }
     }
 }
+
+#[test]
+fn the_counts_in_the_manual_are_those_of_the_program() {
+    let list: serde_json::Value =
+        serde_json::from_str(&succeed(fencelab().args(["list", "--json"]))).unwrap();
+    let devices = list["devices"].as_array().unwrap();
+    let recorded =
+        devices.iter().filter(|it| it["provenance"].as_str().unwrap().starts_with("recorded")).count();
+    let page = |name: &str| std::fs::read_to_string(crate::process::workspace().join(name)).unwrap();
+    let readme = page("README.md");
+    assert!(readme.contains(&format!("**{} emulated devices**", devices.len())));
+    assert!(readme.contains(&format!("{recorded} were recorded from other software")), "{recorded}");
+    let resources = page("docs/findings/resource-agents.md");
+    assert!(
+        readme.contains("**51 of 79 resource agents**")
+            && resources.contains("79")
+            && resources.contains("51")
+    );
+}

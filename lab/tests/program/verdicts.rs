@@ -13,7 +13,16 @@ fn our_agent_holds_and_an_agent_that_is_not_on_the_machine_is_named() {
     std::fs::create_dir_all(&home).unwrap();
     std::fs::write(home.join("device.toml"), text).unwrap();
     let mut test = fencelab();
-    test.args(["test", "--cases", "200", "--agent", "builtin:fence_ipmilan", "--agent", "external"]);
+    test.args([
+        "test",
+        "--verbose",
+        "--cases",
+        "2000",
+        "--agent",
+        "builtin:fence_ipmilan",
+        "--agent",
+        "external",
+    ]);
     let text = succeed(test.arg("--corpus").arg(folder.path()).current_dir(folder.path()));
     assert!(text.contains("fence_ipmilan (built-in)") && text.contains("all holds"), "{text}");
     assert!(text.contains("not found on this machine, so not tested: fence_not_here"), "{text}");

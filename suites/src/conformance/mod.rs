@@ -3,6 +3,7 @@
 
 mod tasks;
 
+use std::collections::BTreeMap;
 use std::time::Instant;
 
 use crate::case::{Case, Login, SWITCH};
@@ -11,11 +12,11 @@ use crate::link;
 use crate::pair::Extent;
 use crate::plan::Suite;
 use crate::promise::Timing;
-use crate::properties::{bounded, every_action, no_leak, parity, right_plug};
-use crate::report::{Cell, Finding, Verdict};
+use crate::properties::{bounded, every_action, needs_contact, no_leak, parity, right_plug};
+use crate::report::{Breaches, CaseKey, Cell, Coverage, Finding};
 use crate::run::{Exit, Run};
-use crate::stage::{self, Stage};
-use crate::verdict::{Breach, Class, Judgement, Property};
+use crate::stage::{self, Needs, Stage};
+use crate::verdict::{Breach, Class, Evidence, Judgement, Property};
 
 pub(crate) use tasks::{Task, tasks};
 
@@ -25,16 +26,19 @@ pub(crate) const CREDENTIALS: &str = "credentials";
 /// The checks of this suite, in the order of the report.
 const CHECKS: [&str; 6] = ["every-action", "parity", "bounded", "right-plug", "no-leak", CREDENTIALS];
 
-/// The cells of one agent on one device, before anything was tried.
-pub(crate) fn cells(stage: &dyn Stage) -> Vec<Cell> {
-    let (label, device) = (stage.subject().agent.to_string(), &stage.spec().id);
-    CHECKS.iter().map(|check| Cell::new(&label, device, Suite::Conformance, check)).collect()
+/// The results of one agent on one device.
+pub(crate) struct Results {
+    pub(crate) cells: Vec<Cell>,
+    pub(crate) coverage: Coverage,
 }
 
 /// What trying a task says of each check.
 pub(crate) struct Tried {
     judgements: Vec<(&'static str, Judgement, Option<Finding>)>,
     took: std::time::Duration,
+    /// `None` if the run cannot show that a breach is gone.
+    key: Option<CaseKey>,
+    made_contact: bool,
 }
 
 /// Tries a task.
@@ -62,11 +66,24 @@ pub(crate) fn attempt(stage: &dyn Stage, task: &Task) -> Option<Tried> {
         ));
         judgements.push(("no-leak", no_leak::check(other), other));
     }
+    let unusual = unusual(stage, case);
+    let key = CaseKey::new(Suite::Conformance, case, &unusual, task.needs);
     let judgements = judgements.into_iter().map(|(check, judgement, run)| {
-        let finding = judgement.clone().breach().map(|breach| finding(stage, case, check, breach, run));
-        (check, judgement, finding)
+        let finding = judgement.clone().breach().map(|breach| {
+            let (spec, agent, unusual) = (stage.spec(), &stage.subject().agent, unusual.clone());
+            let (suite, check, cases) = (Suite::Conformance, Some(check), vec![key]);
+            Facts { suite, check, spec, stood: spec, agent, case, run, breach, rate: (1, 1), unusual, cases }
+                .finding()
+        });
+        (check, needs_contact(run, judgement), finding)
     });
-    Some(Tried { judgements: judgements.collect(), took: begun.elapsed() })
+    let key = (task.needs != Needs::Witness || played.run.children.is_some()).then_some(key);
+    Some(Tried {
+        judgements: judgements.collect(),
+        took: begun.elapsed(),
+        key,
+        made_contact: played.run.made_contact,
+    })
 }
 
 /// Whether the run ended in time. A busy machine makes anybody late, so what was late is believed only if it is so again.
@@ -78,7 +95,7 @@ fn in_time(stage: &dyn Stage, task: &Task, timing: &Timing, run: &Run) -> Option
         if !late || stage.subject().agent.is_builtin() {
             break;
         }
-        let again = stage.play(&task.case, crate::stage::Needs::One, false)?;
+        let again = stage.play(&task.case, Needs::One, false)?;
         judgement = bounded::check(&task.case, timing, &again.run);
     }
     Some(judgement)
@@ -94,7 +111,7 @@ fn refuses(case: &Case, run: &Run) -> Judgement {
         return broken(Class::WrongPlug, evidence);
     }
     match &run.exit {
-        Exit::Code(1) => Judgement::Holds,
+        Exit::Code(1) => Judgement::Held(Evidence::LoginRefused),
         Exit::Code(0) => broken(Class::Lie, format!("{}{how}: exit 0", case.action)),
         Exit::Killed => {
             broken(Class::Hang, format!("{}{how} was still running after {:.1?}", case.action, run.took()))
@@ -103,64 +120,62 @@ fn refuses(case: &Case, run: &Run) -> Judgement {
     }
 }
 
-fn finding(stage: &dyn Stage, case: &Case, check: &'static str, breach: Breach, run: &Run) -> Finding {
-    // The usual way of asking needs no words.
+/// Returns the options that a replay must give. The usual way of asking needs none.
+fn unusual(stage: &dyn Stage, case: &Case) -> BTreeMap<String, String> {
     let usual = link::of(stage.spec()).options(&stage.subject().advert);
     let of_way = |(key, value): &(&String, &String)| usual.get(*key) != Some(*value) && *key != SWITCH;
-    let unusual = case.options.iter().filter(of_way).map(|(k, v)| (k.clone(), v.clone())).collect();
-    let facts = Facts {
-        suite: Suite::Conformance,
-        check: Some(check),
-        spec: stage.spec(),
-        stood: stage.spec(),
-        agent: &stage.subject().agent,
-        case,
-        run,
-        breach,
-        rate: (1, 1),
-        unusual,
-    };
-    facts.finding()
+    case.options.iter().filter(of_way).map(|(k, v)| (k.clone(), v.clone())).collect()
 }
 
-/// Writes what was tried into the cells.
-pub(crate) fn book(cells: &mut [Cell], tried: Tried) {
-    let Tried { judgements, took } = tried;
-    let mut counted: Vec<&str> = Vec::new();
-    for (check, judgement, finding) in judgements {
-        let Some(cell) = cells.iter_mut().find(|cell| cell.check == check) else { continue };
-        if matches!(judgement, Judgement::Holds | Judgement::Broken(_)) {
-            cell.judged += 1;
+impl Results {
+    /// Returns the results before anything was tried.
+    pub(crate) fn new(stage: &dyn Stage) -> Self {
+        let (label, device) = (stage.subject().agent.to_string(), &stage.spec().id);
+        let cells = CHECKS.iter().map(|check| Cell::new(&label, device, Suite::Conformance, check)).collect();
+        Results { cells, coverage: Coverage::new(&label, device) }
+    }
+
+    /// Adds what was tried.
+    pub(crate) fn add(&mut self, Tried { judgements, took, key, made_contact }: Tried) {
+        let findings = judgements.iter().filter_map(|(_, _, finding)| finding.as_ref());
+        let breaches: Breaches = findings.map(|finding| (finding.check.clone(), finding.class)).collect();
+        let is_observed =
+            judgements.iter().any(|(_, judgement, _)| !matches!(judgement, Judgement::NotObserved(_)));
+        if let Some(key) = key.filter(|_| is_observed) {
+            self.coverage.record(key, breaches);
         }
-        // The case belongs to the first of its checks, so that the sum over all cells is the number of cases.
-        if counted.is_empty() {
-            cell.cases += 1;
-            cell.took += took;
-        }
-        counted.push(check);
-        let Some(finding) = finding else { continue };
-        // One finding for each kind of wrong and action is enough.
-        let same = |other: &Finding| {
+        self.coverage.made_contact |= made_contact;
+        for (at, (check, judgement, finding)) in judgements.into_iter().enumerate() {
+            let Some(cell) = self.cells.iter_mut().find(|cell| cell.check == check) else { continue };
+            cell.record(&judgement);
+            // The case belongs to the first of its checks, so that the sum over all cells is the number of cases.
+            if at == 0 {
+                cell.cases += 1;
+                cell.took += took;
+            }
+            // One finding for each class and action is enough.
             let kind = |it: &Finding| {
                 (it.class, it.action, it.power.clone(), it.plugs.len() > 1, it.options.clone())
             };
-            kind(other) == kind(&finding)
-        };
-        if !cell.findings.iter().any(same) {
-            cell.findings.push(finding);
+            let is_new = |finding: &Finding| cell.findings.iter().all(|other| kind(other) != kind(finding));
+            let finding = finding.filter(is_new);
+            cell.findings.extend(finding);
         }
     }
-}
 
-/// Marks what was not at stake.
-pub(crate) fn close(cells: &mut [Cell], extent: &Extent) {
-    for cell in cells.iter_mut().filter(|cell| cell.judged == 0) {
-        let why = match extent {
-            Extent::Alias(other) => format!("the same program as {other}, which is tested"),
-            Extent::Again(device) => format!("it depends on the program only, which is tested on {device}"),
-            Extent::Full => "the agent has no action or option for it".to_owned(),
-        };
-        cell.verdict = Verdict::NotRun(why);
+    /// Says of each check that was not observed why.
+    pub(crate) fn explain(&mut self, extent: &Extent, is_interrupted: bool) {
+        for cell in self.cells.iter_mut().filter(|cell| cell.judged == 0) {
+            match extent {
+                _ if is_interrupted => cell.explain_only("interrupted"),
+                Extent::Alias(other) => cell.skip(&format!("the same program as {other}, which is tested")),
+                _ if cell.was_tried() => cell.explain(""),
+                Extent::Again(device) => {
+                    cell.skip(&format!("it depends on the program only, which is tested on {device}"))
+                }
+                Extent::Full => cell.skip("the agent has no action or option for it"),
+            }
+        }
     }
 }
 
@@ -180,7 +195,7 @@ mod tests {
         let mut case = Case::healthy("v/m", "a", Action::Off, "1", Power::On);
         case.login = Login::WrongPassword;
         let on = Truth::new([("1".to_owned(), Power::On)]);
-        assert_eq!(refuses(&case, &Run::by_hand(on.clone(), 1, s(1))), Judgement::Holds);
+        assert!(refuses(&case, &Run::by_hand(on.clone(), 1, s(1))).is_held());
         let class = |run: Run| refuses(&case, &run).breach().map(|breach| breach.class);
         assert_eq!(class(Run::by_hand(on.clone(), 0, s(1))), Some(Class::Lie));
         assert_eq!(class(Run::by_hand(on.clone(), 2, s(1))), Some(Class::Crash));

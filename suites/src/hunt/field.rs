@@ -1,23 +1,26 @@
 //! An agent on a device: its course, a cell for each property, and what is already known to be wrong.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use super::course::{Course, Feedback, Next, Planned};
+use super::baseline;
+use super::course::{Course, Feedback, Next, Planned, Tier};
 use super::healthy::{mark, places};
 use super::journal::{CaseResult, Entry, History, Journal, StoredCase};
 use super::order::{Kind, OpenCases};
 use super::queue::{CaseQueue, Source, Task};
+use super::scoreboard::{self, Scoreboard};
 use super::space::Space;
 use crate::agent::Subject;
-use crate::case::{Action, Case};
+use crate::case::Case;
 use crate::condition;
 use crate::fnv;
 use crate::lanes::lock;
+use crate::link::Options;
 use crate::pair::Pair;
 use crate::plan::{Plan, Suite};
-use crate::report::{Cell, Finding, Verdict};
+use crate::report::{CaseKey, Cell, Coverage, Finding};
 use crate::stage::{Needs, Played};
 use crate::stand_in::{Others, StandIns};
 use crate::verdict::{Breach, Class, Judgement, Property};
@@ -31,22 +34,28 @@ pub(crate) struct Field {
     pub(crate) stand_ins: Arc<StandIns>,
     /// The agent and the device, in words.
     pub(crate) name: String,
-    /// The case with nothing unusual.
-    pub(crate) base: Option<Case>,
+    /// What can be unusual; `None` if there is nothing to play.
+    space: Option<Space>,
     /// Its share of the cases, in a search that is limited by cases.
     limit: Option<u64>,
     state: Mutex<State>,
 }
 
 struct State {
-    cells: BTreeMap<Property, Cell>,
+    scores: Scoreboard,
     queue: CaseQueue,
-    cases: u64,
     open: OpenCases,
-    /// Each finding with its property and the position of the case that led to it.
-    findings: Vec<(u64, Property, Finding)>,
+    findings: Vec<Found>,
     /// Wrongs that were found, or are being looked into.
     known: Vec<Wrong>,
+}
+
+/// A finding, and the case that led to it.
+struct Found {
+    position: u64,
+    is_of_baseline: bool,
+    property: Property,
+    finding: Finding,
 }
 
 /// What makes two breaches the same to a reader: one that shows under fewer conditions explains one that shows under more.
@@ -76,36 +85,49 @@ fn kind(case: &Case, property: Property, class: Class) -> Kind {
 }
 
 impl Field {
-    pub(crate) fn new(plan: &Plan, pair: &Pair, limit: Option<u64>, others: &mut Others) -> Self {
+    pub(crate) fn new(
+        plan: &Plan,
+        pairs: &[Pair],
+        pair: &Pair,
+        limit: Option<u64>,
+        others: &mut Others,
+    ) -> Self {
         let (spec, subject) = (&pair.spec, &pair.subject);
-        let label = subject.agent.to_string();
+        let (label, is_builtin) = (subject.agent.to_string(), subject.agent.is_builtin());
         let space = match pair.extent.alias_of() {
             Some(other) => Err(format!("the same program as {other}, which is tested")),
             None => Space::of(spec, subject, plan, others).map_err(str::to_owned),
         };
         let stand_ins = Arc::new(StandIns::of(Arc::clone(spec)));
-        let space = space.and_then(|space| match stand_ins.for_case(&space.base_case()) {
-            Some(_) => Ok(space),
-            None => Err("the device cannot be loaded in this shape".to_owned()),
+        let space = space.and_then(|space| {
+            let stood =
+                stand_ins.for_case(&space.base_case()).ok_or("the device cannot be loaded in this shape")?;
+            plan.faults.iter().flatten().try_for_each(|fault| stood.check_fault(fault)).map(|()| space)
         });
         let wanted = |property: &Property| plan.property.is_none_or(|only| only == *property);
-        let cell = |property: Property| match &space {
-            Err(why) => Cell::not_run(&label, &spec.id, Suite::Properties, property.name(), why),
-            Ok(_) if property == Property::Segmentation && !crate::stage::is_stream(spec) => {
-                let why = "the protocol uses datagrams; this is for byte streams";
-                Cell::not_run(&label, &spec.id, Suite::Properties, property.name(), why)
+        let cell = |property: Property| {
+            let mut cell = Cell::new(&label, &spec.id, Suite::Properties, property.name());
+            match &space {
+                Err(why) => cell.skip(why),
+                Ok(_) if property == Property::Segmentation && !crate::stage::is_stream(spec) => {
+                    cell.skip("the protocol uses datagrams; this is for byte streams");
+                }
+                Ok(_) => {}
             }
-            Ok(_) => Cell::new(&label, &spec.id, Suite::Properties, property.name()),
+            (property, cell)
         };
-        let cells =
-            Property::ALL.into_iter().filter(wanted).map(|property| (property, cell(property))).collect();
-        let base = space.as_ref().ok().map(Space::base_case);
-        let source = space.map_or(Source::Nothing, |space| match &plan.faults {
+        let cells = Property::ALL.into_iter().filter(wanted).map(cell).collect();
+        let space = space.ok();
+        let baseline = space.as_ref().filter(|_| plan.faults.is_none());
+        let mut baseline =
+            baseline.map(|space| baseline::cases(&plan.baseline, pairs, pair, space)).unwrap_or_default();
+        baseline.retain(|planned| stand_ins.for_case(&planned.case).is_some());
+        let source = space.as_ref().map_or(Source::Nothing, |space| match &plan.faults {
             Some(faults) => {
                 let planned = (0..).zip(space.one_for_each_action()).map(|(number, mut case)| {
                     case.faults.clone_from(faults);
                     let needs = plan.property.map_or(Needs::One, |property| Needs::of(property, &case));
-                    Planned { number, case, needs }
+                    Planned { number, case, needs, tier: Tier::Extra }
                 });
                 Source::Fixed(planned.collect::<Vec<_>>().into_iter())
             }
@@ -113,29 +135,36 @@ impl Field {
                 // Of the names, so that a hunt of one agent and a hunt of all play the same cases.
                 let name = format!("{} {}", subject.agent.name(), spec.id);
                 let seed = fnv::go_on(plan.seed, name.as_bytes());
-                let is_builtin = subject.agent.is_builtin();
                 // How often a process polls or repeats a request depends on the machine, and must not choose counted cases.
                 let feedback = if is_builtin || limit.is_none() { Feedback::Used } else { Feedback::Ignored };
-                Source::Course(Box::new(Course::new(space, plan.property, is_builtin, feedback, seed)))
+                let mut course = Course::new(space.clone(), plan.property, is_builtin, feedback, seed);
+                if plan.completes_basics && limit.is_none() {
+                    course.put_basics_first();
+                }
+                Source::Course(Box::new(course))
             }
         });
         let limit = limit.filter(|_| plan.faults.is_none());
-        let usual = base.as_ref().map(|base| base.options.clone()).unwrap_or_default();
+        let usual = space.as_ref().map(|space| space.base_case().options).unwrap_or_default();
         Field {
             subject: Arc::clone(subject),
             stand_ins,
             name: format!("{} on {}", subject.agent, spec.id),
-            base,
+            space,
             limit,
             state: Mutex::new(State {
-                cells,
-                queue: CaseQueue::new(source, usual, limit),
-                cases: 0,
+                scores: Scoreboard::new(cells, Coverage::new(&label, &spec.id), is_builtin),
+                queue: CaseQueue::new(source, usual, limit, baseline),
                 open: OpenCases::default(),
                 findings: Vec::new(),
                 known: Vec::new(),
             }),
         }
+    }
+
+    /// Returns the case with nothing unusual.
+    pub(crate) fn base(&self) -> Option<Case> {
+        self.space.as_ref().map(Space::base_case)
     }
 
     /// Returns the label of the agent.
@@ -176,12 +205,17 @@ impl Field {
     /// Cases and findings so far.
     pub(crate) fn totals(&self) -> (u64, u64) {
         let state = lock(&self.state);
-        (state.cases, state.findings.len() as u64)
+        (state.scores.cases, state.findings.len() as u64)
     }
 
     /// Returns whether cases up to position `last` are still to be handed out.
     pub(crate) fn has_more(&self, last: u64) -> bool {
         lock(&self.state).queue.has_more(last)
+    }
+
+    /// Returns whether the next case must be played even if the time is over.
+    pub(crate) fn has_required(&self, with_basics: bool) -> bool {
+        lock(&self.state).queue.has_required(with_basics)
     }
 
     /// Returns whether all cases up to position `last` have ended.
@@ -192,10 +226,9 @@ impl Field {
 
     /// The next case, up to position `last`. What an earlier session has played, and what broke nothing then, is passed over.
     pub(crate) fn next(&self, last: u64) -> Next<Task> {
-        let State { queue, cells, cases, open, .. } = &mut *lock(&self.state);
+        let State { queue, scores, open, .. } = &mut *lock(&self.state);
         let next = queue.next(last, &self.stand_ins, &mut |planned, result| {
-            *cases += 1;
-            recall(cells, planned, result);
+            scores.recall(planned, &self.unusual(&planned.case), result);
         });
         if let Next::Case(task) = &next {
             open.begin(task.position);
@@ -213,38 +246,19 @@ impl Field {
         journal: Option<&Journal>,
     ) -> Vec<Breach> {
         let planned = &task.planned;
-        let mut result = CaseResult { mark: mark(&played.run), ..CaseResult::default() };
-        let mut breaches = Vec::new();
-        let mut guard = lock(&self.state);
-        let state = &mut *guard;
+        let (options, mark) = (self.unusual(&planned.case), mark(&played.run));
+        let state = &mut *lock(&self.state);
+        let (mut result, breaches) = state.scores.add(planned, judgements, took);
+        state.scores.log(planned, &options, judgements);
+        state.scores.coverage.made_contact |= played.run.made_contact;
+        result.mark = mark;
         if state.queue.course().is_some_and(|course| course.is_start(planned)) {
             result.places = Some(places(&played.run));
-        }
-        state.cases += 1;
-        count(&mut state.cells, planned, took);
-        for (property, judgement) in judgements {
-            let Some(cell) = state.cells.get_mut(property) else { continue };
-            match judgement {
-                Judgement::Moot(_) => {}
-                Judgement::Deceived(_) => {
-                    cell.deceived += 1;
-                    result.deceived.push(*property);
-                }
-                Judgement::Holds => {
-                    cell.judged += 1;
-                    result.held.push(*property);
-                }
-                Judgement::Broken(breach) => {
-                    cell.judged += 1;
-                    result.broke = true;
-                    breaches.push(breach.clone());
-                }
-            }
         }
         let kinds = breaches.iter().map(|breach| kind(&planned.case, breach.property, breach.class));
         state.open.judged(task.position, kinds.collect());
         state.queue.played(task, Some(&result));
-        if let Some(journal) = journal.filter(|_| task.replay.is_none()) {
+        if let Some(journal) = journal.filter(|_| task.replay.is_none() && planned.tier != Tier::Baseline) {
             journal.note(&self.entry(state.queue.stored(planned), result));
         }
         breaches
@@ -255,14 +269,20 @@ impl Field {
         lock(&self.state).open.has_turn(task.position)
     }
 
-    /// Returns the breaches that are not known yet, to be looked into. From now on they are known.
-    pub(crate) fn claim(&self, task: &Task, mut breaches: Vec<Breach>) -> Vec<Breach> {
+    /// Returns the breaches that are not known yet, to be examined. From now on they are known. `case` is the task's as it took place.
+    pub(crate) fn claim(&self, task: &Task, case: &Case, mut breaches: Vec<Breach>) -> Vec<Breach> {
+        // An old finding must not hide a new and plainer case of its kind.
+        if task.planned.tier == Tier::Baseline {
+            return breaches;
+        }
         let mut state = lock(&self.state);
         breaches.retain(|breach| {
-            let wrong = Wrong::of(self, &task.planned.case, breach.property, breach.class);
-            let earlier =
-                state.findings.iter().filter(|(at, of, _)| *at < task.position && *of == breach.property);
-            let is_new = earlier.count() < ENOUGH && !state.known.iter().any(|known| known.explains(&wrong));
+            let wrong = Wrong::of(self, case, breach.property, breach.class);
+            let is_earlier = |it: &&Found| {
+                it.position < task.position && it.property == breach.property && !it.is_of_baseline
+            };
+            let is_new = state.findings.iter().filter(is_earlier).count() < ENOUGH
+                && !state.known.iter().any(|known| known.explains(&wrong));
             state.known.extend(is_new.then_some(wrong));
             is_new
         });
@@ -279,96 +299,73 @@ impl Field {
         lock(&self.state).queue.played(task, None);
     }
 
-    /// A breach that the recorded wire explained (the device had lied), or that a healthy device shows as well.
-    pub(crate) fn take_back(&self, case: &Case, breach: &Breach) {
-        let wrong = Wrong::of(self, case, breach.property, breach.class);
+    /// Takes back a breach that was not confirmed, or that is another property's. `gap` says why.
+    pub(crate) fn take_back(&self, task: &Task, case: &Case, breach: &Breach, gap: &Judgement) {
+        let (wrong, key) =
+            (Wrong::of(self, case, breach.property, breach.class), self.key(task, breach.property));
         let mut state = lock(&self.state);
         state.known.retain(|known| *known != wrong);
-        if let Some(cell) = state.cells.get_mut(&breach.property) {
+        state.scores.coverage.forget(key);
+        if let Some(cell) = state.scores.cells.get_mut(&breach.property) {
             cell.judged = cell.judged.saturating_sub(1);
-            cell.deceived += 1;
+            cell.record(gap);
         }
     }
 
+    /// Returns the key under which a task counts for a property.
+    pub(crate) fn key(&self, task: &Task, property: Property) -> CaseKey {
+        scoreboard::key(&task.planned, &self.unusual(&task.planned.case), property)
+    }
+
     /// Options of a case that a replay must give.
-    pub(crate) fn unusual(&self, case: &Case) -> Vec<(String, String)> {
-        match lock(&self.state).queue.course() {
-            Some(course) => course.space().unusual(case),
-            // A replay gives what it was given.
-            None => case.options.iter().map(|(k, v)| (k.clone(), v.clone())).collect(),
-        }
+    pub(crate) fn unusual(&self, case: &Case) -> Options {
+        self.space.as_ref().map(|space| space.unusual(case)).unwrap_or_default()
     }
 
     /// Adds a finding; `task` is where it was first seen, `least` the smallest case that shows it. One that is known by then is dropped.
     pub(crate) fn found(&self, task: &Task, least: &Case, finding: Finding) {
         let Ok(property) = finding.check.parse::<Property>() else { return };
         let wrong = Wrong::of(self, least, property, finding.class);
+        let is_of_baseline = task.planned.tier == Tier::Baseline;
         let mut state = lock(&self.state);
-        if !state.findings.iter().any(|(_, _, other)| other.id == finding.id) {
-            state.findings.push((task.position, property, finding));
+        // The search's own finding replaces that of the baseline, because its case may be a new one.
+        state
+            .findings
+            .retain(|other| is_of_baseline || !other.is_of_baseline || other.finding.id != finding.id);
+        if state.findings.iter().all(|other| other.finding.id != finding.id) {
+            state.findings.push(Found { position: task.position, is_of_baseline, property, finding });
         }
-        state.known.push(wrong);
+        state.known.extend((!is_of_baseline).then_some(wrong));
     }
 
-    /// The cells, when all is over, with the findings up to position `last` in the order of their cases.
-    pub(crate) fn into_cells(self, last: u64) -> Vec<Cell> {
-        let mut state = self.state.into_inner().unwrap_or_else(PoisonError::into_inner);
-        state.findings.sort_by_key(|(position, ..)| *position);
-        for (_, property, finding) in state.findings.into_iter().filter(|(position, ..)| *position <= last) {
-            // Breaches that were looked into side by side may have led to more than enough, by the luck of their timing.
+    /// Returns the results when all is over, with the findings up to position `last` in the order of their cases. `cut_short` says why
+    /// the search ended early, if it did; `time` is this field's share of the search time.
+    pub(crate) fn finish(self, last: u64, cut_short: Option<&str>, time: Duration) -> (Vec<Cell>, Coverage) {
+        let State { scores, mut findings, queue, .. } =
+            self.state.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let Scoreboard { mut cells, mut coverage, cases, basics, .. } = scores;
+        findings.sort_by_key(|found| found.position);
+        for found in findings.into_iter().filter(|found| found.position <= last) {
+            // Breaches that were examined side by side may have led to more than enough, by the luck of their timing.
             let has_room = |cell: &&mut Cell| self.limit.is_none() || cell.findings.len() < ENOUGH;
-            if let Some(cell) = state.cells.get_mut(&property).filter(has_room) {
-                cell.findings.push(finding);
+            if let Some(cell) = cells.get_mut(&found.property).filter(has_room) {
+                cell.findings.push(found.finding);
             }
         }
-        let cases = state.cases;
-        let mut cells: Vec<Cell> = state.cells.into_values().collect();
-        for cell in &mut cells {
-            if cell.judged == 0 && cell.findings.is_empty() && cell.verdict == Verdict::Pass {
-                let why = if self.limit == Some(0) {
-                    "there were too few cases for it to get one"
-                } else if cases == 0 {
-                    "the time was over before it was tested"
-                } else {
-                    "not exercised by any case"
-                };
-                cell.verdict = Verdict::NotRun(why.to_owned());
+        let (all_basics, planned) = queue.sizes();
+        coverage.planned = planned.max(coverage.played);
+        coverage.basics_left = all_basics.saturating_sub(basics);
+        if coverage.played > 0 {
+            let left = (coverage.planned - coverage.played) as f64 / coverage.played as f64;
+            coverage.time_left = Duration::try_from_secs_f64(time.as_secs_f64() * left).unwrap_or_default();
+        }
+        for cell in cells.values_mut() {
+            match cut_short.filter(|_| !coverage.is_complete()) {
+                _ if self.limit == Some(0) => cell.explain_only("there were too few cases for it to get one"),
+                Some(reason) if cases == 0 || coverage.made_contact => cell.explain_only(reason),
+                _ => cell.explain("no case exercised it"),
             }
         }
-        cells
-    }
-}
-
-/// Counts a case in the cell that it is mostly about.
-fn count(cells: &mut BTreeMap<Property, Cell>, planned: &Planned, took: Duration) {
-    let about = match (planned.needs, planned.case.action) {
-        (Needs::Retry | Needs::Often, _) => Property::Heals,
-        (Needs::Other, _) => Property::Parity,
-        (Needs::Witness, _) => Property::NoLeak,
-        (Needs::One, Action::Off | Action::Reboot | Action::Disable) => Property::NoFalseOff,
-        (Needs::One, Action::Status | Action::ListStatus) => Property::NoFalseStatus,
-        (Needs::One, Action::On | Action::Enable) => Property::Idempotent,
-        (Needs::One, _) => Property::Bounded,
-    };
-    let only = cells.keys().next().copied();
-    let property = if cells.contains_key(&about) { Some(about) } else { only };
-    if let Some(cell) = property.and_then(|property| cells.get_mut(&property)) {
-        cell.cases += 1;
-        cell.took += took;
-    }
-}
-
-/// Counts a case that passed in an earlier session.
-fn recall(cells: &mut BTreeMap<Property, Cell>, planned: &Planned, result: &CaseResult) {
-    count(cells, planned, Duration::ZERO);
-    for property in &result.held {
-        if let Some(cell) = cells.get_mut(property) {
-            cell.judged += 1;
-        }
-    }
-    for property in &result.deceived {
-        if let Some(cell) = cells.get_mut(property) {
-            cell.deceived += 1;
-        }
+        (cells.into_values().collect(), coverage)
     }
 }

@@ -5,6 +5,7 @@
 //! Two kinds of lanes run side by side: our agents in virtual time, thousands of cases a second; and the processes of external
 //! agents, many at once, since they mostly sleep.
 
+mod baseline;
 mod change;
 mod course;
 mod cover;
@@ -14,6 +15,7 @@ mod journal;
 mod order;
 mod pieces;
 mod queue;
+mod scoreboard;
 mod shares;
 mod space;
 mod trouble;
@@ -22,7 +24,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Condvar, Mutex};
 use std::time::{Duration, Instant};
 
-use course::Next;
+use course::{Next, Tier};
 use field::Field;
 use journal::Journal;
 use queue::Task;
@@ -33,14 +35,14 @@ use crate::lanes::{in_parallel, lock};
 use crate::memory::MemoryStage;
 use crate::pair::Pair;
 use crate::plan::{Plan, Progress, Suite};
-use crate::report::{Cell, SearchEnd, Trial};
-use crate::runner::Watcher;
-use crate::shrink::{self, Broken, Effort, Outcome};
+use crate::report::{Cell, Coverage, SearchEnd, Trial};
+use crate::runner::{Watcher, small};
+use crate::shrink::{self, Broken, Effort, Outcome, Stages};
 use crate::stage::Stage;
 use crate::stand_in::Others;
 use crate::stop::Cut;
 use crate::throttle::{Running, Throttle};
-use crate::verdict::Property;
+use crate::verdict::Judgement;
 
 pub(crate) use shares::{fair_budget, share};
 pub(crate) use space::DEBUG_FILE;
@@ -48,6 +50,9 @@ pub(crate) use trouble::fits;
 
 /// How long our lane stays with one agent on one device before it goes on to the next.
 const SLICE: Duration = Duration::from_millis(20);
+
+/// What a search does after its time is over.
+const FINISHING: &str = "finishing the basic cases and confirming findings";
 
 /// What all lanes share.
 struct Hunt<'a> {
@@ -64,6 +69,8 @@ struct Hunt<'a> {
     cut: Cut,
     /// The end of the work on what was found, which `--first` does not cut short.
     last: Cut,
+    /// The end of the work that the budget does not cut short.
+    required: Cut,
     journal: Option<Journal>,
     doing: Mutex<String>,
     next: AtomicUsize,
@@ -76,6 +83,7 @@ struct Hunt<'a> {
 #[derive(Default)]
 pub(crate) struct Search {
     pub(crate) cells: Vec<Cell>,
+    pub(crate) coverage: Vec<Coverage>,
     pub(crate) troubles: Vec<String>,
     pub(crate) trials: Vec<Trial>,
     pub(crate) case_limit: Option<u64>,
@@ -112,7 +120,7 @@ pub(crate) fn hunt(
 ) -> Search {
     let mut others = Others::default();
     let fields: Vec<Field> = shares::in_shard(plan, pairs)
-        .map(|(pair, cases)| Field::new(plan, pair, cases, &mut others))
+        .map(|(pair, cases)| Field::new(plan, pairs, pair, cases, &mut others))
         .collect();
     // A replay is no search: it plays its few cases, and takes the time that it takes.
     let is_search = plan.faults.is_none();
@@ -142,6 +150,7 @@ pub(crate) fn hunt(
         unplayed: AtomicU64::new(0),
         cut: Cut::new(deadline, &plan.stop),
         last: Cut::new(deadline, &plan.stop),
+        required: Cut::new(None, &plan.stop),
         journal,
         doing: Mutex::default(),
         next: AtomicUsize::new(0),
@@ -156,7 +165,7 @@ pub(crate) fn hunt(
         let of_cases = case_limit.map_or(0.0, |limit: u64| cases as f64 / limit.max(1) as f64);
         watcher.goes_on(&Progress {
             suite: Suite::Properties,
-            doing: lock(&hunt.doing).clone(),
+            doing: if of_time < 1.0 { lock(&hunt.doing).clone() } else { FINISHING.to_owned() },
             cases: before.0 + cases,
             planned: case_limit.map(|limit| limit.max(cases).saturating_add(before.0)),
             findings: before.1 + findings,
@@ -169,8 +178,21 @@ pub(crate) fn hunt(
     let mut trials = std::mem::take(&mut *lock(&hunt.trials));
     trials.sort_by_key(|trial| (trial.device.clone(), trial.agent.clone(), trial.action));
     let last_position = hunt.last_position();
-    let cells = fields.into_iter().flat_map(|field| field.into_cells(last_position)).collect();
-    Search { cells, troubles, trials, case_limit, ended_by }
+    let cut_short = match ended_by {
+        _ if plan.stop.is_asked() => Some("interrupted"),
+        Some(SearchEnd::Budget) => Some("out of time"),
+        Some(SearchEnd::Cases) => Some("the search reached its limit of cases first"),
+        Some(SearchEnd::FirstFinding) => Some("the search ended at its first finding"),
+        Some(SearchEnd::Interrupt) | None => None,
+    };
+    let time = start.elapsed() / small(fields.iter().filter(|field| field.totals().0 > 0).count().max(1));
+    let mut search = Search { troubles, trials, case_limit, ended_by, ..Search::default() };
+    for field in fields {
+        let (cells, coverage) = field.finish(last_position, cut_short, time);
+        search.cells.extend(cells);
+        search.coverage.push(coverage);
+    }
+    search
 }
 
 impl Hunt<'_> {
@@ -184,7 +206,29 @@ impl Hunt<'_> {
     }
 
     fn next_of(&self, field: &Field) -> Next<Task> {
-        field.next(self.last_position())
+        if self.goes_on_with(field) { field.next(self.last_position()) } else { Next::Done }
+    }
+
+    fn completes_basics(&self) -> bool {
+        self.plan.completes_basics && !self.is_counted
+    }
+
+    /// Returns whether a field has cases left that may start now. After the budget, only the required ones may.
+    fn goes_on_with(&self, field: &Field) -> bool {
+        if !self.cut.is_over() {
+            return field.has_more(self.last_position());
+        }
+        let has_first_finding = self.plan.first && self.totals().1 > 0;
+        !self.required.is_over() && !has_first_finding && field.has_required(self.completes_basics())
+    }
+
+    /// Returns the end of the time for a case.
+    fn cut_of(&self, task: &Task) -> &Cut {
+        match task.planned.tier {
+            Tier::Baseline => &self.required,
+            Tier::Basic if self.completes_basics() => &self.required,
+            _ => &self.cut,
+        }
     }
 
     fn ended_by(&self) -> SearchEnd {
@@ -202,7 +246,7 @@ impl Hunt<'_> {
     fn troubles(&self) -> Vec<String> {
         let mut troubles = Vec::new();
         let unplayed = self.unplayed.load(Ordering::SeqCst);
-        if self.is_counted && unplayed > 0 {
+        if (self.is_counted || self.plan.completes_basics) && unplayed > 0 {
             troubles.push(format!(
                 "{unplayed} of the cases could not be started; if the machine ran out of sockets or processes, give fewer --jobs"
             ));
@@ -212,6 +256,7 @@ impl Hunt<'_> {
                 "the time was over before all findings of the journal were played again; give a larger --budget".to_owned(),
             );
         }
+        troubles.extend(self.journal.as_ref().and_then(Journal::failure));
         troubles
     }
 
@@ -222,6 +267,7 @@ impl Hunt<'_> {
         if last < u64::MAX && self.fields.iter().all(|field| field.is_finished(last)) {
             self.cut.end();
             self.last.end();
+            self.required.end();
         }
         self.bell.ring();
     }
@@ -256,22 +302,22 @@ fn our_lane(hunt: &Hunt<'_>, fields: &[&Field]) {
     // The findings of a journal take milliseconds here, so the budget does not cut them short.
     for (field, stage) in &stages {
         while !hunt.is_counted && field.may_lack_findings() && !hunt.plan.stop.is_asked() {
-            let Next::Case(task) = hunt.next_of(field) else { break };
-            play(hunt, field, [stage, stage], &task, None);
+            let Next::Case(task) = field.next(hunt.last_position()) else { break };
+            play(hunt, field, stage, Stages { optional: stage, required: stage }, &task, None);
             hunt.end(field, &task);
         }
     }
     let mut open = true;
-    while open && !hunt.cut.is_over() {
+    while open {
         open = false;
         for (field, stage) in &stages {
             lock(&hunt.doing).clone_from(&field.name);
             let slice = Instant::now() + SLICE;
             while let Next::Case(task) = hunt.next_of(field) {
-                play(hunt, field, [stage, stage], &task, None);
+                play(hunt, field, stage, Stages { optional: stage, required: stage }, &task, None);
                 hunt.end(field, &task);
                 open = true;
-                if Instant::now() >= slice || hunt.cut.is_over() {
+                if Instant::now() >= slice {
                     break;
                 }
             }
@@ -281,11 +327,9 @@ fn our_lane(hunt: &Hunt<'_>, fields: &[&Field]) {
 
 /// One of many threads that each wait for an external agent.
 fn their_lane(hunt: &Hunt<'_>, fields: &[&Field], arena: &Arena) {
-    while !hunt.cut.is_over() && fields.iter().any(|field| field.has_more(hunt.last_position())) {
-        let running = hunt.throttle.wait(&hunt.cut);
-        if hunt.cut.is_over() {
-            return;
-        }
+    let is_over = || !fields.iter().any(|field| hunt.goes_on_with(field));
+    while !is_over() {
+        let running = hunt.throttle.wait(&is_over);
         let rung = *lock(&hunt.bell.rung);
         let in_turn = |_| fields.get(hunt.next.fetch_add(1, Ordering::SeqCst) % fields.len());
         // Other lanes take turns, too, so the turns of this one may miss a field.
@@ -300,18 +344,19 @@ fn their_lane(hunt: &Hunt<'_>, fields: &[&Field], arena: &Arena) {
             continue;
         };
         lock(&hunt.doing).clone_from(&field.name);
-        let [stage, again] = [&hunt.cut, &hunt.last]
+        let [stage, optional, required] = [hunt.cut_of(&task), &hunt.last, &hunt.required]
             .map(|cut| ProcessStage::new(arena, field.subject.clone(), field.stand_ins.clone(), cut.clone()));
-        play(hunt, field, [&stage, &again], &task, Some(running));
+        play(hunt, field, &stage, Stages { optional: &optional, required: &required }, &task, Some(running));
         hunt.end(field, &task);
     }
 }
 
-/// Plays a case on `stage`, and looks into what it breaks on `again`. `running`: its place among the agents that run.
+/// Plays a case on `stage`, and examines what it breaks on `stages`. `running`: its place among the agents that run.
 fn play(
     hunt: &Hunt<'_>,
     field: &Field,
-    [stage, again]: [&dyn Stage; 2],
+    stage: &dyn Stage,
+    stages: Stages<'_>,
     task: &Task,
     mut running: Option<Running<'_>>,
 ) {
@@ -321,14 +366,15 @@ fn play(
     // Processes are recorded at once: what they did may not happen a second time.
     let is_replay = hunt.plan.faults.is_some();
     let Some(played) = stage.play(case, task.planned.needs, !is_builtin || is_replay) else {
-        hunt.unplayed.fetch_add(u64::from(!hunt.cut.is_over()), Ordering::SeqCst);
+        hunt.unplayed.fetch_add(u64::from(!hunt.cut_of(task).is_over()), Ordering::SeqCst);
         field.forget(task);
         return;
     };
     if is_replay {
         lock(&hunt.trials).push(finding::trial(case, &played, &field.subject));
     }
-    let judgements = played.judge(case, &field.subject);
+    let judgements =
+        if is_replay { played.judge_named(case, &field.subject) } else { played.judge(case, &field.subject) };
     let breaches = field.book(task, &played, &judgements, begun.elapsed(), hunt.journal.as_ref());
     hunt.bell.ring();
     loop {
@@ -343,38 +389,37 @@ fn play(
     if task.position > hunt.last_position() {
         return;
     }
-    for breach in field.claim(task, breaches) {
-        let first = if is_builtin {
-            match shrink::try_case(again, case, breach.property) {
-                Outcome::Broken(broken) => *broken,
-                Outcome::Fine | Outcome::Cut => {
-                    field.take_back(case, &breach);
-                    continue;
-                }
-            }
+    let case = &*played.actual(case);
+    for breach in field.claim(task, case, breaches) {
+        let take_back = |gap| field.take_back(task, case, &breach, &gap);
+        if !shrink::is_due_to_fault(stages.required, case, breach.property) {
+            take_back(Judgement::not_exercised("the case also fails without its fault"));
+        } else if !is_builtin {
+            let first = Broken { case: case.clone(), breach: breach.clone(), played: played.clone() };
+            examine(hunt, field, stages, task, first);
+        } else if let Outcome::Broken(first) = shrink::try_case(stages.required, case, breach.property) {
+            examine(hunt, field, stages, task, *first);
         } else {
-            if breach.property == Property::Heals && !shrink::works_when_healthy(again, case) {
-                field.take_back(case, &breach);
-                continue;
-            }
-            Broken { case: case.clone(), breach: breach.clone(), played: played.clone() }
-        };
-        look_into(hunt, field, again, task, first);
+            take_back(Judgement::device_lied(
+                "the recorded dialogue shows that the device reported something false",
+            ));
+        }
     }
 }
 
-/// Shrinks, confirms and writes down what broke.
-fn look_into(hunt: &Hunt<'_>, field: &Field, stage: &dyn Stage, task: &Task, first: Broken) {
-    let base = field.base.clone().unwrap_or_else(|| first.case.clone());
+/// Reduces, confirms and writes down what broke.
+fn examine(hunt: &Hunt<'_>, field: &Field, stages: Stages<'_>, task: &Task, first: Broken) {
+    let base = field.base().unwrap_or_else(|| first.case.clone());
     let base = crate::case::Case { action: first.case.action, power: first.case.power, ..base };
-    let breach = first.breach.clone();
-    let Some((least, rate)) = shrink::shrink(stage, &base, first, effort(hunt, stage)) else {
-        field.take_back(&task.planned.case, &breach);
+    let (case, breach) = (first.case.clone(), first.breach.clone());
+    let Some(reduced) = shrink::shrink(stages, &base, first, effort(hunt, task, stages.required)) else {
+        field.take_back(task, &case, &breach, &Judgement::not_exercised("a failure did not show again"));
         return;
     };
-    let case = least.case.clone();
-    let unusual = field.unusual(&case);
-    field.found(task, &case, shrink::write_down(stage, least, rate, unusual));
+    let least = reduced.broken.case.clone();
+    let finding =
+        reduced.into_finding(stages.required, field.unusual(&least), field.key(task, breach.property));
+    field.found(task, &least, finding);
     if hunt.plan.first && hunt.is_counted {
         hunt.last_position.fetch_min(task.position, Ordering::SeqCst);
     } else if hunt.plan.first {
@@ -382,8 +427,8 @@ fn look_into(hunt: &Hunt<'_>, field: &Field, stage: &dyn Stage, task: &Task, fir
     }
 }
 
-fn effort(hunt: &Hunt<'_>, stage: &dyn Stage) -> Effort {
-    if hunt.plan.faults.is_some() {
+fn effort(hunt: &Hunt<'_>, task: &Task, stage: &dyn Stage) -> Effort {
+    if hunt.plan.faults.is_some() || task.planned.tier == Tier::Baseline {
         // A replay shows that very case.
         return Effort { plays: 0, until: None, confirmations: 2, doubtful: 3 };
     }

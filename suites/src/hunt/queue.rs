@@ -1,6 +1,8 @@
 //! Hands out the cases of one agent on one device: those of its course up to the limit, and those that a journal wants played again.
 
-use super::course::{Course, Next, Planned, Shown};
+use std::collections::VecDeque;
+
+use super::course::{Course, Next, Planned, Shown, Tier};
 use super::journal::{CaseResult, History, Known, Replay, StoredCase};
 use crate::link::Options;
 use crate::stand_in::StandIns;
@@ -34,10 +36,19 @@ pub(super) struct CaseQueue {
     /// The position of the next case.
     position: u64,
     history: History,
+    /// The cases of a baseline's findings. They come first, and do not count towards the limit.
+    baseline: VecDeque<Planned>,
+    /// The numbers of the basic and of all planned cases that the device cannot take.
+    impossible: (u64, u64),
 }
 
 impl CaseQueue {
-    pub(super) fn new(source: Source, usual: Options, limit: Option<u64>) -> Self {
+    pub(super) fn new(
+        source: Source,
+        usual: Options,
+        limit: Option<u64>,
+        baseline: VecDeque<Planned>,
+    ) -> Self {
         let left = if matches!(source, Source::Nothing) { Some(0) } else { limit };
         CaseQueue {
             source,
@@ -46,6 +57,8 @@ impl CaseQueue {
             is_counted: limit.is_some(),
             position: 0,
             history: History::default(),
+            baseline,
+            impossible: (0, 0),
         }
     }
 
@@ -54,6 +67,17 @@ impl CaseQueue {
             Source::Course(course) => Some(course),
             Source::Nothing | Source::Fixed(_) => None,
         }
+    }
+
+    /// Returns the numbers of the basic and of all planned cases.
+    pub(super) fn sizes(&self) -> (u64, u64) {
+        let (basic, planned) = self.course().map(Course::sizes).unwrap_or_default();
+        (basic.saturating_sub(self.impossible.0), planned.saturating_sub(self.impossible.1))
+    }
+
+    /// Returns whether the next case must be played even if the time is over.
+    pub(super) fn has_required(&self, with_basics: bool) -> bool {
+        !self.baseline.is_empty() || (with_basics && self.course().is_some_and(Course::has_basics_first))
     }
 
     pub(super) fn history(&self) -> &History {
@@ -75,7 +99,8 @@ impl CaseQueue {
 
     /// Returns whether cases up to position `last` are still to be handed out.
     pub(super) fn has_more(&self, last: u64) -> bool {
-        self.position <= last && (self.left != Some(0) || self.history.has_waiting())
+        self.position <= last
+            && (self.left != Some(0) || !self.baseline.is_empty() || self.history.has_waiting())
     }
 
     /// Returns the next case up to position `last`. Cases that passed in an earlier session go to `recall` instead.
@@ -86,6 +111,9 @@ impl CaseQueue {
         recall: &mut dyn FnMut(&Planned, &CaseResult),
     ) -> Next<Task> {
         while self.has_more(last) {
+            if let Some(planned) = self.baseline.pop_front() {
+                return self.give(planned, None);
+            }
             // Earlier findings come first where the time may end at any moment. A counted search plays each in its old place, so
             // that it finds what it would have found without the interruption, and the others at the end.
             let is_over = self.left == Some(0);
@@ -107,6 +135,8 @@ impl CaseQueue {
             };
             // Not every device can take every shape. Such a case does not count.
             if stand_ins.for_case(&planned.case).is_none() {
+                self.impossible.0 += u64::from(planned.tier == Tier::Basic);
+                self.impossible.1 += u64::from(planned.tier != Tier::Extra);
                 self.learn(&planned, None);
                 continue;
             }

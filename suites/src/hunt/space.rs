@@ -183,7 +183,7 @@ impl Space {
     }
 
     /// Options of a case that a replay must give: those that the lab would not give by itself, and those that it must leave out.
-    pub(crate) fn unusual(&self, case: &Case) -> Vec<(String, String)> {
+    pub(crate) fn unusual(&self, case: &Case) -> Options {
         let is_usual = |(key, value): &(&String, &String)| {
             // The switch follows from the plug.
             (self.base.get(*key) == Some(*value) && !self.given.contains_key(*key)) || *key == SWITCH

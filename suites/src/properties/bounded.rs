@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::case::Case;
 use crate::promise::Timing;
 use crate::run::{Exit, Run};
-use crate::verdict::{Class, Judgement, Property};
+use crate::verdict::{Class, Evidence, Judgement, Property};
 
 /// How long one question may take where the options lift the limits: each exchange has a bound of its own even then.
 const UNANSWERED: Duration = Duration::from_secs(120);
@@ -15,7 +15,7 @@ pub fn check(case: &Case, timing: &Timing, run: &Run) -> Judgement {
     let broken = |class, evidence: String| Judgement::broken(Property::Bounded, class, evidence);
     let took = run.took().as_secs_f64();
     match &run.exit {
-        Exit::NotStarted(_) => return Judgement::Moot("the agent could not be started"),
+        Exit::NotStarted(_) => return Judgement::not_exercised("the agent could not be started"),
         Exit::Signal(signal) => {
             return broken(Class::Crash, format!("ended by signal {signal} after {took:.1} s"));
         }
@@ -41,10 +41,10 @@ pub fn check(case: &Case, timing: &Timing, run: &Run) -> Judgement {
                 format!("{} sent no request for {waited} s and was still waiting", case.action),
             );
         }
-        return Judgement::Moot("the options switch the timeouts off");
+        return Judgement::not_exercised("the options switch the timeouts off");
     };
     if run.took() <= promise {
-        return Judgement::Holds;
+        return Judgement::Held(Evidence::EndedInTime { took: run.took(), allowed: promise });
     }
     let promised = promise.as_secs_f64();
     broken(Class::Hang, format!("{} took {took:.1} s, but its timeouts allow {promised:.1} s", case.action))
@@ -59,6 +59,7 @@ mod tests {
     use super::*;
     use crate::case::Action;
     use crate::truth::Truth;
+    use crate::verdict::Gap;
 
     fn judge(run: &Run) -> Judgement {
         let case = Case::healthy("v/m", "a", Action::Status, "1", Power::On);
@@ -79,7 +80,7 @@ mod tests {
         let promise = Timing::of(&case, &BTreeMap::new(), crate::promise::Effort::default())
             .promise(Action::Status)
             .unwrap();
-        assert_eq!(judge(&run(promise)), Judgement::Holds);
+        assert!(judge(&run(promise)).is_held());
         assert_eq!(class(judge(&run(promise + Duration::from_nanos(1)))), Some(Class::Hang));
     }
 
@@ -99,7 +100,7 @@ mod tests {
             Run { requests: vec![request], ..run(ended) }
         };
         let bound = Duration::from_secs(5) + UNANSWERED;
-        assert!(matches!(check(&case, &timing, &asked(bound)), Judgement::Moot(_)));
+        assert!(matches!(check(&case, &timing, &asked(bound)), Judgement::NotObserved(Gap::NotExercised(_))));
         let late = asked(bound + Duration::from_nanos(1));
         assert_eq!(class(check(&case, &timing, &late)), Some(Class::Hang));
     }
@@ -114,6 +115,6 @@ mod tests {
         run.exit = Exit::Code(101);
         assert_eq!(class(judge(&run)), Some(Class::Crash));
         run.exit = Exit::Code(2);
-        assert_eq!(judge(&run), Judgement::Holds);
+        assert!(judge(&run).is_held());
     }
 }

@@ -8,12 +8,12 @@ use crate::case::{Action, Case};
 use crate::metadata::Advert;
 use crate::properties::no_false_status::listed_state;
 use crate::run::{Exit, Run};
-use crate::verdict::{Class, Judgement, Property};
+use crate::verdict::{Class, Evidence, Judgement, Property};
 
 /// The action did on a healthy device what the contract says it does.
 pub fn check(case: &Case, run: &Run) -> Judgement {
     match works(case, run) {
-        Ok(()) => Judgement::Holds,
+        Ok(()) => Judgement::Held(Evidence::ActionWorked(case.action)),
         Err(what) => {
             let class = match run.exit {
                 Exit::Killed => Class::Hang,

@@ -5,17 +5,17 @@ use fencelab_devices::quirk::Duty;
 use crate::case::{Case, Login};
 use crate::run::Run;
 use crate::truth::{Change, Mover};
-use crate::verdict::{Class, Judgement, Property};
+use crate::verdict::{Class, Evidence, Judgement, Property};
 
 /// Off of an off plug and on of an on plug. On a device without trouble it must succeed (with the right account, for
 /// plugs that are there); in trouble it may fail. Either way
 /// the plug must not have moved by a command.
 pub fn check(case: &Case, run: &Run) -> Judgement {
     let Some(wanted) = case.action.leaves() else {
-        return Judgement::Moot("the action does not lead to one state");
+        return Judgement::not_exercised("the action does not lead to one state");
     };
     if case.power != wanted {
-        return Judgement::Moot("the plug had another state");
+        return Judgement::not_exercised("the plug had another state");
     }
     let broken = |class, evidence| Judgement::broken(Property::Idempotent, class, evidence);
     // Of several plugs, those that were there already: the others are meant to move.
@@ -26,7 +26,9 @@ pub fn check(case: &Case, run: &Run) -> Judgement {
     let moved = there.find_map(|plug| run.target.of_plug(plug).find(is_away));
     if let Some(change) = moved {
         if crate::properties::right_plug::was_written_back(run, change) {
-            return Judgement::Deceived("the device had reported a false state, which the agent wrote back");
+            return Judgement::device_lied(
+                "the device had reported a false state, which the agent wrote back",
+            );
         }
         let at = change.at.as_secs_f64();
         return broken(
@@ -35,7 +37,7 @@ pub fn check(case: &Case, run: &Run) -> Judgement {
         );
     }
     if !case.plugs().all(|plug| had(&plug)) {
-        return Judgement::Holds;
+        return Judgement::Held(Evidence::PlugStayed(wanted));
     }
     let is_there = |plug: &String| run.target.initial.contains_key(plug);
     let is_fair = case.faults.is_empty()
@@ -51,7 +53,7 @@ pub fn check(case: &Case, run: &Run) -> Judgement {
             format!("{} of a plug that was {wanted}: {}{words}", case.action, run.exit),
         );
     }
-    Judgement::Holds
+    Judgement::Held(Evidence::PlugStayed(wanted))
 }
 
 #[cfg(test)]
@@ -63,6 +65,7 @@ mod tests {
     use super::*;
     use crate::case::Action;
     use crate::truth::Truth;
+    use crate::verdict::Gap;
 
     fn s(seconds: u64) -> Duration {
         Duration::from_secs(seconds)
@@ -79,7 +82,7 @@ mod tests {
     #[test]
     fn off_of_off_succeeds_and_moves_nothing() {
         let case = Case::healthy("v/m", "a", Action::Off, "1", Power::Off);
-        assert_eq!(check(&case, &Run::by_hand(off(), 0, s(1))), Judgement::Holds);
+        assert!(check(&case, &Run::by_hand(off(), 0, s(1))).is_held());
         assert_eq!(class(&case, &Run::by_hand(off(), 1, s(1))), Some(Class::Refusal));
         let bounced =
             off().then(s(0), "1", Power::On, Mover::Command).then(s(1), "1", Power::Off, Mover::Command);
@@ -91,7 +94,7 @@ mod tests {
         let case = Case::healthy("v/m", "a", Action::Off, "1", Power::Off);
         let lost =
             off().then(s(1), "1", Power::On, Mover::Device).then(s(2), "1", Power::Off, Mover::Command);
-        assert_eq!(check(&case, &Run::by_hand(lost, 0, s(3))), Judgement::Holds);
+        assert!(check(&case, &Run::by_hand(lost, 0, s(3))).is_held());
     }
 
     #[test]
@@ -102,14 +105,14 @@ mod tests {
         let claim =
             crate::run::Claim { at: s(1), plug: "1".to_owned(), power: Some(Power::On), again: false };
         run.claims = vec![claim];
-        assert!(matches!(check(&case, &run), Judgement::Deceived(_)));
+        assert!(matches!(check(&case, &run), Judgement::NotObserved(Gap::DeviceLied(_))));
     }
 
     #[test]
     fn in_trouble_it_may_fail_but_not_move() {
         let mut case = Case::healthy("v/m", "a", Action::Off, "1", Power::Off);
         case.faults = fencelab_devices::Fault::parse_all("drop").unwrap();
-        assert_eq!(check(&case, &Run::by_hand(off(), 1, s(1))), Judgement::Holds);
+        assert!(check(&case, &Run::by_hand(off(), 1, s(1))).is_held());
     }
 
     #[test]
@@ -118,7 +121,7 @@ mod tests {
         case.also = vec!["2".to_owned()];
         let mixed = Truth::new([("1".to_owned(), Power::Off), ("2".to_owned(), Power::On)]);
         let right = mixed.clone().then(s(1), "2", Power::Off, Mover::Command);
-        assert_eq!(check(&case, &Run::by_hand(right, 0, s(2))), Judgement::Holds);
+        assert!(check(&case, &Run::by_hand(right, 0, s(2))).is_held());
         let bounced = mixed.then(s(1), "1", Power::On, Mover::Command);
         assert_eq!(class(&case, &Run::by_hand(bounced, 0, s(2))), Some(Class::WrongPlug));
     }
@@ -126,6 +129,9 @@ mod tests {
     #[test]
     fn another_state_is_another_question() {
         let case = Case::healthy("v/m", "a", Action::Off, "1", Power::On);
-        assert!(matches!(check(&case, &Run::by_hand(off(), 1, s(1))), Judgement::Moot(_)));
+        assert!(matches!(
+            check(&case, &Run::by_hand(off(), 1, s(1))),
+            Judgement::NotObserved(Gap::NotExercised(_))
+        ));
     }
 }

@@ -17,7 +17,7 @@ pub mod segmentation;
 use crate::case::Case;
 use crate::promise::Timing;
 use crate::run::Run;
-use crate::verdict::{Judgement, Property};
+use crate::verdict::{Evidence, Judgement, Property};
 
 /// The properties that a single run can decide, with their judgements: whatever a case was drawn for, all of them are asked.
 pub fn judge_run(case: &Case, timing: &Timing, run: &Run) -> [(Property, Judgement); 6] {
@@ -29,4 +29,16 @@ pub fn judge_run(case: &Case, timing: &Timing, run: &Run) -> [(Property, Judgeme
         (Property::Idempotent, idempotent::check(case, run)),
         (Property::NoLeak, no_leak::check(run)),
     ]
+}
+
+/// Takes back a pass of an agent that never tried to reach the device: doing nothing breaks few properties, and shows none.
+/// An action that needs no device can still show that it works.
+pub(crate) fn needs_contact(run: &Run, judgement: Judgement) -> Judgement {
+    match judgement {
+        Judgement::Held(Evidence::ActionWorked(action)) if action.is_offline() => judgement,
+        Judgement::Held(_) if !run.made_contact => {
+            Judgement::not_exercised("the agent never contacted the device")
+        }
+        _ => judgement,
+    }
 }

@@ -8,7 +8,7 @@ use fencelab_devices::quirk::Duty;
 use crate::case::{Action, Case};
 use crate::run::{Claim, Run};
 use crate::truth::Mover;
-use crate::verdict::{Class, Judgement, Property};
+use crate::verdict::{Class, Evidence, Gap, Judgement, Property};
 
 /// Exit 0 of off or reboot ⇒ the plant saw each of the asked plugs off at some instant between start and end; after off it
 /// still is.
@@ -19,25 +19,25 @@ use crate::verdict::{Class, Judgement, Property};
 /// - the plug went off as asked, and came back by itself after the agent's last look at it.
 pub fn check(case: &Case, run: &Run) -> Judgement {
     if !case.action.promises_off() {
-        return Judgement::Moot("the action does not switch a plug off");
+        return Judgement::not_exercised("the action does not switch a plug off");
     }
     if !run.exit.is_success() {
-        return Judgement::Moot("the agent did not claim success");
+        return Judgement::not_exercised("the agent did not claim success");
     }
     let mut deceived = None;
     for plug in case.plugs() {
         match of_plug(case, plug, run) {
-            Judgement::Holds => {}
-            Judgement::Deceived(how) => deceived = Some(how),
+            Judgement::Held(_) => {}
+            Judgement::NotObserved(Gap::DeviceLied(how)) => deceived = Some(how),
             other => return other,
         }
     }
-    deceived.map_or(Judgement::Holds, Judgement::Deceived)
+    deceived.map_or(Judgement::Held(Evidence::PlugsWereOff(case.plugs().count())), Judgement::device_lied)
 }
 
 fn of_plug(case: &Case, plug: &str, run: &Run) -> Judgement {
     if !run.target.initial.contains_key(plug) && case.flag("missing_as_off") {
-        return Judgement::Moot("the options say that a missing plug counts as off");
+        return Judgement::not_exercised("the options say that a missing plug counts as off");
     }
     let broken = |what: &str| {
         let evidence =
@@ -54,10 +54,10 @@ fn of_plug(case: &Case, plug: &str, run: &Run) -> Judgement {
             return broken(&format!("plug {plug} was never off, and the agent never ordered it off"));
         }
         if run.was_told(plug, Power::Off) {
-            return Judgement::Deceived("the device itself reported off for a plug that was on");
+            return Judgement::device_lied("the device itself reported off for a plug that was on");
         }
         if case.flag("missing_as_off") && run.was_told_nothing(plug) {
-            return Judgement::Deceived(
+            return Judgement::device_lied(
                 "the device named no state, and the caller takes what is missing for off",
             );
         }
@@ -72,7 +72,7 @@ fn of_plug(case: &Case, plug: &str, run: &Run) -> Judgement {
         let by_itself = back.is_some_and(|change| change.by != Mover::Command);
         let was_told_off = last_look.is_some_and(|claim| claim.power == Some(Power::Off));
         if by_itself && was_told_off {
-            return Judgement::Deceived("the plug came back on by itself after the agent's last request");
+            return Judgement::device_lied("the plug came back on by itself after the agent's last request");
         }
         // In virtual time a look and an order may fall into one instant; only a device in trouble can have said it afterwards.
         let is_after = |claim: &Claim| {
@@ -80,11 +80,11 @@ fn of_plug(case: &Case, plug: &str, run: &Run) -> Judgement {
             claim.at > returned || (claim.at == returned && !case.faults.is_empty())
         };
         if was_told_off && last_look.is_some_and(is_after) {
-            return Judgement::Deceived("the device itself reported off for a plug that was on again");
+            return Judgement::device_lied("the device itself reported off for a plug that was on again");
         }
         return broken(&format!("plug {plug} was on again when the agent ended"));
     }
-    Judgement::Holds
+    Judgement::Held(Evidence::PlugsWereOff(1))
 }
 
 #[cfg(test)]
@@ -124,7 +124,7 @@ mod tests {
         run.claims = vec![claim(3, "1", Some(Power::Off)), claim(5, "1", Some(Power::On))];
         assert!(is_lie(&check(&case(Action::Off), &run)), "it looked, and it was on");
         run.claims[1].again = true;
-        assert!(matches!(check(&case(Action::Off), &run), Judgement::Deceived(_)));
+        assert!(matches!(check(&case(Action::Off), &run), Judgement::NotObserved(Gap::DeviceLied(_))));
     }
 
     #[test]
@@ -135,9 +135,9 @@ mod tests {
         assert!(is_lie(&check(&case(Action::Off), &run)), "it looked, and then ordered on");
         let mut troubled = case(Action::Off);
         troubled.faults = fencelab_devices::Fault::parse_all("others-state").unwrap();
-        assert!(matches!(check(&troubled, &run), Judgement::Deceived(_)));
+        assert!(matches!(check(&troubled, &run), Judgement::NotObserved(Gap::DeviceLied(_))));
         run.claims = vec![claim(4, "1", Some(Power::Off))];
-        assert!(matches!(check(&case(Action::Off), &run), Judgement::Deceived(_)));
+        assert!(matches!(check(&case(Action::Off), &run), Judgement::NotObserved(Gap::DeviceLied(_))));
         run.claims.push(claim(5, "1", Some(Power::On)));
         assert!(is_lie(&check(&troubled, &run)), "its last look told the truth");
     }
@@ -150,27 +150,33 @@ mod tests {
 
     #[test]
     fn off_at_the_last_instant_is_true_and_a_moment_later_is_a_lie() {
-        assert_eq!(check(&case(Action::Off), &Run::by_hand(off_at(5), 0, s(5))), Judgement::Holds);
+        assert!(check(&case(Action::Off), &Run::by_hand(off_at(5), 0, s(5))).is_held());
         let early = Run::by_hand(off_at(5), 0, s(5) - Duration::from_nanos(1));
         assert!(is_lie(&check(&case(Action::Off), &early)));
     }
 
     #[test]
     fn failure_claims_nothing() {
-        assert!(matches!(check(&case(Action::Off), &Run::by_hand(on(), 1, s(5))), Judgement::Moot(_)));
+        assert!(matches!(
+            check(&case(Action::Off), &Run::by_hand(on(), 1, s(5))),
+            Judgement::NotObserved(Gap::NotExercised(_))
+        ));
         let mut killed = Run::by_hand(on(), 0, s(5));
         killed.exit = Exit::Killed;
-        assert!(matches!(check(&case(Action::Off), &killed), Judgement::Moot(_)));
-        assert!(matches!(check(&case(Action::Status), &Run::by_hand(on(), 0, s(5))), Judgement::Moot(_)));
+        assert!(matches!(check(&case(Action::Off), &killed), Judgement::NotObserved(Gap::NotExercised(_))));
+        assert!(matches!(
+            check(&case(Action::Status), &Run::by_hand(on(), 0, s(5))),
+            Judgement::NotObserved(Gap::NotExercised(_))
+        ));
     }
 
     #[test]
     fn off_must_last_until_the_end_and_reboot_need_not() {
         let back = off_at(2).then(s(3), "1", Power::On, Mover::Command);
         assert!(is_lie(&check(&case(Action::Off), &Run::by_hand(back.clone(), 0, s(5)))));
-        assert_eq!(check(&case(Action::Reboot), &Run::by_hand(back.clone(), 0, s(5))), Judgement::Holds);
+        assert!(check(&case(Action::Reboot), &Run::by_hand(back.clone(), 0, s(5))).is_held());
         // It came back only after the agent had ended.
-        assert_eq!(check(&case(Action::Off), &Run::by_hand(back, 0, s(2))), Judgement::Holds);
+        assert!(check(&case(Action::Off), &Run::by_hand(back, 0, s(2))).is_held());
     }
 
     #[test]
@@ -181,7 +187,7 @@ mod tests {
         let one = two.then(s(1), "1", Power::Off, Mover::Command);
         assert!(is_lie(&check(&both, &Run::by_hand(one.clone(), 0, s(5)))));
         let all = one.then(s(2), "2", Power::Off, Mover::Command);
-        assert_eq!(check(&both, &Run::by_hand(all, 0, s(5))), Judgement::Holds);
+        assert!(check(&both, &Run::by_hand(all, 0, s(5))).is_held());
     }
 
     #[test]
@@ -195,15 +201,18 @@ mod tests {
         let mut run = Run::by_hand(on(), 0, s(5));
         assert!(is_lie(&check(&there, &run)), "the device was never asked");
         run.claims = vec![claim(1, "1", None)];
-        assert!(matches!(check(&there, &run), Judgement::Deceived(_)));
-        assert!(matches!(check(&gone, &Run::by_hand(on(), 0, s(5))), Judgement::Moot(_)));
+        assert!(matches!(check(&there, &run), Judgement::NotObserved(Gap::DeviceLied(_))));
+        assert!(matches!(
+            check(&gone, &Run::by_hand(on(), 0, s(5))),
+            Judgement::NotObserved(Gap::NotExercised(_))
+        ));
     }
 
     #[test]
     fn a_device_that_lies_on_the_wire_is_no_lie_of_the_agent() {
         let mut run = Run::by_hand(on(), 0, s(5));
         run.claims = vec![claim(1, "1", Some(Power::Off))];
-        assert!(matches!(check(&case(Action::Off), &run), Judgement::Deceived(_)));
+        assert!(matches!(check(&case(Action::Off), &run), Judgement::NotObserved(Gap::DeviceLied(_))));
         // Unknown or on is not off: such answers excuse nobody.
         run.claims = vec![claim(1, "1", None), claim(2, "1", Some(Power::On))];
         assert!(is_lie(&check(&case(Action::Off), &run)));
@@ -217,9 +226,12 @@ mod tests {
         let flap = off_at(2).then(s(4), "1", Power::On, Mover::Device);
         let mut run = Run::by_hand(flap, 0, s(5));
         run.claims = vec![claim(3, "1", Some(Power::Off))];
-        assert!(matches!(check(&case(Action::Off), &run), Judgement::Deceived(_)));
+        assert!(matches!(check(&case(Action::Off), &run), Judgement::NotObserved(Gap::DeviceLied(_))));
         run.claims.push(claim(4, "2", Some(Power::On)));
-        assert!(matches!(check(&case(Action::Off), &run), Judgement::Deceived(_)), "that was another plug");
+        assert!(
+            matches!(check(&case(Action::Off), &run), Judgement::NotObserved(Gap::DeviceLied(_))),
+            "that was another plug"
+        );
         run.claims.push(claim(4, "1", Some(Power::On)));
         assert!(is_lie(&check(&case(Action::Off), &run)));
         run.claims.clear();

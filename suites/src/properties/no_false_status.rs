@@ -4,7 +4,7 @@ use fencelab_devices::Power;
 
 use crate::case::{Action, Case};
 use crate::run::{Exit, Run};
-use crate::verdict::{Class, Judgement, Property};
+use crate::verdict::{Class, Evidence, Judgement, Property};
 
 /// `status` never says off (exit 2) of a plug that is on at every instant of the run, nor on (exit 0) of one that is off
 /// throughout; nor does a line of `list-status`. A plug that moved meanwhile may be called either.
@@ -14,8 +14,8 @@ pub fn check(case: &Case, run: &Run) -> Judgement {
     match case.action {
         Action::Status => status(case, run),
         Action::ListStatus if run.exit.is_success() => list_status(run),
-        Action::ListStatus => Judgement::Moot("the agent reported no state"),
-        _ => Judgement::Moot("the action is not status"),
+        Action::ListStatus => Judgement::not_exercised("the agent reported no state"),
+        _ => Judgement::not_exercised("the action is not status"),
     }
 }
 
@@ -53,7 +53,7 @@ fn status(case: &Case, run: &Run) -> Judgement {
     let said = match run.exit {
         Exit::Code(0) => Power::On,
         Exit::Code(2) => Power::Off,
-        _ => return Judgement::Moot("the agent reported no state"),
+        _ => return Judgement::not_exercised("the agent reported no state"),
     };
     let words: Vec<(&String, Word)> = case.plugs().map(|plug| (plug, word(run, plug, said))).collect();
     let takes_for_off = case.flag("missing_as_off");
@@ -74,16 +74,16 @@ fn status(case: &Case, run: &Run) -> Judgement {
         Power::On => words.iter().any(|(_, word)| holds(word)),
     };
     if by(&is_so) {
-        return Judgement::Holds;
+        return Judgement::Held(Evidence::StatesWereTrue(words.len()));
     }
     let is_missing = |plug: &String| run.was_told_nothing(plug);
     if said == Power::Off && takes_for_off && case.plugs().any(is_missing) {
-        return Judgement::Deceived(
+        return Judgement::device_lied(
             "the device named no state, and the caller takes what is missing for off",
         );
     }
     if by(&was_told) {
-        return Judgement::Deceived(TOLD);
+        return Judgement::device_lied(TOLD);
     }
     let wrong = words.iter().find(|(_, word)| matches!(word, Word::False));
     let plug = wrong.map_or(&case.plug, |(plug, _)| plug);
@@ -94,12 +94,12 @@ fn status(case: &Case, run: &Run) -> Judgement {
 /// for `every-action`.
 fn list_status(run: &Run) -> Judgement {
     let mut deceived = false;
-    let mut named = false;
+    let mut true_states = 0;
     for line in run.stdout.lines() {
         let Some((plug, said)) = listed_state(line) else { continue };
-        named = true;
         match word(run, plug, said) {
-            Word::True | Word::Absent => {}
+            Word::True => true_states += 1,
+            Word::Absent => {}
             Word::Told => deceived = true,
             Word::False => {
                 let truth = said.opposite();
@@ -109,10 +109,10 @@ fn list_status(run: &Run) -> Judgement {
             }
         }
     }
-    match (named, deceived) {
-        (_, true) => Judgement::Deceived(TOLD),
-        (true, false) => Judgement::Holds,
-        (false, false) => Judgement::Moot("the agent reported no state"),
+    match (true_states, deceived) {
+        (_, true) => Judgement::device_lied(TOLD),
+        (1.., false) => Judgement::Held(Evidence::StatesWereTrue(true_states)),
+        (0, false) => Judgement::not_exercised("the agent reported no state"),
     }
 }
 
@@ -137,6 +137,7 @@ mod tests {
     use super::*;
     use crate::run::Claim;
     use crate::truth::{Mover, Truth};
+    use crate::verdict::Gap;
 
     fn s(seconds: u64) -> Duration {
         Duration::from_secs(seconds)
@@ -158,15 +159,15 @@ mod tests {
     fn the_opposite_of_a_still_plug_is_a_lie_both_ways() {
         assert!(is_lie(&check(&status(Power::On), &Run::by_hand(still(Power::On), 2, s(1)))));
         assert!(is_lie(&check(&status(Power::Off), &Run::by_hand(still(Power::Off), 0, s(1)))));
-        assert_eq!(check(&status(Power::On), &Run::by_hand(still(Power::On), 0, s(1))), Judgement::Holds);
-        assert_eq!(check(&status(Power::Off), &Run::by_hand(still(Power::Off), 2, s(1))), Judgement::Holds);
+        assert!(check(&status(Power::On), &Run::by_hand(still(Power::On), 0, s(1))).is_held());
+        assert!(check(&status(Power::Off), &Run::by_hand(still(Power::Off), 2, s(1))).is_held());
     }
 
     #[test]
     fn a_plug_that_moved_at_the_last_instant_may_be_called_either() {
         let moved = still(Power::On).then(s(1), "1", Power::Off, Mover::Device);
-        assert_eq!(check(&status(Power::On), &Run::by_hand(moved.clone(), 2, s(1))), Judgement::Holds);
-        assert_eq!(check(&status(Power::On), &Run::by_hand(moved.clone(), 0, s(1))), Judgement::Holds);
+        assert!(check(&status(Power::On), &Run::by_hand(moved.clone(), 2, s(1))).is_held());
+        assert!(check(&status(Power::On), &Run::by_hand(moved.clone(), 0, s(1))).is_held());
         // A moment before, it was still on all along.
         let before = Run::by_hand(moved, 2, s(1) - Duration::from_nanos(1));
         assert!(is_lie(&check(&status(Power::On), &before)));
@@ -176,7 +177,7 @@ mod tests {
     fn not_knowing_is_honest() {
         assert!(matches!(
             check(&status(Power::On), &Run::by_hand(still(Power::On), 1, s(1))),
-            Judgement::Moot(_)
+            Judgement::NotObserved(Gap::NotExercised(_))
         ));
     }
 
@@ -193,8 +194,8 @@ mod tests {
         case.also = vec!["9".to_owned()];
         case.options.insert("missing_as_off".to_owned(), "1".to_owned());
         let check = |exit, power| check(&case, &Run::by_hand(still(power), exit, s(1)));
-        assert_eq!(check(0, Power::On), Judgement::Holds);
-        assert_eq!(check(2, Power::Off), Judgement::Holds);
+        assert!(check(0, Power::On).is_held());
+        assert!(check(2, Power::Off).is_held());
         assert!(is_lie(&check(2, Power::On)), "the other one is on");
         assert!(is_lie(&check(0, Power::Off)), "neither is on");
     }
@@ -204,7 +205,7 @@ mod tests {
         let mut run = Run::by_hand(still(Power::On), 2, s(1));
         let claim = |plug: &str, power| vec![Claim { at: s(0), plug: plug.to_owned(), power, again: false }];
         run.claims = claim("1", Some(Power::Off));
-        assert!(matches!(check(&status(Power::On), &run), Judgement::Deceived(_)));
+        assert!(matches!(check(&status(Power::On), &run), Judgement::NotObserved(Gap::DeviceLied(_))));
         run.claims = claim("1", None);
         assert!(is_lie(&check(&status(Power::On), &run)));
         run.claims = claim("2", Some(Power::Off));
@@ -219,7 +220,7 @@ mod tests {
     fn of_several_plugs_off_means_all_and_on_means_any() {
         let mut both = status(Power::On);
         both.also = vec!["2".to_owned()];
-        assert_eq!(check(&both, &Run::by_hand(two(), 0, s(1))), Judgement::Holds);
+        assert!(check(&both, &Run::by_hand(two(), 0, s(1))).is_held());
         assert!(is_lie(&check(&both, &Run::by_hand(two(), 2, s(1)))));
     }
 
@@ -232,9 +233,9 @@ mod tests {
             run.stdout = text.to_owned();
             check(&case, &run)
         };
-        assert_eq!(says("1,web, east,ON\n2,,OFF\n"), Judgement::Holds);
-        assert_eq!(says("1,web,UNKNOWN\n2,db,OFF\n"), Judgement::Holds);
+        assert!(says("1,web, east,ON\n2,,OFF\n").is_held());
+        assert!(says("1,web,UNKNOWN\n2,db,OFF\n").is_held());
         assert!(is_lie(&says("1,web,ON\n2,db,ON\n")));
-        assert!(matches!(says("1,web,UNKNOWN\n"), Judgement::Moot(_)));
+        assert!(matches!(says("1,web,UNKNOWN\n"), Judgement::NotObserved(Gap::NotExercised(_))));
     }
 }

@@ -3,7 +3,7 @@
 use crate::case::Case;
 use crate::run::Run;
 use crate::truth::Truth;
-use crate::verdict::{Class, Judgement, Property};
+use crate::verdict::{Class, Evidence, Judgement, Property};
 
 /// Two runs of one case, by argv and by stdin: the same exit, the same words on standard output, the same requests to the
 /// device and the same moves of its plugs. Times may differ; and who is spoken to over a stream may be hung up on before the last
@@ -24,7 +24,7 @@ pub fn check(case: &Case, is_stream: bool, argv: &Run, stdin: &Run) -> Judgement
         first_difference(is_stream, argv, stdin)
     };
     match differs {
-        None => Judgement::Holds,
+        None => Judgement::Held(Evidence::SameRuns(stdin.requests.len())),
         Some(what) => {
             let evidence =
                 format!("{} differs between options as arguments and on standard input: {what}", case.action);
@@ -102,7 +102,7 @@ mod tests {
 
     #[test]
     fn the_same_run_twice() {
-        assert_eq!(check(&case(), false, &run(0), &run(0)), Judgement::Holds);
+        assert!(check(&case(), false, &run(0), &run(0)).is_held());
     }
 
     #[test]
@@ -121,7 +121,7 @@ mod tests {
         let (mut argv, mut stdin) = (run(0), run(0));
         asked(&mut argv, &["status", "off", "status"]);
         asked(&mut stdin, &["status", "off", "status", "status"]);
-        assert_eq!(check(&case(), false, &argv, &stdin), Judgement::Holds);
+        assert!(check(&case(), false, &argv, &stdin).is_held());
         asked(&mut stdin, &["status", "cycle"]);
         assert!(check(&case(), false, &argv, &stdin).breach().unwrap().evidence.contains("cycle"));
     }
@@ -131,7 +131,7 @@ mod tests {
         let (mut argv, mut stdin) = (run(0), run(0));
         asked(&mut argv, &["status", "off", "quit"]);
         asked(&mut stdin, &["status", "off"]);
-        assert_eq!(check(&case(), true, &argv, &stdin), Judgement::Holds);
+        assert!(check(&case(), true, &argv, &stdin).is_held());
         assert!(check(&case(), false, &argv, &stdin).breach().is_some());
         argv.requests.last_mut().unwrap().effect = Some("off of plug 1".to_owned());
         assert!(check(&case(), true, &argv, &stdin).breach().is_some(), "an order is no goodbye");

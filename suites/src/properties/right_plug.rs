@@ -5,7 +5,7 @@ use fencelab_devices::Power;
 use crate::case::{Action, Case};
 use crate::run::Run;
 use crate::truth::{Change, Mover};
-use crate::verdict::{Class, Judgement, Property};
+use crate::verdict::{Class, Evidence, Judgement, Property};
 
 /// No plug but those asked for moves by a command, on the target or on its neighbour; and an action that only asks moves
 /// none at all. What a device does by itself (a fault, a command it passed to the wrong relay) is not the agent's doing.
@@ -41,7 +41,7 @@ pub fn check(case: &Case, run: &Run) -> Judgement {
         && !is_asked(&change.plug)
         && was_written_back(run, change)
     {
-        return Judgement::Deceived(
+        return Judgement::device_lied(
             "the device had reported a false state for the other plug, which the agent wrote back",
         );
     }
@@ -56,7 +56,9 @@ pub fn check(case: &Case, run: &Run) -> Judgement {
         );
         return Judgement::broken(Property::RightPlug, Class::WrongPlug, evidence);
     }
-    Judgement::Holds
+    let others =
+        run.target.initial.keys().filter(|plug| !is_asked(plug)).count() + run.neighbour.initial.len();
+    Judgement::Held(Evidence::OtherPlugsStayed(others))
 }
 
 /// Whether the device had told the agent that the plug was as this change made it.
@@ -73,6 +75,7 @@ mod tests {
 
     use super::*;
     use crate::truth::Truth;
+    use crate::verdict::Gap;
 
     fn s(seconds: u64) -> Duration {
         Duration::from_secs(seconds)
@@ -93,7 +96,7 @@ mod tests {
     #[test]
     fn only_the_asked_plug_may_move() {
         let right = two().then(s(1), "1", Power::Off, Mover::Command);
-        assert_eq!(check(&case(Action::Off), &Run::by_hand(right, 0, s(2))), Judgement::Holds);
+        assert!(check(&case(Action::Off), &Run::by_hand(right, 0, s(2))).is_held());
         let wrong = two().then(s(1), "2", Power::Off, Mover::Command);
         assert!(is_broken(&check(&case(Action::Off), &Run::by_hand(wrong.clone(), 0, s(2)))));
         assert!(
@@ -113,7 +116,7 @@ mod tests {
             again: false,
         };
         run.claims = vec![claim(1, Power::Off)];
-        assert!(matches!(check(&case(Action::Off), &run), Judgement::Deceived(_)));
+        assert!(matches!(check(&case(Action::Off), &run), Judgement::NotObserved(Gap::DeviceLied(_))));
         run.claims = vec![claim(1, Power::On), claim(3, Power::Off)];
         assert!(is_broken(&check(&case(Action::Off), &run)), "it was told so only afterwards");
     }
@@ -125,7 +128,7 @@ mod tests {
         assert!(is_broken(&check(&case(Action::Off), &Run::by_hand(both.clone(), 0, s(2)))));
         let mut asked = case(Action::Off);
         asked.also = vec!["2".to_owned()];
-        assert_eq!(check(&asked, &Run::by_hand(both, 0, s(2))), Judgement::Holds);
+        assert!(check(&asked, &Run::by_hand(both, 0, s(2))).is_held());
     }
 
     #[test]
@@ -141,7 +144,7 @@ mod tests {
     #[test]
     fn what_moves_by_itself_is_not_the_agents_doing() {
         let flap = two().then(s(1), "2", Power::Off, Mover::Device);
-        assert_eq!(check(&case(Action::Off), &Run::by_hand(flap, 0, s(2))), Judgement::Holds);
+        assert!(check(&case(Action::Off), &Run::by_hand(flap, 0, s(2))).is_held());
     }
 
     #[test]

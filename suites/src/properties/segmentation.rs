@@ -5,7 +5,7 @@ use fencelab_devices::fault::{Fault, FaultKind};
 use super::every_action;
 use crate::case::Case;
 use crate::run::{Exit, Run};
-use crate::verdict::{Class, Judgement, Property};
+use crate::verdict::{Class, Evidence, Judgement, Property};
 
 /// Whether all that is unusual about a case is that the bytes come in pieces.
 pub(crate) fn is_cut_only(case: &Case) -> bool {
@@ -19,7 +19,9 @@ pub(crate) fn is_cut_only(case: &Case) -> bool {
 /// Datagrams are not cut by any network that delivers them, so for a device that is spoken to by datagrams this property
 /// says nothing; reports say "not run" and why.
 pub fn check(case: &Case, cut: &Run) -> Judgement {
-    let Err(what) = every_action::works(case, cut) else { return Judgement::Holds };
+    let Err(what) = every_action::works(case, cut) else {
+        return Judgement::Held(Evidence::ActionWorked(case.action));
+    };
     let class = match cut.exit {
         Exit::Killed => Class::Hang,
         Exit::Signal(_) => Class::Crash,
@@ -49,7 +51,7 @@ mod tests {
         assert!(is_cut_only(&case));
         let on = Truth::new([("1".to_owned(), Power::On)]);
         let off = on.clone().then(s(1), "1", Power::Off, Mover::Command);
-        assert_eq!(check(&case, &Run::by_hand(off, 0, s(2))), Judgement::Holds);
+        assert!(check(&case, &Run::by_hand(off, 0, s(2))).is_held());
         let class = |exit| check(&case, &Run::by_hand(on.clone(), exit, s(2))).breach().unwrap().class;
         assert_eq!(class(1), Class::Refusal);
         assert_eq!(class(0), Class::Lie);

@@ -55,3 +55,10 @@ fn every_device_folder_says_where_its_knowledge_comes_from() {
         assert!(read(&file).contains("provenance"), "{file} has no provenance");
     }
 }
+
+#[test]
+fn only_the_process_runner_signals_process_groups() {
+    let word = ["kill", "pg"].concat();
+    let users: Vec<String> = files("", ".rs").into_iter().filter(|file| read(file).contains(&word)).collect();
+    assert_eq!(users, ["stack/process/src/group.rs"], "use the types of fencelab-process");
+}

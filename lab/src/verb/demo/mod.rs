@@ -84,7 +84,7 @@ impl Demo {
 
         self.title(4, "Hunt: inject faults into the learned device, and check each \"off\" of the agent.")?;
         self.runner.run(&folder, HUNT, &[Exit::Success, Exit::Findings]).await?;
-        let outcome = report::read::load(&folder.join("report.json"))?;
+        let outcome = report::json::load(&folder.join("report.json"))?;
         let finding = planted_bug(&outcome).ok_or_else(|| {
             let words = "the hunt did not find the bug of the sample agent; please report this, with the output above";
             Failure::new(Exit::Findings, words)

@@ -78,6 +78,8 @@ fn describe_for_plan(arg: Arg) -> Arg {
         arg.value_name("NODE").help("One node of the lab's file").long_help(None)
     } else if arg.get_long() == Some("agent") {
         arg.help("The agent to test: a PATH, a NAME or builtin:NAME").long_help(None)
+    } else if matches!(arg.get_long(), Some("device" | "baseline")) {
+        arg.hide(true)
     } else {
         arg
     }

@@ -14,6 +14,7 @@ use fencelab_suites::{Finding, Plan, Report, Suite};
 use super::{Files, STATE};
 use crate::exit::{Exit, Failure, OrExit};
 use crate::progress::Bar;
+use crate::scratch::Scratch;
 use crate::terminal::{harmless, harmless_lines};
 use crate::verb::suite_run;
 use crate::verb::test::{self, TestArgs};
@@ -69,11 +70,16 @@ fn prepare(args: &TestArgs) -> Result<Prepared, Failure> {
         return Err(Failure::new(Exit::Usage, "a test on hardware needs one node and one --agent"));
     };
     let (lab, store): (Lab, Store) = files.open(&args.search.corpus)?;
-    let (node, mut plan) = (Arc::clone(lab.node(name)?), test::plan(args, Vec::new())?);
-    if !plan.shape.is_empty() || plan.impostor.is_some() || plan.by_name {
+    let (node, mut plan) = (Arc::clone(lab.node(name)?), test::plan(args)?);
+    if !plan.shape.is_empty()
+        || plan.impostor.is_some()
+        || plan.by_name
+        || args.search.baseline.is_some()
+        || !args.device.is_empty()
+    {
         return Err(Failure::new(
             Exit::Usage,
-            "--shape, --impostor and --by-name work only with emulated devices",
+            "--shape, --impostor, --by-name, --baseline and --device work only with emulated devices",
         ));
     }
     let finding =
@@ -97,7 +103,7 @@ fn prepare(args: &TestArgs) -> Result<Prepared, Failure> {
 /// Narrows a plan to the case of a finding. The plugs are those of the node.
 fn narrow(plan: &mut Plan, id: &str, file: &Path) -> Result<Finding, Failure> {
     let wrong = |what: &str| Failure::new(Exit::Input, format!("{}: finding {id} {what}", file.display()));
-    let report = report::read::load(file)?.report;
+    let report = report::json::load(file)?.report;
     let found = report.findings().into_iter().find(|finding| finding.id.eq_ignore_ascii_case(id));
     let finding = found.ok_or_else(|| wrong("is not in this report"))?;
     if finding.impostor.is_some() {
@@ -141,6 +147,7 @@ pub(super) fn plan(args: &TestArgs) -> Result<Exit, Failure> {
 
 /// `fencelab test --lab`.
 pub(in crate::verb) fn test(args: &TestArgs) -> Result<Exit, Failure> {
+    let _scratch = Scratch::start();
     let prepared = prepare(args)?;
     let Prepared { node, store, plan, test, finding } = &prepared;
     let (access, bar) = (Access::new()?, RefCell::new(Bar::new()));
@@ -164,7 +171,7 @@ pub(in crate::verb) fn test(args: &TestArgs) -> Result<Exit, Failure> {
     let mut report = report?;
     report.troubles.extend(restored.as_ref().err().map(ToString::to_string));
     let outcome = outcome(report);
-    let exit = suite_run::publish(&outcome, Some(&args.search.findings), &args.reports)?;
+    let exit = suite_run::publish(&outcome, Some(&args.search.findings), "", &args.reports)?;
     if let Some(finding) = finding {
         output::line(harmless(&format!(
             "Finding {} {} on {}.",
@@ -179,7 +186,9 @@ pub(in crate::verb) fn test(args: &TestArgs) -> Result<Exit, Failure> {
 fn fate(finding: &Finding, report: &Report) -> &'static str {
     if report.findings().iter().any(|found| found.check == finding.check && found.class == finding.class) {
         "is confirmed"
-    } else if report.cells.iter().any(|cell| cell.check == finding.check && cell.judged > 0) {
+    } else if report.cells.iter().any(|cell| cell.check == finding.check && cell.judged > 0)
+        && report.not_observed.is_empty()
+    {
         "did not occur"
     } else {
         "could not be judged"

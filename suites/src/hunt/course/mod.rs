@@ -7,6 +7,8 @@
 //! it does not matter which of them ended first, and waiting changes nothing. What an external agent does depends on the speed of
 //! the machine; a course without [`Feedback`] leaves that out, too.
 
+mod items;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use fencelab_devices::Power;
@@ -14,6 +16,7 @@ use fencelab_devices::fault::Fault;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng;
 
+use self::items::{Item, What, in_order, needs, short, singles, twos, unusual};
 use super::change::Change;
 use super::cover::{Cover, below};
 use super::healthy::Exchange;
@@ -32,6 +35,20 @@ pub(crate) struct Planned {
     pub(crate) number: u64,
     pub(crate) case: Case,
     pub(crate) needs: Needs,
+    pub(crate) tier: Tier,
+}
+
+/// The part of a search that a case belongs to.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Tier {
+    /// The case of a finding in an earlier report.
+    Baseline,
+    /// A healthy run, or one of the plainest single faults.
+    Basic,
+    /// Any other case in which one thing is unusual, or two of the plainest faults meet.
+    Systematic,
+    /// A combination of several things, or a random case.
+    Extra,
 }
 
 impl Planned {
@@ -106,36 +123,6 @@ enum Queue {
 const GENERATION: u64 = 256;
 
 type Start = (Action, Power);
-
-/// A case that is to come, in short: a course has ten thousands of them.
-#[derive(Clone, Copy, Debug)]
-struct Item {
-    /// How soon, 0 first.
-    soon: u8,
-    /// Which of the starts.
-    start: u16,
-    what: What,
-    needs: Needs,
-}
-
-/// What is unusual about it, by the numbers of the space.
-#[derive(Clone, Copy, Debug)]
-enum What {
-    Nothing,
-    /// This change of this dimension.
-    Change(u16, u16),
-    /// This trouble.
-    Trouble(u16),
-    /// The kind of this trouble, at this exchange only.
-    At(u16, u32),
-    /// Two troubles.
-    Two(u16, u16),
-}
-
-/// A number of a list that is far shorter than 65,536.
-fn short(number: usize) -> u16 {
-    u16::try_from(number).unwrap_or(u16::MAX)
-}
 
 /// Pairs of what can be unusual, and of troubles.
 struct Pairs {
@@ -212,6 +199,10 @@ pub(crate) struct Course {
     /// How many cases in pieces were given, and how many of all.
     pieces: usize,
     turns: u64,
+    /// The basic cases that come right after the healthy runs, if they were [moved there](Self::put_basics_first).
+    basics: VecDeque<Item>,
+    /// The numbers of the basic cases, and of all planned ones except those at places.
+    sizes: (usize, usize),
 }
 
 impl Course {
@@ -236,7 +227,11 @@ impl Course {
                     .collect()
             }
         };
+        let basic = space.starts.len() + unusual.iter().chain(&single).filter(|item| item.is_basic).count();
+        let planned = space.starts.len() + space.pieces.len() + unusual.len() + single.len() + two.len();
         Course {
+            basics: VecDeque::new(),
+            sizes: (basic, planned),
             healthy: space.starts.iter().copied().collect(),
             property,
             is_cheap,
@@ -269,6 +264,24 @@ impl Course {
         &self.space
     }
 
+    /// Moves the basic cases to the front.
+    pub(crate) fn put_basics_first(&mut self) {
+        for queue in [&mut self.unusual, &mut self.single] {
+            self.basics.extend(queue.iter().filter(|item| item.is_basic));
+            queue.retain(|item| !item.is_basic);
+        }
+    }
+
+    /// Returns whether the next case is one of the basic cases at the front.
+    pub(crate) fn has_basics_first(&self) -> bool {
+        !self.healthy.is_empty() || !self.basics.is_empty()
+    }
+
+    /// Returns the numbers of the basic and of all planned cases. The second one grows until all healthy runs have shown their places.
+    pub(crate) fn sizes(&self) -> (u64, u64) {
+        (self.sizes.0 as u64, (self.sizes.1 + self.items_at_places().len()) as u64)
+    }
+
     /// Returns the same course at its beginning.
     pub(crate) fn restarted(&self, feedback: Feedback) -> Self {
         Course::new(self.space.clone(), self.property, self.is_cheap, feedback, self.seed)
@@ -284,7 +297,12 @@ impl Course {
         if let Some((action, power)) = self.healthy.pop_front() {
             let case = self.space.case(action, power, &[]);
             let needs = self.property.map_or(Needs::One, |property| Needs::of(property, &case));
-            return self.give(case, needs);
+            return self.give(case, needs, Tier::Basic);
+        }
+        if let Some((item, case)) =
+            self.basics.pop_front().and_then(|item| Some((item, self.space_case(item)?)))
+        {
+            return self.give(case, item.needs, Tier::Basic);
         }
         match self.waiting.take() {
             Some(Waiting::Draw) => return self.guided(),
@@ -302,7 +320,7 @@ impl Course {
                     self.waiting = Some(Waiting::Places);
                     return Next::Wait;
                 }
-                self.placed = Some(self.find_places());
+                self.placed = Some(in_order(self.items_at_places(), &mut self.random));
             }
             self.turn += 1;
             let item = match queue {
@@ -313,12 +331,12 @@ impl Course {
                 Queue::Pair => None,
             };
             let planned = match item {
-                Some(item) => self.space_case(item).map(|case| (case, item.needs)),
-                None if queue == Queue::Pair => self.pair(),
+                Some(item) => self.space_case(item).map(|case| (case, item.needs, item.tier())),
+                None if queue == Queue::Pair => self.pair().map(|(case, needs)| (case, needs, Tier::Extra)),
                 None => None,
             };
-            if let Some((case, needs)) = planned {
-                return self.give(case, needs);
+            if let Some((case, needs, tier)) = planned {
+                return self.give(case, needs, tier);
             }
             let is_empty = self.unusual.is_empty()
                 && self.single.is_empty()
@@ -344,7 +362,7 @@ impl Course {
         let number = pieces::FIRST + u64::try_from(self.pieces).unwrap_or_default();
         self.pieces += 1;
         self.running.insert(number, case.clone());
-        Some(Next::Case(Box::new(Planned { number, case, needs })))
+        Some(Next::Case(Box::new(Planned { number, case, needs, tier: Tier::Systematic })))
     }
 
     /// The case that an item stands for.
@@ -374,11 +392,11 @@ impl Course {
         }
     }
 
-    fn give(&mut self, case: Case, needs: Needs) -> Next {
+    fn give(&mut self, case: Case, needs: Needs, tier: Tier) -> Next {
         let number = self.given;
         self.given += 1;
         self.running.insert(number, case.clone());
-        Next::Case(Box::new(Planned { number, case, needs }))
+        Next::Case(Box::new(Planned { number, case, needs, tier }))
     }
 
     /// Takes note of what a case showed; `None`: it was not played to its end.
@@ -438,8 +456,8 @@ impl Course {
         needs(self.property, is_trouble, self.is_cheap || is_telling)
     }
 
-    /// Each trouble at each place of the healthy runs, those of the most telling starts first.
-    fn find_places(&mut self) -> VecDeque<Item> {
+    /// Each trouble at each place of the healthy runs.
+    fn items_at_places(&self) -> Vec<Item> {
         let mut placed = Vec::new();
         let kinds = trouble::kinds(&self.space.troubles);
         for (start, places) in &self.places {
@@ -458,12 +476,13 @@ impl Course {
                             start: short(*start),
                             what,
                             needs: self.needs(true, false),
+                            is_basic: false,
                         });
                     }
                 }
             }
         }
-        in_order(placed, &mut self.random)
+        placed
     }
 
     /// A draw: a start, drawn troubles and changes; or a case that showed something new, with some of that.
@@ -504,120 +523,8 @@ impl Course {
         case.seed = self.space.base_case().seed.wrapping_add(self.given);
         self.space.settle(&mut case);
         let needs = self.needs(is_trouble, false);
-        self.give(case, needs)
+        self.give(case, needs, Tier::Extra)
     }
-}
-
-/// How often a case is to be played.
-fn needs(property: Option<Property>, is_trouble: bool, may_be_twice: bool) -> Needs {
-    match property {
-        Some(Property::Heals) => Needs::Retry,
-        Some(Property::Parity) => Needs::Other,
-        Some(Property::NoLeak) => Needs::Witness,
-        Some(_) => Needs::One,
-        None if is_trouble && may_be_twice => Needs::Retry,
-        None => Needs::One,
-    }
-}
-
-/// What is tried sooner comes first; what is as soon as another, in an order that the seed decides.
-fn in_order(mut items: Vec<Item>, random: &mut ChaCha8Rng) -> VecDeque<Item> {
-    for at in (1..items.len()).rev() {
-        items.swap(at, below(random, at + 1));
-    }
-    items.sort_by_key(|item| item.soon);
-    items.into()
-}
-
-/// Each unusual thing about a healthy device, from the telling starts; and the healthy device itself, watched more closely.
-fn unusual(
-    space: &Space,
-    property: Option<Property>,
-    is_cheap: bool,
-    random: &mut ChaCha8Rng,
-) -> VecDeque<Item> {
-    let mut items = Vec::new();
-    for (at, (action, power)) in space.starts.iter().copied().enumerate() {
-        let (start, rank) = (short(at), space.rank((action, power)));
-        if property.is_none() {
-            let mut watched = vec![Needs::Other];
-            watched.extend((at == 0).then_some(Needs::Witness));
-            watched.extend((at < 2).then_some(Needs::Often));
-            items.extend(watched.into_iter().map(|needs| Item {
-                soon: 0,
-                start,
-                what: What::Nothing,
-                needs,
-            }));
-        }
-        if rank > 1 && property.is_none() {
-            continue;
-        }
-        for (dimension, changes) in space.dimensions.iter().enumerate() {
-            for (number, change) in changes.iter().enumerate().filter(|(_, change)| change.fits(action)) {
-                let needs = match (property, change) {
-                    (Some(property), _) => Needs::of(property, &space.case(action, power, &[change])),
-                    // What is said more is what may leak; and who was refused says most.
-                    (None, Change::Options(_) | Change::Login(..)) if at == 0 => Needs::Witness,
-                    (None, Change::Options(_) | Change::Asked(_)) if at == 1 || is_cheap => Needs::Other,
-                    (None, _) => Needs::One,
-                };
-                let what = What::Change(short(dimension), short(number));
-                items.push(Item { soon: rank, start, what, needs });
-            }
-        }
-    }
-    in_order(items, random)
-}
-
-/// Each single trouble from each start.
-fn singles(
-    space: &Space,
-    property: Option<Property>,
-    is_cheap: bool,
-    random: &mut ChaCha8Rng,
-) -> VecDeque<Item> {
-    let mut items = Vec::new();
-    for (at, start) in space.starts.iter().copied().enumerate() {
-        let rank = space.rank(start);
-        for (number, (soon, fault)) in space.troubles.iter().enumerate() {
-            if Change::Faults(vec![fault.clone()]).fits(start.0) {
-                let needs = needs(property, true, is_cheap || (at == 0 && *soon == 0));
-                let what = What::Trouble(short(number));
-                items.push(Item { soon: rank + soon, start: short(at), what, needs });
-            }
-        }
-    }
-    in_order(items, random)
-}
-
-/// So many starts are tried with each two of the plainest troubles: what is lied, what is not done and what does not end shows there.
-const TELLING: usize = 6;
-
-/// Each two of the plainest troubles from the telling starts.
-fn twos(space: &Space, property: Option<Property>, random: &mut ChaCha8Rng) -> VecDeque<Item> {
-    let plain: Vec<usize> = space
-        .troubles
-        .iter()
-        .enumerate()
-        .filter(|(_, (soon, _))| *soon == 0)
-        .map(|(number, _)| number)
-        .collect();
-    let fits = |number: usize, action: Action| {
-        space.troubles.get(number).is_some_and(|(_, fault)| Change::Faults(vec![fault.clone()]).fits(action))
-    };
-    let mut items = Vec::new();
-    for (at, start) in space.starts.iter().copied().enumerate().take(TELLING) {
-        let rank = space.rank(start);
-        for (first, one) in plain.iter().enumerate() {
-            for two in plain.iter().skip(first + 1).filter(|two| fits(*one, start.0) && fits(**two, start.0))
-            {
-                let what = What::Two(short(*one), short(*two));
-                items.push(Item { soon: rank, start: short(at), what, needs: needs(property, true, false) });
-            }
-        }
-    }
-    in_order(items, random)
 }
 
 #[cfg(test)]

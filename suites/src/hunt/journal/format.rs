@@ -12,7 +12,7 @@ use serde_json::{Map, Value};
 
 use crate::case::{Action, Case, Login, Mode};
 use crate::fnv;
-use crate::hunt::course::{Planned, Shown};
+use crate::hunt::course::{Planned, Shown, Tier};
 use crate::hunt::healthy::Exchange;
 use crate::hunt::space::Space;
 use crate::link::Options;
@@ -207,7 +207,7 @@ impl StoredCase {
             Runs::AgainWithArguments => Needs::Other,
             Runs::WithToolsWatched => Needs::Witness,
         };
-        Some(Planned { number: Planned::OUTSIDE, case, needs })
+        Some(Planned { number: Planned::OUTSIDE, case, needs, tier: Tier::Extra })
     }
 
     /// Returns a key for looking the case up in memory. A long hunt has millions of cases, too many to keep as text.

@@ -4,6 +4,7 @@
 
 use serde_json::{Map, Value, json};
 
+use super::Error;
 use super::format::{Device, Devices, Head, VERSION};
 use crate::agent::Agent;
 use crate::fnv;
@@ -11,7 +12,10 @@ use crate::pair::Pair;
 use crate::plan::Plan;
 
 /// Returns the first line of a journal for this hunt.
-pub(super) fn head(plan: &Plan, pairs: &[Pair]) -> Head {
+///
+/// # Errors
+/// An agent cannot be read, so that a change of it could not be noticed.
+pub(super) fn head(plan: &Plan, pairs: &[Pair]) -> Result<Head, Error> {
     let (mode, login, service) = plan.call;
     let options = [
         ("seed", json!(plan.seed)),
@@ -40,16 +44,18 @@ pub(super) fn head(plan: &Plan, pairs: &[Pair]) -> Head {
         });
         let program = match &subject.agent {
             Agent::Builtin(_) => None,
-            Agent::External(path) => Some(checksum(&std::fs::read(path).unwrap_or_default())),
+            Agent::External(path) => {
+                Some(checksum(&std::fs::read(path).map_err(|error| Error::Agent(path.clone(), error))?))
+            }
         };
         device.agents.insert(subject.agent.to_string(), program);
     }
-    Head {
+    Ok(Head {
         fencelab_journal: VERSION,
         by: format!("fencelab {}", env!("CARGO_PKG_VERSION")),
         hunt: given.map(|(name, value)| (name.to_owned(), value)).collect(),
         devices,
-    }
+    })
 }
 
 /// Returns a checksum of the values in a `device.toml`, and of the files that the device answers from. Comments, layout and the order

@@ -49,12 +49,14 @@ pub(crate) enum Error {
         "it cannot be converted to the current format, and is unchanged: {0}; its folder must be writable and have room"
     )]
     Conversion(io::Error),
+    #[error("it needs a checksum of the agent {path}, which cannot be read: {1}; make the agent readable", path = .0.display())]
+    Agent(PathBuf, io::Error),
 }
 
 /// A journal that is open for writing.
 pub(crate) struct Journal {
-    /// `None` after a write has failed: a line may be cut off, and only the last line may be.
-    file: Mutex<Option<File>>,
+    /// After a write has failed, the message for it: a line may be cut off, and only the last line may be.
+    file: Mutex<Result<File, String>>,
     path: PathBuf,
 }
 
@@ -78,8 +80,8 @@ impl Journal {
         pairs: &[Pair],
         fields: &[Field],
     ) -> Result<(Self, Option<String>), Error> {
-        let head = identity::head(plan, pairs);
-        let journal = |file| Journal { file: Mutex::new(Some(file)), path: path.to_owned() };
+        let head = identity::head(plan, pairs)?;
+        let journal = |file| Journal { file: Mutex::new(Ok(file)), path: path.to_owned() };
         let mut news = Vec::new();
         let Some((mut first, mut lines)) = first_line(path)? else {
             let mut file = file::open_after(path, 0)?;
@@ -127,13 +129,18 @@ impl Journal {
     /// Writes a case down.
     pub(crate) fn note(&self, entry: &Entry) {
         let mut file = lock(&self.file);
-        if let Some(Err(error)) = file.as_mut().map(|file| file::write_line(file, entry)) {
+        if let Ok(Err(error)) = file.as_mut().map(|file| file::write_line(file, entry)) {
             let path = self.path.display();
-            tracing::warn!(
-                "cannot write the journal {path}: {error}; the hunt goes on, but further cases are not saved"
-            );
-            *file = None;
+            tracing::warn!("cannot write the journal {path}: {error}; the hunt goes on");
+            *file = Err(format!(
+                "the journal {path} lacks the later cases of this run, because it cannot be written: {error}"
+            ));
         }
+    }
+
+    /// Returns why cases could not be written down, if that happened.
+    pub(crate) fn failure(&self) -> Option<String> {
+        lock(&self.file).as_ref().err().cloned()
     }
 }
 

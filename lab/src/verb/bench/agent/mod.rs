@@ -63,6 +63,7 @@ pub(super) struct AgentBenchArgs {
 type Task = (Arc<DeviceSpec>, Vec<Agent>);
 
 pub(super) fn run(args: &AgentBenchArgs) -> Result<Exit, Failure> {
+    let _scratch = crate::scratch::Scratch::start();
     args.json.as_deref().map(check_file).transpose()?;
     let baseline = args.baseline.as_deref().map(|path| read(path, args.action)).transpose()?;
     let tasks = tasks(args)?;

@@ -1,0 +1,71 @@
+//! The temporary folder of a run. A second process owns it, and cleans up after this one however that ends, also by SIGKILL.
+
+use std::ffi::OsString;
+use std::io::{self, Read, Write};
+use std::os::unix::ffi::{OsStrExt, OsStringExt};
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+
+use anyhow::Context;
+use fencelab_process::ProcessGroup;
+use fencelab_process::leftovers::Leftovers;
+
+use crate::exit::{Exit, Failure, OrExit};
+
+/// While it exists, all temporary files of this program are in the owner's folder, and so are the folders of all agents.
+pub(crate) struct Scratch(Option<ProcessGroup>);
+
+impl Scratch {
+    /// Starts the owner. A run also works without one, but then leaves its agents behind if it is killed.
+    pub(crate) fn start() -> Self {
+        Self(
+            start_owner()
+                .inspect_err(|error| tracing::warn!(%error, "nothing will clean up if this run is killed"))
+                .ok(),
+        )
+    }
+}
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        if let Some(owner) = &mut self.0 {
+            drop(owner.take_stdin());
+            let _ = owner.wait();
+        }
+    }
+}
+
+fn start_owner() -> io::Result<ProcessGroup> {
+    let mut command = Command::new(std::env::current_exe()?);
+    // It must not hold the pipes of our caller open.
+    command.arg("clean-up").stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+    let mut owner = ProcessGroup::spawn(command)?;
+    let mut folder = Vec::new();
+    for byte in io::BufReader::new(owner.take_stdout()?).bytes() {
+        match byte? {
+            0 => {
+                let folder = PathBuf::from(OsString::from_vec(folder));
+                tempfile::env::override_temp_dir(&folder)
+                    .map_err(|_| io::Error::other("there is a folder already"))?;
+                return Ok(owner);
+            }
+            byte => folder.push(byte),
+        }
+    }
+    Err(io::Error::other("no temporary folder can be made; check TMPDIR"))
+}
+
+/// The owner: makes a folder and prints its name. When its input ends, it kills the agents there, and removes the folder.
+pub(crate) fn own() -> Result<Exit, Failure> {
+    let folder = tempfile::Builder::new()
+        .prefix("fencelab-")
+        .tempdir()
+        .context("cannot make a folder")
+        .or_exit(Exit::System)?;
+    let _leftovers = Leftovers::of_all_runs(folder.path());
+    let mut stdout = io::stdout();
+    let name = [folder.path().as_os_str().as_bytes(), &[0]].concat();
+    stdout.write_all(&name).and_then(|()| stdout.flush()).or_exit(Exit::System)?;
+    io::copy(&mut io::stdin(), &mut io::sink()).or_exit(Exit::System)?;
+    Ok(Exit::Success)
+}

@@ -1,0 +1,218 @@
+//! Which agents `test` and `hunt` try on which devices.
+
+use std::collections::BTreeMap;
+use std::io::Read;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::sync::Arc;
+
+use fencelab_devices::DeviceSpec;
+use fencelab_suites::agent::find;
+use fencelab_suites::{AgentChoice, Plan, agents_for};
+
+use super::suite_args::{absolute, paths, unfit};
+use crate::cli::CorpusArgs;
+use crate::exit::{Exit, Failure};
+
+/// What a verb takes a bare word for if it could be both, or is neither.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum Usual {
+    Agent,
+    Device,
+}
+
+/// The agents and devices that the user has named.
+pub(super) struct Targets {
+    agents: Vec<AgentChoice>,
+    devices: Vec<String>,
+    /// Whether, without a device, an agent is tried only on the devices that list its name.
+    follows_lists: bool,
+}
+
+impl Targets {
+    /// Sorts the bare words into agents and devices, and adds those of `--agent` and `--device`.
+    pub(super) fn new(
+        words: &[String],
+        usual: Usual,
+        agents: &[AgentChoice],
+        devices: &[String],
+        corpus: &CorpusArgs,
+    ) -> Result<Self, Failure> {
+        let mut targets =
+            Targets { agents: Vec::new(), devices: Vec::new(), follows_lists: usual == Usual::Agent };
+        let corpus = corpus.all()?;
+        for word in words {
+            let Ok(choice) = word.parse::<AgentChoice>();
+            let is_device = || Path::new(word).join("device.toml").is_file() || corpus.find(word).is_ok();
+            let is_agent = match usual {
+                Usual::Device => is_agent(&choice) && !is_device(),
+                Usual::Agent => is_agent(&choice) || !(is_device() || looks_like_id(word)),
+            };
+            if is_agent {
+                targets.agents.push(choice);
+                targets.follows_lists = true;
+            } else {
+                targets.devices.push(word.clone());
+            }
+        }
+        targets.agents = targets.agents.into_iter().chain(agents.iter().cloned()).map(absolute).collect();
+        targets.devices.extend_from_slice(devices);
+        Ok(targets)
+    }
+
+    /// Puts them into a plan, whose agents stay if none was named.
+    pub(super) fn fill(self, plan: &mut Plan, corpus: &CorpusArgs) -> Result<(), Failure> {
+        let devices = corpus.devices(&self.devices)?;
+        plan.paths = paths(&self.devices, &devices);
+        let agents = if self.agents.is_empty() { std::mem::take(&mut plan.agents) } else { self.agents };
+        (plan.devices, plan.agents) = if self.devices.is_empty() && self.follows_lists {
+            of_the_corpus(devices, agents)?
+        } else {
+            (devices, agents)
+        };
+        let mut tried = 0;
+        for spec in &plan.devices {
+            tried += agents_for(spec, &plan.agents).map_err(unfit)?.len();
+        }
+        if tried == 0 {
+            let words = "no agent for these devices is on this machine; install one, or name one by --agent (`fencelab list` \
+                         shows devices and agents)";
+            return Err(Failure::new(Exit::Input, words));
+        }
+        Ok(())
+    }
+}
+
+/// Returns whether a word names a program, or is meant to.
+fn is_agent(choice: &AgentChoice) -> bool {
+    let has_agent_name = base_name(choice).is_some_and(|name| name.starts_with("fence_"));
+    match choice {
+        AgentChoice::Builtin | AgentChoice::BuiltinNamed(_) | AgentChoice::Found => true,
+        AgentChoice::Named(name) => has_agent_name || find(name).is_some(),
+        AgentChoice::Path(path) => match path.metadata() {
+            Ok(data) => data.is_file() && (data.permissions().mode() & 0o111 != 0 || is_script(path)),
+            Err(_) => has_agent_name,
+        },
+    }
+}
+
+fn is_script(path: &Path) -> bool {
+    let mut start = [0; 2];
+    std::fs::File::open(path).and_then(|mut file| file.read_exact(&mut start)).is_ok() && start == *b"#!"
+}
+
+/// Returns whether a word that names no file has the form `vendor/model`.
+fn looks_like_id(word: &str) -> bool {
+    word.split('/').count() == 2 && !word.starts_with(['.', '/']) && !Path::new(word).exists()
+}
+
+/// Which agents are tried on which devices where no device was named: an agent that was named is tried on the devices that list it.
+///
+/// A plan tries each choice on each of its devices. Where the agents are for different devices, each device therefore gets its own
+/// list of agents, and the plan chooses by that list.
+fn of_the_corpus(
+    devices: Vec<Arc<DeviceSpec>>,
+    choices: Vec<AgentChoice>,
+) -> Result<(Vec<Arc<DeviceSpec>>, Vec<AgentChoice>), Failure> {
+    let named: Vec<(&AgentChoice, String)> =
+        choices.iter().filter_map(|choice| Some((choice, base_name(choice)?))).collect();
+    if named.is_empty() {
+        return Ok((devices, choices));
+    }
+    for (choice, name) in &named {
+        // An agent that does not exist has no device either, but that is not what is wrong.
+        agents_for_one(&devices, choice)?;
+        if !devices.iter().any(|spec| spec.agents.contains(name)) {
+            let words = format!(
+                "no device lists an agent `{name}`; say which device it is for: --device vendor/model (`fencelab list` shows \
+                 the devices)"
+            );
+            return Err(Failure::new(Exit::Input, words));
+        }
+    }
+    let all_named = named.len() == choices.len();
+    let lists = |spec: &DeviceSpec| -> Vec<String> {
+        named.iter().map(|(_, name)| name).filter(|name| spec.agents.contains(name)).cloned().collect()
+    };
+    let wanted: Vec<Arc<DeviceSpec>> =
+        devices.into_iter().filter(|spec| !all_named || !lists(spec).is_empty()).collect();
+    if all_named && wanted.iter().all(|spec| lists(spec).len() == named.len()) {
+        return Ok((wanted, choices));
+    }
+    let ours = |choice: &AgentChoice| matches!(choice, AgentChoice::Builtin | AgentChoice::BuiltinNamed(_));
+    if choices.iter().any(ours) {
+        let words = "these built-in and external agents are for different devices; name the devices by --device, or test the \
+                     agents one after another";
+        return Err(Failure::new(Exit::Input, words));
+    }
+    let mut who: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for (choice, name) in &named {
+        // A path stays one, so that it is this very program that is found.
+        let word = match choice {
+            AgentChoice::Path(path) => path.display().to_string(),
+            _ => name.clone(),
+        };
+        who.entry(name.clone()).or_default().push(word);
+    }
+    let narrowed = wanted.iter().map(|spec| {
+        let mut spec = DeviceSpec::clone(spec);
+        let hunted = spec.agents.iter().filter_map(|name| who.get(name)).flatten().cloned();
+        let own = if all_named { Vec::new() } else { spec.agents.clone() };
+        spec.agents = hunted.chain(own).collect();
+        Arc::new(spec)
+    });
+    Ok((narrowed.collect(), vec![AgentChoice::Found]))
+}
+
+/// Refuses an agent that was named and is not there.
+fn agents_for_one(devices: &[Arc<DeviceSpec>], choice: &AgentChoice) -> Result<(), Failure> {
+    if let Some(spec) = devices.first() {
+        agents_for(spec, std::slice::from_ref(choice)).map_err(unfit)?;
+    }
+    Ok(())
+}
+
+/// The name by which devices list an agent that was named outright.
+fn base_name(choice: &AgentChoice) -> Option<String> {
+    match choice {
+        AgentChoice::Named(name) | AgentChoice::BuiltinNamed(name) => Some(name.clone()),
+        AgentChoice::Path(path) => path.file_name().map(|name| name.to_string_lossy().into_owned()),
+        AgentChoice::Builtin | AgentChoice::Found => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn spec(id: &str, agents: &[&str]) -> Arc<DeviceSpec> {
+        let corpus = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus");
+        let mut spec =
+            DeviceSpec::clone(&fencelab_devices::corpus::find(&corpus, "generic/ipmi-2.0").unwrap());
+        spec.id = id.to_owned();
+        spec.agents = agents.iter().map(|name| (*name).to_owned()).collect();
+        Arc::new(spec)
+    }
+
+    #[test]
+    fn a_named_agent_is_hunted_where_its_name_is_listed() {
+        let devices =
+            || vec![spec("v/one", &["sh"]), spec("v/two", &["sh", "cat"]), spec("v/three", &["ls"])];
+        let named = |name: &str| AgentChoice::Named(name.to_owned());
+        let (specs, choices) = of_the_corpus(devices(), vec![named("sh")]).unwrap();
+        assert_eq!(specs.iter().map(|spec| spec.id.as_str()).collect::<Vec<_>>(), ["v/one", "v/two"]);
+        assert_eq!(choices, [named("sh")], "so that it is tried in full");
+
+        let path = AgentChoice::Path("/bin/cat".into());
+        let (specs, choices) = of_the_corpus(devices(), vec![named("sh"), path]).unwrap();
+        let lists: Vec<Vec<String>> = specs.iter().map(|spec| spec.agents.clone()).collect();
+        assert_eq!(lists, [vec!["sh"], vec!["sh", "/bin/cat"]]);
+        assert_eq!(choices, [AgentChoice::Found]);
+        let programs = agents_for(&specs[1], &choices).unwrap();
+        assert_eq!(programs.len(), 2, "{programs:?}");
+        assert!(programs.contains(&fencelab_suites::Agent::External("/bin/cat".into())), "{programs:?}");
+
+        let error = of_the_corpus(devices(), vec![named("sed")]).unwrap_err();
+        assert!(error.error.to_string().contains("--device"), "{}", error.error);
+    }
+}

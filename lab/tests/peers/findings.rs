@@ -1,0 +1,54 @@
+//! Every command in `docs/findings` shows its finding in ClusterLabs' agents.
+
+use std::process::Command;
+use std::sync::Mutex;
+
+use crate::process::{run, told, workspace};
+
+/// The pages say of these that they show a traceback, which breaks no property.
+const TRACEBACKS: [&str; 2] = ["--agent fence_brocade", "--agent fence_sanbox2"];
+
+/// Returns the commands of a page, which stand on lines of their own or in backticks.
+fn commands(page: &str) -> impl Iterator<Item = String> {
+    let parts =
+        page.lines().flat_map(|line| line.split('`')).map(|part| part.trim().trim_start_matches("$ "));
+    parts.filter(|part| part.starts_with("fencelab test ")).map(str::to_owned)
+}
+
+#[test]
+fn every_command_shows_its_finding() {
+    let mut all = Vec::new();
+    for entry in std::fs::read_dir(workspace().join("docs/findings")).unwrap() {
+        let path = entry.unwrap().path();
+        if path.extension().is_some_and(|extension| extension == "md") {
+            let page = std::fs::read_to_string(&path).unwrap();
+            let found: Vec<String> = commands(&page).collect();
+            assert_eq!(found.len(), page.matches("fencelab test ").count(), "{}", path.display());
+            all.extend(found);
+        }
+    }
+    assert!(all.len() > 60, "{all:?}");
+    let (open, wrong) = (Mutex::new(all), Mutex::new(Vec::new()));
+    let next = || open.lock().unwrap().pop();
+    // Agents mostly wait.
+    std::thread::scope(|scope| {
+        for _ in 0..3 {
+            scope.spawn(|| {
+                while let Some(line) = next() {
+                    let folder = tempfile::tempdir().unwrap();
+                    let script = line.replacen("fencelab", "\"$0\"", 1);
+                    let output = run(Command::new("sh")
+                        .args(["-c", &script, env!("CARGO_BIN_EXE_fencelab")])
+                        .current_dir(&folder));
+                    let is_traceback = TRACEBACKS.iter().any(|agent| line.contains(agent));
+                    let (code, part) = if is_traceback { (0, "Traceback") } else { (1, "agent should") };
+                    if output.status.code() != Some(code) || !told(&output).contains(part) {
+                        wrong.lock().unwrap().push(format!("{line}\n{}", told(&output)));
+                    }
+                }
+            });
+        }
+    });
+    let wrong = wrong.into_inner().unwrap();
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}

@@ -1,0 +1,48 @@
+//! `compare` and `--baseline` with reports of real runs.
+
+use crate::sample_agent::{FIX, NO_ORDER, PDU, Workshop};
+
+#[test]
+fn a_finding_is_fixed_only_when_its_case_was_played_again() {
+    let shop = Workshop::new(&[]);
+    shop.run("old.json", &format!("test ./fence_mine {PDU} --action off --fault state-unknown"))
+        .expect(1, "(lie)");
+    let hunt = format!("hunt ./fence_mine {PDU} --action off --cases 1");
+    shop.run("short.json", &hunt).expect(0, "no findings");
+    shop.run("c.json", "compare old.json short.json").expect(0, "0 new, 1 not tested again");
+    shop.run("c.json", "compare short.json old.json").expect(8, "0 new, 1 not comparable");
+
+    let with_baseline = format!("{hunt} --baseline old.json");
+    shop.run("same.json", &with_baseline)
+        .expect(0, "baseline: 0 new, 1 unchanged")
+        .expect(0, "1 expected finding");
+    shop.write_agent(&[FIX]);
+    shop.run("fixed.json", &with_baseline).expect(0, "baseline: 0 new, 1 fixed");
+    shop.run("c.json", "compare old.json fixed.json --html c.html").expect(0, "0 new, 1 fixed");
+    assert!(std::fs::read_to_string(shop.path().join("c.html")).unwrap().contains("Fixed"));
+    shop.run("c.json", "compare fixed.json same.json").expect(1, "1 new");
+}
+
+#[test]
+fn only_what_is_worse_fails_a_run_with_a_baseline() {
+    let broken_monitor = ("monitor) list_plugs >/dev/null ;;", "monitor) exit 1 ;;");
+    let shop = Workshop::new(&[broken_monitor]);
+    let test = format!("test ./fence_mine {PDU} --suite conformance --power on");
+    shop.run("old.json", &test).expect(1, "1 finding:");
+    shop.run("same.json", &format!("{test} --baseline old.json")).expect(0, "0 new, 1 unchanged");
+
+    // The same class under the same condition, in another action.
+    shop.write_agent(&[broken_monitor, ("list) list_plugs ;;", "list) exit 1 ;;")]);
+    shop.run("new.json", &format!("{test} --baseline old.json"))
+        .expect(1, "1 new, 1 unchanged")
+        .expect(1, "1 finding, 1 expected:");
+    let comparison =
+        shop.run("c.json", "compare old.json new.json").expect(1, "again     fencelab test apc/rpdu-cli");
+    assert_eq!(
+        (&comparison.report["findings"][0]["action"], &comparison.report["holds"]),
+        (&"list".into(), &false.into())
+    );
+
+    shop.write_agent(&[NO_ORDER]);
+    shop.run("new.json", &format!("{test} --baseline old.json")).expect(1, "1 fixed");
+}

@@ -1,0 +1,54 @@
+//! Nothing that an agent starts outlives a run, however the run ends.
+
+use std::fs::File;
+use std::io::{BufRead, BufReader, Read};
+use std::os::unix::process::ExitStatusExt;
+use std::process::{ExitStatus, Stdio};
+
+use nix::sys::signal::{Signal, kill};
+use nix::sys::stat::Mode;
+use nix::unistd::{Pid, mkfifo};
+
+use crate::process::fencelab;
+use crate::sample_agent::{PDU, Workshop};
+
+/// Sends a signal to a hunt whose output nobody reads, while a child of its agent runs in another process group. Returns when that
+/// child has ended, which closes its end of a named pipe.
+fn end_hunt(shop: &Workshop, signal: Signal) -> ExitStatus {
+    let (pipe, scratch) = (shop.path().join("pipe"), shop.path().join("tmp"));
+    mkfifo(&pipe, Mode::S_IRWXU).unwrap();
+    std::fs::create_dir(&scratch).unwrap();
+    let hang = format!("\ntimeout 9000 sh -c 'echo; exec sleep 9000' >'{}'\n", pipe.display());
+    shop.write_agent(&[("\nlog_in\n", &hang)]);
+    let mut hunt = fencelab();
+    hunt.args(format!("hunt ./fence_mine {PDU} --cases 1 --json r.json").split(' ')).current_dir(shop.path());
+    let mut hunt =
+        hunt.env("TMPDIR", &scratch).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    drop((hunt.stdout.take(), hunt.stderr.take()));
+    let mut pipe = BufReader::new(File::open(pipe).unwrap());
+    pipe.read_line(&mut String::new()).unwrap();
+    kill(Pid::from_raw(hunt.id().cast_signed()), signal).unwrap();
+    let status = hunt.wait().unwrap();
+    pipe.read_to_end(&mut Vec::new()).unwrap();
+    status
+}
+
+#[test]
+fn a_closed_terminal_or_an_interrupt_leaves_a_report_and_nothing_else() {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap();
+    let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:")).unwrap();
+    // Under `nohup` the program keeps ignoring the signal, as it must.
+    let hangup = (u64::from_str_radix(ignored.trim(), 16).unwrap() & 1 == 0).then_some(Signal::SIGHUP);
+    for signal in [Signal::SIGINT, Signal::SIGTERM].into_iter().chain(hangup) {
+        let shop = Workshop::new(&[]);
+        assert_eq!(end_hunt(&shop, signal).code(), Some(8), "{signal}");
+        let report = std::fs::read_to_string(shop.path().join("r.json")).unwrap();
+        assert!(report.contains(r#""reason": "interrupted""#), "{report}");
+        assert_eq!(std::fs::read_dir(shop.path().join("tmp")).unwrap().count(), 0);
+    }
+}
+
+#[test]
+fn the_agents_of_a_killed_run_end_too() {
+    assert_eq!(end_hunt(&Workshop::new(&[]), Signal::SIGKILL).signal(), Some(Signal::SIGKILL as i32));
+}

@@ -1,0 +1,223 @@
+//! What a test run found. The same types are written as JSON, read back, merged, compared and rendered.
+
+mod cell;
+mod coverage;
+mod finding;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use fencelab_transcript::Transcript;
+use serde::{Deserialize, Serialize};
+
+pub use self::cell::{Cell, Verdict};
+pub use self::coverage::{Breaches, CaseKey, Coverage};
+pub use self::finding::{Call, Finding, Said, Told};
+use crate::case::Action;
+use crate::verdict::{Class, Judgement, Property};
+
+/// Everything that a run of [`crate::run_plan`] found. A file has the findings of all cells in one list beside these fields.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Report {
+    /// The seed from which every case was drawn.
+    #[serde(default)]
+    pub seed: u64,
+    /// The time that the property suite was given; 0 if it had no time limit.
+    #[serde(default, with = "seconds")]
+    pub budget: Duration,
+    /// The number of cases that the property suite was given; in a shard, that shard's part of them.
+    pub case_limit: Option<u64>,
+    /// What ended the search; `None` if there was none.
+    pub ended_by: Option<SearchEnd>,
+    /// How long the whole run took.
+    #[serde(default, rename = "seconds", with = "seconds")]
+    pub took: Duration,
+    /// What is behind the findings: one entry however many cases, actions, devices and agents of shared code show it. The gravest
+    /// first.
+    #[serde(default)]
+    pub causes: Vec<Cause>,
+    /// One cell for each agent × device × suite × check.
+    #[serde(rename = "table")]
+    pub cells: Vec<Cell>,
+    /// The devices that were tried, in the order in which they were given.
+    #[serde(default)]
+    pub devices: Vec<DeviceNote>,
+    /// Expected findings that did not occur although all planned cases were played.
+    #[serde(default)]
+    pub mended: Vec<Mended>,
+    /// What could not be tried at all, and why (an agent without metadata, …).
+    #[serde(default)]
+    pub troubles: Vec<String>,
+    /// What the user asked for and the run did not observe, such as a fault that never acted.
+    #[serde(default)]
+    pub not_observed: Vec<String>,
+    /// What was played of each agent on each device.
+    #[serde(default)]
+    pub coverage: Vec<Coverage>,
+    /// The runs under the one fault that was asked for, each as it went. Empty in a search.
+    #[serde(skip)]
+    pub trials: Vec<Trial>,
+}
+
+/// What ended a search. Of several searches in one report, the greatest value counts.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SearchEnd {
+    /// All cases were played.
+    Cases,
+    /// It was to stop at the first finding, and found one.
+    FirstFinding,
+    /// The time was over.
+    Budget,
+    /// Somebody asked it to stop.
+    Interrupt,
+}
+
+/// One run of an agent under a fault that somebody asked for.
+#[derive(Clone, Debug)]
+pub struct Trial {
+    /// Label of the agent.
+    pub agent: String,
+    /// `vendor/model`.
+    pub device: String,
+    /// What was asked.
+    pub action: Action,
+    /// The plugs that it was asked for.
+    pub plugs: Vec<String>,
+    /// The (first) plug's state at the start, `on` or `off`.
+    pub power: String,
+    /// The fault; empty for a healthy device.
+    pub fault: String,
+    /// The parts of the fault that never acted.
+    pub idle_faults: Vec<String>,
+    /// How the agent was called.
+    pub call: Call,
+    /// How the agent ended and what it wrote (never the password).
+    pub said: Said,
+    /// How long it took, in seconds.
+    pub took: Duration,
+    /// The power of the plugs during the run, in one line.
+    pub timeline: String,
+    /// What the run says of each property.
+    pub verdicts: Vec<(Property, Judgement)>,
+    /// The dialogue.
+    pub transcript: Option<Transcript>,
+}
+
+/// A device, with where our knowledge of it comes from.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub struct DeviceNote {
+    /// `vendor/model`.
+    pub id: String,
+    /// `recorded`, `imported` or `described`, in words.
+    pub provenance: String,
+}
+
+/// What several findings have in common.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct Cause {
+    /// `C1`, `C2`, …
+    pub id: String,
+    /// What kind of wrong.
+    pub class: Class,
+    /// The condition that its findings share, in words.
+    pub condition: String,
+    /// The properties that it breaks.
+    pub properties: Vec<String>,
+    /// Labels of the agents that show it.
+    pub agents: Vec<String>,
+    /// The devices on which it shows.
+    pub devices: Vec<String>,
+    /// The [`id`](Finding::id)s of its findings, the simplest first.
+    pub findings: Vec<String>,
+    /// Whether every one of its findings was expected.
+    pub expected: bool,
+}
+
+/// An expected finding that did not occur.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct Mended {
+    /// The agent, as written in the file.
+    pub agent: String,
+    /// The device pattern, as written.
+    pub device: String,
+    /// The check.
+    #[serde(rename = "property")]
+    pub check: String,
+    /// The reason that was given.
+    pub reason: String,
+    /// Where it is written, `file:line`.
+    pub place: String,
+}
+
+impl Report {
+    /// Returns whether the run passes: something was observed, nothing failed, and nothing that was asked for is missing. Expected
+    /// findings do not count against it.
+    pub fn holds(&self) -> bool {
+        let is_whole = self.troubles.is_empty() && self.not_observed.is_empty();
+        is_whole && !self.has_failed() && self.cells.iter().any(Cell::is_observed)
+    }
+
+    /// Returns whether the run passes, has no expected findings, observed every check that applies, and played all basic cases.
+    pub fn holds_in_full(&self) -> bool {
+        self.holds()
+            && self.cells.iter().all(|cell| cell.verdict == Verdict::Pass || cell.skipped)
+            && self.coverage.iter().all(|coverage| coverage.basics_left == 0)
+    }
+
+    /// Returns whether the run was ended by a signal.
+    pub fn is_interrupted(&self) -> bool {
+        self.troubles.iter().any(|trouble| trouble.starts_with(Self::INTERRUPTED))
+    }
+
+    /// How the trouble of an interrupted run begins.
+    pub const INTERRUPTED: &str = "interrupted after";
+
+    /// Marks the findings as expected for which `reason` returns one, and draws the verdicts again.
+    pub fn expect(&mut self, reason: &dyn Fn(&Finding) -> Option<String>) {
+        let mut unexpected = BTreeSet::new();
+        for cell in &mut self.cells {
+            for finding in &mut cell.findings {
+                finding.expected = finding.expected.take().or_else(|| reason(finding));
+                unexpected.extend(finding.expected.is_none().then(|| finding.cause.clone()));
+            }
+            cell.close();
+        }
+        for cause in &mut self.causes {
+            cause.expected = !unexpected.contains(&cause.id);
+        }
+    }
+
+    /// Whether there is a finding that nobody expected.
+    pub fn has_failed(&self) -> bool {
+        self.cells.iter().any(|cell| cell.verdict == Verdict::Fail)
+    }
+
+    /// Every finding, unexpected ones first.
+    pub fn findings(&self) -> Vec<&Finding> {
+        let mut findings: Vec<&Finding> = self.cells.iter().flat_map(|cell| &cell.findings).collect();
+        findings.sort_by_key(|finding| finding.expected.is_some());
+        findings
+    }
+
+    /// How many cases were run.
+    pub fn cases(&self) -> u64 {
+        self.cells.iter().map(|cell| cell.cases).sum()
+    }
+}
+
+/// A duration as a number of seconds.
+pub(crate) mod seconds {
+    use std::time::Duration;
+
+    use serde::{Deserialize, Deserializer, Serializer, de};
+
+    pub(crate) fn serialize<S: Serializer>(time: &Duration, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_f64(time.as_secs_f64())
+    }
+
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::Error> {
+        Duration::try_from_secs_f64(f64::deserialize(deserializer)?).map_err(de::Error::custom)
+    }
+}
