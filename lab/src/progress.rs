@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use fencelab_suites::{Progress, Suite};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
+use crate::report::{counted, counted_cases};
 use crate::terminal::harmless;
 
 /// How often a log gets a line.
@@ -54,11 +55,14 @@ impl Bar {
         let since = self.suite.map_or(Duration::ZERO, |(_, start)| now - start);
         let left = progress.left.or_else(|| left(since, progress.done));
         let left = left.map(|left| format!(", {} left", spelled(left))).unwrap_or_default();
-        let of = progress.planned.map(|planned| format!(" of {planned}")).unwrap_or_default();
+        let cases = match progress.planned {
+            Some(planned) => format!("{} of {}", progress.cases, counted_cases(planned)),
+            None => counted_cases(progress.cases),
+        };
+        let findings = counted(usize::try_from(progress.findings).unwrap_or(usize::MAX), "finding");
         let doing = if progress.doing.is_empty() { String::new() } else { format!(": {}", progress.doing) };
         let kinds = if self.counts_expected && progress.findings > 0 { " (new or known)" } else { "" };
-        let words =
-            format!("{}{of} cases, {} findings{kinds}{left}{doing}", progress.cases, progress.findings);
+        let words = format!("{cases}, {findings}{kinds}{left}{doing}");
         match &self.bar {
             Some(bar) => {
                 bar.set_prefix(progress.suite.name());

@@ -38,7 +38,7 @@ fn a_fault_that_never_acted_is_no_pass() {
         ("apc/rpdu", "drop@status,nth=900", "within its scope"),
         ("apc/rpdu", "cut(60000)", "within its scope"),
         ("apc/rpdu", "delay(1ms)+not-done@on", "the fault not-done@on never acted"),
-        ("apc/rpdu-cli", "duplicate", "within its scope"),
+        ("apc/rpdu-cli", "duplicate", "telnet has no duplicate"),
     ] {
         let ran = shop.run("r.json", &format!("test builtin {device} --action off --fault {fault}"));
         assert_eq!(ran.expect(8, "never acted").expect(8, why).report["holds"], false);
@@ -66,10 +66,10 @@ fn no_leak_holds_only_where_the_arguments_were_watched() {
     assert_eq!(shop.run("r.json", &status).expect(0, "").cell("no-leak")["result"], "not-run");
     shop.run("r.json", &format!("{status} --property no-leak"))
         .expect(1, "the password appears in the arguments of env");
-    shop.write_agent(&[]);
+    shop.write_agent(&[("\nlog_in\n", "\n/bin/echo \"$plug\" >/dev/null\nlog_in\n")]);
     let sound = shop.run("r.json", &format!("{status} --property no-leak")).expect(0, "all holds");
     assert!(
-        sound.cell("no-leak")["evidence"].as_str().unwrap().contains("in the arguments of"),
+        sound.cell("no-leak")["evidence"].as_str().unwrap().contains("in the arguments of 1 program"),
         "{}",
         sound.text
     );

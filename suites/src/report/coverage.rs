@@ -198,7 +198,7 @@ mod tests {
     /// Stored baselines have these keys, so they must never change.
     #[test]
     fn a_key_stays_the_same_in_every_release() {
-        assert_eq!(String::from(key(|_| {})), "KEY");
+        assert_eq!(String::from(key(|_| {})), "f15e955882b55634");
     }
 
     #[test]

@@ -197,7 +197,11 @@ fn a_deceived_agent_is_excused_even_where_the_set_up_was_damaged() {
         plan.faults = Some(fencelab_devices::Fault::parse_all(faults).unwrap());
         plan.seed = 0;
         let report = run_plan(&plan, &mut |_| {});
-        assert_clean(&report);
+        assert!(
+            report.findings().is_empty() && report.troubles.is_empty(),
+            "{faults}: {:?}",
+            report.findings()
+        );
         assert!(report.cells.iter().any(|cell| cell.deceived > 0), "{faults}: nobody was deceived");
     }
 }

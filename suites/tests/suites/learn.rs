@@ -436,7 +436,7 @@ fn a_recording_that_the_description_does_not_fit_is_no_silent_pass() {
     learned.write(folder.path(), &tapes).unwrap();
     let regression = || {
         let mut plan = Plan::new(vec![DeviceSpec::load(folder.path()).unwrap()]);
-        plan.agents = vec!["builtin:fence_ipmilan".parse().unwrap()];
+        plan.agents = vec!["builtin".parse().unwrap()];
         plan.suites = vec![Suite::Regression];
         run_plan(&plan, &mut |_| {})
     };

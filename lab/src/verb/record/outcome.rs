@@ -76,7 +76,7 @@ pub(super) fn report(path: &Path, link: LinkName, summary: &Summary, intent: &In
         "fencelab: {name}: {} events, {} {} to the device, {} from it{marked}",
         summary.events,
         summary.to_device,
-        link.row().unit,
+        if summary.to_device == 1 { link.row().unit.trim_end_matches('s') } else { link.row().unit },
         summary.from_device
     );
     if unread > 0 {

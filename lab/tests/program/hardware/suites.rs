@@ -21,7 +21,7 @@ fn a_truthful_agent_passes_through_the_pdu_and_through_both_protocols_of_the_bmc
                 &format!("{redfish}\"\nprotocol = \"redfish\"\nagent = \"builtin:fence_redfish"),
             );
         }
-        rack.expect(&rack.plan(&format!("node1 --agent builtin:fence_{agent} {options}")), 0, "all holds");
+        rack.expect(&rack.plan(&format!("node1 --agent builtin:fence_{agent} {options}")), 0, " checks held");
         assert_eq!(rack.states(), "on on on on");
     };
     // Under a fault the agent has to give up, and it passes whenever it does so.
