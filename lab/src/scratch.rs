@@ -9,26 +9,35 @@ use std::process::{Command, Stdio};
 use anyhow::Context;
 use fencelab_process::ProcessGroup;
 use fencelab_process::leftovers::Leftovers;
+use fencelab_process::orphans::Orphans;
 
 use crate::exit::{Exit, Failure, OrExit};
 
 /// While it exists, all temporary files of this program are in the owner's folder, and so are the folders of all agents.
-pub(crate) struct Scratch(Option<ProcessGroup>);
+pub(crate) struct Scratch {
+    owner: Option<ProcessGroup>,
+    orphans: Option<Orphans>,
+}
 
 impl Scratch {
     /// Starts the owner. A run also works without one, but then leaves its agents behind if it is killed.
     pub(crate) fn start() -> Self {
-        Self(
-            start_owner()
-                .inspect_err(|error| tracing::warn!(%error, "nothing will clean up if this run is killed"))
-                .ok(),
-        )
+        let warn =
+            |error: &io::Error| tracing::warn!(%error, "this run may leave processes of its agents behind");
+        let owner = start_owner().inspect_err(warn).ok();
+        Self { owner, orphans: Orphans::adopt().inspect_err(warn).ok() }
+    }
+
+    /// Reaps the orphans that have ended, so that a long search does not use up the process ids.
+    pub(crate) fn reap(&self) {
+        self.orphans.iter().for_each(Orphans::reap);
     }
 }
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        if let Some(owner) = &mut self.0 {
+        drop(self.orphans.take());
+        if let Some(owner) = &mut self.owner {
             drop(owner.take_stdin());
             let _ = owner.wait();
         }

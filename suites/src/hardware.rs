@@ -228,10 +228,10 @@ impl Schedule {
         let (suite, case, cells) = (Suite::Properties, &*played.actual(planned), &mut results.cells);
         let mut judgements = played.judge_named(planned, subject);
         let key = CaseKey::new(suite, planned, &plan.options, Needs::One);
-        if played.run.made_contact {
+        results.coverage.made_contact |= played.run.made_contact;
+        if played.run.made_contact && played.run.idle_faults.is_empty() {
             let breaches = judgements.iter().filter_map(|(_, judgement)| judgement.clone().breach());
             results.coverage.record(key, breaches.map(|it| (it.property.to_string(), it.class)).collect());
-            results.coverage.made_contact = true;
         }
         // The plan allows no further runs, so only the conformance suite can tell whether a fault is needed.
         let is_healthy_twin = |(suite, task): &(Suite, Task)| {

@@ -106,12 +106,9 @@ async fn attend_traced(program: &Program, stdin: &str, bound: Duration) -> io::R
     let trace = trace.map_err(io::Error::other)??;
     let finished = attended.finish(if is_killed { Exit::Killed } else { exit(trace.status) }).await;
     // The arguments that we gave to the agent are not its doing, even if an interpreter or a wrapper passes them on.
-    let is_own = |words: &Vec<String>| match program.args.as_slice() {
-        [] => words.last().is_some_and(|last| Path::new(last) == program.path),
-        args => words.ends_with(args),
-    };
-    let children =
-        trace.programs.map(|programs| programs.into_iter().filter(|words| !is_own(words)).collect());
+    let without_own =
+        |words: Vec<String>| words.strip_suffix(program.args.as_slice()).unwrap_or(&words).to_vec();
+    let children = trace.programs.map(|programs| programs.into_iter().map(without_own).collect());
     Ok(Finished { children, ..finished })
 }
 

@@ -222,8 +222,12 @@ impl fmt::Display for Evidence {
             Evidence::StatesWereTrue(plugs) => {
                 write!(f, "the agent reported the true state of {}", counted(plugs, "plug"))
             }
+            Evidence::OtherPlugsStayed(0) => f.write_str("no order for another plug was seen"),
             Evidence::OtherPlugsStayed(plugs) => {
-                write!(f, "no command moved the {}", counted(plugs, "other plug"))
+                write!(
+                    f,
+                    "no command moved another plug of this device or the next one ({plugs} were watched)"
+                )
             }
             Evidence::EndedInTime { took, allowed } => {
                 write!(f, "it ended after {:.1} s of {:.1} s", took.as_secs_f64(), allowed.as_secs_f64())

@@ -160,13 +160,13 @@ impl Matching {
 struct Side<'a> {
     findings: BTreeMap<Identity<'a>, Vec<&'a Finding>>,
     played: BTreeMap<Pair<'a>, Coverage>,
-    /// The cases of the findings, each with its check.
-    shown: BTreeSet<(Pair<'a>, &'a str, CaseKey)>,
+    /// The classes of the findings, by their checks and cases. A finding says nothing about the other checks in its cases.
+    shown: BTreeMap<(Pair<'a>, &'a str, CaseKey), BTreeSet<Class>>,
 }
 
 impl<'a> Side<'a> {
     fn new(report: &'a Report, matching: Matching) -> Self {
-        let mut side = Side { findings: BTreeMap::new(), played: BTreeMap::new(), shown: BTreeSet::new() };
+        let mut side = Side { findings: BTreeMap::new(), played: BTreeMap::new(), shown: BTreeMap::new() };
         for coverage in &report.coverage {
             side.played
                 .entry(matching.pair(&coverage.agent, &coverage.device))
@@ -177,20 +177,19 @@ impl<'a> Side<'a> {
             let identity = matching.identity(finding);
             side.findings.entry(identity).or_default().push(finding);
             for key in finding.case_keys() {
-                side.played
-                    .entry(identity.0)
-                    .or_default()
-                    .record(key, [(finding.check.clone(), finding.class)].into());
-                side.shown.insert((identity.0, &finding.check, key));
+                side.shown.entry((identity.0, &finding.check, key)).or_default().insert(finding.class);
             }
         }
         side
     }
 
     /// Returns how this run broke the check of another run's finding in that finding's case; `None` if it did not play the case.
-    fn result(&self, pair: Pair<'a>, finding: &Finding) -> Option<Vec<Class>> {
-        let played = self.played.get(&pair)?;
-        finding.case_keys().into_iter().find_map(|key| played.result(key, &finding.check))
+    fn result(&self, pair: Pair<'a>, finding: &'a Finding) -> Option<Vec<Class>> {
+        finding.case_keys().into_iter().find_map(|key| {
+            let shown = self.shown.get(&(pair, finding.check.as_str(), key));
+            let shown = shown.map(|classes| classes.iter().copied().collect());
+            shown.or_else(|| self.played.get(&pair)?.result(key, &finding.check))
+        })
     }
 }
 
@@ -238,7 +237,7 @@ impl<'a> Comparer<'a> {
     /// Judges a finding of the old report; `None` if a finding of the new report stands for it.
     fn judge_old(&self, finding: &'a Finding) -> Option<Entry<'a>> {
         let identity = self.matching.identity(finding);
-        let is_shown = |key| self.new.shown.contains(&(identity.0, finding.check.as_str(), key));
+        let is_shown = |key| self.new.shown.contains_key(&(identity.0, finding.check.as_str(), key));
         if self.new.findings.contains_key(&identity) || finding.case_keys().into_iter().any(is_shown) {
             return None;
         }

@@ -71,7 +71,7 @@ pub(crate) fn render(
 
 /// Returns a line that says what ended a search that was limited by cases.
 fn search_end(report: &Report) -> Option<String> {
-    let cases = counted_cases(report.case_limit?);
+    let cases = counted_cases(report.case_limit.filter(|limit| *limit > 0)?);
     Some(match report.ended_by? {
         SearchEnd::Cases => format!("The search ended at its limit of {cases}.\n"),
         SearchEnd::FirstFinding => {

@@ -31,21 +31,24 @@ pub(crate) fn play(
     }
     let is_builtin =
         |choice: &AgentChoice| matches!(choice, AgentChoice::Builtin | AgentChoice::BuiltinNamed(_));
-    let _scratch = (!plan.agents.iter().all(is_builtin)).then(Scratch::start);
+    let scratch = (!plan.agents.iter().all(is_builtin)).then(Scratch::start);
     let outcome = outcome_of(verb, &plan);
     signals::ask_to_stop(plan.stop.clone())?;
     let mut screen =
-        Screen { bar: Bar::new().with_expected(!plan.expected.is_empty() || baseline.is_some()) };
+        Screen { bar: Bar::new().with_expected(!plan.expected.is_empty() || baseline.is_some()), scratch };
     let report = watch_plan(&plan, &mut screen);
     screen.bar.end();
+    drop(screen);
     let mut outcome = outcome(report);
+    let mut is_undecided = false;
     let comparison = baseline.map(|baseline| {
         let (width, pen) = (terminal::width(), Pen::stdout(reports.color));
         let text = report::compare::with_baseline(&compare(&baseline, &outcome), width, pen);
-        excuse_what_is_not_worse(&baseline, &mut outcome);
+        is_undecided = excuse_what_is_not_worse(&baseline, &mut outcome);
         text
     });
-    publish(&outcome, Some(&search.findings), &comparison.unwrap_or_default(), reports)
+    let exit = publish(&outcome, Some(&search.findings), &comparison.unwrap_or_default(), reports)?;
+    Ok(if is_undecided { Exit::Untested } else { exit })
 }
 
 /// Returns what makes an outcome of the report of a run that starts now.
@@ -127,6 +130,7 @@ fn why_nothing(report: &Report) -> String {
 /// Shows on standard error how far a run is.
 struct Screen {
     bar: Bar,
+    scratch: Option<Scratch>,
 }
 
 impl Watcher for Screen {
@@ -153,6 +157,7 @@ impl Watcher for Screen {
 
     fn goes_on(&mut self, progress: &Progress) {
         self.bar.show(progress);
+        self.scratch.iter().for_each(Scratch::reap);
     }
 
     fn has_part(&mut self, report: &Report) {

@@ -16,6 +16,9 @@ fn a_finding_is_fixed_only_when_its_case_was_played_again() {
     shop.run("same.json", &with_baseline)
         .expect(0, "baseline: 0 new, 1 unchanged")
         .expect(0, "1 expected finding");
+    // The bug is still there, but this version gives up before the fault can act.
+    shop.write_agent(&[("\nlog_in\n", "\nlog_in\nexit 1\n")]);
+    shop.run("hidden.json", &with_baseline).expect(8, "1 not tested again");
     shop.write_agent(&[FIX]);
     shop.run("fixed.json", &with_baseline).expect(0, "baseline: 0 new, 1 fixed");
     shop.run("c.json", "compare old.json fixed.json --html c.html").expect(0, "0 new, 1 fixed");
@@ -45,4 +48,15 @@ fn only_what_is_worse_fails_a_run_with_a_baseline() {
 
     shop.write_agent(&[NO_ORDER]);
     shop.run("new.json", &format!("{test} --baseline old.json")).expect(1, "1 fixed");
+}
+
+#[test]
+fn the_name_of_an_agent_does_not_choose_the_cases() {
+    let shop = Workshop::new(&[]);
+    std::fs::copy(shop.path().join("fence_mine"), shop.path().join("fence_copy")).unwrap();
+    let [mine, copy] = ["mine", "copy"].map(|name| {
+        let words = format!("hunt ./fence_{name} {PDU} --property parity --action status --cases 8");
+        shop.run("r.json", &words).report["coverage"][0]["passed"].clone()
+    });
+    assert!(mine == copy && mine.as_str().unwrap().len() > 100, "{mine} {copy}");
 }

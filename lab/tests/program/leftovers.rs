@@ -52,3 +52,18 @@ fn a_closed_terminal_or_an_interrupt_leaves_a_report_and_nothing_else() {
 fn the_agents_of_a_killed_run_end_too() {
     assert_eq!(end_hunt(&Workshop::new(&[]), Signal::SIGKILL).signal(), Some(Signal::SIGKILL as i32));
 }
+
+#[test]
+fn a_daemon_that_hides_its_origin_ends_with_the_run() {
+    let shop = Workshop::new(&[]);
+    let file = shop.path().join("pid");
+    let daemon = format!(
+        "\nmkfifo ready\n(cd /; env -i /usr/bin/timeout 9000 /bin/sh -c 'echo $$ >$0; exec /bin/sleep 9000' \"$HOME/ready\" &) >/dev/null 2>&1\n\
+         cat ready >'{}'\nlog_in\n",
+        file.display()
+    );
+    shop.write_agent(&[("\nlog_in\n", &daemon)]);
+    shop.run("r.json", &format!("test ./fence_mine {PDU} --action status --fault=")).expect(0, "");
+    let pid: u32 = std::fs::read_to_string(file).unwrap().trim().parse().unwrap();
+    assert!(!std::path::Path::new(&format!("/proc/{pid}")).exists());
+}

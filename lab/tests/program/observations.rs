@@ -61,7 +61,7 @@ fn a_named_property_that_was_not_observed_is_no_pass() {
 #[test]
 fn no_leak_holds_only_where_the_arguments_were_watched() {
     let status = format!("test ./fence_mine {PDU} --action status --fault=");
-    let leak = ("\nlog_in\n", "\n(env -i /bin/echo \"-P$password\" >/dev/null)\nlog_in\n");
+    let leak = ("\nlog_in\n", "\n(env -i /bin/echo \"-P$password\" \"$0\" >/dev/null)\nlog_in\n");
     let shop = Workshop::new(&[leak]);
     assert_eq!(shop.run("r.json", &status).expect(0, "").cell("no-leak")["result"], "not-run");
     shop.run("r.json", &format!("{status} --property no-leak"))
@@ -69,7 +69,7 @@ fn no_leak_holds_only_where_the_arguments_were_watched() {
     shop.write_agent(&[("\nlog_in\n", "\n/bin/echo \"$plug\" >/dev/null\nlog_in\n")]);
     let sound = shop.run("r.json", &format!("{status} --property no-leak")).expect(0, "all holds");
     assert!(
-        sound.cell("no-leak")["evidence"].as_str().unwrap().contains("in the arguments of 1 program"),
+        sound.cell("no-leak")["evidence"].as_str().unwrap().contains("in the arguments of 2 programs"),
         "{}",
         sound.text
     );

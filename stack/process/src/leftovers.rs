@@ -1,7 +1,7 @@
 //! Ends the processes of a run that have left its process group.
 //!
 //! Each run has a folder of its own. It starts there, and [`VARIABLE`] names it. A daemon changes its directory but keeps its
-//! environment, and `env -i` does the opposite, so either mark is enough. Only a process that gives up both is lost.
+//! environment, and `env -i` does the opposite, so either mark is enough. A process that gives up both is left to [`crate::orphans`].
 
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
@@ -18,7 +18,7 @@ use crate::procfs::{self, Stat};
 pub const VARIABLE: &str = "FENCELAB_RUN";
 
 /// A process that waits for a dead disk never ends, so the search gives up after this number of rounds.
-const ROUNDS: u32 = 200;
+pub(crate) const ROUNDS: u32 = 200;
 
 /// Kills the processes of the runs in a folder, and in the folders below it, when it is dropped.
 #[derive(Debug)]
@@ -47,7 +47,7 @@ impl Leftovers {
     }
 
     fn find(&self) -> Vec<u32> {
-        let has_not_wrapped = |before: &u32| procfs::last_pid().is_some_and(|last| last > *before);
+        let has_not_wrapped = |before: &u32| procfs::last_pid().is_some_and(|last| last >= *before);
         let before = self.before.filter(has_not_wrapped).unwrap_or(1);
         let mut pids = procfs::pids().unwrap_or_default();
         pids.retain(|pid| *pid > before && *pid != std::process::id() && self.is_marked(*pid));
@@ -55,18 +55,34 @@ impl Leftovers {
     }
 
     fn is_marked(&self, pid: u32) -> bool {
-        let Some(environment) = procfs::words(pid, "environ") else { return false };
+        let Some(marks) = Marks::read(pid) else { return false };
+        if marks.run.as_ref().is_some_and(|run| run.starts_with(&self.folder)) {
+            return true;
+        }
+        marks.may_be_ours()
+            && procfs::working_directory(pid).is_some_and(|place| place.starts_with(&self.real_folder))
+    }
+}
+
+/// What the environment of a process says about its origin.
+pub(crate) struct Marks {
+    run: Option<PathBuf>,
+    has_home: bool,
+}
+
+impl Marks {
+    pub(crate) fn read(pid: u32) -> Option<Self> {
+        let environment = procfs::words(pid, "environ")?;
         let value = |name: &str| {
             environment.iter().find_map(|word| word.strip_prefix(name.as_bytes())?.strip_prefix(b"="))
         };
-        let run = value(VARIABLE).map(|folder| Path::new(OsStr::from_bytes(folder)));
-        if run.is_some_and(|run| run.starts_with(&self.folder)) {
-            return true;
-        }
-        // A shell that a person has opened in the folder has a home and no run.
-        let may_be_ours = run.is_some() || value("HOME").is_none();
-        may_be_ours
-            && procfs::working_directory(pid).is_some_and(|place| place.starts_with(&self.real_folder))
+        let run = value(VARIABLE).map(|folder| PathBuf::from(OsStr::from_bytes(folder)));
+        Some(Marks { run, has_home: value("HOME").is_some() })
+    }
+
+    /// Returns false for a process that a person has started, which has a home and no run.
+    pub(crate) fn may_be_ours(&self) -> bool {
+        self.run.is_some() || !self.has_home
     }
 }
 

@@ -3,12 +3,14 @@
 //!
 //! - [`ProcessGroup`] runs a program for blocking code, and [`KillOnDrop`] guards one that an async runtime has started.
 //! - [`leftovers`] finds the processes that have left their group, for example with `setsid` or `timeout`.
+//! - [`orphans`] ends what even that cannot find, at the end of the program.
 //! - [`trace`] notes the arguments of every program that a process starts.
 //! - [`load`] measures how much our own descendants wait for a processor.
 
 mod group;
 pub mod leftovers;
 pub mod load;
+pub mod orphans;
 mod procfs;
 pub mod trace;
 

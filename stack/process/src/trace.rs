@@ -12,9 +12,9 @@ use std::process::{Command, ExitStatus, Stdio};
 use std::sync::mpsc;
 
 use nix::errno::Errno;
-use nix::sys::ptrace::{self, Event, Options};
+use nix::libc::{self, c_int};
+use nix::sys::ptrace::{self, Options};
 use nix::sys::signal::{Signal, kill};
-use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
 
 use crate::{KillOnDrop, procfs};
@@ -43,7 +43,7 @@ pub struct Traced {
 pub struct Trace {
     /// How it ended.
     pub status: ExitStatus,
-    /// The arguments of each program that was started, itself included. `None` if they could not all be watched, for example
+    /// The arguments of each program that it has started. `None` if they could not all be watched, for example
     /// because the system forbids tracing.
     pub programs: Option<Vec<Vec<String>>>,
 }
@@ -90,7 +90,7 @@ fn start(mut command: Command) -> io::Result<(Traced, Tracer)> {
     let programs = ptrace::seize(leader, options).ok().map(|()| Vec::new());
     stdin.write_all(b"\n")?;
     let traced = Traced { stdin: stdin.into(), stdout: stdout.into(), stderr: stderr.into(), group };
-    Ok((traced, Tracer { leader, alive: BTreeSet::from([leader]), programs, size: 0 }))
+    Ok((traced, Tracer { leader, alive: BTreeSet::from([leader]), programs, size: 0, has_begun: false }))
 }
 
 struct Tracer {
@@ -99,45 +99,49 @@ struct Tracer {
     alive: BTreeSet<Pid>,
     programs: Option<Vec<Vec<String>>>,
     size: usize,
+    /// Whether the gate has become the program.
+    has_begun: bool,
 }
 
 impl Tracer {
     /// Lets all processes go on after each stop, until the leader has ended.
     fn follow(&mut self) -> io::Result<ExitStatus> {
         loop {
-            let (pid, signal) = match self.next_event()? {
-                WaitStatus::Exited(pid, code) if pid == self.leader => {
-                    return Ok(ExitStatus::from_raw(code << 8));
+            let (pid, status) = self.next_event()?;
+            if !libc::WIFSTOPPED(status) {
+                if pid == self.leader {
+                    return Ok(ExitStatus::from_raw(status));
                 }
-                WaitStatus::Signaled(pid, signal, _) if pid == self.leader => {
-                    return Ok(ExitStatus::from_raw(signal as i32));
-                }
-                WaitStatus::PtraceEvent(pid, _, event) => {
-                    if event == Event::PTRACE_EVENT_EXEC as i32 {
+                continue;
+            }
+            let (event, signal) = (status >> 16, libc::WSTOPSIG(status));
+            match event {
+                0 => raw::resume(pid, Resume::WithSignal(signal)),
+                libc::PTRACE_EVENT_STOP if signal != libc::SIGTRAP => raw::resume(pid, Resume::WhenContinued),
+                _ => {
+                    if event == libc::PTRACE_EVENT_EXEC {
                         self.note_program(pid);
                     }
-                    (pid, None)
+                    raw::resume(pid, Resume::WithSignal(0));
                 }
-                WaitStatus::Stopped(pid, signal) => (pid, Some(signal)),
-                _ => continue,
-            };
-            // It fails only if the process has been killed meanwhile.
-            let _ = ptrace::cont(pid, signal);
+            }
         }
     }
 
-    fn next_event(&mut self) -> nix::Result<WaitStatus> {
-        let event = loop {
-            match waitpid(None, Some(WaitPidFlag::__WALL | WaitPidFlag::__WNOTHREAD)) {
+    /// Returns the next process that has stopped or ended, with its wait status.
+    fn next_event(&mut self) -> nix::Result<(Pid, c_int)> {
+        let (pid, status) = loop {
+            match raw::wait() {
                 Err(Errno::EINTR) => {}
                 result => break result?,
             }
         };
-        match event {
-            WaitStatus::Exited(pid, _) | WaitStatus::Signaled(pid, ..) => drop(self.alive.remove(&pid)),
-            _ => self.alive.extend(event.pid()),
+        if libc::WIFSTOPPED(status) {
+            self.alive.insert(pid);
+        } else {
+            self.alive.remove(&pid);
         }
-        Ok(event)
+        Ok((pid, status))
     }
 
     fn note_program(&mut self, pid: Pid) {
@@ -147,6 +151,11 @@ impl Tracer {
             self.alive.insert(pid);
         }
         let words = procfs::words(pid.as_raw().cast_unsigned(), "cmdline");
+        // The tracer may attach so early that it still sees the gate start.
+        if !self.has_begun {
+            self.has_begun = words.iter().flatten().nth(2).is_none_or(|word| word != GATE.as_bytes());
+            return;
+        }
         self.size += words.iter().flatten().map(Vec::len).sum::<usize>();
         match (words.filter(|_| self.size <= SIZE_LIMIT), &mut self.programs) {
             (Some(words), Some(programs)) => {
@@ -164,9 +173,49 @@ impl Tracer {
 
     /// Waits until nothing is left. A process that was forked at the last moment shows up only now.
     fn reap(&mut self) {
-        while self.next_event() != Err(Errno::ECHILD) {
+        while self.next_event().is_ok() {
             self.kill_all();
         }
+    }
+}
+
+/// How a stopped process goes on.
+#[derive(Clone, Copy)]
+enum Resume {
+    /// At once, and it gets this signal unless it is 0.
+    WithSignal(c_int),
+    /// After SIGCONT, as without a tracer.
+    WhenContinued,
+}
+
+/// nix has no values for real-time signals, which glibc sends to threads, so these two calls go to libc.
+#[allow(unsafe_code)]
+mod raw {
+    use super::{Errno, Pid, Resume, c_int, libc};
+
+    /// Waits for any child or tracee of this thread.
+    pub(super) fn wait() -> nix::Result<(Pid, c_int)> {
+        let mut status = 0;
+        // SAFETY: the call only writes to `status`, which outlives it.
+        let pid = unsafe { libc::waitpid(-1, &raw mut status, libc::__WALL | libc::__WNOTHREAD) };
+        Errno::result(pid).map(|pid| (Pid::from_raw(pid), status))
+    }
+
+    /// It fails only if the process has been killed meanwhile.
+    pub(super) fn resume(pid: Pid, how: Resume) {
+        let (request, signal) = match how {
+            Resume::WithSignal(signal) => (libc::PTRACE_CONT, signal),
+            Resume::WhenContinued => (libc::PTRACE_LISTEN, 0),
+        };
+        // SAFETY: these requests touch no memory: the address is ignored, and the data is a number.
+        unsafe {
+            libc::ptrace(
+                request,
+                pid.as_raw(),
+                std::ptr::null_mut::<libc::c_void>(),
+                libc::c_long::from(signal),
+            )
+        };
     }
 }
 
@@ -196,13 +245,17 @@ mod tests {
             run(r#"read -r word; sh -c 'env -i /bin/echo "$1" "a b" ""; exit' sh "$word"; exit 3"#);
         assert_eq!((trace.status.code(), output.as_str()), (Some(3), "input a b \n"));
         let programs = trace.programs.expect("this system forbids ptrace");
-        assert!(programs.iter().any(|words| words == &["/bin/echo", "input", "a b", ""]), "{programs:?}");
+        assert_eq!(
+            programs.iter().map(|words| words[0].as_str()).collect::<Vec<_>>(),
+            ["sh", "env", "/bin/echo"]
+        );
+        assert_eq!(programs[2], ["/bin/echo", "input", "a b", ""]);
     }
 
     #[test]
     fn signals_arrive_and_descendants_end_with_the_program() {
         let (trace, output) =
-            run("read -r _; trap 'echo caught' USR1; kill -USR1 $$; timeout 9000 sleep 9000 & kill -TERM $$");
+            run("read -r _; trap 'echo caught' 40; kill -40 $$; timeout 9000 sleep 9000 & kill -TERM $$");
         assert_eq!((trace.status.signal(), output.as_str()), (Some(Signal::SIGTERM as i32), "caught\n"));
     }
 }

@@ -5,12 +5,14 @@ use std::collections::VecDeque;
 use super::course::{Planned, Tier};
 use super::space::Space;
 use crate::pair::Pair;
+use crate::plan::Plan;
 use crate::report::Finding;
 
-/// Returns the cases of the findings that are about this agent on this device.
+/// Returns the cases of the findings that are about this agent on this device, within what the plan asks for.
 ///
 /// Agents are matched by name. If a run has only one agent or one device, it may have another name than in the baseline.
-pub(super) fn cases(baseline: &[Finding], pairs: &[Pair], pair: &Pair, space: &Space) -> VecDeque<Planned> {
+pub(super) fn cases(plan: &Plan, pairs: &[Pair], pair: &Pair, space: &Space) -> VecDeque<Planned> {
+    let baseline = &plan.baseline;
     let name = |label: &str| label.rsplit('/').next().unwrap_or(label).to_owned();
     let agent = name(&pair.subject.agent.to_string());
     let any_agent = pairs.iter().all(|other| other.subject.agent == pair.subject.agent)
@@ -20,6 +22,8 @@ pub(super) fn cases(baseline: &[Finding], pairs: &[Pair], pair: &Pair, space: &S
     let is_about_it = |finding: &&Finding| {
         (any_agent || name(&finding.agent) == agent)
             && (any_device || finding.device == pair.spec.id)
+            && plan.action.is_none_or(|only| only == finding.action)
+            && plan.property.is_none_or(|only| only.name() == finding.check)
             && pair.subject.advert.actions.contains(&finding.action)
     };
     let planned = baseline.iter().filter(is_about_it).filter_map(|finding| {

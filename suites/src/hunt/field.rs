@@ -38,6 +38,8 @@ pub(crate) struct Field {
     space: Option<Space>,
     /// Its share of the cases, in a search that is limited by cases.
     limit: Option<u64>,
+    /// The seed of its course in a search that is limited by time.
+    seed: u64,
     state: Mutex<State>,
 }
 
@@ -120,8 +122,10 @@ impl Field {
         let space = space.ok();
         let baseline = space.as_ref().filter(|_| plan.faults.is_none());
         let mut baseline =
-            baseline.map(|space| baseline::cases(&plan.baseline, pairs, pair, space)).unwrap_or_default();
+            baseline.map(|space| baseline::cases(plan, pairs, pair, space)).unwrap_or_default();
         baseline.retain(|planned| stand_ins.for_case(&planned.case).is_some());
+        // Of the names, so that a hunt of one agent and a hunt of all play the same cases.
+        let seed = fnv::go_on(plan.seed, format!("{} {}", subject.agent.name(), spec.id).as_bytes());
         let source = space.as_ref().map_or(Source::Nothing, |space| match &plan.faults {
             Some(faults) => {
                 let planned = (0..).zip(space.one_for_each_action()).map(|(number, mut case)| {
@@ -132,11 +136,11 @@ impl Field {
                 Source::Fixed(planned.collect::<Vec<_>>().into_iter())
             }
             None => {
-                // Of the names, so that a hunt of one agent and a hunt of all play the same cases.
-                let name = format!("{} {}", subject.agent.name(), spec.id);
-                let seed = fnv::go_on(plan.seed, name.as_bytes());
                 // How often a process polls or repeats a request depends on the machine, and must not choose counted cases.
                 let feedback = if is_builtin || limit.is_none() { Feedback::Used } else { Feedback::Ignored };
+                // Two versions of an external agent get the same counted cases, whatever their files are called.
+                let seed =
+                    if feedback == Feedback::Used { seed } else { fnv::go_on(plan.seed, spec.id.as_bytes()) };
                 let mut course = Course::new(space.clone(), plan.property, is_builtin, feedback, seed);
                 if plan.completes_basics && limit.is_none() {
                     course.put_basics_first();
@@ -152,6 +156,7 @@ impl Field {
             name: format!("{} on {}", subject.agent, spec.id),
             space,
             limit,
+            seed,
             state: Mutex::new(State {
                 scores: Scoreboard::new(cells, Coverage::new(&label, &spec.id), is_builtin),
                 queue: CaseQueue::new(source, usual, limit, baseline),
@@ -184,7 +189,7 @@ impl Field {
 
     /// Returns a new course like the one of a search that is limited by time.
     pub(crate) fn course_from_start(&self) -> Option<Course> {
-        lock(&self.state).queue.course().map(|course| course.restarted(Feedback::Used))
+        lock(&self.state).queue.course().map(|course| course.restarted(Feedback::Used, self.seed))
     }
 
     /// Takes over what earlier sessions played. Returns how many cases with findings the device no longer allows.
@@ -249,7 +254,11 @@ impl Field {
         let (options, mark) = (self.unusual(&planned.case), mark(&played.run));
         let state = &mut *lock(&self.state);
         let (mut result, breaches) = state.scores.add(planned, judgements, took);
-        state.scores.log(planned, &options, judgements);
+        // A case whose fault never acted has not taken place, and cannot show that a finding is gone or new.
+        result.idle = !played.run.idle_faults.is_empty();
+        if !result.idle {
+            state.scores.log(planned, &options, judgements);
+        }
         state.scores.coverage.made_contact |= played.run.made_contact;
         result.mark = mark;
         if state.queue.course().is_some_and(|course| course.is_start(planned)) {

@@ -105,8 +105,8 @@ impl Scoreboard {
             held.chain(result.deceived.iter().map(|property| (*property, lied()))).collect();
         self.add(planned, &judgements, Duration::ZERO);
         self.coverage.made_contact |= !judgements.is_empty();
-        // The journal knows nothing of the properties that a narrowed search left out.
-        if self.cells.len() == Property::ALL.len() {
+        // The journal knows nothing of the properties that a narrowed search left out, nor version 1 whether a fault acted.
+        if self.cells.len() == Property::ALL.len() && !result.idle && !result.imported {
             self.log(planned, options, &judgements);
         }
     }

@@ -52,8 +52,8 @@ const BOOT: &str = "import sys; exec(sys.argv[1], {'__name__': 'fencelab_warm'})
 const WARMING: Duration = Duration::from_secs(30);
 /// How long a run may wait for its fork. A fork takes milliseconds: an interpreter that is so late does nothing any more.
 const FORKING: Duration = Duration::from_secs(30);
-/// How long the interpreter may take to end its runs and itself.
-pub const ENDING: Duration = Duration::from_secs(5);
+/// How long the interpreter may take to end its runs and itself. It only guards against hangs.
+pub const ENDING: Duration = Duration::from_secs(60);
 /// Beginnings of variables that are read before any Python code runs: by the loader, the C library, the interpreter, and
 /// the libraries under it. A run that sets one needs an interpreter of its own.
 const EARLY: &[&str] = &[

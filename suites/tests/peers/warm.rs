@@ -18,6 +18,8 @@ const FIELD: &str = "/usr/sbin";
 /// A folder with one script, and an interpreter that is warm for it.
 struct Bench {
     folder: tempfile::TempDir,
+    /// The folder of the interpreter, which is none of a run.
+    _home: tempfile::TempDir,
     path: PathBuf,
     warm: Option<Warm>,
     runtime: tokio::runtime::Runtime,
@@ -35,8 +37,9 @@ impl Bench {
     fn of(path: PathBuf, folder: tempfile::TempDir) -> Bench {
         let runtime =
             tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
-        let warm = runtime.block_on(Warm::start(&path, folder.path()));
-        Bench { folder, path, warm, runtime }
+        let home = tempfile::tempdir().unwrap();
+        let warm = runtime.block_on(Warm::start(&path, home.path()));
+        Bench { folder, _home: home, path, warm, runtime }
     }
 
     fn program(&self, args: &[&str]) -> Program {
@@ -195,7 +198,10 @@ fn runs_go_on_side_by_side() {
         for number in 0..64 {
             let env = BTreeMap::new();
             let args = vec![if number % 8 == 7 { "hang" } else { "echo" }.to_owned()];
-            let program = Program { path: path.clone(), args, env, folder: folder.clone() };
+            // The end of a run ends everything in its folder.
+            let folder = folder.join(number.to_string());
+            std::fs::create_dir(&folder).unwrap();
+            let program = Program { path: path.clone(), args, env, folder };
             let warm = Arc::clone(&warm);
             runs.spawn(async move {
                 let bound = if number % 8 == 7 { Duration::from_millis(100) } else { HANG_LIMIT };

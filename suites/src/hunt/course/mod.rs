@@ -172,7 +172,6 @@ pub(crate) struct Course {
     /// Whether cases cost next to nothing, so that each may be played twice.
     is_cheap: bool,
     feedback: Feedback,
-    seed: u64,
     waiting: Option<Waiting>,
     random: ChaCha8Rng,
     healthy: VecDeque<Start>,
@@ -236,7 +235,6 @@ impl Course {
             property,
             is_cheap,
             feedback,
-            seed,
             waiting: None,
             random,
             places,
@@ -282,9 +280,9 @@ impl Course {
         (self.sizes.0 as u64, (self.sizes.1 + self.items_at_places().len()) as u64)
     }
 
-    /// Returns the same course at its beginning.
-    pub(crate) fn restarted(&self, feedback: Feedback) -> Self {
-        Course::new(self.space.clone(), self.property, self.is_cheap, feedback, self.seed)
+    /// Returns a course through the same space at its beginning.
+    pub(crate) fn restarted(&self, feedback: Feedback, seed: u64) -> Self {
+        Course::new(self.space.clone(), self.property, self.is_cheap, feedback, seed)
     }
 
     /// Returns whether a case is one of the healthy runs with which the course begins.

@@ -76,6 +76,9 @@ pub(crate) struct CaseResult {
     /// Properties that were not judged, because the device had reported something false.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) deceived: Vec<Property>,
+    /// Whether a fault of the case never acted.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) idle: bool,
     /// A checksum of what the agent did. The search only compares it with others.
     pub(crate) mark: u64,
     /// The exchanges at which faults are tried. Only the healthy runs with which a search begins have them.

@@ -125,7 +125,7 @@ fn entries(
         }
         let Line { mark, places, held, deceived, broke, .. } = line;
         let places = (planned.number < starts).then_some(places);
-        let result = CaseResult { broke, held, deceived, mark, places, imported: true };
+        let result = CaseResult { broke, held, deceived, mark, places, imported: true, idle: false };
         course.learn(planned.number, Some(result.shown()));
         entries.push(field.entry(StoredCase::new(&planned, &usual), result));
     }

@@ -9,7 +9,7 @@ use super::super::line::{Exchange, Line};
 use super::login::Login;
 use super::message::{
     CHANNEL_CLOSE, CHANNEL_DATA, CHANNEL_EOF, CHANNEL_EXTENDED_DATA, CHANNEL_FAILURE,
-    CHANNEL_OPEN_CONFIRMATION, CHANNEL_REQUEST, CHANNEL_SUCCESS, Fields,
+    CHANNEL_OPEN_CONFIRMATION, CHANNEL_REQUEST, CHANNEL_SUCCESS, DISCONNECT, Fields,
 };
 
 /// The channels that the client has opened.
@@ -41,7 +41,16 @@ impl Channels {
     /// Takes a message before it is passed on.
     pub(super) fn observe(&mut self, from: Side, message: &[u8], login: &Login) -> io::Result<()> {
         let mut fields = Fields(message);
-        let kind @ CHANNEL_OPEN_CONFIRMATION..=CHANNEL_FAILURE = fields.byte()? else { return Ok(()) };
+        let kind = fields.byte()?;
+        if kind == DISCONNECT {
+            // The other side may react to it, and hang up before the sender does.
+            for channel in &mut self.open {
+                channel.ended_by.get_or_insert(from);
+            }
+        }
+        if !(CHANNEL_OPEN_CONFIRMATION..=CHANNEL_FAILURE).contains(&kind) {
+            return Ok(());
+        }
         let recipient = fields.number()?;
         if (kind, from) == (CHANNEL_OPEN_CONFIRMATION, Side::Device) {
             let numbers = (recipient, fields.number()?);
