@@ -30,13 +30,14 @@ fn a_finding_is_fixed_only_when_its_case_was_played_again() {
 fn only_what_is_worse_fails_a_run_with_a_baseline() {
     let broken_monitor = ("monitor) list_plugs >/dev/null ;;", "monitor) exit 1 ;;");
     let shop = Workshop::new(&[broken_monitor]);
-    let test = format!("test ./fence_mine {PDU} --suite conformance --power on");
-    shop.run("old.json", &test).expect(1, "1 finding:");
-    shop.run("same.json", &format!("{test} --baseline old.json")).expect(0, "0 new, 1 unchanged");
+    // These are the healthy runs.
+    let hunt = format!("hunt ./fence_mine {PDU} --property every-action --cases 10");
+    shop.run("old.json", &hunt).expect(1, "1 finding:");
+    shop.run("same.json", &format!("{hunt} --baseline old.json")).expect(0, "0 new, 1 unchanged");
 
     // The same class under the same condition, in another action.
     shop.write_agent(&[broken_monitor, ("list) list_plugs ;;", "list) exit 1 ;;")]);
-    shop.run("new.json", &format!("{test} --baseline old.json"))
+    shop.run("new.json", &format!("{hunt} --baseline old.json"))
         .expect(1, "1 new, 1 unchanged")
         .expect(1, "1 finding, 1 expected:");
     let comparison =
@@ -47,7 +48,7 @@ fn only_what_is_worse_fails_a_run_with_a_baseline() {
     );
 
     shop.write_agent(&[NO_ORDER]);
-    shop.run("new.json", &format!("{test} --baseline old.json")).expect(1, "1 fixed");
+    shop.run("new.json", &format!("{hunt} --baseline old.json")).expect(1, "1 fixed");
 }
 
 #[test]
