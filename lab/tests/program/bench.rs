@@ -394,7 +394,7 @@ fn the_first_answer_has_a_verdict() {
 fn a_named_transport_that_is_missing_is_no_success() {
     let folder = tempfile::tempdir().unwrap();
     let (output, report) = bench(folder.path(), &["--transport", "rc", "--parts", "pairs"]);
-    assert_eq!(output.status.code(), Some(8), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(5), "{}", told(&output));
     assert!(report.unwrap().transports.iter().all(|tested| tested.unavailable.is_some()));
 }
 

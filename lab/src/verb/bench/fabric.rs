@@ -42,8 +42,8 @@ pub(crate) struct FabricArgs {
     /// To compare RDMA with real IPoIB, give `--transport udp,rdma` and the addresses of the IPoIB interfaces in --node. The transports
     /// of corosync are rings of real corosync; they imply --namespaces.
     ///
-    /// If a transport that is named here cannot be measured, the exit code is 8. Without this option, the bench tries ip, rdma and ipoib,
-    /// and skips those that the machine lacks.
+    /// If a transport that is named here cannot be measured, the exit code is 8, or 5 if none can. Without this option, the bench
+    /// tries ip, rdma and ipoib, and skips those that the machine lacks.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = transports)]
     transport: Vec<Transports>,
     /// End with the first answer: a search for the lowest token timeout that holds in three runs, in the first way of --waiting.
@@ -347,7 +347,7 @@ fn measure(args: &FabricArgs, recorded: Option<Recorded>) -> Result<Exit, Failur
         eprintln!("Skipped: {names}. To require a transport, name it in --transport.");
     }
     compared.map_err(|why| Failure::new(Exit::Refused, why))?;
-    Ok(if report.is_incomplete() || (!are_named && missing == plan.kinds) {
+    Ok(if report.is_incomplete() || missing == plan.kinds {
         Exit::Network
     } else if are_named && !missing.is_empty() {
         Exit::Untested
