@@ -63,7 +63,7 @@ fn story(finding: &Finding) -> String {
     harmless_lines(
         &steps
             .chain(expected)
-            .chain([format!("  again: add --steps {} to your command", finding.steps)])
+            .chain([format!("  again: the same command with --steps {}", finding.steps)])
             .collect::<Vec<_>>()
             .join("\n"),
     )
