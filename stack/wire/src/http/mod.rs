@@ -5,6 +5,7 @@
 //! business.
 
 mod body;
+pub mod coding;
 mod message;
 mod requests;
 mod responses;

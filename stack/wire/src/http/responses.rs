@@ -3,8 +3,9 @@
 use httparse::{ParserConfig, Status};
 
 use super::body::{Rest, advance, refused};
+use super::coding::is_chunked;
 use super::message::is_bare;
-use super::{BODY_LIMIT, HEAD_LIMIT, HEADER_LIMIT, Headers, Refused, Response};
+use super::{BODY_LIMIT, HEAD_LIMIT, HEADER_LIMIT, Refused, Response};
 
 /// The answers of one connection.
 #[derive(Clone, Debug, Default)]
@@ -105,12 +106,6 @@ fn framing(response: &Response, method: &str) -> Result<Option<Rest>, Refused> {
         Some(Ok(_)) => refused(413, "the content is longer than 1 MiB"),
         Some(Err(_)) => refused(400, "the length of the content is no number"),
     }
-}
-
-fn is_chunked(headers: &Headers) -> bool {
-    let last = headers.all("transfer-encoding").last();
-    let coding = last.and_then(|codings| codings.rsplit(',').next());
-    coding.is_some_and(|coding| coding.trim().eq_ignore_ascii_case("chunked"))
 }
 
 #[cfg(test)]
