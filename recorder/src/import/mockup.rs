@@ -1,8 +1,6 @@
 //! Mockups of Redfish services (DMTF DSP2043): a folder, or a ZIP archive of one, with a file for each resource.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
-use std::io::Read;
 use std::path::Path;
 
 use fencelab_transcript::encoding::decode;
@@ -13,10 +11,6 @@ use serde_json::Value;
 const ROOT: &str = "/redfish/v1";
 /// What files of DMTF say beside the resource.
 const COPYRIGHT: &str = "@Redfish.Copyright";
-/// Larger files than this are no resources.
-const FILE_MAX: u64 = 16 << 20;
-/// More files than this are no mockup.
-const FILES_MAX: usize = 200_000;
 
 /// A service as it stood when it was asked for everything.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
@@ -44,9 +38,9 @@ pub enum MockupError {
     /// There are several, for example in DMTF's own bundle.
     #[error("there are {} Redfish services in it; unpack it, and import one of these folders: {}", .0.len(), .0.join(", "))]
     Several(Vec<String>),
-    /// It has more files than any service has resources.
-    #[error("there are more than {FILES_MAX} files in it")]
-    TooMany,
+    /// It exceeds a limit.
+    #[error("{0}, which is the limit for a mockup; remove logs and schemas from it")]
+    TooLarge(String),
 }
 
 /// Reads a folder or an archive.
@@ -60,11 +54,7 @@ pub fn read(path: &Path) -> Result<Mockup, MockupError> {
         Ok(value) => drop(files.insert(name.to_owned(), value)),
         Err(error) => mockup.warnings.push(format!("{name} is no JSON, and is left out: {error}")),
     };
-    if path.is_dir() {
-        folder(path, &mut add)?;
-    } else {
-        archive(path, &mut add)?;
-    }
+    super::mockup_files::read(path, &mut add)?;
     let is_root = |value: &Value| kind(value).is_some_and(|kind| kind.starts_with("#ServiceRoot."));
     let roots: Vec<String> = files
         .iter()
@@ -101,49 +91,6 @@ pub fn read(path: &Path) -> Result<Mockup, MockupError> {
 
 fn kind(value: &Value) -> Option<&str> {
     value.get("@odata.type")?.as_str()
-}
-
-fn folder(root: &Path, add: &mut dyn FnMut(&str, &[u8])) -> Result<(), MockupError> {
-    let mut open = vec![root.to_owned()];
-    let mut count = 0;
-    while let Some(folder) = open.pop() {
-        for entry in std::fs::read_dir(folder)? {
-            let entry = entry?;
-            let (path, kind) = (entry.path(), entry.file_type()?);
-            if kind.is_dir() {
-                open.push(path);
-            } else if kind.is_file()
-                && path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("json"))
-            {
-                count += 1;
-                if count > FILES_MAX {
-                    return Err(MockupError::TooMany);
-                }
-                let mut bytes = Vec::new();
-                File::open(&path)?.take(FILE_MAX).read_to_end(&mut bytes)?;
-                let name = path.strip_prefix(root).unwrap_or(&path).to_string_lossy().into_owned();
-                add(&name, &bytes);
-            }
-        }
-    }
-    Ok(())
-}
-
-fn archive(path: &Path, add: &mut dyn FnMut(&str, &[u8])) -> Result<(), MockupError> {
-    let mut archive = zip::ZipArchive::new(File::open(path)?)?;
-    if archive.len() > FILES_MAX {
-        return Err(MockupError::TooMany);
-    }
-    for index in 0..archive.len() {
-        let file = archive.by_index(index)?;
-        let name = file.name()?.replace('\\', "/");
-        if file.is_file() && name.to_ascii_lowercase().ends_with(".json") {
-            let mut bytes = Vec::new();
-            file.take(FILE_MAX).read_to_end(&mut bytes)?;
-            add(&name, &bytes);
-        }
-    }
-    Ok(())
 }
 
 /// Takes out what nobody may read.

@@ -8,6 +8,7 @@ pub mod har;
 mod ip;
 mod link_layer;
 pub mod mockup;
+mod mockup_files;
 mod passed;
 pub mod pcap;
 mod recognise;
