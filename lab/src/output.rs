@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::anyhow;
 use fencelab_serve::authority_certificate;
-use fencelab_transcript::{Error, Whole};
+use fencelab_transcript::{Error, Whole, atomic};
 
 use crate::cli::OutputArgs;
 use crate::exit::{Exit, Failure, OrExit};
@@ -85,7 +85,7 @@ pub(crate) fn authority(path: &Path, force: bool) -> Result<(), Failure> {
 
 /// Writes a whole file.
 pub(crate) fn to_file(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
-    std::fs::write(path, bytes)
+    atomic::write(path, bytes)
         .map_err(|error| anyhow!("cannot write {}: {error}", path.display()))
         .or_exit(Exit::System)
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use fencelab_transcript::atomic::{self, AtomicFile};
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{Error, Event, Header, Kind, Side, Writer};
@@ -130,12 +131,16 @@ impl Write for LateFile {
             return file.write(bytes);
         }
         if self.is_answered.load(Ordering::Relaxed) {
-            let mut options = File::options();
-            options.write(true).create_new(!self.overwrite).create(self.overwrite).truncate(self.overwrite);
-            let mut file = options.open(&self.path)?;
-            file.write_all(&self.held)?;
-            file.write_all(bytes)?;
-            self.file = Some(file);
+            let start = [&self.held, bytes].concat();
+            self.file = Some(if self.overwrite {
+                let mut new = AtomicFile::create(&self.path, atomic::SHARED)?;
+                new.write_all(&start)?;
+                new.commit()?
+            } else {
+                let mut file = File::create_new(&self.path)?;
+                file.write_all(&start)?;
+                file
+            });
             self.held = Vec::new();
         } else {
             self.held.extend(bytes);

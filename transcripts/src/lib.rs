@@ -4,6 +4,7 @@
 //! described for people (and for other implementations) in `FORMAT.md` beside this crate.
 //!
 //! * [`Transcript`] holds a whole file; [`Reader`] and [`Writer`] stream one; what a [`Saver`] writes appears whole or not at all.
+//! * [`atomic`] replaces files and folders as a whole.
 //! * [`encoding`] reads text files in whatever encoding they were saved.
 //! * [`fmt`] is the canonical form, so that a review diff stays small.
 //! * [`lint`] says what is wrong with a file, where, and how to mend it.
@@ -24,6 +25,7 @@
 //! # Ok::<(), fencelab_transcript::Error>(())
 //! ```
 
+pub mod atomic;
 mod bytes;
 mod decode;
 mod encode;

@@ -85,16 +85,16 @@ impl Learned {
     /// The same, in place of a device that the folder may hold. Files that the new device does not have stay.
     ///
     /// # Errors
-    /// The folder cannot be written.
+    /// The folder cannot be written. It is then unchanged.
     pub fn replace(&self, folder: &Path, transcripts: &[Named]) -> io::Result<()> {
-        std::fs::create_dir_all(folder)?;
-        for named in transcripts {
-            std::fs::write(folder.join(evidence_name(&named.name)), named.transcript.canonical())?;
-        }
+        let texts: Vec<String> = transcripts.iter().map(|named| named.transcript.canonical()).collect();
+        let names = transcripts.iter().map(|named| evidence_name(&named.name));
+        let mut files: Vec<(&str, &[u8])> = names.zip(texts.iter().map(String::as_bytes)).collect();
         if let Some((name, recorded)) = &self.recorded {
-            std::fs::write(folder.join(name), recorded)?;
+            files.push((name, recorded.as_bytes()));
         }
-        std::fs::write(folder.join(DESCRIPTION), &self.toml)
+        files.push((DESCRIPTION, self.toml.as_bytes()));
+        fencelab_transcript::atomic::write_folder(folder, &files)
     }
 }
 

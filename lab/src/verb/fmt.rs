@@ -1,6 +1,6 @@
 //! `fencelab fmt FILE...`.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 
@@ -67,11 +67,7 @@ fn is_canonical(path: &Path) -> Result<bool, Failure> {
 /// Replaces the file, or the target of a link, as a whole. Its permissions stay.
 fn rewrite(path: &Path) -> Result<(), Failure> {
     let reader = input::events(path)?;
-    let target = path.canonicalize().map_err(|error| input::unreadable(path, error))?;
-    let mut saver = output::saved(Saver::new(&target, reader.header(), Scan::new()))?;
-    fs::metadata(&target)
-        .and_then(|old| fs::set_permissions(Saver::unfinished(&target), old.permissions()))
-        .or_exit(Exit::System)?;
+    let mut saver = output::saved(Saver::new(path, reader.header(), Scan::new()))?;
     for event in reader {
         output::saved(saver.write(&event.or_exit(Exit::Input)?))?;
     }

@@ -39,6 +39,7 @@ pub(crate) struct ImportArgs {
 
 pub(crate) fn run(mut args: ImportArgs) -> Result<Exit, Failure> {
     args.source.is_printed = args.output.output.is_none();
+    args.source.force = args.output.force;
     args.output.check()?;
     let Some(imported) = formats::import(&args.source)? else { return Ok(Exit::Success) };
     let Some(output) = &args.output.output else {
@@ -46,8 +47,8 @@ pub(crate) fn run(mut args: ImportArgs) -> Result<Exit, Failure> {
     };
     let paths: Vec<PathBuf> = (0..imported.len()).map(|index| numbered(output, index)).collect();
     signals::remove_when_interrupted(paths.iter().map(|path| Saver::unfinished(path)).collect())?;
+    paths.iter().try_for_each(|path| output::may_write(path, args.output.force))?;
     for (one, path) in imported.into_iter().zip(&paths) {
-        output::may_write(path, args.output.force)?;
         let of = one.of.clone();
         let events = one.save(path)?;
         eprintln!("fencelab: {}: {events} events of {of}", path.display());

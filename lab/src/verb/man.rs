@@ -65,7 +65,7 @@ fn write_pages(command: &Command, dir: &Path) -> io::Result<()> {
     if name != PROGRAM {
         write!(page, ".SH SEE ALSO\n.BR {PROGRAM} (1)\n")?;
     }
-    std::fs::write(dir.join(man.get_filename()), page)
+    fencelab_transcript::atomic::write(&dir.join(man.get_filename()), &page)
 }
 
 /// The text below the options of `--help` as sections of a man page.

@@ -1,11 +1,11 @@
 //! Files that are read or written as a whole.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Read, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::Path;
 
 use anyhow::{Context, anyhow, bail};
+use fencelab_transcript::atomic::{self, AtomicFile};
 use fencelab_transcript::{encoding, whole};
 use serde::de::DeserializeOwned;
 
@@ -63,23 +63,9 @@ fn parse<T: DeserializeOwned>(text: &str) -> anyhow::Result<T> {
 /// The file or its folder cannot be written.
 pub fn replace(path: &Path, content: &str) -> anyhow::Result<()> {
     let write = || -> io::Result<()> {
-        let path = fs::canonicalize(path).or_else(|_| std::path::absolute(path))?;
-        let old = fs::metadata(&path).ok();
-        if old.as_ref().is_some_and(|old| !old.is_file()) {
-            return fs::write(path, content);
-        }
-        let new = path.with_added_extension(format!("{}.new", std::process::id()));
-        let _ = fs::remove_file(&new);
-        let mut file = File::options().write(true).create_new(true).mode(0o600).open(&new)?;
-        if let Some(old) = old {
-            // Only root may give a file away.
-            let _ = fchown(&file, Some(old.uid()), Some(old.gid()));
-            file.set_permissions(old.permissions())?;
-        }
+        let mut file = AtomicFile::create(path, atomic::PRIVATE)?;
         file.write_all(content.as_bytes())?;
-        file.sync_all()?;
-        fs::rename(new, &path)?;
-        File::open(path.with_file_name(""))?.sync_all()
+        file.commit().map(drop)
     };
     write().with_context(|| format!("cannot write {}", path.display()))
 }

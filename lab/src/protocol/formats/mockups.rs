@@ -8,9 +8,8 @@ use anyhow::anyhow;
 use fencelab_devices::RedfishResources;
 use fencelab_recorder::import::mockup::{self, Mockup};
 
-use super::Source;
+use super::{Source, device_folder};
 use crate::exit::{Exit, Failure, OrExit};
-use crate::output;
 use crate::terminal::{harmless, tell};
 
 /// Whether it may be one: a folder, or a ZIP archive.
@@ -36,13 +35,13 @@ pub(super) fn device(args: &Source) -> Result<Exit, Failure> {
         let words = format!("{name}: none of its systems can be switched, so it is no fencing device");
         return Err(Failure::new(Exit::Input, words));
     };
-    std::fs::create_dir_all(folder)
-        .map_err(|error| anyhow!("cannot make {}: {error}", folder.display()))
-        .or_exit(Exit::System)?;
-    let description = folder.join("device.toml");
-    output::may_write(&description, false)?;
-    output::to_file(&folder.join(RedfishResources::FILE), resources.file().as_bytes())?;
-    output::to_file(&description, described(args, &resources, credit.as_deref()).as_bytes())?;
+    let description = described(args, &resources, credit.as_deref());
+    device_folder::write(
+        folder,
+        args.force,
+        &description,
+        (RedfishResources::FILE, resources.file().as_bytes()),
+    )?;
     let machines: Vec<&str> = resources.machines().collect();
     eprintln!(
         "fencelab: {}: {} resources, {} machines ({}); `fencelab emulate {0}` serves it",

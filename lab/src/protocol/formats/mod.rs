@@ -3,6 +3,7 @@
 mod archives;
 mod capture;
 mod consoles;
+mod device_folder;
 mod export;
 mod fabrics;
 mod imported;
@@ -39,7 +40,7 @@ pub(crate) struct Source {
     pub(crate) file: PathBuf,
     /// Make a device folder of a walk, or of a mockup. Of a walk, the device answers what the walk contains; nothing switches in
     /// it until `learn`, or a few lines in its device.toml, describe how.
-    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["output", "force"])]
+    #[arg(long, value_name = "FOLDER", conflicts_with = "output")]
     folder: Option<PathBuf>,
     /// The protocol. Without it, a packet capture is searched for all known protocols, and a console session is taken to be
     /// what its recorded command says.
@@ -63,6 +64,9 @@ pub(crate) struct Source {
     /// Whether the transcript goes to standard output.
     #[arg(skip)]
     pub(crate) is_printed: bool,
+    /// Whether a device in the folder may be replaced.
+    #[arg(skip)]
+    pub(crate) force: bool,
 }
 
 /// The formats that can be read.
@@ -162,7 +166,7 @@ pub(crate) fn import(args: &Source) -> Result<Option<Vec<Imported>>, Failure> {
         };
         let [walk] = walks.as_mut_slice() else { return Err(not_a_walk(&args.file, folder)) };
         args.identity.sign(&mut walk.transcript.header);
-        return walks::device(folder, walk).map(|_| None);
+        return walks::device(folder, args.force, walk).map(|_| None);
     }
     let mut imported = match kind {
         Kind::Capture => packets::packets(args)?,
@@ -194,7 +198,11 @@ fn imported_already(args: &Source, transcript: Transcript) -> Result<Exit, Failu
         return Err(not_a_walk(&args.file, folder));
     }
     let secrets = LinkName::Snmp.of_device(args.credentials.as_deref())?.secrets().clone();
-    walks::device(folder, &Read { of: format!("a walk of {objects} objects"), transcript, secrets })
+    walks::device(
+        folder,
+        args.force,
+        &Read { of: format!("a walk of {objects} objects"), transcript, secrets },
+    )
 }
 
 fn not_a_walk(file: &Path, folder: &Path) -> Failure {

@@ -2,12 +2,11 @@
 
 use std::path::Path;
 
-use anyhow::anyhow;
 use fencelab_recorder::import::walk;
 use fencelab_recorder::link;
-use fencelab_transcript::Transcript;
+use fencelab_transcript::{Transcript, Writer};
 
-use super::{Read, Source};
+use super::{Read, Source, device_folder};
 use crate::exit::{Exit, Failure, OrExit};
 use crate::identity::by;
 use crate::output;
@@ -36,13 +35,10 @@ pub(super) fn walked(args: &Source, format: Option<walk::Format>) -> Result<Vec<
 const WALK: &str = "walk.jsonl";
 
 /// A device that answers what a walk holds.
-pub(super) fn device(folder: &Path, walk: &Read) -> Result<Exit, Failure> {
-    let description = folder.join("device.toml");
-    std::fs::create_dir_all(folder)
-        .map_err(|error| anyhow!("cannot make {}: {error}", folder.display()))
-        .or_exit(Exit::System)?;
-    output::may_write(&description, false)?;
-    output::saved(walk.transcript.save_scanned(&folder.join(WALK), &walk.secrets))?;
+pub(super) fn device(folder: &Path, force: bool, walk: &Read) -> Result<Exit, Failure> {
+    let mut writer =
+        output::saved(Writer::guarded(Vec::new(), &walk.transcript.header, walk.secrets.clone()))?;
+    output::saved(walk.transcript.events.iter().try_for_each(|event| writer.add(event)))?;
     let header = &walk.transcript.header;
     let quoted = |text: &str| toml::Value::from(text).to_string();
     let firmware = header.device.firmware.as_ref();
@@ -60,7 +56,7 @@ pub(super) fn device(folder: &Path, walk: &Read) -> Result<Exit, Failure> {
         quoted(from),
         quoted(WALK),
     );
-    output::to_file(&description, text.as_bytes())?;
+    device_folder::write(folder, force, &text, (WALK, &writer.into_inner()))?;
     eprintln!(
         "fencelab: {}: {}; `fencelab emulate {}` serves it",
         folder.display(),
