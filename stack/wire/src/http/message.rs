@@ -32,6 +32,12 @@ impl Headers {
         self.0.retain(|(known, _)| !known.eq_ignore_ascii_case(name));
     }
 
+    /// Returns whether the client waits for [`Response::CONTINUE`] before it sends the content (RFC 9110, 10.1.1).
+    #[must_use]
+    pub fn expects_continue(&self) -> bool {
+        self.all("expect").any(|value| value.trim().eq_ignore_ascii_case("100-continue"))
+    }
+
     /// Writes all fields, the length of the content where it is missing, and the empty line at the end.
     fn write(&self, text: &mut String, length: Option<usize>) {
         for (name, value) in &self.0 {
@@ -158,6 +164,9 @@ impl Response {
         }
         bytes
     }
+
+    /// The provisional answer that asks for the content of a request.
+    pub const CONTINUE: &[u8] = b"HTTP/1.1 100 Continue\r\n\r\n";
 
     /// The end of an answer in chunks.
     pub const LAST_CHUNK: &[u8] = b"0\r\n\r\n";

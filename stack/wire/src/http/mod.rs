@@ -7,6 +7,7 @@
 mod body;
 pub mod coding;
 mod message;
+pub mod relay;
 mod requests;
 mod responses;
 mod secrets;

@@ -1,0 +1,338 @@
+//! One connection through a relay.
+
+use std::collections::VecDeque;
+
+use super::frame::{Head, MESSAGE_LIMIT, RequestLine};
+use super::links::{self, Change};
+use super::{Problem, Site, split_target};
+use crate::http::coding::Coding;
+
+/// In [`Mode::Confine`], a link to another host becomes a path at the relay with this first segment.
+const OTHER_HOST: &str = "fencelab-other-host";
+
+/// What a relay does about a [`Problem`].
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Mode {
+    /// The client must not get past the relay, so nothing passes after a problem.
+    ///
+    /// Links to other hosts lead to the relay too, because the device may have names that the relay does not know. Most of them
+    /// are never followed, so only a request for one of them is a problem.
+    Confine,
+    /// The client must keep working, so what cannot be rewritten passes as it is. This includes other protocols.
+    Observe,
+}
+
+/// What the caller has to do, in this order.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum Output {
+    /// Send a request to the device.
+    ToDevice {
+        /// What the client sent.
+        original: Vec<u8>,
+        /// What the device gets.
+        bytes: Vec<u8>,
+    },
+    /// Send an answer of the device to the client.
+    ToClient(Vec<u8>),
+    /// Send [`Response::CONTINUE`](crate::http::Response::CONTINUE) to the client. The relay needs the content before it can pass
+    /// a request on, so it asks for the content itself.
+    Continue,
+    /// Report this.
+    Problem(Problem),
+}
+
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum State {
+    Messages,
+    /// Bytes pass unread.
+    Tunnel,
+    Stopped,
+}
+
+/// A request that the device has not answered yet.
+#[derive(Clone, Debug)]
+struct Pending {
+    method: String,
+    /// The relay has sent `100 Continue` for it.
+    was_continued: bool,
+}
+
+/// The state of one connection.
+///
+/// A pipelined request waits until the one before it is answered, so requests and answers alternate in a recording.
+#[derive(Clone, Debug)]
+pub struct Relay {
+    device: Site,
+    own: Site,
+    mode: Mode,
+    state: State,
+    from_client: Vec<u8>,
+    from_device: Vec<u8>,
+    /// The heads of the messages whose content is still coming.
+    request: Option<(Head, RequestLine)>,
+    answer: Option<(Head, u16)>,
+    pending: VecDeque<Pending>,
+    was_continued: bool,
+    /// Whether a request has shown that the connection carries HTTP.
+    is_http: bool,
+    has_client_ended: bool,
+    outputs: Vec<Output>,
+}
+
+impl Relay {
+    /// Returns a new connection to `device` through the relay at `own`.
+    #[must_use]
+    pub fn new(device: Site, own: Site, mode: Mode) -> Self {
+        Self {
+            device,
+            own,
+            mode,
+            state: State::Messages,
+            from_client: Vec::new(),
+            from_device: Vec::new(),
+            request: None,
+            answer: None,
+            pending: VecDeque::new(),
+            was_continued: false,
+            is_http: false,
+            has_client_ended: false,
+            outputs: Vec::new(),
+        }
+    }
+
+    /// Takes the next bytes from the client.
+    pub fn client_sent(&mut self, bytes: &[u8]) -> Vec<Output> {
+        self.from_client.extend_from_slice(bytes);
+        self.advance(false)
+    }
+
+    /// Takes the next bytes from the device.
+    pub fn device_sent(&mut self, bytes: &[u8]) -> Vec<Output> {
+        self.from_device.extend_from_slice(bytes);
+        self.advance(false)
+    }
+
+    /// Notes that the client sends no more. The requests that were waiting are passed on.
+    pub fn client_ended(&mut self) -> Vec<Output> {
+        self.has_client_ended = true;
+        self.advance(false)
+    }
+
+    /// Notes that the device sends no more, which may complete an answer.
+    pub fn device_ended(&mut self) -> Vec<Output> {
+        self.advance(true)
+    }
+
+    fn advance(&mut self, has_device_ended: bool) -> Vec<Output> {
+        if self.state == State::Messages
+            && let Err(problem) = self.pass_messages(has_device_ended)
+        {
+            let looks_like_http = |bytes: &[u8]| bytes.windows(6).any(|word| word == b"HTTP/1");
+            let is_other_protocol = !self.is_http && !looks_like_http(&self.from_client);
+            if self.mode == Mode::Confine || !is_other_protocol {
+                self.outputs.push(Output::Problem(problem));
+            }
+            self.state = if self.mode == Mode::Confine { State::Stopped } else { State::Tunnel };
+        }
+        if self.state == State::Stopped {
+            (self.from_client, self.from_device) = (Vec::new(), Vec::new());
+        }
+        if self.state == State::Tunnel || self.has_client_ended && self.mode == Mode::Observe {
+            self.pass_unread_request();
+        }
+        if self.state == State::Tunnel && !self.from_device.is_empty() {
+            self.outputs.push(Output::ToClient(std::mem::take(&mut self.from_device)));
+        }
+        std::mem::take(&mut self.outputs)
+    }
+
+    fn pass_messages(&mut self, has_device_ended: bool) -> Result<(), Problem> {
+        while self.pass_answer(has_device_ended)? {}
+        if has_device_ended {
+            return self.pass_cut_answer();
+        }
+        while (self.pending.is_empty() || self.has_client_ended) && self.pass_request()? {}
+        let held = self.from_client.len().max(self.from_device.len());
+        if held > MESSAGE_LIMIT { Err(Problem::TooLarge) } else { Ok(()) }
+    }
+
+    /// Passes on the next request, and returns whether there was a complete one.
+    fn pass_request(&mut self) -> Result<bool, Problem> {
+        if self.request.is_none() {
+            self.request = Head::of_request(&self.from_client)?;
+        }
+        let Some((head, line)) = &mut self.request else { return Ok(false) };
+        self.is_http = true;
+        let length = head.message_length(&self.from_client, false).map_err(|problem| match problem {
+            Problem::Coding(_) => Problem::MalformedRequest,
+            other => other,
+        });
+        let Some(length) = length? else {
+            if line.minor > 0 && head.fields.expects_continue() && !self.was_continued {
+                self.was_continued = true;
+                self.outputs.push(Output::Continue);
+            }
+            return Ok(false);
+        };
+        if self.mode == Mode::Confine
+            && let Some((_, rest)) = line.target.split_once(&format!("/{OTHER_HOST}/"))
+        {
+            let authority = rest.split(['/', '?']).next().unwrap_or_default();
+            let address = authority.rsplit('@').next().unwrap_or_default();
+            return Err(Problem::OtherHost(address.chars().take(100).collect()));
+        }
+        let (mut head, line) = (head.clone(), line.clone());
+        self.rewrite_request_head(&mut head, &line);
+        let content = &self.from_client[head.length..length];
+        let content = match head.rewrite_content(content, &mut |text| self.for_device(text)) {
+            Ok(content) => content,
+            Err(problem) => {
+                self.tolerate(problem).map(|()| self.from_client[head.length..length].to_vec())?
+            }
+        };
+        self.request = None;
+        let original = self.from_client.drain(..length).collect();
+        self.outputs.push(Output::ToDevice { original, bytes: head.with_content(&content) });
+        let was_continued = std::mem::take(&mut self.was_continued);
+        self.pending.push_back(Pending { method: line.method, was_continued });
+        Ok(true)
+    }
+
+    /// Passes on what the client has sent, of which only a complete head can be rewritten.
+    fn pass_unread_request(&mut self) {
+        let original = std::mem::take(&mut self.from_client);
+        let bytes = match self.request.take() {
+            Some((mut head, line)) => {
+                self.rewrite_request_head(&mut head, &line);
+                head.with_content(&original[head.length..])
+            }
+            None => original.clone(),
+        };
+        if !original.is_empty() {
+            self.outputs.push(Output::ToDevice { original, bytes });
+        }
+    }
+
+    fn rewrite_request_head(&mut self, head: &mut Head, line: &RequestLine) {
+        // Links keep the client's name for the relay, so that they have the same origin and get its cookies.
+        if let Some(named) = head.fields.get("host").and_then(|host| self.own.as_named(host)) {
+            self.own = named;
+        }
+        let is_ours =
+            |authority: &str| self.own.as_named(authority).or(self.device.as_named(authority)).is_some();
+        let path =
+            split_target(&line.target).filter(|(authority, _)| is_ours(authority)).map(|(_, path)| path);
+        head.set_request_line(line, &self.for_device(path.as_ref().unwrap_or(&line.target).as_bytes()));
+        head.rewrite_fields(&mut |text| self.for_device(text));
+        head.set("host", &self.device.authority());
+        if let Some(codings) = readable_codings(head.fields.all("accept-encoding")) {
+            head.set("accept-encoding", &codings);
+        }
+    }
+
+    /// Passes on the next answer, and returns whether there was a complete one.
+    fn pass_answer(&mut self, has_device_ended: bool) -> Result<bool, Problem> {
+        let method = self.pending.front().map_or("GET", |pending| &pending.method);
+        if self.answer.is_none() {
+            self.answer = Head::of_answer(&self.from_device, method)?;
+        }
+        let Some((head, status)) = &mut self.answer else { return Ok(false) };
+        let kind = head.fields.get("content-type").unwrap_or_default().to_ascii_lowercase();
+        if *status == 101 || method == "CONNECT" || method != "HEAD" && kind.starts_with("text/event-stream")
+        {
+            return Err(Problem::Stream);
+        }
+        let Some(length) = head.message_length(&self.from_device, has_device_ended)? else {
+            return Ok(false);
+        };
+        let (head, status) = (head.clone(), *status);
+        let bytes = self.rewrite_answer(head, length)?;
+        self.answer = None;
+        self.from_device.drain(..length);
+        if status != 100 || self.pending.front().is_none_or(|pending| !pending.was_continued) {
+            self.outputs.push(Output::ToClient(bytes));
+        }
+        if status >= 200 {
+            self.pending.pop_front();
+        }
+        Ok(true)
+    }
+
+    /// Passes on the start of an answer that the device has not completed, if it needs no change.
+    fn pass_cut_answer(&mut self) -> Result<(), Problem> {
+        let bytes = match self.answer.take() {
+            Some((head, _)) => self.rewrite_answer(head, self.from_device.len()).ok(),
+            None => Some(self.for_client(&self.from_device, &mut Vec::new())),
+        };
+        if bytes.as_ref() != Some(&self.from_device) {
+            return Err(Problem::CutShort);
+        }
+        if !self.from_device.is_empty() {
+            self.outputs.push(Output::ToClient(std::mem::take(&mut self.from_device)));
+        }
+        Ok(())
+    }
+
+    /// Returns what the client gets for the answer in the first `length` bytes from the device.
+    fn rewrite_answer(&mut self, mut head: Head, length: usize) -> Result<Vec<u8>, Problem> {
+        let mut others = Vec::new();
+        let mut rewrite = |text: &[u8]| self.for_client(text, &mut others);
+        head.rewrite_fields(&mut rewrite);
+        let content = match head.rewrite_content(&self.from_device[head.length..length], &mut rewrite) {
+            Ok(content) => content,
+            Err(problem) => {
+                self.tolerate(problem).map(|()| self.from_device[head.length..length].to_vec())?
+            }
+        };
+        self.outputs.extend(others.into_iter().map(|host| Output::Problem(Problem::OtherHost(host))));
+        Ok(head.with_content(&content))
+    }
+
+    /// Reports a problem with one message, after which the next one can still be read.
+    fn tolerate(&mut self, problem: Problem) -> Result<(), Problem> {
+        if self.mode == Mode::Confine {
+            return Err(problem);
+        }
+        self.outputs.push(Output::Problem(problem));
+        Ok(())
+    }
+
+    /// Other ports of the relay's machine are other servers, such as a receiver of events.
+    fn for_device(&self, text: &[u8]) -> Vec<u8> {
+        links::change(text, |link| {
+            if self.own.is_at(&link.host, link.port) { Change::Move(&self.device) } else { Change::Keep }
+        })
+    }
+
+    /// Adds the first few hosts to `others` to which links still lead.
+    fn for_client(&self, text: &[u8], others: &mut Vec<String>) -> Vec<u8> {
+        links::change(text, |link| {
+            if self.device.is_called(&link.host) {
+                return Change::Move(&self.own);
+            }
+            if link.is_identifier(text) || self.own.is_at(&link.host, link.port) {
+                return Change::Keep;
+            }
+            if self.mode == Mode::Confine {
+                return Change::Divert(&self.own, OTHER_HOST);
+            }
+            let host: String = link.host.chars().take(100).collect();
+            if link.is_clear() && others.len() < 8 && !others.contains(&host) {
+                others.push(host);
+            }
+            Change::Keep
+        })
+    }
+}
+
+/// Returns the value for `Accept-Encoding` without the codings that the relay cannot read, or `None` if there are no such.
+fn readable_codings<'a>(values: impl Iterator<Item = &'a str>) -> Option<String> {
+    let is_readable = |offer: &&str| {
+        let name = offer.split(';').next().unwrap_or_default().trim();
+        name.is_empty() || name.eq_ignore_ascii_case("identity") || Coding::from_name(name).is_some()
+    };
+    let offers = values.flat_map(|value| value.split(',')).map(str::trim);
+    let (readable, others): (Vec<_>, Vec<_>) = offers.partition(is_readable);
+    (!others.is_empty())
+        .then(|| if readable.is_empty() { "identity".to_owned() } else { readable.join(", ") })
+}

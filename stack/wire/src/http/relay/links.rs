@@ -1,0 +1,272 @@
+//! Finds and changes the links in a text: every reference with an authority (RFC 3986, 4.1), under the escapes of JSON, XML and URIs.
+//!
+//! The text is not parsed as a document, so a link is found in a document of any kind, and in one that is not well-formed.
+
+use std::ops::Range;
+
+use super::Site;
+
+/// The most characters of an authority.
+const AUTHORITY_LIMIT: usize = 2048;
+/// The most times that one character is escaped.
+const NESTING_LIMIT: usize = 8;
+
+/// The domains in the names of XML namespaces and schemas. Clients compare such names as text, so they must not change.
+const STANDARDS: [&str; 4] = ["w3.org", "xmlsoap.org", "dmtf.org", "oasis-open.org"];
+
+/// One character of a text, after its escapes are undone. Characters outside ASCII are not told apart.
+#[derive(Clone, Copy, Default)]
+struct Letter {
+    value: u8,
+    /// How often it is percent-encoded.
+    depth: usize,
+    start: usize,
+    end: usize,
+}
+
+fn letter(text: &[u8], start: usize) -> Option<Letter> {
+    let rest = text.get(start..)?;
+    let escaped = match rest.first()? {
+        b'\\' => json_escape(rest).map(|(value, length)| (value, 0, length)),
+        b'&' => xml_escape(rest).map(|(value, length)| (value, 0, length)),
+        b'%' => percent_escape(rest),
+        _ => None,
+    };
+    let (value, depth, length) = escaped.unwrap_or((rest[0], 0, 1));
+    Some(Letter { value, depth, start, end: start + length })
+}
+
+fn number(digits: &[u8], radix: u32) -> Option<u8> {
+    let digits = std::str::from_utf8(digits).ok().filter(|digits| !digits.starts_with('+'))?;
+    u32::from_str_radix(digits, radix).ok().map(|code| u8::try_from(code).unwrap_or(u8::MAX))
+}
+
+/// JSON inside a string of JSON has several backslashes in a row.
+fn json_escape(text: &[u8]) -> Option<(u8, usize)> {
+    let at = text.iter().take(NESTING_LIMIT).position(|byte| *byte != b'\\')?;
+    match text[at] {
+        b'/' => Some((b'/', at + 1)),
+        b'n' | b'r' | b't' => Some((b' ', at + 1)),
+        b'u' => Some((number(text.get(at + 1..at + 5)?, 16)?, at + 5)),
+        _ => None,
+    }
+}
+
+fn xml_escape(text: &[u8]) -> Option<(u8, usize)> {
+    let at = 1 + 4 * text[1..].chunks(4).take(NESTING_LIMIT).take_while(|four| four == b"amp;").count();
+    let end = at + text[at..].iter().take(16).position(|byte| *byte == b';')?;
+    let value = match &text[at..end] {
+        [b'#', b'x' | b'X', digits @ ..] => number(digits, 16)?,
+        [b'#', digits @ ..] => number(digits, 10)?,
+        b"sol" => b'/',
+        b"colon" => b':',
+        b"period" => b'.',
+        b"quot" | b"apos" | b"lt" | b"gt" => b'"',
+        _ => return None,
+    };
+    Some((value, end + 1))
+}
+
+fn percent_escape(text: &[u8]) -> Option<(u8, usize, usize)> {
+    let mut escaped = None;
+    for (depth, digits) in (1..=NESTING_LIMIT).zip(text[1..].chunks_exact(2)) {
+        let Some(value) = number(digits, 16) else { break };
+        escaped = Some((value, depth, 1 + 2 * depth));
+        if value != b'%' {
+            break;
+        }
+    }
+    escaped
+}
+
+fn is_unreserved(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) || !byte.is_ascii()
+}
+
+/// A reference with an authority.
+pub(super) struct Link {
+    /// Where it begins, with its scheme if it has one.
+    start: usize,
+    /// Where its scheme is, if that is `http` or `https`.
+    web_scheme: Option<Range<usize>>,
+    /// The second of its two slashes.
+    slash: Range<usize>,
+    /// Where its host and port are.
+    address: Range<usize>,
+    /// How often the link as a whole is percent-encoded.
+    depth: usize,
+    has_path: bool,
+    pub(super) host: String,
+    pub(super) port: Option<u16>,
+}
+
+impl Link {
+    /// Reads the authority after two slashes. `scheme` has the letters before them, with the colon.
+    fn read(text: &[u8], scheme: &[Letter], first: Letter, mut slash: Letter) -> Option<Self> {
+        let name: Vec<u8> = scheme.iter().map(|letter| letter.value.to_ascii_lowercase()).collect();
+        let web_scheme = matches!(name.as_slice(), b"http:" | b"https:")
+            .then(|| scheme[0].start..scheme[scheme.len() - 1].start);
+        // Browsers and curl skip further slashes.
+        while let Some(next) =
+            letter(text, slash.end).filter(|next| web_scheme.is_some() && next.value == b'/')
+        {
+            slash = next;
+        }
+        let depth = scheme.last().map_or(0, |colon| colon.depth).max(slash.depth);
+        let is_inside = |letter: &Letter| {
+            is_unreserved(letter.value)
+                || letter.depth > depth
+                || letter.depth == depth && b"!$&'()*+,;=:@[]%".contains(&letter.value)
+                || b":@".contains(&letter.value)
+        };
+        let letters = std::iter::successors(letter(text, slash.end), |last| letter(text, last.end));
+        let authority: Vec<Letter> = letters.take(AUTHORITY_LIMIT).take_while(is_inside).collect();
+        let after_user = authority.iter().rposition(|letter| letter.value == b'@' && letter.depth <= depth);
+        let address = &authority[after_user.map_or(0, |at| at + 1)..];
+        let (host, port) = split_address(address, depth)?;
+        let is_path = |at: usize| letter(text, at).is_some_and(|next| next.value == b'/');
+        let mut end = port.last().or(host.last())?.end;
+        // A colon or a dot with nothing after it belongs to the sentence, unless a path follows.
+        if let Some(last) =
+            port.last().or(host.last()).filter(|last| b":.".contains(&last.value) && !is_path(end))
+        {
+            end = last.start;
+        }
+        let spelled =
+            |letters: &[Letter]| letters.iter().map(|letter| char::from(letter.value)).collect::<String>();
+        Some(Self {
+            start: scheme.first().unwrap_or(&first).start,
+            web_scheme,
+            slash: slash.start..slash.end,
+            address: host.first()?.start..end,
+            depth,
+            has_path: is_path(end),
+            host: spelled(host),
+            port: spelled(port.get(1..).unwrap_or_default()).parse().ok(),
+        })
+    }
+
+    /// Returns whether it is clearly a link to a web server. Comments in scripts and Base64 may begin with two slashes, too.
+    pub(super) fn is_clear(&self) -> bool {
+        self.web_scheme.is_some() || self.has_path
+    }
+
+    /// Returns whether it names an XML namespace or a standard, and is not there to be followed.
+    pub(super) fn is_identifier(&self, text: &[u8]) -> bool {
+        let host = format!(".{}", self.host.to_ascii_lowercase());
+        if STANDARDS.iter().any(|domain| host.strip_suffix(domain).is_some_and(|rest| rest.ends_with('.'))) {
+            return true;
+        }
+        let before = &text[self.start.saturating_sub(64)..self.start];
+        let [before @ .., b'=', b'"' | b'\''] = before else { return false };
+        let name = before.rsplit(u8::is_ascii_whitespace).next().unwrap_or_default();
+        matches!(name, b"xmlns" | b"namespace" | b"targetNamespace") || name.starts_with(b"xmlns:")
+    }
+
+    /// Returns the authority of `site`, percent-encoded as often as this link is.
+    fn authority(&self, site: &Site) -> Vec<u8> {
+        let escape = |byte: u8| match self.depth {
+            depth @ 1.. if !is_unreserved(byte) => {
+                format!("%{}{byte:02X}", "25".repeat(depth - 1)).into_bytes()
+            }
+            _ => vec![byte],
+        };
+        site.authority().bytes().flat_map(escape).collect()
+    }
+}
+
+/// Returns the host at the start of `address`, and the port with its colon.
+fn split_address(address: &[Letter], depth: usize) -> Option<(&[Letter], &[Letter])> {
+    let length = if address.first()?.value == b'[' {
+        address.iter().position(|letter| letter.value == b']')? + 1
+    } else {
+        address.iter().take_while(|letter| is_unreserved(letter.value) || letter.depth > depth).count()
+    };
+    let (host, rest) = address.split_at(length);
+    let port = match rest.split_first() {
+        Some((colon, digits)) if colon.value == b':' => {
+            1 + digits.iter().take_while(|letter| letter.value.is_ascii_digit()).count()
+        }
+        _ => 0,
+    };
+    host.iter().any(|letter| letter.value != b'.').then(|| (host, &rest[..port]))
+}
+
+/// Returns all links of a text, in their order.
+pub(super) fn find(text: &[u8]) -> impl Iterator<Item = Link> {
+    // The letters that may be a scheme with its colon, and the letter before the present one.
+    let (mut word, mut previous) = (Vec::<Letter>::new(), Letter::default());
+    std::iter::from_fn(move || {
+        while let Some(present) = letter(text, previous.end) {
+            let has_scheme = previous.value == b':' && word.len() > 1;
+            // Two slashes inside a word or a path begin no link.
+            let is_start = !is_unreserved(previous.value) && !b"+/".contains(&previous.value);
+            if present.value == b'/'
+                && is_start
+                && let Some(second) = letter(text, present.end).filter(|second| second.value == b'/')
+                && let Some(link) = Link::read(text, if has_scheme { &word } else { &[] }, present, second)
+            {
+                word.clear();
+                previous = Letter { value: b'a', end: link.address.end, ..present };
+                return Some(link);
+            }
+            let is_in_scheme = present.value.is_ascii_alphanumeric() || b"+-.:".contains(&present.value);
+            if !is_in_scheme || previous.value == b':' || word.len() > 32 {
+                word.clear();
+            }
+            word.extend(is_in_scheme.then_some(present));
+            previous = present;
+        }
+        None
+    })
+}
+
+/// What happens to a link.
+pub(super) enum Change<'a> {
+    Keep,
+    /// It gets the scheme, host and port of this site.
+    Move(&'a Site),
+    /// It becomes a path at this site, which has this first segment and the old authority as its second.
+    Divert(&'a Site, &'a str),
+    /// It loses its scheme and authority.
+    Strip,
+}
+
+/// Returns the text with its links changed.
+pub(super) fn change<'a>(text: &[u8], mut decide: impl FnMut(&Link) -> Change<'a>) -> Vec<u8> {
+    let (mut changed, mut done) = (Vec::with_capacity(text.len()), 0);
+    let mut replace = |range: Range<usize>, new: &[u8]| {
+        changed.extend_from_slice(&text[done..range.start]);
+        changed.extend_from_slice(new);
+        done = range.end;
+    };
+    for link in find(text) {
+        let (change, slash) = (decide(&link), &text[link.slash.clone()]);
+        if let (Change::Move(site) | Change::Divert(site, _), Some(scheme)) = (&change, &link.web_scheme) {
+            replace(scheme.clone(), site.scheme().as_bytes());
+        }
+        match change {
+            Change::Keep => {}
+            Change::Move(site) => replace(link.address.clone(), &link.authority(site)),
+            Change::Divert(site, segment) => {
+                let start = [&link.authority(site), slash, segment.as_bytes(), slash].concat();
+                replace(link.slash.end..link.slash.end, &start);
+            }
+            Change::Strip => replace(link.start..link.address.end, if link.has_path { b"" } else { slash }),
+        }
+    }
+    changed.extend_from_slice(&text[done..]);
+    changed
+}
+
+/// Returns a text in which the links to any port of `from` lead to `to`.
+#[must_use]
+pub fn move_links(text: &[u8], from: &Site, to: &Site) -> Vec<u8> {
+    change(text, |link| if from.is_called(&link.host) { Change::Move(to) } else { Change::Keep })
+}
+
+/// Returns a text in which the links to `site` are paths.
+#[must_use]
+pub fn make_relative(text: &[u8], site: &Site) -> Vec<u8> {
+    change(text, |link| if site.is_at(&link.host, link.port) { Change::Strip } else { Change::Keep })
+}
