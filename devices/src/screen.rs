@@ -2,6 +2,8 @@
 //!
 //! A screen decides nothing. It only has to be careful: whatever it cannot explain is [`Intent::Unknown`].
 
+use fencelab_wire::snmp::Binding;
+
 use crate::credentials::Credentials;
 use crate::face::Listener;
 use crate::fault::Op;
@@ -75,6 +77,25 @@ pub trait Screen: Send {
 
     /// Returns a copy, with which bytes can be read without any effect.
     fn copy(&self) -> Box<dyn Screen>;
+
+    /// Returns whether the requests are HTTP, whose answers may have links.
+    fn is_http(&self) -> bool {
+        false
+    }
+
+    /// Returns the plugs that are written together with `plug`, because one value holds the states of all of them. The list is
+    /// sorted, and includes `plug`.
+    fn plugs_sharing_a_value(&self, plug: usize) -> Vec<usize> {
+        vec![plug]
+    }
+
+    /// Returns the values in a request that hold the states of several plugs.
+    ///
+    /// Its intent names only the plugs whose state differs from the device's last answer. That answer may be out of date, so the
+    /// caller has to read each value again before it is written, and ask [`SnmpFace::plugs_moved`](crate::SnmpFace::plugs_moved).
+    fn shared_values(&self, _request: &Screened) -> Vec<Binding> {
+        Vec::new()
+    }
 
     /// Returns a listener for a recording of the same traffic.
     fn listener(&self, credentials: &Credentials) -> Listener {

@@ -7,6 +7,7 @@ pub mod replay;
 pub(crate) mod screen;
 pub(crate) mod server;
 pub(crate) mod service;
+mod single_call;
 mod written;
 
 use std::collections::BTreeMap;

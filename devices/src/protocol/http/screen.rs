@@ -4,10 +4,19 @@ use std::sync::Arc;
 
 use fencelab_wire::http::{Request, Requests};
 
+use super::single_call::{is_plain_form, is_single};
 use crate::protocol::console::described::{Console, Trigger};
 use crate::protocol::console::screen::intent;
 use crate::screen::{Intent, Screen, Screened};
 use crate::spec::PlantSpec;
+
+/// The fields that cannot change which resource a request is for, what is done to it, or how its content is read.
+const KNOWN_FIELDS: &str = "accept accept-charset accept-encoding accept-language all-content cache-control connection \
+                            content-length content-type cookie date expect filter host if-match if-modified-since \
+                            if-none-match keep-alive odata-maxversion odata-version origin pragma prefer referer \
+                            soapaction te user-agent version x-requested-with";
+/// Each maker has its own name for the field that shows a login. It has one of these words.
+const LOGIN_WORDS: [&str; 6] = ["auth", "token", "session", "csrf", "xsrf", "api-key"];
 
 /// Returns a screen that asks `intent` about each request.
 pub(crate) fn of(intent: impl Fn(&Request) -> Intent + Send + Sync + 'static) -> Box<dyn Screen> {
@@ -36,10 +45,13 @@ impl Screen for Messages {
             // The request is written anew, so that the device cannot see other borders than we did.
             request.headers.remove("transfer-encoding");
             let path = request.target.split('?').next().unwrap_or_default();
-            let is_disguised = path.to_lowercase().replace("%2e", ".").contains("..")
-                || request.headers.iter().any(|(name, _)| name.to_lowercase().contains("method"));
-            let intent = if is_disguised { Intent::Unknown } else { (self.intent)(&request) };
-            all.push(Screened { bytes: request.bytes(), name: format!("{} {path}", request.method), intent });
+            let mut name = format!("{} {path}", request.method);
+            let unknown_field =
+                request.headers.iter().map(|(name, _)| name).find(|name| !is_known_field(name));
+            name.extend(unknown_field.map(|field| format!(" with the field {field}")));
+            let is_plain = unknown_field.is_none() && is_plain_target(&request.target);
+            let intent = if is_plain { (self.intent)(&request) } else { Intent::Unknown };
+            all.push(Screened { bytes: request.bytes(), name, intent });
         }
         all
     }
@@ -47,10 +59,35 @@ impl Screen for Messages {
     fn copy(&self) -> Box<dyn Screen> {
         Box::new(self.clone())
     }
+
+    fn is_http(&self) -> bool {
+        true
+    }
 }
 
-/// Returns the intent of a request to a device with `[face.http]`. One request may hold several calls, so every pattern that matches
-/// counts, and an order that also matches without its plug is unknown.
+fn is_known_field(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    KNOWN_FIELDS.split(' ').any(|known| known == name) || LOGIN_WORDS.iter().any(|word| name.contains(word))
+}
+
+/// Returns whether every server reads this target as we do: it is a path whose segments stay the same when it is decoded and
+/// normalized, with a plain query.
+fn is_plain_target(target: &str) -> bool {
+    let (path, query) = target.split_once('?').unwrap_or((target, ""));
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~!$&'()*+,=:@".contains(&byte);
+    let is_plain_escape = |rest: &str| {
+        let byte = rest.get(..2).and_then(|digits| u8::from_str_radix(digits, 16).ok());
+        byte.is_some_and(|byte| b" #!$&'()*+,=:@".contains(&byte) || !byte.is_ascii())
+    };
+    path.starts_with('/')
+        && path.bytes().all(|byte| is_plain(byte) || b"/%".contains(&byte))
+        && path.split('%').skip(1).all(is_plain_escape)
+        && path.split('/').all(|segment| segment != "." && segment != "..")
+        && is_plain_form(query)
+}
+
+/// Returns the intent of a request to a device with `[face.http]`. Every pattern that matches counts. A request with several calls
+/// is unknown, and so is an order that also matches without its plug.
 pub(super) fn described(console: &Console, plant: &PlantSpec, request: &Request) -> Intent {
     let line = super::service::line(request);
     let index = |name: &str| console.index_of(name, plant.plugs.iter().map(|(name, _)| name.as_str()));
@@ -58,7 +95,12 @@ pub(super) fn described(console: &Console, plant: &PlantSpec, request: &Request)
         let Trigger::Line(pattern) = &command.on else { return None };
         let plug = pattern.captures(&line)?.name("plug");
         let without = plug.map(|plug| format!("{}\"/ <{}", &line[..plug.start()], &line[plug.end()..]));
-        if command.orders.is_some() && without.is_some_and(|line| pattern.is_match(&line)) {
+        let matches = |content: &[u8]| {
+            pattern.is_match(&super::service::line(&Request { body: content.to_vec(), ..request.clone() }))
+        };
+        if command.orders.is_some() && without.is_some_and(|line| pattern.is_match(&line))
+            || !is_single(&request.body, command.orders.is_some(), matches)
+        {
             return Some(Intent::Unknown);
         }
         Some(intent(console, plant, command, plug.map(|plug| index(plug.as_str())).as_slice()))

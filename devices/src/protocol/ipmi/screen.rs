@@ -1,9 +1,10 @@
 //! What requests would do at a real BMC.
 
 use fencelab_wire::ipmi::bridge::{Carried, PRIMARY_IPMB};
+use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::rmcpplus::PayloadType;
 use fencelab_wire::ipmi::tap::Tap;
-use fencelab_wire::ipmi::{Body, LanMessage, NetFn};
+use fencelab_wire::ipmi::{Body, LanMessage, NetFn, Request};
 use fencelab_wire::tap::{Direction, Seen, Tap as _};
 use serde_json::Value;
 
@@ -17,6 +18,74 @@ use crate::spec::PlantSpec;
 
 /// The questions with which ipmitool looks for PICMG, VITA and HPM.2 after each login: the command, and the first byte of its data.
 const PROBES: [(u8, u8); 3] = [(0x00, 0x00), (0x00, 0x03), (0x3e, 0x00)];
+
+/// The commands that only read, besides those of sessions and of the power state.
+const QUESTIONS: [(NetFn, &[u8]); 5] = {
+    use number::*;
+    [
+        (
+            NetFn::CHASSIS,
+            &[GET_CHASSIS_CAPABILITIES, GET_SYSTEM_RESTART_CAUSE, GET_SYSTEM_BOOT_OPTIONS, GET_POH_COUNTER],
+        ),
+        (
+            NetFn::SENSOR,
+            &[
+                GET_DEVICE_SDR_INFO,
+                GET_DEVICE_SDR,
+                RESERVE_DEVICE_SDR_REPOSITORY,
+                GET_SENSOR_READING_FACTORS,
+                GET_SENSOR_HYSTERESIS,
+                GET_SENSOR_THRESHOLD,
+                GET_SENSOR_EVENT_ENABLE,
+                GET_SENSOR_EVENT_STATUS,
+                GET_SENSOR_READING,
+                GET_SENSOR_TYPE,
+            ],
+        ),
+        (
+            NetFn::APP,
+            &[
+                GET_DEVICE_ID,
+                GET_SELF_TEST_RESULTS,
+                GET_DEVICE_GUID,
+                GET_WATCHDOG_TIMER,
+                GET_BMC_GLOBAL_ENABLES,
+                GET_CHANNEL_ACCESS,
+                GET_CHANNEL_INFO,
+                GET_USER_ACCESS,
+                GET_USER_NAME,
+                GET_CHANNEL_PAYLOAD_SUPPORT,
+                GET_SYSTEM_INFO_PARAMETERS,
+            ],
+        ),
+        (
+            NetFn::STORAGE,
+            &[
+                GET_FRU_INVENTORY_AREA_INFO,
+                READ_FRU_DATA,
+                GET_SDR_REPOSITORY_INFO,
+                GET_SDR_REPOSITORY_ALLOCATION_INFO,
+                RESERVE_SDR_REPOSITORY,
+                GET_SDR,
+                GET_SEL_INFO,
+                GET_SEL_ALLOCATION_INFO,
+                RESERVE_SEL,
+                GET_SEL_ENTRY,
+                GET_SEL_TIME,
+            ],
+        ),
+        (NetFn::TRANSPORT, &[GET_LAN_CONFIGURATION_PARAMETERS]),
+    ]
+};
+
+fn is_question(request: &Request) -> bool {
+    let is_probe = request.netfn == NetFn::GROUP
+        && request.data.first().is_some_and(|group| PROBES.contains(&(request.command, *group)));
+    is_probe
+        || QUESTIONS
+            .iter()
+            .any(|(netfn, commands)| *netfn == request.netfn && commands.contains(&request.command))
+}
 
 #[derive(Clone)]
 pub(super) struct Commands {
@@ -41,32 +110,33 @@ impl Commands {
                 let kinds = [PayloadType::OpenSessionRequest, PayloadType::Rakp1, PayloadType::Rakp3];
                 kinds.contains(&PayloadType::from_name(name)?).then(|| setup(name))
             }
-            _ => {
+            "ipmi" => {
                 // The listener has masked the secrets.
                 value["data"] = value["data"].as_str()?.replace('x', "0").into();
                 self.message(&serde_json::from_value(value).ok()?, false)
             }
+            _ => None,
         }
     }
 
     fn message(&self, message: &LanMessage, is_carried: bool) -> Option<(String, Intent)> {
         let Body::Request(request) = &message.body else { return None };
+        // A BMC may take a request for another address as its own, unless it was asked to pass it on.
+        let is_clear = request.lun == 0 && (is_carried || message.rs_addr == LanMessage::BMC);
         if Carried::is_in(request) {
-            let is_plain = |carried: &Carried| carried.channel == PRIMARY_IPMB && !is_carried;
+            let is_plain = |carried: &Carried| carried.channel == PRIMARY_IPMB && is_clear && !is_carried;
             return self.message(&Carried::parse(&request.data).ok().filter(is_plain)?.message, true);
         }
-        // A BMC may take a request for another address as its own, unless it was asked to pass it on.
-        let is_clear = is_carried || message.rs_addr == LanMessage::BMC;
-        let plug = self.controllers.iter().find(|(address, _)| is_clear && *address == message.rs_addr);
-        let name = request.name().into_owned();
-        let is_probe = request.netfn == NetFn::GROUP
-            && request.data.first().is_some_and(|group| PROBES.contains(&(request.command, *group)));
-        let is_question =
-            is_probe || ["Get ", "Read FRU", "Reserve "].iter().any(|verb| name.starts_with(verb));
-        Some(match op::of(request) {
-            Op::Other if !is_question => (name, Intent::Unknown),
-            op => (name, Intent::of(op, plug.map(|(_, plug)| *plug))),
-        })
+        let controller = self.controllers.iter().find(|(address, _)| *address == message.rs_addr);
+        let intent = match op::of(request) {
+            // The bus also has chips that are no controllers. For them, any message is a write.
+            _ if is_carried && controller.is_none() => Intent::Unknown,
+            Op::Other if !is_question(request) => Intent::Unknown,
+            // Makers give the reserved bits and further bytes their own meanings.
+            Op::Command(_) if !matches!(request.data[..], [0..=0x0f]) => Intent::Unknown,
+            op => Intent::of(op, controller.filter(|_| is_clear).map(|(_, plug)| *plug)),
+        };
+        Some((request.name().into_owned(), intent))
     }
 }
 

@@ -10,29 +10,45 @@ use crate::screen::Intent;
 
 /// The content of an order. Unlike a map, this refuses a key that appears twice.
 #[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
+#[serde(deny_unknown_fields, rename_all = "PascalCase")]
 struct Reset {
     reset_type: String,
+    /// Clients of iLO 4 name the action again.
+    action: Option<String>,
 }
 
 pub(super) fn intent(face: &RedfishFace, request: &Request) -> Intent {
-    let path = request.target.trim_end_matches('/');
+    let (path, query) = request.target.split_once('?').unwrap_or((&request.target, ""));
+    let path = path.trim_end_matches('/');
     // iDRAC and iLO 4 have their sessions directly below the root.
     let session = [SESSIONS, "/redfish/v1/Sessions"].iter().find_map(|sessions| path.strip_prefix(sessions));
+    let is_member = |rest: &str| rest.strip_prefix('/').is_some_and(|id| !id.contains('/'));
     match (request.method.as_str(), session) {
+        ("GET" | "HEAD", _) if !is_resource(path) || !request.body.is_empty() => Intent::Unknown,
         ("GET" | "HEAD", _) if face.systems.iter().any(|system| tree::system(system) == path) => {
             Intent::Harmless(Op::Status)
         }
         ("GET" | "HEAD", _) => Intent::Harmless(Op::Other),
-        ("POST", Some("" | "/Members")) | ("DELETE", Some(_)) => Intent::Harmless(Op::Session),
+        _ if !query.is_empty() => Intent::Unknown,
+        ("POST", Some("" | "/Members")) => Intent::Harmless(Op::Session),
+        ("DELETE", Some(rest)) if is_member(rest) => Intent::Harmless(Op::Session),
         ("POST", None) => order(face, path, &request.body).unwrap_or(Intent::Unknown),
         _ => Intent::Unknown,
     }
 }
 
+/// Returns whether DSP0266 says what reading this path does. The other pages of a BMC may switch the power on a `GET`.
+fn is_resource(path: &str) -> bool {
+    let mut segments = path.split('/').filter(|segment| !segment.is_empty());
+    segments.next() == Some("redfish") && !segments.any(|segment| segment.eq_ignore_ascii_case("actions"))
+}
+
 fn order(face: &RedfishFace, path: &str, content: &[u8]) -> Option<Intent> {
     let plug = face.systems.iter().find(|system| tree::reset(&tree::system(system)) == path)?.plug;
-    let Reset { reset_type } = serde_json::from_slice(content).ok()?;
+    let Reset { reset_type, action } = serde_json::from_slice(content).ok()?;
+    if action.is_some_and(|action| action != "Reset") {
+        return None;
+    }
     let command = face.resets.iter().find(|reset| reset.name == reset_type)?.command;
     Some(command.map_or_else(|| Intent::of_button(plug), |command| Intent::of(Op::Command(command), plug)))
 }

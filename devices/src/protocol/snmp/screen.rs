@@ -1,6 +1,6 @@
 //! What requests would do at a real SNMP agent.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fencelab_wire::Secret;
@@ -22,6 +22,7 @@ pub(super) struct Pdus {
     face: Arc<SnmpFace>,
     tap: Tap,
     community: Option<Secret>,
+    user: Option<String>,
     /// What the device last reported. Where one string sets all plugs, writing this back is no order.
     reported: BTreeMap<usize, Option<Power>>,
 }
@@ -29,6 +30,7 @@ pub(super) struct Pdus {
 impl Pdus {
     pub(super) fn new(face: Arc<SnmpFace>, login: &DeviceLogin) -> Result<Self, String> {
         let config = face.manager(login)?;
+        let user = config.user.as_ref().map(|user| user.name().to_owned());
         let known = config
             .community
             .clone()
@@ -39,6 +41,7 @@ impl Pdus {
             face,
             tap: Tap::new(known.collect()),
             community: config.community,
+            user,
             reported: BTreeMap::new(),
         })
     }
@@ -58,13 +61,31 @@ impl Pdus {
         Some((row, self.face.objects.get(*object)?, plugs))
     }
 
+    /// Returns the plugs of a row whose value holds the state of each of them.
+    fn shared_by(&self, row: usize) -> Option<&[usize]> {
+        let (_, object, plugs) = self.object(row)?;
+        (matches!(object.content, Content::Each(_)) && object.takes_writes()).then_some(plugs)
+    }
+
+    /// Another community, user or context may select another device behind the same port.
+    fn is_of_this_device(&self, datagram: &[u8], context: &[u8]) -> bool {
+        match Message::parse(datagram) {
+            Ok(Message::Community { community, .. }) => self.community == Some(community),
+            Ok(Message::V3(message)) => {
+                context == self.face.context.as_bytes()
+                    && self.user.as_ref().is_some_and(|user| user.as_bytes() == message.usm.user)
+            }
+            Err(_) => false,
+        }
+    }
+
     fn orders(&self, binding: &Binding) -> Option<Vec<(usize, Command)>> {
         let (row, object, plugs) = self.object(self.face.table.find(&binding.object)?)?;
         let (Content::Each(each), Value::OctetString(text)) = (&object.content, &binding.value) else {
             let (_, command) = object.orders.iter().find(|(value, _)| *value == binding.value)?;
             return (!plugs.is_empty()).then(|| plugs.iter().map(|plug| (*plug, *command)).collect());
         };
-        if each.elements(std::str::from_utf8(text).ok()?).len() != plugs.len() {
+        if !object.takes_writes() || each.elements(std::str::from_utf8(text).ok()?).len() != plugs.len() {
             return None;
         }
         let wanted = claims::told(&self.face, row, &binding.value).into_iter();
@@ -89,7 +110,7 @@ impl Pdus {
             PduKind::Get | PduKind::GetNext | PduKind::GetBulk => {
                 Intent::Harmless(if pdu.bindings.iter().any(is_status) { Op::Status } else { Op::Other })
             }
-            PduKind::Set if is_for_this_device => {
+            PduKind::Set if is_for_this_device && !pdu.bindings.is_empty() => {
                 let orders: Option<Vec<_>> =
                     pdu.bindings.iter().map(|binding| self.orders(binding)).collect();
                 orders.map_or(Intent::Unknown, |orders| Intent::Orders(orders.concat()))
@@ -99,22 +120,33 @@ impl Pdus {
     }
 }
 
+impl SnmpFace {
+    /// Returns the plugs that may move if a value for several plugs is written while the device has the value `present`.
+    ///
+    /// A plug whose present state is not clear counts as moved.
+    #[must_use]
+    pub fn plugs_moved(&self, written: &Binding, present: &Value) -> Vec<usize> {
+        let row = self.table.find(&written.object).and_then(|row| self.table.row(row));
+        let states = |value| row.map(|row| claims::told(self, row, value)).unwrap_or_default();
+        let before = states(present);
+        let moves = |state: &(usize, Option<Power>)| state.1.is_none() || !before.contains(state);
+        states(&written.value).into_iter().filter(moves).map(|(plug, _)| plug).collect()
+    }
+}
+
 impl Screen for Pdus {
     fn requests(&mut self, bytes: &[u8]) -> Vec<Screened> {
         let read = self.read(Direction::ToDevice, bytes).map(|(pdu, context)| {
-            // Another community or context may select another device behind the same port.
-            let is_for_this_device = match Message::parse(bytes) {
-                Ok(Message::Community { community, .. }) => self.community == Some(community),
-                _ => context == self.face.context.as_bytes(),
-            };
-            (text::request(&self.face, &pdu), self.intent(&pdu, is_for_this_device))
+            (text::request(&self.face, &pdu), self.intent(&pdu, self.is_of_this_device(bytes, &context)))
         });
         let (name, intent) = read.unwrap_or(("an unreadable datagram".to_owned(), Intent::Unknown));
         vec![Screened { bytes: bytes.to_vec(), name, intent }]
     }
 
     fn answer(&mut self, bytes: &[u8]) {
-        let answer = self.read(Direction::FromDevice, bytes).filter(|(pdu, _)| pdu.error.is_ok());
+        let answer = self.read(Direction::FromDevice, bytes);
+        let answer =
+            answer.filter(|(pdu, context)| pdu.error.is_ok() && self.is_of_this_device(bytes, context));
         for binding in answer.iter().flat_map(|(pdu, _)| &pdu.bindings) {
             if let Some(row) = self.face.table.find(&binding.object).and_then(|row| self.face.table.row(row))
             {
@@ -125,6 +157,23 @@ impl Screen for Pdus {
 
     fn copy(&self) -> Box<dyn Screen> {
         Box::new(self.clone())
+    }
+
+    fn plugs_sharing_a_value(&self, plug: usize) -> Vec<usize> {
+        let groups = (0..self.face.table.rows().len()).filter_map(|row| self.shared_by(row));
+        let together = groups.filter(|plugs| plugs.contains(&plug)).flatten().copied();
+        together.chain([plug]).collect::<BTreeSet<_>>().into_iter().collect()
+    }
+
+    fn shared_values(&self, request: &Screened) -> Vec<Binding> {
+        if !matches!(request.intent, Intent::Orders(_)) {
+            return Vec::new();
+        }
+        let is_shared = |binding: &Binding| {
+            self.face.table.find(&binding.object).and_then(|row| self.shared_by(row)).is_some()
+        };
+        let read = self.clone().read(Direction::ToDevice, &request.bytes);
+        read.into_iter().flat_map(|(pdu, _)| pdu.bindings).filter(is_shared).collect()
     }
 
     fn listener(&self, _: &Credentials) -> Listener {
