@@ -27,7 +27,7 @@ fn device(id: &str) -> Device {
 
 /// The answer to a request over the open connection.
 fn ask(device: &mut Device, now: Duration, head: &str, body: &str) -> String {
-    let bytes = format!("{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+    let bytes = format!("{head}\r\nHost: device\r\nContent-Length: {}\r\n\r\n{body}", body.len());
     device.handle(now, 0, peer(), bytes.as_bytes());
     let output = device.take_output(now + SECOND);
     String::from_utf8(output.into_iter().flat_map(|output| output.bytes).collect()).unwrap()
@@ -155,4 +155,24 @@ proptest! {
             prop_assert!(device.plant().plugs().iter().all(|plug| plug.power() == Power::On));
         }
     }
+}
+
+#[test]
+fn the_server_follows_rfc_9112_on_targets_hosts_and_expectations() {
+    let said = |pieces: &[&str]| {
+        let mut docker = device("docker/engine");
+        pieces.iter().for_each(|piece| docker.handle(SECOND, 0, peer(), piece.as_bytes()));
+        let output = docker.take_output(2 * SECOND).into_iter().flat_map(|output| output.bytes);
+        String::from_utf8(output.collect()).unwrap()
+    };
+    let status =
+        |target: &str, rest: &str| said(&[&format!("GET {target} {rest}\r\n\r\n")])[9..12].to_owned();
+    let path = "/v1.11/containers/json";
+    assert_eq!(status(&format!("https://device:443{path}"), "HTTP/1.1\r\nHost: device"), "200");
+    assert_eq!(status(path, "HTTP/1.0"), "200");
+    for rest in ["HTTP/1.1", "HTTP/1.1\r\nHost: a\r\nHost: b", "HTTP/1.1\r\nHost: a/b"] {
+        assert_eq!(status(path, rest), "400", "{rest}");
+    }
+    let head = "POST /a HTTP/1.1\r\nHost: device\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n";
+    assert!(said(&[head, "a", "b"]).starts_with("HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 404 "));
 }

@@ -218,7 +218,9 @@ fn quirks_change_the_answers() {
     assert_eq!(service.power("1"), "Off");
     assert_eq!(service.get("/redfish/v1/Chassis/1").2["PowerState"], "On");
     assert_eq!(service.ask("PATCH", &format!("{SYSTEMS}/1"), LOGIN, "{}").0, 428);
-    let said = String::from_utf8(service.send(format!("GET {SYSTEMS} HTTP/1.1\r\n\r\n").as_bytes())).unwrap();
+    let said =
+        String::from_utf8(service.send(format!("GET {SYSTEMS} HTTP/1.1\r\nHost: bmc\r\n\r\n").as_bytes()))
+            .unwrap();
     assert!(said.contains("Transfer-Encoding: chunked") && !said.ends_with("0\r\n\r\n"), "{said}");
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use fencelab_wire::http::relay::split_target;
 use fencelab_wire::http::{Refused, Request, Requests, Response};
 
 use crate::face::{Replies, Reply, to};
@@ -20,6 +21,26 @@ pub(crate) struct Connections(BTreeMap<SocketAddr, Connection>);
 struct Connection {
     requests: Requests,
     last_heard: Duration,
+    /// The client was asked for the content of the request that has begun.
+    was_continued: bool,
+}
+
+/// Returns a request as a server has to read it (RFC 9112, 3.2): its target is a path, and `Host` names the server.
+fn addressed(mut request: Request, needs_host: bool) -> Result<Request, Refused> {
+    let is_valid = match request.headers.all("host").collect::<Vec<_>>()[..] {
+        [] => request.minor == 0,
+        [host] => !host.contains([' ', '/', '@']),
+        _ => false,
+    };
+    if needs_host && !is_valid {
+        return Err(Refused { status: 400, why: "the request does not have exactly one valid field Host" });
+    }
+    if let Some((authority, path)) = split_target(&request.target) {
+        request.headers.remove("host");
+        request.headers.push("Host", authority);
+        request.target = path;
+    }
+    Ok(request)
 }
 
 impl Connections {
@@ -39,6 +60,7 @@ impl Connections {
         now: Duration,
         peer: SocketAddr,
         bytes: &[u8],
+        needs_host: bool,
         refuse: impl Fn(Refused) -> Response,
         mut answer: impl FnMut(&Request, &mut Vec<Reply>) -> bool,
     ) -> Replies {
@@ -48,9 +70,11 @@ impl Connections {
         connection.requests.hear(bytes);
         let mut replies = Vec::new();
         loop {
-            match connection.requests.take() {
+            let next = connection.requests.take();
+            match next.and_then(|request| request.map(|request| addressed(request, needs_host)).transpose()) {
                 Ok(None) => break,
                 Ok(Some(request)) => {
+                    connection.was_continued = false;
                     if answer(&request, &mut replies) {
                         let last =
                             replies.last().map_or((Duration::ZERO, Op::Other), |last| (last.delay, last.op));
@@ -65,6 +89,11 @@ impl Connections {
                 }
             }
         }
+        let waits = |request: &Request| request.minor > 0 && request.headers.expects_continue();
+        if connection.requests.begun().is_some_and(waits) && !connection.was_continued {
+            connection.was_continued = true;
+            replies.push(Reply::new(Response::CONTINUE.to_vec(), Duration::ZERO, Op::Other));
+        }
         self.0.insert(peer, connection);
         to(peer, replies)
     }
@@ -73,10 +102,10 @@ impl Connections {
     pub(crate) fn would_be(&self, peer: SocketAddr, bytes: &[u8], about: impl Fn(&Request) -> Op) -> Op {
         let mut requests = self.requests(peer);
         requests.hear(bytes);
-        match requests.take() {
-            Ok(Some(request)) => about(&request),
-            _ => requests.begun().map_or(Op::Other, about),
-        }
+        let request = requests.take().ok().flatten().or_else(|| requests.begun().cloned());
+        request
+            .and_then(|request| addressed(request, false).ok())
+            .map_or(Op::Other, |request| about(&request))
     }
 
     /// Whether these bytes are a request, or the end of one.

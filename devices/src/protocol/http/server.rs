@@ -15,6 +15,9 @@ use crate::replay::Divergence;
 
 /// Whoever answers requests.
 pub(crate) trait Answers: Debug + Send {
+    /// Whether a request of HTTP/1.1 without a valid `Host` is refused.
+    const NEEDS_HOST: bool = true;
+
     /// Answers a request; whether the connection ends then.
     fn answer(
         &mut self,
@@ -74,7 +77,7 @@ impl<T: Answers> Face for Server<T> {
         context: &mut Context<'_>,
     ) -> Replies {
         let behind = &mut self.behind;
-        self.open.hear(now, peer, bytes, T::refuse, |request, replies| {
+        self.open.hear(now, peer, bytes, T::NEEDS_HOST, T::refuse, |request, replies| {
             behind.answer(now, peer, request, context, replies)
         })
     }
