@@ -5,12 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use data_encoding::BASE64;
-use fencelab_wire::http::{self, Request, Response, Responses, values};
+use fencelab_wire::http::relay::{Site, make_relative};
+use fencelab_wire::http::{self, Headers, Request, Response, Responses, values};
 
 use crate::device::Named;
 use crate::story::Place;
 use fencelab_devices::Plug;
 use fencelab_devices::protocol::http::replay::script::Script;
+use fencelab_devices::spec::Transport;
 use fencelab_devices::{Credentials, Device};
 
 /// A client waits this long for an answer.
@@ -40,13 +42,27 @@ impl Recording {
         let heard: Vec<Heard> = exchanges
             .iter()
             .filter_map(|exchange| {
-                let (request, response) = exchange.parts()?;
+                let (request, mut response) = exchange.parts()?;
+                if let Some(site) =
+                    exchange.site(named.transcript.header.link.transport == Transport::Tls.name())
+                {
+                    make_links_relative(&mut response, &site);
+                }
                 let place = Place { file: Arc::clone(&file), line: exchange.line };
                 Some(Heard { place, at: exchange.at, request, response })
             })
             .collect();
         Self { missing: count - heard.len(), heard }
     }
+}
+
+/// The learnt device has another address than the recorded one, so its links to itself are paths.
+fn make_links_relative(response: &mut Response, site: &Site) {
+    let mut headers = Headers::default();
+    for (name, value) in response.headers.iter() {
+        headers.push(name, String::from_utf8_lossy(&make_relative(value.as_bytes(), site)));
+    }
+    (response.headers, response.body) = (headers, make_relative(&response.body, site));
 }
 
 /// A client of the device.
@@ -79,6 +95,7 @@ impl Asker {
             "Cookie",
             "Connection",
             "Expect",
+            "Host",
             "Content-Length",
             "Transfer-Encoding",
         ] {
@@ -88,6 +105,7 @@ impl Asker {
             "Authorization",
             format!("Basic {}", BASE64.encode(format!("{user}:{password}").as_bytes())),
         );
+        request.headers.push("Host", "device");
         request.headers.push("Connection", "close");
         // The draft knows only the lab's login.
         for (named, range) in values(&heard.request.body).into_iter().rev() {

@@ -2,7 +2,7 @@
 //!
 //! What is asked is compared with the record, request by request: method, target and content, whatever the connection. Header
 //! fields are the client's business. Recorded users, passwords and tokens are masked, and anybody may be in their place; who
-//! shows a password must show the lab's.
+//! shows a password must show the lab's. Links to the recorded `Host` lead to the replay.
 
 pub mod script;
 
@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use data_encoding::BASE64;
 use fencelab_transcript::Transcript;
+use fencelab_wire::http::relay::{Site, move_answers, move_links};
 use fencelab_wire::http::{Named, Request, Response, values};
 
 use self::script::{Exchange, Script};
@@ -52,9 +53,13 @@ struct Player {
     next: usize,
     divergences: Divergences,
     timed: bool,
+    is_tls: bool,
 }
 
 impl Answers for Player {
+    // The recorded device may have answered without it.
+    const NEEDS_HOST: bool = false;
+
     fn answer(
         &mut self,
         now: Duration,
@@ -67,7 +72,15 @@ impl Answers for Player {
             self.next = 0;
         }
         let expected = self.script.exchanges.get(self.next);
-        let Some(exchange) = expected.filter(|exchange| exchange.is_asked_by(request)) else {
+        let own = request.headers.get("host").and_then(|host| Site::parse(self.is_tls, host));
+        let sites = expected.and_then(|exchange| exchange.site(self.is_tls)).zip(own);
+        let is_asked = |exchange: &&Exchange| {
+            exchange.is_asked_by(request)
+                || sites
+                    .as_ref()
+                    .is_some_and(|(recorded, own)| exchange.is_asked_by(&moved(request, own, recorded)))
+        };
+        let Some(exchange) = expected.filter(is_asked) else {
             let words = |exchange: &Exchange| {
                 let (method, target) = exchange.words();
                 (exchange.line, format!("`{method} {target}`"))
@@ -102,7 +115,11 @@ impl Answers for Player {
         let op = if exchange.moves.is_some() { Op::Control } else { Op::Status };
         let delay = if self.timed { exchange.delay } else { Duration::ZERO };
         if !exchange.answer.is_empty() {
-            replies.push(Reply::new(exchange.answer.clone(), delay, op));
+            let answer = match &sites {
+                Some((recorded, own)) => move_answers(&exchange.answer, &request.method, recorded, own),
+                None => exchange.answer.clone(),
+            };
+            replies.push(Reply::new(answer, delay, op));
         }
         exchange.hangs_up || request.is_last()
     }
@@ -129,8 +146,15 @@ impl Player {
             next: 0,
             divergences: Divergences::default(),
             timed: false,
+            is_tls: transcript.header.link.transport == Transport::Tls.name(),
         }
     }
+}
+
+/// Returns a request in which the links to `from` lead to `to`.
+fn moved(request: &Request, from: &Site, to: &Site) -> Request {
+    let target = String::from_utf8_lossy(&move_links(request.target.as_bytes(), from, to)).into_owned();
+    Request { target, body: move_links(&request.body, from, to), ..request.clone() }
 }
 
 /// A request as a person reads it.

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use fencelab_transcript::{Body, Event, Kind, Mark, Side, Transcript};
+use fencelab_wire::http::relay::Site;
 use fencelab_wire::http::{Named, Request, Requests, Response, Responses, essence, values};
 
 use crate::plant::Power;
@@ -139,6 +140,13 @@ impl Exchange {
         let line = self.asked.split(|byte| *byte == b'\r').next().unwrap_or_default();
         let mut words = std::str::from_utf8(line).unwrap_or_default().split(' ');
         (words.next().unwrap_or_default(), words.next().unwrap_or_default())
+    }
+
+    /// The server as the recorded client named it.
+    pub fn site(&self, is_tls: bool) -> Option<Site> {
+        let lines = self.asked.split(|byte| *byte == b'\n').take_while(|line| !line.trim_ascii().is_empty());
+        let mut fields = lines.filter_map(|line| std::str::from_utf8(line).ok()?.split_once(':'));
+        Site::parse(is_tls, fields.find(|(name, _)| name.eq_ignore_ascii_case("host"))?.1)
     }
 
     /// Both, taken apart; `None`: one of them is missing, cut off, or shorter than it says because secrets were masked.
