@@ -1,8 +1,9 @@
 //! A live relay between clients and one device, that listens.
 //!
 //! Every datagram and every byte of a stream is passed on as it is, so errors, timing and refusals are the device's own;
-//! there is no second session table to get out of step. (SSH and TLS can't be listened to: they are ended on both sides.) What
-//! relays does nothing else: the round trip must stay short. Another thread follows the sessions, decrypts, redacts and writes.
+//! there is no second session table to get out of step. (SSH and TLS can't be listened to: they are ended on both sides. HTTP
+//! gets other names in `Host` and in links.) What relays does nothing else: the round trip must stay short. Another thread
+//! follows the sessions, decrypts, redacts and writes.
 
 mod datagrams;
 mod scribe;
@@ -10,7 +11,7 @@ mod serial;
 mod streams;
 
 use std::io;
-use std::net::{SocketAddr, UdpSocket};
+use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::sync::mpsc::{SyncSender, sync_channel};
@@ -69,6 +70,25 @@ pub struct Summary {
     pub events: u64,
     /// Events of which everything said had to be masked, since a secret was left in them.
     pub masked: u64,
+    /// Why requests may have gone past the proxy, each reason once.
+    pub warnings: Vec<String>,
+}
+
+/// Where the device is, and how it is named in HTTP and TLS.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct DeviceAddress {
+    /// Where the proxy connects.
+    pub socket: SocketAddr,
+    /// Its host name, if it was given by one.
+    pub name: Option<String>,
+    /// The other addresses of that name.
+    pub others: Vec<IpAddr>,
+}
+
+impl From<SocketAddr> for DeviceAddress {
+    fn from(socket: SocketAddr) -> Self {
+        Self { socket, name: None, others: Vec::new() }
+    }
 }
 
 /// A running proxy. Dropped without [`finish`](Self::finish), it stops, and what was relayed before
@@ -105,6 +125,8 @@ enum Note {
     Unreachable {
         why: String,
     },
+    /// Requests may go past the proxy, for this reason.
+    Warning(String),
     /// Something of a stream.
     Stream {
         at: Instant,
@@ -124,7 +146,12 @@ impl Proxy {
     ///
     /// # Errors
     /// The address cannot be bound, the threads cannot be started, or the link is a serial line.
-    pub fn start(listen: SocketAddr, device: SocketAddr, link: Link, tape: Tape) -> io::Result<Self> {
+    pub fn start(
+        listen: SocketAddr,
+        device: impl Into<DeviceAddress>,
+        link: Link,
+        tape: Tape,
+    ) -> io::Result<Self> {
         Self::start_limited(listen, device, link, tape, Limits::default())
     }
 
@@ -134,13 +161,14 @@ impl Proxy {
     /// As [`Proxy::start`].
     pub fn start_limited(
         listen: SocketAddr,
-        device: SocketAddr,
+        device: impl Into<DeviceAddress>,
         link: Link,
         tape: Tape,
         limits: Limits,
     ) -> io::Result<Self> {
+        let device = device.into();
         Self::begin(link, tape, limits.settle, |carries, notes| match carries {
-            Carries::Datagrams(_) => relay_datagrams(listen, device, limits, notes),
+            Carries::Datagrams(_) => relay_datagrams(listen, device.socket, limits, notes),
             Carries::Streams(streams) => {
                 let exchange = Exchange::new(notes);
                 let clients = Arc::clone(exchange.clients());

@@ -19,6 +19,9 @@ const GATHER: Duration = Duration::from_millis(2);
 /// How often it looks who waits while nothing is said.
 const LOOK: Duration = Duration::from_secs(WAITS.as_secs() / 4);
 
+/// The number of different warnings that are kept.
+const WARNINGS_MAX: usize = 16;
+
 /// Follows the sessions and writes.
 pub(super) struct Scribe {
     tape: Tape,
@@ -78,6 +81,12 @@ impl Scribe {
         match (note, &mut self.ears) {
             (Note::Finish, _) => return false,
             (Note::Unreachable { why }, _) => self.summary.unreachable = Some(why),
+            (Note::Warning(warning), _) => {
+                let warnings = &mut self.summary.warnings;
+                if warnings.len() < WARNINGS_MAX && !warnings.contains(&warning) {
+                    warnings.push(warning);
+                }
+            }
             (Note::Datagram { at, client, direction, bytes }, Ears::Datagrams(listeners)) => {
                 // They are numbered in the order in which they came.
                 self.summary.clients = self.summary.clients.max(client);

@@ -88,6 +88,9 @@ pub(super) fn report(path: &Path, link: LinkName, summary: &Summary, intent: &In
     if summary.masked > 0 {
         eprintln!("fencelab: {} events contained a secret and are masked completely", summary.masked);
     }
+    for warning in &summary.warnings {
+        eprintln!("fencelab: warning: {warning}");
+    }
     let is_one = link.row().has_one_plug;
     if intent.is_unclear(!is_one) {
         let example = if is_one { "--action off" } else { "--action off --plug 3" };

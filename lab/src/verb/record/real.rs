@@ -1,9 +1,10 @@
 //! The real device behind the proxy.
 
 use std::fmt;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::path::PathBuf;
 
+use fencelab_recorder::proxy::DeviceAddress;
 use fencelab_recorder::{Link, Proxy, Tape};
 use fencelab_wire::serial::Line;
 
@@ -49,11 +50,21 @@ impl Real {
     /// Starts the proxy in front of it.
     pub(super) fn proxy(&self, args: &RecordArgs, link: Link, tape: Tape) -> Result<Proxy, Failure> {
         match self {
-            Self::At(address) => Proxy::start(args.listen, *address, link, tape),
+            Self::At(address) => Proxy::start(args.listen, named(&args.device, *address), link, tape),
             Self::Port(path, _) => Proxy::at_port(path, link, tape),
         }
         .or_exit(Exit::Network)
     }
+}
+
+/// Returns the device at `socket`, with its host name if `--device` has one.
+fn named(device: &str, socket: SocketAddr) -> DeviceAddress {
+    let (host, port) = device.split_once(':').unwrap_or((device, ""));
+    if port.contains(':') || host.parse::<IpAddr>().is_ok() {
+        return socket.into();
+    }
+    let others = (host, 0).to_socket_addrs().into_iter().flatten().map(|address| address.ip()).collect();
+    DeviceAddress { socket, name: Some(host.to_owned()), others }
 }
 
 /// `/dev/ttyUSB0`, `/dev/ttyUSB0,19200`, `/dev/ttyUSB0,9600,7E1`.

@@ -83,6 +83,12 @@ impl Line {
         self.tell(Said::Note(words));
     }
 
+    /// Tells the user that the recording may not be complete.
+    pub(super) fn warn(&self, warning: String) {
+        // The scribe lives as long as the proxy.
+        let _ = self.notes.send(Note::Warning(warning));
+    }
+
     /// It is ended.
     pub(in crate::proxy) fn close(self, by: Side, more: Map) {
         self.tell(Said::Ends(by, more));

@@ -1,8 +1,9 @@
 //! Streams: a task for each client, with a connection of its own to the device.
 
+mod http;
 mod line;
 mod relay;
-mod ssh;
+pub(super) mod ssh;
 mod tls;
 
 use std::io;
@@ -15,6 +16,7 @@ use tokio::runtime::{Builder, Runtime};
 
 pub(super) use line::{Client, Clients, Exchange, Line};
 
+use super::DeviceAddress;
 use crate::link::Streams;
 use crate::link::console::Carrier;
 
@@ -26,7 +28,7 @@ const BREATH: Duration = Duration::from_millis(10);
 /// Starts to relay what comes to `listen`; answers where that is.
 pub(super) fn start(
     listen: SocketAddr,
-    device: SocketAddr,
+    device: DeviceAddress,
     link: &Streams,
     exchange: Exchange,
 ) -> io::Result<(SocketAddr, Runtime)> {
@@ -51,11 +53,16 @@ pub(super) fn start(
 }
 
 /// Accepts clients, for ever.
-async fn accept(listener: tokio::net::TcpListener, device: SocketAddr, carrier: Carrier, exchange: Exchange) {
+async fn accept(
+    listener: tokio::net::TcpListener,
+    device: DeviceAddress,
+    carrier: Carrier,
+    exchange: Exchange,
+) {
     loop {
         match listener.accept().await {
             Ok((client, _)) => {
-                tokio::spawn(serve(client, device, carrier.clone(), exchange.clone()));
+                tokio::spawn(serve(client, device.clone(), carrier.clone(), exchange.clone()));
             }
             // Out of file descriptors, or the client has gone already: the next one may succeed.
             Err(error) => {
@@ -67,13 +74,13 @@ async fn accept(listener: tokio::net::TcpListener, device: SocketAddr, carrier: 
 }
 
 /// One client, to its end.
-async fn serve(client: TcpStream, device: SocketAddr, carrier: Carrier, exchange: Exchange) {
+async fn serve(client: TcpStream, device: DeviceAddress, carrier: Carrier, exchange: Exchange) {
     let _client = exchange.welcome();
-    let upstream = match TcpStream::connect(device).await {
+    let upstream = match TcpStream::connect(device.socket).await {
         Ok(upstream) => upstream,
         Err(error) => {
             // The client's connection cannot be refused any more; that it ends at once is the next best.
-            tracing::debug!("cannot reach {device}: {error}");
+            tracing::debug!("cannot reach {}: {error}", device.socket);
             return exchange.refuse(Map::new(), format!("the device cannot be reached: {error}"));
         }
     };
@@ -85,11 +92,22 @@ async fn serve(client: TcpStream, device: SocketAddr, carrier: Carrier, exchange
         let _ = rustix::net::sockopt::set_socket_oobinline(socket, true);
     }
     match carrier {
-        Carrier::Http | Carrier::Raw | Carrier::Telnet | Carrier::Serial(_) => {
+        Carrier::Http | Carrier::Https => {
+            let is_tls = matches!(carrier, Carrier::Https);
+            let relay = match client.local_addr() {
+                Ok(own) => http::new_relay(is_tls, &device, own),
+                Err(error) => return exchange.refuse(Map::new(), format!("the client has gone: {error}")),
+            };
+            if is_tls {
+                tls::relay(client, upstream, device.name.as_deref(), relay, exchange).await;
+            } else {
+                http::relay(client, upstream, relay, exchange.open(Map::new())).await;
+            }
+        }
+        Carrier::Raw | Carrier::Telnet | Carrier::Serial(_) => {
             let line = exchange.open(Map::new());
             relay::relay(client, upstream, line).await;
         }
-        Carrier::Https => tls::relay(client, upstream, exchange).await,
         Carrier::Ssh(identity) => ssh::relay(client, upstream, identity, exchange).await,
     }
 }

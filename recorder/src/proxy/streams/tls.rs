@@ -1,15 +1,17 @@
 //! HTTPS. Nobody can listen to TLS, so it is ended on both sides: the client sees a certificate of the lab, and the device a client
-//! that does not ask for any. What goes through is passed on as it is.
+//! that does not ask for any.
 
 use std::io;
 use std::time::Duration;
 
-use fencelab_transcript::{Map, Side};
+use fencelab_transcript::Map;
+use fencelab_wire::http::relay::Relay;
 use fencelab_wire::tls::{self, OldServer, OldVersion, Session};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
+use super::http::{self, Connection};
 use super::line::Exchange;
 
 /// What is read at once: a record of TLS.
@@ -20,38 +22,28 @@ const HANDSHAKE: Duration = Duration::from_secs(20);
 /// What the client of an old device sees, because it may insist on an old version.
 const OLD: OldServer = OldServer { version: OldVersion::Tls12, rsa_bits: 2048 };
 
-/// One client, to its end.
-pub(super) async fn relay(client: TcpStream, device: TcpStream, exchange: Exchange) {
-    let (mut device, is_old) = match connect(device).await {
+/// Relays one connection to its end. `name` is the device's host name.
+pub(super) async fn relay(
+    client: TcpStream,
+    device: TcpStream,
+    name: Option<&str>,
+    relay: Relay,
+    exchange: Exchange,
+) {
+    let (device, is_old) = match connect(device, name).await {
         Ok(connected) => connected,
         Err(error) => {
             return exchange.refuse(Map::new(), format!("the device does not speak TLS 1.2 or 1.3: {error}"));
         }
     };
-    let mut client = match accept(client, is_old).await {
+    let client = match accept(client, is_old).await {
         Ok(client) => client,
         Err(error) => {
             let hint = "a client that checks certificates must trust the file of --ca";
             return exchange.refuse(Map::new(), format!("the client breaks off TLS: {error}; {hint}"));
         }
     };
-    let line = exchange.open(Map::new());
-    // Whoever hangs up has said all, and the other side has it: of HTTP nothing is left open to one side.
-    let by = loop {
-        let (side, plain, to) = tokio::select! {
-            plain = client.read() => (Side::Agent, plain, &mut device),
-            plain = device.read() => (Side::Device, plain, &mut client),
-        };
-        if plain.is_empty() {
-            to.tls.close();
-            let _ = to.flush().await;
-            break side;
-        }
-        line.says(side, &plain);
-        // If the other side has gone, reading from it shows that after its last words.
-        let _ = to.tls.send(&plain).and(to.flush().await);
-    };
-    line.close(by, Map::new());
+    http::relay(client, device, relay, exchange.open(Map::new())).await;
 }
 
 async fn accept(client: TcpStream, is_old: bool) -> io::Result<End> {
@@ -61,14 +53,18 @@ async fn accept(client: TcpStream, is_old: bool) -> io::Result<End> {
 }
 
 /// Returns the connection to the device, and whether it needed older TLS.
-async fn connect(device: TcpStream) -> io::Result<(End, bool)> {
+async fn connect(device: TcpStream, name: Option<&str>) -> io::Result<(End, bool)> {
     let address = device.peer_addr()?;
-    let modern = tls::connect(tls::client_of_anybody().map_err(io::Error::other)?, address.ip().into())?;
+    let server = name.and_then(|name| name.to_owned().try_into().ok()).unwrap_or_else(|| address.ip().into());
+    let modern = tls::connect(tls::client_of_anybody().map_err(io::Error::other)?, server)?;
     let refusal = match End::shake_hands(device, modern).await {
         Ok(end) => return Ok((end, false)),
         Err(error) => error,
     };
-    let old = async { End::shake_hands(TcpStream::connect(address).await?, tls::old::connect()?).await };
+    let old = async {
+        End::shake_hands(TcpStream::connect(address).await?, tls::old::connect(name.unwrap_or_default())?)
+            .await
+    };
     old.await.map(|end| (end, true)).map_err(|error| io::Error::other(format!("{refusal}; {error}")))
 }
 
@@ -96,12 +92,6 @@ impl End {
         timeout(HANDSHAKE, handshake).await?
     }
 
-    /// Returns the next bytes, or none at the end. Nothing is lost if it is cancelled.
-    async fn read(&mut self) -> Vec<u8> {
-        while self.plain.is_empty() && self.is_open && self.decrypt_more().await.is_ok() {}
-        std::mem::take(&mut self.plain)
-    }
-
     async fn decrypt_more(&mut self) -> io::Result<()> {
         let mut bytes = Vec::with_capacity(PIECE);
         if self.socket.read_buf(&mut bytes).await? == 0 {
@@ -113,5 +103,23 @@ impl End {
 
     async fn flush(&mut self) -> io::Result<()> {
         self.socket.write_all(&self.tls.output()).await
+    }
+}
+
+impl Connection for End {
+    async fn receive(&mut self) -> Vec<u8> {
+        while self.plain.is_empty() && self.is_open && self.decrypt_more().await.is_ok() {}
+        std::mem::take(&mut self.plain)
+    }
+
+    async fn send(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.tls.send(bytes).and(self.flush().await)
+    }
+
+    // Before version 1.3, TLS cannot stay open in one direction.
+    async fn finish(&mut self) -> bool {
+        self.tls.close();
+        let _ = self.flush().await;
+        false
     }
 }

@@ -56,7 +56,7 @@ impl TlsLink {
         match connect(modern.map_err(|error| from_tls(target, &error))?)?.shake_hands(until) {
             // Somebody who could force the older version could as well pose as a device that is not checked.
             Err(LinkError::Io { why, .. }) if !is_checked && origin.elapsed() < until => {
-                connect(tls::old::connect().map_err(|error| io(format!("{why}; {error}")))?)?
+                connect(tls::old::connect(&target.host).map_err(|error| io(format!("{why}; {error}")))?)?
                     .shake_hands(until)
             }
             result => result,

@@ -16,7 +16,7 @@ pub fn acceptor(_: OldServer) -> io::Result<Acceptor> {
 ///
 /// # Errors
 /// Always; the text names the feature.
-pub fn connect() -> io::Result<Box<dyn Session>> {
+pub fn connect(_: &str) -> io::Result<Box<dyn Session>> {
     Err(unsupported())
 }
 

@@ -9,6 +9,7 @@ use openssl::pkey::PKey;
 use openssl::rsa::Rsa;
 use openssl::ssl::{Ssl, SslContext, SslContextBuilder, SslMethod, SslOptions, SslStream, SslVersion};
 use openssl::x509::{X509, X509Name};
+use rustls::pki_types::ServerName;
 
 use super::{Acceptor, OldServer, OldVersion, Session};
 
@@ -41,19 +42,19 @@ pub fn acceptor(server: OldServer) -> io::Result<Acceptor> {
     context.set_certificate(&certificate.build())?;
     context.set_private_key(&key)?;
     let context = context.build();
-    Ok(Box::new(move || session(&context, true)))
+    Ok(Box::new(move || session(&context, None)))
 }
 
-/// Returns a client that accepts any version, cipher and certificate.
+/// Returns a client that accepts any version, cipher and certificate. If `host` is a name, it is sent to the server.
 ///
 /// # Errors
 /// The library lacks an algorithm.
-pub fn connect() -> io::Result<Box<dyn Session>> {
+pub fn connect(host: &str) -> io::Result<Box<dyn Session>> {
     let mut context = context(SslVersion::TLS1_2)?;
     context.set_cipher_list("ALL:!aNULL")?;
     // Devices from before RFC 5746 are refused without it.
     context.set_options(SslOptions::ALLOW_UNSAFE_LEGACY_RENEGOTIATION);
-    session(&context.build(), false)
+    session(&context.build(), Some(host))
 }
 
 fn context(newest: SslVersion) -> io::Result<SslContextBuilder> {
@@ -64,12 +65,16 @@ fn context(newest: SslVersion) -> io::Result<SslContextBuilder> {
     Ok(context)
 }
 
-fn session(context: &SslContext, is_server: bool) -> io::Result<Box<dyn Session>> {
+/// Returns a client of `host`, or a server if there is none.
+fn session(context: &SslContext, host: Option<&str>) -> io::Result<Box<dyn Session>> {
     let mut ssl = Ssl::new(context)?;
-    if is_server {
-        ssl.set_accept_state()
-    } else {
+    if let Some(Ok(ServerName::DnsName(name))) = host.map(ServerName::try_from) {
+        ssl.set_hostname(name.as_ref().trim_end_matches('.'))?;
+    }
+    if host.is_some() {
         ssl.set_connect_state()
+    } else {
+        ssl.set_accept_state()
     }
     let mut session = Old(SslStream::new(ssl, Queues::default())?);
     // This makes a client write its hello.

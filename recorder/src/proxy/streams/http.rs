@@ -1,0 +1,115 @@
+//! HTTP, plain or inside TLS. It is relayed as messages, so that the device gets its own name and its links lead to the recorder.
+//!
+//! The transcript has the dialogue as the client saw it. Its links therefore lead to the recorded `Host`, and a replay can move them.
+
+use std::io;
+use std::net::SocketAddr;
+
+use fencelab_transcript::{Map, Side};
+use fencelab_wire::http::Response;
+use fencelab_wire::http::relay::{Mode, Output, Problem, Relay, Site};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+
+use super::line::Line;
+
+/// The most bytes that are read at once.
+const PIECE: usize = 16_384;
+
+/// The connection to one side.
+pub(super) trait Connection {
+    /// Returns the next bytes, or none at the end. Nothing is lost if it is cancelled.
+    async fn receive(&mut self) -> Vec<u8>;
+
+    async fn send(&mut self, bytes: &[u8]) -> io::Result<()>;
+
+    /// Says that nothing more is sent. Returns whether the other side may still answer.
+    async fn finish(&mut self) -> bool;
+}
+
+impl Connection for TcpStream {
+    async fn receive(&mut self) -> Vec<u8> {
+        let mut bytes = Vec::with_capacity(PIECE);
+        // A broken connection has ended, too.
+        let _ = self.read_buf(&mut bytes).await;
+        bytes
+    }
+
+    async fn send(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.write_all(bytes).await
+    }
+
+    async fn finish(&mut self) -> bool {
+        self.shutdown().await.is_ok()
+    }
+}
+
+/// Returns the relay for a client that has connected to the recorder at `own`.
+pub(super) fn new_relay(is_tls: bool, device: &super::DeviceAddress, own: SocketAddr) -> Relay {
+    let site = match &device.name {
+        Some(name) => Site::new(is_tls, name, device.socket.port()),
+        None => Site::at(is_tls, device.socket),
+    };
+    let addresses = device.others.iter().copied().chain([device.socket.ip()]);
+    Relay::new(site.with_addresses(addresses), Site::at(is_tls, own), Mode::Observe)
+}
+
+/// Relays one connection to its end.
+pub(super) async fn relay<C: Connection>(mut client: C, mut device: C, mut relay: Relay, line: Line) {
+    let mut has_client_ended = false;
+    loop {
+        let (side, bytes) = tokio::select! {
+            bytes = client.receive(), if !has_client_ended => (Side::Agent, bytes),
+            bytes = device.receive() => (Side::Device, bytes),
+        };
+        let outputs = match (side, bytes.is_empty()) {
+            (Side::Agent, false) => relay.client_sent(&bytes),
+            (Side::Agent, true) => relay.client_ended(),
+            (Side::Device, false) => relay.device_sent(&bytes),
+            (Side::Device, true) => break,
+        };
+        pass(outputs, &mut client, &mut device, &line).await;
+        if bytes.is_empty() {
+            has_client_ended = true;
+            if !device.finish().await {
+                break;
+            }
+        }
+    }
+    pass(relay.device_ended(), &mut client, &mut device, &line).await;
+    client.finish().await;
+    line.close(if has_client_ended { Side::Agent } else { Side::Device }, Map::new());
+}
+
+async fn pass<C: Connection>(outputs: Vec<Output>, client: &mut C, device: &mut C, line: &Line) {
+    for output in outputs {
+        // If a side has gone, reading from it shows that after its last bytes.
+        let _ = match output {
+            Output::ToDevice { original, bytes } => {
+                line.says(Side::Agent, &original);
+                device.send(&bytes).await
+            }
+            Output::ToClient(bytes) => {
+                line.says(Side::Device, &bytes);
+                client.send(&bytes).await
+            }
+            // The device has not said this, so it is not recorded.
+            Output::Continue => client.send(Response::CONTINUE).await,
+            Output::Problem(problem) => {
+                line.warn(warning(&problem));
+                continue;
+            }
+        };
+    }
+}
+
+fn warning(problem: &Problem) -> String {
+    match problem {
+        Problem::OtherHost(_) => format!(
+            "{problem}, so requests that follow such a link are not recorded; if that host is the device, give this name to --device"
+        ),
+        _ => format!(
+            "{problem}, so it was passed on with its links unchanged; requests that follow a link to the device are not recorded"
+        ),
+    }
+}
