@@ -3,7 +3,9 @@
 //! Towards the agent it is an emulated device whose endpoint has been replaced, so it has the same sockets, network faults and recording.
 //! Towards the real device it is a client like our agents. The device's description says what a request would do.
 
+mod http;
 mod relay;
+mod shared_value;
 mod upstream;
 
 use std::io;
@@ -32,7 +34,7 @@ pub enum Dropped {
     NotReserved(String),
     /// The description of the device does not explain the request of this name.
     Unexplained(String),
-    /// An interlock forbids it now, for this reason.
+    /// It is not safe now, for this reason, which is not the agent's fault.
     Forbidden(String),
 }
 
@@ -43,7 +45,7 @@ impl std::fmt::Display for Dropped {
             Self::Unexplained(name) => {
                 write!(f, "the guard dropped {name}, which the device folder does not explain")
             }
-            Self::Forbidden(why) => write!(f, "the guard dropped an order: {why}"),
+            Self::Forbidden(why) => write!(f, "the guard dropped a message: {why}"),
         }
     }
 }
@@ -125,6 +127,9 @@ impl Guard {
             let host = line.map_or(ip.to_string(), |line| format!("rfc2217://{ip},{line}"));
             (Place { host, port: served.address.port() }, Some(served), None)
         };
+        if let Some(served) = &served {
+            lock(&relay).serve_at(served.address);
+        }
         Ok(Self { place, device, relay, served, _pty: pty })
     }
 

@@ -12,10 +12,13 @@ use fencelab_devices::{ConsoleFace, Context, Credentials, Face, Listener, Plant,
 use fencelab_link::Way;
 use fencelab_serve::Shared;
 use fencelab_suites::run::Request;
-use fencelab_wire::http::{Named, values};
+use fencelab_wire::http::relay::{Output, Problem, Relay as HttpRelay};
+use fencelab_wire::http::{Named, Response, values};
+use fencelab_wire::snmp::Binding;
 use fencelab_wire::telnet::{Config, Telnet};
 
-use super::{Dropped, Permit, Traffic, upstream, veiled};
+use super::upstream::{self, Outgoing};
+use super::{Dropped, Permit, Traffic, http, shared_value, veiled};
 use crate::inventory::RealDevice;
 use crate::lock;
 
@@ -30,6 +33,8 @@ pub(super) struct Relay {
     permit: Permit,
     /// It reads all datagrams. Each connection gets a copy.
     screen: Box<dyn Screen>,
+    /// If the device speaks HTTP, each connection gets a copy of this too.
+    http: Option<HttpRelay>,
     clients: BTreeMap<SocketAddr, Client>,
     threads: Vec<JoinHandle<()>>,
     due: Option<(Duration, Replies)>,
@@ -39,7 +44,8 @@ pub(super) struct Relay {
 }
 
 struct Client {
-    to_device: mpsc::Sender<Vec<u8>>,
+    to_device: mpsc::Sender<Outgoing>,
+    http: Option<HttpRelay>,
     screen: Option<Box<dyn Screen>>,
     telnet: Option<Telnet>,
     /// When the last request came, and what it was about.
@@ -60,6 +66,7 @@ impl Relay {
                 device,
                 permit,
                 screen,
+                http: None,
                 clients: BTreeMap::new(),
                 threads: Vec::new(),
                 due: None,
@@ -68,6 +75,11 @@ impl Relay {
                 secrets: real.login.secrets().map(Vec::from).collect(),
             })
         })
+    }
+
+    /// Notes where agents reach the guard. No connection of HTTP is accepted before this.
+    pub(super) fn serve_at(&mut self, address: SocketAddr) {
+        self.http = self.screen.is_http().then(|| http::new_relay(&self.real, address));
     }
 
     fn is_stream(&self) -> bool {
@@ -86,8 +98,8 @@ impl Relay {
     }
 
     fn open(&mut self, now: Duration, peer: SocketAddr) -> Replies {
-        if self.is_closed {
-            return Vec::new();
+        if self.is_closed || self.screen.is_http() && self.http.is_none() {
+            return if self.is_stream() { vec![hang_up(peer)] } else { Vec::new() };
         }
         if self.clients.len() >= CLIENTS_MAX
             && let Some(oldest) =
@@ -104,13 +116,19 @@ impl Relay {
         let mut telnet = (upstream::way(&self.real) == Way::Telnet).then(|| Telnet::new(Config::device()));
         let opening = telnet.as_mut().map(Telnet::open).unwrap_or_default();
         let screen = self.is_stream().then(|| self.screen.copy());
-        self.clients.insert(peer, Client { to_device, screen, telnet, last: (now, Op::Session) });
+        self.clients.insert(
+            peer,
+            Client { to_device, http: self.http.clone(), screen, telnet, last: (now, Op::Session) },
+        );
         said(peer, opening)
     }
 
     fn hear(&mut self, now: Duration, peer: SocketAddr, bytes: &[u8]) -> Replies {
         if bytes.is_empty() {
-            self.clients.remove(&peer);
+            if let Some(mut client) = self.clients.remove(&peer) {
+                let outputs = client.http.as_mut().map(HttpRelay::client_ended).unwrap_or_default();
+                self.pass_messages(now, peer, &mut client, outputs, &mut Vec::new());
+            }
             return Vec::new();
         }
         // Datagrams and serial lines come without a connection.
@@ -123,21 +141,93 @@ impl Relay {
         let Some(mut client) = self.clients.remove(&peer) else { return Vec::new() };
         let (data, reply) = decoded(client.telnet.as_mut(), bytes);
         let mut replies = said(peer, reply);
-        for request in client.screen.as_mut().unwrap_or(&mut self.screen).requests(&data) {
+        let stays_open = match client.http.as_mut().map(|http| http.client_sent(&data)) {
+            Some(outputs) => self.pass_messages(now, peer, &mut client, outputs, &mut replies),
+            None => self.pass_requests(now, &mut client, &data),
+        };
+        if stays_open {
+            self.clients.insert(peer, client);
+        } else {
+            replies.push(hang_up(peer));
+        }
+        replies
+    }
+
+    /// Judges the requests that `data` completes, and returns whether the connection stays open.
+    fn pass_requests(&mut self, now: Duration, client: &mut Client, data: &[u8]) -> bool {
+        for request in client.screen.as_mut().unwrap_or(&mut self.screen).requests(data) {
             if !request.name.is_empty() {
                 client.last = (now, request.intent.op());
             }
             if self.lets_pass(now, &request) {
+                let values = client.screen.as_ref().unwrap_or(&self.screen).shared_values(&request);
+                let last_check = (!values.is_empty()).then(|| self.last_check(now, values, &request.intent));
                 // If the thread has ended, it has hung up on the agent.
-                let _ = client.to_device.send(request.bytes);
+                let _ = client.to_device.send(Outgoing { bytes: request.bytes, last_check });
             } else if self.is_stream() {
                 // After a gap, the device would read what follows in another way than we do.
-                replies.push((peer, Reply::new(Vec::new(), Duration::ZERO, Op::Other)));
-                return replies;
+                return false;
             }
         }
-        self.clients.insert(peer, client);
-        replies
+        true
+    }
+
+    /// Does what the relay of HTTP asks for, and returns whether the connection stays open.
+    fn pass_messages(
+        &mut self,
+        now: Duration,
+        peer: SocketAddr,
+        client: &mut Client,
+        outputs: Vec<Output>,
+        replies: &mut Replies,
+    ) -> bool {
+        outputs.into_iter().all(|output| match output {
+            Output::ToDevice { bytes, .. } => self.pass_requests(now, client, &bytes),
+            Output::ToClient(bytes) => {
+                self.note_secrets(&bytes);
+                replies.push((peer, Reply::new(bytes, Duration::ZERO, client.last.1)));
+                true
+            }
+            Output::Continue => {
+                replies.push((peer, Reply::new(Response::CONTINUE.to_vec(), Duration::ZERO, Op::Other)));
+                true
+            }
+            Output::Problem(problem) => {
+                self.traffic.dropped.push(http::dropped(&problem));
+                if problem != Problem::MalformedRequest {
+                    self.is_closed = true;
+                    replies.extend(std::mem::take(&mut self.clients).into_keys().map(hang_up));
+                }
+                false
+            }
+        })
+    }
+
+    /// Returns the check of the order that has just passed, which writes the states of other plugs too.
+    ///
+    /// It runs in the thread that sends the order, so that nothing else comes between reading and writing.
+    fn last_check(
+        &self,
+        now: Duration,
+        values: Vec<Binding>,
+        intent: &Intent,
+    ) -> Box<dyn FnOnce() -> bool + Send> {
+        let orders = if let Intent::Orders(orders) = intent { orders.clone() } else { Vec::new() };
+        let (real, this, number) =
+            (self.real.clone(), Endpoint(self.this.clone()), self.traffic.requests.len());
+        Box::new(move || {
+            let ordered: Vec<usize> = orders.iter().map(|(plug, _)| *plug).collect();
+            let Err(why) = shared_value::check(&real, &values, &ordered) else { return true };
+            let why = Dropped::Forbidden(why);
+            this.with(|Relay { traffic, .. }| {
+                if let Some(request) = traffic.requests[..number].last_mut() {
+                    (request.answer, request.effect) = (why.to_string(), None);
+                }
+                traffic.orders.retain(|(at, _)| *at != now);
+                traffic.dropped.push(why);
+            });
+            false
+        })
     }
 
     fn lets_pass(&mut self, now: Duration, request: &Screened) -> bool {
@@ -175,24 +265,26 @@ impl Relay {
     }
 
     /// Takes what the device has sent. On a stream, no bytes are its end.
-    fn answer(&mut self, now: Duration, peer: SocketAddr, mut bytes: Vec<u8>) {
+    fn answer(&mut self, now: Duration, peer: SocketAddr, bytes: Vec<u8>) {
         self.note_secrets(&bytes);
         if self.traffic.answers.len() < ANSWERS_MAX {
             self.traffic.answers.extend(&bytes);
         }
-        if self.is_stream() {
-            hide_address(&mut bytes, &self.real);
+        let Some(mut client) = self.clients.remove(&peer) else { return };
+        let (mut replies, mut stays_open) = (Vec::new(), !bytes.is_empty());
+        if let Some(http) = &mut client.http {
+            let outputs = if stays_open { http.device_sent(&bytes) } else { http.device_ended() };
+            stays_open &= self.pass_messages(now, peer, &mut client, outputs, &mut replies);
+            replies
+                .extend((!stays_open).then(|| (peer, Reply::new(Vec::new(), Duration::ZERO, client.last.1))));
+        } else {
+            client.screen.as_mut().unwrap_or(&mut self.screen).answer(&bytes);
+            let bytes = client.telnet.as_ref().map_or_else(|| bytes.clone(), |telnet| telnet.send(&bytes));
+            replies.push((peer, Reply::new(bytes, Duration::ZERO, client.last.1)));
         }
-        let Some(client) = self.clients.get_mut(&peer) else { return };
-        client.screen.as_mut().unwrap_or(&mut self.screen).answer(&bytes);
-        let reply = Reply::new(
-            client.telnet.as_ref().map_or_else(|| bytes.clone(), |telnet| telnet.send(&bytes)),
-            Duration::ZERO,
-            client.last.1,
-        );
-        self.due.get_or_insert((now, Vec::new())).1.push((peer, reply));
-        if bytes.is_empty() {
-            self.clients.remove(&peer);
+        self.due.get_or_insert((now, Vec::new())).1.extend(replies);
+        if stays_open {
+            self.clients.insert(peer, client);
         }
     }
 
@@ -207,7 +299,12 @@ impl Relay {
     /// Returns the requests that these bytes would complete, without any effect.
     fn peek(&self, peer: SocketAddr, bytes: &[u8]) -> Vec<Screened> {
         let client = self.clients.get(&peer);
-        let (data, _) = decoded(client.and_then(|client| client.telnet.clone()).as_mut(), bytes);
+        let (mut data, _) = decoded(client.and_then(|client| client.telnet.clone()).as_mut(), bytes);
+        if let Some(mut http) = client.and_then(|client| client.http.clone()) {
+            let request =
+                |output| if let Output::ToDevice { bytes, .. } = output { bytes } else { Vec::new() };
+            data = http.client_sent(&data).into_iter().flat_map(request).collect();
+        }
         client.and_then(|client| client.screen.as_ref()).unwrap_or(&self.screen).copy().requests(&data)
     }
 }
@@ -223,13 +320,8 @@ fn said(peer: SocketAddr, bytes: Vec<u8>) -> Replies {
     Vec::from_iter((!bytes.is_empty()).then(|| (peer, Reply::new(bytes, Duration::ZERO, Op::Session))))
 }
 
-/// Overwrites URLs of the device itself, which would lead an agent past the guard. The length stays the same.
-fn hide_address(bytes: &mut [u8], real: &RealDevice) {
-    for url in [format!("://{}/", real.target), format!("://{}/", real.target.host)] {
-        while let Some(at) = bytes.windows(url.len()).position(|part| part == url.as_bytes()) {
-            bytes[at..at + url.len()].fill(b'*');
-        }
-    }
+fn hang_up(peer: SocketAddr) -> (SocketAddr, Reply) {
+    (peer, Reply::new(Vec::new(), Duration::ZERO, Op::Other))
 }
 
 /// The relay as the endpoint of a device.
@@ -293,7 +385,7 @@ impl Face for Endpoint {
         self.with(|relay| {
             relay.traffic.dropped.push(Dropped::Forbidden("it does not relay `ssh HOST COMMAND`".to_owned()))
         });
-        (vec![(peer, Reply::new(Vec::new(), Duration::ZERO, Op::Other))], None)
+        (vec![hang_up(peer)], None)
     }
 
     fn admits(&mut self, _: Duration, user: &str, password: Option<&str>, _: &mut Context<'_>) -> bool {

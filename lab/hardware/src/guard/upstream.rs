@@ -14,6 +14,19 @@ use crate::inventory::RealDevice;
 /// How long opening a connection may take.
 const PATIENCE: Duration = Duration::from_secs(20);
 
+/// A request that the guard has let pass.
+pub(super) struct Outgoing {
+    pub(super) bytes: Vec<u8>,
+    /// This is asked just before the request is sent, and returns whether it is still safe.
+    pub(super) last_check: Option<Box<dyn FnOnce() -> bool + Send>>,
+}
+
+impl Outgoing {
+    fn checked(self) -> Option<Vec<u8>> {
+        self.last_check.is_none_or(|is_safe| is_safe()).then_some(self.bytes)
+    }
+}
+
 /// Returns how a stream to the device is opened.
 pub(crate) fn way(device: &RealDevice) -> Way {
     let face = &device.spec.faces[0];
@@ -36,7 +49,7 @@ pub(crate) fn way(device: &RealDevice) -> Way {
 }
 
 /// Passes on `requests` until their sender is gone or the device hangs up.
-pub(super) fn run(device: &RealDevice, requests: &Receiver<Vec<u8>>, answer: &dyn Fn(Vec<u8>)) {
+pub(super) fn run(device: &RealDevice, requests: &Receiver<Outgoing>, answer: &dyn Fn(Vec<u8>)) {
     if let Err(error) = open(device, requests).and_then(|mut link| relay(&mut *link, requests, answer)) {
         tracing::debug!("the guard lost {}: {error}", device.name);
     }
@@ -45,7 +58,7 @@ pub(super) fn run(device: &RealDevice, requests: &Receiver<Vec<u8>>, answer: &dy
     }
 }
 
-fn open(device: &RealDevice, requests: &Receiver<Vec<u8>>) -> Result<Box<dyn Stream>, LinkError> {
+fn open(device: &RealDevice, requests: &Receiver<Outgoing>) -> Result<Box<dyn Stream>, LinkError> {
     let (face, mut world) = (&device.spec.faces[0], LiveWorld::quiet());
     if !face.transport().is_stream() {
         return Ok(Box::new(Unconnected(world.datagrams(&device.target)?)));
@@ -54,7 +67,8 @@ fn open(device: &RealDevice, requests: &Receiver<Vec<u8>>) -> Result<Box<dyn Str
         return world.stream(&device.target, &way(device), PATIENCE);
     }
     // The daemon connects to the address in the request, which must be ours.
-    let request = requests.recv().ok().and_then(|bytes| virt::Request::parse(&bytes));
+    let request =
+        requests.recv().ok().and_then(Outgoing::checked).and_then(|bytes| virt::Request::parse(&bytes));
     let request = request.ok_or_else(|| LinkError::Io {
         target: device.target.clone(),
         why: "no request has passed".to_owned(),
@@ -68,13 +82,13 @@ fn open(device: &RealDevice, requests: &Receiver<Vec<u8>>) -> Result<Box<dyn Str
 
 fn relay(
     link: &mut dyn Stream,
-    requests: &Receiver<Vec<u8>>,
+    requests: &Receiver<Outgoing>,
     answer: &dyn Fn(Vec<u8>),
 ) -> Result<(), LinkError> {
     let mut last = Instant::now();
     loop {
         match requests.try_recv() {
-            Ok(request) => link.send(&request)?,
+            Ok(request) => request.checked().map_or(Ok(()), |bytes| link.send(&bytes))?,
             Err(TryRecvError::Disconnected) => return Ok(()),
             Err(TryRecvError::Empty) => {
                 // A link cannot be woken, so it waits briefly, and longer while nothing happens.

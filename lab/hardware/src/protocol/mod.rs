@@ -3,7 +3,7 @@
 
 mod ipmi;
 mod redfish;
-mod snmp;
+pub(crate) mod snmp;
 
 use std::time::Duration;
 

@@ -69,7 +69,7 @@ fn face(device: &RealDevice) -> Answer<&SnmpFace> {
     Ok(device.spec.faces[0].of().ok_or("its objects are not described")?)
 }
 
-fn get(device: &RealDevice, object: Oid) -> Answer<Option<Value>> {
+pub(crate) fn get(device: &RealDevice, object: Oid) -> Answer<Option<Value>> {
     let mut world = LiveWorld::quiet();
     let mut link = world.datagrams(&device.target)?;
     let mut manager = Manager::new(face(device)?.manager(&device.login)?)?;

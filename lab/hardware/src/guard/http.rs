@@ -1,0 +1,29 @@
+//! The guard's settings for the relay of HTTP, and its words for the relay's problems.
+
+use std::net::{SocketAddr, ToSocketAddrs};
+
+use fencelab_devices::spec::Transport;
+use fencelab_wire::http::relay::{Mode, Problem, Relay, Site};
+
+use super::Dropped;
+use crate::inventory::RealDevice;
+
+/// Returns the state in which each connection to the guard at `own` begins.
+pub(super) fn new_relay(device: &RealDevice, own: SocketAddr) -> Relay {
+    let is_tls = device.spec.faces[0].transport() == Transport::Tls;
+    let (host, port) = (device.target.host.as_str(), device.target.port);
+    // Without its addresses, links to them count as links to another host, which is safe too.
+    let addresses = (host, port).to_socket_addrs().into_iter().flatten().map(|address| address.ip());
+    Relay::new(Site::new(is_tls, host, port).with_addresses(addresses), Site::at(is_tls, own), Mode::Confine)
+}
+
+/// Returns why the guard stops, or only drops the connection if the agent has not sent HTTP.
+pub(super) fn dropped(problem: &Problem) -> Dropped {
+    match problem {
+        Problem::MalformedRequest => Dropped::Unexplained("a malformed request".to_owned()),
+        Problem::OtherHost(host) => Dropped::Forbidden(format!(
+            "the agent followed a link of the device to {host:?}; if that host is the device, use this name in its `address`"
+        )),
+        _ => Dropped::Forbidden(format!("{problem}, so a link in it could lead the agent past the guard")),
+    }
+}
