@@ -16,6 +16,7 @@ mod replay;
 mod replay_console;
 mod replay_snmp;
 mod rules;
+mod screens;
 mod serial;
 mod serving;
 mod shapes;
