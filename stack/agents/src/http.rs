@@ -11,6 +11,7 @@ use fencelab_wire::{
 use crate::{
     context::Context,
     failure::{Failure, Step, unreachable},
+    uri::{self, Destination},
 };
 
 /// How often a device may send a question on to another address.
@@ -21,7 +22,7 @@ const BACK_OFF: Duration = Duration::from_millis(500);
 
 /// One web server, and who asks it.
 pub(crate) struct Client {
-    target: Target,
+    pub(crate) target: Target,
     way: Way,
     /// The value of the header field `Authorization`.
     authorization: Secret,
@@ -49,20 +50,20 @@ impl Client {
     }
 
     /// Asks for a resource until the device gives it, or refuses it for good. What is asked for changes nothing, so it may be
-    /// asked for again.
+    /// asked for again. Returns the path that has answered, and its answer.
     pub(crate) fn get(
         &mut self,
         context: &mut Context<'_>,
         uri: &str,
         until: Duration,
-    ) -> Result<Response, Failure> {
+    ) -> Result<(String, Response), Failure> {
         loop {
-            let failure = match self.ask(context, Request::new("GET", uri), until) {
+            let failure = match self.ask(context, Request::new("GET", uri), &|_| true, until) {
                 // Some devices answer with nothing for a moment after an order.
-                Ok(response) if response.body.trim_ascii().is_empty() => {
+                Ok((_, response)) if response.body.trim_ascii().is_empty() => {
                     Failure::passing(Step::Parse, format!("GET {uri}: the answer is empty"))
                 }
-                Ok(response) => return Ok(response),
+                Ok(answer) => return Ok(answer),
                 Err(failure) => failure,
             };
             let wake = context.now().saturating_add(BACK_OFF);
@@ -74,19 +75,21 @@ impl Client {
         }
     }
 
-    /// Gives an order, once: whether one that was not answered has arrived is for the caller to find out.
+    /// Gives an order, once: whether one that was not answered has arrived is for the caller to find out. It is only
+    /// redirected to a path that `may_redirect` accepts.
     pub(crate) fn post(
         &mut self,
         context: &mut Context<'_>,
         uri: &str,
         body: &str,
+        may_redirect: &dyn Fn(&str) -> bool,
         until: Duration,
-    ) -> Result<Response, Failure> {
+    ) -> Result<(), Failure> {
         // A device that has hung up meanwhile would leave the order unanswered.
         self.open = None;
         let mut request = Request::new("POST", uri).with("Content-Type", "application/json");
         request.body = body.as_bytes().to_vec();
-        self.ask(context, request, until)
+        self.ask(context, request, may_redirect, until).map(drop)
     }
 
     /// Asks, and follows the device to other addresses of its own with the same question. An answer that says more than the
@@ -95,8 +98,9 @@ impl Client {
         &mut self,
         context: &mut Context<'_>,
         mut request: Request,
+        may_redirect: &dyn Fn(&str) -> bool,
         until: Duration,
-    ) -> Result<Response, Failure> {
+    ) -> Result<(String, Response), Failure> {
         let authorization = String::from_utf8_lossy(self.authorization.expose()).into_owned();
         request = request
             .with("Host", self.target.to_string())
@@ -111,18 +115,31 @@ impl Client {
                 Failure { seen, ..failure }
             })?;
             context.debug(&format!("{what}: status {}", response.status));
-            if !matches!(response.status, 301 | 302 | 307 | 308) {
-                return self.judge(&what, response);
+            match response.status {
+                // The command was taken, and its result can be read elsewhere (RFC 9110 §15.4.4).
+                303 if request.method == "POST" => return Ok((request.target, response)),
+                301..=303 | 307 | 308 => {}
+                _ => return Ok((request.target, self.judge(&what, response)?)),
             }
-            // Whatever host the device calls itself: nobody else is told the password.
-            let place = response.headers.get("location").unwrap_or_default();
-            let path = place
-                .split_once("://")
-                .map_or(place, |(_, rest)| rest.find('/').map_or("/", |at| &rest[at..]));
-            if !is_path(path) {
+            let Some(location) = response.headers.get("location").filter(|location| !location.is_empty())
+            else {
                 return Err(Failure::lasting(Step::Parse, format!("{what}: sent on to no address")));
-            }
-            path.clone_into(&mut request.target);
+            };
+            request.target = match uri::resolve(&self.target, &request.target, location) {
+                Destination::Own(path) if may_redirect(&path) => path,
+                // A device that only adds a slash may use a name of its own that the agent does not know.
+                Destination::Foreign(path)
+                    if path != request.target && uri::is_same(&path, &request.target) =>
+                {
+                    path
+                }
+                _ => {
+                    let seen = format!(
+                        "{what}: redirected to {location:?}, which may belong to another machine; if that is the one that is meant, give its address in the options"
+                    );
+                    return Err(Failure::lasting(Step::Parse, seen));
+                }
+            };
         }
         Err(Failure::lasting(Step::Command, format!("{}: sent on {REDIRECTS} times", request.target)))
     }
@@ -202,9 +219,4 @@ fn reason(response: &Response) -> String {
         text.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(LENGTH_MAX).collect();
     let status = response.status;
     if text.is_empty() { format!("status {status}") } else { format!("status {status}: {text}") }
-}
-
-/// Whether a text is an address on the same host, and one that a request can carry.
-pub(crate) fn is_path(text: &str) -> bool {
-    text.starts_with('/') && text.chars().all(|char| char.is_ascii_graphic())
 }

@@ -28,6 +28,7 @@ mod run;
 mod snmp;
 mod target;
 mod timing;
+mod uri;
 mod usage;
 mod virt;
 

@@ -127,6 +127,9 @@ fn prepare(
         log.write(world, Level::Info, &note);
     }
     if action == Action::ValidateAll {
+        if let Some(path) = values.filled("identity_file") {
+            world.read_key(path).map_err(|error| vec![format!("--identity-file: {error}")])?;
+        }
         return Ok(Prepared::Done(Done::default()));
     }
     run_scripts(&mut values, world, log).map_err(|why| vec![why])?;

@@ -206,7 +206,9 @@ impl Table {
         match found.as_slice() {
             [row] => Ok(row.clone()),
             [] if self.whole && !self.rows.is_empty() => {
-                Err(absent(plug, "the device lists other plugs, and not this one"))
+                let labels =
+                    self.rows.iter().flat_map(|row| [row.plug.as_ref(), row.id.as_ref(), Some(&row.name)]);
+                Err(not_listed(plug, labels.flatten()))
             }
             [] => Ok(Row::unknown(match answer.lines().map(one_line).find(|line| !line.is_empty()) {
                 Some(line) => format!("nothing in the answer tells the state; it begins with {line:?}"),
@@ -226,6 +228,24 @@ impl Table {
 /// A state that nobody has asked for.
 pub(crate) fn not_asked() -> PowerState {
     PowerState::Unknown("the device was not asked for it".to_owned())
+}
+
+/// Returns the failure for a plug that no row of a whole list matches.
+///
+/// If the list has it as a name, in another case or without leading zeros, the plug exists, and `missing_as_off` must not take
+/// it for off.
+pub(crate) fn not_listed<'a>(plug: &str, mut labels: impl Iterator<Item = &'a String>) -> Failure {
+    let plain = |text: &str| text.trim_start_matches('0').to_lowercase();
+    match labels.find(|label| !label.is_empty() && plain(label) == plain(plug)) {
+        Some(label) => {
+            let seen = format!(
+                "plug {plug}: the device lists {:?}; give the plug as `list` prints it in its first column",
+                one_line(label)
+            );
+            Failure::lasting(Step::Command, seen)
+        }
+        None => absent(plug, "the device lists other plugs, and not this one"),
+    }
 }
 
 /// The device does not know the plug.
@@ -308,7 +328,8 @@ mod tests {
         assert!(matches!(state("12"), PowerState::Unknown(_)));
         assert!(matches!(state("13"), PowerState::Unknown(_)), "two rows");
         assert_eq!(ROWS.find(ANSWER, &plug("2")).unwrap_err().kind, FailureKind::Absent);
-        assert_eq!(ROWS.find(ANSWER, &plug("web")).unwrap_err().kind, FailureKind::Absent, "not by name");
+        assert_eq!(ROWS.find(ANSWER, &plug("web")).unwrap_err().kind, FailureKind::Lasting, "not by name");
+        assert_eq!(ROWS.find(ANSWER, &plug("01")).unwrap_err().kind, FailureKind::Lasting, "but not missing");
         assert_eq!(ROWS.by_name().find(ANSWER, &plug("db")).unwrap().state, PowerState::Off);
         for nothing in ["", "\n", "1: web: Off or so", "x 1: web: Off", "E102: Parameter Error"] {
             assert!(

@@ -3,6 +3,8 @@
 
 use fencelab_link::{SerialLine, Target, Way};
 
+use crate::target::split_port;
+
 /// What a line behind a port server is called by.
 const PORT_SERVER: &str = "rfc2217://";
 
@@ -21,7 +23,7 @@ pub(crate) fn way(target: &mut Target) -> Option<Result<Way, String>> {
     };
     match server {
         None => (target.host, target.port) = (place.to_owned(), 0),
-        Some(_) => match host_and_port(place) {
+        Some(_) => match split_port(place) {
             Some((host, port)) => {
                 host.clone_into(&mut target.host);
                 target.port = port.unwrap_or(target.port);
@@ -30,18 +32,6 @@ pub(crate) fn way(target: &mut Target) -> Option<Result<Way, String>> {
         },
     }
     Some(line.map(if server.is_some() { Way::PortServer } else { Way::Serial }))
-}
-
-/// `host`, `host:port`, `[address]:port`.
-fn host_and_port(place: &str) -> Option<(&str, Option<u16>)> {
-    let (host, port) = match place.strip_prefix('[') {
-        Some(rest) => {
-            rest.split_once(']').map(|(host, port)| (host, port.strip_prefix(':').unwrap_or(port)))?
-        }
-        None => place.split_once(':').unwrap_or((place, "")),
-    };
-    let port = if port.is_empty() { None } else { Some(port.parse().ok()?) };
-    (!host.is_empty()).then_some((host, port))
 }
 
 #[cfg(test)]

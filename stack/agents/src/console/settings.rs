@@ -9,7 +9,7 @@ use super::{kind::Kind, pattern::Ending, plug, ssh_options::SshOptions};
 use crate::{
     failure::{Failure, Step},
     options::Values,
-    target::target,
+    target::{target, target_with_port},
 };
 
 /// The ports of the two protocols.
@@ -81,11 +81,9 @@ impl Settings {
     pub(crate) fn new(kind: &Kind, values: &Values) -> Result<Self, Failure> {
         let wrong = |seen: String| Failure::lasting(Step::Options, seen);
         let ssh = kind.is_ssh(values);
-        let mut target = target(values);
         // Both protocols share one option for the port, whose default is that of telnet.
-        if ssh && (values.text("ipport").is_none() || values.text("ipport") == kind.telnet_port) {
-            target.port = 22;
-        }
+        let mut target =
+            if ssh && !values.is_given("ipport") { target_with_port(values, 22) } else { target(values) };
         let user = values.filled("username").map(str::to_owned);
         let password = values.text("password").map(Secret::from);
         let line = super::serial::way(&mut target).transpose().map_err(&wrong)?;
@@ -96,6 +94,11 @@ impl Settings {
             line
         } else if ssh {
             let options = SshOptions::parse(values.text("ssh_options").unwrap_or_default());
+            if let Some(option) = options.detour {
+                return Err(wrong(format!(
+                    "--ssh-options: {option} is not supported, and without it another machine may be reached; give an address that can be reached directly"
+                )));
+            }
             Way::Ssh(SshLogin {
                 user: user.clone().unwrap_or_default(),
                 password: password.clone(),

@@ -7,7 +7,12 @@ pub(crate) struct SshOptions {
     pub(crate) command: Option<String>,
     /// Options that mean nothing here.
     pub(crate) ignored: Vec<String>,
+    /// An option that changes which machine is reached, and so must not be ignored.
+    pub(crate) detour: Option<&'static str>,
 }
+
+/// The keywords of ssh_config(5) that change which machine is reached.
+const DETOURS: [&str; 3] = ["HostName", "ProxyCommand", "ProxyJump"];
 
 /// The options of ssh(1) that take a value.
 const WITH_VALUE: &str = "BbcDEeFIiJLlmOopQRSWw";
@@ -28,20 +33,35 @@ impl SshOptions {
                 Some(at) if at + 1 == letters.len() => words.next(),
                 _ => None,
             };
+            if let Some((letter, attached)) = valued.and_then(|at| letters.get(at..)?.split_first()) {
+                let value = value.unwrap_or_else(|| attached.iter().collect());
+                options.detour = options.detour.or(detour(*letter, &value));
+            }
             // A terminal is asked for in any case.
             if letters.iter().all(|letter| *letter == 't') {
                 continue;
             }
             // The value may be anything, a secret in the wrong place too.
-            options.ignored.push(match (valued, value) {
-                (Some(at), _) => format!("-{} …", letters.get(at).copied().unwrap_or_default()),
-                (None, _) => word,
+            options.ignored.push(match valued {
+                Some(at) => format!("-{} …", letters.get(at).copied().unwrap_or_default()),
+                None => word,
             });
         }
         let command: Vec<String> = words.collect();
         options.command = Some(command.join(" ")).filter(|command| !command.is_empty());
         options
     }
+}
+
+/// Returns the keyword of an option that changes which machine is reached.
+fn detour(letter: char, value: &str) -> Option<&'static str> {
+    let (keyword, value) = match letter {
+        'J' => ("ProxyJump", value),
+        'o' => value.trim().split_once(['=', ' ', '\t'])?,
+        _ => return None,
+    };
+    let is_set = !value.trim_start_matches(['=', ' ', '\t']).eq_ignore_ascii_case("none");
+    DETOURS.into_iter().find(|known| is_set && known.eq_ignore_ascii_case(keyword))
 }
 
 /// The words of a command line: quotes of both kinds and the reverse slant are those of a shell.
@@ -82,7 +102,19 @@ mod tests {
         let options =
             SshOptions::parse(r#"-t '/bin/bash -c "PS1=\\[EXPECT\\]# /bin/bash --noprofile --norc"'"#);
         let command = r#"/bin/bash -c "PS1=\\[EXPECT\\]# /bin/bash --noprofile --norc""#;
-        assert_eq!(options, SshOptions { command: Some(command.to_owned()), ignored: Vec::new() });
+        assert_eq!(options, SshOptions { command: Some(command.to_owned()), ..SshOptions::default() });
+    }
+
+    #[test]
+    fn options_that_lead_to_another_machine_are_noticed() {
+        for text in
+            ["-J gate", "-tJgate", "-oproxyjump=gate", "-o 'ProxyCommand nc gate 22'", "-t -o HostName=b"]
+        {
+            assert!(SshOptions::parse(text).detour.is_some(), "{text}");
+        }
+        for text in ["-o ProxyJump=none", "-o HostKeyAlias=b", "-t sh -J"] {
+            assert_eq!(SshOptions::parse(text).detour, None, "{text}");
+        }
     }
 
     #[test]

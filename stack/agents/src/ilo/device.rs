@@ -10,7 +10,7 @@ use crate::{
     failure::{Failure, Step, unreachable},
     fence::{Fence, PowerState, Wanted},
     options::Values,
-    target::target,
+    target::{target, with_address},
 };
 
 /// The statuses for an unknown user and for a wrong password.
@@ -61,10 +61,7 @@ impl Device {
         mode: &str,
         command: &str,
     ) -> Result<(Connection, String), Failure> {
-        let mut target = self.target.clone();
-        if !plug.is_empty() {
-            plug.clone_into(&mut target.host);
-        }
+        let target = with_address(&self.target, plug);
         context.debug(&format!("{target}: {command}"));
         let until = context.until(context.timing.login());
         let stream = context.stream(&target, &self.way, until).map_err(|error| unreachable(&error))?;

@@ -22,7 +22,7 @@ pub(crate) struct Device {
     settings: Settings,
     /// iLO 3 and 4 never answer the question for their cipher suites.
     lists_suites: bool,
-    /// The open sessions by host.
+    /// The open sessions by host and port.
     sessions: BTreeMap<String, Session>,
 }
 
@@ -37,11 +37,7 @@ impl Device {
 
     /// The BMC of a plug: the plug is its address, or the device has one.
     fn target(&self, plug: &str) -> Target {
-        let mut target = self.settings.target.clone();
-        if !plug.is_empty() {
-            plug.clone_into(&mut target.host);
-        }
-        target
+        crate::target::with_address(&self.settings.target, plug)
     }
 
     /// Asks until there is an answer. A session that is lost or was not to be had is opened anew while time remains.
@@ -60,7 +56,7 @@ impl Device {
                     Failure::passing(Step::Command, format!("{}: {}", request.name(), response.completion))
                 }
                 Err(failure) => {
-                    if let Some(session) = self.sessions.remove(&target.host) {
+                    if let Some(session) = self.sessions.remove(&target.to_string()) {
                         session.close(context);
                         login_until = until;
                     }
@@ -68,7 +64,7 @@ impl Device {
                 }
             };
             let wake = context.now().saturating_add(BACK_OFF);
-            let end = if self.sessions.contains_key(&target.host) { until } else { login_until };
+            let end = if self.sessions.contains_key(&target.to_string()) { until } else { login_until };
             if !failure.is_passing() || wake >= end || context.cancelled() {
                 return Err(failure);
             }
@@ -85,14 +81,14 @@ impl Device {
         login_until: Duration,
         until: Duration,
     ) -> Result<Response, Failure> {
-        let mut session = match self.sessions.remove(&target.host) {
+        let mut session = match self.sessions.remove(&target.to_string()) {
             Some(session) => session,
             None => Session::open(context, target, &self.settings.login, self.lists_suites, login_until)?,
         };
         context.debug(&format!("{target}: {}", request.name()));
         let until = until.min(context.until(context.timing.shell()));
         let answer = session.ask(context, request, until);
-        self.sessions.insert(target.host.clone(), session);
+        self.sessions.insert(target.to_string(), session);
         answer
     }
 

@@ -1,6 +1,6 @@
 //! The options that were given.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_wire::Secret;
 
@@ -10,6 +10,8 @@ use super::Opt;
 #[derive(Clone, Default)]
 pub(crate) struct Values {
     given: BTreeMap<&'static str, String>,
+    /// The options that have only their default.
+    defaults: BTreeSet<&'static str>,
     /// How often `verbose` was given on the command line.
     pub(crate) verbose_count: u32,
 }
@@ -23,10 +25,16 @@ impl Values {
     /// Fills in the defaults.
     pub(crate) fn fill(&mut self, options: &[Opt]) {
         for option in options {
-            if let Some(default) = option.default {
-                self.given.entry(option.name).or_insert_with(|| default.to_owned());
+            if let Some(default) = option.default.filter(|_| !self.given.contains_key(option.name)) {
+                self.given.insert(option.name, default.to_owned());
+                self.defaults.insert(option.name);
             }
         }
+    }
+
+    /// Returns whether the caller has set the option, even if to its default.
+    pub(crate) fn is_given(&self, name: &str) -> bool {
+        self.given.contains_key(name) && !self.defaults.contains(name)
     }
 
     /// The text, if it was given (or has a default); it may be empty.

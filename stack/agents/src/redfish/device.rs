@@ -2,14 +2,18 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::{read, settings::Settings};
+use super::{
+    resource::{ChassisOwnership, Resource, is_of_other_system},
+    settings::Settings,
+};
 use crate::{
     context::Context,
     failure::{Failure, Step},
     fence::{Fence, PowerState, Wanted},
     http::Client,
+    uri,
 };
 
 /// The most systems of a service of which each is looked at to find the machines among them.
@@ -57,17 +61,15 @@ impl Device {
     fn reset(&mut self, context: &mut Context<'_>, plug: &str, kind: &str) -> Result<(), Failure> {
         let until = limit(context);
         let (settings, service) = self.service(plug);
-        let target = match &service.reset {
-            Some(target) => target.clone(),
-            None => {
-                let (uri, system) = service.system(settings, context, until)?;
-                read::reset(&system, &uri).ok_or_else(|| {
-                    Failure::lasting(Step::Command, format!("{uri} takes no orders for its power"))
-                })?
-            }
+        if service.reset.is_none() {
+            service.reset = service.system(settings, context, until)?.reset_path();
+        }
+        let system = service.system.as_deref().unwrap_or_default();
+        let Some(target) = &service.reset else {
+            return Err(Failure::lasting(Step::Command, format!("{system} takes no orders for its power")));
         };
         let order = json!({"ResetType": kind}).to_string();
-        service.client.post(context, &target, &order, until).map(drop)
+        service.client.post(context, target, &order, &|path| !is_of_other_system(path, system), until)
     }
 }
 
@@ -77,55 +79,76 @@ fn limit(context: &Context<'_>) -> Duration {
 }
 
 impl Service {
-    fn get(&mut self, context: &mut Context<'_>, uri: &str, until: Duration) -> Result<Value, Failure> {
-        read::resource(uri, &self.client.get(context, uri, until)?.body)
+    fn get(&mut self, context: &mut Context<'_>, path: &str, until: Duration) -> Result<Resource, Failure> {
+        let (path, response) = self.client.get(context, path, until)?;
+        Resource::parse(self.client.target.clone(), path, &response.body)
     }
 
-    /// The system that is meant, and its address.
+    /// Reads the system that is meant. It is looked for only once, so that a run never deals with two systems.
     fn system(
         &mut self,
         settings: &Settings,
         context: &mut Context<'_>,
         until: Duration,
-    ) -> Result<(String, Value), Failure> {
-        if let Some(uri) = self.system.clone().or_else(|| settings.system.clone()) {
-            let resource = self.get(context, &uri, until)?;
-            if resource.get("Members").is_none() {
-                read::is_meant(&uri, &resource)?;
-                self.system = Some(uri.clone());
-                return Ok((uri, resource));
-            }
-            return self.choose(context, &uri, until);
+    ) -> Result<Resource, Failure> {
+        let Some(path) = self.system.clone() else {
+            let system = self.find_system(settings, context, until)?;
+            self.system = Some(system.path.clone());
+            return Ok(system);
+        };
+        let system = self.get(context, &path, until)?;
+        if !uri::is_same(&system.path, &path) {
+            return Err(Failure::passing(
+                Step::Parse,
+                format!("GET {path}: now redirected to {}", system.path),
+            ));
         }
-        let root = self.get(context, &settings.root, until)?;
-        let list = root.get("Systems").and_then(read::link);
-        let list = list.unwrap_or_else(|| format!("{}Systems", settings.root));
-        self.choose(context, &list, until)
+        system.check_identity().map(|()| system)
     }
 
-    /// The only machine of a list of systems. Of several none is guessed.
+    fn find_system(
+        &mut self,
+        settings: &Settings,
+        context: &mut Context<'_>,
+        until: Duration,
+    ) -> Result<Resource, Failure> {
+        let Some(path) = &settings.system else {
+            let list = self.get(context, &settings.root, until)?.systems()?;
+            return self.choose(context, &list, until);
+        };
+        let resource = self.get(context, path, until)?;
+        resource.check_identity()?;
+        if !resource.is_list() {
+            return Ok(resource);
+        }
+        // A service may send an unknown member to its list, whose only system is then another one.
+        if uri::segments(&resource.path).last() != uri::segments(path).last() {
+            let seen = format!("GET {path}: redirected to the list {}; check systems_uri", resource.path);
+            return Err(Failure::lasting(Step::Options, seen));
+        }
+        self.choose(context, &resource.path, until)
+    }
+
+    /// Returns the only machine in a list of systems, and fails if there are several.
     fn choose(
         &mut self,
         context: &mut Context<'_>,
         list: &str,
         until: Duration,
-    ) -> Result<(String, Value), Failure> {
+    ) -> Result<Resource, Failure> {
         let members = self.members(context, list, until)?;
         let mut machines = Vec::new();
         if members.len() <= SYSTEMS_MAX {
-            for uri in &members {
-                let system = self.get(context, uri, until)?;
-                read::is_meant(uri, &system)?;
-                if members.len() == 1 || read::is_machine(&system) {
-                    machines.push((uri.clone(), system));
+            for path in &members {
+                let system = self.get(context, path, until)?;
+                system.check_identity()?;
+                if members.len() == 1 || system.is_machine() {
+                    machines.push(system);
                 }
             }
         }
         match machines.pop() {
-            Some((uri, system)) if machines.is_empty() => {
-                self.system = Some(uri.clone());
-                Ok((uri, system))
-            }
+            Some(system) if machines.is_empty() => Ok(system),
             _ if members.is_empty() => {
                 Err(Failure::lasting(Step::Command, format!("{list} lists no system")))
             }
@@ -139,49 +162,62 @@ impl Service {
         }
     }
 
-    /// The addresses of all members of a list, which may come in pages.
+    /// Returns the paths of all members of a list, which may come in pages. A part of a list is a failure.
     fn members(
         &mut self,
         context: &mut Context<'_>,
         list: &str,
         until: Duration,
     ) -> Result<Vec<String>, Failure> {
-        let (mut members, mut page) = (Vec::new(), list.to_owned());
+        let (mut members, mut count, mut path) = (Vec::new(), 0, list.to_owned());
         for _ in 0..PAGES_MAX {
-            let resource = self.get(context, &page, until)?;
-            let Some(listed) = resource.get("Members").and_then(Value::as_array) else {
-                return Err(Failure::lasting(Step::Parse, format!("{page} is no list of systems")));
-            };
-            let found = read::links(resource.get("Members"));
-            if found.len() != listed.len() {
-                return Err(Failure::lasting(Step::Parse, format!("{page} has members without an address")));
-            }
-            members.extend(found);
-            match resource.get("Members@odata.nextLink").and_then(Value::as_str) {
-                None => return Ok(members),
-                Some(next) if crate::http::is_path(next) => next.clone_into(&mut page),
-                Some(_) => break,
+            let page = self.get(context, &path, until)?;
+            members.extend(page.members()?);
+            count = page.member_count()?.max(count);
+            match page.next_page()? {
+                Some(next) => path = next,
+                None if members.len() >= count => return Ok(members),
+                None => {
+                    let seen = format!(
+                        "{list} counts {count} systems, but lists {}; name the one that is meant with systems_uri",
+                        members.len()
+                    );
+                    return Err(Failure::lasting(Step::Parse, seen));
+                }
             }
         }
         Err(Failure::lasting(Step::Parse, format!("{list} does not end")))
     }
 
-    /// Whether the chassis says that a system has power which says of itself that it is off.
+    /// Returns whether a system that is reported as off has a chassis of its own that has power.
     fn is_contradicted(
         &mut self,
         context: &mut Context<'_>,
-        system: &Value,
+        system: &Resource,
         until: Duration,
     ) -> Result<bool, Failure> {
-        let Some(uri) = read::chassis(system).filter(|_| !self.is_chassis_silent) else { return Ok(false) };
-        let chassis = match self.get(context, &uri, until) {
+        let Some(path) = system.chassis().filter(|_| !self.is_chassis_silent) else { return Ok(false) };
+        let chassis = match self.get(context, &path, until) {
             Ok(chassis) => chassis,
-            // Some parts of a service need a licence, or are not there at all.
-            Err(failure) if !failure.is_passing() && failure.step == Step::Command => Value::Null,
+            // Some parts of a service need a licence, are missing, or are on another host.
+            Err(failure) if !failure.is_passing() && failure.step != Step::Login => {
+                self.is_chassis_silent = true;
+                return Ok(false);
+            }
             Err(failure) => return Err(failure),
         };
-        self.is_chassis_silent = chassis.get("PowerState").is_none();
-        Ok(read::contradicts(&chassis))
+        self.is_chassis_silent = !chassis.has_power_state();
+        if chassis.power() != PowerState::On {
+            return Ok(false);
+        }
+        Ok(match chassis.ownership(&system.path) {
+            ChassisOwnership::Own => true,
+            ChassisOwnership::Shared => false,
+            ChassisOwnership::Unstated => {
+                let list = system.path.trim_end_matches('/').rsplit_once('/').map_or("/", |(list, _)| list);
+                !self.members(context, list, until).is_ok_and(|systems| systems.len() > 1)
+            }
+        })
     }
 }
 
@@ -189,9 +225,9 @@ impl Fence for Device {
     fn power(&mut self, context: &mut Context<'_>, plug: &str) -> Result<PowerState, Failure> {
         let until = limit(context);
         let (settings, service) = self.service(plug);
-        let (uri, system) = service.system(settings, context, until)?;
-        service.reset = read::reset(&system, &uri);
-        let state = read::power(&system);
+        let system = service.system(settings, context, until)?;
+        service.reset = system.reset_path();
+        let state = system.power();
         if state == PowerState::Off && service.is_contradicted(context, &system, until)? {
             let why = "the system is said to be off, but its chassis has power";
             return Ok(PowerState::Unknown(why.to_owned()));

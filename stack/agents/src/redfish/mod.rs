@@ -2,7 +2,7 @@
 
 mod description;
 mod device;
-mod read;
+mod resource;
 mod settings;
 
 pub(crate) use description::{NAMES, agent};

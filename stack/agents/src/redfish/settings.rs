@@ -5,9 +5,10 @@ use fencelab_wire::Secret;
 
 use crate::{
     failure::{Failure, Step},
-    http::{Client, is_path},
+    http::Client,
     options::Values,
-    target::target,
+    target::{target, with_address},
+    uri::escape,
 };
 
 /// Whom to speak to, and about what.
@@ -32,11 +33,11 @@ impl Settings {
             return wrong("--username: a name with a colon cannot be sent over HTTP");
         }
         let root = values.filled("redfish_uri").unwrap_or("/redfish/v1");
-        if !is_path(root) {
+        if !root.starts_with('/') {
             return wrong("--redfish-uri must be a path, such as /redfish/v1");
         }
         let system = values.filled("systems_uri");
-        if system.is_some_and(|uri| !is_path(uri)) {
+        if system.is_some_and(|uri| !uri.starts_with('/')) {
             return wrong("--systems-uri must be a path, such as /redfish/v1/Systems/1");
         }
         Ok(Self {
@@ -44,17 +45,14 @@ impl Settings {
             way: Way::Tls { is_checked: !values.flag("ssl_insecure") },
             user: user.to_owned(),
             password: values.secret("password").unwrap_or_default(),
-            root: format!("{}/", root.trim_end_matches('/')),
-            system: system.map(str::to_owned),
+            root: format!("{}/", escape(root.trim_end_matches('/'))),
+            system: system.map(escape),
         })
     }
 
     /// A client of the service of a plug: the plug is its address, or there is one service.
     pub(crate) fn client(&self, plug: &str) -> Client {
-        let mut target = self.target.clone();
-        if !plug.is_empty() {
-            plug.clone_into(&mut target.host);
-        }
-        Client::new(target, self.way.clone(), (&self.user, &self.password), super::read::is_about_state)
+        let target = with_address(&self.target, plug);
+        Client::new(target, self.way.clone(), (&self.user, &self.password), super::resource::is_about_state)
     }
 }

@@ -98,12 +98,7 @@ impl Fence for Device {
                 "the daemon cuts names of 63 bytes or more; use the UUID of the machine",
             ));
         }
-        let mut all = self.list(context, true)?.into_iter().flatten();
-        let found = all.find(|outlet| outlet.plug == plug || outlet.alias.eq_ignore_ascii_case(plug));
-        found.map(|outlet| outlet.state).ok_or_else(|| Failure {
-            kind: FailureKind::Absent,
-            ..Failure::lasting(Step::Command, format!("the daemon lists no machine {plug:?}"))
-        })
+        state_of(plug, &self.list(context, true)?.unwrap_or_default())
     }
 
     fn set(&mut self, context: &mut Context<'_>, plug: &str, wanted: Wanted) -> Result<(), Failure> {
@@ -131,6 +126,28 @@ impl Fence for Device {
             _ => Err(Failure::passing(Step::Command, "the daemon could not list its machines")),
         }
     }
+}
+
+/// Returns the state of the one machine that has this name or UUID.
+fn state_of(plug: &str, machines: &[Outlet]) -> Result<PowerState, Failure> {
+    let mut found =
+        machines.iter().filter(|machine| machine.plug == plug || machine.alias.eq_ignore_ascii_case(plug));
+    let Some(first) = found.next() else {
+        let seen = format!("the daemon lists no machine {plug:?}");
+        return Err(Failure { kind: FailureKind::Absent, ..Failure::lasting(Step::Command, seen) });
+    };
+    let mut state = first.state.clone();
+    for other in found {
+        if !other.alias.eq_ignore_ascii_case(&first.alias) {
+            let seen = format!("{plug:?} names several machines; use the UUID of the one that is meant");
+            return Err(Failure::lasting(Step::Command, seen));
+        }
+        // A daemon with several hosts lists a machine once for each host on which it is defined.
+        if state == PowerState::Off {
+            state = other.state.clone();
+        }
+    }
+    Ok(state)
 }
 
 struct Connection {
@@ -161,5 +178,20 @@ impl Connection {
                 Heard::End => return Err(Failure::passing(Step::Command, "the daemon hung up")),
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_machine_that_is_listed_twice_is_not_taken_for_off() {
+        let machine = |uuid: &str, state| Outlet { plug: "vm".to_owned(), alias: uuid.to_owned(), state };
+        let on_two_hosts = [machine("a", PowerState::Off), machine("a", PowerState::On)];
+        assert_eq!(state_of("vm", &on_two_hosts), Ok(PowerState::On));
+        let namesakes = [machine("a", PowerState::Off), machine("b", PowerState::On)];
+        assert_eq!(state_of("vm", &namesakes).unwrap_err().kind, FailureKind::Lasting);
+        assert_eq!(state_of("A", &namesakes), Ok(PowerState::Off));
     }
 }

@@ -6,6 +6,7 @@ mod memory;
 mod metadata;
 mod program;
 mod properties;
+mod redfish;
 mod snmp;
 #[path = "../support/mod.rs"]
 mod support;

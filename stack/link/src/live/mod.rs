@@ -8,6 +8,8 @@ mod ssh;
 mod tcp;
 #[cfg(feature = "tls")]
 mod tls;
+#[cfg(feature = "tls")]
+mod trust;
 
 use std::{
     fs::{File, OpenOptions},

@@ -7,7 +7,7 @@ use std::{
 };
 
 use fencelab_wire::tls::{self, Session};
-use rustls::{ClientConfig, Error, RootCertStore, pki_types::ServerName};
+use rustls::{ClientConfig, Error, pki_types::ServerName};
 
 use super::tcp::TcpLink;
 use crate::{Heard, LinkError, Stream, Target};
@@ -121,14 +121,7 @@ impl Drop for TlsLink {
 }
 
 fn config(is_checked: bool) -> Result<ClientConfig, Error> {
-    if !is_checked {
-        return tls::client_of_anybody();
-    }
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    let builder =
-        ClientConfig::builder_with_provider(tls::provider()).with_safe_default_protocol_versions()?;
-    Ok(builder.with_root_certificates(roots).with_no_client_auth())
+    if is_checked { super::trust::checking_client() } else { tls::client_of_anybody() }
 }
 
 fn from_tls(target: &Target, error: &io::Error) -> LinkError {

@@ -45,18 +45,21 @@ pub(crate) fn install(directory: &Path, force: bool) -> Result<String, InstallEr
     for (link, state) in links.iter().zip(states) {
         let did = match state {
             State::Ours => "there already",
-            State::Free => "made",
+            State::Free => symlink(&program, link).map(|()| "made").map_err(at(link))?,
             State::Foreign | State::Directory => {
-                fs::remove_file(link).map_err(at(link))?;
-                "replaced"
+                replace(link, &program).map(|()| "replaced").map_err(at(link))?
             }
         };
-        if !matches!(state, State::Ours) {
-            symlink(&program, link).map_err(at(link))?;
-        }
         report.push_str(&format!("{} -> {} ({did})\n", link.display(), program.display()));
     }
     Ok(report)
+}
+
+/// Puts a link in the place of a file in one step, so that a cluster never misses its agent.
+fn replace(link: &Path, program: &Path) -> io::Result<()> {
+    let new = link.with_added_extension(format!("{}.part", std::process::id()));
+    symlink(program, &new)?;
+    fs::rename(&new, link).inspect_err(|_| drop(fs::remove_file(&new)))
 }
 
 #[derive(Clone, Copy)]

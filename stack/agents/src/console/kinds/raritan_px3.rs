@@ -8,7 +8,7 @@ use crate::{
         kind::{Choice, Kind},
         pattern::whole,
         plug::{Notation, Plug},
-        reading::{ON_OFF, Refusals, absent},
+        reading::{ON_OFF, Refusals, not_listed},
         step::Say,
         talk::Talk,
         text::one_line,
@@ -113,7 +113,7 @@ impl Px3 {
         if !is_number && let Some(group) = the_only_one(&Self::groups(talk)?, name, |group| &group.name)? {
             return Ok((group, "outletgroup"));
         }
-        Err(absent(name, "the device lists other outlets and groups, and not this one"))
+        Err(not_listed(name, outlets.iter().flat_map(|outlet| [&outlet.number, &outlet.name])))
     }
 }
 

@@ -10,7 +10,7 @@ use crate::{
         kind::{Choice, Kind},
         pattern::Ending,
         plug::{Notation, Plug},
-        reading::{ON_OFF, Refusals, absent},
+        reading::{ON_OFF, Refusals, not_listed},
         step::Say,
         talk::Talk,
         terminal::Pager,
@@ -133,11 +133,12 @@ impl Wti {
     }
 
     fn find(talk: &mut Talk<'_, '_>, plug: &Plug) -> Result<Found, Failure> {
-        if let Some(found) = find(&Self::plugs(talk)?, &plug.name)? {
+        let plugs = Self::plugs(talk)?;
+        if let Some(found) = find(&plugs, &plug.name)? {
             return Ok(found);
         }
         let found = find(&Self::groups(talk)?, &plug.name)?;
-        found.ok_or_else(|| absent(&plug.name, "the device lists other plugs and groups, and not this one"))
+        found.ok_or_else(|| not_listed(&plug.name, plugs.iter().flat_map(|(plug, name, _)| [plug, name])))
     }
 }
 

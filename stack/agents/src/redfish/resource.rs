@@ -1,0 +1,245 @@
+//! A Redfish resource, and what it says (DMTF DSP0266 and DSP2046).
+
+use fencelab_link::Target;
+use serde_json::Value;
+
+use crate::{
+    failure::{Failure, Step},
+    fence::PowerState,
+    uri::{self, Destination},
+};
+
+/// The values of `ChassisType` for the housing of a single server.
+const SERVER_CHASSIS: [&str; 7] = ["RackMount", "StandAlone", "Blade", "Sled", "Cartridge", "Card", "Module"];
+
+/// One JSON document of a service.
+pub(super) struct Resource {
+    origin: Target,
+    /// The path that has answered, after all redirects.
+    pub(super) path: String,
+    json: Value,
+}
+
+impl Resource {
+    pub(super) fn parse(origin: Target, path: String, body: &[u8]) -> Result<Self, Failure> {
+        match serde_json::from_slice(body) {
+            Ok(json @ Value::Object(_)) => Ok(Self { origin, path, json }),
+            // Of two documents in one answer, either could be the true one.
+            _ => Err(Failure::passing(Step::Parse, format!("GET {path}: the answer is not one JSON object"))),
+        }
+    }
+
+    fn text(&self, pointer: &str) -> Option<&str> {
+        self.json.pointer(pointer)?.as_str()
+    }
+
+    fn array(&self, pointer: &str) -> &[Value] {
+        self.json.pointer(pointer).and_then(Value::as_array).map_or(&[], Vec::as_slice)
+    }
+
+    fn failure(&self, what: &str) -> Failure {
+        Failure::lasting(Step::Parse, format!("{} {what}", self.path))
+    }
+
+    /// Returns the path for a reference, unless that leaves this service.
+    ///
+    /// A proxy may serve several services under prefixes such as `/node2/redfish/v1`. If it does not rewrite their links, these
+    /// lead to the machine without a prefix.
+    fn follow(&self, reference: &str) -> Result<String, Failure> {
+        let prefix = |path: &str| {
+            let segments = uri::segments(path);
+            let end = segments.iter().position(|segment| segment == b"redfish").unwrap_or(0);
+            segments.into_iter().take(end).collect::<Vec<_>>()
+        };
+        match uri::resolve(&self.origin, &self.path, reference) {
+            Destination::Own(path) if prefix(&path) == prefix(&self.path) => Ok(path),
+            _ => Err(self.failure(&format!(
+                "links to {reference:?}, which may belong to another machine; set ip, ipport and systems_uri to the address of the system that is meant"
+            ))),
+        }
+    }
+
+    fn follow_link(&self, link: &Value) -> Result<String, Failure> {
+        let reference = link.get("@odata.id").and_then(Value::as_str).filter(|text| !text.is_empty());
+        self.follow(reference.ok_or_else(|| self.failure("has a link without an address"))?)
+    }
+
+    /// Fails if the resource says that it is another one than the one that was asked for.
+    pub(super) fn check_identity(&self) -> Result<(), Failure> {
+        let Some(own) = self.text("/@odata.id") else { return Ok(()) };
+        // The answer came from the device, so its name for itself does not matter.
+        let (Destination::Own(path) | Destination::Foreign(path)) =
+            uri::resolve(&self.origin, &self.path, own);
+        if uri::is_same(&path, &self.path) {
+            return Ok(());
+        }
+        Err(Failure::passing(Step::Parse, format!("GET {}: the answer is about {path}", self.path)))
+    }
+
+    /// Returns the path of the list of systems, if this is the root of a service.
+    pub(super) fn systems(&self) -> Result<String, Failure> {
+        match self.json.get("Systems").filter(|link| link.get("@odata.id").is_some()) {
+            Some(link) => self.follow_link(link),
+            None => Ok(format!("{}/Systems", self.path.trim_end_matches('/'))),
+        }
+    }
+
+    pub(super) fn is_list(&self) -> bool {
+        self.json.get("Members").is_some()
+    }
+
+    /// Returns the paths of the members on this page of a list.
+    pub(super) fn members(&self) -> Result<Vec<String>, Failure> {
+        let members = self.json.get("Members").and_then(Value::as_array);
+        let members = members.ok_or_else(|| self.failure("is no list of systems"))?;
+        members.iter().map(|link| self.follow_link(link)).collect()
+    }
+
+    /// Returns the number of members on all pages, or 0 if the list does not state it.
+    pub(super) fn member_count(&self) -> Result<usize, Failure> {
+        let Some(count) = self.first_of(["Members@odata.count", "@odata.count"]) else { return Ok(0) };
+        let count = count.as_str().map_or_else(|| count.to_string(), str::to_owned);
+        count.parse().map_err(|_| self.failure("has a count of members that is no number"))
+    }
+
+    pub(super) fn next_page(&self) -> Result<Option<String>, Failure> {
+        match self.first_of(["Members@odata.nextLink", "@odata.nextLink"]) {
+            None => Ok(None),
+            Some(Value::String(next)) => self.follow(next).map(Some),
+            Some(link) => self.follow_link(link).map(Some),
+        }
+    }
+
+    /// Older services use OData's names without `Members`.
+    fn first_of(&self, names: [&str; 2]) -> Option<&Value> {
+        let is_filled = |value: &&Value| !value.is_null() && value.as_str() != Some("");
+        names.into_iter().find_map(|name| self.json.get(name).filter(is_filled))
+    }
+
+    pub(super) fn has_power_state(&self) -> bool {
+        self.json.get("PowerState").is_some()
+    }
+
+    /// Returns the power state of a system or a chassis.
+    pub(super) fn power(&self) -> PowerState {
+        match self.text("/PowerState") {
+            Some("On") => PowerState::On,
+            Some("Off") => PowerState::Off,
+            Some(other) => PowerState::Unknown(format!("the power state is {other}")),
+            None => PowerState::Unknown("the service does not tell the power state".to_owned()),
+        }
+    }
+
+    /// Returns whether a system may be a machine. Services list the operating system of a machine as a system, too.
+    pub(super) fn is_machine(&self) -> bool {
+        self.text("/SystemType") != Some("OS")
+    }
+
+    /// Returns the path at which a system takes power commands. A system that lists only other actions has none.
+    ///
+    /// If its own target may reach another machine, the path that DSP0266 prescribes is used instead.
+    pub(super) fn reset_path(&self) -> Option<String> {
+        let standard = format!("{}/Actions/ComputerSystem.Reset", self.path.trim_end_matches('/'));
+        let Some(actions) = self.json.get("Actions") else { return Some(standard) };
+        let target = actions.get("#ComputerSystem.Reset")?.get("target").and_then(Value::as_str);
+        let target = target.filter(|target| !target.is_empty()).and_then(|target| self.follow(target).ok());
+        Some(target.filter(|target| !is_of_other_system(target, &self.path)).unwrap_or(standard))
+    }
+
+    /// Returns the path of a system's chassis, if it has exactly one.
+    pub(super) fn chassis(&self) -> Option<String> {
+        let [only] = self.array("/Links/Chassis") else { return None };
+        self.follow_link(only).ok()
+    }
+
+    /// Returns whether the power of a chassis is that of this system. An enclosure stays on when a system in it is off.
+    pub(super) fn ownership(&self, system: &str) -> ChassisOwnership {
+        let kind = self.text("/ChassisType");
+        if kind.is_some_and(|kind| !SERVER_CHASSIS.contains(&kind)) {
+            return ChassisOwnership::Shared;
+        }
+        match self.array("/Links/ComputerSystems") {
+            [only] if self.follow_link(only).is_ok_and(|path| uri::is_same(&path, system)) => {
+                ChassisOwnership::Own
+            }
+            [] if kind.is_some() && self.array("/Links/Contains").is_empty() => ChassisOwnership::Unstated,
+            _ => ChassisOwnership::Shared,
+        }
+    }
+}
+
+/// Whether a chassis houses only one system.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum ChassisOwnership {
+    /// It lists this system and no other.
+    Own,
+    /// It is of a type for one server, but lists no system.
+    Unstated,
+    /// It houses several systems, or may do so.
+    Shared,
+}
+
+/// Returns whether a path lies below another member of `Systems` than this system.
+pub(super) fn is_of_other_system(path: &str, system: &str) -> bool {
+    let member = |path: &str| {
+        let mut segments = uri::segments(path);
+        let list = segments.iter().rposition(|segment| segment == b"systems")?;
+        segments.truncate(list + 2);
+        Some(segments)
+    };
+    member(path).is_some_and(|other| member(system).is_some_and(|own| own != other))
+}
+
+/// Returns whether a refusal only says that the machine cannot do it in its present state.
+pub(super) fn is_about_state(refusal: &str) -> bool {
+    ["InvalidOperationForSystemState", "ActionParameterValueConflict", "ResourceInUse", "ResourceInStandby"]
+        .iter()
+        .any(|id| refusal.contains(id))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn parse(body: &[u8]) -> Result<Resource, Failure> {
+        Resource::parse(Target::new("bmc", 443), "/s/1".to_owned(), body)
+    }
+
+    fn resource(json: &Value) -> Resource {
+        parse(json.to_string().as_bytes()).unwrap()
+    }
+
+    #[test]
+    fn only_the_documented_word_is_off() {
+        let power = |state: Value| resource(&json!({"PowerState": state})).power();
+        assert_eq!(power(json!("Off")), PowerState::Off);
+        assert_eq!(power(json!("On")), PowerState::On);
+        for odd in [json!(null), json!("off"), json!("PoweringOff")] {
+            assert!(matches!(power(odd), PowerState::Unknown(_)));
+        }
+    }
+
+    #[test]
+    fn an_answer_must_be_one_whole_object() {
+        for odd in
+            [&br#"{"error":{}}{"PowerState":"Off"}"#[..], br#"{"PowerState":"Off""#, br#"["Off"]"#, b""]
+        {
+            assert!(parse(odd).is_err_and(|failure| failure.is_passing()));
+        }
+    }
+
+    #[test]
+    fn another_resource_is_no_answer() {
+        assert!(resource(&json!({"@odata.id": "/S/1/"})).check_identity().is_ok());
+        assert!(resource(&json!({})).check_identity().is_ok());
+        assert!(resource(&json!({"@odata.id": "/s/10"})).check_identity().unwrap_err().is_passing());
+    }
+
+    #[test]
+    fn a_system_with_other_actions_takes_no_reset() {
+        assert_eq!(resource(&json!({"Actions": {}})).reset_path(), None);
+        assert_eq!(resource(&json!({})).reset_path().unwrap(), "/s/1/Actions/ComputerSystem.Reset");
+    }
+}
