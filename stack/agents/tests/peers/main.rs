@@ -2,6 +2,7 @@
 
 mod ipmi_sim;
 mod metadata;
+mod options;
 mod snmpd;
 mod sshd;
 #[path = "../support/mod.rs"]

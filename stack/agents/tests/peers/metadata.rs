@@ -14,7 +14,7 @@ use crate::support::ours;
 
 const GRAMMAR: &str = "/usr/share/cluster/relaxng/metadata.rng";
 
-fn theirs(name: &str) -> String {
+pub(crate) fn theirs(name: &str) -> String {
     let program = format!("/usr/sbin/{name}");
     let output = Command::new(&program).args(["-o", "metadata"]).output();
     let output = output
@@ -24,11 +24,12 @@ fn theirs(name: &str) -> String {
 
 /// What matters of a parameter: attributes, type, default, choices.
 #[derive(Debug, Default, Eq, PartialEq)]
-struct Parameter {
-    attributes: BTreeMap<String, String>,
-    content: BTreeMap<String, String>,
+pub(crate) struct Parameter {
+    pub(crate) attributes: BTreeMap<String, String>,
+    pub(crate) content: BTreeMap<String, String>,
     options: Vec<String>,
-    short: Option<String>,
+    pub(crate) short: Option<String>,
+    pub(crate) long: Option<String>,
 }
 
 fn attributes(element: &quick_xml::events::BytesStart<'_>) -> BTreeMap<String, String> {
@@ -42,7 +43,7 @@ fn attributes(element: &quick_xml::events::BytesStart<'_>) -> BTreeMap<String, S
     pairs.collect()
 }
 
-fn parse(xml: &str) -> (BTreeMap<String, Parameter>, Vec<String>) {
+pub(crate) fn parse(xml: &str) -> (BTreeMap<String, Parameter>, Vec<String>) {
     let mut reader = Reader::from_str(xml);
     let (mut parameters, mut actions) = (BTreeMap::new(), Vec::new());
     let mut current = String::new();
@@ -68,7 +69,9 @@ fn parse(xml: &str) -> (BTreeMap<String, Parameter>, Vec<String>) {
                     .strip_prefix('-')
                     .filter(|rest| !rest.starts_with('-'))
                     .map(|rest| rest.chars().take(1).collect());
-                parameters.get_mut(&current).expect("in a parameter").short = short;
+                let parameter = parameters.get_mut(&current).expect("in a parameter");
+                parameter.short = short;
+                parameter.long = mixed.split([' ', '=']).find(|word| word.starts_with("--")).map(Into::into);
             }
             b"content" => parameters.get_mut(&current).expect("in a parameter").content = found,
             b"option" => {
@@ -117,7 +120,7 @@ fn a_broken_document_is_seen_by_the_grammar() {
 const WIDER: [&str; 2] = ["snmp_auth_prot", "snmp_priv_prot"];
 
 /// An agent of the field that Debian's package does not have yet.
-const NOT_PACKAGED: &str = "fence_eaton_ssh";
+pub(crate) const NOT_PACKAGED: &str = "fence_eaton_ssh";
 
 /// Agents of the field that do not use its Python library, and so describe their options in another way.
 const IN_C: [&str; 2] = ["fence_virt", "fence_xvm"];

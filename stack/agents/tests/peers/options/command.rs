@@ -1,0 +1,51 @@
+//! Turns a row into the options of a run, spelt as the metadata of ClusterLabs' agent has them.
+
+use std::collections::BTreeMap;
+
+use super::table::{Agent, Row, Style, Table};
+
+pub(super) type Options = BTreeMap<String, String>;
+
+/// Returns the options of the family, changed by those of the agent and then by those of the row.
+pub(super) fn options(table: &Table, agent: &Agent, row: &Row) -> Options {
+    let mut options = Options::from([("action".to_owned(), "off".to_owned())]);
+    options.extend(agent.plugs.first().map(|plug| ("plug".to_owned(), plug.clone())));
+    apply(&mut options, &table.families["all"]);
+    apply(&mut options, &table.families[&agent.family]);
+    options.retain(|name, _| agent.original(name).is_some());
+    apply(&mut options, &agent.give);
+    apply(&mut options, &row.give);
+    options
+}
+
+/// Applies changes such as `name=value; -name`.
+fn apply(options: &mut Options, changes: &str) {
+    for change in changes.split(';').map(str::trim).filter(|change| !change.is_empty()) {
+        match change.split_once('=') {
+            Some((name, value)) => options.insert(name.to_owned(), value.to_owned()),
+            None => options.remove(change.strip_prefix('-').expect("a change is name=value or -name")),
+        };
+    }
+}
+
+/// Returns the arguments and the standard input.
+pub(super) fn spell(agent: &Agent, options: &Options, style: Style) -> (Vec<String>, String) {
+    let (mut arguments, mut stdin) = (Vec::new(), String::new());
+    for (name, value) in options {
+        let known = agent.original(name).or_else(|| agent.ours.get_key_value(name));
+        if matches!(style, Style::Stdin | Style::OldNames) {
+            let old = agent.old_name(name).filter(|_| style == Style::OldNames);
+            stdin += &format!("{}={value}\n", old.unwrap_or(known.map_or(name, |(name, _)| name)));
+            continue;
+        }
+        let (_, parameter) = known.unwrap_or_else(|| panic!("{} has no option {name}", agent.name));
+        let (short, long) =
+            (parameter.short.as_ref().map(|letter| format!("-{letter}")), parameter.long.clone());
+        arguments.extend(if style == Style::Short { short.or(long) } else { long.or(short) });
+        // The C agents describe this flag as a string.
+        if parameter.content["type"] != "boolean" && name != "use_uuid" {
+            arguments.push(value.clone());
+        }
+    }
+    (arguments, stdin)
+}
