@@ -101,27 +101,3 @@ impl OutputArgs {
 pub(crate) fn read(path: &Path, kind: Whole) -> Result<Vec<u8>, Failure> {
     kind.read(path).map_err(|error| anyhow!("cannot read {}: {error}", path.display())).or_exit(Exit::Input)
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_documented_limits_are_these() {
-        let page = include_str!("../../docs/exit-codes.md");
-        for (kind, row) in [
-            (Whole::Transcript, "`fmt` | 2 GiB;"),
-            (Whole::Recording, "`--input` | 1 GiB;"),
-            (Whole::Report, "| JSON report | 1 GiB |"),
-            (Whole::Settings, "`device.toml` | 1 MiB |"),
-        ] {
-            let limit = kind.limit();
-            let words = if limit >= 1 << 30 {
-                format!(" {} GiB", limit >> 30)
-            } else {
-                format!(" {} MiB", limit >> 20)
-            };
-            assert!(row.contains(&words) && page.contains(row), "{row}: {words}");
-        }
-    }
-}

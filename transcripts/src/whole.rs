@@ -21,7 +21,7 @@ pub enum Whole {
 }
 
 impl Whole {
-    /// The most bytes that such a file may have. `docs/exit-codes.md` has the table.
+    /// The most bytes that such a file may have. `docs/limits.md` has the table.
     #[must_use]
     pub const fn limit(self) -> u64 {
         match self {

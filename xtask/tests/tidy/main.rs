@@ -1,6 +1,8 @@
 //! Rules for the repository itself.
 
+mod atomic_files;
 mod build;
 mod dependency_direction;
 mod habits;
+mod limits;
 mod workspace;

@@ -1,0 +1,49 @@
+//! The product replaces files only through `fencelab_transcript::atomic`, so that a failed write loses nothing.
+
+use crate::workspace::{files, read};
+
+/// Calls that empty or replace an existing file. `create_new` and `append` do neither.
+const REPLACING: [&str; 6] =
+    ["fs::write(", "fs::copy(", "File::create(", ".truncate(true)", ".truncate(self.", ".persist("];
+
+/// The beginnings of paths that may use such calls, and why.
+const EXCEPTIONS: &[(&str, &str)] = &[
+    ("transcripts/src/atomic", "the mechanism itself"),
+    ("benches/", "not a part of the product"),
+    ("xtask/", "not a part of the product"),
+    ("lab/build.rs", "a file of the build"),
+    ("lab/hardware/src/store.rs", "renames its own files, which a group shares; locks are empty"),
+    ("stack/fabric/src/corosync/daemon.rs", "files in a private /run"),
+    ("stack/resources/src/agent.rs", "an empty lock"),
+    ("stack/resources/src/dns.rs", "an empty marker"),
+    ("suites/ocf/src/inside.rs", "a setting of the kernel"),
+    ("suites/splits/src/vqsim/program.rs", "a new temporary file"),
+    ("suites/src/caller.rs", "files in a new temporary folder"),
+    (
+        "suites/src/hunt/journal/file.rs",
+        "renames a journal together with a copy that must not replace anything",
+    ),
+];
+
+#[test]
+fn files_are_replaced_by_one_mechanism() {
+    let mut found = Vec::new();
+    for file in files("", ".rs") {
+        let is_test = file.contains("/tests/") || file.ends_with("tests.rs");
+        if is_test || EXCEPTIONS.iter().any(|(start, _)| file.starts_with(start)) {
+            continue;
+        }
+        let text = read(&file);
+        let product = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
+        for (index, line) in product.lines().enumerate() {
+            let line = line.replace("AtomicFile::create(", "");
+            if !line.trim_start().starts_with("//") && REPLACING.iter().any(|call| line.contains(call)) {
+                found.push(format!("{file}:{}", index + 1));
+            }
+        }
+    }
+    assert!(
+        found.is_empty(),
+        "use fencelab_transcript::atomic, or add an exception with its reason: {found:#?}"
+    );
+}
