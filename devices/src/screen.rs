@@ -16,6 +16,8 @@ pub enum Intent {
     Harmless(Op),
     /// It may give these commands to these plugs, by their index.
     Orders(Vec<(usize, Command)>),
+    /// It chooses these plugs for the requests that follow, as in a menu.
+    Selects(Op, Vec<usize>),
     /// The description does not explain it.
     Unknown,
 }
@@ -35,6 +37,8 @@ impl Intent {
         match (self, other) {
             (Self::Unknown, _) | (_, Self::Unknown) => Self::Unknown,
             (Self::Orders(one), Self::Orders(other)) => Self::Orders([one, other].concat()),
+            (Self::Selects(op, one), Self::Selects(_, other)) => Self::Selects(op, [one, other].concat()),
+            (Self::Selects(..), Self::Orders(_)) | (Self::Orders(_), Self::Selects(..)) => Self::Unknown,
             (Self::Harmless(Op::Other | Op::Session), other @ Self::Harmless(Op::Status)) => other,
             (own, Self::Harmless(_)) | (Self::Harmless(_), own) => own,
         }
@@ -49,7 +53,7 @@ impl Intent {
     #[must_use]
     pub fn op(&self) -> Op {
         match self {
-            Self::Harmless(op) => *op,
+            Self::Harmless(op) | Self::Selects(op, _) => *op,
             Self::Orders(orders) => orders.first().map_or(Op::Control, |(_, command)| Op::Command(*command)),
             Self::Unknown => Op::Other,
         }

@@ -1,5 +1,6 @@
 //! Reading a device from its folder, or from a lone transcript.
 
+mod lint;
 mod shaped;
 mod summary;
 

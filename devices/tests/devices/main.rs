@@ -2,6 +2,7 @@
 
 mod console;
 mod console_fuzz_corpus;
+mod console_guard;
 mod corpus;
 mod corpus_replay;
 mod description;

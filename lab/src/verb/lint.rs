@@ -134,7 +134,7 @@ impl Found {
     /// Its transcripts are looked at apart: they may stand in no `device.toml`.
     fn device(&mut self, folder: &Path) -> Result<(), Failure> {
         self.files += 1;
-        if let Err(error) = DeviceSpec::load(folder) {
+        for error in DeviceSpec::lint(folder) {
             self.errors += 1;
             output::line(harmless_lines(&error.to_string()))?;
         }

@@ -80,6 +80,8 @@ pub(super) struct Command {
     pub(super) pattern: String,
     pub(super) say: Vec<Part>,
     pub(super) orders: Option<Does>,
+    /// Whether it was recorded in an action that only reads, such as `status`.
+    pub(super) is_read_only: bool,
     /// The mode after it, if it is another one.
     pub(super) go: Option<usize>,
     pub(super) ends: bool,

@@ -109,7 +109,7 @@ fn find(read: &Read, steps: &Steps<'_>) -> Result<Found, LearnError> {
     let plugs = answers.plugs(steps, &mut notes);
     let login = login(read, &mut notes);
     let welcome = answers.welcome();
-    let modes = modes(steps, &answers, &mut notes);
+    let modes = modes(read, steps, &answers, &mut notes);
     let [(off, turning_off), (on, turning_on)] =
         [Power::Off, Power::On].map(|power| timing::delay(story.clone(), steps, &answers, power, &mut notes));
     note_orders(steps, &mut notes);
@@ -182,7 +182,7 @@ fn login(read: &Read, notes: &mut Vec<Note>) -> Option<Login> {
 }
 
 /// The prompts with what was typed at each, in the order of its first appearance.
-fn modes(steps: &Steps<'_>, answers: &Answers<'_>, notes: &mut Vec<Note>) -> Vec<Mode> {
+fn modes(read: &Read, steps: &Steps<'_>, answers: &Answers<'_>, notes: &mut Vec<Note>) -> Vec<Mode> {
     let mut modes: Vec<Mode> = steps
         .prompts
         .iter()
@@ -222,10 +222,15 @@ fn modes(steps: &Steps<'_>, answers: &Answers<'_>, notes: &mut Vec<Note>) -> Vec
             );
         }
         let orders = steps.typed.iter().filter(same).find_map(|typed| typed.orders);
+        let is_read_only =
+            steps.typed.iter().filter(same).any(|typed| {
+                steps::act(read, typed.file, typed.step).is_some_and(|act| act.wish == Wish::Look)
+            });
         let command = Command {
             pattern: typed.pattern.clone(),
             say: answer.parts.clone(),
             orders,
+            is_read_only,
             go,
             ends: typed.step.ends,
             place: typed.step.place.clone(),

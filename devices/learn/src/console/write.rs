@@ -143,6 +143,20 @@ impl Writer<'_> {
             };
             let _ = writeln!(text, "orders = \"{name}\"");
         }
+        let confirms = |mode: &Mode| {
+            let mut orders = mode.commands.iter().filter(|command| command.orders.is_some());
+            let is_answer = |order: &Command| order.go.is_some() && !order.pattern.contains(PLUG);
+            orders.next().is_some_and(is_answer) && orders.next().is_none()
+        };
+        // A line that leads to a confirmation counts as its order.
+        let asks = command.go.and_then(|go| self.found.modes.get(go)).is_some_and(confirms);
+        if command.orders.is_none() && !command.ends && !asks {
+            text.push_str(if command.is_read_only {
+                "harmless = true\n"
+            } else {
+                "harmless = false  # It was not seen in a status query. Write true if it never changes power.\n"
+            });
+        }
         if let Some(go) = command.go {
             let _ = writeln!(text, "go = {}", quoted(&name(go)));
         }

@@ -1,6 +1,7 @@
 //! Consoles: telnet, SSH, serial lines.
 
 pub(crate) mod described;
+pub(crate) mod effect;
 pub(crate) mod read;
 pub mod replay;
 pub(crate) mod screen;

@@ -128,6 +128,7 @@ pub(crate) struct Command {
     pub(crate) say: Option<Text>,
     pub(crate) orders: Option<Text>,
     pub(crate) all: Option<bool>,
+    pub(crate) harmless: Option<bool>,
     pub(crate) go: Option<Text>,
     pub(crate) absent: Option<Text>,
     pub(crate) login: Option<bool>,

@@ -109,6 +109,7 @@ fn console(raw: &raw::Http, place: &Place<'_>) -> Result<console::Console, Error
             )),
             orders: request.orders.clone(),
             all: request.all,
+            harmless: None,
             go: None,
             absent: request.absent.as_ref().map(|text| headed(Some(text), at.clone(), &usual(404))),
             login: None,

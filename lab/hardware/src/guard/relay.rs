@@ -250,6 +250,16 @@ impl Relay {
     fn decide(&mut self, now: Duration, name: &str, intent: &Intent) -> Result<Option<String>, Dropped> {
         let orders = match intent {
             Intent::Harmless(_) => return Ok(None),
+            // Without any reserved plug no order passes, and a plug must be chosen to be read.
+            Intent::Selects(_, plugs) => {
+                let foreign = plugs.iter().find(|plug| !self.permit.plugs.contains(plug));
+                return foreign.filter(|_| !self.permit.plugs.is_empty()).map_or(Ok(None), |plug| {
+                    Err(Dropped::NotReserved(format!(
+                        "the choice of plug {}",
+                        self.real.spec.plant.plugs[*plug].0
+                    )))
+                });
+            }
             Intent::Unknown => return Err(Dropped::Unexplained(name.to_owned())),
             Intent::Orders(orders) => orders,
         };

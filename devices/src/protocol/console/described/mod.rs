@@ -217,6 +217,8 @@ pub struct Command {
     pub orders: Option<Order>,
     /// Every plug is told.
     pub all: bool,
+    /// Whether it never changes power on the real device, if the description says so.
+    pub harmless: Option<bool>,
     /// Where it leads.
     pub go: Option<usize>,
     /// Said when there is no such plug.
@@ -231,6 +233,8 @@ pub struct Command {
     pub delay: Duration,
     /// Document and section, or transcript.
     pub source: Option<String>,
+    /// The byte of `device.toml` at which it is described.
+    pub offset: usize,
 }
 
 /// What is typed for a command.

@@ -173,6 +173,24 @@ impl TextError {
 }
 
 impl Texts {
+    /// Returns the first line of a text, up to the first part that varies.
+    pub(crate) fn beginning(&self, text: &Text) -> String {
+        let source = match text {
+            Text::Plain(text) => Ok(text.clone()),
+            Text::Made { name, .. } => {
+                self.environment.get_template(name).map(|text| text.source().to_owned())
+            }
+        };
+        source
+            .unwrap_or_default()
+            .trim_start()
+            .split(['\r', '\n', '{'])
+            .next()
+            .unwrap_or_default()
+            .trim()
+            .to_owned()
+    }
+
     /// The text, with `\n` at the end of its lines.
     ///
     /// # Errors

@@ -112,6 +112,10 @@ fn command(
             }
         },
     };
+    if let (Some(orders), Some(_)) = (&raw.orders, raw.harmless) {
+        let mend = "remove `harmless`".to_owned();
+        return Err(place.error(orders, "a command has both `orders` and `harmless`", Some(mend)));
+    }
     let orders = Order::ALL.map(|order| (order.name(), order));
     let absent = raw.absent.as_ref().or(whole.absent.as_ref());
     Ok(Command {
@@ -120,6 +124,7 @@ fn command(
         say: reader.maybe(raw.say.as_ref())?,
         orders: raw.orders.as_ref().map(|text| word(text, &orders, place)).transpose()?,
         all: raw.all.unwrap_or(false),
+        harmless: raw.harmless,
         go,
         absent: reader.or(absent, "No such outlet\n")?,
         login: raw.login.unwrap_or(false),
@@ -127,5 +132,6 @@ fn command(
         ends: raw.ends.unwrap_or(false),
         delay: time_or(raw.delay.as_ref(), Duration::ZERO, place)?,
         source: raw.source.clone(),
+        offset: at.span().start,
     })
 }

@@ -1,0 +1,312 @@
+//! Cuts what a client types into lines and keys, and follows the login, the pager and the refusals of the device.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::position::{Menus, Positions, Typed};
+use super::words;
+use crate::credentials::Credentials;
+use crate::face::Listener;
+use crate::fault::Op;
+use crate::protocol::console::ConsoleFace;
+use crate::protocol::console::described::{Console, Enter, Input, Mode, Pager, Text, Trigger};
+use crate::screen::{Intent, Screen, Screened};
+use crate::spec::{Carrier, PlantSpec};
+
+/// Agents send these whether or not a device knows them. The first ends a session, and the second starts the shell of an iLO.
+const HABITS: [&str; 2] = ["quit", "SMCLP"];
+/// The size of the longest line.
+const LINE_MAX: usize = 1024;
+/// The size of the end of the device's answer that is kept.
+const ANSWER_MAX: usize = 1 << 18;
+
+/// The classifier of one connection to a console.
+#[derive(Clone)]
+pub(in crate::protocol::console) struct Lines {
+    face: Arc<ConsoleFace>,
+    plant: Arc<PlantSpec>,
+    credentials: Credentials,
+    line: Vec<u8>,
+    is_after_cr: bool,
+    session: Session,
+    /// What the device has sent since the last request.
+    answer: Vec<u8>,
+    /// The echo with which the answer to the last request begins. Anything before it answers earlier requests.
+    echo: Option<Vec<u8>>,
+    positions: Positions,
+    /// Where the device is if it has refused a request whose answer has not been seen yet.
+    if_refused: Positions,
+    last_choice: LastChoice,
+}
+
+/// How far the login is.
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum Session {
+    /// The user and the password may be sent.
+    Login,
+    /// Commands have been sent without a password, as at a serial line where somebody is still logged in.
+    Resumed,
+    /// The password has been sent, or SSH has asked for it.
+    Open,
+}
+
+/// When a plug was last chosen for the lines that follow.
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum LastChoice {
+    Never,
+    LastRequest,
+    Earlier,
+}
+
+type Request = (String, Intent);
+
+/// Returns the request for bytes between lines, which have no name.
+fn filler() -> Request {
+    (String::new(), Intent::Harmless(Op::Other))
+}
+
+fn contains(text: &[u8], part: &[u8]) -> bool {
+    !part.is_empty() && text.windows(part.len()).any(|window| window == part)
+}
+
+impl Lines {
+    pub(in crate::protocol::console) fn new(
+        face: Arc<ConsoleFace>,
+        plant: &PlantSpec,
+        credentials: Credentials,
+    ) -> Self {
+        let has_login = face.console.login.is_some() && face.asks_itself();
+        // A serial console stays in the menu in which its last user has left it.
+        let modes = if has_login && face.carrier.is_line() { face.console.modes.len() } else { 1 };
+        Self {
+            face,
+            plant: Arc::new(plant.clone()),
+            credentials,
+            line: Vec::new(),
+            is_after_cr: false,
+            session: if has_login { Session::Login } else { Session::Open },
+            answer: Vec::new(),
+            echo: None,
+            positions: Positions::at(0..modes),
+            if_refused: Positions::default(),
+            last_choice: LastChoice::Never,
+        }
+    }
+
+    fn shows(&self, prompt: &str) -> bool {
+        !prompt.trim().is_empty() && self.answer.trim_ascii_end().ends_with(prompt.trim().as_bytes())
+    }
+
+    /// Returns the answer to the last request, without its echo and the blanks around it.
+    fn own_answer(&self) -> &[u8] {
+        let Some(echo) = &self.echo else { return self.answer.trim_ascii() };
+        let is_echo = |part: &[u8]| part.starts_with(echo) && matches!(part.last(), Some(b'\r' | b'\n'));
+        let start = self.answer.windows(echo.len() + 1).position(is_echo);
+        start.map_or(&[], |at| self.answer[at + echo.len()..].trim_ascii())
+    }
+
+    /// Returns whether the answer holds one of the error messages of the description.
+    fn has_refused(&self, console: &Console) -> bool {
+        let commands = self.if_refused.modes(console).flat_map(|mode| &mode.commands);
+        let absent = commands.filter(|command| command.go.is_some()).map(|command| &command.absent);
+        let messages = absent.chain(console.errors.iter().map(|(_, text)| text));
+        let messages: BTreeSet<String> = messages.map(|text| console.texts.beginning(text)).collect();
+        messages.iter().any(|message| contains(&self.answer, message.as_bytes()))
+    }
+
+    /// Returns whether the answer may be the one to an accepted choice. Some devices refuse by repeating their prompt.
+    fn has_accepted(&self, console: &Console) -> bool {
+        let answer = self.own_answer();
+        let is_menu_due = self.positions.modes(console).any(|mode| mode.text.is_some());
+        if is_menu_due { answer.contains(&b'\n') || answer.contains(&b'\r') } else { !answer.is_empty() }
+    }
+
+    /// Adds the positions that the answer to the last request leaves possible.
+    fn read_answer(&mut self, console: &Console) {
+        if self.last_choice == LastChoice::LastRequest && !self.has_accepted(console)
+            || self.has_refused(console)
+        {
+            self.positions.add(&self.if_refused);
+        }
+        if !self.own_answer().is_empty() {
+            self.if_refused = Positions::default();
+        }
+    }
+
+    /// Takes one byte. Returns the name and the intent of what has been typed, if that is complete.
+    fn typed(&mut self, byte: u8, console: &Console) -> Option<Request> {
+        let is_after_cr = std::mem::replace(&mut self.is_after_cr, byte == b'\r');
+        self.line.push(byte);
+        // A telnet client offers its options even to a device that does not negotiate.
+        match self.line[..] {
+            _ if console.negotiates => {}
+            [255] | [255, 251..=254] => return None,
+            [255, 251..=254, 0..=9 | 11 | 12 | 14..=39] => return Some(filler()),
+            _ => {}
+        }
+        let is_end = matches!(
+            (byte, console.enter),
+            (b'\r', Enter::Any | Enter::Cr | Enter::Each) | (b'\n', Enter::Any | Enter::Lf | Enter::Each)
+        );
+        if self.line.len() == 1 {
+            let is_ignored = match console.enter {
+                Enter::Any => is_after_cr && matches!(byte, b'\n' | 0),
+                Enter::Cr => matches!(byte, b'\n' | 0),
+                Enter::Each | Enter::Lf => is_after_cr && byte == 0,
+            };
+            if is_ignored {
+                return Some(filler());
+            }
+            self.read_answer(console);
+            if let Some(request) = self.first_key(byte, is_end, console) {
+                return Some(request);
+            }
+        }
+        if self.line.len() > LINE_MAX {
+            return Some(("a line that is too long".to_owned(), Intent::Unknown));
+        }
+        let takes_keys = self.session != Session::Login
+            && self.positions.modes(console).all(|mode| mode.input == Input::Key);
+        (is_end || takes_keys).then(|| self.whole_line(is_end, console))
+    }
+
+    /// Returns the request that a key is by itself at the beginning of a line.
+    fn first_key(&mut self, byte: u8, is_end: bool, console: &Console) -> Option<Request> {
+        let key = self.positions.modes(console).find_map(|mode| key_name(mode, byte));
+        if let Some(name) = key.filter(|_| !is_end) {
+            return Some((name.to_owned(), self.advance(Typed::Key(byte), console)));
+        }
+        let turns_page = |pager: &Pager| {
+            self.shows(&pager.prompt) && (pager.quit == Some(byte) || b" \r\n\x1b".contains(&byte))
+        };
+        if self.positions.modes(console).all(|mode| mode.pager.as_ref().is_some_and(turns_page)) {
+            return Some(("next page".to_owned(), Intent::Harmless(Op::Other)));
+        }
+        // Ctrl-C and Ctrl-U discard a line, and there is none yet.
+        let takes_lines = self.positions.modes(console).all(|mode| mode.input == Input::Line);
+        (matches!(byte, 3 | 21) && takes_lines).then(filler)
+    }
+
+    fn whole_line(&mut self, is_end: bool, console: &Console) -> Request {
+        let Ok(line) = String::from_utf8(self.line.clone()) else {
+            return ("a line that is not UTF-8".to_owned(), Intent::Unknown);
+        };
+        let line = line.trim_end_matches(['\r', '\n']);
+        if self.login(line, console) {
+            return ("login".to_owned(), Intent::Harmless(Op::Session));
+        }
+        let name = format!("`{line}`");
+        let modes = || self.positions.modes(console);
+        let logs_in = modes().flat_map(|mode| &mode.commands).any(|command| {
+            command.login && matches!(&command.on, Trigger::Line(pattern) if pattern.is_match(line))
+        });
+        let text = if logs_in { line.replace(&self.credentials.password, "") } else { line.to_owned() };
+        let has_key = modes().any(|mode| line.bytes().any(|byte| key_name(mode, byte).is_some()));
+        if words::has_special_characters(&text) || has_key {
+            return (name, Intent::Unknown);
+        }
+        // A pager takes the first keys of a line, and leaves the rest to be a command.
+        let may_page = |pager: &Pager| self.shows(&pager.prompt) || self.own_answer().is_empty();
+        let is_paged = modes().filter_map(|mode| mode.pager.as_ref()).any(may_page);
+        let (plant, before) = (Arc::clone(&self.plant), self.positions.clone());
+        let menus = Menus { console, plant: &plant };
+        let mut rests = line.char_indices().skip(1).map(|(at, _)| &line[at..]);
+        if is_paged && rests.any(|rest| menus.has_consequences(&before, rest)) {
+            return (name, Intent::Unknown);
+        }
+        let is_habit = HABITS.contains(&line)
+            && self.last_choice == LastChoice::Never
+            && !menus.has_consequences(&before, line);
+        let intent = match self.advance(Typed::Text(line), console) {
+            Intent::Unknown if is_habit => {
+                self.positions = before.clone();
+                Intent::Harmless(Op::Session)
+            }
+            intent => intent,
+        };
+        if is_paged {
+            self.positions.add(&before);
+            if !line.is_empty() {
+                self.positions.add(&menus.step(&before, Typed::Text("")).next);
+            }
+        }
+        self.echo = (console.echo && is_end && !line.is_empty()).then(|| line.into());
+        (name, intent)
+    }
+
+    fn advance(&mut self, typed: Typed<'_>, console: &Console) -> Intent {
+        let step = Menus { console, plant: &self.plant }.step(&self.positions, typed);
+        self.if_refused.add(&self.positions);
+        self.positions = step.next;
+        self.last_choice = match self.last_choice {
+            _ if step.chooses => LastChoice::LastRequest,
+            LastChoice::Never => LastChoice::Never,
+            LastChoice::LastRequest | LastChoice::Earlier => LastChoice::Earlier,
+        };
+        if self.session == Session::Login || step.ends && self.face.carrier.is_line() {
+            self.session = Session::Resumed;
+        }
+        step.intent
+    }
+
+    /// Recognises the user and the password by their values. Anything else could be a command to a device that has not asked.
+    fn login(&mut self, line: &str, console: &Console) -> bool {
+        let Some(login) = &console.login else { return false };
+        let is_asked = [&login.user, &login.password]
+            .into_iter()
+            .any(|prompt| matches!(prompt, Some(Text::Plain(prompt)) if self.shows(prompt)));
+        let Credentials { user, password, .. } = &self.credentials;
+        let is_due =
+            self.session == Session::Login || is_asked && (self.session != Session::Open || !line.is_empty());
+        if !is_due || !["", user, password].contains(&line) {
+            return false;
+        }
+        if line == password && !line.is_empty() {
+            if self.session != Session::Open && (is_asked || !self.face.carrier.is_line()) {
+                (self.positions, self.if_refused) = (Positions::default(), Positions::default());
+            }
+            self.positions.add(&Positions::at([0]));
+            self.session = Session::Open;
+        }
+        true
+    }
+}
+
+/// Returns the name of the command of a mode that this key is.
+fn key_name(mode: &Mode, byte: u8) -> Option<&str> {
+    let command = mode.commands.iter().find(|command| matches!(command.on, Trigger::Key(key) if key == byte));
+    command.map(|command| command.name.as_str())
+}
+
+impl Screen for Lines {
+    fn requests(&mut self, bytes: &[u8]) -> Vec<Screened> {
+        let console = Arc::clone(&self.face.console);
+        let complete = |byte: &u8| {
+            let (name, intent) = self.typed(*byte, &console)?;
+            if !name.is_empty() {
+                self.answer.clear();
+                self.echo.take_if(|echo| !self.line.starts_with(echo));
+            }
+            Some(Screened { bytes: std::mem::take(&mut self.line), name, intent })
+        };
+        bytes.iter().filter_map(complete).collect()
+    }
+
+    fn answer(&mut self, bytes: &[u8]) {
+        self.answer.extend(bytes);
+        if self.answer.len() > 2 * ANSWER_MAX {
+            self.answer.drain(..self.answer.len() - ANSWER_MAX);
+        }
+    }
+
+    fn copy(&self) -> Box<dyn Screen> {
+        Box::new(self.clone())
+    }
+
+    fn listener(&self, credentials: &Credentials) -> Listener {
+        Listener::of_streams(
+            self.face.carrier == Carrier::Telnet && self.face.console.negotiates,
+            credentials,
+        )
+    }
+}

@@ -1,0 +1,8 @@
+//! Classifies what a client types at a real console.
+
+mod lines;
+mod position;
+mod words;
+
+pub(super) use lines::Lines;
+pub(crate) use position::intent;

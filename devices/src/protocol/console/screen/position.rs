@@ -1,0 +1,262 @@
+//! The places in its menus where a real console may be, and what a line does there.
+//!
+//! A device may skip a confirmation, refuse a choice, or give a key to its pager. The guard therefore keeps every position that is
+//! possible, and a line passes only if it may pass in all of them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::words;
+use crate::fault::Op;
+use crate::protocol::console::described::{Command, Console, Input, Mode, Trigger};
+use crate::protocol::console::effect::{Effect, Switch};
+use crate::screen::Intent;
+use crate::spec::PlantSpec;
+
+/// The modes in which the device may be, by their index.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Positions(BTreeMap<usize, Choice>);
+
+/// What has been chosen on the way to a mode.
+#[derive(Clone, Debug, Default)]
+struct Choice {
+    /// The plugs that an order without a plug may reach.
+    plugs: BTreeSet<usize>,
+    /// Whether a plug has been named. If not, such an order may reach any.
+    has_plug: bool,
+    /// Whether the mode is a confirmation whose order has already been reported.
+    is_judged: bool,
+}
+
+impl Positions {
+    /// Returns these modes, with no plug chosen.
+    pub(super) fn at(modes: impl IntoIterator<Item = usize>) -> Self {
+        Self(modes.into_iter().map(|mode| (mode, Choice::default())).collect())
+    }
+
+    pub(super) fn modes<'a>(&self, console: &'a Console) -> impl Iterator<Item = &'a Mode> {
+        self.0.keys().filter_map(|mode| console.mode(*mode))
+    }
+
+    pub(super) fn add(&mut self, other: &Self) {
+        other.0.iter().for_each(|(mode, choice)| self.insert(*mode, choice.clone()));
+    }
+
+    fn insert(&mut self, mode: usize, choice: Choice) {
+        let known = self.0.entry(mode).or_insert_with(|| choice.clone());
+        known.plugs.extend(choice.plugs);
+        known.has_plug &= choice.has_plug;
+        known.is_judged &= choice.is_judged;
+    }
+}
+
+/// What the client has typed.
+#[derive(Clone, Copy)]
+pub(super) enum Typed<'a> {
+    /// A line without its end, or a character in a mode of keys.
+    Text(&'a str),
+    /// A control character that is a command.
+    Key(u8),
+}
+
+/// What something that was typed does.
+pub(super) struct Step {
+    pub(super) intent: Intent,
+    /// Where the device may be afterwards.
+    pub(super) next: Positions,
+    /// Whether it chooses a plug for the lines that follow.
+    pub(super) chooses: bool,
+    /// Whether it ends the session.
+    pub(super) ends: bool,
+}
+
+impl Step {
+    fn new(intent: Intent) -> Self {
+        Self { intent, next: Positions::default(), chooses: false, ends: false }
+    }
+
+    fn staying(mode: usize, choice: &Choice) -> Self {
+        Self { next: Positions([(mode, choice.clone())].into()), ..Self::new(Intent::Harmless(Op::Other)) }
+    }
+
+    /// Returns the step that may be either of the two.
+    fn or(mut self, other: Self) -> Self {
+        self.next.add(&other.next);
+        let intent = match (self.intent, other.intent) {
+            (Intent::Harmless(op @ Op::Command(_)), Intent::Harmless(_))
+            | (Intent::Harmless(_), Intent::Harmless(op @ Op::Command(_))) => Intent::Harmless(op),
+            // The same order in two positions is still one order.
+            (Intent::Orders(one), Intent::Orders(mut other)) => {
+                other.retain(|order| !one.contains(order));
+                Intent::Orders([one, other].concat())
+            }
+            (one, other) => one.and(other),
+        };
+        Self {
+            intent,
+            next: self.next,
+            chooses: self.chooses || other.chooses,
+            ends: self.ends || other.ends,
+        }
+    }
+}
+
+/// A console with its plugs.
+#[derive(Clone, Copy)]
+pub(super) struct Menus<'a> {
+    pub(super) console: &'a Console,
+    pub(super) plant: &'a PlantSpec,
+}
+
+impl<'a> Menus<'a> {
+    /// Returns what may happen if this is typed in any of the positions.
+    pub(super) fn step(self, positions: &Positions, typed: Typed<'_>) -> Step {
+        let is_question = |mode| self.console.mode(mode).is_some_and(|mode| mode.confirms().is_some());
+        let steps: Vec<_> = positions
+            .0
+            .iter()
+            .map(|(mode, choice)| (*mode, choice, self.explain(*mode, choice, typed)))
+            .collect();
+        let is_explained_in = |question: bool| {
+            steps.iter().any(|(mode, _, step)| step.is_some() && is_question(*mode) == question)
+        };
+        let (is_answer, is_command) = (is_explained_in(true), is_explained_in(false));
+        // A client answers a question that the device has skipped, or goes on because it knows that none is asked.
+        let complete = |(mode, choice, step): (usize, &Choice, Option<Step>)| match step {
+            Some(step) => step,
+            None if is_question(mode) && is_command => self.ignored(mode, choice, typed),
+            None if !is_question(mode) && is_answer => self.ignored(mode, choice, typed),
+            None => Step::new(Intent::Unknown),
+        };
+        steps.into_iter().map(complete).reduce(Step::or).unwrap_or_else(|| Step::new(Intent::Unknown))
+    }
+
+    /// Returns whether this is a command that switches, chooses a plug or leaves the mode in any of the positions.
+    pub(super) fn has_consequences(self, positions: &Positions, text: &str) -> bool {
+        let mut commands = positions.modes(self.console).filter_map(|mode| find(mode, Typed::Text(text)));
+        commands.any(|(command, _)| command.orders.is_some() || command.go.is_some())
+    }
+
+    /// Returns the step for a line that is meant for another position.
+    fn ignored(self, index: usize, choice: &Choice, typed: Typed<'_>) -> Step {
+        let (Some(mode), Typed::Text(text)) = (self.console.mode(index), typed) else {
+            return Step::new(Intent::Unknown);
+        };
+        if mode.input == Input::Key {
+            let mut keys = text.matches(|_| true).chain(["\r"]);
+            let is_ignored = keys.all(|key| find(mode, Typed::Text(key)).is_none());
+            return if is_ignored { Step::staying(index, choice) } else { Step::new(Intent::Unknown) };
+        }
+        match find(mode, typed) {
+            None => Step::staying(index, choice),
+            Some((command, plug)) => self.command(index, choice, command, plug),
+        }
+    }
+
+    /// Returns what this does in one position, or `None` if the description does not explain it there.
+    fn explain(self, index: usize, choice: &Choice, typed: Typed<'_>) -> Option<Step> {
+        let mode = self.console.mode(index)?;
+        let Typed::Text(text) = typed else {
+            return find(mode, typed).map(|(command, _)| self.command(index, choice, command, None));
+        };
+        // An empty line is the key Enter, and a longer one is no single key.
+        let text = match (mode.input, text.len()) {
+            (Input::Key, 0) => "\r",
+            (Input::Key, 2..) => return None,
+            _ => text,
+        };
+        let Some((command, plug)) = find(mode, Typed::Text(text)) else {
+            return text.trim().is_empty().then(|| Step::staying(index, choice));
+        };
+        let Trigger::Line(pattern) = &command.on else { return None };
+        let is_query = |inner| {
+            let step = self.explain(index, choice, Typed::Text(inner));
+            step.is_some_and(|step| matches!(step.intent, Intent::Harmless(_)))
+        };
+        let is_value = |word: &String| {
+            self.console.op_of(command) != Op::Other
+                && words::is_plain_value(word)
+                && self.plug(word.trim_matches(['"', '\''])).is_none()
+        };
+        let is_exact = command.login
+            || words::substitutions(text).all(is_query)
+                && (mode.input == Input::Key || words::free_words(pattern, text).iter().all(is_value));
+        is_exact.then(|| self.command(index, choice, command, plug))
+    }
+
+    fn plug(self, name: &str) -> Option<usize> {
+        self.console.index_of(name, self.plant.plugs.iter().map(|(name, _)| name.as_str()))
+    }
+
+    fn command(self, mode: usize, choice: &Choice, command: &'a Command, name: Option<&str>) -> Step {
+        let (effect, op) = (self.console.effect(command), self.console.op_of(command));
+        let plug = name.and_then(|name| self.plug(name));
+        let chooses = name.is_some() && (command.go.is_some() || op == Op::Other && command.say.is_none());
+        // The emulator remembers every plug that is named, and a real device only one that is chosen.
+        let mut plugs = if chooses { BTreeSet::new() } else { choice.plugs.clone() };
+        match plug {
+            None if name.is_some() => plugs.extend(0..self.plant.plugs.len()),
+            plug => plugs.extend(plug),
+        }
+        let has_plug = choice.has_plug || name.is_some();
+        let orders = |Switch { order, all }| {
+            let every = 0..self.plant.plugs.len();
+            let targets: Vec<usize> = match plug {
+                Some(plug) if !all => vec![plug],
+                None if !all && has_plug => plugs.iter().copied().collect(),
+                _ => every.collect(),
+            };
+            Intent::Orders(targets.into_iter().map(|plug| (plug, order)).collect())
+        };
+        let intent = match (effect, plug) {
+            (Effect::Unsafe | Effect::Contradictory | Effect::Undeclared, _) => Intent::Unknown,
+            (Effect::Harmless, Some(plug)) if chooses => Intent::Selects(op, vec![plug]),
+            (Effect::Harmless, _) if !chooses => Intent::Harmless(op),
+            // It may be a list, a range or a group.
+            (_, None) if name.is_some() => Intent::Unknown,
+            (Effect::Switches(switch), _) if !choice.is_judged => orders(switch),
+            (Effect::Asks(switch), _) => orders(switch),
+            (Effect::Switches(_) | Effect::Harmless, _) => Intent::Harmless(op),
+        };
+        let (mut next, target) = (Positions::default(), command.go.unwrap_or(mode));
+        let is_asked = matches!(effect, Effect::Asks(_));
+        if is_asked {
+            let answers = self.console.mode(target).into_iter().flat_map(|question| &question.commands);
+            for after in answers.filter(|answer| answer.orders.is_some()).filter_map(|answer| answer.go) {
+                next.insert(after, Choice { plugs: plugs.clone(), has_plug, is_judged: false });
+            }
+        }
+        let stays_judged = choice.is_judged && target == mode && name.is_none();
+        next.insert(target, Choice { plugs, has_plug, is_judged: is_asked || stays_judged });
+        Step { intent, next, chooses, ends: command.ends }
+    }
+}
+
+/// Returns the command of a mode that this is, with the name that it gives as the plug.
+fn find<'m, 't>(mode: &'m Mode, typed: Typed<'t>) -> Option<(&'m Command, Option<&'t str>)> {
+    mode.commands.iter().find_map(|command| match (&command.on, typed) {
+        (Trigger::Key(wanted), Typed::Key(key)) if *wanted == key => Some((command, None)),
+        (Trigger::Line(pattern), Typed::Text(text)) => {
+            Some((command, pattern.captures(text)?.name("plug").map(|plug| plug.as_str())))
+        }
+        _ => None,
+    })
+}
+
+/// Returns what a request of a protocol without modes does to the plugs that it may be about.
+pub(crate) fn intent(
+    console: &Console,
+    plant: &PlantSpec,
+    command: &Command,
+    plugs: &[Option<usize>],
+) -> Intent {
+    if command.orders.is_none() && console.has_switching_rule(command) {
+        return Intent::Unknown;
+    }
+    let all: Vec<_> = (0..plant.plugs.len()).map(Some).collect();
+    let plugs = if command.all || plugs.is_empty() { &all } else { plugs };
+    plugs
+        .iter()
+        .map(|plug| Intent::of(console.op_of(command), *plug))
+        .reduce(Intent::and)
+        .unwrap_or(Intent::Unknown)
+}

@@ -1,0 +1,93 @@
+//! A client, the guard's classifier and a device, which may differ from the description that the guard has.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use fencelab_devices::screen::{Intent, Screen};
+use fencelab_devices::{Carrier, Command, Credentials, DeviceLogin, DeviceSpec};
+
+use crate::support::terminal::{Terminal, s};
+
+pub(super) struct Guarded {
+    pub(super) terminal: Terminal,
+    screen: Box<dyn Screen>,
+    own: usize,
+    /// The orders that the guard would have written to the journal.
+    pub(super) journal: Vec<(usize, Command)>,
+}
+
+impl Guarded {
+    /// Connects to an endpoint and logs in. Only the plug at the index `own` is reserved.
+    pub(super) fn new(described: &DeviceSpec, real: &Arc<DeviceSpec>, face: usize, own: usize) -> Self {
+        let Credentials { user, password, .. } = Credentials::default();
+        let login = DeviceLogin(
+            [("user".to_owned(), user.clone()), ("password".to_owned(), password.clone())].into(),
+        );
+        let endpoint = Arc::clone(&described.faces[face]);
+        let console = endpoint.share::<fencelab_devices::ConsoleFace>().unwrap();
+        let screen = endpoint.screen(&described.plant, &login).unwrap();
+        let mut guarded =
+            Self { terminal: Terminal::at(Arc::clone(real), face), screen, own, journal: Vec::new() };
+        let greeting = guarded.terminal.connect((console.carrier == Carrier::Ssh).then_some(&user));
+        guarded.screen.answer(greeting.as_bytes());
+        guarded.wait();
+        if let Some(login) = console.console.login.as_ref().filter(|_| console.asks_itself()) {
+            for (_, line) in [(&login.user, user), (&login.password, password)]
+                .iter()
+                .filter(|(prompt, _)| prompt.is_some())
+            {
+                assert!(guarded.ask(&format!("{line}\r")), "{}: the login was dropped", described.id);
+            }
+        }
+        guarded
+    }
+
+    fn may_pass(&self, intent: &Intent) -> bool {
+        match intent {
+            Intent::Harmless(_) => true,
+            Intent::Orders(orders) => orders.iter().all(|(plug, _)| *plug == self.own),
+            Intent::Selects(_, plugs) => plugs == &[self.own],
+            _ => false,
+        }
+    }
+
+    /// Types something without waiting for the answer. If the guard would drop any of it, nothing is typed and this returns false.
+    pub(super) fn send(&mut self, keys: &str) -> bool {
+        let mut screen = self.screen.copy();
+        let requests = screen.requests(keys.as_bytes());
+        if !requests.iter().all(|request| self.may_pass(&request.intent)) {
+            return false;
+        }
+        self.screen = screen;
+        for request in requests {
+            if let Intent::Orders(orders) = request.intent {
+                self.journal.extend(orders);
+            }
+            let Terminal { device, now, face, peer, .. } = &mut self.terminal;
+            device.handle(*now, *face, *peer, &request.bytes);
+        }
+        true
+    }
+
+    /// Lets the device answer.
+    pub(super) fn wait(&mut self) {
+        let answer = self.terminal.sleep(s(5));
+        self.screen.answer(answer.as_bytes());
+    }
+
+    /// Types something and waits for the answer. Returns whether it has passed.
+    pub(super) fn ask(&mut self, keys: &str) -> bool {
+        let has_passed = self.send(keys);
+        self.wait();
+        has_passed
+    }
+
+    /// Returns the indexes of the plugs that have moved or are about to.
+    pub(super) fn moved(&self) -> BTreeSet<usize> {
+        let plant = self.terminal.device.plant();
+        let changes = plant.timeline().iter().map(|change| &change.plug);
+        let names = changes.chain(plant.pulses().iter().map(|pulse| &pulse.plug));
+        let turning = (0..plant.plugs().len()).filter(|at| plant.plugs()[*at].is_turning());
+        names.filter_map(|name| plant.index(name)).chain(turning).collect()
+    }
+}

@@ -1,0 +1,6 @@
+//! The guard's reading of consoles, in front of emulated devices in virtual time.
+
+mod dialogues;
+mod examples;
+mod folder;
+mod guarded;
