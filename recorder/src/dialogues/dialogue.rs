@@ -9,7 +9,7 @@ use fencelab_wire::telnet::{Listener, Opt};
 use serde_json::Value;
 
 use super::Said;
-use super::echo::{Echo, Step};
+use super::echo::{Echo, Step, unechoed_note};
 use super::web;
 use crate::in_line::InLine;
 use crate::link::console::Carrier;
@@ -23,6 +23,8 @@ pub(super) struct Dialogue {
     is_web: bool,
     in_line: InLine,
     echo: Echo,
+    /// The number of lines that were masked only because they were not echoed, since the last note about them.
+    unechoed: usize,
     /// Whether telnet's option ECHO was on when the agent spoke last.
     was_echo_on: Option<bool>,
     /// Not written yet: what is negotiated is part of it.
@@ -36,7 +38,7 @@ impl Dialogue {
         let is_web = matches!(carrier, Carrier::Http | Carrier::Https);
         let open = Some((at, details));
         let (in_line, echo) = (InLine::default(), Echo::default());
-        Self { turns, telnet, is_web, in_line, echo, was_echo_on: None, open, heard: at }
+        Self { turns, telnet, is_web, in_line, echo, unechoed: 0, was_echo_on: None, open, heard: at }
     }
 
     /// The session's number.
@@ -125,7 +127,11 @@ impl Dialogue {
         for step in steps {
             match step {
                 Step::Say(at, side, bytes) => events.extend(self.turns.say(at, side, &bytes)),
-                Step::Secret => self.turns.expect_secret(),
+                Step::Secret => {
+                    self.unechoed += usize::from(!self.turns.awaits_secret());
+                    self.turns.expect_secret();
+                }
+                Step::Masked => self.unechoed += 1,
             }
         }
         events
@@ -141,6 +147,7 @@ impl Dialogue {
         let steps = self.echo.give_up();
         let mut events = self.take(steps);
         events.extend(self.turns.flush());
+        events.extend(unechoed_note(self.heard, self.session(), std::mem::take(&mut self.unechoed)));
         self.opened(events)
     }
 
@@ -148,6 +155,7 @@ impl Dialogue {
     pub(super) fn flush(&mut self) -> Vec<Event> {
         let mut events = self.settle();
         events.extend(self.turns.flush());
+        events.extend(unechoed_note(self.heard, self.session(), std::mem::take(&mut self.unechoed)));
         self.opened(events)
     }
 

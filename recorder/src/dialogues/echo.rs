@@ -1,43 +1,86 @@
-//! Whether a device shows what is typed. A line that it does not show, although it shows others, is a secret, whatever the
-//! prompt was.
+//! Finds the lines that a device does not echo. If it echoes other lines, they are secrets, whatever the prompt was.
+//!
+//! The echo of a pasted line may come long after it was typed, so a line is held back until its echo has come, or until the device
+//! has clearly gone past it. The work for each line is bounded.
+
+mod held;
+mod waiting;
 
 use std::collections::HashSet;
 use std::time::Duration;
 
-use fencelab_transcript::Side;
+use fencelab_transcript::{Event, Mark, Side};
 
-/// So much of an answer is looked at, and of the line of a prompt.
-const ANSWER_BYTES_MAX: usize = 1 << 14;
-const PROMPT_BYTES_MAX: usize = 256;
+use held::HeldBytes;
+use waiting::{COMPARED_MAX, TypedLine, WaitingLines};
+
+/// The size of the end of a line that is kept, of the agent and of the device.
+const LINE_MAX: usize = 1024;
+/// If more than this is held back, the lines that still wait for their echo count as not echoed.
+const HELD_MAX: usize = 64 << 20;
 /// What is shown in the place of a character that must not be read.
 const MASKS: [char; 3] = ['*', '\u{2022}', '\u{25cf}'];
+/// The text of the note about masked lines, before their number.
+const NOTE: &str = "typed lines that are masked because the device did not echo them: ";
 
-/// Holds back what is typed until it is known whether the device shows it.
+/// Holds back what is typed until it is known whether the device echoes it.
 #[derive(Debug, Default)]
 pub(super) struct Echo {
-    /// The device has shown something that was typed.
+    /// Whether the device has echoed anything.
     is_known: bool,
-    /// The prompts behind which it did so: commands are typed there, even if it does not show one of them.
+    /// The prompts at which it has done so. What is typed there is a command, even if it is not echoed.
     prompts: HashSet<Vec<u8>>,
-    /// The line in which the device spoke last.
+    /// The device's unfinished line.
     line: Vec<u8>,
-    /// What was typed since, and what the device has answered.
-    typed: Vec<u8>,
-    answer: Vec<u8>,
-    /// Both once more, as they are still to be said.
-    held: Vec<(Duration, Side, Vec<u8>)>,
+    /// The number of pieces that the device has sent.
+    answers: usize,
+    reply: Reply,
+    /// The agent's unfinished line, if it has not been echoed yet, with its bytes.
+    typing: Option<(TypedLine, Vec<u8>)>,
+    waiting: WaitingLines,
+    held: HeldBytes,
 }
 
-/// Whether the device shows anything of what is typed in a dialogue.
-pub(crate) fn is_shown<'a>(said: impl Iterator<Item = (Side, &'a [u8])>) -> bool {
+/// What the device has sent since a line was typed while no other one was waiting.
+#[derive(Debug, Default)]
+struct Reply {
+    /// The prompt at which that line was typed.
+    prompt: Vec<u8>,
+    /// Where that line begins in what the agent has sent.
+    start: usize,
+    /// The words of the device's first line, once it is complete.
+    first: Option<String>,
+    /// Its unfinished line.
+    line: Vec<u8>,
+    /// The end of the words of its complete lines. A terminal may break an echo into several lines.
+    words: String,
+}
+
+/// Returns whether the device echoes anything in a dialogue.
+pub(crate) fn is_shown<'a>(mut said: impl Iterator<Item = (Side, &'a [u8])>) -> bool {
     let mut echo = Echo::default();
-    for (side, bytes) in said {
+    said.any(|(side, bytes)| {
         echo.hear(Duration::ZERO, side, bytes);
-        if echo.is_known {
-            return true;
-        }
-    }
-    false
+        echo.is_known
+    })
+}
+
+/// Returns the note for the transcript that this number of lines was masked, unless it is zero.
+pub(super) fn unechoed_note(at: Duration, session: u32, count: usize) -> Option<Event> {
+    (count > 0)
+        .then(|| Event::mark(at, session, Mark::new(Mark::NOTE)).with("text", format!("{NOTE}{count}")))
+}
+
+/// Returns the warning for the user if lines of a transcript are masked only because the device did not echo them.
+#[must_use]
+pub fn unechoed_warning(events: &[Event]) -> Option<String> {
+    let count = |event: &Event| event.extra.get("text")?.as_str()?.strip_prefix(NOTE)?.parse::<usize>().ok();
+    let lines = match events.iter().filter_map(count).sum() {
+        0_usize => return None,
+        1 => "1 typed line is masked as a password, because the device did not echo it".to_owned(),
+        count => format!("{count} typed lines are masked as passwords, because the device did not echo them"),
+    };
+    Some(format!("{lines}; if a command is missing, record again and wait for the prompt before each line"))
 }
 
 /// What to do with what was heard.
@@ -47,170 +90,194 @@ pub(super) enum Step {
     Say(Duration, Side, Vec<u8>),
     /// What the agent says next is a secret, up to the end of its line.
     Secret,
-}
-
-/// What an answer tells about a line that was typed.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum Shown {
-    /// It stands there, and nothing else: that is how an echo looks.
-    Alone,
-    /// It stands there among other words.
-    Within,
-    No,
-    /// It is too short, or nothing that can be compared.
-    Unknown,
+    /// A line of the agent has been replaced by the placeholder.
+    Masked,
 }
 
 impl Echo {
-    /// The device shows what is typed: that is known from elsewhere.
+    /// Notes that the device echoes, which is known from elsewhere.
     pub(super) fn expect(&mut self) {
-        if !self.is_known {
-            self.typed.clear();
-            self.answer.clear();
+        if !std::mem::replace(&mut self.is_known, true) {
+            // These lines have been passed on already.
+            (self.waiting, self.typing) = (WaitingLines::default(), None);
         }
-        self.is_known = true;
     }
 
-    /// When the first of what is held back was said.
+    /// Returns when the first of what is held back was said.
     pub(super) fn since(&self) -> Option<Duration> {
-        self.held.first().map(|(at, _, _)| *at)
+        self.held.since()
     }
 
-    /// Somebody says something.
+    /// Takes what one side says.
     pub(super) fn hear(&mut self, at: Duration, side: Side, bytes: &[u8]) -> Vec<Step> {
-        let is_next = side == Side::Agent && !self.answer.is_empty();
-        let mut steps = if is_next { self.settle() } else { Vec::new() };
         match side {
-            Side::Agent => self.typed.extend_from_slice(bytes),
-            Side::Device if self.typed.is_empty() => {
-                self.remember(bytes);
-                return vec![Step::Say(at, side, bytes.to_vec())];
-            }
-            Side::Device => self.answer.extend_from_slice(bytes),
+            Side::Agent => self.typed(bytes),
+            Side::Device => self.answered(bytes),
         }
-        if self.is_known {
-            self.held.push((at, side, bytes.to_vec()));
-        } else {
-            steps.push(Step::Say(at, side, bytes.to_vec()));
+        self.held.push(at, side, bytes);
+        if self.held.size() > HELD_MAX {
+            return self.settle();
         }
-        if self.is_over() {
-            steps.extend(self.settle());
-        }
-        steps
+        let first = self.waiting.first().or(self.typing.as_ref().map(|(line, _)| line));
+        self.held.release(first.filter(|_| self.is_known).map(|line| line.start))
     }
 
-    /// The device could have shown what was typed long ago.
+    /// Decides about all lines, because the device has had enough time to echo them.
     pub(super) fn give_up(&mut self) -> Vec<Step> {
-        if self.answer.is_empty() && !self.typed.is_empty() {
-            self.answer.push(b'\n');
-        }
+        self.answers += 1;
         self.settle()
     }
 
-    /// Nobody says anything more for now: what is held back is said.
+    /// Decides about all lines, because nobody says anything more for now.
     pub(super) fn settle(&mut self) -> Vec<Step> {
-        let (typed, answer) = (std::mem::take(&mut self.typed), std::mem::take(&mut self.answer));
-        let prompt = std::mem::take(&mut self.line);
-        // Without an answer nothing tells whether it was shown.
-        let lines = if answer.is_empty() { Vec::new() } else { shown(&typed, &answer) };
-        if lines.iter().any(|(_, shown)| *shown == Shown::Alone) {
-            self.is_known = true;
-        }
-        let is_first_shown = lines.first().is_some_and(|(_, shown)| *shown == Shown::Alone);
-        if is_first_shown && !prompt.trim_ascii().is_empty() {
-            self.prompts.insert(prompt.clone());
-        }
-        let is_command = |start: usize| start == 0 && self.prompts.contains(&prompt);
-        let secrets = lines.iter().filter(|(start, shown)| *shown == Shown::No && !is_command(*start));
-        let steps = said(std::mem::take(&mut self.held), secrets.map(|(start, _)| *start));
-        self.remember(&answer);
-        steps
+        self.decide_all();
+        self.held.release(None)
     }
 
-    /// Whether more of the answer would change nothing.
-    fn is_over(&self) -> bool {
-        let is_shown = || shown(&self.typed, &self.answer).iter().all(|(_, shown)| *shown != Shown::No);
-        self.answer.len() >= ANSWER_BYTES_MAX || !self.answer.is_empty() && is_shown()
+    fn decide_all(&mut self) {
+        let typing = self.typing.take().map(|(line, _)| line);
+        self.waiting.drain().into_iter().chain(typing).for_each(|line| self.missed(&line));
     }
 
-    fn remember(&mut self, bytes: &[u8]) {
+    /// Decides about a line whose echo has not come.
+    fn missed(&mut self, line: &TypedLine) {
+        let is_first = line.start == self.reply.start;
+        let reply = self.reply.first.clone().unwrap_or_else(|| words(&self.reply.line));
+        let is_secret = match line.text.as_str() {
+            // Without an answer, nothing says whether it would have been echoed.
+            _ if !self.is_known || line.answers == self.answers => false,
+            _ if is_first && self.prompts.contains(&self.reply.prompt) => false,
+            text if is_first && is_masks(&reply) => !is_masks(text) && !text.is_empty(),
+            // Its echo has begun.
+            text if is_first
+                && self.reply.first.is_none()
+                && !reply.is_empty()
+                && text.starts_with(&reply) =>
+            {
+                false
+            }
+            _ => !line.is_key(),
+        };
+        if is_secret {
+            self.held.mask(line.start);
+        }
+    }
+
+    /// Returns whether the only waiting line has had its answer, so that no echo will come for it.
+    fn is_turn_over(&self) -> bool {
+        let typing = self.typing.as_ref().map(|(line, _)| line);
+        let line = match (self.waiting.len(), typing) {
+            (0, Some(line)) if line.is_key() => Some(line),
+            (1, None) => self.waiting.first(),
+            _ => None,
+        };
+        line.filter(|line| line.answers < self.answers).is_some_and(|line| {
+            let has_prompt = |line: &[u8]| !line.trim_ascii().is_empty();
+            line.is_key()
+                || line.start == self.reply.start
+                    && has_prompt(&self.reply.prompt)
+                    && has_prompt(&self.line)
+                    && self.reply.first.as_ref().is_some_and(|first| first.is_empty() || is_masks(first))
+        })
+    }
+
+    fn typed(&mut self, bytes: &[u8]) {
+        let is_answered = self.reply.first.is_some() || !self.reply.line.is_empty();
+        if self.is_turn_over() || !self.is_known && is_answered {
+            self.decide_all();
+        }
+        let mut start = self.held.typed();
+        for part in bytes.split_inclusive(|byte| matches!(byte, b'\r' | b'\n')) {
+            if self.typing.is_none() && self.waiting.len() == 0 {
+                self.reply = Reply { prompt: self.line.clone(), start, ..Reply::default() };
+            }
+            let new = || (TypedLine { start, answers: self.answers, text: String::new() }, Vec::new());
+            let (mut line, mut typed) = self.typing.take().unwrap_or_else(new);
+            append(&mut typed, part);
+            // A key such as Tab or an arrow makes the device show something else.
+            let is_edited = typed.iter().any(|byte| matches!(byte, b'\t' | 0x1b));
+            line.text = if is_edited { String::new() } else { words(&typed) };
+            keep_end(&mut line.text);
+            if !matches!(part.last(), Some(b'\r' | b'\n')) {
+                self.typing = Some((line, typed));
+            } else if !line.is_key() || line.start == self.reply.start && !line.text.is_empty() {
+                self.waiting.push(line);
+            }
+            start += part.len();
+        }
+    }
+
+    fn answered(&mut self, bytes: &[u8]) {
+        self.answers += 1;
+        for part in bytes.split_inclusive(|byte| *byte == b'\n') {
+            if self.typing.is_some() || self.waiting.len() > 0 {
+                append(&mut self.reply.line, part);
+                self.compare(part.ends_with(b"\n"));
+            }
+        }
         let end = bytes.iter().rposition(|byte| matches!(byte, b'\r' | b'\n'));
         if end.is_some() {
             self.line.clear();
         }
-        self.line.extend_from_slice(bytes.get(end.map_or(0, |end| end + 1)..).unwrap_or_default());
-        let surplus = self.line.len().saturating_sub(PROMPT_BYTES_MAX);
-        self.line.drain(..surplus);
+        append(&mut self.line, &bytes[end.map_or(0, |end| end + 1)..]);
+    }
+
+    /// Looks for an echo in the device's current line.
+    fn compare(&mut self, is_complete: bool) {
+        let shown = words(&self.reply.line);
+        let is_first_line = self.reply.first.is_none();
+        if is_complete {
+            self.reply.line.clear();
+            self.reply.first.get_or_insert_with(|| shown.clone());
+        }
+        let oldest = self.waiting.first().or(self.typing.as_ref().map(|(line, _)| line));
+        let first =
+            oldest.filter(|line| is_first_line && line.start == self.reply.start && !line.text.is_empty());
+        let is_alone = first.is_some_and(|line| shown == line.text);
+        if first.is_some_and(|line| shown.starts_with(&line.text)) {
+            if self.waiting.pop().is_none() {
+                self.typing = None;
+            }
+            // The rest of this line must not count as the echo of another one.
+            self.reply.line.clear();
+            if is_alone && !self.reply.prompt.trim_ascii().is_empty() {
+                self.prompts.insert(self.reply.prompt.clone());
+            }
+            if is_alone {
+                self.expect();
+            }
+        } else if is_complete && !shown.is_empty() {
+            self.reply.words.push_str(&shown);
+            keep_end(&mut self.reply.words);
+            if let Some(line) = self.waiting.echoed(&self.reply.words) {
+                self.missed(&line);
+            }
+        } else if !is_complete && self.waiting.len() == 0 {
+            self.typing
+                .take_if(|(line, _)| line.text.is_empty() || !line.is_key() && shown.ends_with(&line.text));
+        } else if !is_complete && self.waiting.len() == 1 && self.typing.is_none() {
+            self.waiting.pop_if(|line| !line.is_key() && shown.ends_with(&line.text));
+        }
+        if is_complete && let Some(key) = self.waiting.pop_if(TypedLine::is_key) {
+            self.missed(&key);
+        }
     }
 }
 
-/// The steps that say all this, with a notice before each line of the agent that is a secret; they are known by where they
-/// begin in what it typed.
-fn said(held: Vec<(Duration, Side, Vec<u8>)>, secrets: impl Iterator<Item = usize>) -> Vec<Step> {
-    let mut secrets = secrets.peekable();
-    let (mut steps, mut typed) = (Vec::new(), 0);
-    for (at, side, bytes) in held {
-        let mut rest = bytes.as_slice();
-        while side == Side::Agent && secrets.peek().is_some_and(|start| *start < typed + rest.len()) {
-            let start = secrets.next().unwrap_or_default().saturating_sub(typed);
-            let (before, secret) = rest.split_at(start.min(rest.len()));
-            if !before.is_empty() {
-                steps.push(Step::Say(at, side, before.to_vec()));
-            }
-            steps.push(Step::Secret);
-            typed += before.len();
-            rest = secret;
-        }
-        typed += if side == Side::Agent { rest.len() } else { 0 };
-        if !rest.is_empty() {
-            steps.push(Step::Say(at, side, rest.to_vec()));
-        }
-    }
-    steps
+fn is_masks(text: &str) -> bool {
+    !text.is_empty() && text.chars().all(|c| MASKS.contains(&c))
 }
 
-/// The lines that were typed, each with its beginning, and whether this answer shows them.
-fn shown(typed: &[u8], answer: &[u8]) -> Vec<(usize, Shown)> {
-    let lines: Vec<String> = answer.split(|byte| *byte == b'\n').map(words).collect();
-    let (mut from, mut start) = (0, 0);
-    let mut found = Vec::new();
-    for part in typed.split_inclusive(|byte| matches!(byte, b'\r' | b'\n')) {
-        let text = words(part);
-        let shown = match lines.get(from..) {
-            // A key such as Tab or an arrow makes the device show something else.
-            _ if text.is_empty() || part.iter().any(|byte| matches!(byte, b'\t' | 0x1b)) => Shown::Unknown,
-            Some([only]) if !only.is_empty() && only.chars().all(|c| MASKS.contains(&c)) => {
-                if text.chars().all(|c| MASKS.contains(&c)) { Shown::Unknown } else { Shown::No }
-            }
-            // It is still being shown.
-            Some([only]) if !only.is_empty() && text.starts_with(only) => {
-                if *only == text {
-                    Shown::Alone
-                } else {
-                    Shown::Within
-                }
-            }
-            Some(rest) => {
-                let is_shown = |(number, line): (usize, &String)| {
-                    number == 0 && line.starts_with(&text) || line.ends_with(&text)
-                };
-                let place = rest.iter().enumerate().position(is_shown);
-                from += place.unwrap_or_default();
-                // Menus do not show the key that was pressed, and a single character is no secret.
-                let is_key = text.chars().nth(1).is_none();
-                match place {
-                    Some(0) if rest.first() == Some(&text) => Shown::Alone,
-                    Some(_) if !is_key => Shown::Within,
-                    None if !is_key => Shown::No,
-                    _ => Shown::Unknown,
-                }
-            }
-            None => Shown::Unknown,
-        };
-        found.push((start, shown));
-        start += part.len();
-    }
-    found
+/// Appends to a line, of which only the end is kept.
+fn append(line: &mut Vec<u8>, bytes: &[u8]) {
+    line.extend_from_slice(bytes);
+    line.drain(..line.len().saturating_sub(LINE_MAX));
+}
+
+/// Shortens a text to the end that is compared.
+fn keep_end(text: &mut String) {
+    let mut starts = text.len().saturating_sub(COMPARED_MAX)..=text.len();
+    text.drain(..starts.find(|at| text.is_char_boundary(*at)).unwrap_or_default());
 }
 
 /// What can be read of a line: without blanks, control characters, and what moves the cursor.
@@ -242,6 +309,7 @@ mod tests {
         let text = |step: Step| match step {
             Step::Say(_, _, bytes) => String::from_utf8(bytes).unwrap(),
             Step::Secret => "<".into(),
+            Step::Masked => "#".into(),
         };
         steps.into_iter().map(text).collect()
     }
@@ -288,5 +356,59 @@ mod tests {
             "status\ron\r\n",
             "it shows nothing"
         );
+    }
+
+    /// Returns a paste of these lines and the echoes with their answers, both cut into pieces that alternate.
+    fn paste(lines: &[String], answer: &str, sizes: [usize; 2]) -> String {
+        let typed: String = lines.iter().flat_map(|line| [line, "\r\n"]).collect();
+        let shown = |line: &String| match line.as_str() {
+            "enable" => "enable\r\nMagic word? ".to_owned(),
+            "sesame" => "\r\n> ".to_owned(),
+            line => format!("{line}\r\n{answer}> "),
+        };
+        let (mut said, mut sent, mut due, mut next) = (vec![(Device, "> ".to_owned())], 0, String::new(), 0);
+        let ends: Vec<usize> = typed.match_indices('\n').map(|(at, _)| at).collect();
+        while sent < typed.len() || !due.is_empty() {
+            let end = typed.len().min(sent + sizes[0]);
+            said.extend((end > sent).then(|| (Agent, typed[sent..end].to_owned())));
+            sent = end;
+            while ends.get(next).is_some_and(|end| *end < sent) {
+                due += &shown(&lines[next]);
+                next += 1;
+            }
+            let piece: String = due.drain(..due.len().min(sizes[1])).collect();
+            said.extend((!piece.is_empty()).then_some((Device, piece)));
+        }
+        told(true, &said.iter().map(|(side, text)| (*side, text.as_str())).collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn pasted_commands_are_kept_however_late_their_echo_comes() {
+        let command =
+            |number: usize| if number.is_multiple_of(3) { format!("off {number}") } else { "/s".to_owned() };
+        let mut lines: Vec<String> = (0..90).map(command).collect();
+        // An answer may end like a command that is still waiting.
+        let answer = "Outlet is on, and draws 0.4 A at 230 V of its bank\r\n".repeat(8) + "Try /s\r\n";
+        let cuts = || {
+            [1, 3, 4, 8, 50, 9999].into_iter().flat_map(|typed| [7, 100, 4096].map(|shown| [typed, shown]))
+        };
+        for sizes in cuts() {
+            assert_eq!(paste(&lines, &answer, sizes).matches('<').count(), 0, "{sizes:?}");
+        }
+        lines.splice(40..40, ["enable", "sesame"].map(str::to_owned));
+        // Single keys that are each followed by an answer look like the choices of a menu.
+        for sizes in cuts().filter(|[typed, _]| *typed > 1) {
+            let said = paste(&lines, &answer, sizes);
+            assert!(said.matches('<').count() == 1 && said.contains("<s"), "{sizes:?}");
+        }
+    }
+
+    #[test]
+    fn the_number_of_secrets_that_are_searched_everywhere_is_limited() {
+        let lines: String =
+            (0..100).flat_map(|number| ["word".to_owned(), number.to_string(), "\r".to_owned()]).collect();
+        let said = told(true, &[(Agent, &lines), (Device, "\r\nBusy\r\n")]);
+        assert_eq!([said.matches("<word").count(), said.matches("#********\r").count()], [64, 36]);
+        assert!(!said.contains("word64"));
     }
 }

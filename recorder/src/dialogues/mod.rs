@@ -17,6 +17,7 @@ use fencelab_wire::Secret;
 use crate::link::Streams;
 use dialogue::Dialogue;
 pub(crate) use echo::is_shown;
+pub use echo::unechoed_warning;
 use queue::{Queue, Times};
 
 /// A side that has said nothing more for so long waits: its turn is over (FORMAT.md, 3). It also bounds how long others' turns
@@ -230,6 +231,21 @@ mod tests {
         let agent: Vec<Event> = said.iter().filter(agent).cloned().collect();
         let text = |text| Event::say_text(at(1), 1, Side::Agent, text);
         assert_eq!(agent, [text("lab\r\n"), text("********\r\n"), text("status\r\n")]);
+    }
+
+    #[test]
+    fn a_line_that_is_masked_only_for_its_missing_echo_is_reported() {
+        for (prompt, is_reported) in [("Password: ", false), ("Magic word? ", true)] {
+            let mut dialogues = dialogues();
+            dialogues.hear(at(1), 1, Said::Begins(Map::new()));
+            dialogues.hear(at(1), 1, Said::Echoes);
+            for (side, text) in [(Side::Device, prompt), (Side::Agent, "sesame\r"), (Side::Device, "\r\n> ")]
+            {
+                dialogues.hear(at(1), 1, bytes(side, text.as_bytes()));
+            }
+            let warning = unechoed_warning(&dialogues.end());
+            assert_eq!(warning.is_some_and(|text| text.starts_with("1 typed line is masked")), is_reported);
+        }
     }
 
     #[test]

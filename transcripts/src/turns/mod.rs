@@ -87,6 +87,12 @@ impl Turns {
         self.is_secret_due = self.entry.as_ref().is_none_or(|entry| entry.is_complete);
     }
 
+    /// Returns whether what the agent says next is masked in any case: it follows a prompt for a secret, or is the rest of one.
+    pub fn awaits_secret(&self) -> bool {
+        let is_typing = self.entry.as_ref().is_some_and(|entry| !entry.is_complete);
+        is_typing || self.is_secret_due || self.asks(self.line.peek())
+    }
+
     /// A side said something here that is not known. If it was the device, it may have asked for a secret; if it was the agent,
     /// what follows may be the rest of one.
     pub fn lose(&mut self, from: Side) {

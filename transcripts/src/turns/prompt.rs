@@ -144,8 +144,12 @@ impl LastLine {
 
     /// What it is; afterwards there is none.
     pub(super) fn take(&mut self) -> Heard {
-        let Self { line, before } = std::mem::take(self);
-        if !line.is_lost && is_bare(&line.text) { before } else { line }
+        std::mem::take(self).peek().clone()
+    }
+
+    /// Returns the same line, and keeps it.
+    pub(super) fn peek(&self) -> &Heard {
+        if !self.line.is_lost && is_bare(&self.line.text) { &self.before } else { &self.line }
     }
 }
 

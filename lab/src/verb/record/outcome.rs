@@ -88,7 +88,8 @@ pub(super) fn report(path: &Path, link: LinkName, summary: &Summary, intent: &In
     if summary.masked > 0 {
         eprintln!("fencelab: {} events contained a secret and are masked completely", summary.masked);
     }
-    for warning in &summary.warnings {
+    let unechoed = fencelab_recorder::dialogues::unechoed_warning(&transcript.events);
+    for warning in summary.warnings.iter().chain(&unechoed) {
         eprintln!("fencelab: warning: {warning}");
     }
     let is_one = link.row().has_one_plug;

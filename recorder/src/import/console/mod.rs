@@ -288,5 +288,7 @@ pub fn import(sources: &Sources<'_>, options: &Options) -> Result<Imported, Impo
     let transcripts = by_protocol.into_values();
     let transcripts =
         transcripts.map(|(protocol, sessions)| transcript(short, protocol, &streams, sessions, options));
-    Ok(Imported { transcripts: transcripts.collect(), warnings })
+    let transcripts: Vec<_> = transcripts.collect();
+    warnings.extend(transcripts.iter().filter_map(|one| crate::dialogues::unechoed_warning(&one.events)));
+    Ok(Imported { transcripts, warnings })
 }

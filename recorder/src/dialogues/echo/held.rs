@@ -1,0 +1,89 @@
+//! What is held back until it is known which lines of it are secrets.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use fencelab_transcript::Side;
+use fencelab_transcript::redact::PLACEHOLDER;
+
+use super::Step;
+
+/// Each secret is searched in all that follows. Further lines are masked only where they were typed, so that the time stays linear.
+const SECRETS_MAX: usize = 64;
+
+#[derive(Debug, Default)]
+pub(super) struct HeldBytes {
+    pieces: VecDeque<(Duration, Side, Vec<u8>)>,
+    size: usize,
+    /// The number of bytes that the agent has sent, and how many of them have been released.
+    typed: usize,
+    released: usize,
+    /// Where the secrets begin in what the agent has sent.
+    secrets: VecDeque<usize>,
+    secret_count: usize,
+    /// Whether the rest of the agent's line is left out.
+    is_masking: bool,
+}
+
+impl HeldBytes {
+    pub(super) fn since(&self) -> Option<Duration> {
+        self.pieces.front().map(|(at, ..)| *at)
+    }
+
+    pub(super) fn size(&self) -> usize {
+        self.size
+    }
+
+    pub(super) fn typed(&self) -> usize {
+        self.typed
+    }
+
+    pub(super) fn push(&mut self, at: Duration, side: Side, bytes: &[u8]) {
+        self.size += bytes.len();
+        self.typed += if side == Side::Agent { bytes.len() } else { 0 };
+        self.pieces.push_back((at, side, bytes.to_vec()));
+    }
+
+    /// Notes that the line that begins at this byte of the agent is a secret. Lines must be noted in their order.
+    pub(super) fn mask(&mut self, start: usize) {
+        self.secrets.push_back(start);
+    }
+
+    /// Returns the steps for all pieces before the one that holds this byte of the agent.
+    pub(super) fn release(&mut self, until: Option<usize>) -> Vec<Step> {
+        let mut steps = Vec::new();
+        while let Some((_, side, bytes)) = self.pieces.front()
+            && (*side == Side::Device || until.is_none_or(|until| self.released + bytes.len() <= until))
+            && let Some((at, side, bytes)) = self.pieces.pop_front()
+        {
+            self.size -= bytes.len();
+            match side {
+                Side::Device => steps.push(Step::Say(at, side, bytes)),
+                Side::Agent => self.release_typed(at, &bytes, &mut steps),
+            }
+        }
+        steps
+    }
+
+    fn release_typed(&mut self, at: Duration, mut bytes: &[u8], steps: &mut Vec<Step>) {
+        while !bytes.is_empty() {
+            if self.secrets.front().is_some_and(|start| *start <= self.released) {
+                self.secrets.pop_front();
+                self.secret_count += 1;
+                if self.secret_count <= SECRETS_MAX {
+                    steps.push(Step::Secret);
+                } else if !std::mem::replace(&mut self.is_masking, true) {
+                    steps.extend([Step::Masked, Step::Say(at, Side::Agent, PLACEHOLDER.into())]);
+                }
+            }
+            let next = self.secrets.front().map_or(usize::MAX, |start| start.saturating_sub(self.released));
+            let (mut part, rest) = bytes.split_at(next.min(bytes.len()));
+            (self.released, bytes) = (self.released + part.len(), rest);
+            if self.is_masking {
+                let end = part.iter().position(|byte| matches!(byte, b'\r' | b'\n'));
+                (self.is_masking, part) = (end.is_none(), &part[end.unwrap_or(part.len())..]);
+            }
+            steps.extend((!part.is_empty()).then(|| Step::Say(at, Side::Agent, part.to_vec())));
+        }
+    }
+}
