@@ -9,11 +9,17 @@ use nix::unistd::Pid;
 
 use crate::support::rack::{FENCELAB, GIVES_UP, ONE_OFF, Rack, ends, moves};
 
-#[test]
-fn a_place_is_held_for_the_run_and_checked_before_each_order() {
+/// Returns the folder of labgrid's programs.
+fn programs() -> PathBuf {
     let bin = std::env::var_os("FENCELAB_LABGRID")
         .map_or_else(|| Path::new(FENCELAB).with_file_name("../tools/labgrid/bin"), PathBuf::from);
     assert!(bin.exists(), "`cargo xtask peers lab` installs labgrid");
+    bin
+}
+
+#[test]
+fn a_place_is_held_for_the_run_and_checked_before_each_order() {
+    let bin = programs();
     let (coordinator, rack) =
         (Server::start(&bin.join("labgrid-coordinator"), "-l 127.0.0.1:{port}"), Rack::new());
     let client = |line: &str| {
@@ -41,4 +47,17 @@ fn a_place_is_held_for_the_run_and_checked_before_each_order() {
     client("release");
     rack.expect("lab restore", 0, "node1 is on");
     client("acquire");
+}
+
+/// The tests of the import compare its drafts with these lists.
+#[test]
+fn labgrid_finds_the_stored_feeds_in_the_stored_files() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stored/labgrid");
+    let variables = [("LAB_RACK", "7"), ("LG_RACK", "7"), ("LG_DOMAIN", "lab"), ("LG_HOSTNAME", "desk.lab")];
+    for name in ["features", "environment"] {
+        let files = [folder.join("feeds.py"), folder.join(format!("{name}.yaml"))];
+        let ran = run(Command::new(programs().join("python")).args(files).envs(variables));
+        let stored = std::fs::read_to_string(folder.join(format!("{name}.feeds"))).unwrap();
+        assert_eq!(ran.stdout, stored, "{}", ran.text());
+    }
 }

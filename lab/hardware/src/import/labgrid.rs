@@ -1,0 +1,97 @@
+//! The power ports in labgrid's exporter files and environment files.
+
+use std::path::Path;
+
+use super::yaml::{self, Node};
+use super::{Cable, Variables, jinja};
+
+/// Returns the cables of either kind of file. Only an exporter file is a template of Jinja.
+pub(super) fn cables(path: &Path, text: &str, variables: &Variables) -> Result<Vec<Cable>, String> {
+    let mut known: Variables =
+        variables.clone().into_iter().filter(|(name, _)| name.starts_with("LG_")).collect();
+    let whole = std::path::absolute(path).map_err(|error| error.to_string())?;
+    known.extend(whole.parent().map(|folder| ("BASE".to_owned(), folder.display().to_string())));
+    match yaml::load(path, text, &known) {
+        Ok(documents) if documents.iter().any(|document| document.get("targets").is_some()) => {
+            environment(&documents)
+        }
+        Err(error) if text.lines().any(|line| line.starts_with("targets:")) => Err(error),
+        _ => exporter(&yaml::load(path, &jinja::render(path, text, variables)?, &known)?),
+    }
+}
+
+fn exporter(documents: &[Node]) -> Result<Vec<Cable>, String> {
+    let mut cables = Vec::new();
+    for (group, resources) in documents.iter().flat_map(Node::entries) {
+        for (name, resource) in resources.entries().filter(|(_, resource)| !matches!(resource, Node::Null)) {
+            cables.extend(cable(group, Some(group), class(name, resource), resource)?);
+        }
+    }
+    Ok(cables)
+}
+
+fn environment(documents: &[Node]) -> Result<Vec<Cable>, String> {
+    let (mut cables, mut has_places) = (Vec::new(), false);
+    for (target, parts) in
+        documents.iter().filter_map(|document| document.get("targets")).flat_map(Node::entries)
+    {
+        let resources = parts.get("resources").map(resources).unwrap_or_default();
+        let remote = resources.iter().find(|(class, _)| *class == "RemotePlace");
+        let place = remote.and_then(|(_, resource)| resource.get("name")?.text());
+        has_places |= remote.is_some();
+        for (class, resource) in &resources {
+            cables.extend(cable(target, place, class, resource)?);
+        }
+    }
+    if cables.is_empty() && has_places {
+        return Err(
+            "its targets get their power ports from a RemotePlace; import the exporter file of that place"
+                .to_owned(),
+        );
+    }
+    Ok(cables)
+}
+
+/// Returns the resources of a target with their classes. They are a mapping, or a list of `CLASS: {…}` and `{cls: CLASS, …}`.
+fn resources(all: &Node) -> Vec<(&str, &Node)> {
+    let mut resources = Vec::new();
+    for item in all.items() {
+        match item.get("cls").and_then(Node::text) {
+            Some(class) => resources.push((class, item)),
+            None => {
+                resources.extend(item.entries().map(|(name, resource)| (class(name, resource), resource)))
+            }
+        }
+    }
+    resources
+}
+
+fn class<'a>(name: &'a str, resource: &'a Node) -> &'a str {
+    resource.get("cls").and_then(Node::text).unwrap_or(name)
+}
+
+/// Returns the cable of a resource, if it is a power port.
+fn cable(node: &str, place: Option<&str>, class: &str, resource: &Node) -> Result<Option<Cable>, String> {
+    let missing = |key: &str| format!("a power port of {node} has no `{key}`");
+    let get = |key: &str| {
+        let text = resource.get(key).and_then(Node::text).map(str::trim);
+        text.filter(|text| !text.is_empty()).ok_or_else(|| missing(key))
+    };
+    let (address, model) = match class {
+        "NetworkPowerPort" => (get("host")?, get("model")?),
+        "PDUDaemonPort" => (get("pdu")?, ""),
+        _ => return Ok(None),
+    };
+    // Some models take a URL, which may hold a login.
+    let address = address.rsplit_once('@').or(address.split_once("://")).map_or(address, |(_, rest)| rest);
+    let address =
+        address.split(['/', '?']).next().filter(|host| !host.is_empty()).ok_or_else(|| missing("host"))?;
+    let index = get("index")?;
+    Ok(Some(Cable {
+        node: node.to_owned(),
+        place: place.map(str::to_owned),
+        address: address.to_owned(),
+        outlet: index.parse::<u64>().map_or_else(|_| index.to_owned(), |number| number.to_string()),
+        model: model.to_owned(),
+    }))
+}

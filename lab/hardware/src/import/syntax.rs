@@ -1,0 +1,233 @@
+//! Translates labgrid's dialect of Jinja into what our template engine reads in the same way. Lines keep their numbers.
+//!
+//! A line that begins with `#` is a statement, and `##` begins a comment. The engine has such prefixes too, but it joins the line
+//! after a comment to the one before. Its `%` does not format strings, so that operator becomes a function.
+
+/// The function that stands for `%`.
+pub(super) const PERCENT: &str = "__percent";
+/// The deepest nesting of brackets.
+const DEPTH_MAX: usize = 64;
+/// The statements of Jinja. Each may also follow `end`.
+const STATEMENTS: [&str; 18] = [
+    "for",
+    "if",
+    "elif",
+    "else",
+    "set",
+    "include",
+    "import",
+    "from",
+    "macro",
+    "call",
+    "filter",
+    "with",
+    "block",
+    "extends",
+    "raw",
+    "print",
+    "autoescape",
+    "do",
+];
+/// The words that bind less tightly than `%`.
+const KEYWORDS: [&str; 12] =
+    ["and", "or", "not", "in", "if", "else", "as", "import", "recursive", "ignore", "with", "without"];
+
+/// Returns the source for the engine. `name` is that of the file, for messages.
+pub(super) fn translate(name: &str, text: &str) -> Result<String, String> {
+    let mut scanner = Scanner { rest: text };
+    let (mut source, mut is_line_start, mut comments) = (String::new(), true, 0);
+    while let Some(c) = scanner.rest.chars().next() {
+        let start = scanner.rest;
+        let after_blanks = if is_line_start { start.trim_start_matches([' ', '\t']) } else { start };
+        let piece = if after_blanks.starts_with("##") {
+            source.truncate(source.trim_end_matches([' ', '\t']).len());
+            scanner.take_line();
+            Some(String::new())
+        } else if let Some(statement) = after_blanks.strip_prefix('#').filter(|_| is_line_start) {
+            scanner.rest = statement;
+            if is_statement(statement) {
+                scanner.line_statement()
+            } else {
+                comments += 1;
+                scanner.take_line();
+                Some(String::new())
+            }
+        } else if start.starts_with("{#") {
+            start.find("#}").map(|end| scanner.take(end + 2).to_owned())
+        } else if start.starts_with("{{") || start.starts_with("{%") {
+            scanner.tag()
+        } else {
+            Some(scanner.take(c.len_utf8()).to_owned())
+        };
+        source += &piece.ok_or_else(|| {
+            let line = text[..text.len() - start.len()].matches('\n').count() + 1;
+            format!("its template is wrong in line {line} of {name}: a tag, bracket or string is not closed, or has more than {DEPTH_MAX} levels of brackets")
+        })?;
+        is_line_start = text[..text.len() - scanner.rest.len()].ends_with('\n');
+    }
+    if comments > 0 {
+        tracing::warn!(
+            "{name}: {comments} lines begin with `#` but are no statements; they are read as comments, for which labgrid needs `##`"
+        );
+    }
+    Ok(source)
+}
+
+fn is_word(c: char) -> bool {
+    c.is_alphanumeric() || c == '_'
+}
+
+fn is_statement(line: &str) -> bool {
+    let word = line.trim_start_matches([' ', '\t']).split(|c| !is_word(c)).next().unwrap_or_default();
+    STATEMENTS.contains(&word.strip_prefix("end").unwrap_or(word))
+}
+
+/// Where an expression ends.
+#[derive(Clone, Copy)]
+enum End {
+    Line,
+    /// Before this text, which a sign may precede.
+    Tag(&'static str),
+    Bracket,
+}
+
+struct Scanner<'a> {
+    rest: &'a str,
+}
+
+impl<'a> Scanner<'a> {
+    fn take(&mut self, length: usize) -> &'a str {
+        let taken;
+        (taken, self.rest) = self.rest.split_at(length);
+        taken
+    }
+
+    fn take_while(&mut self, is_wanted: impl Fn(char) -> bool) -> &'a str {
+        self.take(self.rest.find(|c| !is_wanted(c)).unwrap_or(self.rest.len()))
+    }
+
+    fn take_line(&mut self) {
+        self.take_while(|c| c != '\n');
+    }
+
+    /// Takes the name of a statement with the blanks before it.
+    fn take_name(&mut self) -> String {
+        [self.take_while(char::is_whitespace), self.take_while(is_word)].concat()
+    }
+
+    fn line_statement(&mut self) -> Option<String> {
+        let name = self.take_name();
+        let expression = self.expression(End::Line, 0)?;
+        // The blank lines after a statement belong to it.
+        let blanks = &self.rest[..self.rest.len() - self.rest.trim_start().len()];
+        let breaks = self.take(blanks.rfind('\n').map_or(0, |at| at + 1));
+        Some(format!("{{% {name}{} {breaks}%}}", expression.trim_end().trim_end_matches(':')))
+    }
+
+    fn tag(&mut self) -> Option<String> {
+        let start = self.rest;
+        let end = if self.take(2) == "{{" { "}}" } else { "%}" };
+        self.take(usize::from(self.rest.starts_with(['-', '+'])));
+        if end == "%}" && self.take_name().trim() == "raw" {
+            self.take(self.rest.find("endraw")?);
+            return Some(start[..start.len() - self.rest.len()].to_owned());
+        }
+        let opening = &start[..start.len() - self.rest.len()];
+        let expression = self.expression(End::Tag(end), 0)?;
+        Some(format!("{opening}{expression} {}", self.take(self.rest.find(end)? + 2)))
+    }
+
+    fn is_at(&self, end: End) -> bool {
+        match end {
+            End::Line => self.rest.is_empty() || self.rest.starts_with('\n'),
+            End::Tag(end) => self.rest.strip_prefix(['-', '+']).unwrap_or(self.rest).starts_with(end),
+            End::Bracket => self.rest.starts_with([')', ']', '}']),
+        }
+    }
+
+    /// Takes a word, a string, an operator, or a bracket with all that is in it.
+    fn token(&mut self, depth: usize) -> Option<String> {
+        let first = self.rest.chars().next()?;
+        let length = match first {
+            '(' | '[' | '{' if depth < DEPTH_MAX => {
+                return Some(format!(
+                    "{}{}{}",
+                    self.take(1),
+                    self.expression(End::Bracket, depth + 1)?,
+                    self.take(1)
+                ));
+            }
+            '(' | '[' | '{' | ')' | ']' | '}' => return None,
+            '"' | '\'' => {
+                let mut is_escaped = false;
+                let closes = |c: char| {
+                    let closes = c == first && !is_escaped;
+                    is_escaped = c == '\\' && !is_escaped;
+                    closes
+                };
+                self.rest[1..].find(closes)? + 2
+            }
+            _ if is_word(first) => return Some(self.take_while(is_word).to_owned()),
+            _ if self.rest.starts_with("**") || self.rest.starts_with("//") => 2,
+            _ => first.len_utf8(),
+        };
+        Some(self.take(length).to_owned())
+    }
+
+    /// Takes an expression, and returns it with each `%` replaced.
+    fn expression(&mut self, end: End, depth: usize) -> Option<String> {
+        let (mut text, mut product, mut previous) = (String::new(), Product::default(), String::new());
+        let mut has_operand = false;
+        while !self.is_at(end) {
+            let token = self.token(depth)?;
+            if token.trim().is_empty() {
+                product.text += &token;
+                continue;
+            }
+            let is_keyword = KEYWORDS.contains(&&*token) && ![".", "|", "is"].contains(&&*previous);
+            let is_looser = match &*token {
+                "+" | "-" => has_operand,
+                "~" | "," | ":" | "=" | "!" | "<" | ">" => true,
+                _ => is_keyword,
+            };
+            if is_looser {
+                text += &std::mem::take(&mut product).finish();
+                text += &token;
+            } else {
+                product.push(&token);
+            }
+            has_operand = !is_keyword && token.ends_with(|c| is_word(c) || ")]}\"'".contains(c));
+            previous = token;
+        }
+        Some(text + &product.finish())
+    }
+}
+
+/// Operands that are joined by `*`, `/`, `//` and `%`, which bind from the left.
+#[derive(Default)]
+struct Product {
+    text: String,
+    /// The number of `%` in it.
+    calls: usize,
+    /// Whether the last operand is the right side of a `%`.
+    is_in_call: bool,
+}
+
+impl Product {
+    fn push(&mut self, token: &str) {
+        if ["*", "/", "//", "%"].contains(&token) && std::mem::replace(&mut self.is_in_call, token == "%") {
+            self.text.push(')');
+        }
+        self.calls += usize::from(token == "%");
+        self.text += if token == "%" { "," } else { token };
+    }
+
+    fn finish(self) -> String {
+        format!(
+            "{}{}{}",
+            format!(" {PERCENT}(").repeat(self.calls),
+            self.text,
+            if self.is_in_call { ") " } else { "" }
+        )
+    }
+}

@@ -1,0 +1,63 @@
+//! Writes the draft.
+
+use std::collections::BTreeMap;
+
+use super::Cable;
+
+/// labgrid's models whose outlets have the same numbers in a device of the corpus.
+const MODELS: [(&str, &str); 2] = [("apc", "apc/rpdu"), ("shelly_gen2", "shelly/pro-4pm")];
+
+/// Returns a string of TOML. Control characters and those that reverse the direction of text are escaped.
+fn quoted(text: &str) -> String {
+    let escaped = text.chars().map(|c| match c {
+        '"' | '\\' => format!("\\{c}"),
+        '\0'..='\x1f' | '\x7f'..='\u{9f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => {
+            format!("\\u{:04X}", u32::from(c))
+        }
+        c => c.to_string(),
+    });
+    format!("\"{}\"", escaped.collect::<String>())
+}
+
+/// Returns the text of a lab's file with these cables.
+pub(super) fn write(cables: &[Cable]) -> String {
+    let key = |text: &str| {
+        if !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c)) {
+            text.to_owned()
+        } else {
+            quoted(text)
+        }
+    };
+    let mut text = String::from(
+        "# Fill in each `like`, put the logins into lab.credentials, and run `fencelab lab check`: it shows serial numbers and names.\n# No node is switched before it has `allow` and witnesses (docs/lab.md).\n",
+    );
+    let devices: BTreeMap<&str, &str> = cables.iter().map(|cable| (&*cable.address, &*cable.model)).collect();
+    for (address, model) in devices {
+        let like = MODELS.iter().find(|(name, _)| *name == model).map_or("", |(_, like)| like);
+        let note = if like.is_empty() && !model.is_empty() {
+            format!("    # labgrid's model is {}", quoted(model))
+        } else {
+            String::new()
+        };
+        text += &format!(
+            "\n[device.{}]\nlike    = \"{like}\"{note}\naddress = {}\nserial  = \"\"\n",
+            key(address),
+            quoted(address)
+        );
+    }
+    let mut nodes: BTreeMap<&str, (Option<&str>, String)> = BTreeMap::new();
+    for cable in cables {
+        nodes.entry(&cable.node).or_insert((cable.place.as_deref(), String::new())).1 += &format!(
+            "  {{ device = {}, outlet = {}, name = \"\" }},\n",
+            quoted(&cable.address),
+            quoted(&cable.outlet)
+        );
+    }
+    for (node, (place, feeds)) in nodes {
+        let place = place
+            .map(|place| format!("reserve = {}\n", quoted(&format!("labgrid:{place}"))))
+            .unwrap_or_default();
+        text += &format!("\n[node.{}]\n{place}feeds = [\n{feeds}]\n", key(node));
+    }
+    text
+}

@@ -1,0 +1,1 @@
+dropped-in: {NetworkPowerPort: {model: apc, host: pdu3, index: 3}}

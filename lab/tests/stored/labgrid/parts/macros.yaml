@@ -1,0 +1,4 @@
+# macro port(host, index, model='apc')
+
+NetworkPowerPort: {model: {{ model }}, host: {{ host }}, index: {{ index }} }
+# endmacro
