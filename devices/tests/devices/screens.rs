@@ -73,6 +73,7 @@ impl Guarded {
             let passes = match &request.intent {
                 Intent::Harmless(_) => true,
                 Intent::Orders(orders) => orders.iter().all(|(plug, _)| *plug == own),
+                Intent::Selects(_, plugs) => *plugs == [own],
                 Intent::Unknown => false,
             };
             if !passes || !self.screen.shared_values(&request).iter().all(|value| self.moves_only(own, value))

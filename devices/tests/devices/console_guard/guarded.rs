@@ -47,7 +47,7 @@ impl Guarded {
             Intent::Harmless(_) => true,
             Intent::Orders(orders) => orders.iter().all(|(plug, _)| *plug == self.own),
             Intent::Selects(_, plugs) => plugs == &[self.own],
-            _ => false,
+            Intent::Unknown => false,
         }
     }
 

@@ -7,6 +7,8 @@
 pub(super) const PERCENT: &str = "__percent";
 /// The deepest nesting of brackets.
 const DEPTH_MAX: usize = 64;
+/// The most tokens in one expression, not counting those beside it in a list. The engine needs stack for each.
+const TOKENS_MAX: usize = 500;
 /// The statements of Jinja. Each may also follow `end`.
 const STATEMENTS: [&str; 18] = [
     "for",
@@ -34,8 +36,8 @@ const KEYWORDS: [&str; 12] =
 
 /// Returns the source for the engine. `name` is that of the file, for messages.
 pub(super) fn translate(name: &str, text: &str) -> Result<String, String> {
-    let mut scanner = Scanner { rest: text };
-    let (mut source, mut is_line_start, mut comments) = (String::new(), true, 0);
+    let mut scanner = Scanner { rest: text, tokens: 0 };
+    let (mut source, mut is_line_start, mut has_comments) = (String::new(), true, false);
     while let Some(c) = scanner.rest.chars().next() {
         let start = scanner.rest;
         let after_blanks = if is_line_start { start.trim_start_matches([' ', '\t']) } else { start };
@@ -48,7 +50,7 @@ pub(super) fn translate(name: &str, text: &str) -> Result<String, String> {
             if is_statement(statement) {
                 scanner.line_statement()
             } else {
-                comments += 1;
+                has_comments = true;
                 scanner.take_line();
                 Some(String::new())
             }
@@ -61,13 +63,13 @@ pub(super) fn translate(name: &str, text: &str) -> Result<String, String> {
         };
         source += &piece.ok_or_else(|| {
             let line = text[..text.len() - start.len()].matches('\n').count() + 1;
-            format!("its template is wrong in line {line} of {name}: a tag, bracket or string is not closed, or has more than {DEPTH_MAX} levels of brackets")
+            format!("its template is wrong in line {line} of {name}: a tag, bracket or string is not closed, or has more than {DEPTH_MAX} levels of brackets or {TOKENS_MAX} tokens in an expression")
         })?;
         is_line_start = text[..text.len() - scanner.rest.len()].ends_with('\n');
     }
-    if comments > 0 {
+    if has_comments {
         tracing::warn!(
-            "{name}: {comments} lines begin with `#` but are no statements; they are read as comments, for which labgrid needs `##`"
+            "{name}: lines that begin with `#` but are not statements are read as comments; labgrid needs `##` for those"
         );
     }
     Ok(source)
@@ -93,6 +95,8 @@ enum End {
 
 struct Scanner<'a> {
     rest: &'a str,
+    /// The number of tokens in the last expression, as [`TOKENS_MAX`] counts them.
+    tokens: usize,
 }
 
 impl<'a> Scanner<'a> {
@@ -177,13 +181,16 @@ impl<'a> Scanner<'a> {
     /// Takes an expression, and returns it with each `%` replaced.
     fn expression(&mut self, end: End, depth: usize) -> Option<String> {
         let (mut text, mut product, mut previous) = (String::new(), Product::default(), String::new());
-        let mut has_operand = false;
+        let (mut has_operand, mut own, mut inner, mut longest) = (false, 0, 0, 0);
         while !self.is_at(end) {
+            self.tokens = 0;
             let token = self.token(depth)?;
             if token.trim().is_empty() {
                 product.text += &token;
                 continue;
             }
+            (own, inner) = if token == "," { (0, 0) } else { (own + 1, inner.max(self.tokens)) };
+            longest = Some(longest.max(own + inner)).filter(|count| *count <= TOKENS_MAX)?;
             let is_keyword = KEYWORDS.contains(&&*token) && ![".", "|", "is"].contains(&&*previous);
             let is_looser = match &*token {
                 "+" | "-" => has_operand,
@@ -199,6 +206,7 @@ impl<'a> Scanner<'a> {
             has_operand = !is_keyword && token.ends_with(|c| is_word(c) || ")]}\"'".contains(c));
             previous = token;
         }
+        self.tokens = longest;
         Some(text + &product.finish())
     }
 }

@@ -107,6 +107,7 @@ fn input_past_a_limit_is_refused() {
         (format!("a:\n{}x", "- ".repeat(100_000)), "", "64 levels"),
         (format!("a: {}", "[".repeat(100)), "", "64 levels"),
         (format!("{{{{ {} }}}}", "(".repeat(100_000)), "", "64 levels"),
+        (format!("{{{{ 1{} }}}}", "|abs".repeat(100_000)), "", "500 tokens"),
         (bomb, "", "16 MiB"),
         (chain, "", "16 MiB"),
         (
