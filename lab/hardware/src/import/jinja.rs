@@ -13,6 +13,8 @@ use crate::{lock, settings};
 const FUEL: u64 = 2_000_000;
 /// The size of the longest text that a template may produce.
 const OUTPUT_MAX: usize = 16 << 20;
+/// The engine recurses for each `elif` and for each level of a nested list. The fuel and the size of a file bound their number.
+const STACK_SIZE: usize = 512 << 20;
 
 /// Names with their values. It notes the names that are asked for in vain, because the errors of the template engine lack them.
 #[derive(Debug)]
@@ -39,6 +41,15 @@ impl Object for Scope {
 
 /// Returns the YAML that the text of an exporter file stands for.
 pub(super) fn render(path: &Path, text: &str, variables: &Variables) -> Result<String, String> {
+    std::thread::scope(|scope| {
+        let thread = std::thread::Builder::new().stack_size(STACK_SIZE);
+        let thread = thread.spawn_scoped(scope, || render_here(path, text, variables));
+        let thread = thread.map_err(|error| format!("cannot start the template engine: {error}"))?;
+        thread.join().unwrap_or_else(|_| Err("the template engine has failed on it".to_owned()))
+    })
+}
+
+fn render_here(path: &Path, text: &str, variables: &Variables) -> Result<String, String> {
     let missed = Arc::new(Mutex::new(None));
     let scope = |values| Value::from_object(Scope { values, missed: Arc::clone(&missed) });
     let name = path.file_name().unwrap_or_default().to_string_lossy();

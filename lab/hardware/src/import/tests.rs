@@ -108,6 +108,12 @@ fn input_past_a_limit_is_refused() {
         (format!("a: {}", "[".repeat(100)), "", "64 levels"),
         (format!("{{{{ {} }}}}", "(".repeat(100_000)), "", "64 levels"),
         (format!("{{{{ 1{} }}}}", "|abs".repeat(100_000)), "", "500 tokens"),
+        (format!("# if 0\n{}# endif", "#elif 0\n".repeat(20_000)), "", "no outlet"),
+        (
+            "# set n = namespace(s=[])\n# for i in range(90000)\n# set n.s = [n.s]\n# endfor".to_owned(),
+            "",
+            "no outlet",
+        ),
         (bomb, "", "16 MiB"),
         (chain, "", "16 MiB"),
         (
