@@ -176,3 +176,18 @@ fn the_server_follows_rfc_9112_on_targets_hosts_and_expectations() {
     let head = "POST /a HTTP/1.1\r\nHost: device\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n";
     assert!(said(&[head, "a", "b"]).starts_with("HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 404 "));
 }
+
+#[test]
+fn the_links_of_a_recording_lead_to_its_replay() {
+    let recorded = r#"{"transcript":"1.0","device":{"vendor":"ACME","model":"BMC"},"link":{"protocol":"http","transport":"tcp"}}
+{"t":0.1,"s":1,"open":{}}
+{"t":0.2,"s":1,"from":"agent","text":"POST / HTTP/1.1\r\nHost: 127.0.0.1:7000\r\nContent-Length: 18\r\n\r\n//127.0.0.1:7000/a"}
+{"t":0.3,"s":1,"from":"device","text":"HTTP/1.1 200 OK\r\nContent-Length: 23\r\n\r\nhttp://127.0.0.1:7000/b"}
+"#;
+    let transcript = fencelab_transcript::Transcript::parse("recorded.jsonl", recorded).unwrap();
+    let mut replay =
+        Device::new(DeviceSpec::from_transcript(transcript).unwrap(), &Credentials::default(), 1);
+    replay.connect(Duration::ZERO, 0, peer(), None);
+    let said = ask(&mut replay, SECOND, "POST / HTTP/1.1", "//device/a");
+    assert_eq!(said, "HTTP/1.1 200 OK\r\nContent-Length: 15\r\n\r\nhttp://device/b");
+}

@@ -7,7 +7,8 @@ use std::thread::{self, JoinHandle};
 
 use fencelab_peers::{HANG_LIMIT, in_own_process};
 use fencelab_recorder::link::console::{self, Login};
-use fencelab_recorder::proxy::{Limits, Summary};
+use fencelab_recorder::link::web::{self, Web};
+use fencelab_recorder::proxy::{DeviceAddress, Limits, Summary};
 use fencelab_recorder::{Link, Proxy};
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{Body, Event, Kind, Side, Transcript};
@@ -348,4 +349,48 @@ fn a_byte_that_is_marked_as_urgent_is_passed_on_in_its_place() {
     let (transcript, _) = finish(&shared, proxy, &link);
     let expected = [(Side::Device, "ready"), (Side::Agent, "status\r"), (Side::Device, "on")];
     assert_eq!(said(&transcript.events, 1), expected.map(|(side, text)| (side, text.to_owned())));
+}
+
+/// Returns a proxy for a device on loopback that is known by a name.
+fn start_named(web: &'static Web, socket: SocketAddr) -> (Link, Shared, Proxy) {
+    let link = web::link(web, &[]);
+    let (shared, tape) = tape(&link);
+    let device = DeviceAddress { socket, name: Some("bmc.example".to_owned()), others: Vec::new() };
+    (link.clone(), shared, Proxy::start(anywhere(), device, link, tape).unwrap())
+}
+
+#[test]
+fn a_web_server_gets_its_own_name_and_its_links_lead_to_the_recorder() {
+    let (address, serving) = device(1, |mut client| {
+        let port = client.local_addr().unwrap().port();
+        expect(&mut client, format!("HEAD / HTTP/1.1\r\nHost: bmc.example:{port}\r\n\r\n").as_bytes());
+        client.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 7\r\n\r\n").unwrap();
+        expect(&mut client, b"GET / HTTP/1.0\r\n\r\n");
+        client.write_all(b"HTTP/1.0 200 OK\r\n\r\nhttps://BMC.example/a http://alias.example/b").unwrap();
+    });
+    let (link, shared, proxy) = start_named(&web::HTTP, address);
+    let mut client = connect(&proxy);
+    let own = client.peer_addr().unwrap();
+    write!(client, "HEAD / HTTP/1.1\r\nHost: {own}\r\n\r\nGET / HTTP/1.0\r\n\r\n").unwrap();
+    client.shutdown(Shutdown::Write).unwrap();
+    let answers = String::from_utf8(rest(&mut client)).unwrap();
+    assert!(answers.ends_with(&format!("\r\n\r\nhttp://{own}/a http://alias.example/b")), "{answers}");
+    serving.join().unwrap();
+    let (transcript, summary) = finish(&shared, proxy, &link);
+    assert!(transcript.canonical().contains(&format!("http://{own}/a")));
+    assert!(matches!(&summary.warnings[..], [one] if one.contains("\"alias.example\"")), "{summary:?}");
+}
+
+#[test]
+fn a_web_server_gets_its_own_name_in_tls() {
+    let (address, serving) = device(1, |mut client| {
+        let mut header = [0; 5];
+        client.read_exact(&mut header).unwrap();
+        let mut hello = vec![0; usize::from(u16::from_be_bytes([header[3], header[4]]))];
+        client.read_exact(&mut hello).unwrap();
+        assert!(hello.windows(11).any(|name| name == b"bmc.example"));
+    });
+    let (_, _, proxy) = start_named(&web::HTTPS, address);
+    let _client = connect(&proxy);
+    serving.join().unwrap();
 }
