@@ -28,6 +28,8 @@ use crate::link::{Carries, Streams};
 use crate::{Link, Place, Tape};
 use datagrams::Relay;
 use scribe::Scribe;
+#[cfg(feature = "fuzzing")]
+pub use streams::ssh::fuzz::take as fuzz_ssh;
 use streams::{Clients, Exchange};
 
 /// How long what relays streams may take to stop.

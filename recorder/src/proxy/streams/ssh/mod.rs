@@ -4,6 +4,8 @@
 //! delay are the device's own.
 
 mod channels;
+#[cfg(any(test, feature = "fuzzing"))]
+pub(in crate::proxy) mod fuzz;
 mod login;
 mod message;
 mod signature;
