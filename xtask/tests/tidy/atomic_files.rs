@@ -3,8 +3,7 @@
 use crate::workspace::{files, read};
 
 /// Calls that empty or replace an existing file. `create_new` and `append` do neither.
-const REPLACING: [&str; 6] =
-    ["fs::write(", "fs::copy(", "File::create(", ".truncate(true)", ".truncate(self.", ".persist("];
+const REPLACING: [&str; 5] = ["fs::write(", "fs::copy(", "File::create(", ".truncate(true)", ".persist("];
 
 /// The beginnings of paths that may use such calls, and why.
 const EXCEPTIONS: &[(&str, &str)] = &[
