@@ -10,6 +10,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_transcript::Event;
+use fencelab_transcript::scan::Secret;
+use fencelab_transcript::turns::Turns;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
@@ -280,6 +282,13 @@ impl Device {
     /// What was said since the last call, if [`record`](Self::record) was called.
     pub fn take_events(&mut self) -> Vec<Event> {
         self.recording.as_mut().map(|recording| recording.take()).unwrap_or_default()
+    }
+
+    /// Returns the next events for a file that is written while the device runs, and the secrets that the caller must mask in all
+    /// of that file. A message whose rest is still to come is kept back, unless `is_last` is set.
+    pub fn take_events_and_secrets(&mut self, is_last: bool) -> (Vec<Event>, Vec<Secret>) {
+        let end = if is_last { Turns::flush } else { Turns::pause };
+        self.recording.as_mut().map(|recording| recording.take_with(end)).unwrap_or_default()
     }
 
     /// The newest requests (256, or as [`keep_requests`](Self::keep_requests) says), oldest first.

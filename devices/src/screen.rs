@@ -103,6 +103,6 @@ pub trait Screen: Send {
 
     /// Returns a listener for a recording of the same traffic.
     fn listener(&self, credentials: &Credentials) -> Listener {
-        Listener::of_streams(false, credentials)
+        Listener::of_http(credentials)
     }
 }

@@ -59,9 +59,18 @@ impl OwnTape {
 
     /// Writes what was said since the last time.
     pub(crate) fn write(&mut self) -> Result<(), Failure> {
-        for event in self.device.with(|device, _| device.take_events()) {
-            self.tape.record(event).or_exit(Exit::System)?;
-        }
-        Ok(())
+        self.write_events(false)
+    }
+
+    /// Writes the rest.
+    pub(crate) fn finish(&mut self) -> Result<(), Failure> {
+        self.write_events(true)?;
+        self.tape.finish().or_exit(Exit::System)
+    }
+
+    fn write_events(&mut self, is_last: bool) -> Result<(), Failure> {
+        let (events, secrets) = self.device.with(|device, _| device.take_events_and_secrets(is_last));
+        self.tape.know(&secrets);
+        events.into_iter().try_for_each(|event| self.tape.record(event)).or_exit(Exit::System)
     }
 }

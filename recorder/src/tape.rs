@@ -1,7 +1,7 @@
 //! Where a recording goes: redacted, checked for secrets, and written event by event.
 
 use std::fs::File;
-use std::io::{self, Write};
+use std::io::{self, BufWriter, IntoInnerError, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,22 +9,33 @@ use std::time::Duration;
 
 use fencelab_transcript::atomic::{self, AtomicFile};
 use fencelab_transcript::redact::Redactor;
-use fencelab_transcript::scan::Scan;
-use fencelab_transcript::{Error, Event, Header, Kind, Side, Writer};
+use fencelab_transcript::scan::{Scan, Secret};
+use fencelab_transcript::{Error, Event, Header, Kind, Reader, Side, Writer};
 
 use crate::link;
 
+/// Earlier events are searched for a new secret at once until this many bytes have been read again. After that, a search waits
+/// until the file has doubled, so that many logins do not take quadratic time.
+const REREAD_BYTES: u64 = 4 << 20;
+
 /// A transcript that is being written.
 ///
-/// Each event is redacted, then checked for what secrets are left, then written and flushed. An
-/// event that still holds one is not lost: all that was said in it is masked instead.
+/// Each event is masked, then checked for what secrets are left, then written and flushed. An event that still holds one is not
+/// lost: all that was said in it is masked instead. If a secret becomes known late and the file has it already, the file is
+/// replaced by one without it.
 pub struct Tape {
     writer: Writer<Box<dyn Write + Send>>,
     redactor: Redactor,
     last: Duration,
     events: u64,
     masked: u64,
-    is_answered: Arc<AtomicBool>,
+    /// Whether the file exists.
+    is_started: Arc<AtomicBool>,
+    path: Option<PathBuf>,
+    /// The number of known secrets for which the whole file has been searched.
+    searched: usize,
+    /// The bytes that these searches have read.
+    reread: u64,
 }
 
 impl Tape {
@@ -38,7 +49,9 @@ impl Tape {
     pub fn create(path: &Path, header: Header, secrets: Scan) -> Result<Self, Error> {
         let file = File::options().write(true).create_new(true).open(path);
         let file = file.map_err(|source| Error::Io { doing: "create", path: PathBuf::from(path), source })?;
-        Self::to(Box::new(file), header, secrets)
+        let mut tape = Self::to(Box::new(file), header, secrets)?;
+        (tape.path, tape.is_started) = (Some(path.into()), Arc::new(AtomicBool::new(true)));
+        Ok(tape)
     }
 
     /// Starts a file as soon as the device says something. Without a word of it there is nothing to keep: no file is made, and one
@@ -62,10 +75,13 @@ impl Tape {
             held: Vec::new(),
             file: None,
         };
-        Ok(Self { is_answered, ..Self::to(Box::new(late), header, secrets)? })
+        let mut tape = Self::to(Box::new(late), header, secrets)?;
+        (tape.path, tape.is_started) = (Some(path.into()), is_answered);
+        Ok(tape)
     }
 
-    /// The same to any destination. It should not buffer: each event is one write and one flush.
+    /// The same to any destination. It should not buffer: each event is one write and one flush. What has been written to it
+    /// stays, also if it turns out to be a secret.
     ///
     /// # Errors
     /// The header cannot be written or holds a secret.
@@ -75,9 +91,22 @@ impl Tape {
             let names = protocol.map_or(&[][..], |protocol| protocol.redacted());
             header.redacted = names.iter().copied().map(String::from).collect();
         }
-        let writer = Writer::guarded(destination, &header, secrets.clone())?;
-        let (redactor, is_answered) = (Redactor::new(secrets), Arc::default());
-        Ok(Self { writer, redactor, last: Duration::ZERO, events: 0, masked: 0, is_answered })
+        Ok(Self {
+            writer: Writer::guarded(destination, &header, secrets.clone())?,
+            searched: secrets.secrets().len(),
+            redactor: Redactor::new(secrets),
+            last: Duration::ZERO,
+            events: 0,
+            masked: 0,
+            is_started: Arc::default(),
+            path: None,
+            reread: 0,
+        })
+    }
+
+    /// Masks these secrets too, also in what has been written.
+    pub fn know(&mut self, secrets: &[Secret]) {
+        self.redactor.extend(secrets);
     }
 
     /// Writes one event. Time never goes back in a transcript: an earlier event gets the time of the
@@ -88,21 +117,62 @@ impl Tape {
     pub fn record(&mut self, mut event: Event) -> Result<(), Error> {
         event.at = event.at.max(self.last);
         if matches!(event.kind, Kind::Say { from: Side::Device, .. }) {
-            self.is_answered.store(true, Ordering::Relaxed);
+            self.is_started.store(true, Ordering::Relaxed);
         }
-        self.redactor.redact(&mut event);
-        match self.writer.write(&event) {
-            Err(Error::Secret { .. }) => {
-                Redactor::blank(&mut event);
-                self.masked += 1;
-                self.writer.write(&event)?;
-            }
-            result => result?,
-        }
+        self.redactor.learn(&event);
+        self.masked += u64::from(self.redactor.clean(&mut event));
+        self.writer.write(&event)?;
         self.last = event.at;
         self.events += 1;
         tracing::trace!(events = self.events, session = event.session, masked = self.masked, "recorded");
+        self.mask_earlier(false)
+    }
+
+    /// Makes sure that the file holds none of the secrets that are known by now. Dropping the tape does the same, but cannot
+    /// return an error.
+    ///
+    /// # Errors
+    /// The file holds one and cannot be replaced.
+    pub fn finish(&mut self) -> Result<(), Error> {
+        self.mask_earlier(true)
+    }
+
+    fn mask_earlier(&mut self, is_last: bool) -> Result<(), Error> {
+        let known = self.redactor.scan().secrets().len();
+        let is_due = known > self.searched && self.is_started.load(Ordering::Relaxed);
+        let Some(path) = self.path.clone().filter(|path| is_due && path.is_file()) else { return Ok(()) };
+        let cannot = |source| Error::Io { doing: "remove a secret from", path: path.clone(), source };
+        let size = path.metadata().map_err(cannot)?.len();
+        if !is_last && self.reread > REREAD_BYTES + size / 2 {
+            return Ok(());
+        }
+        self.reread += size;
+        if self.holds_secret(&path)? {
+            let mut reader = Reader::open(&path)?;
+            let file = AtomicFile::create(&path, atomic::SHARED).map_err(cannot)?;
+            let mut writer = Writer::new(BufWriter::new(file), reader.header())?;
+            for event in reader.by_ref() {
+                let mut event = event?;
+                self.masked += u64::from(self.redactor.clean(&mut event));
+                writer.add(&event)?;
+            }
+            let file = writer.into_inner().into_inner().map_err(IntoInnerError::into_error);
+            *self.writer.get_mut() = Box::new(file.and_then(AtomicFile::commit).map_err(cannot)?);
+        }
+        self.searched = known;
         Ok(())
+    }
+
+    fn holds_secret(&self, path: &Path) -> Result<bool, Error> {
+        for event in Reader::open(path)? {
+            let event = event?;
+            let mut masked = event.clone();
+            self.redactor.clean(&mut masked);
+            if masked != event {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// The number of events written, header not counted.
@@ -113,6 +183,14 @@ impl Tape {
     /// The number of events of which everything said had to be masked.
     pub fn masked(&self) -> u64 {
         self.masked
+    }
+}
+
+impl Drop for Tape {
+    fn drop(&mut self) {
+        if let Err(error) = self.finish() {
+            tracing::error!("{error}");
+        }
     }
 }
 
@@ -210,6 +288,29 @@ mod tests {
             assert!(!transcript.header.redacted.is_empty());
         }
         assert_eq!((tape.events(), tape.masked()), (2, 0));
+    }
+
+    #[test]
+    fn a_secret_that_is_named_late_is_removed_from_the_file_at_once() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("t.jsonl");
+        let say = |side, text: &str| Event::say_text(Duration::ZERO, 1, side, text);
+        let answer = |length, value| {
+            format!("HTTP/1.1 200 OK\r\nContent-Length: {length}\r\n\r\n{{\"value\":\"{value}\"}}")
+        };
+        let request = |value| format!("GET / HTTP/1.1\r\nvmware-api-session-id: {value}\r\n\r\n");
+        let mut tape = Tape::once_answered(&path, false, header(), Scan::new()).unwrap();
+        tape.record(say(Side::Device, &answer(22, "7f3c9a51e2"))).unwrap();
+        tape.record(say(Side::Agent, &request("7f3c9a51e2"))).unwrap();
+        tape.record(say(Side::Device, "bye")).unwrap();
+        assert_eq!(
+            Transcript::load(&path).unwrap().events,
+            [
+                say(Side::Device, &answer(20, "********")),
+                say(Side::Agent, &request("********")),
+                say(Side::Device, "bye")
+            ]
+        );
     }
 
     #[test]

@@ -267,7 +267,7 @@ fn states(truth: &Truth, at: Duration) -> fencelab_transcript::Map {
 
 /// A text without the secret.
 fn veil(text: &str, secret: &str) -> String {
-    if secret.is_empty() { text.to_owned() } else { text.replace(secret, "********") }
+    Scan::new().with("password", secret).mask(text)
 }
 
 fn tail(text: &str) -> String {

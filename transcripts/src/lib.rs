@@ -8,7 +8,7 @@
 //! * [`encoding`] reads text files in whatever encoding they were saved.
 //! * [`fmt`] is the canonical form, so that a review diff stays small.
 //! * [`lint`] says what is wrong with a file, where, and how to mend it.
-//! * [`redact`] replaces secrets by placeholders; [`scan`] refuses what still holds one.
+//! * [`redact`] replaces secrets by placeholders; [`scan`] refuses what still holds one; [`review`] lists both.
 //! * [`Whole`] reads whole files, each kind up to its limit.
 //! * [`turns`] makes turns of the chunks of a stream, and hides the passwords that are typed in it.
 //!
@@ -38,6 +38,7 @@ pub mod lint;
 mod model;
 mod reader;
 pub mod redact;
+pub mod review;
 mod saver;
 pub mod scan;
 mod text;

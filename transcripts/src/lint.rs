@@ -2,13 +2,16 @@
 
 mod snmp;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
 use std::time::Duration;
 
+use fencelab_secrets::fields::Finder;
+use fencelab_secrets::http;
 use serde_json::Value;
 
-use crate::scan::{Scan, join};
+use crate::review::{self, Review};
+use crate::scan::{Scan, join, searchable};
 use crate::text::Lines;
 use crate::{Body, Error, Event, Header, Kind, Mark, Version, decode, encode, json, redact};
 
@@ -75,7 +78,18 @@ pub fn bytes(name: &str, text: &[u8], rules: &Rules) -> Vec<Finding> {
 
 /// The same for a source of any size.
 pub fn read(name: &str, text: &mut dyn std::io::BufRead, rules: &Rules) -> Vec<Finding> {
+    read_reviewed(name, text, rules, &mut Review::default())
+}
+
+/// Does the same, and adds what is masked and what may still be a secret to a review.
+pub fn read_reviewed(
+    name: &str,
+    text: &mut dyn std::io::BufRead,
+    rules: &Rules,
+    review: &mut Review,
+) -> Vec<Finding> {
     let mut lint = Lint {
+        review,
         name,
         rules,
         findings: Vec::new(),
@@ -115,6 +129,7 @@ enum Session {
 struct Lint<'a> {
     name: &'a str,
     rules: &'a Rules,
+    review: &'a mut Review,
     findings: Vec<Finding>,
     last: Option<Duration>,
     sessions: HashMap<u32, Session>,
@@ -248,7 +263,32 @@ impl Lint<'_> {
                 "redact it: ******** for characters, xx for a byte",
             );
         }
+        self.unmasked(&at, &event);
+        review::add_event(self.review, &format!("{}:{number}", self.name), &event);
         self.canonical(&at, version, &encode::event(&event));
+    }
+
+    /// Reports what the recorder would have masked or left out of a turn.
+    fn unmasked(&mut self, at: &At<'_>, event: &Event) {
+        let (field, said) = match &event.kind {
+            Kind::Say { body: Body::Text(text), .. } => ("text", text.clone().into_bytes()),
+            Kind::Say { body: Body::Hex(bytes), .. } => ("hex", searchable(bytes)),
+            _ => return,
+        };
+        let fields =
+            http::texts(&said).into_iter().flat_map(|(text, syntax)| Finder::new(syntax).find(&text));
+        let names: BTreeSet<String> =
+            fields.filter(|field| field.is_secret() && !field.is_masked()).map(|field| field.name).collect();
+        for name in names {
+            let what = format!("has a value for `{name}`, which is the name of a secret");
+            self.find(at, field, Severity::Warning, what, "replace it by ******** if it is one");
+        }
+        for why in
+            http::split(&said).0.iter().filter_map(|message| message.why_unreadable(&message.content()))
+        {
+            let what = format!("has content that cannot be checked for secrets: {why}");
+            self.find(at, field, Severity::Warning, what, "remove it, or record it again");
+        }
     }
 
     fn session(&mut self, at: &At<'_>, event: &Event) {
@@ -359,9 +399,8 @@ impl Lint<'_> {
 
     /// Fields whose name says that they hold a secret.
     fn named(&mut self, at: &At<'_>, field: &str, value: &Value) {
-        let name = field.rsplit('.').next().unwrap_or(field);
         match value {
-            Value::String(text) if redact::is_secret_name(name) && !redact::is_masked(text) => {
+            Value::String(text) if redact::is_secret_field(field) && !redact::is_masked(text) => {
                 self.find(at, field, Severity::Error, "holds a secret by its name", "replace it by ********");
             }
             Value::Object(map) => {

@@ -5,35 +5,21 @@
 
 use std::ops::Range;
 
+pub use fencelab_secrets::PLACEHOLDER;
+use fencelab_secrets::fields::{Finder, Syntax};
+use fencelab_secrets::http;
+use fencelab_secrets::names::{NameKind, classify};
 use serde_json::Value;
 
-use crate::scan::{HEX, Scan, as_bytes, hex_element, join};
+use crate::scan::{HEX, Scan, Secret, as_bytes, hex_element, join, searchable};
 use crate::{Body, Bytes, Event, Kind, Map};
 
-/// What stands in place of secret characters, whatever their number.
-pub const PLACEHOLDER: &str = "********";
+/// The field of an event that says what was left out of it, and why.
+pub const OMITTED: &str = "omitted";
 
-/// Names of fields whose value is a secret wherever they stand; compared without regard to case,
-/// `-` and `_`.
-pub const SECRET_NAMES: [&str; 14] = [
-    "password",
-    "passwd",
-    "passphrase",
-    "secret",
-    "community",
-    "kg",
-    "authkey",
-    "privkey",
-    "privatekey",
-    "token",
-    "xauthtoken",
-    "authorization",
-    "cookie",
-    "setcookie",
-];
-
-/// Replaces secrets in events: those it knows wherever they stand, and the values of fields that
-/// hold secrets by their nature.
+/// Masks secrets in events: those that it knows, and the values whose names mark them as secrets.
+///
+/// Messages of HTTP keep valid lengths. Content that cannot be read is left out, with a note in [`OMITTED`].
 #[derive(Clone, Debug, Default)]
 pub struct Redactor {
     scan: Scan,
@@ -41,7 +27,7 @@ pub struct Redactor {
 }
 
 impl Redactor {
-    /// Knows these secrets and the fields of [`SECRET_NAMES`] and [`secret_range`].
+    /// Creates a redactor that knows these secrets.
     pub fn new(scan: Scan) -> Self {
         Self { scan, fields: Vec::new() }
     }
@@ -65,13 +51,57 @@ impl Redactor {
         &self.scan
     }
 
+    /// Adds secrets that another redactor has learnt.
+    pub fn extend(&mut self, secrets: &[Secret]) {
+        for secret in secrets {
+            self.scan.masker.known.add(&secret.name, &secret.value);
+        }
+    }
+
+    /// Remembers the secrets that an event names, so that they are masked wherever else they occur.
+    pub fn learn(&mut self, event: &Event) {
+        match &event.kind {
+            Kind::Say { body: Body::Text(text), .. } => http::learn(&mut self.scan.masker, text.as_bytes()),
+            Kind::Say { body: Body::Hex(bytes), .. } => {
+                http::learn(&mut self.scan.masker, &searchable(bytes))
+            }
+            _ => {}
+        }
+    }
+
+    /// Masks the events of a whole transcript. A secret of a later event is masked in the earlier ones too.
+    pub fn clean_all(&mut self, events: &mut [Event]) {
+        events.iter().for_each(|event| self.learn(event));
+        for event in events {
+            self.clean(event);
+        }
+    }
+
+    /// Masks an event and checks the result. If a secret is left, all that was said is masked. Returns whether that happened.
+    pub fn clean(&self, event: &mut Event) -> bool {
+        self.redact(event);
+        let has_secret = !self.scan.event(event).is_empty();
+        if has_secret {
+            Self::blank(event);
+            event.extra.insert(OMITTED.to_owned(), "all of the event: it could not be masked in part".into());
+            self.redact(event);
+        }
+        has_secret
+    }
+
     /// Redacts an event; answers which fields were touched, each once.
     pub fn redact(&self, event: &mut Event) -> Vec<String> {
         let mut pass = Pass { redactor: self, touched: Vec::new() };
         match &mut event.kind {
             Kind::Open(details) => pass.map("open", details),
-            Kind::Say { body: Body::Text(text), .. } => pass.text("text", text),
-            Kind::Say { body: Body::Hex(bytes), .. } => pass.bytes("hex", bytes),
+            Kind::Say { body: body @ (Body::Text(_) | Body::Hex(_)), .. } => {
+                let notes = pass.said(body);
+                if !notes.is_empty() {
+                    let earlier = event.extra.get(OMITTED).and_then(Value::as_str).map(str::to_owned);
+                    let notes: Vec<String> = notes.into_iter().chain(earlier).collect();
+                    event.extra.insert(OMITTED.to_owned(), notes.join("; ").into());
+                }
+            }
             Kind::Say { body: Body::Object { protocol, value }, .. } => {
                 if mask_range(protocol, value) {
                     pass.touch(&format!("{protocol}.data"));
@@ -134,11 +164,25 @@ pub fn secret_range(protocol: &str, value: &Value) -> Option<Range<usize>> {
     (data.len() > from).then(|| from..data.len())
 }
 
-/// Whether a field's name says that its value is a secret.
-pub fn is_secret_name(name: &str) -> bool {
-    let plain: String =
-        name.chars().filter(|c| !matches!(c, '-' | '_')).map(|c| c.to_ascii_lowercase()).collect();
-    SECRET_NAMES.contains(&plain.as_str())
+/// Returns whether a field of an event, given as a path of names, holds a secret by its name.
+pub fn is_secret_field(field: &str) -> bool {
+    // The names in these fields are those of plugs.
+    let is_plug = ["before.", "after.", "tells."].iter().any(|start| field.starts_with(start));
+    let name = field.rsplit('.').next().unwrap_or(field);
+    !is_plug && matches!(classify(name), Some(NameKind::Password | NameKind::Token))
+}
+
+/// Returns bytes as text if they are UTF-8 and the line stays short enough, else as hex.
+pub(crate) fn body_of(bytes: Vec<u8>) -> Body {
+    let escaped = |byte: &u8| match byte {
+        b'"' | b'\\' | b'\n' | b'\r' | b'\t' => 2,
+        ..b' ' | 0x7f.. => 6,
+        _ => 1,
+    };
+    if bytes.len() > 2 << 20 && bytes.iter().map(escaped).sum::<usize>() > 2 * http::CONTENT_MAX {
+        return Body::Hex(bytes.into());
+    }
+    String::from_utf8(bytes).map_or_else(|error| Body::Hex(error.into_bytes().into()), Body::Text)
 }
 
 /// Whether a value is what redaction leaves: a placeholder, masked bytes, or nothing.
@@ -181,13 +225,41 @@ impl Pass<'_> {
     }
 
     fn is_secret(&self, field: &str) -> bool {
-        let name = field.rsplit('.').next().unwrap_or(field);
-        is_secret_name(name) || self.redactor.fields.iter().any(|path| path == field)
+        is_secret_field(field) || self.redactor.fields.iter().any(|path| path == field)
+    }
+
+    /// Masks a turn of a stream or a datagram, and returns the notes about what was left out.
+    fn said(&mut self, body: &mut Body) -> Vec<String> {
+        let (field, said) = match body {
+            Body::Text(text) if self.is_secret("text") => {
+                self.text("text", text);
+                return Vec::new();
+            }
+            Body::Text(text) => ("text", text.clone().into_bytes()),
+            Body::Hex(bytes) => match bytes.to_exact().filter(|said| http::starts_message(said)) {
+                Some(said) if !self.is_secret("hex") => ("hex", said),
+                _ => {
+                    self.bytes("hex", bytes, Some(Finder::new(Syntax::Console)));
+                    return Vec::new();
+                }
+            },
+            Body::Object { .. } => return Vec::new(),
+        };
+        let (masked, notes) = http::mask(&self.redactor.scan.masker, &said);
+        if masked != said {
+            *body = body_of(masked);
+            self.touch(field);
+        }
+        notes
+    }
+
+    fn holds_secret(&self, name: &str) -> bool {
+        !self.redactor.scan.masker.known.find(name.as_bytes()).is_empty()
     }
 
     fn text(&mut self, field: &str, text: &mut String) {
         if let Some(mut bytes) = as_bytes(field, text) {
-            self.bytes(field, &mut bytes);
+            self.bytes(field, &mut bytes, None);
             *text = bytes.to_string();
             return;
         }
@@ -198,34 +270,18 @@ impl Pass<'_> {
             }
             return;
         }
-        let mut ranges: Vec<_> =
-            self.redactor.scan.in_text(text).into_iter().map(|(_, range)| range).collect();
-        if ranges.is_empty() {
-            return;
+        let masked = self.redactor.scan.masker.mask(text, None);
+        if masked != *text {
+            *text = masked;
+            self.touch(field);
         }
-        ranges.sort_by_key(|range| range.start);
-        let (mut kept, mut at) = (String::new(), 0);
-        for range in ranges {
-            if range.end <= at {
-                continue;
-            }
-            if range.start >= at {
-                // The forms that are looked for start and end between characters.
-                kept.push_str(text.get(at..range.start).unwrap_or_default());
-                kept.push_str(PLACEHOLDER);
-            }
-            at = range.end;
-        }
-        kept.push_str(text.get(at..).unwrap_or_default());
-        *text = kept;
-        self.touch(field);
     }
 
-    fn bytes(&mut self, field: &str, bytes: &mut Bytes) {
+    fn bytes(&mut self, field: &str, bytes: &mut Bytes, finder: Option<Finder<'_>>) {
         let whole = if self.is_secret(field) { Some(0..bytes.len()) } else { None };
-        let found: Vec<_> = self.redactor.scan.in_bytes(bytes).into_iter().map(|(_, range)| range).collect();
+        let found = self.redactor.scan.masker.edits(&searchable(bytes), finder);
         let mut fresh = false;
-        for range in found.into_iter().chain(whole) {
+        for range in found.into_iter().map(|edit| edit.range).chain(whole) {
             fresh |= bytes.mask(range);
         }
         if fresh {
@@ -234,10 +290,10 @@ impl Pass<'_> {
     }
 
     fn map(&mut self, field: &str, map: &mut Map) {
-        if map.keys().any(|name| !self.redactor.scan.in_text(name).is_empty()) {
+        if map.keys().any(|name| self.holds_secret(name)) {
             // Two names may become the same; the number keeps both values.
             let named = std::mem::take(map).into_iter().enumerate().map(|(number, (name, value))| {
-                let secret = !self.redactor.scan.in_text(&name).is_empty();
+                let secret = self.holds_secret(&name);
                 (if secret { format!("{PLACEHOLDER}{number}") } else { name }, value)
             });
             *map = named.collect();

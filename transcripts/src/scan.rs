@@ -1,20 +1,17 @@
-//! The residual-secret scan: does anything still hold a known secret?
+//! The check before a write: does anything still hold a known secret?
 //!
-//! A secret is looked for as characters (of either case), as hex (of either case, also with
-//! separators), as base64 (both alphabets, at each of the three alignments), percent-encoded, and in
-//! bytes; a secret longer than 20 or 16 bytes also cut to these, as IPMI does. A secret of fewer than
-//! [`SHORTEST`] bytes is found only where it is a whole value: anything else would find it
-//! everywhere.
+//! The search is that of [`fencelab_secrets::audit`], which shares no code with the masking. A secret longer than 20 or 16 bytes
+//! is also searched for cut to these lengths, as IPMI cuts it. A secret of fewer than [`SHORTEST`] bytes is found only where it is
+//! a whole value.
 
 use std::fmt;
-use std::ops::Range;
 
+use fencelab_secrets::fields::{Finder, Syntax};
+use fencelab_secrets::{Masker, PLACEHOLDER, audit};
+pub use fencelab_secrets::{SHORTEST, Secret};
 use serde_json::Value;
 
 use crate::{Body, Bytes, Error, Event, Header, Kind, Map, Transcript};
-
-/// The least length, in bytes, of a secret that is looked for inside longer values.
-pub const SHORTEST: usize = 4;
 
 /// The lengths to which IPMI cuts a password: RMCP+ and IPMI 1.5 (IPMI 2.0, 22.30, Set User Password).
 const CUTS: [usize; 2] = [20, 16];
@@ -22,21 +19,7 @@ const CUTS: [usize; 2] = [20, 16];
 /// The secrets to look for. Its `Debug` shows only their names.
 #[derive(Clone, Default)]
 pub struct Scan {
-    secrets: Vec<Secret>,
-}
-
-#[derive(Clone)]
-struct Secret {
-    name: String,
-    /// The longest first.
-    needles: Vec<Needle>,
-}
-
-/// One secret (or the start of one) in all its forms.
-#[derive(Clone)]
-struct Needle {
-    raw: Vec<u8>,
-    base64: Vec<String>,
+    pub(crate) masker: Masker,
 }
 
 /// A secret that was found. It never holds the secret itself.
@@ -52,7 +35,7 @@ pub struct Leak {
 
 impl fmt::Debug for Scan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_set().entries(self.secrets.iter().map(|secret| &secret.name)).finish()
+        self.masker.known.fmt(f)
     }
 }
 
@@ -66,20 +49,27 @@ impl Scan {
     #[must_use]
     pub fn with(mut self, name: impl Into<String>, secret: impl AsRef<[u8]>) -> Self {
         let (name, raw) = (name.into(), secret.as_ref());
-        let is_known =
-            |known: &Secret| known.name == name && known.needles.iter().any(|needle| needle.raw == raw);
-        if !raw.is_empty() && !self.secrets.iter().any(is_known) {
-            let mut needles = vec![Needle::new(raw)];
-            let cuts = CUTS.into_iter().filter(|cut| *cut < raw.len());
-            needles.extend(cuts.filter_map(|cut| raw.get(..cut)).map(Needle::new));
-            self.secrets.push(Secret { name, needles });
+        for length in [raw.len()].into_iter().chain(CUTS) {
+            self.masker.known.add(&name, raw.get(..length).unwrap_or_default());
         }
         self
     }
 
     /// Whether there is nothing to look for.
     pub fn is_empty(&self) -> bool {
-        self.secrets.is_empty()
+        self.secrets().is_empty()
+    }
+
+    /// Returns the secrets in the order in which they were added.
+    pub fn secrets(&self) -> &[Secret] {
+        self.masker.known.as_slice()
+    }
+
+    /// Returns a text, such as the output of an agent, without these secrets and without the values that are named as secrets.
+    pub fn mask(&self, text: &str) -> String {
+        let masked = self.masker.mask(text, Some(Finder::new(Syntax::Data)));
+        let short = self.secrets().iter().filter(|secret| secret.value.len() < SHORTEST);
+        short.fold(masked, |text, secret| text.replace(&*String::from_utf8_lossy(&secret.value), PLACEHOLDER))
     }
 
     /// The secrets left in a header. Its `by`, `licence` and `redacted` are not looked at: they are
@@ -148,126 +138,11 @@ impl Scan {
         let place = if line == 0 { format!("`{field}`") } else { format!("line {line}, `{field}`") };
         Some(Error::Secret { secret, place, others })
     }
-
-    /// Where in some characters which secret stands, each in whatever form.
-    pub(crate) fn in_text(&self, text: &str) -> Vec<(&str, Range<usize>)> {
-        self.each(|needle| needle.in_text(text))
-    }
-
-    /// Where in some bytes which secret stands.
-    pub(crate) fn in_bytes(&self, bytes: &Bytes) -> Vec<(&str, Range<usize>)> {
-        self.each(|needle| needle.in_bytes(bytes))
-    }
-
-    fn each(&self, find: impl Fn(&Needle) -> Vec<Range<usize>>) -> Vec<(&str, Range<usize>)> {
-        let of = |secret: &Secret| secret.needles.iter().flat_map(&find).collect::<Vec<_>>();
-        self.secrets
-            .iter()
-            .flat_map(|secret| of(secret).into_iter().map(|range| (secret.name.as_str(), range)))
-            .collect()
-    }
 }
 
-impl Needle {
-    fn new(raw: &[u8]) -> Self {
-        Self { raw: raw.into(), base64: (0..3).map(|before| base64_inside(raw, before)).collect() }
-    }
-
-    fn in_text(&self, text: &str) -> Vec<Range<usize>> {
-        let bytes = text.as_bytes();
-        if self.raw.len() < SHORTEST {
-            return if bytes.eq_ignore_ascii_case(&self.raw) { whole(bytes.len()) } else { Vec::new() };
-        }
-        let mut ranges = plain(bytes, &self.raw);
-        ranges.extend((0..bytes.len()).filter_map(|at| self.hex_at(bytes, at)));
-        for form in &self.base64 {
-            ranges.extend(text.match_indices(form.as_str()).map(|(at, form)| at..at + form.len()));
-            if form.contains(['+', '/']) {
-                let url = form.replace('+', "-").replace('/', "_");
-                ranges.extend(text.match_indices(url.as_str()).map(|(at, form)| at..at + form.len()));
-            }
-        }
-        if let Some((decoded, starts)) = percent_decoded(bytes) {
-            let source = |range: Range<usize>| Some(*starts.get(range.start)?..*starts.get(range.end)?);
-            ranges.extend(plain(&decoded, &self.raw).into_iter().filter_map(source));
-        }
-        ranges
-    }
-
-    /// The secret's hex from here on, with at most one separator between bytes.
-    fn hex_at(&self, text: &[u8], start: usize) -> Option<Range<usize>> {
-        let mut at = start;
-        for (index, byte) in self.raw.iter().enumerate() {
-            if index > 0 && matches!(text.get(at), Some(b' ' | b':' | b'-' | b',')) {
-                at += 1;
-            }
-            for half in [byte >> 4, byte & 0xf] {
-                if char::from(*text.get(at)?).to_digit(16)? != u32::from(half) {
-                    return None;
-                }
-                at += 1;
-            }
-        }
-        Some(start..at)
-    }
-
-    fn in_bytes(&self, bytes: &Bytes) -> Vec<Range<usize>> {
-        let width = self.raw.len();
-        let same = |window: &[Option<u8>]| {
-            window
-                .iter()
-                .zip(&self.raw)
-                .all(|(byte, raw)| byte.is_some_and(|byte| byte.eq_ignore_ascii_case(raw)))
-        };
-        if width < SHORTEST {
-            let padding = bytes.0.iter().rev().take_while(|byte| **byte == Some(0)).count();
-            let kept = bytes.0.get(..bytes.len() - padding).unwrap_or_default();
-            return if kept.len() == width && same(kept) { whole(width) } else { Vec::new() };
-        }
-        let windows = bytes.0.windows(width).enumerate();
-        windows.filter(|(_, window)| same(window)).map(|(at, _)| at..at + width).collect()
-    }
-}
-
-/// The one range that is all of a value.
-fn whole(width: usize) -> Vec<Range<usize>> {
-    std::iter::once(0..width).collect()
-}
-
-/// Where the characters stand, in whatever case.
-fn plain(text: &[u8], raw: &[u8]) -> Vec<Range<usize>> {
-    let windows = text.windows(raw.len()).enumerate();
-    windows.filter(|(_, window)| window.eq_ignore_ascii_case(raw)).map(|(at, _)| at..at + raw.len()).collect()
-}
-
-/// The characters of base64 that depend on nothing but the secret when `before` bytes of others
-/// stand in front of it in its group of three.
-fn base64_inside(raw: &[u8], before: usize) -> String {
-    const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    let bit = |at: usize| raw.get(at / 8).is_some_and(|byte| byte >> (7 - at % 8) & 1 == 1);
-    let (first, last) = ((before * 8).div_ceil(6), (before + raw.len()) * 8 / 6);
-    let digit = |place: usize| {
-        (0..6).fold(0_usize, |digit, n| digit << 1 | usize::from(bit(place * 6 + n - before * 8)))
-    };
-    (first..last).filter_map(|place| ALPHABET.get(digit(place)).copied().map(char::from)).collect()
-}
-
-/// The text with `%41` made `A`, and where each byte of it started (with the end as the last);
-/// nothing if no such thing is in it.
-fn percent_decoded(text: &[u8]) -> Option<(Vec<u8>, Vec<usize>)> {
-    text.contains(&b'%').then_some(())?;
-    let (mut decoded, mut starts, mut at) = (Vec::new(), Vec::new(), 0);
-    while let Some(byte) = text.get(at) {
-        let digits = text
-            .get(at + 1..at + 3)
-            .filter(|digits| *byte == b'%' && digits.iter().all(u8::is_ascii_hexdigit));
-        let value = digits.and_then(|digits| u8::from_str_radix(std::str::from_utf8(digits).ok()?, 16).ok());
-        starts.push(at);
-        decoded.push(value.unwrap_or(*byte));
-        at += if value.is_some() { 3 } else { 1 };
-    }
-    starts.push(at);
-    Some((decoded, starts))
+/// Returns bytes with an asterisk for each one that is masked.
+pub(crate) fn searchable(bytes: &Bytes) -> Vec<u8> {
+    bytes.0.iter().map(|byte| byte.unwrap_or(b'*')).collect()
 }
 
 /// Collects leaks on a walk through values.
@@ -281,9 +156,9 @@ impl<'a> Found<'a> {
         Self { scan, leaks: Vec::new() }
     }
 
-    fn add(&mut self, field: &str, hits: Vec<(&str, Range<usize>)>) {
-        for (secret, _) in hits {
-            let leak = Leak { secret: secret.into(), line: 0, field: field.into() };
+    fn add(&mut self, field: &str, bytes: &[u8]) {
+        for secret in audit::leaks(bytes, self.scan.secrets()) {
+            let leak = Leak { secret: secret.name.clone(), line: 0, field: field.into() };
             if !self.leaks.contains(&leak) {
                 self.leaks.push(leak);
             }
@@ -294,18 +169,18 @@ impl<'a> Found<'a> {
         if let Some(bytes) = as_bytes(field, text) {
             self.bytes(field, &bytes);
         } else {
-            self.add(field, self.scan.in_text(text));
+            self.add(field, text.as_bytes());
         }
     }
 
     fn bytes(&mut self, field: &str, bytes: &Bytes) {
-        self.add(field, self.scan.in_bytes(bytes));
+        self.add(field, &searchable(bytes));
     }
 
     fn map(&mut self, field: &str, map: &Map) {
         for (name, value) in map {
             let field = join(field, name);
-            self.add(&field, self.scan.in_text(name));
+            self.add(&field, name.as_bytes());
             self.value(&field, value);
         }
     }
@@ -352,57 +227,29 @@ pub(crate) fn hex_element(list: &[Value]) -> Option<usize> {
 mod tests {
     use super::*;
 
-    fn hits(secret: &str, text: &str) -> Vec<String> {
-        let scan = Scan::new().with("password", secret);
-        scan.in_text(text).into_iter().map(|(_, range)| text[range].to_owned()).collect()
-    }
-
-    #[test]
-    fn all_forms_of_a_secret_are_found() {
-        let secret = "Tr0ub4dor&3";
-        for (text, form) in [
-            ("login Tr0ub4dor&3\r\n", "Tr0ub4dor&3"),
-            ("TR0UB4DOR&3", "TR0UB4DOR&3"),
-            ("key=547230756234646f722633;", "547230756234646f722633"),
-            ("key=547230756234646F722633;", "547230756234646F722633"),
-            ("54 72:30-75 62 34 64 6f 72 26 33", "54 72:30-75 62 34 64 6f 72 26 33"),
-            ("p=Tr0ub4dor%263&", "Tr0ub4dor%263"),
-            // base64 of the secret behind nothing, `u:` and `abc:`.
-            ("Basic VHIwdWI0ZG9yJjM=", "VHIwdWI0ZG9yJj"),
-            ("Basic dTpUcjB1YjRkb3ImMw==", "UcjB1YjRkb3ImM"),
-            ("Basic YWJjOlRyMHViNGRvciYz", "RyMHViNGRvciYz"),
-        ] {
-            assert!(hits(secret, text).iter().any(|hit| hit == form), "{text}: {:?}", hits(secret, text));
-        }
-        for text in ["Tr0ub4dor", "547230756234646f7226", "VHIwdWI0ZG9", "Tr0ub4dor%2", "Tr0ub4dor%26%"] {
-            assert_eq!(hits(secret, text), [""; 0], "{text}");
-        }
+    fn is_found(secret: &str, bytes: impl Into<Bytes>) -> bool {
+        let event = Event::say_hex(std::time::Duration::ZERO, 1, crate::Side::Agent, bytes);
+        !Scan::new().with("password", secret).event(&event).is_empty()
     }
 
     #[test]
     fn a_secret_too_short_is_found_only_whole() {
-        assert_eq!(hits("abc", "abcd"), [""; 0]);
-        assert_eq!(hits("abc", "ABC"), ["ABC"]);
-        assert_eq!(hits("abcd", "xabcdx"), ["abcd"]);
-        let scan = Scan::new().with("password", "abc");
-        assert_eq!(scan.in_bytes(&Bytes::from(b"abc\0\0\0")).len(), 1);
-        assert_eq!(scan.in_bytes(&Bytes::from(b"abcd")).len(), 0);
+        assert!(is_found("abc", b"ABC") && is_found("abc", b"abc\0\0\0") && is_found("abcd", b"xabcdx"));
+        assert!(!is_found("abc", b"abcd"));
     }
 
     #[test]
     fn a_long_secret_is_found_cut_to_sixteen_bytes() {
-        let scan = Scan::new().with("password", "correct horse battery");
-        assert_eq!(scan.in_bytes(&Bytes::from(b"..correct horse ba")).len(), 1);
-        assert_eq!(scan.in_bytes(&Bytes::from(b"..correct horse b")).len(), 0);
+        assert!(is_found("correct horse battery", b"..correct horse ba"));
+        assert!(!is_found("correct horse battery", b"..correct horse b"));
     }
 
     #[test]
     fn a_redacted_byte_matches_nothing() {
-        let scan = Scan::new().with("password", "calvin");
         let mut bytes = Bytes::from(b"root calvin");
-        assert_eq!(scan.in_bytes(&bytes).len(), 1);
+        assert!(is_found("calvin", bytes.clone()));
         bytes.mask(6..7);
-        assert_eq!(scan.in_bytes(&bytes).len(), 0);
+        assert!(!is_found("calvin", bytes));
     }
 
     #[test]

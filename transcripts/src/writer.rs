@@ -72,6 +72,11 @@ impl<W: Write> Writer<W> {
         self.line(line)
     }
 
+    /// Returns the destination, so that it can be replaced.
+    pub fn get_mut(&mut self) -> &mut W {
+        &mut self.to
+    }
+
     /// Gives the destination back.
     pub fn into_inner(self) -> W {
         self.to

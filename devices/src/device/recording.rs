@@ -6,6 +6,9 @@ use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use fencelab_transcript::redact::Redactor;
+use fencelab_transcript::scan::Secret;
+use fencelab_transcript::turns::Turns;
 use fencelab_transcript::{Bytes, Event, Side};
 use fencelab_wire::tap::{Direction, Seen, Tap};
 
@@ -50,7 +53,9 @@ impl Recording {
     pub(super) fn new(listeners: Vec<Listener>) -> Self {
         let ear = |listener| match listener {
             Listener::Datagrams(tap) => Ear::Datagrams(tap),
-            Listener::Streams { telnet, redactor } => Ear::Streams(Streams::new(telnet, redactor)),
+            Listener::Streams { telnet, http, redactor } => {
+                Ear::Streams(Streams::new(telnet, http, redactor))
+            }
         };
         let listeners = listeners.into_iter().map(ear).collect();
         Self { listeners, sessions: Sessions::default(), events: Vec::new() }
@@ -136,17 +141,33 @@ impl Recording {
         }
     }
 
-    /// What was said since the last call. A turn that is still being said is among it.
+    /// Returns what was said since the last call, with the turns that are still being said.
     pub(super) fn take(&mut self) -> Vec<Event> {
+        let (mut events, secrets) = self.take_with(Turns::flush);
+        if !secrets.is_empty() {
+            // A stream masks a secret only from the point where it is named.
+            let mut redactor = Redactor::default();
+            redactor.extend(&secrets);
+            for event in &mut events {
+                redactor.clean(event);
+            }
+        }
+        events
+    }
+
+    /// Returns what was said since the last call, and the secrets that were named in it. `end` ends the open turns.
+    pub(super) fn take_with(&mut self, end: fn(&mut Turns) -> Vec<Event>) -> (Vec<Event>, Vec<Secret>) {
+        let mut secrets = Vec::new();
         for face in 0..self.listeners.len() {
             if let Some(Ear::Streams(streams)) = self.listeners.get_mut(face) {
-                let events = streams.take();
+                let events = streams.take(end);
+                secrets.extend(streams.take_secrets());
                 self.keep(face, events);
             }
         }
         let mut events = std::mem::take(&mut self.events);
         // Turns of several sessions end in another order than they begin.
         events.sort_by_key(|event| event.at);
-        events
+        (events, secrets)
     }
 }

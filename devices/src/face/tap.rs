@@ -15,6 +15,8 @@ pub enum Listener {
     Streams {
         /// Whether telnet's own bytes are on the wire.
         telnet: bool,
+        /// Whether the streams may carry HTTP.
+        http: bool,
         /// What is never written down.
         redactor: Redactor,
     },
@@ -25,6 +27,13 @@ impl Listener {
     #[must_use]
     pub fn of_streams(telnet: bool, credentials: &Credentials) -> Self {
         let scan = Scan::new().with("password", &credentials.password);
-        Self::Streams { telnet, redactor: Redactor::new(scan) }
+        Self::Streams { telnet, http: false, redactor: Redactor::new(scan) }
+    }
+
+    /// Returns a listener to HTTP, which unpacks messages and masks them whole.
+    #[must_use]
+    pub fn of_http(credentials: &Credentials) -> Self {
+        let scan = Scan::new().with("password", &credentials.password);
+        Self::Streams { telnet: false, http: true, redactor: Redactor::new(scan) }
     }
 }

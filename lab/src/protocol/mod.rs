@@ -15,18 +15,6 @@ pub(crate) use links::LinkName;
 pub(crate) use snmp::share::{SharePort, shared_face};
 pub(crate) use snmp::walk::WalkArgs;
 
-/// The variables with secrets that a recording may have been made with.
-pub(crate) const SECRETS: [&str; 8] = [
-    "FENCELAB_BMC_PASSWORD",
-    "FENCELAB_BMC_KG",
-    "FENCELAB_CONSOLE_PASSWORD",
-    "FENCELAB_KG",
-    "FENCELAB_PASSWORD",
-    "FENCELAB_SNMP_COMMUNITY",
-    "FENCELAB_SNMP_PASSWORD",
-    "FENCELAB_SNMP_PRIVACY_PASSWORD",
-];
-
 /// The protocols, by the key that their messages have in a transcript.
 const TABLE: [(&str, &dyn Messages); 4] =
     [("asf", &ipmi::Setup), ("ipmi", &ipmi::Commands), ("rmcp+", &ipmi::Setup), ("snmp", &snmp::Pdus)];

@@ -216,7 +216,7 @@ async fn serve(
     }
     drop(sockets);
     if let Some(tape) = &mut tape {
-        tape.write()?;
+        tape.finish()?;
     }
     Ok(Exit::Success)
 }

@@ -8,6 +8,7 @@ use fencelab_transcript::Saver;
 use crate::cli::OutputArgs;
 use crate::exit::{Exit, Failure};
 use crate::protocol::formats::{self, Imported, Source};
+use crate::terminal::tell;
 use crate::{output, signals};
 
 /// Examples of real use.
@@ -50,8 +51,9 @@ pub(crate) fn run(mut args: ImportArgs) -> Result<Exit, Failure> {
     paths.iter().try_for_each(|path| output::may_write(path, args.output.force))?;
     for (one, path) in imported.into_iter().zip(&paths) {
         let of = one.of.clone();
-        let events = one.save(path)?;
+        let (events, review) = one.save(path)?;
         eprintln!("fencelab: {}: {events} events of {of}", path.display());
+        review.lines().iter().for_each(tell);
     }
     Ok(Exit::Success)
 }
@@ -68,7 +70,7 @@ fn print(args: &ImportArgs, imported: Vec<Imported>) -> Result<Exit, Failure> {
         );
         Failure::new(Exit::Usage, words)
     })?;
-    one.print()?;
+    one.print()?.lines().iter().for_each(tell);
     Ok(Exit::Success)
 }
 

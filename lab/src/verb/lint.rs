@@ -9,10 +9,12 @@ use fencelab_devices::DeviceSpec;
 use fencelab_transcript::Whole;
 use fencelab_transcript::encoding::to_utf8;
 use fencelab_transcript::lint::{self, Rules, Severity};
+use fencelab_transcript::redact::is_secret_field;
+use fencelab_transcript::review::Review;
 use fencelab_transcript::scan::Scan;
 
 use crate::exit::{Exit, Failure, OrExit};
-use crate::terminal::harmless_lines;
+use crate::terminal::{harmless_lines, tell};
 use crate::{input, output};
 
 /// Examples of real use.
@@ -53,16 +55,17 @@ pub(crate) fn run(args: LintArgs) -> Result<Exit, Failure> {
         let words = "there is neither a transcript (*.jsonl) nor a device.toml in these folders; name a file, or a folder that contains one";
         return Err(Failure::new(Exit::Input, words));
     }
+    found.review.lines().iter().for_each(tell);
     let wrong = found.errors > 0 || args.strict && found.warnings > 0;
     Ok(if wrong { Exit::Findings } else { Exit::Success })
 }
 
 /// None of the secrets in the environment may be left in a file.
 fn environment_secrets() -> Scan {
-    crate::protocol::SECRETS
-        .iter()
-        .filter_map(|name| Some((name, std::env::var(name).ok()?)))
-        .fold(Scan::new(), |scan, (name, secret)| scan.with(*name, secret))
+    let variables = std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value)));
+    variables
+        .filter(|(name, _)| name.strip_prefix("FENCELAB_").is_some_and(is_secret_field))
+        .fold(Scan::new(), |scan, (name, secret)| scan.with(name, secret.as_encoded_bytes()))
 }
 
 /// Returns the first bytes of a file as they were saved, and its text.
@@ -85,6 +88,7 @@ fn open(path: &Path) -> Result<(Vec<u8>, Box<dyn BufRead>), Failure> {
 #[derive(Default)]
 struct Found {
     rules: Rules,
+    review: Review,
     files: usize,
     errors: usize,
     warnings: usize,
@@ -121,7 +125,9 @@ impl Found {
                 "{name}:1:1: warning: the file has a byte-order mark or is UTF-16; `fencelab fmt {name}` saves it as plain UTF-8"
             ))?;
         }
-        for finding in lint::read(&path.display().to_string(), &mut text, &self.rules) {
+        for finding in
+            lint::read_reviewed(&path.display().to_string(), &mut text, &self.rules, &mut self.review)
+        {
             match finding.severity {
                 Severity::Error => self.errors += 1,
                 Severity::Warning => self.warnings += 1,

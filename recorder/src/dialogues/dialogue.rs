@@ -3,14 +3,15 @@
 use std::time::Duration;
 
 use fencelab_transcript::redact::PLACEHOLDER;
+use fencelab_transcript::scan::Secret;
 use fencelab_transcript::turns::Turns;
 use fencelab_transcript::{Event, Map, Mark, Side};
+use fencelab_wire::http;
 use fencelab_wire::telnet::{Listener, Opt};
 use serde_json::Value;
 
 use super::Said;
 use super::echo::{Echo, Step, unechoed_note};
-use super::web;
 use crate::in_line::InLine;
 use crate::link::console::Carrier;
 
@@ -36,6 +37,7 @@ impl Dialogue {
     pub(super) fn new(turns: Turns, carrier: &Carrier, at: Duration, details: Map) -> Self {
         let telnet = matches!(carrier, Carrier::Telnet).then(Listener::default);
         let is_web = matches!(carrier, Carrier::Http | Carrier::Https);
+        let turns = if is_web { turns.with_messages(http::unpacked) } else { turns };
         let open = Some((at, details));
         let (in_line, echo) = (InLine::default(), Echo::default());
         Self { turns, telnet, is_web, in_line, echo, unechoed: 0, was_echo_on: None, open, heard: at }
@@ -67,7 +69,7 @@ impl Dialogue {
                 return events;
             }
             Said::Note(words) => return self.note(at, words),
-            Said::Waits => return self.flush(),
+            Said::Waits => return self.pause(),
             Said::Bytes(side, bytes) => return self.say(at, side, &bytes),
             Said::Begins(_) | Said::Ends(..) => {}
         }
@@ -77,7 +79,7 @@ impl Dialogue {
     /// Something beside what is said, which ends a turn.
     fn note(&mut self, at: Duration, words: String) -> Vec<Event> {
         let note = Event::mark(at, self.session(), Mark::new(Mark::NOTE)).with("text", words);
-        let mut events = self.flush();
+        let mut events = self.pause();
         events.push(note);
         events
     }
@@ -146,9 +148,21 @@ impl Dialogue {
     pub(super) fn give_up(&mut self) -> Vec<Event> {
         let steps = self.echo.give_up();
         let mut events = self.take(steps);
-        events.extend(self.turns.flush());
+        events.extend(self.turns.pause());
         events.extend(unechoed_note(self.heard, self.session(), std::mem::take(&mut self.unechoed)));
         self.opened(events)
+    }
+
+    /// Ends the turn, unless the rest of a message is still to come.
+    fn pause(&mut self) -> Vec<Event> {
+        let mut events = self.settle();
+        events.extend(self.turns.pause());
+        self.opened(events)
+    }
+
+    /// Returns the secrets that have been found since the last call.
+    pub(super) fn take_secrets(&mut self) -> Vec<Secret> {
+        self.turns.take_secrets()
     }
 
     /// The turn that is being said, as far as it has been.
@@ -160,10 +174,7 @@ impl Dialogue {
     }
 
     /// With the `open` in front that is still to be written.
-    fn opened(&mut self, mut events: Vec<Event>) -> Vec<Event> {
-        if self.is_web {
-            events.iter_mut().for_each(web::clean);
-        }
+    fn opened(&mut self, events: Vec<Event>) -> Vec<Event> {
         let Some((at, mut details)) = self.open.take() else { return events };
         if let Some(telnet) = &self.telnet {
             for side in [Side::Agent, Side::Device] {

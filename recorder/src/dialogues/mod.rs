@@ -3,13 +3,12 @@
 mod dialogue;
 mod echo;
 mod queue;
-mod web;
 
 use std::collections::HashMap;
 use std::time::Duration;
 
 use fencelab_transcript::redact::Redactor;
-use fencelab_transcript::scan::Scan;
+use fencelab_transcript::scan::{self, Scan};
 use fencelab_transcript::turns::Turns;
 use fencelab_transcript::{Event, Map, Side};
 use fencelab_wire::Secret;
@@ -60,6 +59,8 @@ pub struct Dialogues {
     begun: Times,
     /// When each stream was last heard, as long as its turn is not over.
     heard: Times,
+    /// The secrets that the streams have shown since the caller last took them.
+    found: Vec<scan::Secret>,
 }
 
 impl Dialogues {
@@ -74,6 +75,7 @@ impl Dialogues {
             waiting: Queue::default(),
             begun: Times::default(),
             heard: Times::default(),
+            found: Vec::new(),
         }
     }
 
@@ -84,11 +86,13 @@ impl Dialogues {
         } else if let Said::Ends(side, more) = said {
             if let Some(mut dialogue) = self.of.remove(&stream) {
                 self.waiting.extend(dialogue.flush());
+                self.found.extend(dialogue.take_secrets());
                 let end = Event::close(at, dialogue.session(), side);
                 self.waiting.push(Event { extra: more, ..end });
             }
         } else if let Some(dialogue) = self.of.get_mut(&stream) {
             self.waiting.extend(dialogue.hear(at, said));
+            self.found.extend(dialogue.take_secrets());
         }
         let dialogue = self.of.get(&stream);
         self.begun.set(stream, dialogue.and_then(Dialogue::since));
@@ -107,6 +111,7 @@ impl Dialogues {
         {
             if let Some(dialogue) = self.of.get_mut(&stream) {
                 self.waiting.extend(dialogue.give_up());
+                self.found.extend(dialogue.take_secrets());
             }
             self.begun.set(stream, self.of.get(&stream).and_then(Dialogue::since));
             self.heard.set(stream, None);
@@ -119,9 +124,18 @@ impl Dialogues {
         // Those that began first come first.
         let mut left: Vec<&mut Dialogue> = self.of.values_mut().collect();
         left.sort_by_key(|dialogue| dialogue.session());
-        left.into_iter().for_each(|dialogue| self.waiting.extend(dialogue.flush()));
+        for dialogue in left {
+            self.waiting.extend(dialogue.flush());
+            self.found.extend(dialogue.take_secrets());
+        }
         self.begun = Times::default();
         self.waiting.take(None)
+    }
+
+    /// Returns the secrets that the streams have shown since the last call. Each is masked only in the rest of its own stream, so
+    /// the caller must mask it in all other events.
+    pub fn take_secrets(&mut self) -> Vec<scan::Secret> {
+        std::mem::take(&mut self.found)
     }
 
     fn begin(&mut self, at: Duration, stream: u64, details: Map) {

@@ -4,14 +4,16 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use data_encoding::BASE64;
+use fencelab_secrets::fields::{Field, Finder, Syntax};
 use fencelab_transcript::encoding::to_utf8;
+use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::{Side, Transcript};
 use fencelab_wire::http::{Headers, Request, Response};
 use serde_json::Value;
 
 use super::console::Options;
 use super::console::session::{Session, What};
-use super::console::transcript::transcript;
+use super::console::transcript::partly_masked;
 use crate::link::console::Carrier;
 use crate::link::web::{HTTP, HTTPS, REDFISH, Web};
 use crate::link::{Protocol, Streams};
@@ -69,14 +71,18 @@ pub fn import(name: &str, bytes: &[u8], options: &Options) -> Result<Imported, S
         servers.entry(entry.server.name.clone()).or_default().push(entry);
     }
     let short = name.rsplit('/').next().unwrap_or(name);
+    let mut redactor = Redactor::new(options.secrets.clone());
     let dialogues = servers.into_iter().map(|(name, entries)| {
         let web = protocol(&entries);
         let carrier = if web.name() == HTTP.name() { Carrier::Http } else { Carrier::Https };
         let streams = Streams { carrier, prompts: options.prompts.clone() };
         let sessions = entries.into_iter().map(|entry| entry.session(start)).collect();
-        (name, transcript(short, web, &streams, sessions, options))
+        (name, partly_masked(short, web, &streams, sessions, options, &mut redactor))
     });
-    Ok(Imported { dialogues: dialogues.collect(), warnings })
+    let mut dialogues: BTreeMap<String, Transcript> = dialogues.collect();
+    // One server may get a token from another.
+    dialogues.values_mut().for_each(|transcript| redactor.clean_all(&mut transcript.events));
+    Ok(Imported { dialogues, warnings })
 }
 
 /// What a server speaks, by what it was asked for.
@@ -107,6 +113,8 @@ struct Entry {
     /// `None`: there was none.
     response: Option<Response>,
     lacks_content: bool,
+    /// The secrets of the parts of the entry that are not kept: the login in the address, and the lists of cookies.
+    secrets: Vec<Vec<u8>>,
 }
 
 impl Entry {
@@ -118,7 +126,10 @@ impl Entry {
         if request.headers.get("host").is_none() {
             request.headers.push("Host", server.name.clone());
         }
-        request.body = asked.get("postData").map(content).unwrap_or_default();
+        request.body = asked
+            .get("postData")
+            .map(|data| form(data, &mut request.headers).unwrap_or_else(|| content(data)))
+            .unwrap_or_default();
         let status = answered.and_then(|answered| answered.get("status")).and_then(Value::as_u64);
         let status = status.and_then(|status| u16::try_from(status).ok()).filter(|status| *status > 0);
         let said = answered.and_then(|answered| answered.get("content"));
@@ -135,6 +146,7 @@ impl Entry {
             at: entry.get("startedDateTime")?.as_str()?.parse().ok()?,
             took: Duration::from_secs_f64(took / 1000.0),
             lacks_content: size > 0 && response.as_ref().is_some_and(|response| response.body.is_empty()),
+            secrets: secrets(entry),
             request,
             response,
         })
@@ -148,6 +160,7 @@ impl Entry {
             opened,
             port: Some(self.server.port),
             hears_agent: true,
+            secrets: self.secrets,
             ..Session::default()
         };
         session.say(opened, Side::Agent, &self.request.bytes());
@@ -193,6 +206,50 @@ fn headers(message: &Value) -> Headers {
         }
     }
     headers
+}
+
+fn secrets(entry: &Value) -> Vec<Vec<u8>> {
+    let lists =
+        ["/request/cookies", "/response/cookies"].map(|list| entry.pointer(list).and_then(Value::as_array));
+    let cookies = lists.into_iter().flatten().flatten().filter_map(|cookie| cookie.get("value"));
+    let text =
+        serde_json::json!({"url": entry.pointer("/request/url"), "cookies": cookies.collect::<Vec<_>>()});
+    Finder::new(Syntax::Data).find(text.to_string().as_bytes()).iter().flat_map(Field::secrets).collect()
+}
+
+/// Returns the content of a request that the archive has only as a list of parameters (HAR 1.2, `postData`).
+fn form(data: &Value, headers: &mut Headers) -> Option<Vec<u8>> {
+    let text =
+        |value: &Value, name: &str| value.get(name).and_then(Value::as_str).unwrap_or_default().to_owned();
+    let params = data
+        .get("params")?
+        .as_array()
+        .filter(|params| !params.is_empty() && text(data, "text").is_empty())?;
+    let pairs = params.iter().map(|param| (text(param, "name"), text(param, "value")));
+    let kind = headers.get("content-type").map_or_else(|| text(data, "mimeType"), str::to_owned);
+    if let Some((_, boundary)) = kind.split_once("boundary=") {
+        let boundary = boundary.split(';').next().unwrap_or_default().trim_matches('"');
+        let part = |(name, value): (String, String)| {
+            format!(
+                "--{boundary}\r\nContent-Disposition: form-data; name=\"{}\"\r\n\r\n{value}\r\n",
+                name.replace('"', "%22")
+            )
+        };
+        return Some(format!("{}--{boundary}--\r\n", pairs.map(part).collect::<String>()).into_bytes());
+    }
+    headers.remove("content-type");
+    headers.push("Content-Type", "application/x-www-form-urlencoded");
+    let escaped = |text: &str| -> String {
+        let escape = |byte: u8| match byte {
+            b' ' => "+".to_owned(),
+            _ if byte.is_ascii_alphanumeric() || b"*-._".contains(&byte) => char::from(byte).to_string(),
+            _ => format!("%{byte:02X}"),
+        };
+        text.bytes().map(escape).collect()
+    };
+    let pairs: Vec<String> =
+        pairs.map(|(name, value)| format!("{}={}", escaped(&name), escaped(&value))).collect();
+    Some(pairs.join("&").into_bytes())
 }
 
 fn content(said: &Value) -> Vec<u8> {
@@ -249,6 +306,19 @@ mod tests {
         assert!(other.contains("GET /?a=b HTTP/1.1") && other.contains(r#""port":8080"#), "{other}");
         assert!(!other.contains("geheim") && !other.contains(":authority"), "{other}");
         assert_eq!(read.warnings.len(), 2, "{:?}", read.warnings);
+    }
+
+    #[test]
+    fn a_form_is_made_of_its_parameters_and_its_secrets_are_masked_on_every_server() {
+        let mut login = entry("POST", "http://pdu/", 1, &json!({}));
+        let params = json!([{"name": "pw", "value": "Wal&nut 77"}, {"name": "outlet", "value": "3"}]);
+        login["request"]["postData"] = json!({"params": params});
+        login["request"]["cookies"] = json!([{"name": "id", "value": "7f3c9a51e2"}]);
+        let echo = entry("GET", "http://other/7f3c9a51e2", 0, &json!({"text": "<b>Wal&amp;nut 77</b>"}));
+        let read = imported(&[echo, login]).unwrap();
+        let (pdu, other) = (read.dialogues["pdu"].canonical(), read.dialogues["other"].canonical());
+        assert!(pdu.contains(r"Content-Length: 20\r\n\r\npw=********&outlet=3"), "{pdu}");
+        assert!(other.contains("GET /******** ") && other.contains(r"15\r\n\r\n<b>********</b>"), "{other}");
     }
 
     #[test]

@@ -3,8 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use fencelab_secrets::fields::{Finder, Syntax};
+use fencelab_secrets::{Masker, PLACEHOLDER, Review, audit};
 use fencelab_transcript::encoding::decode;
-use fencelab_transcript::redact::{PLACEHOLDER, is_secret_name};
+use fencelab_transcript::scan::Scan;
 use serde_json::Value;
 
 /// Where the resources of every service stand.
@@ -38,16 +40,19 @@ pub enum MockupError {
     /// There are several, for example in DMTF's own bundle.
     #[error("there are {} Redfish services in it; unpack it, and import one of these folders: {}", .0.len(), .0.join(", "))]
     Several(Vec<String>),
+    /// The check after masking failed.
+    #[error("the secret `{0}` could not be masked in {1}; remove it from that resource")]
+    Secret(String, String),
     /// It exceeds a limit.
     #[error("{0}, which is the limit for a mockup; remove logs and schemas from it")]
     TooLarge(String),
 }
 
-/// Reads a folder or an archive.
+/// Reads a folder or an archive. The given secrets are masked, and so are those that the resources name.
 ///
 /// # Errors
 /// It cannot be read, or does not hold one service. Single files that are no JSON are only told.
-pub fn read(path: &Path) -> Result<Mockup, MockupError> {
+pub fn read(path: &Path, secrets: &Scan) -> Result<Mockup, MockupError> {
     let mut files = BTreeMap::new();
     let mut mockup = Mockup::default();
     let mut add = |name: &str, bytes: &[u8]| match serde_json::from_str(&decode(bytes).text) {
@@ -56,11 +61,14 @@ pub fn read(path: &Path) -> Result<Mockup, MockupError> {
     };
     super::mockup_files::read(path, &mut add)?;
     let is_root = |value: &Value| kind(value).is_some_and(|kind| kind.starts_with("#ServiceRoot."));
-    let roots: Vec<String> = files
+    let mut roots: Vec<String> = files
         .iter()
         .filter(|(name, value)| name.ends_with("index.json") && is_root(value))
         .map(|(name, _)| name.trim_end_matches("index.json").to_owned())
         .collect();
+    // A service may hold a copy of itself, and the file of a schema may have the type of the root.
+    let all = roots.clone();
+    roots.retain(|root| !all.iter().any(|outer| outer != root && root.starts_with(outer.as_str())));
     let base = match roots.as_slice() {
         [] => return Err(MockupError::NoService),
         [base] => base,
@@ -73,6 +81,9 @@ pub fn read(path: &Path) -> Result<Mockup, MockupError> {
         // The resource knows better than a file system what it is called.
         let own = value.get("@odata.id").and_then(Value::as_str).map(|own| own.trim_end_matches('/'));
         let address = own.filter(|own| own.starts_with(ROOT) && !own.contains('#')).unwrap_or(&place);
+        if is_root(value) && place != ROOT && address == ROOT {
+            continue;
+        }
         let mut resource = value.clone();
         // A service never says this of itself.
         let credit = resource.as_object_mut().and_then(|resource| resource.shift_remove(COPYRIGHT));
@@ -80,11 +91,7 @@ pub fn read(path: &Path) -> Result<Mockup, MockupError> {
         mockup.credit = mockup.credit.take().or(credit);
         mockup.resources.insert(address.to_owned(), resource);
     }
-    let mut masked = 0;
-    mockup.resources.values_mut().for_each(|resource| mask(resource, &mut masked));
-    if masked > 0 {
-        mockup.warnings.push(format!("{masked} passwords and tokens are masked"));
-    }
+    mockup.warnings.extend(mask(&mut mockup.resources, secrets)?.lines());
     mockup.warnings.extend(missing(&mockup.resources));
     Ok(mockup)
 }
@@ -93,21 +100,46 @@ fn kind(value: &Value) -> Option<&str> {
     value.get("@odata.type")?.as_str()
 }
 
-/// Takes out what nobody may read.
-fn mask(value: &mut Value, count: &mut usize) {
+/// Masks the secrets of all resources, and checks the result.
+fn mask(resources: &mut BTreeMap<String, Value>, secrets: &Scan) -> Result<Review, MockupError> {
+    let (finder, mut masker, mut review) = (Finder::new(Syntax::Data), Masker::default(), Review::default());
+    for secret in secrets.secrets() {
+        masker.known.add(&secret.name, &secret.value);
+    }
+    resources.values().for_each(|resource| masker.learn(resource.to_string().as_bytes(), finder));
+    for (address, mut resource) in std::mem::take(resources) {
+        let address = masker.mask(&address, None);
+        let masked = masker.mask(&resource.to_string(), Some(finder));
+        match serde_json::from_str(&masked) {
+            Ok(masked) => resource = masked,
+            // A secret was part of a number, or of an escape.
+            Err(_) => mask_values(&mut resource, &masker, finder),
+        }
+        let text = resource.to_string();
+        if let Some(secret) = audit::leaks(text.as_bytes(), masker.known.as_slice()).first() {
+            return Err(MockupError::Secret(secret.name.clone(), address));
+        }
+        review.add_text(&address, text.as_bytes(), Syntax::Data);
+        resources.insert(address, resource);
+    }
+    Ok(review)
+}
+
+/// Masks each plain value as a whole if masking would change it.
+fn mask_values(value: &mut Value, masker: &Masker, finder: Finder<'_>) {
+    let changes = |value: &Value| !masker.edits(value.to_string().as_bytes(), Some(finder)).is_empty();
     match value {
         Value::Object(fields) => {
-            for (name, value) in fields {
-                match value {
-                    Value::String(text) if is_secret_name(name) && !text.is_empty() => {
-                        PLACEHOLDER.clone_into(text);
-                        *count += 1;
-                    }
-                    value => mask(value, count),
+            for (name, member) in fields {
+                let is_plain = member.is_string() || member.is_number();
+                if is_plain && changes(&serde_json::json!({name: member})) {
+                    *member = PLACEHOLDER.into();
                 }
+                mask_values(member, masker, finder);
             }
         }
-        Value::Array(values) => values.iter_mut().for_each(|value| mask(value, count)),
+        Value::Array(values) => values.iter_mut().for_each(|value| mask_values(value, masker, finder)),
+        _ if changes(value) => *value = PLACEHOLDER.into(),
         _ => {}
     }
 }
@@ -146,6 +178,10 @@ mod tests {
 
     const SERVICE: &str = r##"{"@odata.type":"#ServiceRoot.v1_5_0.ServiceRoot","@odata.id":"/redfish/v1/","Systems":{"@odata.id":"/redfish/v1/Systems"}}"##;
 
+    fn imported(path: &Path) -> Result<Mockup, MockupError> {
+        read(path, &Scan::new())
+    }
+
     fn written(files: &[(&str, &str)]) -> tempfile::TempDir {
         let folder = tempfile::tempdir().unwrap();
         for (name, text) in files {
@@ -166,12 +202,12 @@ mod tests {
                 (format!("{base}odd/index.json"), "{"),
             ];
             let files: Vec<(&str, &str)> = files.iter().map(|(name, text)| (name.as_str(), *text)).collect();
-            let mockup = read(written(&files).path()).unwrap();
+            let mockup = imported(written(&files).path()).unwrap();
             let addresses: Vec<&String> = mockup.resources.keys().collect();
             assert_eq!(addresses, ["/redfish/v1", "/redfish/v1/Systems/A B"]);
             let told = mockup.warnings.join("; ");
             assert!(
-                told.contains("no JSON") && told.contains("1 passwords") && told.contains("1 links"),
+                told.contains("no JSON") && told.contains("masked: Password (1)") && told.contains("1 links"),
                 "{told}"
             );
             assert!(!format!("{mockup:?}").contains("geheim"));
@@ -185,13 +221,28 @@ mod tests {
         archive.start_file("a/index.json", zip::write::SimpleFileOptions::default()).unwrap();
         archive.write_all(SERVICE.as_bytes()).unwrap();
         archive.finish().unwrap();
-        assert_eq!(read(file.path()).unwrap().resources.len(), 1);
+        assert_eq!(imported(file.path()).unwrap().resources.len(), 1);
+    }
+
+    #[test]
+    fn secrets_are_masked_by_their_words_and_wherever_else_they_are() {
+        let settings = r#"{"Users.2.Password":"Walnut77","SNMP":[{"CommunityString":"Hazel\"nut"}],"PIN":471108,"MinPasswordLength":8}"#;
+        let log = r#"{"Message":"Walnut77 and Hazel\"nut","Count":471108}"#;
+        let files = [("index.json", SERVICE), ("Log/index.json", log), ("Settings/index.json", settings)];
+        let text = format!("{:?}", imported(written(&files).path()).unwrap());
+        assert!(!text.contains("nut") && !text.contains("471108") && text.contains("Number(8)"), "{text}");
+    }
+
+    #[test]
+    fn the_outermost_root_is_the_service() {
+        let files = [("index.json", SERVICE), ("JsonSchemas/ServiceRoot.json/index.json", SERVICE)];
+        assert_eq!(imported(written(&files).path()).unwrap().resources.len(), 1);
     }
 
     #[test]
     fn nothing_and_several_services_are_refused() {
-        assert!(matches!(read(written(&[("a.json", "{}")]).path()), Err(MockupError::NoService)));
+        assert!(matches!(imported(written(&[("a.json", "{}")]).path()), Err(MockupError::NoService)));
         let two = written(&[("a/index.json", SERVICE), ("b/index.json", SERVICE)]);
-        assert_eq!(read(two.path()).unwrap_err().to_string().split(": ").last(), Some("a/, b/"));
+        assert_eq!(imported(two.path()).unwrap_err().to_string().split(": ").last(), Some("a/, b/"));
     }
 }

@@ -254,10 +254,7 @@ impl Spooled {
             let at = Duration::from_micros(heard.micros - start);
             for mut event in listeners.observe(heard.flow, at, heard.direction, &payload) {
                 redacted.extend(secrets.event(&event).into_iter().map(|leak| leak.secret));
-                redactor.redact(&mut event);
-                if !secrets.event(&event).is_empty() {
-                    Redactor::blank(&mut event);
-                }
+                redactor.clean(&mut event);
                 each(event)?;
             }
             if last.get(&heard.flow) == Some(&index) {

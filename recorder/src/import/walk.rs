@@ -216,13 +216,9 @@ fn transcript(file: &str, entries: Vec<Entry>, writable: &BTreeSet<Oid>, options
         let mut value = body::to_json(&Pdu::new(PduKind::Response, 0, bindings).into(), b"");
         redacted |= !options.link.clean(&mut value).is_empty();
         let mut event = Event::say_object(start, session, Side::Device, BODY, value);
-        if !secrets.event(&event).is_empty() {
-            redacted = true;
-            redactor.redact(&mut event);
-            if !secrets.event(&event).is_empty() {
-                Redactor::blank(&mut event);
-            }
-        }
+        let heard = event.clone();
+        redactor.clean(&mut event);
+        redacted |= event != heard;
         events.push(event);
     }
     events.push(Event::mark(start, 0, Mark::end("walk", None, None)));

@@ -72,6 +72,7 @@ impl Scribe {
             let rest = dialogues.end();
             self.turns(rest);
         }
+        self.tape.finish()?;
         let summary = Summary { events: self.tape.events(), masked: self.tape.masked(), ..self.summary };
         self.failed.map_or(Ok(summary), Err)
     }
@@ -135,6 +136,9 @@ impl Scribe {
     }
 
     fn turns(&mut self, events: Vec<Event>) {
+        if let Ears::Streams(dialogues) = &mut self.ears {
+            self.tape.know(&dialogues.take_secrets());
+        }
         for event in events {
             match event.kind {
                 Kind::Say { from: Side::Agent, .. } => self.summary.to_device += 1,

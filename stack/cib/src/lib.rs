@@ -14,4 +14,4 @@ pub mod xpath;
 
 pub use element::{Element, Place, is_name, is_true};
 pub use error::{Error, Kind, Result};
-pub use secret::{SECRET_WORDS, is_secret};
+pub use secret::is_secret;

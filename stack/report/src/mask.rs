@@ -1,143 +1,112 @@
 //! Masks secrets. It works on text, because a CIB in a report may be broken, and because logs quote parts of it.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::ops::Range;
 
-use fencelab_cib::{Element, SECRET_WORDS, is_secret};
-use regex::{Match, Regex};
+use fencelab_secrets::fields::{Finder, Syntax};
+use fencelab_secrets::names::NameKind;
+use fencelab_secrets::{Edit, Masker, apply, audit};
+use regex::Regex;
 
-/// A shorter secret is masked only beside its name, because it would match too much other text.
-const SEARCHED_MIN: usize = 4;
-/// A quote may be open at the end of a line that was cut.
-const QUOTED: &str = r#""[^"\n]*"?|'[^'\n]*'?"#;
 const MASK: &str = "****";
+/// A log is masked in blocks of about this size, so that its decoded copies need little memory.
+const BLOCK_BYTES: usize = 1 << 18;
 
-/// Masks each value that stands beside the name of a secret, and the configured secrets wherever else they occur.
-pub(crate) fn all(texts: Vec<&mut String>, further_words: &[String]) {
-    let (finder, mut known) = (Finder::new(further_words), BTreeSet::new());
-    let named: Vec<_> = texts.iter().map(|text| finder.search(text, &mut known)).collect();
-    known.retain(|secret| {
-        secret.len() >= SEARCHED_MIN && !["true", "false", "none"].contains(&secret.as_str())
-    });
-    for (text, mut ranges) in texts.into_iter().zip(named) {
-        ranges.extend(
-            known
-                .iter()
-                .flat_map(|secret| text.match_indices(secret))
-                .map(|(at, secret)| at..at + secret.len()),
-        );
-        ranges.sort_by_key(|range| range.start);
-        let (mut masked, mut done) = (String::new(), 0);
-        for range in ranges.into_iter().filter(|range| !range.is_empty()) {
-            masked.extend(text.get(done..range.start).into_iter().flat_map(|before| [before, MASK]));
-            done = done.max(range.end);
+/// Masks each value whose name marks it as a secret, and the same value wherever else it occurs.
+///
+/// Returns the number of lines that were left out, because the check afterwards still found a secret in them.
+pub(crate) fn all(mut texts: Vec<&mut String>, further_words: &[String]) -> usize {
+    let (finder, mut masker) = (Finder::new(Syntax::Log).with_words(further_words), Masker::default());
+    let changes = ChangeLog::new(&texts, finder);
+    for text in &mut texts {
+        let values = changes.secret_values(text);
+        for range in values.iter().filter(|(_, is_certain)| *is_certain).map(|(range, _)| range) {
+            masker.learn(format!("password={:?}", &text[range.clone()]).as_bytes(), finder);
         }
-        *text = masked + &text[done..];
+        let edits: Vec<Edit> =
+            values.into_iter().map(|(range, _)| Edit { range, needs_quotes: false }).collect();
+        **text = masked(text, &edits);
+        blocks(text).for_each(|block| masker.learn(block.as_bytes(), finder));
     }
-}
-
-struct Finder {
-    further: Vec<String>,
-    attribute: Regex,
-    pair: Regex,
-    /// This is how Pacemaker logs a changed option.
-    change: Regex,
-    unnamed: Regex,
-}
-
-impl Finder {
-    fn new(further: &[String]) -> Self {
-        let regex = |pattern: &str| {
-            Regex::new(&pattern.replace("QUOTED", QUOTED)).expect("the patterns below are valid")
-        };
-        Self {
-            further: further.iter().map(|word| word.to_ascii_lowercase()).collect(),
-            attribute: regex(r"([\w-]+)\s*=\s*(QUOTED)"),
-            pair: regex(r#"([\w-]+)["']?(?: \(str\))?[ \t]*[=:][ \t]*(QUOTED|\S+)"#),
-            change: regex(r"nvpair\[@id='([^']*)'\].*@value=(.*)"),
-            unnamed: regex(r"://[^\s/:@]*:([^\s/]+)@|--pass(?:word|wd)? +(QUOTED|\S+)"),
-        }
-    }
-
-    fn is_secret(&self, name: &str) -> bool {
-        is_secret(name) || self.further.iter().any(|word| name.to_ascii_lowercase().contains(word))
-    }
-
-    /// Returns where named secrets stand, and adds the configured ones to `known`.
-    fn search(&self, text: &str, known: &mut BTreeSet<String>) -> Vec<Range<usize>> {
-        // Patterns are slow, and few lines have one of the words.
-        let (lower, words) = (
-            text.to_ascii_lowercase(),
-            SECRET_WORDS.into_iter().chain(["://"]).chain(self.further.iter().map(String::as_str)),
-        );
-        let (mut line, mut tag, mut ranges) = (0..0, 0..0, Vec::new());
-        for at in words.flat_map(|word| lower.match_indices(word)).map(|(at, _)| at).collect::<BTreeSet<_>>()
-        {
-            if !line.contains(&at) {
-                line = around(text, at, '\n');
-                ranges.extend(self.in_line(&text[line.clone()]).map(|value| unquoted(line.start, value)));
+    let mut omitted = 0;
+    let has_secret = |text: &str| !audit::leaks(text.as_bytes(), masker.known.as_slice()).is_empty();
+    for text in texts {
+        let mut clean = String::with_capacity(text.len());
+        for block in blocks(text) {
+            let block = masked(block, &masker.edits(block.as_bytes(), Some(finder)));
+            if !has_secret(&block) {
+                clean += &block;
+                continue;
             }
-            if !tag.contains(&at) {
-                tag = around(text, at, '<');
-                for value in self.in_tag(&text[tag.clone()]) {
-                    ranges.push(unquoted(tag.start, value));
-                    if let Ok(plain) = Element::parse(&format!("<a b={}/>", value.as_str())) {
-                        known.extend([plain.get("b"), &text[unquoted(tag.start, value)]].map(str::to_owned));
-                    }
-                }
+            let kept: String = block.split_inclusive('\n').filter(|line| !has_secret(line)).collect();
+            let kept = if has_secret(&kept) { "" } else { &kept };
+            omitted += block.lines().count() - kept.lines().count();
+            clean += kept;
+        }
+        *text = clean;
+    }
+    omitted
+}
+
+fn masked(text: &str, edits: &[Edit]) -> String {
+    String::from_utf8_lossy(&apply(text.as_bytes(), edits, MASK)).into_owned()
+}
+
+/// Cuts a text before lines that start with a date, because no value continues there. Files of settings stay whole.
+fn blocks(mut text: &str) -> impl Iterator<Item = &str> {
+    std::iter::from_fn(move || {
+        let is_border = |start: &[u8]| {
+            let is_month = start[1].is_ascii_uppercase() && start[4] == b' ' && start[6].is_ascii_digit();
+            start[0] == b'\n' && (is_month || start[1..].starts_with(b"20") && start[5] == b'-')
+        };
+        let border = text.as_bytes().get(BLOCK_BYTES..).and_then(|rest| rest.windows(7).position(is_border));
+        let (block, rest) = text.split_at(border.map_or(text.len(), |at| BLOCK_BYTES + at + 1));
+        text = rest;
+        (!block.is_empty()).then_some(block)
+    })
+}
+
+/// Reads Pacemaker's log lines about a changed option, which name the pair only by its id.
+struct ChangeLog<'a> {
+    finder: Finder<'a>,
+    line: Regex,
+    /// For the id of each pair in the collected CIBs, whether it ever had the name of a secret.
+    is_secret: BTreeMap<String, bool>,
+}
+
+impl<'a> ChangeLog<'a> {
+    fn new(texts: &[&mut String], finder: Finder<'a>) -> Self {
+        let regex = |pattern: &str| Regex::new(pattern).expect("the patterns below are valid");
+        let (pair, attribute) = (regex(r"<nvpair\s[^<]*"), regex(r#"\s(id|name)\s*=\s*["']([^"']*)"#));
+        let line =
+            regex(r"(transient_attributes.*)?nvpair\[@id='([^']*)'\]:(?:.*@name=([^,\s]*))?.*?@value=(.*)");
+        let mut log = Self { finder, line, is_secret: BTreeMap::new() };
+        for tag in texts.iter().flat_map(|text| pair.find_iter(text)) {
+            let value = |name: &str| {
+                Some(attribute.captures_iter(tag.as_str()).find(|found| &found[1] == name)?[2].to_owned())
+            };
+            if let (Some(id), Some(name)) = (value("id"), value("name")) {
+                *log.is_secret.entry(id).or_default() |= log.may_hold_secret(&name);
             }
         }
-        ranges
+        log
     }
 
-    fn in_line<'a>(&self, line: &'a str) -> impl Iterator<Item = Match<'a>> {
-        let mut next = 0;
-        // The value of one pair can hold further pairs.
-        let pairs = std::iter::from_fn(move || {
-            self.pair
-                .captures_at(line, next)
-                .inspect(|found| next = found.get(2).map_or(line.len(), |value| value.start()))
-        });
-        // corosync has many numbers about its token.
-        let is_of_totem = |name: &str, value: &str| {
-            name.contains("token") && value.len() < 7 && value.parse::<u32>().is_ok()
+    fn may_hold_secret(&self, name: &str) -> bool {
+        self.finder.classify(name).is_some_and(|kind| kind != NameKind::User)
+    }
+
+    /// Returns the values to mask, each with whether it is certainly a secret. A pair that no CIB has any more may have been one.
+    fn secret_values(&self, text: &str) -> Vec<(Range<usize>, bool)> {
+        let secret = |found: regex::Captures<'_>| {
+            let is_renamed = found.get(3).is_some_and(|name| self.may_hold_secret(name.as_str()));
+            let known = self.is_secret.get(&found[2]).copied();
+            let is_certain = is_renamed || known.unwrap_or_else(|| self.may_hold_secret(&found[2]));
+            // Node attributes, such as fail counts, come and go.
+            let is_unknown = known.is_none() && found.get(1).is_none();
+            (is_certain || is_unknown).then_some((found.get(4)?.range(), is_certain))
         };
-        let named = pairs
-            .chain(self.change.captures(line))
-            .filter(move |found| self.is_secret(&found[1]) && !is_of_totem(&found[1], &found[2]))
-            .filter_map(|found| found.get(2));
-        named.chain(self.unnamed.captures_iter(line).filter_map(|found| found.get(1).or(found.get(2))))
-    }
-
-    fn in_tag<'a>(&self, tag: &'a str) -> Vec<Match<'a>> {
-        let element = tag
-            .split(">\n")
-            .next()
-            .filter(|_| ["nvpair", "fencedevice", "device"].iter().any(|name| tag.starts_with(name)));
-        let attributes: Vec<_> = self.attribute.captures_iter(element.unwrap_or_default()).take(32).collect();
-        let holds_secret = attributes
-            .iter()
-            .any(|found| &found[1] == "name" && self.is_secret(found[2].trim_matches(['"', '\''])));
-        attributes
-            .iter()
-            .filter(|found| holds_secret && &found[1] == "value" || self.is_secret(&found[1]))
-            .filter_map(|found| found.get(2))
-            .collect()
-    }
-}
-
-/// Returns the text between the nearest two of a separator.
-fn around(text: &str, at: usize, separator: char) -> Range<usize> {
-    text[..at].rfind(separator).map_or(0, |start| start + 1)
-        ..text[at..].find(separator).map_or(text.len(), |end| at + end)
-}
-
-/// Returns where a value is without its quotes. One that ends an attribute of XML leaves that whole.
-fn unquoted(offset: usize, value: Match<'_>) -> Range<usize> {
-    let (text, start) = (value.as_str(), offset + value.start());
-    match ['"', '\''].into_iter().find(|quote| text.starts_with(*quote)) {
-        Some(quote) => start + 1..start + 1 + text[1..].trim_end_matches(quote).len(),
-        None => start..start + text.strip_suffix("\"/>").or(text.strip_suffix('"')).unwrap_or(text).len(),
+        self.line.captures_iter(text).filter_map(secret).collect()
     }
 }
 
@@ -148,8 +117,8 @@ mod tests {
         let cases = [
             ("the agent says password=a b&c, and a b&c", "the agent says password=****, and ****"),
             (
-                "<nvpair value='a b&amp;c'\n  name=\"snmp_priv_passwd\"/>",
-                "<nvpair value='****'\n  name=\"snmp_priv_passwd\"/>",
+                "<nvpair value='a b&amp;c'\n  name=\"snmp_priv_passwd\" id=\"p1\"/><nvpair id=\"p2\" name=\"ip\" value=\"h\"/>",
+                "<nvpair value='****'\n  name=\"snmp_priv_passwd\" id=\"p1\"/><nvpair id=\"p2\" name=\"ip\" value=\"h\"/>",
             ),
             ("<nvpair name=\"Community\" value=\"é", "<nvpair name=\"Community\" value=\"****"),
             (
@@ -157,17 +126,46 @@ mod tests {
                 "<nvpair name=\"options\" value=\"user=a,pass=****\"/>",
             ),
             (
+                "<nvpair name=\"erlang_cookie\" value=\"x\"/>",
+                "<nvpair name=\"erlang_cookie\" value=\"****\"/>",
+            ),
+            (
+                "<nvpair name=\"passwd_script\" value=\"echo -n x\"/>",
+                "<nvpair name=\"passwd_script\" value=\"echo ****\"/>",
+            ),
+            (
                 "+ /cib/nvpair[@id='bmc-password']:  @value=old one",
                 "+ /cib/nvpair[@id='bmc-password']:  @value=****",
             ),
+            ("+ /cib/nvpair[@id='p1']:  @value=older\nolder", "+ /cib/nvpair[@id='p1']:  @value=****\n****"),
+            ("+ /cib/nvpair[@id='gone']:  @value=x", "+ /cib/nvpair[@id='gone']:  @value=****"),
+            ("+ /cib/nvpair[@id='p2']:  @value=host", "+ /cib/nvpair[@id='p2']:  @value=host"),
             (
-                "url: https://a:b@host/ --password x PIN=1",
-                "url: https://a:****@host/ --password **** PIN=****",
+                "+ /transient_attributes/nvpair[@id='f']:  @value=1",
+                "+ /transient_attributes/nvpair[@id='f']:  @value=1",
             ),
+            (
+                "url: https://a:b@host/ --password x FOO=1",
+                "url: https://a:****@host/ --password **** FOO=****",
+            ),
+            ("totem {\n  key: 0123abcd\n}", "totem {\n  key: ****\n}"),
+            ("totem.key (str) = 89abcdef", "totem.key (str) = ****"),
+            (r#"password = "a\"b" # c"#, r#"password = "****" # c"#),
+            (
+                "password = '''a'\nb'''\npasswd = 'a\\'\nip = 'h'",
+                "password = '''****'''\npasswd = '****'\nip = 'h'",
+            ),
+            ("password = \"\"\"\na\"b\"\"\"", "password = \"\"\"****\"\"\""),
             ("token: 3000 passwd_script=/bin/x passed: 3", "token: 3000 passwd_script=/bin/x passed: 3"),
+            (
+                "<lrm_rsc_op operation_key=\"r_start_0\" transition-key=\"1:2:0:ab\"/>",
+                "<lrm_rsc_op operation_key=\"r_start_0\" transition-key=\"1:2:0:ab\"/>",
+            ),
         ];
         let mut texts = cases.map(|(text, _)| text.to_owned());
-        super::all(texts.iter_mut().collect(), &["pin".to_owned()]);
-        assert_eq!(texts, cases.map(|(_, masked)| masked));
+        assert_eq!(super::all(texts.iter_mut().collect(), &["foo".to_owned()]), 0);
+        for (text, (_, masked)) in texts.iter().zip(cases) {
+            assert_eq!(text, masked);
+        }
     }
 }

@@ -100,7 +100,11 @@ pub(crate) fn collect(options: &Options) -> Files {
     }
     problems.extend(open.iter().map(|item| format!("{item}: it could not be read within {limit:?}\n")));
     files.insert(PROBLEMS.to_owned(), problems.into_iter().collect());
-    mask::all(files.values_mut().collect(), &options.secret);
+    let omitted = mask::all(files.values_mut().collect(), &options.secret);
+    if omitted > 0 {
+        *files.entry(PROBLEMS.to_owned()).or_default() +=
+            &format!("{omitted} lines were left out, because a secret in them could not be masked\n");
+    }
     files.insert(CLOCK.to_owned(), format!("{now:.0}\n"));
     files
 }

@@ -5,5 +5,6 @@ mod idle;
 mod journal;
 mod learn;
 mod mutants;
+mod secrets;
 mod serial;
 mod taped;

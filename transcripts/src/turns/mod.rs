@@ -4,9 +4,10 @@
 //! UTF-8, else hex, and its time is when it began. What an agent types after a prompt for a password, up to the end of the
 //! line, is always [`PLACEHOLDER`] and the end of the line, also if it comes byte by byte: the device's echo of it, be it in
 //! asterisks, blanks or characters, is left out, so that not even the length shows. Whatever was typed there is looked for in
-//! the rest of the session, too.
+//! the rest of the session, too. [`Turns::take_secrets`] returns what must be masked in the rest of the file.
 
 mod entry;
+mod messages;
 mod prompt;
 mod words;
 
@@ -14,8 +15,11 @@ use std::ops::Range;
 use std::time::Duration;
 
 use crate::redact::{PLACEHOLDER, Redactor};
+use crate::scan::Secret;
 use crate::{Body, Bytes, Event, Kind, Side};
 use entry::{Entry, Heard};
+use messages::MessageTurns;
+pub use messages::Unpack;
 use prompt::LastLine;
 pub use prompt::Prompts;
 
@@ -53,6 +57,13 @@ pub struct Turns {
     echo_at: Duration,
     /// The next that the agent says is a secret, whatever the prompt.
     is_secret_due: bool,
+    /// Whether a prompt asked for what is being typed. Without one it may be a command, which is masked only in this session.
+    is_prompted: bool,
+    /// The secrets that have been found since the caller last took them.
+    found: Vec<Secret>,
+    /// Set as long as the session can be HTTP.
+    messages: Option<MessageTurns>,
+    has_begun: bool,
 }
 
 impl Turns {
@@ -67,6 +78,10 @@ impl Turns {
             entry: None,
             echo_at: Duration::ZERO,
             is_secret_due: false,
+            is_prompted: false,
+            found: Vec::new(),
+            messages: None,
+            has_begun: false,
         }
     }
 
@@ -75,6 +90,18 @@ impl Turns {
     pub fn with_prompts(mut self, prompts: Prompts) -> Self {
         self.prompts = prompts;
         self
+    }
+
+    /// Reads the session as HTTP, unless it does not begin like a request.
+    #[must_use]
+    pub fn with_messages(mut self, unpack: Unpack) -> Self {
+        self.messages = Some(MessageTurns::new(unpack));
+        self
+    }
+
+    /// Returns the secrets that have been found since the last call. They may also be in earlier turns and in other sessions.
+    pub fn take_secrets(&mut self) -> Vec<Secret> {
+        std::mem::take(&mut self.found)
     }
 
     /// The session's number.
@@ -113,28 +140,50 @@ impl Turns {
 
     /// A secret that must not stand anywhere in what is still to come.
     pub fn know(&mut self, name: &str, secret: impl AsRef<[u8]>) {
+        self.found.push(Secret { name: name.to_owned(), value: secret.as_ref().to_vec() });
         self.redactor.know(name, secret);
     }
 
     /// When the turn that is being said began.
     pub fn since(&self) -> Option<Duration> {
-        self.turn.as_ref().map(|turn| turn.at)
+        self.messages.as_ref().map_or(self.turn.as_ref().map(|turn| turn.at), MessageTurns::since)
     }
 
     /// Somebody says something; the turns that are over by it.
     pub fn say(&mut self, at: Duration, from: Side, bytes: &[u8]) -> Vec<Event> {
         let mut events = Vec::new();
-        if !bytes.is_empty() {
-            match from {
-                Side::Agent => self.agent(at, bytes, &mut events),
-                Side::Device => self.device(at, bytes, &mut events),
+        if bytes.is_empty() {
+            return events;
+        }
+        if !std::mem::replace(&mut self.has_begun, true)
+            && (from == Side::Device || !bytes[0].is_ascii_uppercase())
+        {
+            self.messages = None;
+        }
+        match (&mut self.messages, from) {
+            (Some(messages), _) => {
+                let over = messages.say(self.session, at, from, bytes);
+                events = self.redacted(over);
             }
+            (None, Side::Agent) => self.agent(at, bytes, &mut events),
+            (None, Side::Device) => self.device(at, bytes, &mut events),
         }
         events
     }
 
+    /// Does the same as [`flush`](Self::flush), but keeps back a message of HTTP whose rest is still to come.
+    pub fn pause(&mut self) -> Vec<Event> {
+        let Some(messages) = &mut self.messages else { return self.flush() };
+        let over = messages.pause(self.session);
+        self.redacted(over)
+    }
+
     /// The turn that is being said, as far as it has been.
     pub fn flush(&mut self) -> Vec<Event> {
+        if let Some(messages) = &mut self.messages {
+            let over = messages.flush(self.session);
+            return self.redacted(over);
+        }
         let mut events = Vec::new();
         self.settle_echo(&mut events);
         self.finish(&mut events);
@@ -154,6 +203,7 @@ impl Turns {
         let is_typing = self.entry.as_ref().is_some_and(|entry| !entry.is_complete);
         if !is_typing && (std::mem::take(&mut self.is_secret_due) || self.asks(&line)) {
             self.entry = Some(Entry::default());
+            self.is_prompted = self.prompts.asks(&line.text);
         }
         let Some(entry) = self.entry.as_mut().filter(|entry| !entry.is_complete) else {
             return self.gather(at, Side::Agent, bytes, events);
@@ -162,7 +212,11 @@ impl Turns {
         let secret = rest.is_some().then(|| entry.secret());
         self.mask(at, events);
         if let (Some(rest), Some(secret)) = (rest, secret) {
-            self.redactor.know("password", secret);
+            if self.is_prompted {
+                self.know("password", secret);
+            } else {
+                self.redactor.know("password", secret);
+            }
             self.gather(at, Side::Agent, rest, events);
         }
     }
@@ -238,10 +292,18 @@ impl Turns {
 
     fn finish(&mut self, events: &mut Vec<Event>) {
         if let Some(turn) = self.turn.take() {
-            let mut event = turn.event(self.session);
-            self.redactor.redact(&mut event);
-            events.push(event);
+            events.extend(self.redacted(vec![turn.event(self.session)]));
         }
+    }
+
+    fn redacted(&mut self, mut events: Vec<Event>) -> Vec<Event> {
+        for event in &mut events {
+            let known = self.redactor.scan().secrets().len();
+            self.redactor.learn(event);
+            self.found.extend_from_slice(&self.redactor.scan().secrets()[known..]);
+            self.redactor.redact(event);
+        }
+        events
     }
 }
 

@@ -8,18 +8,22 @@ use crate::workspace::{files, metadata, read};
 
 /// Each crate of ours and the crates of ours that it may use in its normal build.
 const ALLOWED: &[(&str, &[&str])] = &[
-    ("fencelab-transcript", &[]),
-    ("fencelab-wire", &[]),
+    ("fencelab-secrets", &[]),
+    ("fencelab-transcript", &["fencelab-secrets"]),
+    ("fencelab-wire", &["fencelab-secrets"]),
     ("fencelab-ssh", &[]),
     ("fencelab-link", &["fencelab-ssh", "fencelab-wire"]),
     ("fencelab-blackbox", &[]),
     ("fencelab-fenced", &["fencelab-process", "fencelab-blackbox", "fencelab-cib", "fencelab-host"]),
     ("fencelab-host", &["fencelab-process", "fencelab-blackbox", "fencelab-transcript"]),
-    ("fencelab-cib", &["fencelab-host"]),
+    ("fencelab-cib", &["fencelab-secrets", "fencelab-host"]),
     ("fencelab-quorum", &["fencelab-host"]),
     ("fencelab-ticket", &["fencelab-cib", "fencelab-host"]),
     ("fencelab-resources", &["fencelab-blackbox", "fencelab-host"]),
-    ("fencelab-report", &["fencelab-blackbox", "fencelab-cib", "fencelab-host", "fencelab-quorum"]),
+    (
+        "fencelab-report",
+        &["fencelab-secrets", "fencelab-blackbox", "fencelab-cib", "fencelab-host", "fencelab-quorum"],
+    ),
     ("fencelab-splits", &["fencelab-process", "fencelab-quorum", "fencelab-ticket"]),
     ("fencelab-ocf", &["fencelab-cib", "fencelab-host"]),
     ("fencelab-kdump", &["fencelab-blackbox"]),
@@ -27,12 +31,19 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("fencelab-fabric", &["fencelab-process"]),
     ("fencelab-process", &[]),
     ("fencelab-pty", &[]),
-    ("fencelab-devices", &["fencelab-transcript", "fencelab-wire"]),
+    ("fencelab-devices", &["fencelab-secrets", "fencelab-transcript", "fencelab-wire"]),
     ("fencelab-learn", &["fencelab-devices", "fencelab-transcript", "fencelab-wire"]),
     ("fencelab-serve", &["fencelab-devices", "fencelab-pty", "fencelab-ssh", "fencelab-wire"]),
     (
         "fencelab-recorder",
-        &["fencelab-link", "fencelab-pty", "fencelab-ssh", "fencelab-transcript", "fencelab-wire"],
+        &[
+            "fencelab-secrets",
+            "fencelab-link",
+            "fencelab-pty",
+            "fencelab-ssh",
+            "fencelab-transcript",
+            "fencelab-wire",
+        ],
     ),
     (
         "fencelab-suites",
@@ -153,7 +164,8 @@ fn every_crate_of_the_design_is_there() {
 /// Sources below the line of I/O: no socket, clock or random source may be named there.
 #[test]
 fn sans_io_crates_name_no_clock_and_no_socket() {
-    let folders = ["stack/wire/src", "devices/src", "devices/learn/src", "transcripts/src"];
+    let folders =
+        ["stack/secrets/src", "stack/wire/src", "devices/src", "devices/learn/src", "transcripts/src"];
     for file in folders.iter().flat_map(|folder| files(folder, ".rs")) {
         let text = read(&file);
         for banned in ["Instant::now", "SystemTime::now", "UdpSocket", "TcpStream", "TcpListener"] {

@@ -5,8 +5,10 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use fencelab_transcript::redact::Redactor;
+use fencelab_transcript::scan::Secret;
 use fencelab_transcript::turns::Turns;
 use fencelab_transcript::{Event, Kind, Side};
+use fencelab_wire::http;
 use fencelab_wire::telnet::Listener;
 
 use crate::device::Output;
@@ -18,7 +20,10 @@ use crate::spec::claims::TELLS;
 #[derive(Debug)]
 pub(super) struct Streams {
     telnet: bool,
+    http: bool,
     redactor: Redactor,
+    /// The secrets that closed streams have shown.
+    found: Vec<Secret>,
     next: u32,
     open: BTreeMap<SocketAddr, Stream>,
 }
@@ -34,8 +39,8 @@ struct Stream {
 }
 
 impl Streams {
-    pub(super) fn new(telnet: bool, redactor: Redactor) -> Self {
-        Self { telnet, redactor, next: 1, open: BTreeMap::new() }
+    pub(super) fn new(telnet: bool, http: bool, redactor: Redactor) -> Self {
+        Self { telnet, http, redactor, found: Vec::new(), next: 1, open: BTreeMap::new() }
     }
 
     /// A stream begins; its number.
@@ -43,6 +48,7 @@ impl Streams {
         let number = self.next;
         self.next = self.next.saturating_add(1);
         let turns = Turns::new(number, self.redactor.clone());
+        let turns = if self.http { turns.with_messages(http::unpacked) } else { turns };
         let telnet = self.telnet.then(Listener::default);
         let stream = Stream { turns, telnet, tells: Vec::new(), told_at: Duration::ZERO };
         self.open.insert(peer, stream);
@@ -89,18 +95,27 @@ impl Streams {
         events
     }
 
-    /// The turns that are being said.
-    pub(super) fn take(&mut self) -> Vec<Event> {
+    /// The turns that are being said. `end` is [`Turns::flush`] or [`Turns::pause`].
+    pub(super) fn take(&mut self, end: fn(&mut Turns) -> Vec<Event>) -> Vec<Event> {
         let flushed = self.open.values_mut().map(|stream| {
-            let events = stream.turns.flush();
+            let events = end(&mut stream.turns);
             stream.with_tells(events)
         });
         flushed.flatten().collect()
     }
 
+    /// Returns the secrets that the streams have shown since the last call.
+    pub(super) fn take_secrets(&mut self) -> Vec<Secret> {
+        self.found
+            .drain(..)
+            .chain(self.open.values_mut().flat_map(|stream| stream.turns.take_secrets()))
+            .collect()
+    }
+
     fn close(&mut self, at: Duration, peer: SocketAddr, by: Side) -> Vec<Event> {
         let Some(mut stream) = self.open.remove(&peer) else { return Vec::new() };
         let mut events = stream.turns.flush();
+        self.found.extend(stream.turns.take_secrets());
         events.push(Event::close(at, stream.turns.session(), by));
         stream.with_tells(events)
     }

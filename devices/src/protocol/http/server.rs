@@ -98,7 +98,7 @@ impl<T: Answers> Face for Server<T> {
     }
 
     fn listener(&self, credentials: &Credentials) -> Listener {
-        Listener::of_streams(false, credentials)
+        Listener::of_http(credentials)
     }
 
     fn sessions(&self) -> usize {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use data_encoding::{BASE64, HEXLOWER};
 use fencelab_transcript::redact::PLACEHOLDER;
-use fencelab_wire::http::{Named, Request, Response, values, without_secrets};
+use fencelab_wire::http::{Request, Response, without_secrets};
 use regex::Captures;
 
 use super::described::{HttpFace, Kind};
@@ -45,10 +45,6 @@ impl Answers for Service {
         context: &mut Context<'_>,
         replies: &mut Vec<Reply>,
     ) -> bool {
-        let whole = request.bytes();
-        let secrets = values(&whole).into_iter().filter(|(named, _)| *named == Named::Secret);
-        let secrets = secrets.filter_map(|(_, range)| whole.get(range));
-        context.secrets.extend(secrets.map(|secret| String::from_utf8_lossy(secret).into_owned()));
         if self.console.is_silent(now) {
             return true;
         }

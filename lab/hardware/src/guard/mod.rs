@@ -168,6 +168,5 @@ impl Guard {
 pub(crate) fn veiled(text: &str, device: &RealDevice) -> String {
     let options = crate::protocol::of(device).secret_options(device);
     let secrets = device.login.secrets().chain(options.iter().map(|(_, secret)| secret.as_str()));
-    secrets
-        .fold(text.to_owned(), |text, secret| text.replace(secret, fencelab_transcript::redact::PLACEHOLDER))
+    secrets.fold(Scan::new(), |scan, secret| scan.with("password", secret)).mask(text)
 }

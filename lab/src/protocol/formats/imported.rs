@@ -4,6 +4,7 @@ use std::io::Write as _;
 use std::path::Path;
 
 use fencelab_recorder::import::pcap::ImportError;
+use fencelab_transcript::review::{self, Review};
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{Event, Header, Saver, Transcript, Writer};
 
@@ -27,21 +28,29 @@ pub(crate) struct Imported {
 }
 
 impl Imported {
-    /// Writes it to a file, and returns the number of its events.
-    pub(crate) fn save(self, path: &Path) -> Result<usize, Failure> {
-        let (mut saver, mut count) = (output::saved(Saver::new(path, &self.header, self.secrets))?, 0);
-        (self.events)(&mut |event| {
-            count += 1;
-            output::saved(saver.write(event))
-        })?;
-        output::saved(saver.finish()).map(|()| count)
+    /// Writes it to a file, and returns the number of its events and their review.
+    pub(crate) fn save(self, path: &Path) -> Result<(usize, Review), Failure> {
+        let mut saver = output::saved(Saver::new(path, &self.header, self.secrets))?;
+        let written = write_all(self.events, &mut |event| output::saved(saver.write(event)))?;
+        output::saved(saver.finish()).map(|()| written)
     }
 
-    pub(crate) fn print(self) -> Result<(), Failure> {
+    pub(crate) fn print(self) -> Result<Review, Failure> {
         let mut writer = output::saved(Writer::guarded(output::stdout(), &self.header, self.secrets))?;
-        (self.events)(&mut |event| output::saved(writer.add(event)))?;
-        output::printed(writer.into_inner().flush())
+        let (_, review) = write_all(self.events, &mut |event| output::saved(writer.add(event)))?;
+        output::printed(writer.into_inner().flush()).map(|()| review)
     }
+}
+
+fn write_all(events: Events, write: Sink<'_>) -> Result<(usize, Review), Failure> {
+    let (mut count, mut review) = (0, Review::default());
+    events(&mut |event| {
+        count += 1;
+        // The header is line 1.
+        review::add_event(&mut review, &format!("line {}", count + 1), event);
+        write(event)
+    })?;
+    Ok((count, review))
 }
 
 impl From<Read> for Imported {

@@ -8,7 +8,7 @@ use anyhow::anyhow;
 use fencelab_devices::RedfishResources;
 use fencelab_recorder::import::mockup::{self, Mockup};
 
-use super::{Source, device_folder};
+use super::{Source, consoles, device_folder};
 use crate::exit::{Exit, Failure, OrExit};
 use crate::terminal::{harmless, tell};
 
@@ -28,7 +28,8 @@ pub(super) fn device(args: &Source) -> Result<Exit, Failure> {
         let words = format!("{name}: a mockup becomes a device; name the folder for it with --folder");
         return Err(Failure::new(Exit::Usage, words));
     };
-    let read = mockup::read(&args.file).map_err(|error| anyhow!("{name}: {error}"));
+    let secrets = consoles::options(args, None)?.secrets;
+    let read = mockup::read(&args.file, &secrets).map_err(|error| anyhow!("{name}: {error}"));
     let Mockup { resources, credit, warnings } = read.or_exit(Exit::Input)?;
     warnings.iter().for_each(tell);
     let Some(resources) = RedfishResources::new(resources) else {

@@ -6,10 +6,11 @@ use std::process::ExitStatus;
 use fencelab_recorder::Place;
 use fencelab_recorder::proxy::Summary;
 use fencelab_recorder::run::{Intent, exit_code};
-use fencelab_transcript::{Body, Kind, Transcript};
+use fencelab_transcript::{Body, Kind, Transcript, review};
 
 use crate::exit::{Exit, Failure, OrExit};
 use crate::protocol::LinkName;
+use crate::terminal::tell;
 
 /// A recording without a word of the device.
 pub(super) struct Nothing<'a> {
@@ -85,6 +86,7 @@ pub(super) fn report(path: &Path, link: LinkName, summary: &Summary, intent: &In
              prints the reasons"
         );
     }
+    review::of_transcript(&transcript).lines().iter().for_each(tell);
     if summary.masked > 0 {
         eprintln!("fencelab: {} events contained a secret and are masked completely", summary.masked);
     }

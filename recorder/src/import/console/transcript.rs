@@ -27,6 +27,21 @@ pub(in super::super) fn transcript(
     sessions: Vec<Session>,
     options: &Options,
 ) -> Transcript {
+    let mut redactor = Redactor::new(options.secrets.clone());
+    let mut transcript = partly_masked(file, protocol, streams, sessions, options, &mut redactor);
+    redactor.clean_all(&mut transcript.events);
+    transcript
+}
+
+/// Returns a transcript in which a secret is masked from the point where its session names it. The redactor learns all of them.
+pub(in super::super) fn partly_masked(
+    file: &str,
+    protocol: &'static dyn Protocol,
+    streams: &Streams,
+    sessions: Vec<Session>,
+    options: &Options,
+    redactor: &mut Redactor,
+) -> Transcript {
     let began = sessions.iter().find_map(|session| session.began);
     let port = sessions.iter().find_map(|session| session.port).or(protocol.ports().first().copied());
     let identity = options.device.clone().unwrap_or_else(|| DeviceIdentity::new("unknown", "unknown"));
@@ -52,13 +67,7 @@ pub(in super::super) fn transcript(
         dialogues.hear(at, number, said);
     }
     events.extend(dialogues.end());
-    let redactor = Redactor::new(options.secrets.clone());
-    for event in &mut events {
-        redactor.redact(event);
-        if !options.secrets.event(event).is_empty() {
-            Redactor::blank(event);
-        }
-    }
+    redactor.extend(&dialogues.take_secrets());
     Transcript { header, events }
 }
 

@@ -16,4 +16,4 @@ pub use body::{BODY_LIMIT, HEAD_LIMIT, HEADER_LIMIT, Refused};
 pub use message::{Headers, Request, Response};
 pub use requests::Requests;
 pub use responses::Responses;
-pub use secrets::{Named, essence, values, without_secrets};
+pub use secrets::{Named, essence, unpacked, values, without_secrets};

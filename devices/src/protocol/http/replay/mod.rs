@@ -10,9 +10,12 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use data_encoding::BASE64;
+use fencelab_secrets::Masker;
+use fencelab_secrets::fields::{Field, Finder, Syntax};
+use fencelab_secrets::names::NameKind;
 use fencelab_transcript::Transcript;
 use fencelab_wire::http::relay::{Site, move_answers, move_links};
-use fencelab_wire::http::{Named, Request, Response, values};
+use fencelab_wire::http::{Request, Response};
 
 use self::script::{Exchange, Script};
 use crate::credentials::Credentials;
@@ -49,6 +52,8 @@ const REPLAYED: Replayed = Replayed {
 struct Player {
     script: Script,
     credentials: Credentials,
+    /// Masks the password of the lab, as the recorder has masked that of the device.
+    masker: Masker,
     /// Index of the next exchange.
     next: usize,
     divergences: Divergences,
@@ -75,10 +80,10 @@ impl Answers for Player {
         let own = request.headers.get("host").and_then(|host| Site::parse(self.is_tls, host));
         let sites = expected.and_then(|exchange| exchange.site(self.is_tls)).zip(own);
         let is_asked = |exchange: &&Exchange| {
-            exchange.is_asked_by(request)
-                || sites
-                    .as_ref()
-                    .is_some_and(|(recorded, own)| exchange.is_asked_by(&moved(request, own, recorded)))
+            let is_asked_by =
+                |request: &Request| exchange.is_asked_by(request, &script::content(request), &self.masker);
+            is_asked_by(request)
+                || sites.as_ref().is_some_and(|(recorded, own)| is_asked_by(&moved(request, own, recorded)))
         };
         let Some(exchange) = expected.filter(is_asked) else {
             let words = |exchange: &Exchange| {
@@ -90,7 +95,9 @@ impl Answers for Player {
             replies.push(Reply::new(answer, Duration::ZERO, Op::Other));
             return true;
         };
-        if !exchange.is_refused() && !is_let_in(request, &self.credentials) {
+        if !exchange.is_refused()
+            && !is_let_in(request, &script::content(request), &exchange.content(), &self.credentials)
+        {
             let expected = Some((exchange.line, "the lab's login".to_owned()));
             self.divergences.note(now, expected, || "another user or password".to_owned());
             let answer = Response::new(401).with("Connection", "close").bytes(false);
@@ -140,7 +147,10 @@ impl Answers for Player {
 
 impl Player {
     fn new(transcript: &Transcript, credentials: &Credentials) -> Self {
+        let mut masker = Masker::default();
+        masker.known.add("password", credentials.password.as_bytes());
         Self {
+            masker,
             script: Script::of(transcript),
             credentials: credentials.clone(),
             next: 0,
@@ -162,42 +172,19 @@ fn shown(request: &Request) -> String {
     format!("`{} {}`", request.method, request.target)
 }
 
-/// Whether each password that a request shows is the lab's. Tokens were given by the replay, which knows them masked only.
-fn is_let_in(request: &Request, lab: &Credentials) -> bool {
+/// Returns whether each password that a request shows is the lab's, or the one that an old recording has in the clear. Tokens were
+/// given by the replay, which knows them masked only.
+fn is_let_in(request: &Request, content: &[u8], recorded: &[u8], lab: &Credentials) -> bool {
     let login = BASE64.encode(format!("{}:{}", lab.user, lab.password).as_bytes());
     let basic = request.headers.get("authorization").and_then(|value| value.strip_prefix("Basic "));
-    let is_masked = |value: &[u8]| !value.is_empty() && value.iter().all(|byte| *byte == b'*');
-    let secrets = values(&request.body).into_iter().filter(|(named, _)| *named == Named::Secret);
-    let mut shown = secrets.filter_map(|(_, range)| request.body.get(range));
-    basic.is_none_or(|shown| shown.trim() == login)
-        && shown.all(|value| is_masked(value) || is_password(value, lab.password.as_bytes()))
-}
-
-/// Whether a value is this password, however the content writes it: each character that may need it can be written as a number.
-fn is_password(value: &[u8], password: &[u8]) -> bool {
-    let is_plain = |bytes: &[u8]| bytes.iter().all(u8::is_ascii_alphanumeric);
-    value == password || (!is_plain(password) && !is_plain(value) && plain(value) == plain(password))
-}
-
-/// The characters that are written alike everywhere.
-fn plain(text: &[u8]) -> Vec<u8> {
-    let mut plain = Vec::new();
-    let mut rest = text;
-    while let Some((first, behind)) = rest.split_first() {
-        rest = match first {
-            b'%' => behind.get(2..).unwrap_or_default(),
-            b'&' => behind
-                .iter()
-                .position(|byte| *byte == b';')
-                .and_then(|end| behind.get(end + 1..))
-                .unwrap_or(behind),
-            _ => behind,
-        };
-        if first.is_ascii_alphanumeric() {
-            plain.push(*first);
-        }
-    }
-    plain
+    let passwords = |content: &[u8]| {
+        Finder::new(Syntax::Data).find(content).into_iter().filter(|field| field.kind == NameKind::Password)
+    };
+    let mut accepted: Vec<Vec<u8>> = passwords(recorded).flat_map(|field| field.readings()).collect();
+    accepted.push(lab.password.clone().into_bytes());
+    let is_accepted =
+        |field: Field| field.is_masked() || field.readings().iter().any(|value| accepted.contains(value));
+    basic.is_none_or(|shown| shown.trim() == login) && passwords(content).all(is_accepted)
 }
 
 #[cfg(test)]
@@ -207,14 +194,11 @@ mod tests {
     #[test]
     fn who_shows_a_password_must_show_the_labs() {
         let lab = Credentials { user: "lab".to_owned(), password: "a+b".to_owned(), kg: None };
-        let asks = |value: &str| is_let_in(&Request::new("GET", "/").with("Authorization", value), &lab);
+        let asks =
+            |value: &str| is_let_in(&Request::new("GET", "/").with("Authorization", value), b"", b"", &lab);
         assert!(asks(&format!("Basic {}", BASE64.encode(b"lab:a+b"))));
         assert!(!asks(&format!("Basic {}", BASE64.encode(b"lab:a+c"))));
-        let says = |body: &str| {
-            let mut request = Request::new("POST", "/");
-            request.body = body.as_bytes().to_vec();
-            is_let_in(&request, &lab)
-        };
+        let says = |body: &str| is_let_in(&Request::new("POST", "/"), body.as_bytes(), b"", &lab);
         assert!(
             says("user=x&password=a%2Bb")
                 && says(r#"{"Password":"a+b"}"#)

@@ -4,9 +4,14 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
+use fencelab_secrets::fields::{Finder, Syntax};
+use fencelab_secrets::names::NameKind;
+use fencelab_secrets::{Masker, PLACEHOLDER, apply, http};
+use fencelab_transcript::redact::OMITTED;
 use fencelab_transcript::{Body, Event, Kind, Mark, Side, Transcript};
+use fencelab_wire::http::coding::{Codings, UNPACKED_LIMIT};
 use fencelab_wire::http::relay::Site;
-use fencelab_wire::http::{Named, Request, Requests, Response, Responses, essence, values};
+use fencelab_wire::http::{Request, Requests, Response, Responses, essence};
 
 use crate::plant::Power;
 use crate::replay::marks::Marks;
@@ -30,6 +35,8 @@ pub struct Exchange {
     /// When it was asked.
     pub at: Duration,
     asked: Vec<u8>,
+    /// Whether the content of the request was left out of the recording.
+    is_omitted: bool,
     /// The bytes of the answer; none: there was none.
     pub(super) answer: Vec<u8>,
     /// So long after the request.
@@ -75,7 +82,7 @@ impl Script {
                 if last.answer.is_empty() {
                     last.delay = event.at.saturating_sub(last.at);
                 }
-                last.answer.extend(bytes);
+                last.answer.extend(without_continue(&bytes));
             }
             // What nobody asked for answers nothing.
             (Side::Device, None) => {}
@@ -86,6 +93,7 @@ impl Script {
                     line,
                     at: event.at,
                     asked: bytes,
+                    is_omitted: event.extra.contains_key(OMITTED),
                     answer: Vec::new(),
                     delay: Duration::ZERO,
                     hangs_up: false,
@@ -134,6 +142,19 @@ impl Script {
     }
 }
 
+/// Returns an answer without a leading `100 Continue`, which asks for the content of the request and does not answer it.
+fn without_continue(answer: &[u8]) -> &[u8] {
+    let is_continue = |message: &&http::Message<'_>| message.bytes.get(8..12) == Some(b" 100");
+    http::split(answer).0.first().filter(is_continue).map_or(answer, |message| &answer[message.bytes.len()..])
+}
+
+/// Returns the content of a request as the recorder would have written it: unpacked.
+pub(super) fn content(request: &Request) -> Vec<u8> {
+    let unpacked = Codings::from_headers(&request.headers)
+        .and_then(|codings| codings.decode(&request.body, UNPACKED_LIMIT));
+    unpacked.unwrap_or_else(|_| request.body.clone())
+}
+
 impl Exchange {
     /// The first words: method and target.
     pub(super) fn words(&self) -> (&str, &str) {
@@ -155,15 +176,19 @@ impl Exchange {
         requests.hear(&self.asked);
         let request = requests.take().ok()??;
         responses.hear(&self.answer);
-        let response = responses.take(&request.method).ok()??;
+        let response = match responses.take(&request.method).ok()? {
+            Some(response) => response,
+            // Its content ends with the connection.
+            None => responses.take_last().filter(|(_, is_whole)| *is_whole)?.0,
+        };
         Some((request, response))
     }
 
-    fn content(&self) -> Vec<u8> {
+    pub(super) fn content(&self) -> Vec<u8> {
         let mut requests = Requests::default();
         requests.hear(&self.asked);
         if let Ok(Some(request)) = requests.take() {
-            return request.body;
+            return content(&request);
         }
         // What was masked, or cut off, has another length than it says.
         let end = self.asked.windows(4).position(|four| four == b"\r\n\r\n");
@@ -173,16 +198,23 @@ impl Exchange {
     /// Whether it was meant to change something that is not a login.
     fn is_order(&self) -> bool {
         let content = self.content();
-        let logs_in = values(&content).iter().any(|(named, _)| *named == Named::Secret);
+        let logs_in =
+            Finder::new(Syntax::Data).find(&content).iter().any(|field| field.kind == NameKind::Password);
         !logs_in && !matches!(self.words().0, "GET" | "HEAD" | "DELETE" | "OPTIONS")
     }
 
-    /// Whether this request asks for the same, whoever asks.
-    pub(super) fn is_asked_by(&self, request: &Request) -> bool {
+    /// Returns whether a request with this content asks for the same, whoever asks. The masker knows the password of the lab, which
+    /// the client may show where no name marks it.
+    pub(super) fn is_asked_by(&self, request: &Request, content: &[u8], masker: &Masker) -> bool {
+        let is_same = |recorded: &[u8], asked: &[u8]| {
+            let recorded = essence(recorded);
+            recorded == essence(asked)
+                || recorded == essence(&apply(asked, &masker.edits(asked, None), PLACEHOLDER))
+        };
         let (method, target) = self.words();
         method == request.method
-            && essence(target.as_bytes()) == essence(request.target.as_bytes())
-            && essence(&self.content()) == essence(&request.body)
+            && is_same(target.as_bytes(), request.target.as_bytes())
+            && (self.is_omitted || is_same(&self.content(), content))
     }
 
     /// Whether the device refused the login.

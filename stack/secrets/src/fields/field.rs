@@ -1,0 +1,95 @@
+//! A value that was found by its name.
+
+use std::fmt;
+use std::ops::Range;
+
+use crate::SHORTEST;
+use crate::escapes::{Escape, base64_text};
+use crate::names::{self, NameKind};
+
+/// Values that are settings under any name.
+pub(super) const SETTINGS: &str = "false nil none null true undefined";
+
+/// A value whose name marks it as a secret or a user. `Debug` does not show the value.
+#[derive(Clone)]
+pub struct Field {
+    /// What the name says about the value.
+    pub kind: NameKind,
+    /// The name, which may be shown.
+    pub name: String,
+    /// Where the value is in the text.
+    pub range: Range<usize>,
+    /// The value in each decoding of the text. It may still have the escapes of its own format.
+    pub(super) values: Vec<Vec<u8>>,
+    /// Whether the syntax leaves no doubt that this is a value, unlike `password: wrong` in a log.
+    pub(super) is_certain: bool,
+    /// Whether it is a number of JSON, whose mask needs quotes.
+    pub(crate) is_number: bool,
+}
+
+impl fmt::Debug for Field {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} at {:?}", self.name, self.range)
+    }
+}
+
+impl Field {
+    /// Returns whether the value is a secret, and not a user.
+    #[must_use]
+    pub fn is_secret(&self) -> bool {
+        self.kind != NameKind::User
+    }
+
+    /// Returns whether the value is a mask already.
+    #[must_use]
+    pub fn is_masked(&self) -> bool {
+        self.values.iter().any(|value| value.iter().all(|byte| *byte == b'*'))
+    }
+
+    /// Returns what the value may mean: itself, and the result of each way to unescape it.
+    #[must_use]
+    pub fn readings(&self) -> Vec<Vec<u8>> {
+        let mut readings = self.values.clone();
+        for value in &self.values {
+            readings.push(value.iter().map(|byte| if *byte == b'+' { b' ' } else { *byte }).collect());
+            let decoded =
+                [Escape::Backslash, Escape::Entity, Escape::Percent].map(|escape| escape.decode(value));
+            readings.extend(decoded.into_iter().flatten().map(|decoded| decoded.bytes));
+        }
+        readings.sort();
+        readings.dedup();
+        readings
+    }
+
+    /// Returns the values to mask wherever else they occur. Those that would match ordinary text are left out.
+    #[must_use]
+    pub fn secrets(&self) -> Vec<Vec<u8>> {
+        let is_password = self.kind == NameKind::Password && self.is_certain;
+        let mut secrets = if self.is_secret() { self.readings() } else { Vec::new() };
+        secrets.retain(|value| if is_password { is_searchable(value) } else { is_distinctive(value) });
+        if self.name.to_ascii_lowercase().ends_with("authorization")
+            && let Some(login) = self.values.iter().find_map(|value| base64_text(value))
+            && let Some(password) = login.splitn(2, |byte| *byte == b':').nth(1)
+            && is_searchable(password)
+        {
+            secrets.push(password.to_vec());
+        }
+        secrets
+    }
+}
+
+fn is_searchable(value: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(value).trim().to_ascii_lowercase();
+    text.len() >= SHORTEST
+        && text.bytes().any(|byte| Some(&byte) != text.as_bytes().first())
+        && !text.contains("****")
+        && !names::is_in(SETTINGS, &text)
+        && !names::is_keyword(&text)
+}
+
+/// Returns whether a value is unlikely to be a word or a small number that also has another meaning.
+fn is_distinctive(value: &[u8]) -> bool {
+    let is_word = (value.len() < 12 || value.contains(&b' '))
+        && value.iter().all(|byte| byte.is_ascii_alphabetic() || *byte == b' ');
+    value.len() >= 6 && !is_word && is_searchable(value)
+}

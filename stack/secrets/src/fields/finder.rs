@@ -1,0 +1,309 @@
+//! Runs the readers on a text and its decodings, and judges what they find.
+
+use std::collections::{HashMap, HashSet};
+use std::ops::Range;
+
+use super::field::{Field, SETTINGS};
+use super::pairs::{Pair, Shape};
+use super::{markup, pairs};
+use crate::escapes::each_decoding;
+use crate::names::{self, NameKind};
+use crate::{SHORTEST, find, position};
+
+/// Names whose value is the name of another value, as in `{"name": "password", "value": …}`.
+const LABELS: &str = "attribute attributename field id key name param parameter type";
+/// The names of that other value.
+const VALUES: &str = "content currentvalue defaultvalue val value";
+/// Values of names such as `auth` and `key` that choose a method.
+const METHODS: &str = "basic bearer default digest disabled enabled kerberos ldap local login logout md2 md5 password radius session sha1 sha256";
+/// Parts of a cookie that describe it (RFC 6265, 5.2). Some clients send them back.
+const COOKIE_ATTRIBUTES: &str = "discard domain expires max-age path path_spec port samesite version";
+
+/// The kind of a text, which decides what counts as a value without quotes.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Syntax {
+    /// A message or its content: header fields, JSON, XML, forms and multipart.
+    Data,
+    /// HTML and scripts, in which a value without quotes is an expression unless it is part of a URL.
+    Code,
+    /// A console, on which `Password: …` is a prompt.
+    Console,
+    /// A log or a file of settings, in which `name: value` can be anywhere in a line.
+    Log,
+}
+
+/// Finds the fields of a text.
+#[derive(Clone, Copy, Debug)]
+pub struct Finder<'a> {
+    syntax: Syntax,
+    extra_words: &'a [String],
+}
+
+impl<'a> Finder<'a> {
+    /// Creates a finder for one kind of text.
+    #[must_use]
+    pub fn new(syntax: Syntax) -> Self {
+        Self { syntax, extra_words: &[] }
+    }
+
+    /// Also takes each name that contains one of these words for that of a password.
+    #[must_use]
+    pub fn with_words(self, extra_words: &'a [String]) -> Self {
+        Self { extra_words, ..self }
+    }
+
+    /// Returns what the value of a name is, if it is a secret or a user.
+    #[must_use]
+    pub fn classify(&self, name: &str) -> Option<NameKind> {
+        let is_extra = |word: &String| name.to_ascii_lowercase().contains(&word.to_ascii_lowercase());
+        if self.extra_words.iter().any(is_extra) { Some(NameKind::Password) } else { names::classify(name) }
+    }
+
+    /// Returns the fields in the order of the text. One may be inside another.
+    #[must_use]
+    pub fn find(&self, text: &[u8]) -> Vec<Field> {
+        let mut fields = Vec::new();
+        let mut decoded_values: HashMap<Range<usize>, Vec<Vec<u8>>> = HashMap::new();
+        // Where the values start that were found in the texts from which the current one was decoded.
+        let mut earlier: Vec<HashSet<(usize, bool)>> = Vec::new();
+        each_decoding(text, &mut |decoded, depth, to_source| {
+            let mut reader = Reader { finder: self, text: decoded, fields: Vec::new(), walked: 0 };
+            reader.read();
+            earlier.truncate(depth);
+            let mut starts = HashSet::new();
+            for mut field in reader.fields {
+                let range = to_source(field.range.clone());
+                let key = (range.start, field.is_secret());
+                decoded_values.entry(range.clone()).or_default().append(&mut field.values);
+                // The first reading of a value has the right end: further decoding turns its escapes into separators.
+                if starts.insert(key) && !earlier.iter().any(|starts| starts.contains(&key)) {
+                    fields.push(Field { range, is_number: field.is_number && depth == 0, ..field });
+                }
+            }
+            earlier.push(starts);
+        });
+        // Decoding in the wrong order can cut a value short, so the longest reading counts.
+        fields
+            .sort_by_key(|field| (field.range.start, !field.is_secret(), std::cmp::Reverse(field.range.end)));
+        fields.dedup_by_key(|field| (field.range.start, field.is_secret()));
+        fields.dedup_by(|inner, outer| inner.name == outer.name && inner.range.end <= outer.range.end);
+        for field in &mut fields {
+            field.values = decoded_values.get(&field.range).cloned().unwrap_or_default();
+            field.values.sort();
+            field.values.dedup();
+        }
+        fields
+    }
+}
+
+/// Reads one decoding of a text.
+struct Reader<'a> {
+    finder: &'a Finder<'a>,
+    text: &'a [u8],
+    fields: Vec<Field>,
+    /// The end of the last container that was read. Containers in it are not read again, which keeps the time linear.
+    walked: usize,
+}
+
+impl Reader<'_> {
+    fn read(&mut self) {
+        let finder = self.finder;
+        let is_wanted = |name: &str| {
+            let lower = name.to_ascii_lowercase();
+            [LABELS, VALUES, "method methodname params"].iter().any(|list| names::is_in(list, &lower))
+                || finder.classify(name).is_some()
+        };
+        let pairs = pairs::read(self.text, finder.syntax, &is_wanted);
+        for (index, pair) in pairs.iter().enumerate() {
+            let lower = pair.name.to_ascii_lowercase();
+            let labelled = names::is_in(LABELS, &lower).then(|| self.labelled(&pairs, index)).flatten();
+            if let Some(value) = labelled {
+                let label = self.word(pair);
+                if let Some(kind) = finder.classify(&label).filter(|_| is_name(&label)) {
+                    self.take(kind, &label, value);
+                }
+            } else if matches!(lower.as_str(), "method" | "methodname") {
+                let near = &pairs[index.saturating_sub(2)..pairs.len().min(index + 3)];
+                if let Some(parameters) = near.iter().find(|near| near.name == "params") {
+                    self.call(&self.word(pair), parameters);
+                }
+            } else if let Some(kind) = finder.classify(&pair.name) {
+                self.take(kind, &pair.name, pair);
+            }
+        }
+        for (name, range) in markup::multipart(self.text) {
+            if let Some(kind) = finder.classify(&name) {
+                self.push(kind, &name, range, Shape::Quoted);
+            }
+        }
+        for (name, range) in markup::unnamed(self.text) {
+            self.push(NameKind::Password, name, range, Shape::Quoted);
+        }
+    }
+
+    /// Returns the value of a pair if it is short enough to be a name.
+    fn word(&self, pair: &Pair) -> String {
+        let word = Some(&self.text[pair.value.clone()]).filter(|word| word.len() <= pairs::NAME_MAX);
+        String::from_utf8_lossy(word.unwrap_or_default()).trim().to_owned()
+    }
+
+    /// Returns the pair called `value` that is in the same object or tag as a label.
+    fn labelled<'p>(&self, pairs: &'p [Pair], index: usize) -> Option<&'p Pair> {
+        let label = &pairs[index];
+        let is_value = |pair: &&Pair| names::is_in(VALUES, &pair.name.to_ascii_lowercase());
+        if label.shape == Shape::Element {
+            return pairs.get(index + 1).filter(is_value);
+        }
+        let are_together = |first: &Pair, second: &Pair| {
+            let between = self.text.get(first.value.end..second.start).filter(|between| between.len() < 1024);
+            between.is_some_and(|between| {
+                let is_border =
+                    |byte: &u8| b"{}<".contains(byte) || *byte == b'\n' && first.shape == Shape::Loose;
+                !between.iter().any(is_border)
+            })
+        };
+        let after =
+            pairs.iter().skip(index + 1).take(4).find(is_value).filter(|value| are_together(label, value));
+        after.or_else(|| {
+            pairs[..index].iter().rev().take(4).find(is_value).filter(|value| are_together(value, label))
+        })
+    }
+
+    /// Returns the plain values in a list, an object or an element, each with its nearest name.
+    fn members(&mut self, pair: &Pair) -> Vec<(Option<String>, Range<usize>, Shape)> {
+        if pair.value.start < self.walked {
+            let is_text = pair.shape == Shape::Element;
+            return Vec::from_iter(is_text.then(|| (None, pair.value.clone(), Shape::Quoted)));
+        }
+        let (members, end) = match pair.shape {
+            Shape::Element => markup::members(self.text, pair.start),
+            _ => pairs::members(self.text, pair.value.start),
+        };
+        // The members of `auth` and `session` are judged by their own names, so they may be containers in turn.
+        if !members.is_empty() && members.iter().all(|(name, ..)| name.is_none())
+            || end - pair.start > 1 << 16
+        {
+            self.walked = end;
+        }
+        members
+    }
+
+    fn take(&mut self, kind: NameKind, name: &str, pair: &Pair) {
+        if !matches!(pair.shape, Shape::Container | Shape::Element) {
+            return self.push(kind, name, pair.value.clone(), pair.shape);
+        }
+        if kind == NameKind::User {
+            let text = &self.text[pair.value.clone()];
+            if pair.shape == Shape::Element && !text.trim_ascii().is_empty() {
+                self.push(kind, name, pair.value.clone(), Shape::Quoted);
+            }
+            return;
+        }
+        for (member, range, shape) in self.members(pair) {
+            if let Some(kind) = member.map_or(Some(kind), |member| names::inherited(kind, &member)) {
+                self.push(kind, name, range, shape);
+            }
+        }
+    }
+
+    /// Takes the parameters of XML-RPC and JSON-RPC, which have positions in place of names.
+    fn call(&mut self, method: &str, parameters: &Pair) {
+        let words = names::words(method);
+        let has = |list: &str| words.iter().any(|word| names::is_in(list, word));
+        let (is_login, is_logout) = (has("authenticate login logon"), has("logoff logout"));
+        let is_change = self.finder.classify(method) == Some(NameKind::Password);
+        if !(is_login || is_logout || is_change)
+            || !matches!(parameters.shape, Shape::Container | Shape::Element)
+        {
+            return;
+        }
+        let mut values = self.members(parameters);
+        values.retain(|(name, ..)| name.as_deref().is_none_or(|name| matches!(name, "string" | "value")));
+        let count = values.len();
+        for (index, (_, range, shape)) in values.into_iter().enumerate() {
+            let kind = match index {
+                0 if is_logout => NameKind::Token,
+                0 if is_login && count > 1 => NameKind::User,
+                0 | 1 if is_login => NameKind::Password,
+                _ if is_login || is_logout => return,
+                _ => NameKind::Password,
+            };
+            self.push(kind, if is_name(method) { method } else { "params" }, range, shape);
+        }
+    }
+
+    fn push(&mut self, kind: NameKind, name: &str, range: Range<usize>, shape: Shape) {
+        if self.is_harmless(kind, &self.text[range.clone()], shape) {
+            return;
+        }
+        for range in self.secret_parts(kind, name, range).into_iter().filter(|range| !range.is_empty()) {
+            self.fields.push(Field {
+                kind,
+                name: name.chars().filter(|letter| letter.is_ascii_graphic() || *letter == ' ').collect(),
+                values: vec![self.text[range.clone()].to_vec()],
+                range,
+                is_certain: shape != Shape::Loose && self.finder.syntax != Syntax::Code,
+                is_number: shape == Shape::Number,
+            });
+        }
+    }
+
+    fn is_harmless(&self, kind: NameKind, value: &[u8], shape: Shape) -> bool {
+        let lower = String::from_utf8_lossy(&value[..value.len().min(16)]).trim().to_ascii_lowercase();
+        let is_link = ["/redfish/", "http://", "https://"].iter().any(|start| lower.starts_with(start));
+        // corosync has many numbers about its token.
+        let is_log_number =
+            self.finder.syntax == Syntax::Log && value.len() < 7 && value.iter().all(u8::is_ascii_digit);
+        let is_setting = names::is_in(SETTINGS, &lower);
+        value.trim_ascii().is_empty()
+            || match kind {
+                NameKind::Password => is_setting && shape != Shape::Quoted || lower.starts_with("/redfish/"),
+                NameKind::Token => is_setting || is_log_number,
+                NameKind::Ambiguous => {
+                    value.len() < SHORTEST
+                        || is_setting
+                        || is_link
+                        || is_log_number
+                        || names::is_in(METHODS, &lower)
+                }
+                NameKind::Command | NameKind::User => is_setting,
+            }
+    }
+
+    /// Leaves out the scheme of `Authorization`, the names of cookies and the program of a command.
+    fn secret_parts(&self, kind: NameKind, name: &str, range: Range<usize>) -> Vec<Range<usize>> {
+        let (text, name) = (&self.text[..range.end], name.to_ascii_lowercase());
+        let blank = position(text, range.start, |byte| byte == b' ');
+        if kind == NameKind::Command || name.ends_with("authorization") && blank < range.end {
+            let start = position(text, blank, |byte| byte != b' ');
+            return std::iter::once(start..range.end).collect();
+        }
+        let is_list = matches!(name.as_str(), "cookie" | "cookie2" | "set-cookie" | "set-cookie2");
+        // The sign at the end of base64 does not follow a name.
+        let is_named = find(text, range.start, b"=")
+            .is_some_and(|sign| text.get(sign + 1).is_some_and(|next| *next != b'='));
+        if !is_list || !is_named && !name.starts_with("set-") {
+            return vec![range];
+        }
+        let (mut parts, mut start) = (Vec::new(), range.start);
+        while start < range.end {
+            let end = position(text, start, |byte| byte == b';');
+            let sign = position(&text[..end], start, |byte| byte == b'=');
+            let cookie = String::from_utf8_lossy(text[start..sign].trim_ascii()).to_ascii_lowercase();
+            match &text[sign..end] {
+                [] if start == range.start => parts.push(start..end),
+                [] => {}
+                _ if names::is_in(COOKIE_ATTRIBUTES, cookie.trim_start_matches('$')) => {}
+                [b'=', b'"', .., b'"'] => parts.push(sign + 2..end - 1),
+                _ => parts.push(sign + 1..end),
+            }
+            start = end + 1;
+        }
+        parts
+    }
+}
+
+/// Returns whether the value of a label can be a name, and is not a sentence.
+fn is_name(label: &str) -> bool {
+    label.split(' ').count() <= 4
+}

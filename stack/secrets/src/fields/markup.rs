@@ -1,0 +1,171 @@
+//! Reads elements of XML, parts of multipart forms, and secrets that have a fixed place instead of a name.
+
+use std::ops::Range;
+
+use super::pairs::{Members, NAME_MAX, Pair, Shape, quoted};
+use crate::{find, position, tail};
+
+/// No tag is longer.
+const TAG_MAX: usize = 1 << 14;
+/// An element is read only to this depth.
+const NESTING_MAX: usize = 16;
+
+struct Tag {
+    /// The name without its prefix.
+    name: String,
+    attributes: Vec<(String, Range<usize>)>,
+    end: usize,
+    is_empty: bool,
+}
+
+fn is_in_name(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || b"-_.:".contains(&byte)
+}
+
+fn tag_name(text: &[u8], start: usize) -> Option<(String, usize)> {
+    let near = &text[..text.len().min(start + NAME_MAX)];
+    let end = position(near, start + 1, |byte| !is_in_name(byte));
+    let is_tag = text.get(start + 1)?.is_ascii_alphabetic() && b"/> \t\r\n".contains(text.get(end)?);
+    let name = text[start + 1..end].rsplit(|byte| *byte == b':').next().filter(|_| is_tag)?;
+    Some((String::from_utf8_lossy(name).into_owned(), end))
+}
+
+/// Reads the start tag at a position.
+fn tag(text: &[u8], start: usize) -> Option<Tag> {
+    let (name, mut at) = tag_name(text, start)?;
+    let (near, mut attributes, mut word) = (&text[..text.len().min(start + TAG_MAX)], Vec::new(), at..at);
+    loop {
+        match *near.get(at)? {
+            b'>' => return Some(Tag { name, attributes, end: at + 1, is_empty: text[at - 1] == b'/' }),
+            b'<' => return None,
+            b'"' | b'\'' => {
+                let (value, end) = quoted(near, at, false)?;
+                attributes
+                    .push((String::from_utf8_lossy(&text[std::mem::take(&mut word)]).into_owned(), value));
+                at = end;
+            }
+            byte if is_in_name(byte) => {
+                word = at..position(near, at, |byte| !is_in_name(byte));
+                at = word.end;
+            }
+            _ => at += 1,
+        }
+    }
+}
+
+/// Reads the element at a position, if its name is wanted.
+pub(super) fn element(text: &[u8], start: usize, is_wanted: &mut dyn FnMut(&str) -> bool) -> Option<Pair> {
+    tag_name(text, start).filter(|(name, _)| is_wanted(name))?;
+    let Tag { name, end, is_empty, .. } = tag(text, start)?;
+    let text_end = if is_empty { end } else { position(text, end, |byte| byte == b'<') };
+    Some(Pair { name, start, value: end..text_end, shape: Shape::Element })
+}
+
+/// Reads the attributes and texts in the element at a position.
+pub(super) fn members(text: &[u8], start: usize) -> Members {
+    let (mut members, mut open, mut at) = (Vec::new(), Vec::<String>::new(), start);
+    // The members before the first child are kept even if the element turns out to have no end.
+    let mut own = None;
+    while at < text.len() && open.len() <= NESTING_MAX {
+        let name = open.last().filter(|_| open.len() > 1).cloned();
+        let rest = &text[at..];
+        if rest.starts_with(b"<![CDATA[") {
+            let end = find(text, at, b"]]>").unwrap_or(text.len());
+            members.push((name, (at + "<![CDATA[".len()).min(end)..end, Shape::Quoted));
+            at = end + "]]>".len();
+        } else if rest.starts_with(b"</") || rest.starts_with(b"<\\/") {
+            at = position(text, at, |byte| byte == b'>') + 1;
+            let closed = text[..at - 1].trim_ascii_end();
+            if !open.pop().is_some_and(|name| closed.ends_with(name.as_bytes())) {
+                break;
+            }
+        } else if let Some(tag) = rest.starts_with(b"<").then(|| tag(text, at)).flatten() {
+            if open.is_empty() {
+                let values =
+                    tag.attributes.into_iter().filter(|(name, _)| name.eq_ignore_ascii_case("value"));
+                members.extend(values.map(|(_, range)| (None, range, Shape::Quoted)));
+            } else {
+                own.get_or_insert(members.len());
+            }
+            open.extend((!tag.is_empty).then_some(tag.name));
+            at = tag.end;
+        } else {
+            let end = position(text, at + 1, |byte| byte == b'<');
+            let first = position(&text[..end], at, |byte| !byte.is_ascii_whitespace());
+            if first < end {
+                members.push((name, first..first + text[first..end].trim_ascii_end().len(), Shape::Quoted));
+            }
+            at = end;
+        }
+        if open.is_empty() {
+            return (members, at.min(text.len()));
+        }
+    }
+    // A document that was cut keeps its members. One whose tags do not match is HTML or prose.
+    if at < text.len() {
+        members.truncate(own.unwrap_or(0));
+    }
+    (members, at.min(text.len()))
+}
+
+/// Returns the names and contents of the parts of a multipart form (RFC 7578).
+pub(super) fn multipart(text: &[u8]) -> Vec<(String, Range<usize>)> {
+    let (mut parts, mut at) = (Vec::new(), 0);
+    let line_at = |start: usize| {
+        let end = position(text, start, |byte| byte == b'\n');
+        (text[start.min(end)..end].trim_ascii_end(), end + 1)
+    };
+    while let Some(start) = find(text, at, b"--") {
+        let (boundary, mut next) = line_at(start);
+        let mut name = None;
+        at = next;
+        // The header fields of a part end with an empty line.
+        while let (line @ [_, ..], after) = line_at(next)
+            && line.contains(&b':')
+            && !line.starts_with(b"--")
+        {
+            name = name.or_else(|| part_name(line));
+            (next, at) = (after, after);
+        }
+        let (Some(name), ([], content)) = (name, line_at(next)) else { continue };
+        // The line of the first boundary may begin with other text, and RFC 2046 allows it 70 characters.
+        let delimiter = [b"\n", &boundary[..boundary.len().min(72)]].concat();
+        let content = content.min(text.len());
+        at = find(text, content - 1, &delimiter).unwrap_or(text.len()).max(content);
+        parts.push((name, content..at - usize::from(text[content..at].ends_with(b"\r"))));
+    }
+    parts
+}
+
+fn part_name(line: &[u8]) -> Option<String> {
+    let line = String::from_utf8_lossy(line);
+    let (field, parameters) = line.split_once(':')?;
+    let mut parameters = parameters.split(';').filter_map(|parameter| parameter.split_once('='));
+    let (_, name) = parameters.find(|(name, _)| name.trim().eq_ignore_ascii_case("name"))?;
+    let name = name.trim().trim_matches(['"', '\'']);
+    (field.eq_ignore_ascii_case("content-disposition") && name.len() <= NAME_MAX).then(|| name.to_owned())
+}
+
+/// Returns the passwords in URLs and the private keys in PEM.
+pub(super) fn unnamed(text: &[u8]) -> Vec<(&'static str, Range<usize>)> {
+    let (mut found, mut at) = (Vec::new(), 0);
+    while let Some(scheme) = find(text, at, b"://") {
+        let start = scheme + "://".len();
+        at = position(text, start, |byte| byte.is_ascii_whitespace() || b"/\"<>".contains(&byte));
+        let colon = position(&text[..at], start, |byte| byte == b':');
+        if let Some(length) = tail(&text[..at], colon + 1).iter().rposition(|byte| *byte == b'@') {
+            found.push(("password in a URL", colon + 1..colon + 1 + length));
+        }
+    }
+    at = 0;
+    while let Some(label) = find(text, at, b"PRIVATE KEY-----") {
+        at = label + "PRIVATE KEY-----".len();
+        if find(&text[label.saturating_sub(32)..label], 0, b"-----BEGIN ").is_some() {
+            let start = position(text, at, |byte| !byte.is_ascii_whitespace());
+            at =
+                find(text, start, b"-----END ").unwrap_or_else(|| position(text, start, |byte| byte == b'"'));
+            found.push(("private key", start..start + text[start..at].trim_ascii_end().len()));
+        }
+    }
+    found
+}

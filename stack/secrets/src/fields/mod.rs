@@ -1,0 +1,12 @@
+//! Finds the values whose names mark them as secrets or users.
+//!
+//! The readers do not need a well-formed document or its content type: they start at each name and read the value that follows
+//! it. They run on the text and on each decoding of it, which finds JSON in a form, XML in JSON, and so on.
+
+mod field;
+mod finder;
+mod markup;
+mod pairs;
+
+pub use field::Field;
+pub use finder::{Finder, Syntax};

@@ -1,0 +1,317 @@
+//! Reads names with their values: `name=value`, `"name": "value"`, `Name: value`, `--name value` and `<name>value`.
+
+use std::collections::HashMap;
+use std::ops::Range;
+
+use super::finder::Syntax;
+use super::markup;
+use crate::escapes::Escape;
+use crate::{find, position, tail};
+
+/// No name is longer.
+pub(super) const NAME_MAX: usize = 128;
+/// A container is read only to this depth.
+const NESTING_MAX: usize = 16;
+
+/// How a value is written.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum Shape {
+    Quoted,
+    /// A value of a form, a URL or a header field.
+    Bare,
+    /// The next word in free text.
+    Loose,
+    /// A number of JSON.
+    Number,
+    /// A list or an object of JSON. The range is its first bracket.
+    Container,
+    /// An element of XML. The range is its text before the first child.
+    Element,
+}
+
+pub(super) struct Pair {
+    pub(super) name: String,
+    /// Where the name, its quote or its tag starts.
+    pub(super) start: usize,
+    pub(super) value: Range<usize>,
+    pub(super) shape: Shape,
+}
+
+/// The plain values in a container, each with its nearest name, and the end of the container.
+pub(super) type Members = (Vec<(Option<String>, Range<usize>, Shape)>, usize);
+
+/// Returns the pairs with wanted names, in the order of the text.
+pub(super) fn read(text: &[u8], syntax: Syntax, is_wanted: &dyn Fn(&str) -> bool) -> Vec<Pair> {
+    let (mut pairs, mut at) = (Vec::<Pair>::new(), 0);
+    // Large documents repeat few names.
+    let mut verdicts: HashMap<String, bool> = HashMap::new();
+    let mut is_wanted = |name: &str| match verdicts.get(name) {
+        Some(verdict) => *verdict,
+        None => *verdicts.entry(name.to_owned()).or_insert(is_wanted(name)),
+    };
+    // A value may contain further pairs. Their ends are remembered, so that no byte is read more than a few times.
+    let mut enclosing: Vec<usize> = Vec::new();
+    loop {
+        at = position(text, at, |byte| matches!(byte, b'=' | b':' | b'<' | b'-'));
+        enclosing.retain(|end| *end > at);
+        let pair = match text.get(at) {
+            None => return pairs,
+            Some(_) if enclosing.len() > 3 => None,
+            Some(b'<') => markup::element(text, at, &mut is_wanted),
+            Some(b'-') => option(text, at).filter(|pair| syntax != Syntax::Code && is_wanted(&pair.name)),
+            Some(_) => assignment(text, at, syntax, &mut is_wanted),
+        };
+        enclosing.extend(pair.as_ref().map(|pair| pair.value.end));
+        pairs.extend(pair);
+        at += 1;
+    }
+}
+
+fn is_blank(byte: u8) -> bool {
+    matches!(byte, b' ' | b'\t')
+}
+
+fn is_line_end(byte: u8) -> bool {
+    matches!(byte, b'\r' | b'\n')
+}
+
+fn is_in_name(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || b"-_.[]%$#".contains(&byte)
+}
+
+/// Returns where the run of matching bytes starts that ends at `end`. It goes back by at most [`NAME_MAX`].
+fn run_start(text: &[u8], end: usize, matches: impl Fn(u8) -> bool) -> usize {
+    end - text[..end].iter().rev().take(NAME_MAX).take_while(|byte| matches(**byte)).count()
+}
+
+/// Reads `--name value`.
+fn option(text: &[u8], at: usize) -> Option<Pair> {
+    let is_start = tail(text, at).starts_with(b"--") && text[..at].last().is_none_or(|byte| is_blank(*byte));
+    let end = is_start.then(|| position(text, at, |byte| !is_in_name(byte)))?;
+    let start = position(text, end, |byte| !is_blank(byte));
+    if start == end || end - at > NAME_MAX || text.get(start) == Some(&b'-') {
+        return None;
+    }
+    let (value, shape) = match quoted(text, start, true) {
+        Some((value, _)) => (value, Shape::Quoted),
+        None => (start..word_end(text, start, b""), Shape::Loose),
+    };
+    Some(Pair { name: String::from_utf8_lossy(&text[at + 2..end]).into_owned(), start: at, value, shape })
+}
+
+/// Reads the pair around a `=` or a `:`.
+fn assignment(
+    text: &[u8],
+    sign: usize,
+    syntax: Syntax,
+    is_wanted: &mut dyn FnMut(&str) -> bool,
+) -> Option<Pair> {
+    let is_colon = text[sign] == b':';
+    let (name, start, is_quoted) = name_before(text, sign, syntax).filter(|(name, ..)| is_wanted(name))?;
+    let after = sign + 1 + usize::from(tail(text, sign).starts_with(b"=> "));
+    let is_spaced = text.get(after).is_some_and(|byte| is_blank(*byte));
+    let next = position(text, after, |byte| !byte.is_ascii_whitespace());
+    let is_same_line = !text[after..next].iter().any(|byte| is_line_end(*byte));
+    let before = text[..start].last().copied();
+    let is_in_query = !is_colon && matches!(before, Some(b'?' | b'&'));
+    let is_first = text[..run_start(text, start, is_blank)].last().is_none_or(|byte| is_line_end(*byte));
+    let is_header = is_colon && is_first && !is_quoted;
+    if is_header && syntax == Syntax::Console || is_colon && !is_quoted && !is_same_line {
+        return None;
+    }
+    let pair = |value: Range<usize>, shape: Shape| Some(Pair { name: name.clone(), start, value, shape });
+    // Backslashes mean nothing in the attributes of XML.
+    let is_attribute = !is_colon && !is_quoted && is_in_tag(text, start);
+    let is_delimited =
+        |(_, end): &(Range<usize>, usize)| text.get(*end).is_none_or(|byte| b"/>? \t\r\n".contains(byte));
+    let attribute = is_attribute.then(|| quoted(text, next, false).filter(is_delimited)).flatten();
+    if let Some((value, end)) = attribute.or_else(|| quoted(text, next, true)) {
+        // In `"…?key="` the quote ends the text around the name, and in a form it can be part of the value.
+        let continues =
+            text.get(end).is_some_and(|byte| byte.is_ascii_alphanumeric()) && !is_attribute && !is_quoted;
+        if !is_in_query && !continues {
+            return pair(value, Shape::Quoted);
+        }
+    }
+    if is_quoted && is_colon {
+        let end = position(text, next, |byte| byte.is_ascii_whitespace() || b",]}".contains(&byte));
+        return match text.get(next)? {
+            b'[' | b'{' => pair(next..next + 1, Shape::Container),
+            b'-' | b'0'..=b'9' => pair(next..end, Shape::Number),
+            _ if syntax == Syntax::Code => None,
+            _ => pair(next..end, Shape::Loose),
+        };
+    }
+    // A value in escaped quotes is read when it has been decoded.
+    let is_nested =
+        [&b"\\\""[..], b"\\u0022", b"\\u0027"].iter().any(|quote| tail(text, next).starts_with(quote))
+            && !is_in_query
+            && !is_first;
+    if !is_same_line || is_nested || syntax == Syntax::Code && !is_in_query {
+        return None;
+    }
+    let is_list = text.get(next) == Some(&b'[')
+        && matches!(tail(text, next + 1).trim_ascii_start().first(), Some(b'"' | b'\''));
+    if is_list {
+        return pair(next..next + 1, Shape::Container);
+    }
+    let is_setting = syntax != Syntax::Console && is_first;
+    if is_header {
+        let end = line_end(text, next, b"", syntax == Syntax::Log);
+        let is_sentence = name.contains(' ') || text[next..end].contains(&b' ');
+        pair(next..end, if is_sentence { Shape::Loose } else { Shape::Bare })
+    } else if is_colon {
+        (syntax == Syntax::Log).then(|| pair(next..word_end(text, next, b""), Shape::Loose))?
+    } else if is_spaced && !is_blank(text[sign - 1]) && !is_setting && !is_in_form(text, start) {
+        // This is an empty value and the next word.
+        None
+    } else if syntax == Syntax::Data && is_in_form(text, start) {
+        pair(next..line_end(text, next, b"&", is_first), Shape::Bare)
+    } else if is_setting {
+        pair(next..line_end(text, next, b"", true), Shape::Bare)
+    } else if is_in_query {
+        pair(next..word_end(text, next, b"&"), Shape::Bare)
+    } else {
+        let separator: &[u8] = if syntax == Syntax::Data { b"&" } else { b"" };
+        pair(
+            next..word_end(text, next, separator),
+            if syntax == Syntax::Data { Shape::Bare } else { Shape::Loose },
+        )
+    }
+}
+
+/// Returns the name before a sign, where it starts, and whether it has quotes.
+fn name_before(text: &[u8], sign: usize, syntax: Syntax) -> Option<(String, usize, bool)> {
+    let quote_end = run_start(text, sign, |byte| byte.is_ascii_whitespace());
+    if let Some(quote @ (b'"' | b'\'')) = text[..quote_end].last() {
+        let start = run_start(text, quote_end - 1, |byte| byte != *quote && !is_line_end(byte));
+        let name = &text[start..quote_end - 1];
+        // With a backslash, the quote belongs to an inner text, which is read when it has been decoded.
+        let is_whole = text[..start].last() == Some(quote) && !name.ends_with(b"\\");
+        let is_name = is_whole && !name.iter().any(|byte| b"<>=&".contains(byte));
+        return is_name.then(|| (String::from_utf8_lossy(name).into_owned(), start - 1, true));
+    }
+    let mut end = run_start(text, sign, is_blank);
+    // corosync-cmapctl prints the type after the name.
+    if text[..end].ends_with(b" (str)") {
+        end -= " (str)".len();
+    }
+    let mut start = run_start(text, end, is_in_name);
+    if text[sign] == b':' && syntax != Syntax::Code {
+        // A label such as `Read community:` has several words.
+        let first = run_start(text, end, |byte| is_in_name(byte) || byte == b' ');
+        let is_label = text[..first].last().is_none_or(|byte| is_line_end(*byte))
+            && text[first..end].trim_ascii().split(|byte| *byte == b' ').count() <= 3
+            && syntax != Syntax::Log;
+        start = if is_label { position(&text[..end], first, |byte| byte != b' ') } else { start };
+    }
+    let name = Some(&text[start..end]).filter(|name| !name.is_empty())?;
+    let decoded = Escape::Percent.decode(name).map(|decoded| decoded.bytes);
+    Some((String::from_utf8_lossy(decoded.as_deref().unwrap_or(name)).into_owned(), start, false))
+}
+
+/// Returns whether a position is in a line that consists of `name=value&…`.
+fn is_in_form(text: &[u8], name: usize) -> bool {
+    let near = &text[name.saturating_sub(1024)..name];
+    let line = near.rsplit(|byte| is_line_end(*byte)).next().unwrap_or_default();
+    let first_name_end = position(line, 0, |byte| !is_in_name(byte));
+    line.is_empty() || line.ends_with(b"&") && line.get(first_name_end) == Some(&b'=')
+}
+
+fn is_in_tag(text: &[u8], name: usize) -> bool {
+    let near = &text[name.saturating_sub(1024)..name];
+    near.last().is_some_and(u8::is_ascii_whitespace)
+        && near.iter().rev().find(|byte| matches!(byte, b'<' | b'>')) == Some(&b'<')
+}
+
+/// Returns the text between the quotes at a position, and the position after them. A text that was cut ends with its line.
+pub(super) fn quoted(text: &[u8], at: usize, has_escapes: bool) -> Option<(Range<usize>, usize)> {
+    let quote = *text.get(at).filter(|byte| matches!(byte, b'"' | b'\''))?;
+    // TOML has strings of several lines in three quotes.
+    let width = if tail(text, at).starts_with(&[quote; 3]) { 3 } else { 1 };
+    let (start, mut end) = (at + width, at + width);
+    while end < text.len() {
+        if text[end..].starts_with(&[quote; 3][..width]) {
+            let extra = if width == 3 {
+                tail(text, end + 3).iter().take_while(|byte| **byte == quote).count()
+            } else {
+                0
+            };
+            return Some((start..end + extra, end + extra + width));
+        }
+        if width == 1 && has_escapes && is_line_end(text[end]) {
+            break;
+        }
+        end += if has_escapes && text[end] == b'\\' { 2 } else { 1 };
+    }
+    let end = end.min(text.len());
+    // In the single quotes of TOML and of a shell, a last backslash escapes nothing.
+    let is_closed = quote == b'\'' && end > start && text[end - 1] == quote;
+    Some((start..end - usize::from(is_closed), end))
+}
+
+/// Returns the end of a value that may contain blanks. With `stops_at_pair`, a blank and another `name=` end it.
+fn line_end(text: &[u8], start: usize, separators: &[u8], stops_at_pair: bool) -> usize {
+    let mut end = position(text, start, |byte| is_line_end(byte) || separators.contains(&byte));
+    let mut at = start;
+    while let Some(blank) = find(&text[..end], at, b" ").filter(|_| stops_at_pair) {
+        at = position(&text[..end], blank + 1, |byte| !is_in_name(byte));
+        if at > blank + 1 && at < end && text[at] == b'=' {
+            end = blank;
+        }
+    }
+    start + text[start..end].trim_ascii_end().len()
+}
+
+/// Returns the end of a value without blanks. It may be the last part of a string or an element.
+fn word_end(text: &[u8], start: usize, separators: &[u8]) -> usize {
+    let mut at = start;
+    while let Some(byte) = text.get(at) {
+        let rest = &text[at + 1..];
+        let closes = |next: &u8| next.is_ascii_whitespace() || b",;/>)]}+".contains(next);
+        match byte {
+            b'"' | b'\'' if rest.first().is_none_or(closes) => break,
+            b'<' if rest.starts_with(b"/") || rest.starts_with(b"\\/") => break,
+            b'\\' if rest.starts_with(b"u0026") && separators.contains(&b'&') => break,
+            b']' if rest.starts_with(b"]>") => break,
+            b'\\' if rest.first().is_some_and(u8::is_ascii_punctuation) => at += 1,
+            _ if byte.is_ascii_whitespace() || separators.contains(byte) => break,
+            _ => {}
+        }
+        at += 1;
+    }
+    at
+}
+
+/// Reads the list or object that starts at a position.
+pub(super) fn members(text: &[u8], start: usize) -> Members {
+    let (mut members, mut at) = (Vec::new(), start);
+    // The name that applies in each open container.
+    let mut names: Vec<Option<String>> = Vec::new();
+    while let Some(byte) = text.get(at) {
+        let mut next = at + 1;
+        match byte {
+            b'[' | b'{' if names.len() == NESTING_MAX => break,
+            b'[' | b'{' => names.push(names.last().cloned().flatten()),
+            b']' | b'}' if names.len() <= 1 => break,
+            b']' | b'}' => drop(names.pop()),
+            b'0'..=b'9' => {
+                next = position(text, at, |byte| !byte.is_ascii_alphanumeric() && byte != b'.');
+                members.push((names.last().cloned().flatten(), at..next, Shape::Number));
+            }
+            _ => {
+                if let (Some((range, end)), Some(name)) = (quoted(text, at, true), names.last_mut()) {
+                    next = end;
+                    if tail(text, end).trim_ascii_start().starts_with(b":") {
+                        let short = &text[range.start..range.end.min(range.start + NAME_MAX)];
+                        *name = Some(String::from_utf8_lossy(short).into_owned());
+                    } else {
+                        members.push((name.clone(), range, Shape::Quoted));
+                    }
+                }
+            }
+        }
+        at = next;
+    }
+    (members, at)
+}

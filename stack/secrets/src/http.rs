@@ -1,0 +1,339 @@
+//! Masks recorded HTTP/1 messages, and keeps their lengths and chunk sizes right.
+//!
+//! A recording can hold messages that are cut off or wrong, and those must replay as they were. So the reader here refuses
+//! nothing, and a message without secrets is written back byte for byte.
+
+use std::ops::Range;
+
+use crate::fields::{Finder, Syntax};
+use crate::{Edit, Masker, PLACEHOLDER, apply, position, tail};
+
+/// Longer content is left out, so that a message fits into one line of a transcript.
+pub const CONTENT_MAX: usize = 7 << 20;
+
+/// One message, as far as it was recorded.
+#[derive(Debug)]
+pub struct Message<'a> {
+    /// All of its bytes.
+    pub bytes: &'a [u8],
+    /// The length of the start line and the header fields, with the empty line after them.
+    head: usize,
+    /// Where the content is: one range for each chunk.
+    pieces: Vec<Piece>,
+    framing: Framing,
+    /// Whether nothing of it is missing. Content that ends with the connection is never known to be complete.
+    pub is_complete: bool,
+}
+
+#[derive(Debug)]
+struct Piece {
+    /// Where the line with the size of the chunk starts.
+    line: usize,
+    data: Range<usize>,
+    /// The number of bytes that were announced and did not come.
+    missing: usize,
+}
+
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum Framing {
+    Length,
+    Chunks,
+    /// The content is whatever follows the head.
+    Rest,
+}
+
+/// Returns whether some bytes start with a request line or a status line.
+#[must_use]
+pub fn starts_message(bytes: &[u8]) -> bool {
+    let bytes = &bytes[first_line(bytes)..];
+    let method = bytes.iter().take(20).take_while(|byte| byte.is_ascii_uppercase() || **byte == b'-').count();
+    if method < 3 || bytes.get(method) != Some(&b' ') {
+        return bytes.starts_with(b"HTTP/1.");
+    }
+    let line = bytes[..position(bytes, 0, |byte| byte == b'\n')].trim_ascii_end();
+    line.ends_with(b" HTTP/1.1") || line.ends_with(b" HTTP/1.0")
+}
+
+/// Returns where the start line is. Some clients send an empty line before it (RFC 9112, 2.2).
+fn first_line(bytes: &[u8]) -> usize {
+    position(bytes, 0, |byte| !matches!(byte, b'\r' | b'\n'))
+}
+
+/// Returns how to read bytes that are not a message. They may be the end of one, followed by the next.
+fn syntax_of_rest(bytes: &[u8]) -> Syntax {
+    if crate::find(bytes, 0, b"HTTP/").is_some() { Syntax::Data } else { Syntax::Console }
+}
+
+/// Splits what one side said into its messages, and what follows them.
+#[must_use]
+pub fn split(mut bytes: &[u8]) -> (Vec<Message<'_>>, &[u8]) {
+    let mut messages = Vec::new();
+    while starts_message(bytes) {
+        let message = Message::read(bytes);
+        bytes = &bytes[message.bytes.len()..];
+        messages.push(message);
+    }
+    (messages, bytes)
+}
+
+/// Remembers the named secrets in what one side said. What is not HTTP is read as the text of a console.
+pub fn learn(masker: &mut Masker, bytes: &[u8]) {
+    for (text, syntax) in texts(bytes) {
+        masker.learn(&text, Finder::new(syntax));
+    }
+}
+
+/// Returns the heads, the readable contents and the rest of what one side said.
+#[must_use]
+pub fn texts(bytes: &[u8]) -> Vec<(Vec<u8>, Syntax)> {
+    let (messages, rest) = split(bytes);
+    let mut texts = Vec::new();
+    for message in &messages {
+        texts.push((message.bytes[..message.head].to_vec(), Syntax::Data));
+        let content = message.content();
+        if message.why_unreadable(&content).is_none() {
+            texts.push((content, message.syntax()));
+        }
+        texts.push((message.trailer().to_vec(), Syntax::Data));
+    }
+    texts.push((rest.to_vec(), if messages.is_empty() { syntax_of_rest(rest) } else { Syntax::Data }));
+    texts.retain(|(text, _)| !text.is_empty());
+    texts
+}
+
+/// Returns what one side said without its secrets, and a note for each content that had to be left out.
+#[must_use]
+pub fn mask(masker: &Masker, bytes: &[u8]) -> (Vec<u8>, Vec<String>) {
+    let (messages, rest) = split(bytes);
+    let (mut masked, mut notes) = (Vec::with_capacity(bytes.len()), Vec::new());
+    for message in &messages {
+        let content = message.content();
+        let whole = match message.why_unreadable(&content) {
+            Some(why) => Err(why),
+            None => Some(message.masked(masker, &content))
+                .filter(|whole| whole.len() <= CONTENT_MAX + (1 << 19))
+                .ok_or(TOO_LONG),
+        };
+        masked.extend(whole.unwrap_or_else(|why| {
+            notes.push(format!("{} bytes of content: {why}", content.len()));
+            mask_data(masker, &message.with_plain_content(b""))
+        }));
+    }
+    if messages.is_empty() {
+        masked = apply(rest, &masker.edits(rest, Some(Finder::new(syntax_of_rest(rest)))), PLACEHOLDER);
+    } else if is_binary(rest) {
+        notes.push(format!("{} bytes after the message: {NOT_TEXT}", rest.len()));
+    } else {
+        masked.extend(mask_data(masker, rest));
+    }
+    (masked, notes)
+}
+
+const TOO_LONG: &str = "it is longer than 7 MiB";
+const NOT_TEXT: &str = "it is not text";
+
+fn mask_data(masker: &Masker, text: &[u8]) -> Vec<u8> {
+    apply(text, &masker.edits(text, Some(Finder::new(Syntax::Data))), PLACEHOLDER)
+}
+
+/// Returns whether some bytes are an archive, an image or UTF-16. Some devices end a text with zeros.
+fn is_binary(bytes: &[u8]) -> bool {
+    let text = &bytes[..bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)];
+    text.iter().any(|byte| *byte < b' ' && !byte.is_ascii_whitespace() && *byte != 0x1b)
+}
+
+/// Returns the value of a header line if it has this name.
+fn value_of<'l>(line: &'l [u8], name: &str) -> Option<&'l [u8]> {
+    let colon = line.iter().position(|byte| *byte == b':')?;
+    line[..colon].trim_ascii().eq_ignore_ascii_case(name.as_bytes()).then(|| line[colon + 1..].trim_ascii())
+}
+
+fn lines(text: &[u8]) -> impl Iterator<Item = &[u8]> {
+    text.split_inclusive(|byte| *byte == b'\n')
+}
+
+/// Returns the position after the first empty line at or after `from`.
+fn after_empty_line(bytes: &[u8], from: usize) -> Option<usize> {
+    let mut at = from;
+    lines(tail(bytes, from)).find_map(|line| {
+        at += line.len();
+        matches!(line, b"\r\n" | b"\n").then_some(at)
+    })
+}
+
+impl<'a> Message<'a> {
+    fn read(bytes: &'a [u8]) -> Self {
+        let (line, head) = (&bytes[first_line(bytes)..], after_empty_line(bytes, first_line(bytes)));
+        let start = head.unwrap_or(bytes.len());
+        let mut message =
+            Self { bytes, head: start, pieces: Vec::new(), framing: Framing::Rest, is_complete: false };
+        let length = message.field("content-length").and_then(|length| length.parse::<usize>().ok());
+        let is_answer = line.starts_with(b"HTTP/");
+        let is_provisional = is_answer && matches!(tail(line, 9), [b'1', ..] | [b'2' | b'3', b'0', b'4', ..]);
+        // The answer to HEAD announces content and has none.
+        let is_bare = is_answer
+            && (tail(bytes, start).starts_with(b"HTTP/1.") || is_provisional && start == bytes.len());
+        let mut end = bytes.len();
+        if head.is_none() {
+            return message;
+        } else if is_bare {
+            (end, message.is_complete) = (start, true);
+        } else if message.field("transfer-encoding").is_some_and(|codings| codings.contains("chunked")) {
+            end = message.read_chunks();
+        } else if let Some(length) = length {
+            end = end.min(start.saturating_add(length));
+            message.pieces.push(Piece { line: start, data: start..end, missing: length - (end - start) });
+            (message.framing, message.is_complete) = (Framing::Length, end - start == length);
+        } else if !is_answer && (start == end || starts_message(&bytes[start..])) {
+            (end, message.is_complete) = (start, true);
+        } else {
+            message.pieces.push(Piece { line: start, data: start..end, missing: 0 });
+            message.is_complete = !is_answer;
+        }
+        Self { bytes: &bytes[..end], ..message }
+    }
+
+    /// Reads chunks as far as they are valid, and returns the end of the message.
+    fn read_chunks(&mut self) -> usize {
+        let (bytes, mut line) = (self.bytes, self.head);
+        self.framing = Framing::Chunks;
+        loop {
+            let start = position(bytes, line, |byte| byte == b'\n') + 1;
+            let digits = &bytes[line..position(bytes, line, |byte| !byte.is_ascii_hexdigit())];
+            let size = usize::from_str_radix(&String::from_utf8_lossy(digits), 16);
+            let Some(size) = size.ok().filter(|_| start <= bytes.len()) else { return bytes.len() };
+            if size == 0 {
+                let end = after_empty_line(bytes, start);
+                self.is_complete = end.is_some();
+                return end.unwrap_or(bytes.len());
+            }
+            let end = bytes.len().min(start.saturating_add(size));
+            self.pieces.push(Piece { line, data: start..end, missing: size - (end - start) });
+            line = match &bytes[end..] {
+                [b'\r', b'\n', ..] => end + 2,
+                [b'\n', ..] => end + 1,
+                _ => return bytes.len(),
+            };
+        }
+    }
+
+    /// Returns all values of a header field, in lower case.
+    fn field(&self, name: &str) -> Option<String> {
+        let values: Vec<&[u8]> =
+            lines(&self.bytes[..self.head]).filter_map(|line| value_of(line, name)).collect();
+        (!values.is_empty()).then(|| String::from_utf8_lossy(&values.join(&b","[..])).to_ascii_lowercase())
+    }
+
+    /// Returns the codings with which the content is packed, in the order in which they were applied.
+    #[must_use]
+    pub fn codings(&self) -> Vec<String> {
+        let fields =
+            ["content-encoding", "transfer-encoding"].map(|name| self.field(name).unwrap_or_default());
+        let codings = fields.iter().flat_map(|field| field.split(',')).map(str::trim);
+        codings.filter(|coding| !matches!(*coding, "" | "chunked" | "identity")).map(str::to_owned).collect()
+    }
+
+    /// Returns the content with its chunks joined.
+    #[must_use]
+    pub fn content(&self) -> Vec<u8> {
+        self.pieces.iter().map(|piece| &self.bytes[piece.data.clone()]).collect::<Vec<_>>().concat()
+    }
+
+    /// Returns whether any content has come.
+    #[must_use]
+    pub fn has_content(&self) -> bool {
+        self.bytes.len() > self.head
+    }
+
+    /// Returns the message with other content, which is neither packed nor in chunks.
+    #[must_use]
+    pub fn with_plain_content(&self, content: &[u8]) -> Vec<u8> {
+        let is_dropped = |line: &[u8]| {
+            let names = ["content-encoding", "content-length", "transfer-encoding"];
+            line.trim_ascii().is_empty() || names.iter().any(|name| value_of(line, name).is_some())
+        };
+        let kept: Vec<&[u8]> = lines(&self.bytes[..self.head]).filter(|line| !is_dropped(line)).collect();
+        [&kept.concat(), format!("Content-Length: {}\r\n\r\n", content.len()).as_bytes(), content].concat()
+    }
+
+    /// Returns what follows the last chunk with content.
+    fn trailer(&self) -> &'a [u8] {
+        &self.bytes[self.pieces.last().map_or(self.head, |piece| piece.data.end)..]
+    }
+
+    fn syntax(&self) -> Syntax {
+        let kind = self.field("content-type").unwrap_or_default();
+        // Small devices call everything HTML, so the content has to look like it, too.
+        let first =
+            self.pieces.first().and_then(|piece| self.bytes[piece.data.clone()].trim_ascii_start().first());
+        let is_code =
+            kind.contains("script") || kind.contains("css") || kind.contains("html") && first == Some(&b'<');
+        if is_code { Syntax::Code } else { Syntax::Data }
+    }
+
+    /// Returns why the content of this message cannot be searched for secrets.
+    #[must_use]
+    pub fn why_unreadable(&self, content: &[u8]) -> Option<&'static str> {
+        if content.len() > CONTENT_MAX {
+            Some(TOO_LONG)
+        } else if !content.is_empty() && !self.codings().is_empty() {
+            Some("it is still packed")
+        } else {
+            (is_binary(content) || is_binary(self.trailer())).then_some(NOT_TEXT)
+        }
+    }
+
+    fn masked(&self, masker: &Masker, content: &[u8]) -> Vec<u8> {
+        let edits = masker.edits(content, Some(Finder::new(self.syntax())));
+        let masked = apply(content, &edits, PLACEHOLDER);
+        let mut head = mask_data(masker, &self.bytes[..self.head]);
+        let missing = self.pieces.last().map_or(0, |piece| piece.missing);
+        if masked.len() != content.len() && self.framing == Framing::Length {
+            let length = format!("Content-Length: {}\r\n", masked.len().saturating_add(missing));
+            let fix =
+                |line| if value_of(line, "content-length").is_some() { length.as_bytes() } else { line };
+            head = lines(&head).map(fix).collect::<Vec<_>>().concat();
+        }
+        let body = match self.framing {
+            Framing::Chunks => self.chunks(masker, &masked, &edits),
+            _ => masked,
+        };
+        [head, body, mask_data(masker, self.trailer())].concat()
+    }
+
+    /// Cuts masked content into chunks at the recorded borders. A border inside a secret is dropped.
+    fn chunks(&self, masker: &Masker, masked: &[u8], edits: &[Edit]) -> Vec<u8> {
+        let (mut body, mut edits) = (Vec::new(), edits.iter().peekable());
+        // The end of the current chunk before masking, the bytes that masks have removed and added, and what is written.
+        let (mut border, mut removed, mut added, mut written) = (0, 0, 0, 0);
+        for piece in &self.pieces {
+            border += piece.data.len();
+            while let Some(edit) = edits.next_if(|edit| edit.range.end <= border) {
+                removed += edit.range.len();
+                added += PLACEHOLDER.len() + 2 * usize::from(edit.needs_quotes);
+            }
+            if edits.peek().is_some_and(|edit| edit.range.start < border) {
+                continue;
+            }
+            let data = &masked[written..border - removed + added];
+            if !body.is_empty() {
+                body.extend_from_slice(b"\r\n");
+            }
+            if data.len() == piece.data.len() {
+                let line = &self.bytes[piece.line..piece.data.start];
+                let (size, extensions) = line.split_at(position(line, 0, |byte| !byte.is_ascii_hexdigit()));
+                body.extend_from_slice(size);
+                body.extend(if extensions.len() > 2 {
+                    mask_data(masker, extensions)
+                } else {
+                    extensions.to_vec()
+                });
+            } else {
+                body.extend(format!("{:x}\r\n", data.len().saturating_add(piece.missing)).bytes());
+            }
+            body.extend_from_slice(data);
+            written += data.len();
+        }
+        body
+    }
+}

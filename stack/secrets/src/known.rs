@@ -1,0 +1,174 @@
+//! Finds secrets whose values are known.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::ops::Range;
+
+use crate::escapes::each_decoding;
+
+/// The least length, in bytes, of a secret that is searched for inside longer values. A shorter one would match everywhere.
+pub const SHORTEST: usize = 4;
+
+/// A secret, with a name that may be shown. `Debug` shows only the name.
+#[derive(Clone, Eq, PartialEq)]
+pub struct Secret {
+    /// What it is called in messages.
+    pub name: String,
+    /// The secret itself.
+    pub value: Vec<u8>,
+}
+
+impl fmt::Debug for Secret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.name.fmt(f)
+    }
+}
+
+/// A set of secrets that can be searched for at once.
+///
+/// A secret is found in either case, in UTF-8, Latin-1 and UTF-16, as hex and as base64, and under up to three nested layers of
+/// the escapes of URLs, JSON and XML.
+#[derive(Clone, Default)]
+pub struct KnownSecrets {
+    secrets: Vec<Secret>,
+    values: BTreeSet<Vec<u8>>,
+    /// The forms to search for, by their folded first bytes.
+    needles: BTreeMap<[u8; SHORTEST], Vec<Needle>>,
+    /// One bit for each hash of a key of `needles`. It rules out most positions without a lookup.
+    filter: [u64; 32],
+}
+
+#[derive(Clone)]
+struct Needle {
+    bytes: Vec<u8>,
+    is_base64: bool,
+}
+
+impl fmt::Debug for KnownSecrets {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_set()
+            .entries(self.secrets.iter().map(|secret| &secret.name).collect::<BTreeSet<_>>())
+            .finish()
+    }
+}
+
+impl KnownSecrets {
+    /// Adds a secret, and returns whether it is new. One that is empty or looks like a mask is ignored.
+    pub fn add(&mut self, name: &str, value: &[u8]) -> bool {
+        if value.iter().all(|byte| *byte == b'*') || !self.values.insert(value.to_vec()) {
+            return false;
+        }
+        self.secrets.push(Secret { name: name.to_owned(), value: value.to_vec() });
+        if value.len() < SHORTEST {
+            return true;
+        }
+        let mut forms = vec![value.to_vec()];
+        if let Ok(text) = std::str::from_utf8(value) {
+            let latin_1: Option<Vec<u8>> = text.chars().map(|letter| u8::try_from(letter).ok()).collect();
+            forms.extend(latin_1.filter(|bytes| bytes != value));
+            // Without its last zero, this matches both byte orders.
+            let mut wide: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+            wide.pop_if(|byte| *byte == 0);
+            self.index(wide, false);
+        } else {
+            forms.push(value.iter().copied().map(char::from).collect::<String>().into_bytes());
+        }
+        for form in forms {
+            for before in 0..3 {
+                let digits = base64_inside(&form, before);
+                if digits.contains(['+', '/']) {
+                    self.index(digits.replace('+', "-").replace('/', "_").into_bytes(), true);
+                }
+                self.index(digits.into_bytes(), true);
+            }
+            self.index(form, false);
+        }
+        true
+    }
+
+    /// Returns the secrets in the order in which they were added.
+    #[must_use]
+    pub fn as_slice(&self) -> &[Secret] {
+        &self.secrets
+    }
+
+    /// Returns where the secrets are in a text. The ranges may overlap.
+    #[must_use]
+    pub fn find(&self, text: &[u8]) -> Vec<Range<usize>> {
+        let mut found = Vec::new();
+        // IPMI pads a password with zeros.
+        let whole = &text[..text.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)];
+        if whole.len() < SHORTEST
+            && self.secrets.iter().any(|secret| secret.value.eq_ignore_ascii_case(whole))
+        {
+            found.push(0..whole.len());
+        }
+        if !self.needles.is_empty() {
+            each_decoding(text, &mut |decoded, _, to_source| {
+                for at in 0..decoded.len() {
+                    let lengths = [self.plain_at(&decoded[at..]), self.hex_at(&decoded[at..])];
+                    found.extend(lengths.into_iter().flatten().map(|length| to_source(at..at + length)));
+                }
+            });
+        }
+        found
+    }
+
+    fn index(&mut self, bytes: Vec<u8>, is_base64: bool) {
+        let Some(key) = bytes.first_chunk().map(|start| start.map(fold)) else { return };
+        self.filter[hash(key) / 64] |= 1 << (hash(key) % 64);
+        self.needles.entry(key).or_default().push(Needle { bytes, is_base64 });
+    }
+
+    fn candidates(&self, start: [u8; SHORTEST]) -> Option<&Vec<Needle>> {
+        let key = start.map(fold);
+        (self.filter[hash(key) / 64] >> (hash(key) % 64) & 1 == 1).then(|| self.needles.get(&key))?
+    }
+
+    /// Returns the length of the longest secret that a text starts with.
+    fn plain_at(&self, text: &[u8]) -> Option<usize> {
+        let matches = |needle: &&Needle| match text.get(..needle.bytes.len()) {
+            Some(start) if needle.is_base64 => start == needle.bytes,
+            Some(start) => start.iter().zip(&needle.bytes).all(|(a, b)| fold(*a) == fold(*b)),
+            None => false,
+        };
+        self.candidates(*text.first_chunk()?)?.iter().filter(matches).map(|needle| needle.bytes.len()).max()
+    }
+
+    /// Does the same for hex, which may have one separator between its bytes.
+    fn hex_at(&self, text: &[u8]) -> Option<usize> {
+        let next = |at: &mut usize| {
+            *at += usize::from(*at > 0 && matches!(text.get(*at), Some(b' ' | b':' | b'-' | b',')));
+            let digit = |at: usize| char::from(*text.get(at)?).to_digit(16);
+            *at += 2;
+            u8::try_from(digit(*at - 2)? << 4 | digit(*at - 1)?).ok()
+        };
+        let at = &mut 0;
+        let start = [next(at)?, next(at)?, next(at)?, next(at)?];
+        let length = |needle: &Needle| {
+            let mut at = 0;
+            needle.bytes.iter().all(|byte| next(&mut at).map(fold) == Some(fold(*byte))).then_some(at)
+        };
+        self.candidates(start)?.iter().filter(|needle| !needle.is_base64).filter_map(length).max()
+    }
+}
+
+/// Maps the bytes that count as equal to one of them. Forms write a blank as `+`.
+fn fold(byte: u8) -> u8 {
+    if byte == b'+' { b' ' } else { byte.to_ascii_lowercase() }
+}
+
+fn hash(key: [u8; SHORTEST]) -> usize {
+    (u32::from_le_bytes(key).wrapping_mul(0x9e37_79b1) >> 21) as usize
+}
+
+/// Returns the digits of base64 that depend only on the secret, when `before` other bytes precede it in its group of three.
+fn base64_inside(raw: &[u8], before: usize) -> String {
+    const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    let bit = |at: usize| raw.get(at / 8).is_some_and(|byte| byte >> (7 - at % 8) & 1 == 1);
+    let (first, last) = ((before * 8).div_ceil(6), (before + raw.len()) * 8 / 6);
+    let digit = |place: usize| {
+        (0..6).fold(0_usize, |digit, n| digit << 1 | usize::from(bit(place * 6 + n - before * 8)))
+    };
+    (first..last).map(|place| char::from(ALPHABET[digit(place)])).collect()
+}

@@ -1,0 +1,39 @@
+//! Finds and masks secrets in everything that fencelab writes for others to read.
+//!
+//! - [`names`] has the one list of words that mark a name as that of a secret.
+//! - [`fields`] finds the values of such names in JSON, XML, forms, multipart and logs, also nested in each other.
+//! - [`KnownSecrets`] finds values that are already known, in any encoding.
+//! - [`Masker`] combines the two, and [`http`] keeps the lengths of the messages right.
+//! - [`audit`] checks the result. It shares no code with the rest, so that one mistake cannot defeat both.
+//!
+//! Any bytes may be passed to any function. The crate does no I/O.
+
+pub mod audit;
+mod escapes;
+pub mod fields;
+pub mod http;
+mod known;
+mod mask;
+pub mod names;
+mod review;
+
+pub use known::{KnownSecrets, SHORTEST, Secret};
+pub use mask::{Edit, Masker, PLACEHOLDER, apply};
+pub use review::Review;
+
+/// Returns the position of the first `needle` at or after `from`.
+fn find(text: &[u8], from: usize, needle: &[u8]) -> Option<usize> {
+    let is_needle = |window: &[u8]| window.first() == needle.first() && window == needle;
+    text.get(from..)?.windows(needle.len()).position(is_needle).map(|at| from + at)
+}
+
+/// Returns the position of the first byte at or after `from` that matches, or the length of the text.
+fn position(text: &[u8], from: usize, matches: impl Fn(u8) -> bool) -> usize {
+    let rest = text.get(from..).unwrap_or_default();
+    rest.iter().position(|byte| matches(*byte)).map_or(text.len(), |at| from + at)
+}
+
+/// Returns the text from a position on, which may be past its end.
+fn tail(text: &[u8], from: usize) -> &[u8] {
+    text.get(from..).unwrap_or_default()
+}

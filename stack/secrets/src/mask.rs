@@ -1,0 +1,85 @@
+//! Replaces secrets by a placeholder.
+
+use std::ops::Range;
+
+use crate::KnownSecrets;
+use crate::fields::Finder;
+
+/// What replaces a secret. Its width is fixed, so that the length of the secret does not show.
+pub const PLACEHOLDER: &str = "********";
+
+/// A range of a text to mask.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Edit {
+    /// The bytes to replace.
+    pub range: Range<usize>,
+    /// Whether the placeholder needs quotes, because it replaces a number of JSON.
+    pub needs_quotes: bool,
+}
+
+/// Masks the secrets that it knows, and the values whose names mark them as secrets.
+///
+/// To mask a value everywhere, [`learn`](Self::learn) from all texts before masking the first one.
+#[derive(Clone, Debug, Default)]
+pub struct Masker {
+    /// The secrets that were given or learnt.
+    pub known: KnownSecrets,
+}
+
+impl Masker {
+    /// Remembers the named secrets of a text.
+    pub fn learn(&mut self, text: &[u8], finder: Finder<'_>) {
+        for field in finder.find(text) {
+            for secret in field.secrets() {
+                self.known.add(&field.name, &secret);
+            }
+        }
+    }
+
+    /// Returns what to mask, in order and without overlaps. Without a finder, only known secrets are masked.
+    #[must_use]
+    pub fn edits(&self, text: &[u8], finder: Option<Finder<'_>>) -> Vec<Edit> {
+        let fields = finder.map(|finder| finder.find(text)).unwrap_or_default();
+        let named = fields.into_iter().filter(|field| field.is_secret() && !field.is_masked());
+        let named = named.map(|field| Edit { range: field.range, needs_quotes: field.is_number });
+        let known = self.known.find(text).into_iter().map(|range| Edit { range, needs_quotes: false });
+        let mut found: Vec<Edit> = named.chain(known).collect();
+        found.sort_by_key(|edit| edit.range.start);
+        let utf_8 = (!found.is_empty()).then(|| std::str::from_utf8(text).ok()).flatten();
+        let mut edits: Vec<Edit> = Vec::new();
+        for mut edit in found {
+            if let Some(text) = utf_8 {
+                edit.range =
+                    text.floor_char_boundary(edit.range.start)..text.ceil_char_boundary(edit.range.end);
+            }
+            match edits.last_mut() {
+                Some(last) if edit.range.start < last.range.end => {
+                    last.range.end = last.range.end.max(edit.range.end)
+                }
+                _ => edits.push(edit),
+            }
+        }
+        edits
+    }
+
+    /// Returns a text without its secrets. Use [`http::mask`](crate::http::mask) for messages with a length.
+    #[must_use]
+    pub fn mask(&self, text: &str, finder: Option<Finder<'_>>) -> String {
+        let masked = apply(text.as_bytes(), &self.edits(text.as_bytes(), finder), PLACEHOLDER);
+        String::from_utf8_lossy(&masked).into_owned()
+    }
+}
+
+/// Returns a text with a placeholder for each of the edits that [`Masker::edits`] returned for it.
+#[must_use]
+pub fn apply(text: &[u8], edits: &[Edit], placeholder: &str) -> Vec<u8> {
+    let (mut masked, mut done) = (Vec::with_capacity(text.len()), 0);
+    for edit in edits {
+        let quote = if edit.needs_quotes { "\"" } else { "" };
+        masked.extend_from_slice(text.get(done..edit.range.start).unwrap_or_default());
+        masked.extend([quote, placeholder, quote].concat().bytes());
+        done = edit.range.end;
+    }
+    masked.extend_from_slice(crate::tail(text, done));
+    masked
+}

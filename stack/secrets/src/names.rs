@@ -1,0 +1,171 @@
+//! Decides by its words whether a name is that of a secret.
+//!
+//! A name is split at punctuation, digits and changes of case, so `ProxyPassword`, `Users.2.Password` and `snmp_priv_passwd`
+//! need no entries of their own.
+
+/// What the value of a name is.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum NameKind {
+    /// A secret that a person chose, so it can be any word.
+    Password,
+    /// A secret that a program generated.
+    Token,
+    /// A name such as `key` or `session`, which often holds a token and sometimes a setting.
+    Ambiguous,
+    /// A command that prints a secret. Its arguments may contain the secret.
+    Command,
+    /// The name of a user.
+    User,
+}
+
+/// A word that contains one of these marks a password.
+const PASSWORD_STEMS: &str =
+    "community communities credential kennwort passcode passphrase passwd password passwort secret";
+/// So does a word that ends with one of these.
+const PASSWORD_ENDINGS: &str = "pass psk psw pswd pw pwd";
+/// So do these words.
+const PASSWORD_WORDS: &str = "creds kg otp pin pincode totp";
+/// A name whose main word ends with one of these holds a token.
+const TOKEN_ENDINGS: &str =
+    "apisession authcode authorization bearer cookie cookies csrf jwt key sessid sessionid token tokens xsrf";
+/// A name whose main word is one of these may hold a token.
+const AMBIGUOUS_WORDS: &str = "auth authentication key keys sess session sid signature ticket";
+/// These only look like the words above.
+const HARMLESS_WORDS: &str = "bypass compass hotkey lkey monkey pkey pubkey qkey rkey secretary";
+/// A key of one of these kinds is an identifier.
+const HARMLESS_KEYS: &str =
+    "cache foreign host hot op operation partition primary pub public sort task transition";
+/// These say which form or copy of a value is meant. The word before them is the main word.
+const NEUTRAL_WORDS: &str = "again b base bytes code confirm content current data enc encoded encrypted hash hex id new old \
+    plain raw str string strings text txt v val value values";
+/// A name that ends with one of these describes a secret, but does not hold it.
+const DESCRIPTIVE_WORDS: &str = "action age algorithm allowed attempts btn button changed complexity count date days description \
+    dir disabled duration enable enabled error expiration expired expires expiry file format hint history index interval label \
+    len length level lifetime limit link max message method min mode msg name number path pattern placeholder policy port prompt \
+    prot protocol required resolution set severity size source state status supported target time timeout title type types uri \
+    url version";
+const COMMAND_WORDS: &str = "cmd command script";
+/// These are compared with the whole name.
+const USER_NAMES: &str = "inname login loginname user userid userlogin username";
+
+/// Returns what the value of a name is, if it is a secret or a user.
+#[must_use]
+pub fn classify(name: &str) -> Option<NameKind> {
+    let words = words(name);
+    let main = words.iter().rposition(|word| !is_in(NEUTRAL_WORDS, word))?;
+    let (last, before) = (words[main].as_str(), main.checked_sub(1).map(|at| words[at].as_str()));
+    if words.iter().any(|word| is_password_word(word)) {
+        // Names in one case, such as `passwordfile`, are one word.
+        let ends_with = |list: &str| {
+            list.split(' ').any(|end| {
+                last.strip_suffix(end).is_some_and(|start| start.is_empty() || is_password_word(start))
+            })
+        };
+        return if ends_with(COMMAND_WORDS) {
+            Some(NameKind::Command)
+        } else {
+            (!ends_with(DESCRIPTIVE_WORDS)).then_some(NameKind::Password)
+        };
+    }
+    let is_key = matches!(last, "key" | "keys");
+    if is_in(HARMLESS_WORDS, last) || is_key && before.is_some_and(|word| is_in(HARMLESS_KEYS, word)) {
+        None
+    } else if is_in(AMBIGUOUS_WORDS, last) && !(is_key && before.is_some()) {
+        Some(NameKind::Ambiguous)
+    } else if is_key || TOKEN_ENDINGS.split(' ').any(|end| last.ends_with(end)) {
+        Some(NameKind::Token)
+    } else if is_in(COMMAND_WORDS, last) && before.is_some_and(|word| matches!(word, "token" | "key")) {
+        Some(NameKind::Command)
+    } else {
+        is_in(USER_NAMES, &words.concat()).then_some(NameKind::User)
+    }
+}
+
+/// Returns whether the value of a name is, or may be, a secret.
+#[must_use]
+pub fn is_secret(name: &str) -> bool {
+    matches!(classify(name), Some(NameKind::Password | NameKind::Token | NameKind::Ambiguous))
+}
+
+/// Returns the kind of a member of a secret, such as `new` in `"password": {"new": …}`.
+pub(crate) fn inherited(parent: NameKind, member: &str) -> Option<NameKind> {
+    let words = words(member);
+    if words.iter().all(|word| is_in(NEUTRAL_WORDS, word)) {
+        return Some(parent);
+    }
+    // Schemas describe passwords in objects of the same name.
+    let is_other = member.contains(['$', '@', ':'])
+        || classify(member).is_some()
+        || words.iter().any(|word| is_in(DESCRIPTIVE_WORDS, word));
+    (parent == NameKind::Password && !is_other).then_some(NameKind::Ambiguous)
+}
+
+/// Returns whether a text is just a word such as "Password", as in a table of translations.
+pub(crate) fn is_keyword(text: &str) -> bool {
+    let text = text.to_ascii_lowercase();
+    [PASSWORD_STEMS, PASSWORD_ENDINGS, TOKEN_ENDINGS].iter().any(|list| is_in(list, &text))
+}
+
+fn is_password_word(word: &str) -> bool {
+    let matches = PASSWORD_STEMS.split(' ').any(|stem| word.contains(stem))
+        || PASSWORD_ENDINGS.split(' ').any(|end| word.ends_with(end))
+        || is_in(PASSWORD_WORDS, word);
+    matches && !is_in(HARMLESS_WORDS, word)
+}
+
+pub(crate) fn is_in(list: &str, word: &str) -> bool {
+    list.split(' ').any(|entry| entry == word)
+}
+
+/// Splits a name into its words, in lower case. Digits are left out.
+pub(crate) fn words(name: &str) -> Vec<String> {
+    let mut words = Vec::new();
+    for run in name.split(|letter: char| !letter.is_ascii_alphabetic()).filter(|run| !run.is_empty()) {
+        let (bytes, mut start) = (run.as_bytes(), 0);
+        for at in 1..bytes.len() {
+            let ends_acronym = bytes.get(at + 1).is_some_and(u8::is_ascii_lowercase);
+            if bytes[at].is_ascii_uppercase() && (bytes[at - 1].is_ascii_lowercase() || ends_acronym) {
+                words.push(run[start..at].to_ascii_lowercase());
+                start = at;
+            }
+        }
+        words.push(run[start..].to_ascii_lowercase());
+    }
+    // `passWord` is one word.
+    while let Some(at) = words.windows(2).position(|pair| pair[0] == "pass" && pair[1] == "word") {
+        words.splice(at..at + 2, ["password".to_owned()]);
+    }
+    words
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_judged_by_their_words() {
+        for (kind, names) in [
+            (
+                Some(NameKind::Password),
+                "pw PWD passwd pass1 ProxyPassword Users.2.Password CommunityString snmp_priv_passwd bindpw adminpassword \
+                 hexadecimal_kg PIN user[password] secret_key FENCELAB_BMC_KG password_confirmation passWord",
+            ),
+            (
+                Some(NameKind::Token),
+                "X-Auth-Token session_key erlang_cookie totem.key apikey APIKey JSESSIONID PHPSESSID outCookie access_token",
+            ),
+            (Some(NameKind::Ambiguous), "key auth sid vmware-api-session-id ticket SessionID"),
+            (Some(NameKind::Command), "passwd_script password-command passwordscript"),
+            (Some(NameKind::User), "UserName USER_LOGIN user_id inName"),
+            (
+                None,
+                "MinPasswordLength PasswordExpired password_file passwordfile SessionTimeout Sessions WWW-Authenticate passed \
+                 bypass passive ping keyboard transition-key PublicKey token_retransmits author PowerState value 12",
+            ),
+        ] {
+            for name in names.split(' ') {
+                assert_eq!(classify(name), kind, "{name}");
+            }
+        }
+    }
+}

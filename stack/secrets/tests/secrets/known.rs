@@ -1,0 +1,57 @@
+//! A known secret is found in every encoding, by the masking and by the audit.
+
+use fencelab_secrets::{Masker, audit};
+
+fn knowing(secret: &str) -> Masker {
+    let mut masker = Masker::default();
+    masker.known.add("password", secret.as_bytes());
+    masker
+}
+
+#[test]
+fn every_encoding_is_masked_and_found_by_the_audit() {
+    let masker = knowing("Tom&J \"é/😀");
+    for form in [
+        "Tom&J \"é/😀",
+        "TOM&j \"é/😀",
+        "Tom&amp;J &quot;&#233;&#x2F;&#128512;",
+        r#"Tom\u0026J \"\u00e9\/\ud83d\ude00"#,
+        r#"Tom&J \\\"\\u00e9/😀"#,
+        r#"Tom&J "\xc3\xa9/\xf0\x9f\x98\x80"#,
+        "Tom%26J+%22%C3%A9%2F%F0%9F%98%80",
+        "Tom%2526J%2520%2522é/😀",
+        "Tom%26amp%3BJ%20%5C%26quot%3Bé/😀",
+        "546f6d264a2022c3a92ff09f9880",
+        "54:6F 6D-26,4A:20:22:C3:A9:2F:F0:9F:98:80",
+        "VG9tJkogIsOpL/CfmIA=",
+        "bGFiOlRvbSZKICLDqS/wn5iA",
+    ] {
+        let text = format!("<{form}>");
+        assert_eq!(masker.mask(&text, None), "<********>", "{form}");
+        assert_eq!(audit::leaks(text.as_bytes(), masker.known.as_slice()).len(), 1, "{form}");
+    }
+}
+
+#[test]
+fn latin_1_and_utf_16_are_masked() {
+    let masker = knowing("Käse-24");
+    for form in ["K%E4se-24", "K&auml;se-24"] {
+        assert_eq!(masker.mask(form, None), "********");
+    }
+    assert_eq!(masker.known.find(b"\0K\0\xe4\0s\0e\0-\x002\x004").first(), Some(&(1..14)));
+}
+
+#[test]
+fn a_part_of_a_secret_is_not_a_secret() {
+    let masker = knowing("Tr0ub4dor&3");
+    for text in ["Tr0ub4dor", "547230756234646f7226", "VHIwdWI0ZG9", "Tr0ub4dor%2", "Tr0ub4dor%26%"] {
+        assert_eq!(masker.mask(text, None), text);
+        assert!(audit::leaks(text.as_bytes(), masker.known.as_slice()).is_empty(), "{text}");
+    }
+}
+
+#[test]
+fn the_audit_joins_chunks() {
+    let said = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\ncal\r\n3;x\r\nvin\r\n0\r\n\r\n";
+    assert_eq!(audit::leaks(said, knowing("calvin").known.as_slice()).len(), 1);
+}

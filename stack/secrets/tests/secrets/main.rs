@@ -1,0 +1,6 @@
+//! Tests of the crate through its public interface.
+
+mod fuzz_corpus;
+mod known;
+mod messages;
+mod named;

@@ -1,0 +1,49 @@
+//! Messages of HTTP keep their framing.
+
+use fencelab_secrets::{Masker, http};
+
+fn masked(said: &str) -> (String, Vec<String>) {
+    let (bytes, notes) = http::mask(&Masker::default(), said.as_bytes());
+    (String::from_utf8(bytes).unwrap(), notes)
+}
+
+#[test]
+fn each_message_gets_its_own_length() {
+    let post = |length, value| format!("POST / HTTP/1.1\r\nContent-Length: {length}\r\n\r\npw={value}");
+    assert_eq!(masked(&(post(4, "a") + &post(15, "long-long-pw"))).0, post(11, "********").repeat(2));
+    assert_eq!(masked(&post(10, "a")).0, post(17, "********"), "what was missing is still missing");
+}
+
+#[test]
+fn chunks_keep_their_borders_outside_secrets() {
+    let answer = |chunks| format!("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n{chunks}0\r\n\r\n");
+    assert_eq!(
+        masked(&answer("004\r\n{\"To\r\n7\r\nken\":\"a\r\n2\r\nb\"\r\n1\r\n}\r\n")).0,
+        answer("004\r\n{\"To\r\nf\r\nken\":\"********\"\r\n1\r\n}\r\n")
+    );
+}
+
+#[test]
+fn a_message_without_secrets_stays_as_it_is() {
+    for said in [
+        "HTTP/1.1 200 OK\r\ncontent-length:  5\r\nContent-Encoding: gzip\r\n\r\n",
+        "HTTP/1.1 200 OK\nTransfer-Encoding: chunked\n\n03;a\r\nabc\r\n9\r\nde",
+        "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.0 200 OK\r\n\r\nuntil the end\0",
+        "\r\nGET / HTTP/1.1\r\nHost",
+    ] {
+        assert_eq!(masked(said), (said.to_owned(), Vec::new()));
+    }
+}
+
+#[test]
+fn content_that_cannot_be_read_is_left_out_with_a_note() {
+    for (rest, why) in
+        [("Content-Encoding: br\r\n\r\nabcd", "it is still packed"), ("\r\nPK\x03\x04", "it is not text")]
+    {
+        let empty = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n".to_owned();
+        assert_eq!(
+            masked(&format!("HTTP/1.1 200 OK\r\n{rest}")),
+            (empty, vec![format!("4 bytes of content: {why}")])
+        );
+    }
+}

@@ -1,0 +1,128 @@
+//! Secrets that nobody gave are found by their names.
+
+use fencelab_secrets::fields::{Finder, Syntax};
+use fencelab_secrets::{Masker, PLACEHOLDER, Review};
+
+/// Checks that exactly the parts between `«` and `»` are masked.
+fn check(syntax: Syntax, cases: &[&str]) {
+    let mut wrong = Vec::new();
+    for case in cases {
+        let parts = case.split(['«', '»']).enumerate();
+        let expected: String = parts.map(|(at, part)| if at % 2 == 1 { PLACEHOLDER } else { part }).collect();
+        let (text, finder, mut masker) =
+            (case.replace(['«', '»'], ""), Finder::new(syntax), Masker::default());
+        masker.learn(text.as_bytes(), finder);
+        let masked = masker.mask(&text, Some(finder));
+        if masked != expected || masker.mask(&masked, Some(finder)) != masked {
+            wrong.push(format!("{case:?} became {masked:?}"));
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+fn header_fields() {
+    check(
+        Syntax::Data,
+        &[
+            "GET /a?pw=«x)y»&b=c HTTP/1.1\r\nAuthorization: Basic «bGFi»\r\nHost: x\r\n\r\n",
+            "GET /a?b=c&access_token=«x» HTTP/1.1\r\nLocation: https://lab:«a@b»@h/?sid=«1234»\r\n",
+            "X-Auth-Token: «a b;c»\r\nvmware-api-session-id: «0815»\r\n",
+            "Set-Cookie: sid=«abc»; Path=/; Secure\r\ncookie: a=«1»; b=\"«2»\"; domain=x; port=5\r\n",
+            "Authorization: Digest «username=\"lab\", response=\"12\"»\r\n",
+            "Authorization: Basic «bGFiOmNhbHZpbg==»\r\nX: «calvin»\r\n",
+            "WWW-Authenticate: Basic realm=\"x\"\r\nAccess-Control-Allow-Credentials: true\r\n",
+        ],
+    );
+}
+
+#[test]
+fn json() {
+    check(
+        Syntax::Data,
+        &[
+            r#"{"UserName": "lab", "Password" : "«a\"b»", "Size": 3}"#,
+            "{\"Password\"\n:\n  \"«a»\"}",
+            r#"{"Password":["«a»","«b»"],"x":"y"}"#,
+            r#"{"password":{"old":"«a»","new":"«b»","type":"string"},"auth":{"user":"lab","pw":["«c»"]}}"#,
+            r#"{"SNMP":{"CommunityStrings":[{"AccessMode":"Full","CommunityString":"«a»"}]}}"#,
+            r#"{"session_key":"«7f3c9a51»","location":"/s/«7f3c9a51»","Admin Password (new)":"«x»"}"#,
+            r#"[{"name":"pw","value":"«a»"},{"name":"outlet","value":"3"},{"Value":"«b»","Key":"token"}]"#,
+            r#"{"method":"login","params":["lab","«a»"],"id":1}"#,
+            r#"{'password': '«a»', pw: "«b»", "pass\u0077ord": "«c»"}"#,
+            r#"{"Password": null, "PasswordExpired": false, "MinPasswordLength": 8, "key": "outlet3", "value": "off"}"#,
+            r##"{"#Bios.ChangePassword":{"target":"/x"},"Session":{"@odata.id":"/redfish/v1/S"},"auth":"basic"}"##,
+        ],
+    );
+    assert_eq!(
+        Masker::default().mask(r#"{"pin":4711}"#, Some(Finder::new(Syntax::Data))),
+        r#"{"pin":"********"}"#
+    );
+}
+
+#[test]
+fn xml() {
+    check(
+        Syntax::Data,
+        &[
+            r#"<LOGIN USER_LOGIN="adm" PASSWORD = "«x<y\»"><a b="c"/></LOGIN>"#,
+            r#"<MOD_USER><PASSWORD value="«a»"/><ADMIN_PRIV value="Y"/></MOD_USER>"#,
+            "<vim:password xsi:type=\"xsd:string\">«a&amp;b»</vim:password><b>c</b>",
+            "<login><password>\n<![CDATA[«a</b>»]]></password></login>",
+            "<aaaLogin inName='a' inPassword='«b»' /><x outCookie=\"«c»\"/><password/><p>x</p>",
+            "<member><name>password</name>\n<value><string>«a»</string></value></member>",
+            "<methodName>session.login_with_password</methodName><params><param><value><string>lab</string></value></param>\
+             <param><value>«a»</value></param><param><value>1.0</value></param></params>",
+            r#"<input value="«a»" type="password"><input name="outlet" value="3">"#,
+            "<session><id>«7f3c9a51»</id><power>on</power></session>",
+            "<k>-----BEGIN EC PRIVATE KEY-----\n«abc\ndef»\n-----END EC PRIVATE KEY-----</k>",
+        ],
+    );
+}
+
+#[test]
+fn forms_and_nested_formats() {
+    check(
+        Syntax::Data,
+        &[
+            "pw=«Walnut77»",
+            "username=lab&password=«a%26b) ;\"c»&realm=pam&pass=&x=1",
+            "password=«\"a\"b»&x=1",
+            "user%5Bpassword%5D=«a%26b»&key=«Walnut77»",
+            "--b\r\nContent-Disposition: form-data; name=\"pw\"\r\nContent-Type: text/plain\r\n\r\n«a\r\nb»\r\n--b\r\n\
+             Content-Disposition: form-data; name=outlet\r\n\r\n3\r\n--b--\r\n",
+            "data=%7B%22password%22%3A+%22«a%5C%22b»%22%7D&x=1",
+            "data=%7B%22password%22%3A%22«a%5C%22b»%22%7D&x=1",
+            r#"{"body":"{\"pw\":\"«a\\\"b»\"}","form":"a=b&pw=«c»","xml":"<a pw=\"«d»\"/>"}"#,
+            "<a>&lt;password&gt;«a&amp;amp;b»&lt;/password&gt;</a><b>{&quot;token&quot;:&quot;«c»&quot;}</b>",
+            "x=«eyJwYXNzd29yZCI6ImEifQ==»&y=1",
+            "pw=«Wal+nut%26»&echo=«Wal%20nut%26»",
+        ],
+    );
+}
+
+#[test]
+fn scripts_and_consoles_keep_their_words() {
+    check(
+        Syntax::Code,
+        &[
+            "var password = this.value; this.go('?pw=«a»'); token=\"«7f3c9a51»\"; t={password:\"«Password»\"}; Password",
+        ],
+    );
+    check(Syntax::Console, &["Password: Welcome\r\n> set user1 password=«Walnut77» name=x\r\n«Walnut77»"]);
+}
+
+#[test]
+fn the_review_names_no_value() {
+    let mut review = Review::default();
+    review.add_text("line 2", b"pw=********&x=********&y=7f3c9a51e2d84b06a1c5d7e9", Syntax::Data);
+    review.add_text("line 3", b"Read community: Walnut77\r\nPassword: wrong password", Syntax::Console);
+    assert_eq!(
+        review.lines(),
+        [
+            "masked: pw (1), typed or known secrets (1)",
+            "may still be a secret, so check it before you share the file: a long random text (line 2), the value of `community` \
+             (line 3)"
+        ]
+    );
+}

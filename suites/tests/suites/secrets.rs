@@ -1,0 +1,293 @@
+//! A random password reaches no file, whatever the protocol, the escaping, the packing and the chunks, and the file replays.
+//!
+//! The oracle shares no code with the masking. It writes each message a second time with the placeholder as the password, and
+//! expects the file to hold exactly that content when a strict reader of HTTP takes it apart.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::time::Duration;
+
+use fencelab_devices::{Credentials, Device, DeviceSpec};
+use fencelab_recorder::Tape;
+use fencelab_recorder::dialogues::{Dialogues, Said};
+use fencelab_recorder::import::console::Options;
+use fencelab_recorder::import::har;
+use fencelab_recorder::link::{Carries, Link, console, web};
+use fencelab_transcript::scan::Scan;
+use fencelab_transcript::{Body, DeviceIdentity, Event, Header, Kind, LinkInfo, Map, Side, Transcript};
+use fencelab_wire::http::coding::Coding;
+use fencelab_wire::http::{Requests, Responses};
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+use serde_json::json;
+
+const MASK: &str = "********";
+
+fn escaped(text: &str, is_plain: fn(char) -> bool, escape: impl Fn(char) -> String) -> String {
+    let write =
+        |letter: char| if letter == '*' || is_plain(letter) { letter.to_string() } else { escape(letter) };
+    text.chars().map(write).collect()
+}
+
+fn in_json(text: &str, style: usize) -> String {
+    let units =
+        |letter: char| letter.encode_utf16(&mut [0; 2]).iter().map(|unit| format!("\\u{unit:04x}")).collect();
+    match style % 2 {
+        0 => escaped(
+            text,
+            |letter| !"\"\\/\r\n".contains(letter),
+            |letter| match letter {
+                '\r' | '\n' => units(letter),
+                _ => format!("\\{letter}"),
+            },
+        ),
+        _ => escaped(text, |letter| letter.is_ascii_alphanumeric() || " =:{}".contains(letter), units),
+    }
+}
+
+fn in_xml(text: &str, style: usize) -> String {
+    match style % 2 {
+        0 => [("&", "&amp;"), ("<", "&lt;"), (">", "&gt;"), ("\"", "&quot;"), ("'", "&apos;")]
+            .iter()
+            .fold(text.to_owned(), |text, (sign, name)| text.replace(sign, name)),
+        _ => escaped(
+            text,
+            |letter| letter.is_ascii_alphanumeric(),
+            |letter| format!("&#{};", u32::from(letter)),
+        ),
+    }
+}
+
+fn in_form(text: &str, style: usize) -> String {
+    let bytes = |letter: char| match letter {
+        ' ' if style.is_multiple_of(2) => "+".to_owned(),
+        _ => letter.to_string().bytes().map(|byte| format!("%{byte:02X}")).collect(),
+    };
+    escaped(text, |letter| letter.is_ascii_alphanumeric(), bytes)
+}
+
+/// How a login and its echo are written.
+#[derive(Clone, Debug)]
+struct Writing {
+    name: &'static str,
+    format: usize,
+    /// The format that the first one is nested in.
+    outer: usize,
+    style: usize,
+    coding: Option<Coding>,
+    /// The size of chunks, or 0 for a length.
+    chunk: usize,
+    /// The size of the reads from the socket.
+    read: usize,
+}
+
+impl Writing {
+    fn content(&self, name: &str, value: &str) -> String {
+        let style = self.style;
+        let inner = match self.format {
+            0 => format!(r#"{{"a":"b","{name}":"{}","outlet":3}}"#, in_json(value, style)),
+            1 => format!(r#"<login {name}="{}" outlet="3"/>"#, in_xml(value, style)),
+            2 => format!("<a><{name}>{}</{name}><outlet>3</outlet></a>", in_xml(value, style)),
+            3 => format!("<a><{name}><![CDATA[{value}]]></{name}></a>"),
+            4 => format!(
+                "<member><name>{name}</name><value><string>{}</string></value></member>",
+                in_xml(value, style)
+            ),
+            5 => {
+                format!("--b\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n--b--\r\n")
+            }
+            _ => format!("a=b&{name}={}&outlet=3", in_form(value, style)),
+        };
+        match self.outer {
+            0 => format!(r#"{{"data":"{}"}}"#, in_json(&inner, style / 2)),
+            1 => format!("<data>{}</data>", in_xml(&inner, style / 2)),
+            2 => format!("data={}&x=1", in_form(&inner, style / 2)),
+            _ => inner,
+        }
+    }
+
+    fn message(&self, first_line: &str, content: &str) -> Vec<u8> {
+        let (mut head, mut content) = (format!("{first_line}\r\nHost: pdu\r\n"), content.as_bytes().to_vec());
+        if let Some(coding) = self.coding {
+            head += if coding == Coding::Gzip {
+                "Content-Encoding: gzip\r\n"
+            } else {
+                "Content-Encoding: deflate\r\n"
+            };
+            content = coding.encode(&content);
+        }
+        if self.chunk == 0 {
+            return [format!("{head}Content-Length: {}\r\n\r\n", content.len()).into_bytes(), content]
+                .concat();
+        }
+        let chunks = content
+            .chunks(self.chunk)
+            .flat_map(|data| [format!("{:x}\r\n", data.len()).as_bytes(), data, b"\r\n"].concat());
+        format!("{head}Transfer-Encoding: chunked\r\n\r\n")
+            .bytes()
+            .chain(chunks)
+            .chain(*b"0\r\n\r\n")
+            .collect()
+    }
+
+    /// Returns the contents of the dialogue. The device shows the password without a name before the client names it.
+    fn contents(&self, password: &str) -> [String; 4] {
+        [
+            "hello".to_owned(),
+            self.content("echo", password),
+            self.content(self.name, password),
+            "ok".to_owned(),
+        ]
+    }
+
+    fn dialogue(&self, password: &str) -> Vec<(Side, Vec<u8>)> {
+        let turns = [(Side::Agent, "POST / HTTP/1.1"), (Side::Device, "HTTP/1.1 200 OK")].into_iter().cycle();
+        turns
+            .zip(self.contents(password))
+            .map(|((side, line), content)| (side, self.message(line, &content)))
+            .collect()
+    }
+}
+
+fn writing() -> impl Strategy<Value = Writing> {
+    let names =
+        prop::sample::select(&["password", "pw", "ProxyPassword", "Users.2.Password", "CommunityString"][..]);
+    let codings =
+        prop::sample::select(vec![None, None, Coding::from_name("gzip"), Coding::from_name("deflate")]);
+    (names, 0..7_usize, 0..5_usize, 0..4_usize, codings, prop_oneof![Just(0), 1..40_usize], 1..300_usize)
+        .prop_map(|(name, format, outer, style, coding, chunk, read)| Writing {
+            name,
+            format,
+            outer,
+            style,
+            coding,
+            chunk,
+            read,
+        })
+}
+
+/// Both ends are marked, so that a part of the password is noticed too.
+fn password() -> impl Strategy<Value = String> {
+    "Zq[A-Z]{3}[a-z0-9\"' &<>%+=;,/\\\\)}éß€😀]{1,12}[A-Z]{3}Jx"
+}
+
+/// Records turns as the recorder does, each pair over its own connection if `reconnects` is set.
+fn record(link: &Link, turns: &[(Side, Vec<u8>)], read: usize, reconnects: bool) -> Transcript {
+    let (folder, at) = (tempfile::tempdir().unwrap(), Duration::ZERO);
+    let path = folder.path().join("t.jsonl");
+    let Carries::Streams(streams) = link.carries() else { panic!("{link:?}") };
+    let header = Header::new(DeviceIdentity::new("V", "M"), link.info(Some(80)));
+    let (mut tape, mut dialogues) =
+        (Tape::create(&path, header, Scan::new()).unwrap(), Dialogues::new(streams, &Scan::new()));
+    let mut write = |dialogues: &mut Dialogues, stream: u64, said: Said| {
+        dialogues.hear(at, stream, said);
+        let events = dialogues.ready(at);
+        tape.know(&dialogues.take_secrets());
+        events.into_iter().for_each(|event| tape.record(event).unwrap());
+    };
+    for (stream, turns) in (1..).zip(turns.chunks(if reconnects { 2 } else { turns.len() })) {
+        write(&mut dialogues, stream, Said::Begins(Map::new()));
+        for (side, bytes) in turns {
+            bytes
+                .chunks(read)
+                .for_each(|piece| write(&mut dialogues, stream, Said::Bytes(*side, piece.to_vec())));
+        }
+        write(&mut dialogues, stream, Said::Ends(Side::Agent, Map::new()));
+    }
+    tape.finish().unwrap();
+    assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 1);
+    Transcript::load(&path).unwrap()
+}
+
+fn said(events: &[Event]) -> Vec<(Side, Vec<u8>)> {
+    let turn = |event: &Event| match &event.kind {
+        Kind::Say { from, body: Body::Text(text) } => Some((*from, text.clone().into_bytes())),
+        Kind::Say { from, body: Body::Hex(bytes) } => Some((*from, bytes.to_lossy())),
+        _ => None,
+    };
+    events.iter().filter_map(turn).collect()
+}
+
+/// Returns the content of each turn. It fails unless the turn is exactly one valid message.
+fn contents(events: &[Event]) -> Vec<String> {
+    let content = |(side, bytes): (Side, Vec<u8>)| {
+        let (mut requests, mut responses) = (Requests::default(), Responses::default());
+        requests.hear(&[&bytes[..], b"GET /next HTTP/1.1\r\nHost: pdu\r\n\r\n"].concat());
+        responses.hear(&bytes);
+        let body = match side {
+            Side::Agent => {
+                let body = requests.take().unwrap().unwrap().body;
+                assert_eq!(requests.take().unwrap().unwrap().target, "/next");
+                body
+            }
+            Side::Device => responses.take("POST").unwrap().filter(|_| responses.is_silent()).unwrap().body,
+        };
+        String::from_utf8(body).unwrap()
+    };
+    said(events).into_iter().map(content).collect()
+}
+
+/// Replays a transcript to a client that has another password, and returns what the emulator has recorded of it.
+fn replay(transcript: Transcript, writing: &Writing, password: &str) -> Vec<Event> {
+    let credentials = Credentials { password: password.to_owned(), ..Credentials::default() };
+    let mut device = Device::new(DeviceSpec::from_transcript(transcript).unwrap(), &credentials, 1);
+    let (at, peer) = (Duration::ZERO, SocketAddr::from(([127, 0, 0, 1], 40_000)));
+    device.record();
+    device.connect(at, 0, peer, None);
+    for (_, request) in writing.dialogue(password).iter().filter(|(side, _)| *side == Side::Agent) {
+        request.chunks(writing.read).for_each(|piece| _ = device.handle(at, 0, peer, piece));
+        device.take_output(at);
+    }
+    assert_eq!(device.divergences(), []);
+    device.take_events()
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 200, rng_seed: RngSeed::Fixed(36), failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn a_recording_of_http_has_no_password_and_replays(real in password(), other in password(), writing in writing(), reconnects: bool) {
+        let transcript = record(&web::link(&web::HTTP, &[]), &writing.dialogue(&real), writing.read, reconnects);
+        prop_assert_eq!(contents(&transcript.events), writing.contents(MASK));
+        prop_assert_eq!(contents(&replay(transcript, &writing, &other)), writing.contents(MASK));
+    }
+
+    #[test]
+    fn an_imported_archive_has_no_password(real in password(), writing in writing()) {
+        let entry = |pair: &[String]| json!({
+            "startedDateTime": "2026-01-01T00:00:00Z",
+            "request": {"method": "POST", "url": "http://pdu/", "postData": {"text": pair[0]}},
+            "response": {"status": 200, "content": {"text": pair[1]}},
+        });
+        let archive = json!({"log": {"entries": writing.contents(&real).chunks(2).map(entry).collect::<Vec<_>>()}});
+        let imported = har::import("a.har", archive.to_string().as_bytes(), &Options::default()).unwrap();
+        prop_assert_eq!(contents(&imported.dialogues["pdu"].events), writing.contents(MASK));
+    }
+
+    #[test]
+    fn a_password_that_is_typed_is_masked_in_an_earlier_session_too(real in password(), writing in writing()) {
+        let dialogue = |password: &str| vec![
+            (Side::Device, b"> ".to_vec()),
+            (Side::Agent, format!("note {}\r\n", writing.content("echo", password)).into_bytes()),
+            (Side::Device, b"Password: ".to_vec()),
+            (Side::Agent, format!("{password}\r\n").into_bytes()),
+        ];
+        let transcript = record(&console::telnet(&[]), &dialogue(&real), writing.read, true);
+        prop_assert_eq!(said(&transcript.events), dialogue(MASK));
+    }
+
+    #[test]
+    fn a_given_password_is_masked_in_ipmi_and_snmp(real in password()) {
+        let hex: String = real.bytes().map(|byte| format!("{byte:02x}")).collect();
+        let events = |text: &str, hex: &str| [
+            ("ipmi", json!({"netfn": 46, "cmd": 1, "data": format!("01{hex}00")})),
+            ("snmp", json!({"pdu": "set", "vars": [["1.3.6", "string", text], ["1.3.7", "hex", hex]]})),
+        ].map(|(protocol, value)| Event::say_object(Duration::ZERO, 0, Side::Agent, protocol, value));
+        let folder = tempfile::tempdir().unwrap();
+        let path: &Path = &folder.path().join("t.jsonl");
+        let header = Header::new(DeviceIdentity::new("V", "M"), LinkInfo::new("ipmi", "udp", 623));
+        let mut tape = Tape::create(path, header, Scan::new().with("password", &real)).unwrap();
+        events(&real, &hex).into_iter().for_each(|event| tape.record(event).unwrap());
+        prop_assert_eq!(Transcript::load(path).unwrap().events, events(MASK, &"x".repeat(hex.len())));
+    }
+}

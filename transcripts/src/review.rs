@@ -1,0 +1,64 @@
+//! Lists what is masked in a transcript, and what still looks like a secret.
+
+pub use fencelab_secrets::Review;
+use fencelab_secrets::fields::Syntax;
+use fencelab_secrets::http;
+use serde_json::Value;
+
+use crate::redact::{OMITTED, PLACEHOLDER};
+use crate::scan::{as_bytes, join, searchable};
+use crate::{Body, Event, Kind, Transcript};
+
+/// Returns the review of a whole transcript.
+#[must_use]
+pub fn of_transcript(transcript: &Transcript) -> Review {
+    let mut review = Review::default();
+    // The header is line 1.
+    for (line, event) in (2..).zip(&transcript.events) {
+        add_event(&mut review, &format!("line {line}"), event);
+    }
+    review
+}
+
+/// Adds one event to a review. `place` says where it is.
+pub fn add_event(review: &mut Review, place: &str, event: &Event) {
+    if let Some(note) = event.extra.get(OMITTED).and_then(Value::as_str) {
+        review.add_omitted(place, note);
+    }
+    let said = match &event.kind {
+        Kind::Say { body: Body::Text(text), .. } => text.clone().into_bytes(),
+        Kind::Say { body: Body::Hex(bytes), .. } if bytes.is_redacted() => {
+            return review.add_masked("hex", 1);
+        }
+        Kind::Say { body: Body::Hex(bytes), .. } => searchable(bytes),
+        Kind::Say { body: Body::Object { protocol, value }, .. } => {
+            return add_value(review, place, protocol, value);
+        }
+        Kind::Open(details) => {
+            return details
+                .iter()
+                .for_each(|(name, value)| add_value(review, place, &join("open", name), value));
+        }
+        _ => return,
+    };
+    for (text, syntax) in http::texts(&said) {
+        review.add_text(place, &text, syntax);
+    }
+}
+
+fn add_value(review: &mut Review, place: &str, field: &str, value: &Value) {
+    match value {
+        Value::String(text) if text == PLACEHOLDER => review.add_masked(field, 1),
+        Value::String(text) => match as_bytes(field, text) {
+            Some(bytes) => review.add_masked(field, usize::from(bytes.is_redacted())),
+            // Protocols have many long numbers in hex, so only texts of several words are looked at.
+            None if text.contains([' ', '=']) => review.add_text(place, text.as_bytes(), Syntax::Log),
+            None => {}
+        },
+        Value::Array(list) => list.iter().for_each(|item| add_value(review, place, field, item)),
+        Value::Object(map) => {
+            map.iter().for_each(|(name, item)| add_value(review, place, &join(field, name), item))
+        }
+        _ => {}
+    }
+}

@@ -1,0 +1,128 @@
+//! The turns of an HTTP connection. A message stays in one turn, so that it can be unpacked and masked as a whole.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use fencelab_secrets::http::{CONTENT_MAX, split, starts_message};
+
+use crate::redact::{OMITTED, body_of};
+use crate::{Event, Kind, Side};
+
+/// No more of a turn is kept. Masking leaves out such long content anyway.
+const TURN_BYTES_MAX: usize = CONTENT_MAX + (1 << 20);
+
+/// Returns what one side said, with the content of its messages unpacked.
+pub type Unpack = fn(&[u8]) -> Vec<u8>;
+
+/// Collects the turns of one connection.
+#[derive(Debug)]
+pub(super) struct MessageTurns {
+    unpack: Unpack,
+    /// The last turn, and those that wait with it for the rest of a message.
+    open: VecDeque<Turn>,
+    /// Whether the open turns have waited long, so that other sessions should not wait for them.
+    is_paused: bool,
+}
+
+#[derive(Debug)]
+struct Turn {
+    at: Duration,
+    from: Side,
+    said: Vec<u8>,
+    dropped: usize,
+    /// Whether it ends inside a message. This is decided when the other side speaks.
+    is_cut: bool,
+}
+
+impl MessageTurns {
+    pub(super) fn new(unpack: Unpack) -> Self {
+        Self { unpack, open: VecDeque::new(), is_paused: false }
+    }
+
+    /// Returns when the first open turn began.
+    pub(super) fn since(&self) -> Option<Duration> {
+        self.open.front().filter(|_| !self.is_paused).map(|turn| turn.at)
+    }
+
+    /// Takes the next bytes, and returns the turns that are over.
+    pub(super) fn say(&mut self, session: u32, at: Duration, from: Side, bytes: &[u8]) -> Vec<Event> {
+        self.is_paused = false;
+        if let Some(other) = self.open.back_mut().filter(|last| last.from != from) {
+            other.is_cut = other.ends_inside_message(false);
+        }
+        let count = self.open.len();
+        let own = self.open.iter_mut().enumerate().rfind(|(_, turn)| turn.from == from);
+        match own {
+            // The content of a request follows the answer `100 Continue`.
+            Some((index, turn)) if index + 1 < count && turn.is_cut && !starts_message(bytes) => {
+                turn.extend(bytes);
+                turn.is_cut = turn.ends_inside_message(false);
+            }
+            Some((index, turn))
+                if index + 1 == count
+                    && (turn.said.len() < CONTENT_MAX / 2 || starts_message(&turn.said)) =>
+            {
+                turn.extend(bytes);
+            }
+            own => {
+                own.into_iter().for_each(|(_, turn)| turn.is_cut = false);
+                let mut turn = Turn { at, from, said: Vec::new(), dropped: 0, is_cut: false };
+                turn.extend(bytes);
+                self.open.push_back(turn);
+            }
+        }
+        let over = self.open.iter().take(self.open.len() - 1).take_while(|turn| !turn.is_cut).count();
+        self.take(session, over)
+    }
+
+    /// Returns the open turns up to the first one that ends inside a message.
+    pub(super) fn pause(&mut self, session: u32) -> Vec<Event> {
+        self.is_paused = true;
+        let is_over = |(index, turn): &(usize, &Turn)| match index + 1 == self.open.len() {
+            true => !turn.ends_inside_message(true),
+            false => !turn.is_cut,
+        };
+        let over = self.open.iter().enumerate().take_while(is_over).count();
+        self.take(session, over)
+    }
+
+    /// Returns all open turns.
+    pub(super) fn flush(&mut self, session: u32) -> Vec<Event> {
+        self.take(session, self.open.len())
+    }
+
+    fn take(&mut self, session: u32, count: usize) -> Vec<Event> {
+        let unpack = self.unpack;
+        let event = |Turn { at, from, said, dropped, .. }| {
+            let event = Event::new(at, session, Kind::Say { from, body: body_of(unpack(&said)) });
+            if dropped == 0 {
+                event
+            } else {
+                event.with(OMITTED, format!("the last {dropped} bytes: the turn is longer than 8 MiB"))
+            }
+        };
+        self.open.drain(..count).map(event).collect()
+    }
+}
+
+impl Turn {
+    fn extend(&mut self, bytes: &[u8]) {
+        let (kept, dropped) = bytes.split_at(bytes.len().min(TURN_BYTES_MAX - self.said.len()));
+        self.said.extend_from_slice(kept);
+        self.dropped += dropped.len();
+    }
+
+    /// `is_last` says that the other side has not spoken since.
+    fn ends_inside_message(&self, is_last: bool) -> bool {
+        match split(&self.said) {
+            // Once the client goes on, an answer without content was one to HEAD.
+            (messages, []) => messages.last().is_some_and(|last| {
+                !last.is_complete && (is_last || self.from == Side::Agent || last.has_content())
+            }),
+            // This may be the beginning of a start line.
+            (_, rest) => {
+                is_last && rest.first().is_some_and(u8::is_ascii_uppercase) && !rest.contains(&b'\n')
+            }
+        }
+    }
+}
