@@ -51,8 +51,10 @@ fn add_value(review: &mut Review, place: &str, field: &str, value: &Value) {
         Value::String(text) if text == PLACEHOLDER => review.add_masked(field, 1),
         Value::String(text) => match as_bytes(field, text) {
             Some(bytes) => review.add_masked(field, usize::from(bytes.is_redacted())),
-            // Protocols have many long numbers in hex, so only texts of several words are looked at.
-            None if text.contains([' ', '=']) => review.add_text(place, text.as_bytes(), Syntax::Log),
+            // Protocols have many long numbers in hex, so only texts that can name a value or hold a mask are looked at.
+            None if text.contains(['=', '*']) || text.contains(": ") || text.contains(" --") => {
+                review.add_text(place, text.as_bytes(), Syntax::Log)
+            }
             None => {}
         },
         Value::Array(list) => list.iter().for_each(|item| add_value(review, place, field, item)),

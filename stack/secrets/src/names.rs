@@ -3,6 +3,9 @@
 //! A name is split at punctuation, digits and changes of case, so `ProxyPassword`, `Users.2.Password` and `snmp_priv_passwd`
 //! need no entries of their own.
 
+use std::cell::RefCell;
+use std::collections::HashMap;
+
 /// What the value of a name is.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum NameKind {
@@ -51,6 +54,22 @@ const USER_NAMES: &str = "inname login loginname user userid userlogin username"
 /// Returns what the value of a name is, if it is a secret or a user.
 #[must_use]
 pub fn classify(name: &str) -> Option<NameKind> {
+    const CACHED_MAX: usize = 4096;
+    thread_local! {
+        /// Every message repeats the same few names.
+        static CACHE: RefCell<HashMap<String, Option<NameKind>>> = RefCell::default();
+    }
+    CACHE.with_borrow_mut(|cache| {
+        cache.get(name).copied().unwrap_or_else(|| {
+            if cache.len() == CACHED_MAX {
+                cache.clear();
+            }
+            *cache.entry(name.to_owned()).or_insert(classify_words(name))
+        })
+    })
+}
+
+fn classify_words(name: &str) -> Option<NameKind> {
     let words = words(name);
     let main = words.iter().rposition(|word| !is_in(NEUTRAL_WORDS, word))?;
     let (last, before) = (words[main].as_str(), main.checked_sub(1).map(|at| words[at].as_str()));
@@ -114,7 +133,7 @@ fn is_password_word(word: &str) -> bool {
 }
 
 pub(crate) fn is_in(list: &str, word: &str) -> bool {
-    list.split(' ').any(|entry| entry == word)
+    list.as_bytes().split(|byte| *byte == b' ').any(|entry| entry == word.as_bytes())
 }
 
 /// Splits a name into its words, in lower case. Digits are left out.

@@ -54,7 +54,7 @@ fn tag(text: &[u8], start: usize) -> Option<Tag> {
 }
 
 /// Reads the element at a position, if its name is wanted.
-pub(super) fn element(text: &[u8], start: usize, is_wanted: &mut dyn FnMut(&str) -> bool) -> Option<Pair> {
+pub(super) fn element(text: &[u8], start: usize, is_wanted: &dyn Fn(&str) -> bool) -> Option<Pair> {
     tag_name(text, start).filter(|(name, _)| is_wanted(name))?;
     let Tag { name, end, is_empty, .. } = tag(text, start)?;
     let text_end = if is_empty { end } else { position(text, end, |byte| byte == b'<') };

@@ -1,6 +1,5 @@
 //! Reads names with their values: `name=value`, `"name": "value"`, `Name: value`, `--name value` and `<name>value`.
 
-use std::collections::HashMap;
 use std::ops::Range;
 
 use super::finder::Syntax;
@@ -43,12 +42,6 @@ pub(super) type Members = (Vec<(Option<String>, Range<usize>, Shape)>, usize);
 /// Returns the pairs with wanted names, in the order of the text.
 pub(super) fn read(text: &[u8], syntax: Syntax, is_wanted: &dyn Fn(&str) -> bool) -> Vec<Pair> {
     let (mut pairs, mut at) = (Vec::<Pair>::new(), 0);
-    // Large documents repeat few names.
-    let mut verdicts: HashMap<String, bool> = HashMap::new();
-    let mut is_wanted = |name: &str| match verdicts.get(name) {
-        Some(verdict) => *verdict,
-        None => *verdicts.entry(name.to_owned()).or_insert(is_wanted(name)),
-    };
     // A value may contain further pairs. Their ends are remembered, so that no byte is read more than a few times.
     let mut enclosing: Vec<usize> = Vec::new();
     loop {
@@ -57,9 +50,9 @@ pub(super) fn read(text: &[u8], syntax: Syntax, is_wanted: &dyn Fn(&str) -> bool
         let pair = match text.get(at) {
             None => return pairs,
             Some(_) if enclosing.len() > 3 => None,
-            Some(b'<') => markup::element(text, at, &mut is_wanted),
+            Some(b'<') => markup::element(text, at, is_wanted),
             Some(b'-') => option(text, at).filter(|pair| syntax != Syntax::Code && is_wanted(&pair.name)),
-            Some(_) => assignment(text, at, syntax, &mut is_wanted),
+            Some(_) => assignment(text, at, syntax, is_wanted),
         };
         enclosing.extend(pair.as_ref().map(|pair| pair.value.end));
         pairs.extend(pair);
@@ -100,12 +93,7 @@ fn option(text: &[u8], at: usize) -> Option<Pair> {
 }
 
 /// Reads the pair around a `=` or a `:`.
-fn assignment(
-    text: &[u8],
-    sign: usize,
-    syntax: Syntax,
-    is_wanted: &mut dyn FnMut(&str) -> bool,
-) -> Option<Pair> {
+fn assignment(text: &[u8], sign: usize, syntax: Syntax, is_wanted: &dyn Fn(&str) -> bool) -> Option<Pair> {
     let is_colon = text[sign] == b':';
     let (name, start, is_quoted) = name_before(text, sign, syntax).filter(|(name, ..)| is_wanted(name))?;
     let after = sign + 1 + usize::from(tail(text, sign).starts_with(b"=> "));
