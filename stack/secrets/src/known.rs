@@ -35,7 +35,7 @@ pub struct KnownSecrets {
     /// The forms to search for, by their folded first bytes.
     needles: BTreeMap<[u8; SHORTEST], Vec<Needle>>,
     /// One bit for each hash of a key of `needles`. It rules out most positions without a lookup.
-    filter: [u64; 32],
+    filter: Box<[u64; 32]>,
 }
 
 #[derive(Clone)]

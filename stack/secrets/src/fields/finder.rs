@@ -76,7 +76,11 @@ impl<'a> Finder<'a> {
                 let key = (range.start, field.is_secret());
                 decoded_values.entry(range.clone()).or_default().append(&mut field.values);
                 // The first reading of a value has the right end: further decoding turns its escapes into separators.
-                if starts.insert(key) && !earlier.iter().any(|starts| starts.contains(&key)) {
+                let has_quote = matches!(decoded[field.range.start], b'"' | b'\'');
+                let inside = to_source(field.range.start + usize::from(has_quote)..field.range.end).start;
+                let is_read =
+                    |starts: &HashSet<_>| starts.contains(&key) || starts.contains(&(inside, key.1));
+                if starts.insert(key) && !earlier.iter().any(is_read) {
                     fields.push(Field { range, is_number: field.is_number && depth == 0, ..field });
                 }
             }
