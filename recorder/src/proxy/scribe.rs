@@ -34,14 +34,14 @@ pub(super) struct Scribe {
 /// What follows the sessions.
 enum Ears {
     Datagrams(Listeners<u64>),
-    Streams(Dialogues),
+    Streams(Box<Dialogues>),
 }
 
 impl Scribe {
     pub(super) fn new(tape: Tape, link: &Link, started: Instant) -> Self {
         let ears = match link.carries() {
             Carries::Datagrams(datagrams) => Ears::Datagrams(Listeners::new(datagrams)),
-            Carries::Streams(streams) => Ears::Streams(Dialogues::new(streams, link.secrets())),
+            Carries::Streams(streams) => Ears::Streams(Box::new(Dialogues::new(streams, link.secrets()))),
         };
         Self { tape, started, ears, summary: Summary::default(), failed: None }
     }

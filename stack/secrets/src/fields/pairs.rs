@@ -122,12 +122,12 @@ fn assignment(text: &[u8], sign: usize, syntax: Syntax, is_wanted: &dyn Fn(&str)
         }
     }
     if is_quoted && is_colon {
-        let end = position(text, next, |byte| byte.is_ascii_whitespace() || b",]}".contains(&byte));
+        let end = || position(text, next, |byte| byte.is_ascii_whitespace() || b",]}".contains(&byte));
         return match text.get(next)? {
             b'[' | b'{' => pair(next..next + 1, Shape::Container),
-            b'-' | b'0'..=b'9' => pair(next..end, Shape::Number),
+            b'-' | b'0'..=b'9' => pair(next..end(), Shape::Number),
             _ if syntax == Syntax::Code => None,
-            _ => pair(next..end, Shape::Loose),
+            _ => pair(next..end(), Shape::Loose),
         };
     }
     // A value in escaped quotes is read when it has been decoded.
