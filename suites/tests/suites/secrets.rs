@@ -235,7 +235,7 @@ fn replay(transcript: Transcript, writing: &Writing, password: &str) -> Vec<Even
     device.record();
     device.connect(at, 0, peer, None);
     for (_, request) in writing.dialogue(password).iter().filter(|(side, _)| *side == Side::Agent) {
-        request.chunks(writing.read).for_each(|piece| _ = device.handle(at, 0, peer, piece));
+        request.chunks(writing.read).for_each(|piece| device.handle(at, 0, peer, piece));
         device.take_output(at);
     }
     assert_eq!(device.divergences(), []);
