@@ -157,6 +157,7 @@ impl Dialogue {
     fn pause(&mut self) -> Vec<Event> {
         let mut events = self.settle();
         events.extend(self.turns.pause());
+        events.extend(unechoed_note(self.heard, self.session(), std::mem::take(&mut self.unechoed)));
         self.opened(events)
     }
 

@@ -216,9 +216,10 @@ fn transcript(file: &str, entries: Vec<Entry>, writable: &BTreeSet<Oid>, options
         let mut value = body::to_json(&Pdu::new(PduKind::Response, 0, bindings).into(), b"");
         redacted |= !options.link.clean(&mut value).is_empty();
         let mut event = Event::say_object(start, session, Side::Device, BODY, value);
-        let heard = event.clone();
-        redactor.clean(&mut event);
-        redacted |= event != heard;
+        if !secrets.event(&event).is_empty() {
+            redacted = true;
+            redactor.clean(&mut event);
+        }
         events.push(event);
     }
     events.push(Event::mark(start, 0, Mark::end("walk", None, None)));
