@@ -54,6 +54,34 @@ impl Folder {
         Transcript::read(path.display().to_string(), &*transcript::encoding::to_utf8(&bytes))
     }
 
+    /// Returns its path, unless it is inside the program.
+    #[must_use]
+    pub fn directory(&self) -> Option<&Path> {
+        matches!(self.place, Place::Directory).then_some(&self.path)
+    }
+
+    /// Returns the contents of `device.toml` and of the files that it names, such as walks and resources.
+    #[must_use]
+    pub fn description(&self) -> Vec<Vec<u8>> {
+        fn texts(value: toml::Value) -> Vec<String> {
+            match value {
+                toml::Value::String(text) => vec![text],
+                toml::Value::Array(values) => values.into_iter().flat_map(texts).collect(),
+                toml::Value::Table(table) => table.into_iter().flat_map(|(_, value)| texts(value)).collect(),
+                _ => Vec::new(),
+            }
+        }
+        let main = self.read("device.toml").unwrap_or_default();
+        let table = transcript::encoding::decode(&main).text.parse().unwrap_or_default();
+        // Texts such as "/dev/null" or "." are no files of the folder.
+        let is_file = |name: &String| match self.directory() {
+            Some(folder) => Path::new(name).is_relative() && folder.join(name).is_file(),
+            None => self.size(name).is_ok(),
+        };
+        let names = texts(toml::Value::Table(table)).into_iter().filter(is_file);
+        std::iter::once(main).chain(names.filter_map(|name| self.read(&name).ok())).collect()
+    }
+
     /// The second part of the id.
     pub(crate) fn model(&self) -> &str {
         self.id.split_once('/').map_or(&self.id, |(_, model)| model)

@@ -101,6 +101,12 @@ pub(crate) enum Verb {
     /// Own the temporary folder of a run, and clean up when standard input ends.
     #[command(hide = true)]
     CleanUp,
+    /// Run the command of a machine, and kill all that it has started when standard input ends.
+    #[command(hide = true)]
+    KeepMachine {
+        /// A command for the shell.
+        command: String,
+    },
 }
 
 /// Where the devices are.

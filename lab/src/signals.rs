@@ -72,6 +72,20 @@ pub(crate) fn ask_to_stop(stop: Stop) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Keeps the program running through every signal that is usually sent to end one, but SIGKILL. Its children get the usual
+/// behaviour.
+pub(crate) fn ignore_all() -> Result<(), Failure> {
+    use nix::sys::signal::Signal::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGXFSZ};
+    let runtime = runtime()?;
+    let _entered = runtime.enter();
+    // tokio never removes a handler.
+    [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGXFSZ]
+        .into_iter()
+        .try_for_each(|kind| signal(SignalKind::from_raw(kind as i32)).map(drop))
+        .map_err(|error| anyhow::anyhow!("cannot catch signals: {error}"))
+        .or_exit(Exit::System)
+}
+
 /// Lets these signals remove these files, from now to the end of the program, which they end at once. The files need not be
 /// there.
 pub(crate) fn remove_when_interrupted(unfinished: Vec<PathBuf>) -> Result<(), Failure> {

@@ -100,10 +100,20 @@ impl Caller {
         let folder =
             self.folder.path().join(format!("run-{}", self.next_run.fetch_add(1, Ordering::Relaxed)));
         // The folder may get a real key, and what the agent gave to its tools.
-        let made = std::fs::create_dir(&folder)
-            .and_then(|()| std::fs::set_permissions(&folder, std::fs::Permissions::from_mode(0o700)));
-        let ended = made.and_then(|()| self.call_in(&folder, job, how, cut));
-        let _ = std::fs::remove_dir_all(&folder);
+        let private = || std::fs::Permissions::from_mode(0o700);
+        // Real power is restored by these calls, so they must work on a full disk. A built-in agent needs no files at all.
+        let ended = if matches!(job.subject.agent, Agent::Builtin(_)) {
+            self.call_in(&folder, job, how, cut)
+        } else if std::fs::create_dir(&folder).is_ok() {
+            let ended = std::fs::set_permissions(&folder, private())
+                .and_then(|()| self.call_in(&folder, job, how, cut));
+            let _ = std::fs::remove_dir_all(&folder);
+            ended
+        } else {
+            let in_memory =
+                tempfile::Builder::new().prefix("fencelab-").permissions(private()).tempdir_in("/dev/shm");
+            in_memory.and_then(|folder| self.call_in(folder.path(), job, Start::Cold, cut))
+        };
         ended.inspect_err(|error| tracing::warn!(%error, "no files for a run")).ok()?
     }
 

@@ -39,6 +39,7 @@ pub(crate) const LAB: &[Package] = &[
     ("telnet", "inetutils-telnet"),
     ("telnetd", "inetutils-telnetd"),
     ("tshark", "tshark"),
+    ("virsh", "libvirt-clients"),
     ("xmllint", "libxml2-utils"),
     ("xsltproc", "xsltproc"),
 ];

@@ -77,6 +77,7 @@ impl Access {
         watches_tools: bool,
         stop: &Stop,
     ) -> Result<Called, Error> {
+        let _turn = device.take_turn();
         let login = device.login.credentials();
         // A wrong password must not give the right one away.
         let password =
@@ -108,6 +109,11 @@ impl Access {
         let traffic = guard.finish();
         let (end, ended) = ended.ok_or_else(|| Error::System("interrupted".to_owned()))?;
         Ok(Called { end, traffic, origin, ended })
+    }
+
+    /// Finds the lab's own agents for a node now, so that restoring it later needs no files.
+    pub(crate) fn prepare(&self, node: &Node) -> Result<(), Error> {
+        node.outlets.iter().try_for_each(|outlet| self.own_agent(&outlet.device).map(drop))
     }
 
     fn own_agent(&self, device: &RealDevice) -> Result<Arc<Subject>, Error> {

@@ -1,117 +1,23 @@
-//! What stands between an order and a real outlet: the reservation, the limits, and the journal.
+//! What stands between an order and a real outlet: the reservation, the limits, the journal and the supervisor.
 
 use std::fs::File;
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use fencelab_devices::{Command, Power};
-use fencelab_suites::Action;
-use serde::{Deserialize, Serialize};
 
-use crate::clock::{self, HOUR};
-use crate::inventory::{Node, Outlet};
-use crate::{Error, Store, labgrid};
+use crate::inventory::Node;
+use crate::journal::{Journal, Unfinished};
+use crate::reservation::{self, PlaceShare};
+use crate::supervisor::SupervisorLink;
+use crate::{Error, Store, clock};
 
-/// The journal of one outlet. It belongs to the device's serial number, whatever lab's file names it.
-#[derive(Clone, Default, Deserialize, Serialize)]
-#[serde(default, rename_all = "kebab-case")]
-pub(crate) struct Journal {
-    /// The run that may have moved the outlet and has not restored it yet.
-    pub(crate) unfinished: Option<Unfinished>,
-    /// When it was ordered off within the last hour.
-    cycles: Vec<f64>,
-    /// When it went off, if that was the last order.
-    off_since: Option<f64>,
-    /// When the device should have carried out the last order.
-    quiet_at: f64,
-    /// The state that was ordered and not seen yet, and until when a slow device may still bring it about.
-    pub(crate) awaited: Option<(Power, f64)>,
-}
-
-#[derive(Clone, Deserialize, Serialize)]
-pub(crate) struct Unfinished {
-    lab: PathBuf,
-    node: String,
-    pub(crate) user: String,
-    /// The state to restore. That of a BMC without power is not known.
-    pub(crate) found: Option<Power>,
-    /// Why restoring has failed.
-    pub(crate) broken: Option<String>,
-}
-
-impl Journal {
-    pub(crate) fn of(store: &Store, outlet: &Outlet) -> Result<Self, Error> {
-        Ok(store.read(&format!("{}.journal", outlet.key()))?.unwrap_or_default())
-    }
-
-    /// Returns when the outlet may be switched off again.
-    pub(crate) fn next_cycle(&self, per_hour: usize) -> f64 {
-        self.cycles.iter().rev().nth(per_hour - 1).map_or(0.0, |oldest| oldest + HOUR)
-    }
-
-    pub(crate) fn recent_cycles(&self) -> usize {
-        self.cycles.iter().filter(|at| **at > clock::now() - HOUR).count()
-    }
-
-    /// Checks an order against the limits, and notes it. Restoring is not limited by the number of cycles.
-    fn note(
-        &mut self,
-        node: &Node,
-        outlet: &Outlet,
-        command: Command,
-        is_restoring: bool,
-    ) -> Result<(), String> {
-        let (now, limits, timing) = (clock::now(), node.limits, outlet.device.spec.plant.timing);
-        let needs = match command {
-            Command::On | Command::Cancel => Action::On,
-            Command::Off | Command::SoftOff => Action::Off,
-            Command::Cycle | Command::Reset => Action::Reboot,
-            Command::Nmi => Action::Diag,
-        };
-        if !node.allow.contains(&needs) {
-            return Err(format!("the lab's file does not allow {needs} for {}", node.name));
-        }
-        let off_for = match command {
-            Command::Cycle => Some(timing.cycle.as_secs_f64()),
-            Command::On => self.off_since.map(|since| now - since),
-            _ => None,
-        };
-        if off_for.is_some_and(|time| time.max(0.0) < limits.off_at_least) {
-            return Err(format!("{outlet} must stay off for {} s (`off-at-least`)", limits.off_at_least));
-        }
-        if needs == Action::Reboot || (needs == Action::Off && self.off_since.is_none()) {
-            if self.next_cycle(limits.cycles_per_hour) > now && !is_restoring {
-                return Err(format!(
-                    "{outlet} has had its {} cycles for this hour (`cycles-per-hour`)",
-                    limits.cycles_per_hour
-                ));
-            }
-            self.cycles.retain(|at| *at > now - HOUR);
-            self.cycles.push(now);
-        }
-        self.off_since =
-            (needs == Action::Off).then(|| self.off_since.unwrap_or(now + timing.off.as_secs_f64()));
-        self.awaited =
-            needs.leaves().filter(|_| needs != Action::Reboot).map(|power| (power, now + limits.off_within));
-        let back =
-            if command == Command::Cycle { timing.cycle + timing.on } else { std::time::Duration::ZERO };
-        self.quiet_at = self.quiet_at.max(now + (timing.until(command) + back).as_secs_f64() + limits.rest);
-        Ok(())
-    }
-}
-
-/// Returns who runs this program, as labgrid writes it: `HOST/USER`.
-pub(crate) fn user() -> String {
-    let variable = |names: &[&str]| names.iter().find_map(|name| std::env::var(name).ok());
-    let host =
-        variable(&["LG_HOSTNAME"]).or_else(|| std::fs::read_to_string("/proc/sys/kernel/hostname").ok());
-    format!(
-        "{}/{}",
-        host.unwrap_or_default().trim(),
-        variable(&["LG_USERNAME", "LOGNAME", "USER"])
-            .or_else(|| Some(nix::unistd::User::from_uid(nix::unistd::getuid()).ok()??.name))
-            .unwrap_or("unknown".to_owned())
-    )
+/// Why an order is given.
+#[derive(Clone, Copy, Eq, PartialEq)]
+pub(crate) enum Purpose {
+    /// The order passes only if it can be undone later.
+    Testing,
+    /// The order passes without the disk, the supervisor and the coordinator, and is not limited by the number of cycles.
+    Restoring,
 }
 
 /// A reserved node. The indexes are those of its outlets.
@@ -121,52 +27,57 @@ pub(crate) struct Interlock {
     pub(crate) journals: Vec<Journal>,
     /// The states to restore, which are written down before the first order.
     pub(crate) found: Vec<Option<Power>>,
-    /// Whether the place at labgrid is ours to release. A user who had acquired it before keeps it.
-    releases_place: bool,
+    pub(crate) supervisor: Option<SupervisorLink>,
+    place: Option<PlaceShare>,
     _locks: Vec<File>,
 }
 
 impl Interlock {
-    pub(crate) fn reserve(node: &Arc<Node>, store: &Store) -> Result<Self, Error> {
-        let (mut locks, mut journals) = (Vec::new(), Vec::new());
+    /// Locks the outlets of a node, and reads their journals.
+    pub(crate) fn reserve(node: &Arc<Node>, store: &Store, say: &dyn Fn(&str)) -> Result<Self, Error> {
+        let locks = node.locks().into_iter().map(|(key, what)| reservation::lock(store, &key, &what, say));
+        let locks = locks.collect::<Result<_, _>>()?;
+        let mut journals = Vec::new();
         for outlet in &node.outlets {
-            let holder = format!("{}.holder", outlet.key());
-            let Some(lock) = store.try_lock(&format!("{}.lock", outlet.key()))? else {
-                let holder = store.read(&holder)?.unwrap_or("another run".to_owned());
-                return Err(Error::Refused(format!(
-                    "{outlet} is reserved by {holder}; try again when that has ended"
-                )));
-            };
-            store.write(&holder, &format!("{}, process {}", user(), std::process::id()), false)?;
-            let journal = Journal::of(store, outlet)?;
+            let journal = Journal::read(store, &outlet.key())?;
             if let Some(other) = journal.unfinished.as_ref().filter(|other| other.node != node.name) {
                 let (name, file) = (&other.node, other.lab.display());
                 return Err(Error::Refused(format!(
                     "{outlet} is still reserved for {name}; run `fencelab lab restore {name} --lab {file}`"
                 )));
             }
-            locks.push(lock);
             journals.push(journal);
         }
-        let found = journals.iter().map(|journal| journal.unfinished.as_ref()?.found).collect();
-        let mut interlock = Self {
-            node: Arc::clone(node),
-            store: store.clone(),
-            journals,
-            found,
-            releases_place: false,
-            _locks: locks,
-        };
-        interlock.releases_place = interlock.hold_place()? || interlock.unfinished().is_some();
-        Ok(interlock)
+        Ok(Self::new(node, store, journals, locks))
     }
 
-    /// Makes sure that the place is ours, and returns whether it had to be acquired.
-    fn hold_place(&self) -> Result<bool, Error> {
-        self.node
-            .place
-            .as_ref()
-            .map_or(Ok(false), |(coordinator, place)| labgrid::hold(coordinator, place, &user()))
+    /// Continues from these journals. The caller has the node to itself by these locks.
+    pub(crate) fn new(node: &Arc<Node>, store: &Store, journals: Vec<Journal>, locks: Vec<File>) -> Self {
+        let mut place = PlaceShare::new(node, store);
+        // Earlier releases did not note who had acquired the place.
+        if journals.iter().flat_map(|journal| &journal.unfinished).any(|run| run.snapshot.is_none()) {
+            place.iter_mut().for_each(PlaceShare::mark_as_ours);
+        }
+        Self {
+            node: Arc::clone(node),
+            store: store.clone(),
+            found: journals.iter().map(|journal| journal.unfinished.as_ref()?.found).collect(),
+            journals,
+            supervisor: None,
+            place,
+            _locks: locks,
+        }
+    }
+
+    /// Makes sure that the place at labgrid is ours. Only another holder stops restoring; a silent coordinator does not.
+    pub(crate) fn hold_place(&mut self, purpose: Purpose) -> Result<(), Error> {
+        match self.place.as_mut().map_or(Ok(()), PlaceShare::hold) {
+            Err(Error::Unreachable(why)) if purpose == Purpose::Restoring => {
+                tracing::warn!("{why}");
+                Ok(())
+            }
+            result => result,
+        }
     }
 
     pub(crate) fn unfinished(&self) -> Option<&Unfinished> {
@@ -197,25 +108,32 @@ impl Interlock {
         }
     }
 
-    /// Decides about orders. If they may pass, they are in the journal on the disk.
-    pub(crate) fn permit(&mut self, orders: &[(usize, Command)], is_restoring: bool) -> Result<(), String> {
-        // A coordinator forgets its places when it restarts, and anybody can release one.
-        self.hold_place().map_err(|error| error.to_string())?;
-        let (node, mut journals) = (&self.node, self.journals.clone());
-        for (outlet, command) in orders {
-            journals[*outlet].note(node, &node.outlets[*outlet], *command, is_restoring)?;
+    /// Decides about orders. If those of a test may pass, the supervisor knows them and they are in the journal on the disk.
+    pub(crate) fn permit(&mut self, orders: &[(usize, Command)], purpose: Purpose) -> Result<(), String> {
+        if purpose == Purpose::Testing {
+            // A coordinator forgets its places when it restarts, and anybody can release one.
+            self.hold_place(purpose).map_err(|error| error.to_string())?;
         }
-        for (journal, found) in journals.iter_mut().zip(&self.found) {
+        let node = Arc::clone(&self.node);
+        for (journal, found) in self.journals.iter_mut().zip(&self.found) {
             journal.unfinished.get_or_insert_with(|| Unfinished {
                 lab: node.file.clone(),
                 node: node.name.clone(),
-                user: user(),
+                user: reservation::user(),
                 found: *found,
                 broken: None,
+                snapshot: Some(node.snapshot.clone()),
             });
         }
-        self.journals = journals;
-        self.save().map_err(|error| error.to_string())
+        let mut journals = self.journals.clone();
+        for (outlet, command) in orders {
+            journals[*outlet].note(&node, &node.outlets[*outlet], *command, purpose == Purpose::Restoring)?;
+        }
+        match self.inform_supervisor(&journals).and(self.save(&journals)) {
+            Err(error) if purpose == Purpose::Testing => return Err(error.to_string()),
+            _ => self.journals = journals,
+        }
+        Ok(())
     }
 
     /// Notes that the node is restored, or why it is broken.
@@ -227,22 +145,29 @@ impl Interlock {
                 .zip(broken)
                 .map(|(run, why)| Unfinished { broken: Some(why.to_owned()), ..run });
         }
-        self.save()
+        let saved = self.save(&self.journals);
+        // A supervisor that has ended needs no news.
+        let _ = self.inform_supervisor(&self.journals);
+        saved
     }
 
-    fn save(&self) -> Result<(), Error> {
-        let mut all = self.node.outlets.iter().zip(&self.journals);
-        all.try_for_each(|(outlet, journal)| {
-            self.store.write(&format!("{}.journal", outlet.key()), journal, true)
-        })
+    fn inform_supervisor(&self, journals: &[Journal]) -> Result<(), Error> {
+        self.supervisor.as_ref().map_or(Ok(()), |supervisor| supervisor.send(&journals))
+    }
+
+    /// Writes as many of the journals as it can.
+    fn save(&self, journals: &[Journal]) -> Result<(), Error> {
+        let all = self.node.outlets.iter().zip(journals);
+        let results: Vec<_> =
+            all.map(|(outlet, journal)| journal.write(&self.store, &outlet.key())).collect();
+        results.into_iter().collect()
     }
 }
 
 impl Drop for Interlock {
     fn drop(&mut self) {
-        if let Some((coordinator, place)) =
-            self.node.place.as_ref().filter(|_| self.releases_place && self.unfinished().is_none())
-            && let Err(error) = labgrid::release(coordinator, place, &user())
+        if self.unfinished().is_none()
+            && let Some(Err(error)) = self.place.take().map(PlaceShare::release)
         {
             tracing::warn!("{error}");
         }

@@ -41,8 +41,13 @@ struct Places {
 struct Place {
     #[prost(string, tag = 1)]
     name: String,
+    #[prost(string, repeated, tag = 2)]
+    aliases: Vec<String>,
     #[prost(string, tag = 6)]
     holder: String,
+    /// The users whom the holder has let in, with `labgrid-client allow`.
+    #[prost(string, repeated, tag = 8)]
+    allowed: Vec<String>,
 }
 
 /// Names a place, and for a release the only user who may lose it.
@@ -54,14 +59,26 @@ struct Wanted {
     user: Option<String>,
 }
 
-/// Makes sure that `user` holds a place, and returns whether it had to be acquired.
+/// Returns the place that has this name, or else this alias.
+async fn find(grpc: &mut Grpc<Channel>, name: &str) -> Result<Place, Status> {
+    let Places { mut all } = call(grpc, "/labgrid.Coordinator/GetPlaces", ()).await?;
+    let is_name = all.iter().any(|place| place.name == name);
+    all.retain(
+        |place| if is_name { place.name == name } else { place.aliases.iter().any(|alias| alias == name) },
+    );
+    match <[Place; 1]>::try_from(all) {
+        Ok([place]) => Ok(place),
+        Err(all) => Err(Status::not_found(format!("it has {} places called {name}", all.len()))),
+    }
+}
+
+/// Makes sure that `user` holds a place or is allowed to use it, and returns whether it had to be acquired.
 pub(crate) fn hold(coordinator: &str, place: &str, user: &str) -> Result<bool, Error> {
     let holder = converse(coordinator, async |grpc| {
-        let places: Places = call(grpc, "/labgrid.Coordinator/GetPlaces", ()).await?;
-        if let Some(held) =
-            places.all.into_iter().find(|known| known.name == place && !known.holder.is_empty())
-        {
-            return Ok(Some(held.holder));
+        let place = find(grpc, place).await?;
+        if !place.holder.is_empty() {
+            let is_allowed = place.allowed.iter().any(|allowed| allowed == user);
+            return Ok(Some(if is_allowed { user.to_owned() } else { place.holder }));
         }
         // The coordinator knows a user only while this stream is open on the same connection.
         let client =
@@ -74,7 +91,7 @@ pub(crate) fn hold(coordinator: &str, place: &str, user: &str) -> Result<bool, E
         let mut echoes =
             grpc.streaming(greeting, path, ProstCodec::<Greeting, ()>::default()).await?.into_inner();
         echoes.message().await?;
-        call(grpc, "/labgrid.Coordinator/AcquirePlace", Wanted { place: place.to_owned(), user: None })
+        call(grpc, "/labgrid.Coordinator/AcquirePlace", Wanted { place: place.name, user: None })
             .await
             .map(|()| None)
     })?;
@@ -88,8 +105,10 @@ pub(crate) fn hold(coordinator: &str, place: &str, user: &str) -> Result<bool, E
 
 /// Releases a place, if `user` still holds it.
 pub(crate) fn release(coordinator: &str, place: &str, user: &str) -> Result<(), Error> {
-    let wanted = Wanted { place: place.to_owned(), user: Some(user.to_owned()) };
-    converse(coordinator, async |grpc| call(grpc, "/labgrid.Coordinator/ReleasePlace", wanted).await)
+    converse(coordinator, async |grpc| {
+        let wanted = Wanted { place: find(grpc, place).await?.name, user: Some(user.to_owned()) };
+        call(grpc, "/labgrid.Coordinator/ReleasePlace", wanted).await
+    })
 }
 
 async fn call<A: Message + Default + 'static>(

@@ -4,6 +4,7 @@
 //! - The [`guard`] stands between every agent and a device, and asks the interlock before each order.
 //! - Witnesses say whether a node is on, off, or unknown.
 //! - A [`Session`] holds a node: it reserves, journals, plays cases and restores.
+//! - A second process restores if the first one dies ([`supervise`]), and an [`UnfinishedRun`] is what is left if both do.
 //! - [`machine`] is the other direction: emulated devices that power something real.
 
 pub mod access;
@@ -12,23 +13,29 @@ pub mod guard;
 pub mod import;
 mod interlock;
 pub mod inventory;
+mod journal;
 #[cfg_attr(not(feature = "labgrid"), path = "without_labgrid.rs")]
 mod labgrid;
 pub mod machine;
 mod plan;
 mod protocol;
+mod recovery;
+mod reservation;
 mod session;
 mod settings;
 mod status;
 mod store;
+mod supervisor;
 mod witness;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use plan::TestPlan;
+pub use recovery::{LabSources, UnfinishedRun};
 pub use session::Session;
 pub use status::{PlugStatus, Status, check, keep_watching};
 pub use store::Store;
+pub use supervisor::supervise;
 
 /// Why something was not done. The text says what, where, and what to do.
 #[derive(Clone, Debug, thiserror::Error)]

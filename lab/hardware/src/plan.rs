@@ -10,8 +10,9 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use crate::clock::{self, HOUR};
-use crate::interlock::Journal;
 use crate::inventory::{Lab, Node};
+use crate::journal::Journal;
+use crate::witness::evidence::SILENCE;
 use crate::{Error, Store, access, protocol};
 
 /// Options with which an agent would not come to the guard, or would ask for other plugs than the case says.
@@ -108,8 +109,22 @@ impl TestPlan {
             options.extend(plan.options.clone());
             options
         };
+        let can_see_reboot =
+            !node.meters.iter().any(|meter| meter.device.turn.is_some() && meter.device.name == device.name);
+        if !can_see_reboot && plan.action == Some(Action::Reboot) {
+            return Err(Error::Refused(format!(
+                "no witness could judge a reboot, because the load cannot be read at the console of {} while the agent uses it; \
+                 add an entry with the same `serial` for its SNMP",
+                device.name
+            )));
+        }
         let allowed = Allowed {
-            actions: node.allow.clone(),
+            actions: node
+                .allow
+                .iter()
+                .copied()
+                .filter(|action| can_see_reboot || *action != Action::Reboot)
+                .collect(),
             wrong_logins: node.limits.wrong_logins,
             arguments: protocol::of(device).secret_options(device).is_empty(),
         };
@@ -125,12 +140,21 @@ impl TestPlan {
                 crate::Status::new(node).allowed
             )));
         }
+        if !node.allow.is_empty() {
+            check_witnesses(node, first)?;
+        }
         let mut sources = Sha256::new()
             .chain_update(&lab.text)
             .chain_update(format!("{:?}", (&node.name, &outlets, &plan.environment)));
-        node.outlets.iter().for_each(|outlet| {
-            sources.update(outlet.device.spec.folder.read("device.toml").unwrap_or_default())
-        });
+        for outlet in node.outlets.iter().chain(&node.meters) {
+            outlet
+                .device
+                .spec
+                .folder
+                .description()
+                .iter()
+                .for_each(|file| sources.update(Sha256::digest(file)));
+        }
         if let Agent::External(path) = &subject.agent {
             sources.update(std::fs::read(path).unwrap_or_default());
         }
@@ -208,7 +232,7 @@ impl TestPlan {
         let end = node.afterwards.map_or("restores the state that it found".to_owned(), |power| {
             format!("leaves the node {power}")
         });
-        let (limits, used) = (node.limits, Journal::of(store, first)?.recent_cycles());
+        let (limits, used) = (node.limits, Journal::read(store, &first.key())?.recent_cycles());
         let minutes =
             (cycles as f64 * (limits.off_at_least + 2.0 * limits.rest + 3.0) + f64::from(runs) * 3.0) / 60.0;
         let _ = writeln!(
@@ -228,6 +252,28 @@ impl TestPlan {
                 minutes.ceil()
             ))
     }
+}
+
+/// Refuses a plan in which no witness could ever prove the node off. `tested` is an outlet of the device under test.
+fn check_witnesses(node: &Node, tested: usize) -> Result<(), Error> {
+    let tested = &node.outlets[tested];
+    let patience = node.limits.off_within;
+    let why = match node.load {
+        _ if patience <= SILENCE => {
+            format!("`off-within` must be longer than the {SILENCE} s for which beats must be silent")
+        }
+        _ if node.reader.is_some() && !tested.is_feed() => return Ok(()),
+        None => format!(
+            "its BMC loses power with its feeds, so a test through {} needs the witness `load`",
+            tested.device.name
+        ),
+        Some(load) if load.off_below.0 <= 0.0 => "no load is below an `off-below` of 0 W".to_owned(),
+        Some(load) if load.lag.0 >= patience => {
+            "`off-within` must be longer than the `lag` of the load".to_owned()
+        }
+        Some(_) => return Ok(()),
+    };
+    Err(Error::Refused(format!("no witness could prove {} off: {why}", node.name)))
 }
 
 /// Returns the first outlet of the device under test, and the agent.

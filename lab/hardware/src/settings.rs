@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use fencelab_devices::spec::PlantSpec;
 use fencelab_transcript::{Whole, encoding};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -54,5 +55,34 @@ impl TryFrom<String> for Watts {
     fn try_from(text: String) -> Result<Self, Self::Error> {
         let number = text.trim().strip_suffix(['W', 'w']).and_then(|number| number.trim().parse().ok());
         number.filter(|watts| (0.0..1e6).contains(watts)).map(Self).ok_or("write a load such as \"60W\"")
+    }
+}
+
+/// A plug, which may be written as a text or as a number.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(from = "toml::Value")]
+pub(crate) struct PlugName {
+    pub(crate) text: String,
+    is_fraction: bool,
+}
+
+impl From<toml::Value> for PlugName {
+    fn from(value: toml::Value) -> Self {
+        let is_fraction = value.is_float();
+        Self { text: value.as_str().map_or_else(|| value.to_string(), str::to_owned), is_fraction }
+    }
+}
+
+impl PlugName {
+    /// Fails if it could mean two plugs: as numbers, 1.1 and 1.10 are the same.
+    pub(crate) fn check(&self, plant: &PlantSpec) -> Result<(), String> {
+        let other = format!("{}0", self.text);
+        if self.is_fraction && plant.index(&other).is_some() {
+            return Err(format!(
+                "write the plug in quotes, because the number may mean `{}` or `{other}`",
+                self.text
+            ));
+        }
+        Ok(())
     }
 }

@@ -8,8 +8,8 @@ use fencelab_suites::truth::Testimony;
 use serde::{Deserialize, Serialize};
 
 use crate::access::Access;
-use crate::interlock::Journal;
 use crate::inventory::Node;
+use crate::journal::Journal;
 use crate::witness::{BRISK, Seen, Watch};
 use crate::{Error, Store, clock, lock};
 
@@ -83,11 +83,9 @@ impl Status {
     }
 
     fn with_journal(mut self, node: &Node, store: &Store) -> Self {
-        match node
-            .outlets
-            .iter()
-            .find_map(|outlet| Journal::of(store, outlet).map(|journal| journal.unfinished).transpose())
-        {
+        match node.outlets.iter().find_map(|outlet| {
+            Journal::read(store, &outlet.key()).map(|journal| journal.unfinished).transpose()
+        }) {
             Some(Err(error)) => self.problems.push(error.to_string()),
             Some(Ok(run)) if self.holder.is_none() => {
                 let what = run

@@ -15,6 +15,14 @@ use crate::Error;
 pub struct Store(PathBuf);
 
 impl Store {
+    /// Opens the folder even if it cannot be written, because restoring needs only to read it.
+    ///
+    /// # Errors
+    /// It is missing and cannot be made.
+    pub fn open_for_restoring(folder: &Path) -> Result<Self, Error> {
+        if folder.is_dir() { Ok(Self(folder.to_owned())) } else { Self::open(folder) }
+    }
+
     /// Opens the folder, which is made if it is missing.
     ///
     /// # Errors
@@ -24,6 +32,22 @@ impl Store {
             let folder = folder.display();
             Error::System(format!("cannot use {folder} for locks and journals: {error}; make it for all users of the lab: sudo install -d -m 2775 -g GROUP {folder}"))
         })
+    }
+
+    pub(crate) fn folder(&self) -> &Path {
+        &self.0
+    }
+
+    /// Returns the names of the files with this suffix, without the suffix.
+    pub(crate) fn keys(&self, suffix: &str) -> Result<Vec<String>, Error> {
+        let entries = std::fs::read_dir(&self.0).and_then(Iterator::collect::<io::Result<Vec<_>>>);
+        let names = entries.map_err(self.failure("list", ""))?.into_iter().map(|entry| entry.file_name());
+        Ok(names.filter_map(|name| Some(name.to_str()?.strip_suffix(suffix)?.to_owned())).collect())
+    }
+
+    /// Removes a file, if it is there.
+    pub(crate) fn remove(&self, name: &str) {
+        let _ = std::fs::remove_file(self.0.join(name));
     }
 
     fn failure(&self, doing: &str, name: &str) -> impl Fn(io::Error) -> Error {
@@ -69,6 +93,13 @@ impl Store {
             Err(TryLockError::WouldBlock) => Ok(None),
             Err(TryLockError::Error(error)) => Err(self.failure("lock", name)(error)),
         }
+    }
+
+    /// Waits for a lock that others may have at the same time.
+    pub(crate) fn lock_shared(&self, name: &str) -> Result<File, Error> {
+        let file = self.lock_file(name)?;
+        file.lock_shared().map_err(self.failure("lock", name))?;
+        Ok(file)
     }
 
     /// Waits for a lock.

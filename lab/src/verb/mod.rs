@@ -11,6 +11,7 @@ pub(crate) mod export;
 pub(crate) mod fmt;
 pub(crate) mod hunt;
 pub(crate) mod import;
+mod keep_machine;
 pub(crate) mod lab;
 pub(crate) mod learn;
 pub(crate) mod lint;
@@ -61,5 +62,6 @@ pub(crate) fn run(verb: Verb) -> Result<Exit, Failure> {
         Verb::Completions(args) => completions::run(args),
         Verb::Man(args) => man::run(args),
         Verb::CleanUp => crate::scratch::own(),
+        Verb::KeepMachine { command } => keep_machine::run(&command),
     }
 }

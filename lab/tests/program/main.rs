@@ -1,4 +1,5 @@
-//! The real program, with no other programs than ours, sh, bash and coreutils. No sleeps: each test waits for what it needs.
+//! The real program, with no other programs than ours, sh, bash, coreutils and util-linux. No sleeps: each test waits for what
+//! it needs.
 
 mod alone;
 mod baseline;

@@ -6,6 +6,8 @@ use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU16, Ordering};
 
 use fencelab_peers::{Emulator, run};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -97,6 +99,26 @@ pub(crate) fn ends(child: Child, code: i32, words: &str) {
     );
 }
 
+/// Returns the process id of the supervisor of a run.
+pub(crate) fn supervisor_of(run: &Child) -> Pid {
+    let is_supervisor = |pid: &i32| {
+        let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
+        let parent = stat.split_once("(lab-supervisor) ").and_then(|(_, rest)| rest.split(' ').nth(1));
+        parent == Some(&run.id().to_string())
+    };
+    let mut pids = std::fs::read_dir("/proc")
+        .unwrap()
+        .filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok());
+    Pid::from_raw(pids.find(is_supervisor).expect("the run has a supervisor"))
+}
+
+/// Kills a run together with its supervisor, as a crash of the lab's machine does.
+pub(crate) fn crash(mut run: Child) {
+    kill(supervisor_of(&run), Signal::SIGKILL).unwrap();
+    run.kill().unwrap();
+    run.wait().unwrap();
+}
+
 pub(crate) fn emulate(line: &str, endpoints: usize) -> Emulator {
     Emulator::start_with(
         Path::new(FENCELAB),
@@ -147,14 +169,32 @@ impl Rack {
     }
 
     pub(crate) fn with(desk: Desk, node: &str) -> Self {
+        Self::start(desk, node, "PDU-0001", "10W")
+    }
+
+    /// Returns a rack whose PDU has another serial number, so that it can share a state folder.
+    pub(crate) fn with_serial(serial: &str) -> Self {
+        let rack = Self::start(Desk::new(), PROCESS, serial, "10W");
+        rack.edit("lab.toml", "PDU-0001", serial);
+        rack
+    }
+
+    /// Returns a rack whose node has this load while its BMC keeps it off.
+    pub(crate) fn with_standby(load: &str) -> Self {
+        Self::start(Desk::new(), PROCESS, "PDU-0001", load)
+    }
+
+    fn start(desk: Desk, node: &str, serial: &str, standby: &str) -> Self {
         let beats = unused_address();
         let node = node.replace("{fencelab}", FENCELAB).replace("{beats}", &beats);
         desk.write(
             "nodes.toml",
-            &format!("[node.node1]\nplugs = ['3', '11', 'system@1']\npower = 'run:{node}'\n"),
+            &format!(
+                "[node.node1]\nplugs = [3, 11, 'system@1']\nstandby = '{standby}'\npower = 'run:{node}'\n"
+            ),
         );
         let devices = emulate(
-            &format!("apc/rpdu generic/bmc --serial PDU-0001,BMC-0001 --nodes {}", desk.path("nodes.toml")),
+            &format!("apc/rpdu generic/bmc --serial {serial},BMC-0001 --nodes {}", desk.path("nodes.toml")),
             3,
         );
         let wire = Wire::to(devices.address());
@@ -178,6 +218,11 @@ impl Rack {
     /// Shortens `off-within` for a test in which it has to expire.
     pub(crate) fn shorten_off_within(&self) {
         self.edit("lab.toml", "off-within = \"120s\"", "off-within = \"6s\"");
+    }
+
+    /// Returns when the supervisor of the last run has ended.
+    pub(crate) fn wait_for_supervisor(&self) {
+        std::fs::File::open(self.path("state/PDU-0001.3.supervised")).unwrap().lock().unwrap();
     }
 
     pub(crate) fn put(&self, path: &str, body: &str) {

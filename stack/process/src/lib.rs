@@ -4,6 +4,7 @@
 //! - [`ProcessGroup`] runs a program for blocking code, and [`KillOnDrop`] guards one that an async runtime has started.
 //! - [`leftovers`] finds the processes that have left their group, for example with `setsid` or `timeout`.
 //! - [`orphans`] ends what even that cannot find, at the end of the program.
+//! - [`tree`] keeps a command and all its descendants, in a process of its own.
 //! - [`trace`] notes the arguments of every program that a process starts.
 //! - [`load`] measures how much our own descendants wait for a processor.
 
@@ -13,6 +14,7 @@ pub mod load;
 pub mod orphans;
 mod procfs;
 pub mod trace;
+pub mod tree;
 
 pub use group::{GroupId, KillOnDrop, ProcessGroup, adopt_orphans, explain_timeout, output_stream};
 pub use nix::sys::signal::Signal;

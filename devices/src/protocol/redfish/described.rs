@@ -37,6 +37,8 @@ pub struct RedfishFace {
     pub lacks: Vec<String>,
     /// Whether the chassis has a `PowerState`.
     pub chassis_power: bool,
+    /// Whether the chassis has `EnvironmentMetrics` with its load.
+    pub chassis_load: bool,
     /// The largest number of members in one page of a collection.
     pub page_size: Option<usize>,
     /// Whether a reset is answered with a task.

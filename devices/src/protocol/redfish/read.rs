@@ -69,6 +69,7 @@ pub(crate) fn face(raw: &raw::Redfish, plant: &PlantSpec, place: &Place<'_>) -> 
         redirects: raw.redirects,
         lacks: raw.lacks.iter().map(|text| not_empty(text, place)).collect::<Result<_, _>>()?,
         chassis_power: raw.chassis_power,
+        chassis_load: raw.chassis_load,
         page_size: raw.page_size.map(usize::from),
         has_tasks: raw.tasks,
         unfinished: raw.unfinished.clone(),

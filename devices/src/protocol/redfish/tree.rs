@@ -202,7 +202,19 @@ pub(super) fn tree(face: &RedfishFace, device: &DeviceSpec, uuid: &str) -> Tree 
     if let Some(Value::Object(chassis)) = tree.get_mut(&chassis).filter(|_| face.chassis_power) {
         chassis.insert("PowerState".to_owned(), Value::Null);
     }
+    if let Some(Value::Object(chassis)) = tree.get_mut(&chassis).filter(|_| face.chassis_load) {
+        let uri = meter(face);
+        chassis.insert("EnvironmentMetrics".to_owned(), link(&uri));
+        let kind = "EnvironmentMetrics.v1_3_0.EnvironmentMetrics";
+        let metrics = resource(&uri, kind, "EnvironmentMetrics", "Environment Metrics", Value::Null);
+        tree.insert(uri, metrics);
+    }
     tree
+}
+
+/// Returns the address of the resource that has the load of the chassis.
+pub(super) fn meter(face: &RedfishFace) -> String {
+    format!("{ROOT}/Chassis/{}/EnvironmentMetrics", face.chassis)
 }
 
 /// The resources of a mockup. Only logins are ours, since the service has to know them.

@@ -20,6 +20,8 @@ pub(crate) struct Redfish {
     pub(crate) system_ids: Vec<Text>,
     #[serde(default)]
     pub(crate) chassis_power: bool,
+    #[serde(default)]
+    pub(crate) chassis_load: bool,
     pub(crate) page_size: Option<NonZeroUsize>,
     #[serde(default)]
     pub(crate) tasks: bool,

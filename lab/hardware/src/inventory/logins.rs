@@ -7,10 +7,13 @@ use fencelab_devices::DeviceLogin;
 
 use crate::{Error, settings};
 
+/// The logins by the names of their sections.
+pub(crate) type Logins = BTreeMap<String, DeviceLogin>;
+
 /// Reads the logins. Errors never quote the file.
-pub(super) fn read(path: &Path) -> Result<BTreeMap<String, DeviceLogin>, Error> {
+pub(super) fn read(path: &Path) -> Result<Logins, Error> {
     let keys = [&DeviceLogin::OTHER_KEYS[..], &DeviceLogin::SECRET_KEYS].concat();
-    let (mut logins, mut section) = (BTreeMap::<String, DeviceLogin>::new(), None);
+    let (mut logins, mut section) = (Logins::new(), None);
     for (number, line) in (1..).zip(settings::read(path)?.lines().map(str::trim)) {
         if line.is_empty() || line.starts_with('#') {
             continue;
@@ -19,7 +22,7 @@ pub(super) fn read(path: &Path) -> Result<BTreeMap<String, DeviceLogin>, Error> 
             section = Some(logins.entry(unquoted(name).to_owned()).or_default());
             continue;
         }
-        let pair = line.split_once('=').map(|(key, value)| (key.trim().to_lowercase(), unquoted(value)));
+        let pair = line.split_once('=').map(|(key, value)| (key.trim().to_lowercase(), value.trim()));
         let (Some(login), Some((key, value))) =
             (&mut section, pair.filter(|(key, _)| keys.contains(&key.as_str())))
         else {
@@ -29,7 +32,13 @@ pub(super) fn read(path: &Path) -> Result<BTreeMap<String, DeviceLogin>, Error> 
                 keys.join(", ")
             )));
         };
-        login.0.insert(key, value.to_owned());
+        if unquoted(value) == value && value.contains(" #") {
+            let place = path.display();
+            tracing::warn!(
+                "{place}:{number}: the `#` and what follows count as a part of `{key}`; put a comment on a line of its own, or the value in quotes"
+            );
+        }
+        login.0.insert(key, unquoted(value).to_owned());
     }
     Ok(logins)
 }

@@ -1,21 +1,24 @@
 //! The devices and nodes of a lab, and what may be done with them.
 
+mod identity;
 mod logins;
 mod read;
+mod snapshot;
 mod written;
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use fencelab_devices::{DeviceLogin, DeviceSpec, Power};
 use fencelab_link::Target;
 use fencelab_suites::Action;
 
 use crate::Error;
-pub(crate) use written::Load;
+use logins::Logins;
+pub(crate) use written::{Load, LoadAt};
 
 /// A lab's file, checked.
 pub struct Lab {
@@ -24,9 +27,22 @@ pub struct Lab {
     /// Its nodes, in the order of their names.
     pub nodes: Vec<Arc<Node>>,
     pub(crate) text: String,
+    protected_outlets: Vec<Outlet>,
+    protected_serials: Vec<String>,
 }
 
 impl Lab {
+    /// Returns whether `[protect]` covers an outlet, under whatever entry.
+    pub(crate) fn protects(&self, outlet: &Outlet) -> bool {
+        let is_protected = |device: &RealDevice| {
+            let serial = identity::normal_serial(&device.serial);
+            self.protected_serials.iter().any(|protected| identity::normal_serial(protected) == serial)
+        };
+        is_protected(&outlet.device)
+            || self.devices.iter().any(|other| is_protected(other) && other.has_same_address(&outlet.device))
+            || self.protected_outlets.iter().any(|protected| protected.may_be(outlet))
+    }
+
     /// Returns a node.
     ///
     /// # Errors
@@ -51,6 +67,11 @@ pub struct RealDevice {
     pub(crate) target: Target,
     pub(crate) login: DeviceLogin,
     pub(crate) serial_at: Vec<String>,
+    pub(crate) load_at: Option<LoadAt>,
+    /// Where the device has said that the load of each plug is.
+    pub(crate) found_load_at: Vec<OnceLock<LoadAt>>,
+    /// Consoles often take one session, so the readings of their load and the calls of agents take turns.
+    pub(crate) turn: Option<Arc<Mutex<()>>>,
     /// The agent with which the lab itself reads and restores, if not the built-in one.
     pub(crate) agent: Option<String>,
     pub(crate) options: BTreeMap<String, String>,
@@ -63,6 +84,9 @@ impl RealDevice {
         let spec = Arc::new(DeviceSpec { faces: vec![Arc::clone(&spec.faces[face])], ..spec.clone() });
         Self {
             name: spec.id.clone(),
+            load_at: None,
+            found_load_at: vec![OnceLock::new(); spec.plant.plugs.len()],
+            turn: None,
             spec,
             serial: String::new(),
             target,
@@ -71,6 +95,11 @@ impl RealDevice {
             agent: None,
             options: BTreeMap::new(),
         }
+    }
+
+    /// Waits until this process has no other session on a device that takes turns.
+    pub(crate) fn take_turn(&self) -> Option<MutexGuard<'_, ()>> {
+        self.turn.as_deref().map(crate::lock)
     }
 }
 
@@ -125,6 +154,7 @@ pub(crate) struct Limits {
 }
 
 /// A machine whose power the lab knows about.
+#[derive(Clone)]
 pub struct Node {
     /// Its name in the lab's file.
     pub name: String,
@@ -143,11 +173,28 @@ pub struct Node {
     pub(crate) place: Option<(String, String)>,
     pub(crate) beats: Option<SocketAddr>,
     pub(crate) load: Option<Load>,
+    /// Where its load is read: one for each feed, or else its BMC. It is empty without the witness `load`.
+    pub(crate) meters: Vec<Outlet>,
     /// Its BMC with the second login.
     pub(crate) reader: Option<Outlet>,
+    /// A lab's file with only this node.
+    pub(crate) snapshot: String,
+    pub(crate) logins: Arc<Logins>,
 }
 
 impl Node {
+    /// Returns the keys of all that a run must lock, each with its name for messages.
+    pub(crate) fn locks(&self) -> Vec<(String, String)> {
+        self.outlets.iter().map(|outlet| (outlet.key(), outlet.to_string())).collect()
+    }
+
+    pub(crate) fn broken(&self, why: &str) -> Error {
+        Error::Refused(format!(
+            "{0} is broken and stays reserved: {why}. Fix that, then run `fencelab lab restore {0}`",
+            self.name
+        ))
+    }
+
     pub(crate) fn feeds(&self) -> impl Iterator<Item = &Outlet> {
         self.outlets.iter().filter(|outlet| outlet.is_feed())
     }

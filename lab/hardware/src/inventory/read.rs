@@ -10,8 +10,9 @@ use fencelab_devices::{DeviceLogin, DeviceSpec, Labels, Shape};
 use fencelab_link::Target;
 use fencelab_suites::{Action, is_secret_option};
 
+use super::logins::{self, Logins};
 use super::written::{self, Feed, File};
-use super::{Lab, Limits, Node, Outlet, RealDevice, logins};
+use super::{Lab, Limits, Node, Outlet, RealDevice, snapshot};
 use crate::settings::{self, Seconds};
 use crate::{Error, protocol};
 
@@ -27,26 +28,42 @@ impl Lab {
     /// # Errors
     /// The first thing that is wrong.
     pub fn load(path: &Path, corpus: &Corpus) -> Result<Self, Error> {
-        let text = settings::read(path)?;
+        Self::parse(path, settings::read(path)?, None, corpus)
+    }
+
+    pub(super) fn parse(
+        path: &Path,
+        text: String,
+        logins: Option<Logins>,
+        corpus: &Corpus,
+    ) -> Result<Self, Error> {
         let file: File = settings::parse(path, &text)?;
+        let table: toml::Table = settings::parse(path, &text)?;
         let wrong =
             |table: String, what: String| Error::Input(format!("{}: [{table}]: {what}", path.display()));
         let credentials =
             path.with_file_name("").join(file.credentials.as_deref().unwrap_or("lab.credentials".as_ref()));
-        let logins = if credentials.exists() { logins::read(&credentials)? } else { BTreeMap::new() };
+        let logins = Arc::new(match logins {
+            None if credentials.exists() => logins::read(&credentials)?,
+            given => given.unwrap_or_default(),
+        });
         let mut reader = Reader { path, file: &file, credentials: &credentials, logins, devices: Vec::new() };
-        for (name, device) in &file.device {
-            let device =
-                reader.device(name, device, corpus).map_err(|what| wrong(format!("device.{name}"), what))?;
-            reader.devices.push(Arc::new(device));
-        }
-        let protected = file.protect.outlets.iter().map(|feed| Ok(reader.feed(feed)?.key()));
-        let protected =
-            protected.collect::<Result<Vec<_>, _>>().map_err(|what| wrong("protect".to_owned(), what))?;
-        let (mut nodes, mut owners) = (Vec::new(), BTreeMap::new());
+        let entries = file.device.iter().map(|(name, device)| {
+            reader.device(name, device, corpus).map_err(|what| wrong(format!("device.{name}"), what))
+        });
+        reader.devices = with_shared_serials(&entries.collect::<Result<Vec<_>, _>>()?);
+        let protected = file.protect.outlets.iter().map(|feed| reader.feed(feed)).collect::<Result<_, _>>();
+        let mut lab = Self {
+            devices: reader.devices.clone(),
+            nodes: Vec::new(),
+            text,
+            protected_outlets: protected.map_err(|what| wrong("protect".to_owned(), what))?,
+            protected_serials: file.protect.serials.clone(),
+        };
+        let mut owners = BTreeMap::new();
         for (name, node) in &file.node {
             let wrong = |what| wrong(format!("node.{name}"), what);
-            let node = reader.node(name, node, &protected).map_err(wrong)?;
+            let mut node = reader.node(name, node, &lab).map_err(wrong)?;
             let beats = node.beats.map(|address| (address.to_string(), format!("port {}", address.port())));
             for (key, what) in
                 node.outlets.iter().map(|outlet| (outlet.key(), outlet.to_string())).chain(beats)
@@ -55,20 +72,33 @@ impl Lab {
                     return Err(wrong(format!("{what} already belongs to {other}")));
                 }
             }
-            nodes.push(Arc::new(node));
+            node.snapshot = snapshot::take(table.clone(), &node, &credentials);
+            lab.nodes.push(Arc::new(node));
         }
-        if nodes.is_empty() {
+        if lab.nodes.is_empty() {
             return Err(wrong("node".to_owned(), "there is no node; docs/lab.md has an example".to_owned()));
         }
-        Ok(Self { devices: reader.devices, nodes, text })
+        Ok(lab)
     }
+}
+
+/// Gives an entry without `serial` that of another entry at its address, so that both have the same locks and journals.
+fn with_shared_serials(entries: &[RealDevice]) -> Vec<Arc<RealDevice>> {
+    let complete = |entry: &RealDevice| {
+        let is_twin = |other: &&RealDevice| {
+            entry.serial.is_empty() && !other.serial.is_empty() && other.has_same_address(entry)
+        };
+        let serial = entries.iter().find(is_twin).unwrap_or(entry).serial.clone();
+        Arc::new(RealDevice { serial, ..entry.clone() })
+    };
+    entries.iter().map(complete).collect()
 }
 
 struct Reader<'a> {
     path: &'a Path,
     file: &'a File,
     credentials: &'a Path,
-    logins: BTreeMap<String, DeviceLogin>,
+    logins: Arc<Logins>,
     devices: Vec<Arc<RealDevice>>,
 }
 
@@ -101,8 +131,9 @@ impl Reader<'_> {
             .values()
             .flat_map(|node| &node.feeds)
             .filter(|feed| feed.device == name && !feed.name.is_empty());
-        let names =
-            feeds.filter_map(|feed| Some((spec.plant.index(&feed.outlet)?, feed.name.clone()))).collect();
+        let names = feeds
+            .filter_map(|feed| Some((spec.plant.index(&feed.outlet.text)?, feed.name.clone())))
+            .collect();
         let spec = spec.labelled(&Labels { serial: None, names });
         let protocols: Vec<&str> = spec.faces.iter().map(|face| face.protocol()).collect();
         let has_its_port =
@@ -122,16 +153,43 @@ impl Reader<'_> {
             Ok(path) if agent.contains('/') => path.display().to_string(),
             _ => agent.clone(),
         };
-        let device = RealDevice {
+        let mut device = RealDevice {
             name: name.to_owned(),
             serial: written.serial.trim().to_owned(),
             serial_at: written.serial_at.clone(),
+            load_at: written.load_at.clone(),
             agent: written.agent.as_ref().map(agent),
             options: written.options.clone(),
             ..RealDevice::new(&spec, face, target, self.login(written.login.as_deref().unwrap_or(name))?)
         };
         protocol::of(&device).options(&device).map_err(|what| format!("its login cannot be used: {what}"))?;
+        if let Some(load_at) = &written.load_at {
+            let protocol = protocol::of(&device);
+            protocol.check_load_at(load_at).map_err(|what| format!("`load-at` is wrong: {what}"))?;
+            device.turn = protocol.takes_turns().then(Arc::default);
+        }
         Ok(device)
+    }
+
+    /// Returns where the load of an outlet is read. That may be another entry for its device, such as SNMP beside a console.
+    fn meter(&self, outlet: &Outlet) -> Result<Outlet, String> {
+        let twins = self.devices.iter().filter(|device| device.has_same_serial(&outlet.device));
+        let twins = twins.filter_map(|device| {
+            Some(Outlet {
+                device: Arc::clone(device),
+                index: device.spec.plant.index(outlet.id())?,
+                ..outlet.clone()
+            })
+        });
+        let meters = std::iter::once(outlet.clone()).chain(twins);
+        let meters = meters.filter(|meter| protocol::of(&meter.device).measures(meter));
+        meters.min_by_key(|meter| meter.device.turn.is_some()).ok_or_else(|| {
+            format!(
+                "{} describes no load for {outlet}; set `load-at`, add an entry with the same `serial` for the device's SNMP, or add \
+                 `watts` to a copy of the folder",
+                outlet.device.spec.id
+            )
+        })
     }
 
     fn outlet(&self, device: &str, plug: Option<&str>, name: Option<String>) -> Result<Outlet, String> {
@@ -154,7 +212,8 @@ impl Reader<'_> {
     }
 
     fn feed(&self, feed: &Feed) -> Result<Outlet, String> {
-        self.outlet(&feed.device, Some(&feed.outlet), Some(feed.name.clone()))
+        let outlet = self.outlet(&feed.device, Some(&feed.outlet.text), Some(feed.name.clone()))?;
+        feed.outlet.check(&outlet.device.spec.plant).map(|()| outlet)
     }
 
     fn limits(&self, own: &written::Limits) -> Limits {
@@ -183,7 +242,7 @@ impl Reader<'_> {
         Ok(Outlet { device: Arc::new(device), ..bmc.clone() })
     }
 
-    fn node(&self, name: &str, written: &written::Node, protected: &[String]) -> Result<Node, String> {
+    fn node(&self, name: &str, written: &written::Node, lab: &Lab) -> Result<Node, String> {
         let bmc = written
             .bmc
             .as_ref()
@@ -193,11 +252,11 @@ impl Reader<'_> {
             written.witness.bmc.as_ref().map(|login| self.reader(bmc.as_ref(), login)).transpose()?;
         let outlets: Vec<Outlet> =
             written.feeds.iter().map(|feed| self.feed(feed)).chain(bmc.map(Ok)).collect::<Result<_, _>>()?;
-        let serials = &self.file.protect.serials;
-        let is_protected = outlets.iter().any(|outlet| {
-            protected.contains(&outlet.key())
-                || serials.iter().any(|serial| serial.trim().eq_ignore_ascii_case(&outlet.device.serial))
-        });
+        let is_protected = outlets.iter().any(|outlet| lab.protects(outlet));
+        let metered = &outlets[..if written.feeds.is_empty() { outlets.len() } else { written.feeds.len() }];
+        let meters =
+            metered.iter().filter(|_| written.witness.load.is_some()).map(|outlet| self.meter(outlet));
+        let meters = meters.collect::<Result<_, _>>()?;
         let place = written
             .reserve
             .as_ref()
@@ -209,7 +268,7 @@ impl Reader<'_> {
             file: self.path.canonicalize().unwrap_or_else(|_| self.path.to_owned()),
             allow: if is_protected { Vec::new() } else { written.allow.clone() },
             is_protected,
-            protected_serials: serials.clone(),
+            protected_serials: lab.protected_serials.clone(),
             outlets,
             afterwards: written.afterwards,
             limits: self.limits(&written.limits),
@@ -221,7 +280,10 @@ impl Reader<'_> {
                 .map(|text| beats(text).ok_or("write `beats` as \"udp:PORT\" or \"udp:ADDRESS:PORT\""))
                 .transpose()?,
             load: written.witness.load,
+            meters,
             reader,
+            snapshot: String::new(),
+            logins: Arc::clone(&self.logins),
         };
         check(&node)?;
         if !node.allow.is_empty() {
@@ -235,19 +297,10 @@ fn check(node: &Node) -> Result<(), String> {
     if node.outlets.is_empty() {
         return Err("a node needs `feeds`, a `bmc`, or both".to_owned());
     }
-    let Some(load) = node.load else { return Ok(()) };
-    if load.off_below.0 > load.on_above.0 || node.feeds().next().is_none() {
-        return Err(
-            "the witness `load` needs `feeds`, and `off-below` must not be above `on-above`".to_owned()
-        );
+    if node.load.is_some_and(|load| load.off_below.0 > load.on_above.0) {
+        return Err("`off-below` must not be above `on-above`".to_owned());
     }
-    let blind = node.feeds().find(|feed| !protocol::of(&feed.device).measures(feed));
-    blind.map_or(Ok(()), |feed| {
-        Err(format!(
-            "{} describes no load for {feed}; use the witness `bmc`, or add `watts` to a copy of the folder",
-            feed.device.spec.id
-        ))
-    })
+    Ok(())
 }
 
 /// Checks what only a node that may be switched needs.

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 
 use fencelab_devices::Power;
 use fencelab_suites::Action;
-use serde::{Deserialize, Deserializer};
+use serde::Deserialize;
 
-use crate::settings::{Seconds, Watts};
+use crate::settings::{PlugName, Seconds, Watts};
 
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -51,8 +51,26 @@ pub(super) struct Device {
     pub(super) agent: Option<String>,
     #[serde(default)]
     pub(super) serial_at: Vec<String>,
+    pub(super) load_at: Option<LoadAt>,
     #[serde(default)]
     pub(super) options: BTreeMap<String, String>,
+}
+
+/// Where a console or a Redfish service shows the load of a plug. `{plug}` stands for the plug in `ask` and `find`.
+#[derive(Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct LoadAt {
+    /// The texts to type, or the path of one resource.
+    pub(crate) ask: Vec<String>,
+    /// A regular expression with a group for the number, or a JSON pointer.
+    pub(crate) find: String,
+    /// The load for which the number 1 stands.
+    #[serde(default = "one_watt")]
+    pub(crate) unit: Watts,
+}
+
+fn one_watt() -> Watts {
+    Watts(1.0)
 }
 
 #[derive(Default, Deserialize)]
@@ -72,8 +90,7 @@ pub(super) struct Node {
 #[serde(deny_unknown_fields)]
 pub(super) struct Feed {
     pub(super) device: String,
-    #[serde(deserialize_with = "text_or_number")]
-    pub(super) outlet: String,
+    pub(super) outlet: PlugName,
     #[serde(default)]
     pub(super) name: String,
 }
@@ -99,11 +116,4 @@ pub(crate) struct Load {
 
 fn usual_lag() -> Seconds {
     Seconds(2.0)
-}
-
-fn text_or_number<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
-    Ok(match toml::Value::deserialize(deserializer)? {
-        toml::Value::String(text) => text,
-        other => other.to_string(),
-    })
 }

@@ -4,15 +4,19 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use fencelab_devices::Power;
-use fencelab_process::{ProcessGroup, Signal};
+use fencelab_process::ProcessGroup;
+
+use super::process::MachineProcess;
 
 /// How long a command may take.
 const PATIENCE: Duration = Duration::from_secs(120);
 /// The exit status of a status command for a machine that is off, as for a service (LSB).
 const NOT_RUNNING: i32 = 3;
-/// Runs `$1`, and kills its process group when standard input ends, which also happens if this program is killed.
-const TETHERED: &str =
-    r#"exec 3<&0 </dev/null; (trap '' TERM; read -r _ <&3; kill -s KILL 0) & exec sh -c "$1" 3<&-"#;
+/// Replaces the name in `$1` by the UUID of its domain. virsh would take a number for the id of another domain.
+const BY_UUID: &str = r#"uuid=$(virsh -q list --all --uuid --name | while read -r uuid name; do [ "$name" != "$1" ] || echo "$uuid"; done)
+[ -n "$uuid" ] || { echo "libvirt has no domain with the name $1" >&2; exit 1; }; set -- "$uuid"; "#;
+/// Succeeds if the domain has a managed save, from which `virsh start` would resume it with its old memory.
+const IS_SAVED: &str = r#"info=$(LC_ALL=C virsh -q dominfo --domain "$1") || exit 1; echo "$info" | grep -q '^Managed save: *yes'"#;
 
 /// Commands for a shell, in which `$1` is the name of the machine.
 #[derive(Debug, Default)]
@@ -24,7 +28,9 @@ pub(super) struct Backend {
     pub(super) status: Option<String>,
     shutdown: Option<String>,
     interrupt: Option<String>,
-    process: Option<ProcessGroup>,
+    /// Starts the machine anew if it is on only by its saved memory.
+    wake: Option<String>,
+    process: Option<MachineProcess>,
     is_domain: bool,
     /// When it was last switched.
     switched: Option<Instant>,
@@ -34,31 +40,36 @@ impl std::str::FromStr for Backend {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let status = |ask: String, off: &str| {
-            Some(format!(
-                r#"state=$(LC_ALL=C {ask} "$1") || exit 1; [ "$state" != '{off}' ] || exit {NOT_RUNNING}"#
-            ))
-        };
         let mut backend = Self::default();
         match text.split_once(':') {
             Some(("libvirt", name)) => {
                 backend.is_domain = true;
+                let lookup = if name.trim().parse::<i64>().is_ok() { BY_UUID } else { "" };
                 let virsh = |verb| format!(r#"virsh -q {verb} --domain "$1""#);
-                (backend.name, backend.on, backend.status) = (
-                    name.to_owned(),
-                    virsh("start"),
-                    status("virsh -q domstate --domain".to_owned(), "shut off"),
-                );
-                [backend.off, backend.shutdown, backend.interrupt] =
-                    ["destroy", "shutdown", "inject-nmi"].map(|verb| Some(virsh(verb)));
+                let [state, boot] = ["domstate", "start --force-boot"].map(virsh);
+                let [destroy, discard] = ["destroy", "managedsave-remove"].map(virsh);
+                backend.name = name.to_owned();
+                backend.on = format!("{lookup}{boot}");
+                backend.status = Some(format!(
+                    r#"{lookup}state=$(LC_ALL=C {state}) || exit 1; [ "$state" = 'shut off' ] || exit 0; {IS_SAVED} || exit {NOT_RUNNING}"#
+                ));
+                backend.wake = Some(format!("{lookup}{IS_SAVED} || exit 0; {boot}"));
+                // After a failure the state is asked for.
+                backend.off = Some(format!("{lookup}{destroy} || {{ {discard}; exit 1; }}"));
+                [backend.shutdown, backend.interrupt] =
+                    ["shutdown", "inject-nmi"].map(|verb| Some(format!("{lookup}{}", virsh(verb))));
             }
             Some((engine @ ("docker" | "podman"), name)) => {
                 let container = |verb| format!(r#"{engine} container {verb} -- "$1""#);
                 (backend.name, backend.on) = (name.to_owned(), container("start"));
-                // A paused container has its process, too.
-                backend.status =
-                    status(format!("{engine} container inspect -f '{{{{.State.Pid}}}}' --"), "0");
-                [backend.off, backend.shutdown] = ["kill", "stop"].map(|verb| Some(container(verb)));
+                // A container that is paused, restarting or in a state that we do not know may still come back.
+                backend.status = Some(format!(
+                    "state=$({}) || exit 1; case $state in exited|stopped|created|configured|initialized|dead) exit {NOT_RUNNING}; esac",
+                    container("inspect -f '{{.State.Status}}'")
+                ));
+                // Between two runs there is nothing to kill, and only `stop` ends the restarts.
+                backend.off = Some(format!("{} || {}", container("kill"), container("stop -t 0")));
+                backend.shutdown = Some(container("stop"));
             }
             Some(("run", command)) => command.clone_into(&mut backend.on),
             _ => {
@@ -101,8 +112,7 @@ impl Backend {
     /// Returns the state of the machine, or `None` if there is no way to ask.
     pub(super) fn power(&mut self) -> Result<Option<Power>, String> {
         if self.off.is_none() {
-            if self.process.as_mut().is_some_and(|process| matches!(process.try_wait(), Ok(Some(_)))) {
-                // This ends the tether, and with it whatever the process has left.
+            if self.process.as_mut().map_or(Ok(false), MachineProcess::has_ended)? {
                 self.process = None;
             }
             return Ok(Some(if self.process.is_some() { Power::On } else { Power::Off }));
@@ -120,11 +130,14 @@ impl Backend {
         let code = match (&self.off, power) {
             (Some(off), _) => self.run(if power == Power::On { &self.on } else { off })?,
             (None, Power::Off) => {
-                return self.process.take().map_or(Ok(()), |mut process| kill(&mut process));
+                self.process.as_mut().map_or(Ok(()), MachineProcess::kill)?;
+                self.process = None;
+                return Ok(());
             }
             (None, Power::On) => {
-                self.process =
-                    Some(self.process.take().map_or_else(|| spawn(TETHERED, &self.on, Stdio::piped()), Ok)?);
+                if self.power()? == Some(Power::Off) {
+                    self.process = Some(MachineProcess::start(&self.on)?);
+                }
                 return Ok(());
             }
         };
@@ -142,10 +155,18 @@ impl Backend {
 
     /// Asks the machine to shut down, and returns whether there is a way to ask.
     pub(super) fn shut_down(&mut self) -> Result<bool, String> {
-        match &self.process {
-            Some(process) => signal(process, Signal::SIGTERM).map(|()| true),
+        match &mut self.process {
+            Some(process) => {
+                process.terminate();
+                Ok(true)
+            }
             None => self.shutdown.as_ref().map_or(Ok(false), |command| self.run(command).map(|_| true)),
         }
+    }
+
+    /// Carries out "on" for a machine that counts as on already.
+    pub(super) fn wake(&self) -> Result<(), String> {
+        self.wake.iter().try_for_each(|command| self.run(command).map(drop))
     }
 
     pub(super) fn interrupt(&self) -> Result<(), String> {
@@ -153,7 +174,7 @@ impl Backend {
     }
 
     fn run(&self, command: &str) -> Result<i32, String> {
-        let (mut child, start) = (spawn(command, &self.name, Stdio::null())?, Instant::now());
+        let (mut child, start) = (spawn(command, &self.name)?, Instant::now());
         while start.elapsed() < PATIENCE {
             if let Some(status) = child.try_wait().map_err(|error| error.to_string())? {
                 return status.code().ok_or_else(|| format!("its command ended with {status}"));
@@ -166,15 +187,11 @@ impl Backend {
     }
 }
 
-fn spawn(script: &str, argument: &str, input: Stdio) -> Result<ProcessGroup, String> {
+fn spawn(script: &str, argument: &str) -> Result<ProcessGroup, String> {
     // Our standard output is for the lines that say what is ready.
     let mut command = Command::new("sh");
-    command.args(["-c", script, "sh", argument]).stdin(input).stdout(std::io::stderr());
+    command.args(["-c", script, "sh", argument]).stdin(Stdio::null()).stdout(std::io::stderr());
     ProcessGroup::spawn(command).map_err(|error| format!("cannot run sh: {error}"))
-}
-
-fn signal(child: &ProcessGroup, signal: Signal) -> Result<(), String> {
-    child.signal(signal).map_err(|error| format!("cannot send {signal}: {error}"))
 }
 
 fn kill(child: &mut ProcessGroup) -> Result<(), String> {

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use fencelab_devices::Power;
 
 /// The name of a domain cannot have a slash.
-const LISTS: &str = "list --name; echo /; list --name --inactive";
+const LISTS: &str = "list --name; echo /; list --name --inactive --without-managed-save";
 const AGE_MAX: Duration = Duration::from_millis(500);
 
 /// Returns the state of a domain, if a list that was made after `since` shows it.
@@ -26,7 +26,7 @@ fn listed(lists: &str, name: &str) -> Option<Power> {
     match [active, inactive].map(|list| list.lines().any(|line| line == name && !line.is_empty())) {
         [true, false] => Some(Power::On),
         [false, true] => Some(Power::Off),
-        // It has changed between the two lists, or it is named by its UUID.
+        // It has a saved state, has changed between the two lists, or is named by its UUID.
         _ => None,
     }
 }

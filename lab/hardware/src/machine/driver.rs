@@ -191,9 +191,10 @@ impl Driver {
                 }
                 (Power::Off, Power::On) => self.boot(),
                 // Somebody else may have started it since the last poll.
-                (Power::Off, Power::Off) if self.backend.power() == Ok(Some(Power::On)) => {
+                (Power::Off, Power::Off) if !matches!(self.backend.power(), Ok(None | Some(Power::Off))) => {
                     self.set(Power::Off)
                 }
+                (Power::On, Power::On) if power == Power::On && cord.is_switch => self.backend.wake(),
                 _ => Ok(()),
             };
             done.inspect_err(|_| cord.with(|plant| plant.give_up(cord.index)))?;

@@ -3,6 +3,7 @@
 mod backend;
 mod domains;
 mod driver;
+mod process;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -12,7 +13,7 @@ use fencelab_devices::DeviceSpec;
 use serde::Deserialize;
 
 use crate::Error;
-use crate::settings::{self, Seconds, Watts};
+use crate::settings::{self, PlugName, Seconds, Watts};
 pub use driver::Running;
 
 /// A machine as `--power` or a file describes it.
@@ -23,7 +24,7 @@ pub struct Machine {
     #[serde(skip)]
     name: Option<String>,
     power: String,
-    plugs: Vec<String>,
+    plugs: Vec<PlugName>,
     status: Option<String>,
     #[serde(default)]
     boot: Seconds,
@@ -44,7 +45,7 @@ impl std::str::FromStr for Machine {
         power.parse::<backend::Backend>()?;
         Ok(Self {
             power: power.to_owned(),
-            plugs: plugs.split(',').map(str::to_owned).collect(),
+            plugs: plugs.split(',').map(|plug| toml::Value::from(plug).into()).collect(),
             ..Self::default()
         })
     }
@@ -66,7 +67,8 @@ impl Machine {
     }
 
     fn title(&self) -> String {
-        self.name.clone().unwrap_or_else(|| format!("the machine at plug {}", self.plugs.join(",")))
+        let plugs: Vec<&str> = self.plugs.iter().map(|plug| plug.text.as_str()).collect();
+        self.name.clone().unwrap_or_else(|| format!("the machine at plug {}", plugs.join(",")))
     }
 
     /// Finds the plugs of all machines among these devices. Returns the names of outlets by the number of their device and their index:
@@ -85,7 +87,8 @@ impl Machine {
             let wrong = |what: String| Error::Input(format!("{title}: {what}"));
             machine.power.parse::<backend::Backend>().map_err(wrong)?;
             let mut letters = 'a'..='z';
-            for text in &machine.plugs {
+            for name in &machine.plugs {
+                let text = &name.text;
                 let (plug, number) = text.trim().rsplit_once('@').unwrap_or((text.trim(), "0"));
                 let number = number.parse().ok().filter(|number: &usize| *number < devices.len());
                 let number = number.ok_or_else(|| {
@@ -95,6 +98,7 @@ impl Machine {
                     ))
                 })?;
                 let DeviceSpec { id, plant, .. } = &*devices[number];
+                name.check(plant).map_err(wrong)?;
                 let index = plant.index(plug).ok_or_else(|| {
                     wrong(format!("{id} has no plug `{plug}`; its first plug is `{}`", plant.plugs[0].0))
                 })?;

@@ -1,6 +1,7 @@
-//! What the lab asks a device without an agent: its serial number and its load. A protocol that has no row in [`of`] gets the
-//! defaults.
+//! What the lab asks a device without an agent: its serial number and its load. A protocol that has no row in [`of`] is
+//! treated as a console.
 
+mod console;
 mod ipmi;
 mod redfish;
 pub(crate) mod snmp;
@@ -8,10 +9,9 @@ pub(crate) mod snmp;
 use std::time::Duration;
 
 use fencelab_link::live::LiveWorld;
-use fencelab_link::{Datagrams, Heard, World};
+use fencelab_link::{Datagrams, World};
 
-use crate::guard;
-use crate::inventory::{Outlet, RealDevice};
+use crate::inventory::{LoadAt, Outlet, RealDevice};
 
 pub(crate) type Answer<T> = Result<T, Box<dyn std::error::Error>>;
 pub(crate) type Options = Vec<(String, String)>;
@@ -24,14 +24,15 @@ pub(crate) fn of(device: &RealDevice) -> &'static dyn Protocol {
         "ipmi" => &ipmi::Ipmi,
         "redfish" => &redfish::Redfish,
         "snmp" => &snmp::Snmp,
-        _ => &Plain,
+        _ => &console::Console,
     }
 }
 
 pub(crate) trait Protocol {
     /// Returns texts among which the serial number must be, or `None` if there is no way to ask for it.
     fn identity(&self, device: &RealDevice) -> Answer<Option<Vec<String>>> {
-        (!device.serial_at.is_empty()).then(|| Ok(vec![converse(device)?])).transpose()
+        let ask = || Ok(vec![console::converse(device, &device.serial_at, Duration::from_secs(1))?]);
+        (!device.serial_at.is_empty()).then(ask).transpose()
     }
 
     /// Returns the options that an agent needs for the device's login.
@@ -49,6 +50,21 @@ pub(crate) trait Protocol {
         Vec::new()
     }
 
+    /// Checks the key `load-at` of the lab's file.
+    fn check_load_at(&self, _: &LoadAt) -> Answer<()> {
+        Err("it is only for consoles and Redfish".into())
+    }
+
+    /// Returns whether the load cannot be read while an agent talks to the device.
+    fn takes_turns(&self) -> bool {
+        false
+    }
+
+    /// Returns the seconds that one reading of the load may take.
+    fn reading_time(&self) -> f64 {
+        0.0
+    }
+
     /// Returns whether [`watts`](Self::watts) can work.
     fn measures(&self, _: &Outlet) -> bool {
         false
@@ -57,28 +73,6 @@ pub(crate) trait Protocol {
     fn watts(&self, _: &Outlet) -> Answer<f64> {
         Err("the device measures no load".into())
     }
-}
-
-struct Plain;
-
-impl Protocol for Plain {}
-
-/// Sends each text of `serial-at` when the device pauses, and returns all that the device has said.
-fn converse(device: &RealDevice) -> Answer<String> {
-    const PAUSE: Duration = Duration::from_secs(1);
-    let (mut world, login) = (LiveWorld::quiet(), device.login.credentials());
-    let mut stream = world.stream(&device.target, &guard::way(device), PATIENCE)?;
-    let mut said = Vec::new();
-    for text in std::iter::once(&String::new()).chain(&device.serial_at) {
-        stream.send(text.replace("{user}", &login.user).replace("{password}", &login.password).as_bytes())?;
-        let until = world.now() + PATIENCE;
-        while world.now() < until
-            && let Heard::Bytes(bytes) = stream.receive(world.now() + PAUSE)?
-        {
-            said.extend(bytes);
-        }
-    }
-    Ok(String::from_utf8_lossy(&said).into_owned())
 }
 
 /// What a client does after a datagram, or after silence.

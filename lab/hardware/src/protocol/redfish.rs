@@ -1,4 +1,4 @@
-//! Redfish: the serial numbers and UUIDs of the first system and of the service.
+//! Redfish: the serial numbers and UUIDs of the first system and of the service, and the load of a system's chassis.
 
 use fencelab_devices::RedfishFace;
 use fencelab_link::live::LiveWorld;
@@ -8,7 +8,8 @@ use serde_json::Value;
 
 use super::{Answer, PATIENCE, Protocol};
 use crate::guard;
-use crate::inventory::RealDevice;
+use crate::inventory::{LoadAt, Outlet, RealDevice};
+use crate::settings::Watts;
 
 pub(super) struct Redfish;
 
@@ -24,6 +25,72 @@ impl Protocol for Redfish {
         }
         Ok(Some(texts))
     }
+
+    fn check_load_at(&self, load_at: &LoadAt) -> Answer<()> {
+        match &load_at.ask[..] {
+            [path] if path.starts_with('/') && load_at.find.starts_with('/') => Ok(()),
+            _ => {
+                Err("`ask` must hold one path, and `find` a JSON pointer such as \"/PowerWatts/Reading\""
+                    .into())
+            }
+        }
+    }
+
+    fn reading_time(&self) -> f64 {
+        2.0
+    }
+
+    fn measures(&self, outlet: &Outlet) -> bool {
+        outlet.device.load_at.is_some() || system(outlet).is_some()
+    }
+
+    fn watts(&self, outlet: &Outlet) -> Answer<f64> {
+        let device = &outlet.device;
+        let found = &device.found_load_at[outlet.index];
+        let load_at = match device.load_at.as_ref().or(found.get()) {
+            Some(known) => known,
+            None => {
+                let system = system(outlet).ok_or("the plug has no system")?;
+                let load_at = find_load_at(&system, |uri| get(device, uri))?;
+                found.get_or_init(|| load_at)
+            }
+        };
+        let [path, pointer] =
+            [&load_at.ask[0], &load_at.find].map(|text| text.replace("{plug}", outlet.id()));
+        let number =
+            get(device, &path)?.pointer(&pointer).and_then(Value::as_f64).filter(|watts| *watts >= 0.0);
+        Ok(number.ok_or_else(|| format!("{path} has no load at {pointer}"))? * load_at.unit.0)
+    }
+}
+
+fn system(outlet: &Outlet) -> Option<String> {
+    outlet.device.spec.faces[0].of::<RedfishFace>()?.system_of(outlet.index)
+}
+
+/// Finds the meter of the chassis that holds only this system. A meter that other systems share would prove nothing.
+fn find_load_at(system: &str, get: impl Fn(&str) -> Answer<Value>) -> Answer<LoadAt> {
+    const METERS: [(&str, &str); 2] =
+        [("EnvironmentMetrics", "/PowerWatts/Reading"), ("Power", "/PowerControl/0/PowerConsumedWatts")];
+    let path = |link: &Value| {
+        let path = link["@odata.id"].as_str()?;
+        (path.starts_with("/redfish/") && path.chars().all(|c| c.is_ascii_graphic())).then(|| path.to_owned())
+    };
+    let paths = |links: &Value| -> Vec<_> { links.as_array().into_iter().flatten().map(path).collect() };
+    for chassis in paths(&get(system)?["Links"]["Chassis"]).into_iter().flatten() {
+        let chassis = get(&chassis)?;
+        if !matches!(&paths(&chassis["Links"]["ComputerSystems"])[..], [Some(only)] if only.trim_end_matches('/') == system)
+        {
+            continue;
+        }
+        for (name, pointer) in METERS {
+            if let Some(meter) = path(&chassis[name])
+                && get(&meter).is_ok_and(|meter| meter.pointer(pointer).is_some_and(Value::is_number))
+            {
+                return Ok(LoadAt { ask: vec![meter], find: pointer.to_owned(), unit: Watts(1.0) });
+            }
+        }
+    }
+    Err(format!("no chassis that holds only {system} reports a load; set `load-at`").into())
 }
 
 fn get(device: &RealDevice, uri: &str) -> Answer<Value> {
@@ -49,4 +116,32 @@ fn get(device: &RealDevice, uri: &str) -> Answer<Value> {
         return Err(format!("it answers {uri} with status {}", response.status).into());
     }
     Ok(serde_json::from_slice(&response.body)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_a_meter_of_the_system_alone_counts() {
+        let link = |name: &str| json!({"@odata.id": format!("/redfish/{name}")});
+        let service = json!({
+            "/redfish/a": {"Links": {"Chassis": [link("enclosure"), link("blade")]}},
+            "/redfish/b": {"Links": {"Chassis": [link("enclosure")]}},
+            "/redfish/enclosure": {"Links": {"ComputerSystems": [link("a"), link("b")]}, "Power": link("all")},
+            "/redfish/all": {"PowerControl": [{"PowerConsumedWatts": 900}]},
+            "/redfish/blade": {
+                "Links": {"ComputerSystems": [link("a/")]},
+                "EnvironmentMetrics": link("heat"),
+                "Power": link("own"),
+            },
+            "/redfish/heat": {"PowerWatts": {"Reading": null}},
+            "/redfish/own": {"PowerControl": [{"PowerConsumedWatts": 120}]},
+        });
+        let meter = |system| find_load_at(system, |uri| Ok(service[uri].clone())).ok().map(|found| found.ask);
+        assert_eq!(meter("/redfish/a"), Some(vec!["/redfish/own".to_owned()]));
+        assert_eq!(meter("/redfish/b"), None);
+    }
 }

@@ -4,6 +4,7 @@ mod play;
 mod truth;
 
 use std::fs::File;
+use std::process::Command;
 use std::sync::{Arc, Mutex};
 
 use fencelab_devices::Power;
@@ -11,10 +12,11 @@ use fencelab_suites::Stop;
 
 use crate::access::Access;
 use crate::guard::Permit;
-use crate::interlock::{self, Interlock};
+use crate::interlock::{Interlock, Purpose};
 use crate::inventory::Node;
+use crate::supervisor::Supervisor;
 use crate::witness::{BRISK, Watch};
-use crate::{Error, Status, Store, clock, lock};
+use crate::{Error, Status, Store, clock, lock, reservation};
 
 /// The state of each outlet of a node. `None` is unknown, or to be left as it is.
 type States = Vec<Option<Power>>;
@@ -28,100 +30,121 @@ pub struct Session<'a> {
     interlock: Arc<Mutex<Interlock>>,
     /// Shows the user what takes long.
     say: &'a dyn Fn(&str),
-    _wanted: File,
+    _wanted: Option<File>,
+    /// It comes last, because it can restore only after the witnesses of this process have let go of their port.
+    supervisor: Option<Supervisor>,
 }
 
 impl<'a> Session<'a> {
-    /// Reserves a node and starts its witnesses. Nothing is switched.
+    /// Reserves a node for a test, and starts its witnesses and its supervisor. Nothing is switched. `supervisor` is a command that
+    /// calls [`supervise`](crate::supervise).
     ///
     /// # Errors
-    /// Somebody else has the node.
+    /// Somebody else has the node, an earlier run has not restored it, or this machine refuses something.
     pub fn open(
         node: &Arc<Node>,
         access: &Arc<Access>,
         store: &Store,
+        supervisor: Command,
         say: &'a dyn Fn(&str),
     ) -> Result<Self, Error> {
-        let interlock = Arc::new(Mutex::new(Interlock::reserve(node, store)?));
+        let mut interlock = Interlock::reserve(node, store, say)?;
+        if let Some(run) = interlock.unfinished() {
+            return Err(node.broken(run.broken.as_deref().unwrap_or("a run has not finished")));
+        }
         let wanted = store.lock(&format!("{}.wanted", node.key()))?;
-        let mut watch = Watch::start(node, access, store, BRISK)?;
-        let status =
-            Status { holder: Some(interlock::user()), ..Status::new(node) }.publish(node, &mut watch, store);
-        Ok(Self {
+        let watch = Watch::start(node, access, store, BRISK)?;
+        let supervisor =
+            (!node.allow.is_empty()).then(|| Supervisor::start(supervisor, node, store)).transpose()?;
+        interlock.supervisor = supervisor.as_ref().map(|supervisor| supervisor.link.clone());
+        interlock.hold_place(Purpose::Testing)?;
+        let mut session = Self::new(interlock, node, access, store, watch, Some(wanted), say);
+        session.supervisor = supervisor;
+        Ok(session)
+    }
+
+    /// Continues a run that has died. If the witnesses cannot start, the outlets are still restored, but that is not confirmed.
+    pub(crate) fn for_restoring(
+        interlock: Interlock,
+        node: &Arc<Node>,
+        access: &Arc<Access>,
+        store: &Store,
+        say: &'a dyn Fn(&str),
+    ) -> Self {
+        let wanted = store.lock(&format!("{}.wanted", node.key())).ok();
+        let watch = Watch::start(node, access, store, BRISK).unwrap_or_else(Watch::failed);
+        Self::new(interlock, node, access, store, watch, wanted, say)
+    }
+
+    fn new(
+        interlock: Interlock,
+        node: &Arc<Node>,
+        access: &Arc<Access>,
+        store: &Store,
+        mut watch: Watch,
+        wanted: Option<File>,
+        say: &'a dyn Fn(&str),
+    ) -> Self {
+        let status = Status { holder: Some(reservation::user()), ..Status::new(node) };
+        Self {
             node: Arc::clone(node),
             access: Arc::clone(access),
+            status: status.publish(node, &mut watch, store),
             watch,
-            status,
-            interlock,
+            interlock: Arc::new(Mutex::new(interlock)),
             say,
             _wanted: wanted,
-        })
-    }
-
-    /// Returns whether a run has left something to restore, or is still going on.
-    ///
-    /// # Errors
-    /// A journal cannot be read.
-    pub fn is_unfinished(node: &Node, store: &Store) -> Result<bool, Error> {
-        node.outlets.iter().try_fold(false, |any, outlet| {
-            Ok(any || interlock::Journal::of(store, outlet)?.unfinished.is_some())
-        })
-    }
-
-    /// Restores what an earlier run has left, unless the node is broken.
-    ///
-    /// # Errors
-    /// The node is broken, or turns out to be.
-    pub fn resume(&self) -> Result<(), Error> {
-        let broken = lock(&self.interlock).unfinished().and_then(|run| run.broken.clone());
-        broken.map_or_else(|| self.restore(), |why| Err(self.broken(&why)))
+            supervisor: None,
+        }
     }
 
     /// Brings the outlets back into the states in the journal, and has the witnesses confirm it. Ctrl-C does not stop this.
     ///
     /// # Errors
-    /// That has failed. The node is marked as broken, and stays reserved.
+    /// That has failed, and the node is marked as broken and stays reserved. Or the journal cannot be written.
     pub fn restore(&self) -> Result<(), Error> {
+        self.restore_with_attempts(1)
+    }
+
+    /// Restores, and tries again while a device does not answer as it should.
+    pub(crate) fn restore_with_attempts(&self, attempts: usize) -> Result<(), Error> {
+        const PAUSE: f64 = 5.0;
         if lock(&self.interlock).unfinished().is_none() {
             return Ok(());
         }
         (self.say)(&format!("Restoring {}.", self.node.name));
         lock(&self.status).doing = Some("restoring".to_owned());
         let found = lock(&self.interlock).found.clone();
-        let result = self.bring(&found, true, &Stop::default()).map_err(|error| error.to_string());
-        lock(&self.interlock).finish(result.as_ref().err().map(String::as_str))?;
-        (self.say)(&format!(
-            "{} is {}, as its witnesses confirm.",
-            self.node.name,
-            result.map_err(|why| self.broken(&why))?.0
-        ));
-        Ok(())
-    }
-
-    /// Gives up the journal without switching, after a person has looked after the node.
-    ///
-    /// # Errors
-    /// The journal cannot be written.
-    pub fn forget(&self) -> Result<(), Error> {
-        lock(&self.interlock).finish(None)
-    }
-
-    fn broken(&self, why: &str) -> Error {
-        Error::Refused(format!(
-            "{0} is broken and stays reserved: {why}. Fix that, then run `fencelab lab restore {0}`",
-            self.node.name
-        ))
+        let stop = Stop::default();
+        let held = lock(&self.interlock).hold_place(Purpose::Restoring);
+        let mut result = held.and_then(|()| self.bring(&found, Purpose::Restoring, &stop));
+        for _ in 1..attempts {
+            if matches!(result, Err(Error::Unreachable(_))) {
+                clock::wait_until(clock::now() + PAUSE, &stop);
+                result = self.bring(&found, Purpose::Restoring, &stop);
+            }
+        }
+        let result = result.map_err(|error| error.to_string());
+        let saved = lock(&self.interlock).finish(result.as_ref().err().map(String::as_str));
+        let (power, _) = result.map_err(|why| self.node.broken(&why))?;
+        (self.say)(&format!("{} is {power}, as its witnesses confirm.", self.node.name));
+        saved.map_err(|error| {
+            Error::System(format!(
+                "{0} is restored, but stays reserved: {error}; fix that, then run `fencelab lab restore {0}`",
+                self.node.name
+            ))
+        })
     }
 
     /// Returns a permit for some outlets of one device.
-    fn permit(&self, outlets: &[usize], is_restoring: bool) -> Permit {
+    fn permit(&self, outlets: &[usize], purpose: Purpose) -> Permit {
         let plugs: Vec<usize> = outlets.iter().map(|outlet| self.node.outlets[*outlet].index).collect();
         let outlet_of: std::collections::BTreeMap<usize, usize> =
             plugs.iter().copied().zip(outlets.iter().copied()).collect();
         let interlock = Arc::clone(&self.interlock);
         let decide = move |orders: &[(usize, _)]| {
             let orders: Vec<_> = orders.iter().map(|(plug, command)| (outlet_of[plug], *command)).collect();
-            lock(&interlock).permit(&orders, is_restoring)
+            lock(&interlock).permit(&orders, purpose)
         };
         Permit { plugs, decide: Box::new(decide) }
     }
@@ -177,7 +200,7 @@ impl<'a> Session<'a> {
         Ok(states)
     }
 
-    fn set(&self, index: usize, power: Power, is_restoring: bool, stop: &Stop) -> Result<(), Error> {
+    fn set(&self, index: usize, power: Power, purpose: Purpose, stop: &Stop) -> Result<(), Error> {
         let mut now = self.read(index, stop)?;
         // An order that is still on its way would undo what is set here.
         while lock(&self.interlock).journals[index].awaited.is_some_and(|(awaited, _)| awaited != power) {
@@ -187,23 +210,18 @@ impl<'a> Session<'a> {
         if now == power {
             return Ok(());
         }
-        if !is_restoring || power == Power::On {
+        if purpose == Purpose::Testing || power == Power::On {
             self.wait_for_limits(index, power, stop)?;
         }
         let outlet = &self.node.outlets[index];
         self.access.verify(&self.node, outlet, stop)?;
         // Behind the guard, a refusal would look like silence, and the agent would keep trying.
-        lock(&self.interlock).permit(&[], is_restoring).map_err(Error::Refused)?;
-        self.access.switch(outlet, power, self.permit(&[index], is_restoring), stop)
+        lock(&self.interlock).permit(&[], purpose).map_err(Error::Refused)?;
+        self.access.switch(outlet, power, self.permit(&[index], purpose), stop)
     }
 
     /// Brings the outlets into these states. Returns the state of the node, and a time after which the witnesses have confirmed it.
-    fn bring(
-        &self,
-        wanted: &[Option<Power>],
-        is_restoring: bool,
-        stop: &Stop,
-    ) -> Result<(Power, f64), Error> {
+    fn bring(&self, wanted: &[Option<Power>], purpose: Purpose, stop: &Stop) -> Result<(Power, f64), Error> {
         self.wait_for_devices(stop)?;
         let mut steps: Vec<(usize, Power)> =
             wanted.iter().enumerate().filter_map(|(index, power)| Some((index, (*power)?))).collect();
@@ -214,8 +232,8 @@ impl<'a> Session<'a> {
         let mut result = Ok(());
         for (index, power) in steps {
             // One failed device must not keep the others from bringing the node back.
-            if result.is_ok() || (is_restoring && power == Power::On) {
-                result = result.and(self.set(index, power, is_restoring, stop));
+            if result.is_ok() || (purpose == Purpose::Restoring && power == Power::On) {
+                result = result.and(self.set(index, power, purpose, stop));
             }
         }
         result?;
@@ -233,6 +251,7 @@ impl<'a> Session<'a> {
 
     /// Waits until the witnesses prove a state for some time after `since`. A node that is on must also send beats.
     fn confirm(&self, power: Power, since: f64, stop: &Stop) -> Result<(), Error> {
+        self.watch.failure.clone().map_or(Ok(()), Err)?;
         let (name, limits) = (&self.node.name, self.node.limits);
         let patience = if power == Power::On { limits.up_within } else { limits.off_within };
         let is_proven = self.watch.wait(patience, stop, |seen| {

@@ -12,6 +12,8 @@ use super::truth::Course;
 use super::{Session, States};
 use crate::access::Called;
 use crate::guard::{Dropped, Permit, veiled};
+use crate::interlock::Purpose;
+use crate::witness::Seen;
 use crate::witness::evidence::HOLD;
 use crate::{Error, TestPlan, clock, lock};
 
@@ -35,6 +37,9 @@ impl Session<'_> {
             self.access.verify(node, outlet, stop)?;
         }
         self.confirm(node.power(&found), clock::now(), stop)?;
+        if !node.allow.is_empty() && node.power(&found) == Power::On {
+            self.check_witnesses(node.outlets[test.outlets[0]].is_feed(), stop)?;
+        }
         let has_bmc = node.feeds().count() < node.outlets.len();
         lock(&self.interlock).found = match node.afterwards {
             None => found,
@@ -60,6 +65,31 @@ impl Session<'_> {
             .iter_mut()
             .for_each(|note| note.provenance = format!("hardware: {}, {}", device.name, device.serial));
         Ok(report)
+    }
+
+    /// Beats prove only that a node is on. This makes sure that the witness of "off" works, too, while the node still runs.
+    fn check_witnesses(&self, by_feeds: bool, stop: &Stop) -> Result<(), Error> {
+        let node = &self.node;
+        let load = |seen: &Seen| seen.evidence.last_load().filter(|_| !seen.has_unread_meter());
+        let works = |seen: &Seen| match load(seen) {
+            Some(power) => power != Some(Power::Off),
+            None => !by_feeds && seen.evidence.last_bmc() == Some(Power::On),
+        };
+        // A meter may lag behind a node that has just started.
+        if self.watch.wait(node.limits.off_within, stop, works) {
+            return Ok(());
+        }
+        let seen = lock(&self.watch.seen);
+        let why = match seen.errors.iter().next() {
+            _ if stop.is_asked() => return Err(Error::System("interrupted".to_owned())),
+            _ if load(&seen).is_some() => "its load is below `off-below` while it runs".to_owned(),
+            Some((witness, why)) => format!("the witness {witness} fails: {why}"),
+            None => "no witness besides the beats reports that it is on".to_owned(),
+        };
+        Err(Error::Refused(format!(
+            "{0} is not switched, because nothing could prove it off: {why}; see `fencelab lab check {0}`",
+            node.name
+        )))
     }
 }
 
@@ -92,7 +122,7 @@ impl Player<'_> {
     /// Prepares the node for a case, and returns a time after which it was in the state of the case.
     fn prepare(&self, case: &Case) -> Result<f64, Error> {
         let (session, stop) = (self.session, self.stop);
-        let (power, since) = session.bring(&self.wanted(case.power), false, stop)?;
+        let (power, since) = session.bring(&self.wanted(case.power), Purpose::Testing, stop)?;
         if power != case.power {
             return Err(Error::Refused(format!(
                 "{} is {power}, which is not the state for {}",
@@ -183,7 +213,8 @@ impl Hardware for Player<'_> {
         let session = self.session;
         let device = &session.node.outlets[self.test.outlets[0]].device;
         let since = (!case.action.is_offline()).then(|| self.prepare(case)).transpose()?;
-        let permit = since.map_or_else(Permit::questions, |_| session.permit(&self.test.outlets, false));
+        let permit =
+            since.map_or_else(Permit::questions, |_| session.permit(&self.test.outlets, Purpose::Testing));
         let called = session.access.call(device, subject, case, permit, watches_tools, self.stop)?;
         let target = since.map(|since| self.truth(case, &called, since)).transpose()?.unwrap_or_default();
         let Called { mut end, traffic, ended, .. } = called;

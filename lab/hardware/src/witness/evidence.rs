@@ -4,7 +4,7 @@ use fencelab_devices::Power;
 use fencelab_suites::truth::Testimony;
 
 /// Beats count as silent after ten intervals.
-const SILENCE: f64 = 1.0;
+pub(crate) const SILENCE: f64 = 1.0;
 /// A node may live this long after an agent has reported "off", because power supplies hold some charge.
 pub(crate) const HOLD: f64 = 0.25;
 /// How long signs are kept.
@@ -72,6 +72,21 @@ impl Evidence {
         self.signs
             .iter()
             .filter_map(|(at, sign)| if let Sign::Beat(boot) = sign { Some((*at, *boot)) } else { None })
+    }
+
+    /// Returns what the last reading of the load has meant, if there was one.
+    pub(crate) fn last_load(&self) -> Option<Option<Power>> {
+        self.signs
+            .iter()
+            .rev()
+            .find_map(|(_, sign)| if let Sign::Load(power) = sign { Some(*power) } else { None })
+    }
+
+    pub(crate) fn last_bmc(&self) -> Option<Power> {
+        self.signs
+            .iter()
+            .rev()
+            .find_map(|(_, sign)| if let Sign::Bmc(power) = sign { Some(*power) } else { None })
     }
 
     fn last_life(&self) -> f64 {

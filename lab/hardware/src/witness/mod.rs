@@ -37,12 +37,26 @@ pub(crate) struct Watch {
     pub(crate) seen: Arc<Mutex<Seen>>,
     /// How long a report of a device counts.
     pub(crate) valid: f64,
+    /// Why the witnesses have not started.
+    pub(crate) failure: Option<Error>,
     stop: Stop,
     threads: Vec<JoinHandle<()>>,
-    _lock: File,
+    _lock: Option<File>,
 }
 
 impl Watch {
+    /// Returns a watch that sees nothing.
+    pub(crate) fn failed(failure: Error) -> Self {
+        Self {
+            seen: Arc::default(),
+            valid: 0.0,
+            failure: Some(failure),
+            stop: Stop::default(),
+            threads: Vec::new(),
+            _lock: None,
+        }
+    }
+
     /// Starts the witnesses, which ask their devices every `period` seconds. It waits until no other process watches the node.
     pub(crate) fn start(
         node: &Arc<Node>,
@@ -53,13 +67,15 @@ impl Watch {
         let only = store.lock(&format!("{}.watched", node.key()))?;
         // Without a heartbeat, nothing can be called silent.
         let evidence = Evidence::since(if node.beats.is_some() { clock::now() } else { f64::MAX });
-        let valid = period + node.load.map_or(0.0, |load| load.lag.0) + 2.0;
+        let readings: f64 = node.meters.iter().map(|meter| protocol::of(&meter.device).reading_time()).sum();
+        let valid = period + node.load.map_or(0.0, |load| load.lag.0) + readings + 2.0;
         let mut watch = Self {
             seen: Arc::new(Mutex::new(Seen { evidence, ..Seen::default() })),
             valid,
+            failure: None,
             stop: Stop::default(),
             threads: Vec::new(),
-            _lock: only,
+            _lock: Some(only),
         };
         if let Some(address) = node.beats {
             let socket = UdpSocket::bind(address)
@@ -119,6 +135,11 @@ impl Drop for Watch {
 }
 
 impl Seen {
+    /// Returns whether the last reading of any meter has failed. "Off" needs all of them.
+    pub(crate) fn has_unread_meter(&self) -> bool {
+        self.watts.contains(&None)
+    }
+
     fn note(&mut self, witness: &'static str, at: f64, sign: Result<Sign, String>) {
         self.errors.remove(witness);
         match sign {
@@ -131,17 +152,21 @@ impl Seen {
 fn measure(node: &Node, load: Load, seen: &Mutex<Seen>) {
     let at = clock::now() - load.lag.0;
     let readings: Vec<_> = node
-        .feeds()
+        .meters
+        .iter()
         .map(|feed| protocol::of(&feed.device).watts(feed).map_err(|error| format!("{feed}: {error}")))
         .collect();
+    let failure = readings.iter().find_map(|reading| reading.clone().err());
     let highest = readings.iter().flatten().copied().fold(0.0, f64::max);
-    let power = match readings.iter().find_map(|reading| reading.clone().err()) {
+    let power = match failure.clone() {
         _ if highest > load.on_above.0 => Ok(Some(Power::On)),
         Some(why) => Err(why),
         None => Ok((highest < load.off_below.0).then_some(Power::Off)),
     };
     let mut seen = lock(seen);
     seen.note("load", at, power.map(Sign::Load));
+    // One high load proves life, but the other meter is still needed to prove "off".
+    seen.errors.extend(failure.map(|why| ("load", why)));
     seen.watts = readings.into_iter().map(Result::ok).collect();
 }
 

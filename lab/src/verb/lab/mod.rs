@@ -1,5 +1,6 @@
 //! `fencelab lab`: real hardware.
 
+mod restore;
 pub(super) mod suites;
 
 use std::path::PathBuf;
@@ -8,7 +9,7 @@ use std::sync::Arc;
 use clap::{Arg, Args, Subcommand};
 use fencelab_hardware::access::Access;
 use fencelab_hardware::inventory::{Lab, Node};
-use fencelab_hardware::{Session, Status, Store};
+use fencelab_hardware::{Status, Store};
 use fencelab_suites::Stop;
 
 use super::test::TestArgs;
@@ -17,7 +18,7 @@ use crate::control::{self, Site};
 use crate::exit::{Exit, Failure, OrExit};
 use crate::report::live::state;
 use crate::signals::{self, Signals};
-use crate::terminal::{harmless, tell};
+use crate::terminal::harmless;
 use crate::{address, output};
 
 /// Options of `lab`.
@@ -49,7 +50,7 @@ enum What {
         after_help = "Examples:\n  fencelab lab plan node1 --agent fence_mine\n  fencelab test node1 --lab lab.toml --agent fence_mine --plan ID"
     )]
     Plan(Box<TestArgs>),
-    /// Restore the nodes that a killed or failed run has left.
+    /// Restore the nodes that a run has left, as its journal says.
     #[command(after_help = "Examples:\n  fencelab lab restore\n  fencelab lab restore node1 --forget")]
     Restore {
         #[command(flatten)]
@@ -58,6 +59,9 @@ enum What {
         #[arg(long, requires = "names")]
         forget: bool,
     },
+    /// Restore the node of a test when standard input ends.
+    #[command(hide = true)]
+    Supervise(CorpusArgs),
     /// Serve a live page of the lab for browsers. Nothing is switched.
     #[command(after_help = "Examples:\n  fencelab lab serve --control 8080")]
     Serve {
@@ -140,7 +144,8 @@ pub(crate) fn run(args: LabArgs) -> Result<Exit, Failure> {
         }
         What::Check(nodes) => check(&nodes),
         What::Plan(args) => suites::plan(&args),
-        What::Restore { nodes, forget } => restore(&nodes, forget),
+        What::Restore { nodes, forget } => restore::run(&nodes, forget),
+        What::Supervise(corpus) => restore::supervise(&corpus),
         What::Serve { nodes, control, expose } => {
             address::may_listen(control.socket.ip(), expose)?;
             serve(&nodes, control)
@@ -177,24 +182,6 @@ fn lines(status: &Status) -> Vec<String> {
     }
     lines.extend(status.problems.iter().map(|problem| format!("  problem: {problem}")));
     lines
-}
-
-fn restore(args: &NodeArgs, forgets: bool) -> Result<Exit, Failure> {
-    let ((nodes, store), access) = (args.open()?, Access::new()?);
-    let restore = |node: &Arc<Node>| -> Result<(), Failure> {
-        if !Session::is_unfinished(node, &store)? {
-            return output::line(format!("{} has nothing to restore.", harmless(&node.name)));
-        }
-        let session = Session::open(node, &access, &store, &|words| eprintln!("{}", harmless(words)))?;
-        Ok(if forgets { session.forget() } else { session.restore() }?)
-    };
-    let mut exit = Exit::Success;
-    // One broken node must not keep the others off.
-    for failure in nodes.iter().filter_map(|node| restore(node).err()) {
-        tell(failure.error);
-        exit = failure.exit;
-    }
-    Ok(exit)
 }
 
 fn serve(args: &NodeArgs, address: control::Address) -> Result<Exit, Failure> {

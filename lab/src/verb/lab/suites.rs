@@ -8,10 +8,10 @@ use clap::Args;
 use fencelab_devices::Fault;
 use fencelab_hardware::access::Access;
 use fencelab_hardware::inventory::{Lab, Node};
-use fencelab_hardware::{Session, Store, TestPlan};
+use fencelab_hardware::{LabSources, Session, Store, TestPlan};
 use fencelab_suites::{Finding, Plan, Report, Suite};
 
-use super::{Files, STATE};
+use super::{Files, STATE, restore};
 use crate::exit::{Exit, Failure, OrExit};
 use crate::progress::Bar;
 use crate::scratch::Scratch;
@@ -57,6 +57,7 @@ impl HardwareArgs {
 
 /// Everything that the options ask for.
 struct Prepared {
+    lab: Lab,
     node: Arc<Node>,
     store: Store,
     plan: Plan,
@@ -97,7 +98,7 @@ fn prepare(args: &TestArgs) -> Result<Prepared, Failure> {
         );
         return Err(Failure::new(Exit::Input, words));
     }
-    Ok(Prepared { node, store, plan, test, finding })
+    Ok(Prepared { lab, node, store, plan, test, finding })
 }
 
 /// Narrows a plan to the case of a finding. The plugs are those of the node.
@@ -149,24 +150,22 @@ pub(super) fn plan(args: &TestArgs) -> Result<Exit, Failure> {
 pub(in crate::verb) fn test(args: &TestArgs) -> Result<Exit, Failure> {
     let _scratch = Scratch::start();
     let prepared = prepare(args)?;
-    let Prepared { node, store, plan, test, finding } = &prepared;
+    let Prepared { lab, node, store, plan, test, finding } = &prepared;
     let (access, bar) = (Access::new()?, RefCell::new(Bar::new()));
     let say = |words: &str| bar.borrow().say(&harmless(words));
     signals::ask_to_stop(plan.stop.clone())?;
-    // The plan of the earlier run has allowed this, so it needs no new one.
-    if Session::is_unfinished(node, store)? {
-        Session::open(node, &access, store, &say)?.resume()?;
-    }
+    let sources = LabSources { lab: Some(lab), corpus: &args.search.corpus.all()? };
+    restore::resume(node, sources, store, &say)?;
     let Some(id) = &args.hardware.plan else {
         let words = format!("this plan was not run; to run it, add --plan {}", prepared.show()?);
         return Err(Failure::new(Exit::Refused, words));
     };
     test.redeem(store, id)?;
-    let (session, outcome) =
-        (Session::open(node, &access, store, &say)?, suite_run::outcome_of("test", plan));
-    session.resume()?;
+    let session = Session::open(node, &access, store, restore::supervisor(), &say)?;
+    let outcome = suite_run::outcome_of("test", plan);
     let report = session.run(test, plan, &mut |progress| bar.borrow_mut().show(progress));
     let restored = session.restore();
+    drop(session);
     bar.borrow().end();
     let mut report = report?;
     report.troubles.extend(restored.as_ref().err().map(ToString::to_string));

@@ -17,22 +17,83 @@ fn programs() -> PathBuf {
     bin
 }
 
-#[test]
-fn a_place_is_held_for_the_run_and_checked_before_each_order() {
-    let bin = programs();
-    let (coordinator, rack) =
-        (Server::start(&bin.join("labgrid-coordinator"), "-l 127.0.0.1:{port}"), Rack::new());
-    let client = |line: &str| {
-        let mut client = Command::new(bin.join("labgrid-client"));
+/// A coordinator with the place `rack1`, in which the node of a rack is.
+struct Coordinator {
+    server: Server,
+    bin: PathBuf,
+}
+
+impl Coordinator {
+    fn start(rack: &Rack) -> Self {
+        let bin = programs();
+        let server = Server::start(&bin.join("labgrid-coordinator"), "-l 127.0.0.1:{port}");
+        let coordinator = Self { server, bin };
+        coordinator.add(rack);
+        coordinator.client("create");
+        coordinator
+    }
+
+    fn add(&self, rack: &Rack) {
+        rack.edit("lab.toml", "[limits]", &format!("coordinator = '{}'\n[limits]", self.server.address));
+        rack.edit("lab.toml", "allow =", "reserve = 'labgrid:rack1'\nallow =");
+    }
+
+    /// Runs labgrid's client as a colleague.
+    fn client(&self, line: &str) -> String {
+        let mut client = Command::new(self.bin.join("labgrid-client"));
         client.env_clear().envs([("LG_HOSTNAME", "far"), ("LG_USERNAME", "colleague")]);
         let ran =
-            run(client.args(["-x", &coordinator.address.to_string(), "-p", "rack1"]).args(line.split(' ')));
+            run(client.args(["-x", &self.server.address.to_string(), "-p", "rack1"]).args(line.split(' ')));
         assert_eq!(ran.code, Some(0), "{line}: {}", ran.text());
         ran.stdout
-    };
-    rack.edit("lab.toml", "[limits]", &format!("coordinator = '{}'\n[limits]", coordinator.address));
-    rack.edit("lab.toml", "allow =", "reserve = 'labgrid:rack1'\nallow =");
-    client("create");
+    }
+}
+
+#[test]
+fn restoring_needs_no_coordinator() {
+    let rack = Rack::new();
+    let coordinator = Coordinator::start(&rack);
+    let (mut run, held) = rack.wire.hold(1, || rack.spawn(&rack.plan(ONE_OFF)));
+    drop(coordinator);
+    run.kill().unwrap();
+    run.wait().unwrap();
+    held.deliver();
+    rack.wait_for_supervisor();
+    assert_eq!(moves(&rack.devices), ["11 off", "3 off", "3 on", "11 on"]);
+}
+
+#[test]
+fn a_place_is_found_by_its_alias_and_may_be_lent() {
+    let rack = Rack::new();
+    let coordinator = Coordinator::start(&rack);
+    rack.edit("lab.toml", "labgrid:rack1", "labgrid:top");
+    coordinator.client("add-alias top");
+    coordinator.client("acquire");
+    rack.expect(&rack.plan(ONE_OFF), 4, "is held by far/colleague");
+    coordinator.client("allow desk/tester");
+    rack.expect(&rack.plan(ONE_OFF), 0, "checks held");
+    assert!(coordinator.client("show").contains("acquired: far/colleague"));
+}
+
+#[test]
+fn the_last_of_two_tests_in_one_place_releases_it() {
+    let racks = [Rack::new(), Rack::with_serial("PDU-0002")];
+    let coordinator = Coordinator::start(&racks[0]);
+    coordinator.add(&racks[1]);
+    let options = format!("{ONE_OFF} --state {}", racks[0].path("state"));
+    let runs = racks.each_ref().map(|rack| rack.wire.hold(0, || rack.spawn(&rack.plan(&options))));
+    for ((run, held), holder) in runs.into_iter().zip(["desk/tester", "None"]) {
+        held.deliver();
+        ends(run, 0, "checks held");
+        assert!(coordinator.client("show").contains(&format!("acquired: {holder}")));
+    }
+}
+
+#[test]
+fn a_place_is_held_for_the_run_and_checked_before_each_order() {
+    let rack = Rack::new();
+    let coordinator = Coordinator::start(&rack);
+    let client = |line: &str| coordinator.client(line);
     let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(&format!("{ONE_OFF} {GIVES_UP}"))));
     // The run would acquire a free place again, as it must after a restart of the coordinator.
     let signal = |signal| kill(Pid::from_raw(run.id().cast_signed()), signal).unwrap();

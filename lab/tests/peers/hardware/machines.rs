@@ -6,7 +6,7 @@ use std::process::Command;
 use fencelab_peers::{Emulator, run};
 
 use crate::support::programs::LONG_TIMEOUTS;
-use crate::support::rack::{Desk, PASSWORD, PROCESS, Rack, emulate, get};
+use crate::support::rack::{Desk, FENCELAB, PASSWORD, PROCESS, Rack, emulate, get};
 
 /// Runs an agent of the field, and returns its exit code.
 fn fence(agent: &str, emulator: &Emulator, endpoint: usize, options: &str) -> i32 {
@@ -42,4 +42,42 @@ fn a_plug_is_off_only_when_its_machine_is() {
     std::fs::remove_file(desk.path("runs/busy")).unwrap();
     assert_eq!(fence("ipmilan", &bmc, 0, "-P -o off"), 0);
     assert!(!Path::new(&file).exists());
+}
+
+/// libvirt's test driver starts anew for each call of virsh, so the calls show what was switched.
+#[test]
+fn a_domain_is_found_by_its_name_and_is_on_while_it_has_a_saved_state() {
+    let desk = Desk::new();
+    let uuid = |number: usize| format!("00000000-0000-4000-8000-00000000000{number}");
+    let shut_off = "<test:runstate>5</test:runstate>";
+    let saved = format!("{shut_off}<test:hasmanagedsave>yes</test:hasmanagedsave>");
+    let domains = (1..).zip([("other", ""), ("1", shut_off), ("saved", &saved)]).map(|(number, (name, state))| {
+        format!(
+            "<domain type='test' xmlns:test='http://libvirt.org/schemas/domain/test/1.0'><name>{name}</name><uuid>{}</uuid>\
+             <memory>8192</memory><os><type>hvm</type></os>{state}</domain>",
+            uuid(number)
+        )
+    });
+    desk.write("host.xml", &format!("<node>{}</node>", domains.collect::<String>()));
+    let (calls, host) = (desk.path("calls"), desk.path("host.xml"));
+    desk.write(
+        "virsh",
+        &format!("#!/bin/sh\necho \"$*\" >>{calls}\nexec /usr/bin/virsh -c test://{host} \"$@\"\n"),
+    );
+    let path = format!("{}:/usr/bin:/bin", desk.path(""));
+    for (name, status, order, call) in [
+        ("1", 2, "on", format!("start --force-boot --domain {}", uuid(2))),
+        ("saved", 0, "off", "managedsave-remove --domain saved".to_owned()),
+    ] {
+        let words = ["emulate", "generic/bmc", "--power", &format!("system=libvirt:{name}")];
+        let bmc = Emulator::start_with(
+            Path::new(FENCELAB),
+            words,
+            2,
+            &[("PATH", &path), ("FENCELAB_PASSWORD", PASSWORD)],
+        );
+        assert_eq!(fence("ipmilan", &bmc, 0, "-P -o status"), status, "{name}");
+        fence("ipmilan", &bmc, 0, &format!("-P -o {order} --power-timeout=3"));
+        assert!(desk.read("calls").contains(&call), "{}", desk.read("calls"));
+    }
 }

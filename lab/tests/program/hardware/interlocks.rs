@@ -8,56 +8,6 @@ use nix::unistd::Pid;
 use crate::support::rack::{GIVES_UP, ONE_OFF, Rack, emulate, ends, moves};
 
 #[test]
-fn a_run_that_is_killed_before_or_after_any_order_is_restored() {
-    let kill_at = |order: usize, arrives: bool| {
-        let rack = Rack::new();
-        if order < 2 && !arrives {
-            // Restoring waits that long for a lost order to switch off.
-            rack.shorten_off_within();
-        }
-        let (mut run, held) = rack.wire.hold(order, || rack.spawn(&rack.plan(ONE_OFF)));
-        run.kill().unwrap();
-        run.wait().unwrap();
-        if arrives {
-            held.deliver();
-            rack.expect("lab restore", 0, "node1 is on, as its witnesses confirm");
-        } else {
-            drop(held);
-            // Any later test restores first, even one that may not run.
-            rack.expect(
-                &format!("test {ONE_OFF} --lab lab.toml"),
-                4,
-                "node1 is on, as its witnesses confirm",
-            );
-        }
-        assert_eq!(rack.states(), "on on on on", "order {order}");
-        rack.expect("lab restore", 0, "nothing to restore");
-    };
-    std::thread::scope(|scope| {
-        (0..8).for_each(|step| drop(scope.spawn(move || kill_at(step / 2, step % 2 == 0))))
-    });
-}
-
-#[test]
-fn a_node_that_was_off_ends_off_even_if_restoring_is_killed_too() {
-    let rack = Rack::new();
-    for outlet in [3, 11] {
-        rack.put(&format!("/devices/0/plugs/{outlet}"), r#"{"power":"off"}"#);
-    }
-    for (line, arrives) in [(rack.plan(ONE_OFF), true), ("lab restore".to_owned(), false)] {
-        let (mut run, held) = rack.wire.hold(0, || rack.spawn(&line));
-        run.kill().unwrap();
-        run.wait().unwrap();
-        if arrives {
-            held.deliver();
-        }
-    }
-    assert_eq!(rack.states(), "on on off on");
-    rack.expect("lab restore", 0, "node1 is off");
-    assert!(rack.states().starts_with("off off off"));
-}
-
-#[test]
 fn ctrl_c_restores_and_nobody_else_gets_the_outlets_meanwhile() {
     let rack = Rack::new();
     rack.write(
@@ -123,6 +73,53 @@ fn identities_must_match_and_protection_wins() {
 }
 
 #[test]
+fn protection_covers_every_entry_of_a_device() {
+    let rack = Rack::new();
+    let right = rack.read("lab.toml");
+    let port = rack.wire.address.port();
+    let outlet = "outlets = [{ device = 'twin', outlet = 3 }]";
+    for (twin, protected, code) in [
+        (format!("like = 'apc/rpdu'\naddress = '127.0.0.1:{port}'"), outlet, 4),
+        (format!("like = 'apc/rpdu'\naddress = 'localhost:{port}'\nserial = 'OTHER'"), outlet, 4),
+        (
+            format!("like = 'apc/rpdu'\naddress = '127.0.0.1:{port}'\nserial = 'OTHER'"),
+            "serials = ['other']",
+            4,
+        ),
+        ("like = 'apc/rpdu-cli'\naddress = '127.0.0.1:1'".to_owned(), outlet, 4),
+        ("like = 'apc/rpdu-cli'\naddress = '127.0.0.2:1'\nserial = 'pdu 0001'".to_owned(), outlet, 4),
+        ("like = 'apc/rpdu'\naddress = '127.0.0.1:1'\nserial = 'OTHER'".to_owned(), outlet, 0),
+    ] {
+        rack.write(
+            "lab.toml",
+            &format!("{right}[device.twin]\nlogin = 'pdu'\n{twin}\n[protect]\n{protected}"),
+        );
+        rack.expect(
+            &format!("lab plan {ONE_OFF}"),
+            code,
+            if code == 0 { "Plan id" } else { "protected, never switched" },
+        );
+    }
+}
+
+#[test]
+fn a_plan_ends_when_a_file_of_the_device_folder_changes() {
+    let rack = Rack::new();
+    std::fs::create_dir(rack.path("own")).unwrap();
+    let device = include_str!("../../../../transcripts/corpus/generic/bmc/device.toml");
+    rack.write("own/device.toml", &format!("{device}resources = 'resources.json'\n"));
+    rack.write("own/resources.json", r#"{"/redfish/v1": {}, "/redfish/v1/Systems/system": {}}"#);
+    rack.use_bmc();
+    rack.edit("lab.toml", "generic/bmc", "own");
+    let options = "node1 --agent builtin:fence_ipmilan --action off --fault=";
+    let planned = rack.plan(options);
+    rack.write("own/notes.txt", "This file describes nothing.");
+    assert_eq!(rack.plan(options), planned);
+    rack.edit("own/resources.json", "{}}", r#"{"Name": "new"}}"#);
+    rack.expect(&planned, 4, "has changed");
+}
+
+#[test]
 fn a_device_that_takes_over_the_address_during_a_run_is_not_switched() {
     let (rack, stranger) = (Rack::new(), emulate("apc/rpdu --plug 11=off --serial PDU-0002", 1));
     let before = moves(&stranger);
@@ -141,15 +138,13 @@ fn a_device_that_takes_over_the_address_during_a_run_is_not_switched() {
 #[test]
 fn no_order_passes_that_is_not_in_the_journal() {
     let rack = Rack::new();
-    // Restoring waits that long for the order that was dropped.
-    rack.shorten_off_within();
     let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(&format!("{ONE_OFF} {GIVES_UP}"))));
     let journal = rack.path("state/PDU-0001.3.journal");
     std::fs::remove_file(&journal).unwrap();
     std::fs::create_dir(&journal).unwrap();
     held.deliver();
-    ends(run, 7, "cannot write");
-    assert_eq!(moves(&rack.devices), ["11 off"]);
+    ends(run, 7, "node1 is restored, but stays reserved: cannot write");
+    assert_eq!(moves(&rack.devices), ["11 off", "11 on"]);
 }
 
 #[test]
@@ -165,6 +160,7 @@ fn the_cycles_of_an_hour_count_across_runs() {
     );
     run.kill().unwrap();
     run.wait().unwrap();
+    rack.wait_for_supervisor();
     assert_eq!(moves(&rack.devices).len(), 4);
 }
 
@@ -189,11 +185,16 @@ fn a_feed_that_the_file_lacks_accuses_no_agent() {
 
 #[test]
 fn unknown_never_passes() {
-    let rack = Rack::new();
-    rack.edit("lab.toml", "\"25W\"", "\"0W\"");
+    // The load of each feed stays between the two thresholds.
+    let rack = Rack::with_standby("100W");
+    rack.edit("lab.toml", "feeds =", "bmc = 'bmc'\nfeeds =");
     rack.shorten_off_within();
 
-    rack.expect(&rack.plan(ONE_OFF), 8, "no witness has proven it off");
+    rack.expect(
+        &rack.plan("node1 --agent builtin:fence_ipmilan --action off --fault="),
+        8,
+        "no witness has proven it off",
+    );
     assert_eq!(rack.states(), "on on on on");
 }
 
@@ -210,16 +211,4 @@ fn a_second_machine_of_the_same_name_stops_the_run() {
     assert_eq!(rack.states(), "on on on on");
     rack.expect("lab restore node1 --forget", 0, "");
     rack.expect("lab check", 0, "node1: on");
-}
-
-#[test]
-fn restoring_waits_for_an_order_that_a_slow_device_has_not_carried_out_yet() {
-    let rack = Rack::new();
-    rack.put("/devices/0/faults", r#"["done-late(3s)@off"]"#);
-    let (mut run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(ONE_OFF)));
-    run.kill().unwrap();
-    run.wait().unwrap();
-    held.deliver();
-    rack.expect("lab restore", 0, "node1 is on");
-    assert_eq!(moves(&rack.devices), ["11 off", "11 on"]);
 }

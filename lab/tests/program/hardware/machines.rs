@@ -4,6 +4,8 @@ use std::io::{BufRead, BufReader, Read};
 use std::net::TcpListener;
 use std::path::Path;
 
+use fencelab_agents::Invocation;
+use fencelab_link::live::LiveWorld;
 use fencelab_peers::{Emulator, HANG_LIMIT};
 use serde_json::Value;
 
@@ -23,6 +25,56 @@ fn a_process_ends_when_the_emulator_is_killed() {
     assert_eq!(process.read(&mut [0]).unwrap(), 0);
     desk.expect("emulate apc/rpdu --power 99=run:true", 3, "has no plug `99`");
     desk.expect("emulate apc/rpdu --power 3=true", 2, "{on|off}");
+}
+
+/// Runs our own agent, and returns its exit code.
+fn fence(bmc: &Emulator, action: &str) -> i32 {
+    let port = bmc.address().port();
+    let stdin = format!(
+        "ip=127.0.0.1\nipport={port}\nusername=lab\npassword=fencelab\nlanplus=1\npower_wait=0\naction={action}\n"
+    );
+    let call =
+        Invocation { program: "fence_ipmilan".to_owned(), stdin: Some(stdin), ..Invocation::default() };
+    fencelab_agents::run(&call, &mut LiveWorld::quiet()).exit
+}
+
+#[test]
+fn off_ends_every_process_that_the_command_has_started() {
+    for command in [
+        "cd . && timeout 600 MACHINE; echo ended",
+        "setsid --fork MACHINE",
+        "(cd / && env -i setsid MACHINE &); exit 0",
+    ] {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let machine =
+            format!("/bin/bash -c 'read -r </dev/tcp/127.0.0.1/{}'", listener.local_addr().unwrap().port());
+        let power = format!("system=run:{}", command.replace("MACHINE", &machine));
+        let bmc = Emulator::start(Path::new(FENCELAB), ["emulate", "generic/bmc", "--power", &power], 2);
+        let (mut machine, _) = listener.accept().unwrap();
+        assert_eq!([fence(&bmc, "status"), fence(&bmc, "off")], [0, 0], "{command}");
+        // The connection has ended by the time that the plug is off.
+        machine.set_nonblocking(true).unwrap();
+        assert_eq!(machine.read(&mut [0]).ok(), Some(0), "{command}");
+    }
+}
+
+#[test]
+fn a_container_is_off_only_if_it_stays_stopped() {
+    let desk = Desk::new();
+    let state = desk.path("state");
+    // As with podman, a container between two runs cannot be killed.
+    let engine = format!(
+        "#!/bin/sh\ncase $2 in\ninspect) cat {state};;\nkill) grep -q running {state} && echo exited >{state};;\nstop) echo exited >{state};;\nesac\n"
+    );
+    desk.write("docker", &engine);
+    let path = format!("{}:/usr/bin:/bin", desk.path(""));
+    for (found, status) in [("running", 0), ("restarting", 0), ("paused", 0), ("novel", 0), ("exited", 2)] {
+        desk.write("state", &format!("{found}\n"));
+        let words = ["emulate", "generic/bmc", "--power", "system=docker:node1"];
+        let bmc = Emulator::start_with(Path::new(FENCELAB), words, 2, &[("PATH", &path)]);
+        assert_eq!([fence(&bmc, "status"), fence(&bmc, "off")], [status, 0], "{found}");
+        assert_eq!(desk.read("state"), "exited\n", "{found}");
+    }
 }
 
 #[test]

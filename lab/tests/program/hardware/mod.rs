@@ -4,5 +4,7 @@ mod files;
 mod guard;
 mod interlocks;
 mod machines;
+mod restoring;
 mod suites;
 mod timing;
+mod witnesses;

@@ -343,6 +343,7 @@ impl Service {
             tree::page(&mut resource, path, skip.unwrap_or(0), size);
         }
         power::show_chassis(&self.face, &mut resource, context.plant);
+        power::show_load(&self.face, &mut resource, context.plant);
         let response = allowing(methods, answer::resource(200, &resource));
         let tag = response.headers.get("etag").unwrap_or_default();
         if request.headers.get("if-none-match").is_some_and(|known| lists(known, tag)) {

@@ -57,6 +57,14 @@ pub(super) fn show_chassis(face: &RedfishFace, resource: &mut Value, plant: &Pla
     }
 }
 
+/// Writes the load of all plugs into the meter of the chassis.
+pub(super) fn show_load(face: &RedfishFace, resource: &mut Value, plant: &Plant) {
+    if face.chassis_load && resource["@odata.id"] == tree::meter(face) {
+        let watts: u64 = plant.plugs().iter().map(|plug| u64::from(plug.watts())).sum();
+        resource["PowerWatts"] = serde_json::json!({"Reading": watts});
+    }
+}
+
 /// What an order of these bytes wants.
 pub(super) fn reset_type(face: &RedfishFace, body: &[u8]) -> Result<ResetType, Response> {
     let body: Value = serde_json::from_slice(body).map_err(|_| answer::error(400, "MalformedJSON"))?;

@@ -1,0 +1,144 @@
+//! Restores what a run has left when its supervisor is gone too, for example after a crash of the lab's machine.
+//!
+//! The journals say what is to be done. The lab's file may have changed since, or may be gone.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use fencelab_devices::corpus::Corpus;
+use fencelab_suites::Action;
+
+use crate::access::Access;
+use crate::interlock::Interlock;
+use crate::inventory::{Lab, Node};
+use crate::journal::Journal;
+use crate::{Error, Session, Store, reservation};
+
+/// A run that has not restored its node, or is still going on.
+pub struct UnfinishedRun {
+    /// The lab's file of the run.
+    pub lab: PathBuf,
+    /// The name that the node had there.
+    pub node: String,
+    snapshot: Option<String>,
+    /// The keys of the outlets whose journals name the run.
+    keys: BTreeSet<String>,
+}
+
+/// Where the description of a node can come from.
+#[derive(Clone, Copy)]
+pub struct LabSources<'a> {
+    /// The lab's file as it is today, if it can be read.
+    pub lab: Option<&'a Lab>,
+    /// The devices that `like` can name.
+    pub corpus: &'a Corpus,
+}
+
+impl UnfinishedRun {
+    /// Returns the runs in the state folder, and an error for each journal that cannot be read.
+    #[must_use]
+    pub fn all(store: &Store) -> (Vec<Self>, Vec<Error>) {
+        let mut errors = Vec::new();
+        let mut runs = BTreeMap::<_, BTreeSet<String>>::new();
+        for key in store.keys(Journal::SUFFIX).map_err(|error| errors.push(error)).unwrap_or_default() {
+            match Journal::read(store, &key).map(|journal| journal.unfinished) {
+                Ok(Some(run)) => drop(runs.entry((run.lab, run.node, run.snapshot)).or_default().insert(key)),
+                Ok(None) => {}
+                Err(error) => errors.push(error),
+            }
+        }
+        let runs = runs.into_iter().map(|((lab, node, snapshot), keys)| Self { lab, node, snapshot, keys });
+        (runs.collect(), errors)
+    }
+
+    /// Returns whether the run was about this node: by its name in the same file, or by any of its outlets.
+    #[must_use]
+    pub fn concerns(&self, node: &Node) -> bool {
+        (self.lab == node.file && self.node == node.name)
+            || node.outlets.iter().any(|outlet| self.keys.contains(&outlet.key()))
+    }
+
+    /// Returns the descriptions with which restoring is tried: that of the journal, and then today's, in which a person may have
+    /// corrected an address.
+    fn descriptions(&self, sources: LabSources<'_>) -> Vec<Result<Node, Error>> {
+        let today = sources.lab.iter().flat_map(|lab| &lab.nodes).find(|node| {
+            let keys = node.outlets.iter().map(|outlet| outlet.key()).collect();
+            self.keys.is_subset(&keys)
+                && !node.allow.is_empty()
+                && self.snapshot.as_ref() != Some(&node.snapshot)
+        });
+        let today = today.map(|node| Ok(Node { name: self.node.clone(), ..Node::clone(node) }));
+        let stored = self.snapshot.as_ref().map(|text| {
+            let mut node = Node::from_snapshot(&self.lab, text, None, sources.corpus)?;
+            // The outlet may power something else by now.
+            if sources.lab.is_some_and(|lab| node.outlets.iter().any(|outlet| lab.protects(outlet))) {
+                node.allow = vec![Action::On];
+            }
+            Ok(node)
+        });
+        stored.into_iter().chain(today).collect()
+    }
+
+    /// Restores the node, and has its witnesses confirm that. A broken node is tried only with `retries_broken`.
+    ///
+    /// # Errors
+    /// The node is in use, or is not confirmed to be restored.
+    pub fn restore(
+        &self,
+        sources: LabSources<'_>,
+        store: &Store,
+        retries_broken: bool,
+        say: &dyn Fn(&str),
+    ) -> Result<(), Error> {
+        let attempt = |node: Result<Node, Error>| {
+            let node = Arc::new(node?);
+            let interlock = Interlock::reserve(&node, store, say)?;
+            let Some(run) = interlock.unfinished() else {
+                say(&format!("{} was restored in the meantime, as its witnesses have confirmed.", self.node));
+                return Ok(());
+            };
+            if let Some(why) = run.broken.as_ref().filter(|_| !retries_broken) {
+                return Err(node.broken(why));
+            }
+            Session::for_restoring(interlock, &node, &Access::new()?, store, say).restore()
+        };
+        let mut result = Err(self.undescribed());
+        for node in self.descriptions(sources) {
+            result = attempt(node);
+            if result.is_ok() {
+                break;
+            }
+        }
+        result
+    }
+
+    fn undescribed(&self) -> Error {
+        let keys = Vec::from_iter(self.keys.iter().map(String::as_str)).join(", ");
+        Error::Refused(format!(
+            "{0} is not restored: its journal was written by an earlier release, and no node of {1} may switch all of its outlets \
+             ({keys}, as SERIAL.NUMBER). Put them back into that file, or switch them yourself and run \
+             `fencelab lab restore {0} --forget`",
+            self.node,
+            self.lab.display()
+        ))
+    }
+
+    /// Gives up the journals without switching, after a person has looked after the node.
+    ///
+    /// # Errors
+    /// The node is in use, or a journal cannot be written.
+    pub fn forget(&self, sources: LabSources<'_>, store: &Store, say: &dyn Fn(&str)) -> Result<(), Error> {
+        if let Some(node) = self.descriptions(sources).into_iter().flatten().next() {
+            // This releases the place at labgrid, too.
+            return Interlock::reserve(&Arc::new(node), store, say)?.finish(None);
+        }
+        let locks = self.keys.iter().map(|key| reservation::lock(store, key, &self.node, say));
+        let _locks = locks.collect::<Result<Vec<_>, _>>()?;
+        self.keys.iter().try_for_each(|key| {
+            let mut journal = Journal::read(store, key)?;
+            journal.unfinished = None;
+            journal.write(store, key)
+        })
+    }
+}

@@ -1,0 +1,98 @@
+//! Keeps other runs away from a node: by locks on this machine, and by a place at labgrid's coordinator.
+
+use std::fs::File;
+
+use crate::inventory::Node;
+use crate::{Error, Store, labgrid};
+
+/// Returns who runs this program, as labgrid writes it: `HOST/USER`.
+pub(crate) fn user() -> String {
+    let variable = |names: &[&str]| names.iter().find_map(|name| std::env::var(name).ok());
+    let host =
+        variable(&["LG_HOSTNAME"]).or_else(|| std::fs::read_to_string("/proc/sys/kernel/hostname").ok());
+    format!(
+        "{}/{}",
+        host.unwrap_or_default().trim(),
+        variable(&["LG_USERNAME", "LOGNAME", "USER"])
+            .or_else(|| Some(nix::unistd::User::from_uid(nix::unistd::getuid()).ok()??.name))
+            .unwrap_or("unknown".to_owned())
+    )
+}
+
+/// Locks something that has this key, and is called `what` in messages. If the supervisor of an earlier run is still restoring
+/// it, this waits for that.
+pub(crate) fn lock(store: &Store, key: &str, what: &str, say: &dyn Fn(&str)) -> Result<File, Error> {
+    let holder = format!("{key}.holder");
+    let Some(lock) = store.try_lock(&format!("{key}.lock"))? else {
+        let holder = store.read(&holder).ok().flatten().unwrap_or("another run".to_owned());
+        return Err(Error::Refused(format!("{what} is reserved by {holder}; try again when that has ended")));
+    };
+    if store.try_lock(&supervised(key))?.is_none() {
+        say(&format!("Waiting for the supervisor of the last run, which restores {what}."));
+        store.lock(&supervised(key))?;
+    }
+    // Only the message above needs it, and restoring must work on a full disk.
+    let _ = store.write(&holder, &format!("{}, process {}", user(), std::process::id()), false);
+    Ok(lock)
+}
+
+/// Takes the locks by which a supervisor keeps a node after its run has died.
+pub(crate) fn lock_for_supervisor(store: &Store, node: &Node) -> Result<Vec<File>, Error> {
+    node.locks().iter().map(|(key, _)| store.lock(&supervised(key))).collect()
+}
+
+fn supervised(key: &str) -> String {
+    format!("{key}.supervised")
+}
+
+/// One run's share in a place at labgrid. Several nodes may be in one place, so the last run to end releases it.
+pub(crate) struct PlaceShare {
+    coordinator: String,
+    place: String,
+    store: Store,
+    /// The beginning of the names of its files.
+    key: String,
+    share: Option<File>,
+    is_ours: bool,
+}
+
+impl PlaceShare {
+    /// Returns `None` for a node without a place. The coordinator is not asked yet.
+    pub(crate) fn new(node: &Node, store: &Store) -> Option<Self> {
+        let (coordinator, place) = node.place.clone()?;
+        let key = format!("place-{coordinator}-{place}-{}", user());
+        let key = key.replace(|c: char| !c.is_ascii_alphanumeric(), "-");
+        let share = store.lock_shared(&format!("{key}.lock")).ok();
+        Some(Self { coordinator, place, store: store.clone(), key, share, is_ours: false })
+    }
+
+    /// Makes sure that the user holds the place.
+    pub(crate) fn hold(&mut self) -> Result<(), Error> {
+        if labgrid::hold(&self.coordinator, &self.place, &user())? {
+            self.mark_as_ours();
+        }
+        Ok(())
+    }
+
+    /// Notes that a run has acquired the place. A user who has acquired it by hand keeps it.
+    pub(crate) fn mark_as_ours(&mut self) {
+        self.is_ours = true;
+        // Without the file, a run that outlasts this one does not release the place, which is the safe mistake.
+        let _ = self.store.write(&self.marker(), &true, false);
+    }
+
+    fn marker(&self) -> String {
+        format!("{}.acquired", self.key)
+    }
+
+    /// Releases the place, if a run has acquired it and no other run uses it.
+    pub(crate) fn release(mut self) -> Result<(), Error> {
+        self.share = None;
+        let Some(_alone) = self.store.try_lock(&format!("{}.lock", self.key))? else { return Ok(()) };
+        if self.is_ours || self.store.read(&self.marker())? == Some(true) {
+            labgrid::release(&self.coordinator, &self.place, &user())?;
+            self.store.remove(&self.marker());
+        }
+        Ok(())
+    }
+}

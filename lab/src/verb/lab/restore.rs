@@ -1,0 +1,100 @@
+//! `fencelab lab restore`, and the supervisor of a test.
+
+use std::io;
+use std::path::PathBuf;
+use std::process::Command;
+
+use anyhow::Context;
+use fencelab_hardware::inventory::{Lab, Node};
+use fencelab_hardware::{LabSources, Store, UnfinishedRun};
+
+use super::NodeArgs;
+use crate::cli::CorpusArgs;
+use crate::exit::{Exit, Failure, OrExit};
+use crate::terminal::{harmless, tell};
+use crate::{output, signals};
+
+pub(super) fn run(args: &NodeArgs, forgets: bool) -> Result<Exit, Failure> {
+    let corpus = args.corpus.all()?;
+    let lab = Lab::load(&args.files.path(), &corpus);
+    let store = Store::open_for_restoring(&args.files.state)?;
+    let (runs, unreadable) = UnfinishedRun::all(&store);
+    let today = lab.as_ref().map_or(&[][..], |lab| &lab.nodes);
+    let file = real_path(args.files.path());
+    // Without any file, the journals alone say what there is.
+    let takes_all = args.files.lab.is_none() && !file.exists();
+    let is_of_this_lab =
+        |run: &UnfinishedRun| takes_all || run.lab == file || today.iter().any(|node| run.concerns(node));
+    let (runs, others): (Vec<_>, Vec<_>) = runs.into_iter().partition(is_of_this_lab);
+    let has_name = |run: &UnfinishedRun, name: &String| {
+        run.node == *name || today.iter().any(|node| node.name == *name && run.concerns(node))
+    };
+    let all_names: Vec<String> = today.iter().map(|node| node.name.clone()).collect();
+    let names = if args.names.is_empty() { &all_names } else { &args.names };
+    let idle: Vec<_> = names.iter().filter(|name| !runs.iter().any(|run| has_name(run, name))).collect();
+    let wanted = |run: &&UnfinishedRun| args.names.is_empty() || names.iter().any(|name| has_name(run, name));
+    match &lab {
+        Ok(lab) => idle.iter().try_for_each(|name| lab.node(name).map(drop))?,
+        Err(error) if runs.is_empty() || !idle.is_empty() => return Err(error.clone().into()),
+        Err(_) => {}
+    }
+
+    let sources = LabSources { lab: lab.as_ref().ok(), corpus: &corpus };
+    let say = |words: &str| eprintln!("{}", harmless(words));
+    let results = runs.iter().filter(wanted).map(|run| {
+        if forgets { run.forget(sources, &store, &say) } else { run.restore(sources, &store, true, &say) }
+    });
+    let mut exit = Exit::Success;
+    let are_all_read = unreadable.is_empty();
+    // One broken node must not keep the others off.
+    for failure in results.filter_map(Result::err).chain(unreadable).map(Failure::from) {
+        tell(failure.error);
+        exit = failure.exit;
+    }
+    for name in idle.iter().filter(|_| are_all_read) {
+        output::line(format!("{} has nothing to restore.", harmless(name)))?;
+    }
+    for run in others.iter().filter(|_| args.names.is_empty()) {
+        tell(format!("a run on {} of another lab's file has not finished: {}", run.node, run.lab.display()));
+    }
+    Ok(exit)
+}
+
+/// Returns a path as journals have it, also if the file is gone.
+fn real_path(path: PathBuf) -> PathBuf {
+    let absolute = std::path::absolute(&path).unwrap_or(path);
+    let by_folder = || Some(absolute.parent()?.canonicalize().ok()?.join(absolute.file_name()?));
+    absolute.canonicalize().ok().or_else(by_folder).unwrap_or(absolute)
+}
+
+/// Restores what earlier runs have left of a node, unless it is broken. Their plans have allowed that, so it needs no new one.
+pub(super) fn resume(
+    node: &Node,
+    sources: LabSources<'_>,
+    store: &Store,
+    say: &dyn Fn(&str),
+) -> Result<(), Failure> {
+    // Reserving the node reports those of its journals that cannot be read.
+    let (runs, _) = UnfinishedRun::all(store);
+    let mut own = runs.iter().filter(|run| run.concerns(node) && run.node == node.name);
+    Ok(own.try_for_each(|run| run.restore(sources, store, false, say))?)
+}
+
+/// Returns the command that starts [`supervise`].
+pub(super) fn supervisor() -> Command {
+    // This path stays valid when the program is replaced by a new release.
+    let mut command = Command::new("/proc/self/exe");
+    std::os::unix::process::CommandExt::arg0(&mut command, "fencelab").args(["lab", "supervise"]);
+    command
+}
+
+/// Becomes a process that outlives the test, and restores its node.
+pub(super) fn supervise(corpus: &CorpusArgs) -> Result<Exit, Failure> {
+    // A session of its own gets no signals from the terminal, and none that are meant for the test's process group.
+    nix::unistd::setsid().context("cannot start a session").or_exit(Exit::System)?;
+    // `killall -9 fencelab` goes by this name.
+    let _ = nix::sys::prctl::set_name(c"lab-supervisor");
+    signals::ignore_all()?;
+    fencelab_hardware::supervise(io::stdin().lock(), io::stdout(), &corpus.all()?)?;
+    Ok(Exit::Success)
+}

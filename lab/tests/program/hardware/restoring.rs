@@ -1,0 +1,248 @@
+//! A node gets its former state back, however its test ends.
+
+use std::os::unix::process::CommandExt;
+use std::process::{Child, Command, Stdio};
+
+use fencelab_peers::run;
+use fencelab_process::GroupId;
+use nix::sys::signal::{Signal, kill};
+use serde_json::Value;
+
+use crate::support::rack::{GIVES_UP, ONE_OFF, PASSWORD, Rack, crash, ends, moves, supervisor_of};
+
+/// Ends a run at each of its four orders, and gives no further command.
+fn is_restored_after(end: impl Fn(&mut Child) + Sync, check: impl Fn(&Rack) + Sync) {
+    let end_at = |order: usize| {
+        let rack = Rack::new();
+        let mut command = rack.command(&rack.plan(ONE_OFF));
+        command.process_group(0).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let (mut run, held) = rack.wire.hold(order, || command.spawn().unwrap());
+        end(&mut run);
+        held.deliver();
+        run.wait_with_output().unwrap();
+        rack.wait_for_supervisor();
+        assert_eq!(rack.states(), "on on on on", "order {order}");
+        assert_eq!(moves(&rack.devices).last().unwrap(), "11 on", "order {order}");
+        check(&rack);
+    };
+    std::thread::scope(|scope| (0..4).for_each(|order| drop(scope.spawn(move || end_at(order)))));
+}
+
+fn is_released(rack: &Rack) {
+    rack.expect("lab restore", 0, "nothing to restore");
+}
+
+/// Sends a signal to the whole process group, as a terminal does.
+fn signal(run: &Child, signal: Signal) {
+    GroupId::of_leader(run.id()).signal(signal).unwrap();
+}
+
+fn close_output(run: &mut Child) {
+    (run.stdout, run.stderr) = (None, None);
+}
+
+#[test]
+fn ctrl_c_restores_although_it_ends_the_reader_of_the_output_too() {
+    let end = |run: &mut Child| {
+        close_output(run);
+        signal(run, Signal::SIGINT);
+    };
+    is_restored_after(end, is_released);
+}
+
+#[test]
+fn a_hangup_restores() {
+    is_restored_after(|run| signal(run, Signal::SIGHUP), is_released);
+}
+
+#[test]
+fn a_kill_restores() {
+    is_restored_after(|run| signal(run, Signal::SIGKILL), is_released);
+}
+
+#[test]
+fn a_closed_pipe_restores() {
+    is_restored_after(close_output, is_released);
+}
+
+#[test]
+fn a_full_disk_restores() {
+    let forbid_writing = |test: &mut Child| {
+        for pid in [supervisor_of(test).to_string(), test.id().to_string()] {
+            assert_eq!(run(Command::new("prlimit").args(["--fsize=0", "--pid", &pid])).code, Some(0));
+        }
+    };
+    // The journal could not be closed.
+    is_restored_after(forbid_writing, |rack| drop(rack.expect("lab restore", 0, "node1 is on")));
+}
+
+#[test]
+fn the_supervisor_needs_no_files_and_ignores_signals() {
+    let rack = Rack::new();
+    let (mut run, held) = rack.wire.hold(1, || rack.spawn(&rack.plan(ONE_OFF)));
+    let lock = std::fs::File::open(rack.path("state/PDU-0001.3.supervised")).unwrap();
+    for signal in [Signal::SIGHUP, Signal::SIGINT, Signal::SIGQUIT, Signal::SIGTERM] {
+        kill(supervisor_of(&run), signal).unwrap();
+    }
+    for file in ["lab.toml", "lab.credentials"] {
+        std::fs::remove_file(rack.path(file)).unwrap();
+    }
+    std::fs::rename(rack.path("state"), rack.path("gone")).unwrap();
+    run.kill().unwrap();
+    run.wait().unwrap();
+    held.deliver();
+    lock.lock().unwrap();
+    assert_eq!(moves(&rack.devices), ["11 off", "3 off", "3 on", "11 on"]);
+}
+
+#[test]
+fn a_test_without_its_supervisor_switches_nothing_more() {
+    let rack = Rack::new();
+    let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(&format!("{ONE_OFF} {GIVES_UP}"))));
+    kill(supervisor_of(&run), Signal::SIGKILL).unwrap();
+    rack.wait_for_supervisor();
+    held.deliver();
+    ends(run, 8, "the supervisor has ended");
+    assert_eq!(moves(&rack.devices), ["11 off", "11 on"]);
+}
+
+#[test]
+fn a_command_waits_for_the_supervisor() {
+    let rack = Rack::new();
+    let (mut run, held) = rack.wire.hold(1, || rack.spawn(&rack.plan(ONE_OFF)));
+    run.kill().unwrap();
+    run.wait().unwrap();
+    let mut restore = rack.spawn("lab restore");
+    let mut said = std::io::BufRead::lines(std::io::BufReader::new(restore.stderr.take().unwrap()));
+    assert!(said.next().unwrap().unwrap().contains("Waiting for the supervisor"));
+    held.deliver();
+    assert!(said.any(|line| line.unwrap().contains("was restored in the meantime")));
+    assert!(restore.wait().unwrap().success());
+    assert_eq!(rack.states(), "on on on on");
+}
+
+/// Returns a rack whose node is off after a crash.
+fn crashed() -> Rack {
+    let rack = Rack::new();
+    rack.edit("lab.toml", "[limits]", &format!("# The community is {PASSWORD}.\n[limits]"));
+    let (run, held) = rack.wire.hold(1, || rack.spawn(&rack.plan(ONE_OFF)));
+    crash(run);
+    held.deliver();
+    rack
+}
+
+const SECOND_FEED: &str = r#", { device = "pdu", outlet = "11", name = "node1-b" }"#;
+
+#[test]
+fn the_journal_restores_whatever_the_file_says_today() {
+    let restore = |from: &str, to: &str, names: &str| {
+        let rack = crashed();
+        assert!(!rack.read("state/PDU-0001.3.journal").contains(PASSWORD));
+        match from {
+            "" => std::fs::remove_file(rack.path("lab.toml")).unwrap(),
+            _ => rack.edit("lab.toml", from, to),
+        }
+        rack.expect(&format!("lab restore{names}"), 0, "node1 is on, as its witnesses confirm");
+        assert_eq!(rack.states(), "on on on on", "{from} -> {to}");
+    };
+    std::thread::scope(|scope| {
+        for (from, to, names) in [
+            (SECOND_FEED, "", ""),
+            ("PDU-0001", "PDU-0002", " node1"),
+            ("node.node1", "node.alpha", " node1"),
+            ("node.node1", "node.alpha", " alpha"),
+            ("[limits]", "[limits", ""),
+            ("", "", ""),
+        ] {
+            scope.spawn(move || restore(from, to, names));
+        }
+    });
+}
+
+#[test]
+fn a_journal_of_an_earlier_release_restores_all_its_outlets_or_fails() {
+    let rack = crashed();
+    for name in ["state/PDU-0001.3.journal", "state/PDU-0001.11.journal"] {
+        let mut journal: Value = serde_json::from_str(&rack.read(name)).unwrap();
+        journal["unfinished"].as_object_mut().unwrap().remove("snapshot").unwrap();
+        rack.write(name, &journal.to_string());
+    }
+    let right = rack.read("lab.toml");
+    rack.edit("lab.toml", SECOND_FEED, "");
+    rack.expect("lab restore", 4, "node1 is not restored");
+    rack.write("lab.toml", &right);
+    rack.expect("lab restore", 0, "node1 is on");
+    assert_eq!(rack.states(), "on on on on");
+    rack.write("state/PDU-0001.3.journal", "{");
+    assert!(!rack.expect("lab restore", 7, "cannot read").contains("nothing to restore"));
+}
+
+#[test]
+fn restoring_switches_without_witnesses_but_claims_no_success() {
+    let rack = crashed();
+    let port = std::net::UdpSocket::bind(&rack.beats).unwrap();
+    rack.expect("lab restore", 4, "cannot listen for the beats");
+    assert_eq!(rack.states(), "on on on on");
+    drop(port);
+    rack.expect("lab restore", 0, "node1 is on");
+}
+
+#[test]
+fn after_a_crash_before_or_after_any_order_the_journal_restores() {
+    let kill_at = |order: usize, arrives: bool| {
+        let rack = Rack::new();
+        if order < 2 && !arrives {
+            // Restoring waits that long for a lost order to switch off.
+            rack.shorten_off_within();
+        }
+        let (run, held) = rack.wire.hold(order, || rack.spawn(&rack.plan(ONE_OFF)));
+        crash(run);
+        if arrives {
+            held.deliver();
+            rack.expect("lab restore", 0, "node1 is on, as its witnesses confirm");
+        } else {
+            drop(held);
+            // Any later test restores first, even one that may not run.
+            rack.expect(
+                &format!("test {ONE_OFF} --lab lab.toml"),
+                4,
+                "node1 is on, as its witnesses confirm",
+            );
+        }
+        assert_eq!(rack.states(), "on on on on", "order {order}");
+        rack.expect("lab restore", 0, "nothing to restore");
+    };
+    std::thread::scope(|scope| {
+        (0..8).for_each(|step| drop(scope.spawn(move || kill_at(step / 2, step % 2 == 0))))
+    });
+}
+
+#[test]
+fn a_node_that_was_off_ends_off_even_if_restoring_is_killed_too() {
+    let rack = Rack::new();
+    for outlet in [3, 11] {
+        rack.put(&format!("/devices/0/plugs/{outlet}"), r#"{"power":"off"}"#);
+    }
+    let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(ONE_OFF)));
+    crash(run);
+    held.deliver();
+    let (mut run, held) = rack.wire.hold(0, || rack.spawn("lab restore"));
+    run.kill().unwrap();
+    run.wait().unwrap();
+    drop(held);
+    assert_eq!(rack.states(), "on on off on");
+    rack.expect("lab restore", 0, "node1 is off");
+    assert!(rack.states().starts_with("off off off"));
+}
+
+#[test]
+fn restoring_waits_for_an_order_that_a_slow_device_has_not_carried_out_yet() {
+    let rack = Rack::new();
+    rack.put("/devices/0/faults", r#"["done-late(3s)@off"]"#);
+    let (mut run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(ONE_OFF)));
+    run.kill().unwrap();
+    run.wait().unwrap();
+    held.deliver();
+    rack.wait_for_supervisor();
+    assert_eq!(moves(&rack.devices), ["11 off", "11 on"]);
+}

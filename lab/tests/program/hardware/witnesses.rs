@@ -1,0 +1,42 @@
+//! Power moves only if a witness can judge the result.
+
+use crate::support::rack::{ONE_OFF, Rack, moves};
+
+#[test]
+fn a_plan_that_no_witness_could_judge_is_refused() {
+    let rack = Rack::new();
+    rack.edit("lab.toml", "feeds =", "bmc = 'bmc'\nfeeds =");
+    let right = rack.read("lab.toml");
+    for (from, to, words) in [
+        ("load =", "bmc = 'reader'\n# load =", "its BMC loses power with its feeds"),
+        ("\"25W\"", "\"0W\"", "no load is below"),
+        ("lag = \"100ms\"", "lag = \"2m\"", "longer than the `lag`"),
+        ("off-within = \"120s\"", "off-within = \"1s\"", "beats must be silent"),
+    ] {
+        rack.write("lab.toml", &right.replace(from, to));
+        rack.expect(&format!("lab plan {ONE_OFF}"), 4, words);
+    }
+}
+
+#[test]
+fn a_meter_that_shows_no_load_of_a_running_node_stops_the_test_before_any_order() {
+    let rack = Rack::new();
+    rack.edit("lab.toml", "\"60W\", off-below = \"25W\"", "\"900W\", off-below = \"800W\"");
+    rack.shorten_off_within();
+    rack.expect(&rack.plan(ONE_OFF), 4, "its load is below `off-below` while it runs");
+    assert!(moves(&rack.devices).is_empty());
+}
+
+#[test]
+fn redfish_gives_the_load_also_when_the_agent_speaks_ipmi() {
+    let rack = Rack::new();
+    rack.edit("lab.toml", "feeds =", "bmc = 'bmc'\n# feeds =");
+    rack.expect("lab check", 3, "describes no load for bmc");
+    let twin = format!(
+        "[device.web]\nlike = 'generic/bmc'\nprotocol = 'redfish'\naddress = '{}'\nserial = 'BMC-0001'\nlogin = 'reader'\n",
+        rack.devices.faces[2].address
+    );
+    rack.edit("lab.toml", "[device.bmc]", &format!("{twin}[device.bmc]"));
+    rack.expect(&rack.plan("node1 --agent builtin:fence_ipmilan --action off --fault="), 0, "checks held");
+    assert_eq!(rack.states(), "on on on on");
+}
