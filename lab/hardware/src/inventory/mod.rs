@@ -121,6 +121,16 @@ impl Outlet {
         self.name.is_some()
     }
 
+    /// Returns the key and the name of the value that switches this outlet together with others. Two runs that wrote it would undo
+    /// each other's orders.
+    fn shared_value(&self) -> Option<(String, String)> {
+        let RealDevice { spec, login, .. } = &*self.device;
+        let plugs = Arc::clone(&spec.faces[0]).screen(&spec.plant, login)?.plugs_sharing_a_value(self.index);
+        let [first, _, ..] = plugs[..] else { return None };
+        let key = Self { index: first, ..self.clone() }.key();
+        Some((format!("{key}.value"), format!("the value that holds {self} and its neighbours")))
+    }
+
     /// Returns a name for files that is the same in every lab's file that has this outlet.
     pub(crate) fn key(&self) -> String {
         let identity = if self.device.serial.is_empty() {
@@ -185,7 +195,8 @@ pub struct Node {
 impl Node {
     /// Returns the keys of all that a run must lock, each with its name for messages.
     pub(crate) fn locks(&self) -> Vec<(String, String)> {
-        self.outlets.iter().map(|outlet| (outlet.key(), outlet.to_string())).collect()
+        let values: BTreeMap<_, _> = self.outlets.iter().filter_map(Outlet::shared_value).collect();
+        self.outlets.iter().map(|outlet| (outlet.key(), outlet.to_string())).chain(values).collect()
     }
 
     pub(crate) fn broken(&self, why: &str) -> Error {

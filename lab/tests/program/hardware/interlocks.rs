@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::support::rack::{GIVES_UP, ONE_OFF, Rack, emulate, ends, moves};
+use crate::support::rack::{GIVES_UP, ONE_OFF, Rack, crash, emulate, ends, moves};
 
 #[test]
 fn ctrl_c_restores_and_nobody_else_gets_the_outlets_meanwhile() {
@@ -26,6 +26,30 @@ fn ctrl_c_restores_and_nobody_else_gets_the_outlets_meanwhile() {
     held.deliver();
     ends(run, 8, "node1 is on");
     assert_eq!(moves(&rack.devices), ["11 off", "3 off", "3 on", "11 on"]);
+}
+
+#[test]
+fn outlets_that_one_value_switches_are_reserved_together() {
+    let (rack, device) = (Rack::new(), std::net::UdpSocket::bind("127.0.0.1:0").unwrap());
+    rack.edit("lab.toml", "apc/rpdu", "lindy/ipower-classic-8");
+    rack.edit("lab.toml", &rack.wire.address.to_string(), &device.local_addr().unwrap().to_string());
+    rack.edit("lab.toml", "load =", "bmc = 'reader'\n# load =");
+    rack.edit(
+        "lab.toml",
+        "feeds = [",
+        "bmc = 'bmc'\nfeeds = [{ device = 'pdu', outlet = '1:3', name = 'first' }]\n# [",
+    );
+    let other = rack.read("lab.toml").replace("1:3", "1:5").replace("BMC-0001", "BMC-0002");
+    rack.write("other.toml", &other);
+    let options = "node1 --agent builtin:fence_ipmilan --via bmc --action off --fault=";
+    let run = rack.spawn(&rack.plan(options));
+    device.recv(&mut [0; 1]).unwrap();
+    rack.expect(
+        &rack.plan(&format!("{options} --lab other.toml")),
+        4,
+        "holds outlet 1:5 of pdu and its neighbours is reserved",
+    );
+    crash(run);
 }
 
 #[test]
