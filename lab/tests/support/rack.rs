@@ -140,7 +140,7 @@ pub(crate) fn moves(emulator: &Emulator) -> Vec<String> {
 
 /// Returns an address for beats. The lab opens and closes it many times, and no other test may take it in between. So the host
 /// belongs to this process, and the port is counted up from below those that the kernel hands out.
-fn unused_address() -> String {
+pub(crate) fn unused_address() -> String {
     static NEXT_PORT: AtomicU16 = AtomicU16::new(20_000);
     let [_, a, b, c] = std::process::id().to_be_bytes();
     format!("127.{}.{b}.{c}:{}", a + 100, NEXT_PORT.fetch_add(1, Ordering::Relaxed))

@@ -1,6 +1,6 @@
 //! Power moves only if a witness can judge the result.
 
-use crate::support::rack::{ONE_OFF, Rack, moves};
+use crate::support::rack::{Desk, FENCELAB, ONE_OFF, PASSWORD, Rack, emulate, moves, unused_address};
 
 #[test]
 fn a_plan_that_no_witness_could_judge_is_refused() {
@@ -39,4 +39,21 @@ fn redfish_gives_the_load_also_when_the_agent_speaks_ipmi() {
     rack.edit("lab.toml", "[device.bmc]", &format!("{twin}[device.bmc]"));
     rack.expect(&rack.plan("node1 --agent builtin:fence_ipmilan --action off --fault="), 0, "checks held");
     assert_eq!(rack.states(), "on on on on");
+}
+
+#[test]
+fn a_console_that_takes_one_session_gives_the_load_between_the_calls_of_the_agent() {
+    let (desk, beats) = (Desk::new(), unused_address());
+    desk.write(
+        "nodes.toml",
+        &format!("[node.node1]\nplugs = [3]\npower = 'run:{FENCELAB} beat --to {beats} --node node1'"),
+    );
+    let pdu = emulate(&format!("apc/rpdu-cli --serial PDU-0001 --nodes {}", desk.path("nodes.toml")), 2);
+    desk.write("lab.credentials", &format!("[pdu]\nuser = lab\npassword = {PASSWORD}\n"));
+    let lab = include_str!("console.toml").replace("{pdu}", &pdu.address().to_string());
+    desk.write("lab.toml", &lab.replace("{beats}", &beats));
+    let options = "node1 --agent builtin:fence_apc --fault= --action";
+    desk.expect(&format!("lab plan {options} reboot"), 4, "no witness could judge a reboot");
+    desk.expect(&desk.plan(&format!("{options} off")), 0, "checks held");
+    assert_eq!(moves(&pdu), ["3 off", "3 on"]);
 }

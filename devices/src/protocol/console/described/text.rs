@@ -71,6 +71,8 @@ pub struct PlugView {
     pub shows: String,
     /// `on` or `off`, as the device believes.
     pub power: String,
+    /// Its load.
+    pub watts: u32,
     /// Further columns.
     pub columns: BTreeMap<String, String>,
 }
@@ -84,7 +86,8 @@ impl PlugView {
             ("power", Value::from(self.power.as_str())),
         ];
         let columns = self.columns.iter().map(|(name, text)| (name.as_str(), Value::from(text.as_str())));
-        table(columns.chain(own))
+        // A column of this name comes from a folder that has its own figures.
+        table([("watts", Value::from(self.watts))].into_iter().chain(columns).chain(own))
     }
 }
 
@@ -274,6 +277,7 @@ mod tests {
             place,
             shows: "On".to_owned(),
             power: "on".to_owned(),
+            watts: 96,
             columns: BTreeMap::from([("name".to_owned(), format!("Outlet {place}"))]),
         };
         let view = View { plugs: (1..=plugs).map(plug).collect(), plug: Some(plug(3)), ..View::default() };

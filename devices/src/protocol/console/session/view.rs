@@ -104,7 +104,14 @@ impl View<'_> {
             .map(|(name, column)| (name.clone(), column.of(index, plug.name(), count)))
             .collect();
         let power = power.map_or("unknown", |power| if power == Power::On { "on" } else { "off" }).to_owned();
-        Some(PlugView { id: plug.name().to_owned(), place: index + 1, shows, power, columns })
+        Some(PlugView {
+            id: plug.name().to_owned(),
+            place: index + 1,
+            shows,
+            power,
+            watts: plug.watts(),
+            columns,
+        })
     }
 
     fn state(&self, index: usize) -> Option<(String, Option<Power>)> {
