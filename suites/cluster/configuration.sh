@@ -76,7 +76,7 @@ for n in 1 2 3; do
 done
 ssh="ssh -F none -i $PWD/key -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR -o ConnectTimeout=15"
 on 1 crm_report --from "$(date -d '10 minutes ago' '+%F %T')" --single-node --no-search --logfile /var/log/pacemaker/pacemaker.log "$PWD/theirs" &>crm_report.log
-prints 'n1: .*cib.xml has version [0-9.]+ and 9 resources' fencelab-report read theirs.tar.*
+prints 'n1: .*cib.xml has version [0-9.]+ and 11 resources' fencelab-report read theirs.tar.*
 prints 'Z n1 [^ ]+ n1 pacemaker-controld' fencelab-report read --timeline theirs.tar.*
 ok 'report: an archive of crm_report is read'
 

@@ -1,5 +1,6 @@
 //! The changes of `cibadmin`.
 
+use crate::index::ChildIndex;
 use crate::{Element, Error, Kind, Place, Result, patch, xpath};
 
 /// The attributes that make up the version of a CIB.
@@ -209,14 +210,16 @@ fn items<'a>(section: &Element, input: &'a Element) -> &'a [Element] {
 }
 
 fn create(section: &mut Element, input: &Element) -> Result<()> {
+    let mut index = ChildIndex::new(section);
     for item in items(section, input) {
-        if section.children.iter().any(|child| child.is_named_by(item)) {
+        if index.find(item).is_some() {
             return Err(Kind::Exists.because(format!(
                 "{}{} exists already; use --modify or --replace",
                 section.name,
                 item.step()
             )));
         }
+        index.add(item, section.children.len());
         section.children.push(item.clone());
     }
     Ok(())
@@ -268,13 +271,16 @@ fn merge(target: &mut Element, input: &Element) {
     for (name, value) in &input.attributes {
         target.set(name, expanded(name, target.get(name), value));
     }
+    let mut index = ChildIndex::new(target);
     for item in &input.children {
-        let fits = |child: &Element| {
-            child.is_named_by(item)
-                && (item.key().1.is_some()
-                    || item.attribute("id-ref").is_none_or(|id| id == child.get("id-ref")))
+        let child = match item.attribute("id-ref").filter(|_| item.key().1.is_none()) {
+            Some(id) => {
+                index.add(item, target.children.len());
+                target.child_or(|child| child.name == item.name && child.get("id-ref") == id, &item.name)
+            }
+            None => index.find_or_add(target, item),
         };
-        merge(target.child_or(fits, &item.name), item);
+        merge(child, item);
     }
 }
 
@@ -287,4 +293,64 @@ fn expanded(name: &str, old: &str, new: &str) -> String {
         .strip_prefix(name)
         .and_then(|rest| if rest == "++" { Some("1") } else { rest.strip_prefix("+=") });
     step.map_or_else(|| new.to_owned(), |step| (score(old) + score(step)).min(INFINITY).to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn xml(text: &str) -> Element {
+        Element::parse_document(text).unwrap()
+    }
+
+    fn with_nodes(nodes: &str) -> Element {
+        xml(&format!("<cib><configuration><nodes>{nodes}</nodes></configuration><status/></cib>"))
+    }
+
+    #[test]
+    fn each_change_has_its_result_or_exit_code() {
+        use Change::{Create, Delete, Modify, ModifyOrCreate, Replace};
+        let old = "<node id='1' a='2'/>";
+        for (change, input, expected) in [
+            (Create, "<node id='2'/>", Ok("<node id='1' a='2'/><node id='2'/>")),
+            (Create, "<node id='1'/>", Err(Kind::Exists)),
+            (Create, "<nodes><node id='2'/><node id='2'/></nodes>", Err(Kind::Exists)),
+            (Modify, "<node id='1' a='a++' b='x'/>", Ok("<node id='1' a='3' b='x'/>")),
+            (Modify, "<node id='1' a='a+=INFINITY'/>", Ok("<node id='1' a='1000000'/>")),
+            (
+                Modify,
+                "<nodes><node id='2'/><node id='2' b='x'/></nodes>",
+                Ok("<node id='1' a='2'/><node id='2' b='x'/>"),
+            ),
+            (
+                Modify,
+                "<node id='1'><s id-ref='x'/><s id-ref='y'/><s id-ref='x'/></node>",
+                Ok("<node id='1' a='2'><s id-ref='x'/><s id-ref='y'/></node>"),
+            ),
+            (Modify, "<node id='2'/>", Err(Kind::Missing)),
+            (ModifyOrCreate, "<node id='2'/>", Ok("<node id='1' a='2'/><node id='2'/>")),
+            (Replace, "<node id='1'/>", Ok("<node id='1'/>")),
+            (Replace, "<node id='2'/>", Err(Kind::Missing)),
+            (Delete, "<node a='2'/>", Ok("")),
+            (Delete, "<node id='1' a='3'/>", Ok(old)),
+        ] {
+            let new = change.apply(&with_nodes(old), Scope::Section("nodes"), Some(&xml(input)));
+            assert_eq!(new.map_err(|error| error.kind), expected.map(with_nodes), "{input}");
+        }
+    }
+
+    #[test]
+    fn the_version_counts_what_has_changed() {
+        let old = "<cib epoch='2' num_updates='5'><configuration/><status/></cib>";
+        for (from, to, expected) in [
+            ("<configuration/>", "<configuration><nodes/></configuration>", Ok([0, 3, 0])),
+            ("<status/>", "<status><node_state/></status>", Ok([0, 2, 6])),
+            ("", "", Ok([0, 2, 5])),
+            ("epoch='2'", "epoch='1'", Err(Kind::Old)),
+        ] {
+            let mut new = xml(&old.replace(from, to));
+            let counted = count(&xml(old), &mut new).map(|()| version(&new));
+            assert_eq!(counted.map_err(|error| error.kind), expected, "{to}");
+        }
+    }
 }

@@ -1,17 +1,22 @@
-//! Pacemaker's configuration, the CIB. Nothing in this library does I/O; `docs/stack/cib.md` describes the program.
+//! Pacemaker's configuration, the CIB. Only [`load`] does I/O; `docs/stack/cib.md` describes the program.
 
 pub mod acl;
+pub mod agent;
 pub mod cman;
 mod digest;
 pub mod edit;
 mod element;
+mod encoding;
 mod error;
+mod index;
 pub mod ldap;
+pub mod load;
 pub mod patch;
 mod secret;
 mod text;
 pub mod xpath;
 
 pub use element::{Element, Place, is_name, is_true};
+pub use encoding::decode_xml;
 pub use error::{Error, Kind, Result};
 pub use secret::{SECRET_WORDS, is_secret};

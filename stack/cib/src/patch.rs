@@ -1,10 +1,14 @@
 //! Pacemaker's patches. Format 2 is written, and both formats are applied.
 
+mod changes;
+
 use std::cmp::Ordering;
 use std::collections::{HashMap, HashSet};
 
 use crate::edit::{COUNTERS, version};
-use crate::{Element, Kind, Place, Result};
+use crate::index::ChildIndex;
+use crate::{Element, Kind, Result};
+use changes::Operation;
 
 const MARKER: &str = "__crm_diff_marker__";
 
@@ -32,8 +36,8 @@ fn is_ambiguous(parent: &Element) -> bool {
 }
 
 fn compare(old: &Element, new: &Element, path: &str, changes: &mut Vec<Element>) {
-    let change = |operation: &str, step: &str| {
-        Element::new("change").with("operation", operation).with("path", format!("{path}{step}"))
+    let change = |operation: Operation, step: &str| {
+        Element::new("change").with("operation", operation.name()).with("path", format!("{path}{step}"))
     };
     if old.attributes != new.attributes {
         let entry =
@@ -52,7 +56,7 @@ fn compare(old: &Element, new: &Element, path: &str, changes: &mut Vec<Element>)
             Element::new("change-list").holding(set.chain(unset)),
             Element::new("change-result").holding([new.shallow()]),
         ];
-        changes.push(change("modify", "").holding(parts));
+        changes.push(change(Operation::Modify, "").holding(parts));
     }
     if old.children == new.children {
         return;
@@ -73,18 +77,18 @@ fn compare(old: &Element, new: &Element, path: &str, changes: &mut Vec<Element>)
         if wanted.contains(&child.key()) {
             kept.insert(child.key(), at);
         } else {
-            changes.push(change("delete", &child.step()));
+            changes.push(change(Operation::Delete, &child.step()));
         }
     }
     let mut last_in_place = 0;
     for (position, child) in new.children.iter().enumerate() {
         let Some(&at) = kept.get(&child.key()) else {
-            changes.push(change("create", "").with("position", position).holding([child.clone()]));
+            changes.push(change(Operation::Create, "").with("position", position).holding([child.clone()]));
             continue;
         };
         compare(&old.children[at], child, &format!("{path}{}", child.step()), changes);
         if at < last_in_place {
-            changes.push(change("move", &child.step()).with("position", position));
+            changes.push(change(Operation::Move, &child.step()).with("position", position));
         }
         last_in_place = last_in_place.max(at);
     }
@@ -118,7 +122,7 @@ pub(crate) fn check_version(cib: &Element, patch: &Element) -> Result<()> {
 pub fn apply(document: &Element, patch: &Element) -> Result<Element> {
     let mut outer = Element::default().holding([document.clone()]);
     match (patch.name.as_str(), patch.get("format")) {
-        ("diff", "2") => apply_changes(&mut outer, patch)?,
+        ("diff", "2") => changes::apply(&mut outer, patch)?,
         ("diff", "1" | "") => {
             patch.named("diff-removed").for_each(|removed| subtract(&mut outer, removed));
             patch.named("diff-added").for_each(|added| add(&mut outer, added));
@@ -135,70 +139,10 @@ pub fn apply(document: &Element, patch: &Element) -> Result<Element> {
     })
 }
 
-fn locate(outer: &Element, change: &Element) -> Result<Place> {
-    let (mut place, mut rest) = (Place::new(), change.get("path"));
-    let position = change.get("position").parse().ok().filter(|_| change.get("operation") == "delete");
-    while !rest.is_empty() {
-        let follow = |(at, child): (usize, &Element)| {
-            let tail = rest
-                .strip_prefix(&child.step())
-                .or_else(|| rest.strip_prefix('/')?.strip_prefix(&child.name))?;
-            let is_other_comment =
-                child.is_comment() && position.is_some_and(|position: usize| position != at);
-            ((tail.is_empty() || tail.starts_with('/')) && !is_other_comment).then_some((at, tail))
-        };
-        let found = outer.at(&place).children.iter().enumerate().find_map(follow);
-        let (at, tail) = found.ok_or_else(|| {
-            Kind::Failed.because(format!("the patch changes {}, which does not exist", change.get("path")))
-        })?;
-        place.push(at);
-        rest = tail;
-    }
-    Ok(place)
-}
-
-fn apply_changes(outer: &mut Element, patch: &Element) -> Result<()> {
-    let insert = |parent: &mut Element, position: usize, child| {
-        parent.children.insert(position.min(parent.children.len()), child)
-    };
-    let shift = |outer: &mut Element, place: Place, position| {
-        if let Some(child) = outer.remove(&place) {
-            insert(outer.at_mut(&place[..place.len() - 1]), position, child);
-        }
-    };
-    let mut placed = Vec::new();
-    for change in patch.named("change") {
-        let (place, result) =
-            (locate(outer, change), change.named("change-result").find_map(|result| result.children.first()));
-        match (change.get("operation"), result, change.children.first()) {
-            ("delete", ..) => drop(place.map(|place| outer.remove(&place))),
-            ("modify", Some(result), _) => outer.at_mut(&place?).attributes.clone_from(&result.attributes),
-            ("create", _, Some(child)) => placed.push((change, place.map(|_| Some(child))?)),
-            ("move", ..) => {
-                shift(outer, place?, usize::MAX);
-                placed.push((change, None));
-            }
-            _ => {
-                return Err(Kind::Failed
-                    .because(format!("line {}: the change is unknown or incomplete", change.line)));
-            }
-        }
-    }
-    // Positions count in the result, so the lowest are filled first.
-    placed.sort_by_key(|(change, _)| change.number::<usize>("position"));
-    for (change, created) in placed {
-        let (place, position) = (locate(outer, change)?, change.number("position"));
-        match created {
-            Some(child) => insert(outer.at_mut(&place), position, child.clone()),
-            None => shift(outer, place, position),
-        }
-    }
-    Ok(())
-}
-
 fn subtract(parent: &mut Element, removed: &Element) {
+    let index = ChildIndex::new(removed);
     parent.children.retain_mut(|child| {
-        let Some(part) = removed.children.iter().find(|part| part.is_named_by(child)) else { return true };
+        let Some(part) = index.find(child).map(|at| &removed.children[at]) else { return true };
         child.attributes.retain(|(name, _)| name == "id" || part.attribute(name).is_none());
         subtract(child, part);
         part.attribute(MARKER).is_none() && !part.is_comment()
@@ -206,8 +150,9 @@ fn subtract(parent: &mut Element, removed: &Element) {
 }
 
 fn add(parent: &mut Element, added: &Element) {
+    let mut index = ChildIndex::new(parent);
     for part in &added.children {
-        let child = parent.child_or(|child| child.is_named_by(part), &part.name);
+        let child = index.find_or_add(parent, part);
         child.attributes.retain(|(name, _)| part.attribute(name).is_none());
         child.attributes.extend(part.attributes.iter().filter(|(name, _)| name != MARKER).cloned());
         add(child, part);

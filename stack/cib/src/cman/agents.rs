@@ -1,6 +1,7 @@
 //! The counterparts of rgmanager's agents.
 
 use super::{Pairs, Source};
+use crate::Result;
 
 /// rgmanager starts these kinds in this order, and then all others.
 pub(super) const START_ORDER: [&str; 9] =
@@ -29,7 +30,7 @@ const AGENTS: [(&str, &str, &str); 15] = [
 pub(super) fn translate<'a>(
     resource: &Source<'a>,
     parents: &[&Source<'a>],
-) -> anyhow::Result<Option<(String, Pairs<'a>)>> {
+) -> Result<Option<(String, Pairs<'a>)>> {
     match resource.tag() {
         "script" => {
             let file = resource.require("file")?;

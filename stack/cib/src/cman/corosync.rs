@@ -1,87 +1,203 @@
 //! The nodes, quorum and timing.
 
-use anyhow::ensure;
+use std::collections::HashSet;
 
 use super::{Output, Pairs, Source};
-use crate::Element;
+use crate::{Element, Kind, Result};
 
-const TOTEM: &str = "token token_retransmit token_retransmits_before_loss_const consensus join send_join merge downcheck hold \
-                     fail_recv_const seqno_unchanged_const max_messages window_size miss_count_const netmtu";
-const LOGGING: &str = "to_syslog to_logfile syslog_facility syslog_priority logfile logfile_priority debug";
+/// The values that corosync takes for an option.
+#[derive(Clone, Copy)]
+enum Values {
+    /// A number of at least this.
+    Number(u32),
+    /// A boolean, with the words for false and true.
+    Switch([&'static str; 2]),
+    Word(&'static str),
+    Text,
+}
 
-fn section(indent: &str, name: &str, options: &Pairs<'_>) -> anyhow::Result<String> {
+/// corosync refuses a shorter time, in milliseconds.
+const TIME_MIN: u32 = 30;
+const TIME: Values = Values::Number(TIME_MIN);
+const COUNT: Values = Values::Number(1);
+const YES_NO: Values = Values::Switch(["no", "yes"]);
+const PRIORITY: Values = Values::Word("alert crit debug emerg err info notice warning");
+
+const TOTEM: [(&str, Values); 15] = [
+    ("token", TIME),
+    ("token_retransmit", TIME),
+    ("token_retransmits_before_loss_const", COUNT),
+    ("consensus", TIME),
+    ("join", TIME),
+    ("send_join", Values::Number(0)),
+    ("merge", TIME),
+    ("downcheck", TIME),
+    ("hold", TIME),
+    ("fail_recv_const", COUNT),
+    ("seqno_unchanged_const", COUNT),
+    ("max_messages", COUNT),
+    ("window_size", COUNT),
+    ("miss_count_const", COUNT),
+    ("netmtu", COUNT),
+];
+const LOGGING: [(&str, Values); 7] = [
+    ("to_syslog", YES_NO),
+    ("to_logfile", YES_NO),
+    ("syslog_facility", Values::Word("daemon local0 local1 local2 local3 local4 local5 local6 local7")),
+    ("syslog_priority", PRIORITY),
+    ("logfile", Values::Text),
+    ("logfile_priority", PRIORITY),
+    ("debug", Values::Switch(["off", "on"])),
+];
+
+impl Values {
+    /// Returns a value as corosync wants it written.
+    fn spell(self, value: &str) -> Option<String> {
+        let word = value.trim().to_ascii_lowercase();
+        match self {
+            Self::Number(least) => {
+                word.parse::<u32>().ok().filter(|it| *it >= least).map(|it| it.to_string())
+            }
+            Self::Switch([no, _]) if ["no", "off", "false", "n", "0"].contains(&word.as_str()) => {
+                Some(no.to_owned())
+            }
+            Self::Switch([_, yes]) => crate::is_true(&word).then(|| yes.to_owned()),
+            Self::Word(words) => words.split(' ').any(|known| known == word).then_some(word),
+            Self::Text => Some(value.to_owned()),
+        }
+    }
+}
+
+/// Takes the options of a table from an element, but for those whose value corosync would refuse.
+fn checked<'a>(source: &Source<'_>, table: &[(&'a str, Values)]) -> Pairs<'a> {
+    let option = |(name, values): &(&'a str, Values)| {
+        let value = values.spell(source.take(name)?);
+        if value.is_none() {
+            source.loses(format!("{name}, whose value corosync does not take"));
+        }
+        Some((*name, value?))
+    };
+    table.iter().filter_map(option).collect()
+}
+
+fn section(indent: &str, name: &str, options: &Pairs<'_>) -> Result<String> {
     let mut text = format!("{indent}{name} {{\n");
     for (name, value) in options {
-        ensure!(
-            !value.contains(|c: char| c.is_control() || "{}".contains(c)),
-            "corosync allows no brace or control character in {name}"
-        );
+        if value.contains(|c: char| c.is_control() || "{}".contains(c)) {
+            return Err(
+                Kind::Invalid.because(format!("corosync allows no brace or control character in {name}"))
+            );
+        }
         text += &format!("{indent}    {name}: {value}\n");
     }
     Ok(text + indent + "}\n")
 }
 
-pub(super) fn convert<'a>(cluster: &Source<'a>, output: &mut Output) -> anyhow::Result<String> {
-    let options = |tag: &str, section: &str, names: &'a str, defaults: &[(&'a str, &str)]| {
-        let sources = cluster
-            .below(tag)
-            .into_iter()
-            .inspect(|source| source.becomes(format!("the section {section} of corosync.conf")));
-        let given: Pairs<'a> = sources.flat_map(|source| source.renamed(names)).collect();
-        let defaults = defaults.iter().filter(|default| given.iter().all(|option| option.0 != default.0));
-        defaults.map(|(name, value)| (*name, (*value).to_owned())).chain(given.clone()).collect::<Pairs<'a>>()
-    };
-    // cman encrypted by default, and had a longer token timeout than corosync has.
-    let mut totem = options(
-        "totem",
-        "totem",
-        TOTEM,
-        &[("version", "2"), ("transport", "knet"), ("secauth", "on"), ("token", "10000")],
-    );
-    totem.extend(cluster.renamed("name:cluster_name config_version"));
+fn with_defaults<'a>(defaults: &[(&'a str, &str)], given: Pairs<'a>) -> Pairs<'a> {
+    let missing = defaults.iter().filter(|default| given.iter().all(|option| option.0 != default.0));
+    let missing: Pairs<'a> = missing.map(|(name, value)| (*name, (*value).to_owned())).collect();
+    [missing, given].concat()
+}
+
+fn totem<'a>(cluster: &Source<'a>) -> Pairs<'a> {
+    let mut given = Pairs::new();
+    for totem in cluster.below("totem") {
+        totem.becomes("the section totem of corosync.conf");
+        let mut options = checked(totem, &TOTEM);
+        let number = |name, default| {
+            options.iter().find(|it| it.0 == name).and_then(|it| it.1.parse().ok()).unwrap_or(default)
+        };
+        // corosync derives the time that the token is held from these two, and refuses less than the shortest time.
+        let retransmit =
+            number("token", 10_000.0) / (number("token_retransmits_before_loss_const", 4.0) + 0.2);
+        if retransmit * 0.8 - 10.0 < f64::from(TIME_MIN) {
+            options.retain(|(name, _)| !name.starts_with("token"));
+            totem.loses("the timing of the token, which is too short for corosync");
+        }
+        given.extend(options);
+    }
+    given.extend(cluster.renamed("name:cluster_name"));
+    given.extend(checked(cluster, &[("config_version", Values::Number(0))]));
     cluster.becomes("cluster_name and config_version of corosync.conf");
-    let logging = options(
-        "logging",
-        "logging",
-        LOGGING,
-        &[("to_syslog", "yes"), ("logfile", "/var/log/cluster/corosync.log")],
-    );
-    let mut quorum = options("cman", "quorum", "two_node", &[("provider", "corosync_votequorum")]);
+    // cman encrypted by default, and had a longer token timeout than corosync has.
+    with_defaults(&[("version", "2"), ("transport", "knet"), ("secauth", "on"), ("token", "10000")], given)
+}
+
+fn logging<'a>(cluster: &Source<'a>) -> Pairs<'a> {
+    let mut given = Pairs::new();
+    for logging in cluster.below("logging") {
+        logging.becomes("the section logging of corosync.conf");
+        let mut options = checked(logging, &LOGGING);
+        let has = |name, value: Option<&str>| {
+            options.iter().any(|it| it.0 == name && value.is_none_or(|value| it.1 == value))
+        };
+        // corosync does not start if the folder of its file is missing, even if it is not to write there.
+        if has("to_logfile", Some("no")) {
+            options.retain(|(name, _)| *name != "logfile");
+        } else if has("to_logfile", None) && !has("logfile", None) {
+            options.retain(|(name, _)| *name != "to_logfile");
+            logging.loses("to_logfile (set logfile to a file in a folder that exists)");
+        }
+        given.extend(options);
+    }
+    with_defaults(&[("to_syslog", "yes")], given)
+}
+
+fn quorum<'a>(cluster: &Source<'a>) -> Pairs<'a> {
+    let mut given = Pairs::new();
     for cman in cluster.below("cman") {
-        let expected = cman.renamed("expected_votes");
+        cman.becomes("the section quorum of corosync.conf");
+        given.extend(checked(cman, &[("two_node", Values::Switch(["0", "1"]))]));
+        let expected = checked(cman, &[("expected_votes", COUNT)]);
         if !cluster.below("quorumd").is_empty() && !expected.is_empty() {
             cman.loses("expected_votes, which count the quorum disk");
         } else if !cman.is("two_node") {
-            quorum.extend(expected);
+            given.extend(expected);
         }
     }
-    let (mut nodes, mut ids) = (String::new(), Vec::new());
-    for (position, node) in (1_u32..).zip(cluster.below("clusternodes/clusternode")) {
-        let (name, id) =
-            (node.require("name")?, node.take("nodeid").map_or(position, |id| id.parse().unwrap_or(0)));
-        ensure!(
-            id > 0 && !ids.contains(&id),
-            "line {}: the node needs a nodeid of its own",
-            node.element.line
+    with_defaults(&[("provider", "corosync_votequorum")], given)
+}
+
+fn node_list(cluster: &Source<'_>, output: &mut Output) -> Result<String> {
+    let nodes = cluster.below("clusternodes/clusternode");
+    if nodes.is_empty() {
+        return Err(cluster.error("there is no <clusternode> in <clusternodes>"));
+    }
+    let has_second_link =
+        nodes.iter().all(|node| node.below("altname").iter().any(|it| !it.element.get("name").is_empty()));
+    let (mut text, mut ids, mut names) = (String::new(), HashSet::new(), HashSet::new());
+    for (position, node) in (1_usize..).zip(nodes) {
+        let name = node.require("name")?;
+        let id = node.take("nodeid").map_or(u16::try_from(position).ok(), |id| id.parse().ok());
+        let id = id.filter(|id| *id > 0 && ids.insert(*id) && names.insert(name.to_ascii_lowercase()));
+        let id = id.ok_or_else(|| {
+            node.error("the node needs a name of its own, and a nodeid of its own from 1 to 65535")
+        })?;
+        let mut options = [vec![("nodeid", id.to_string())], node.renamed("name name:ring0_addr")].concat();
+        options.extend(
+            checked(node, &[("votes", Values::Number(0))]).pop().map(|(_, votes)| ("quorum_votes", votes)),
         );
-        ids.push(id);
-        let mut options =
-            [vec![("nodeid", id.to_string())], node.renamed("name name:ring0_addr votes:quorum_votes")]
-                .concat();
-        if let Some(second) = node.below("altname").first() {
-            options.extend(second.renamed("name:ring1_addr"));
-            second.becomes("ring1_addr of the node");
+        match node.below("altname").first() {
+            Some(second) if has_second_link => {
+                options.extend(second.renamed("name:ring1_addr"));
+                second.becomes("ring1_addr of the node");
+            }
+            Some(second) => second.loses("the second link, since corosync needs it on all nodes or on none"),
+            None => {}
         }
-        nodes += &section("    ", "node", &options)?;
+        text += &section("    ", "node", &options)?;
         output.add("nodes", Element::new("node").with("id", id).with("uname", name));
         node.becomes(format!("node {id} of corosync.conf and of the CIB"));
     }
-    ensure!(!ids.is_empty(), "there is no <clusternode> in <clusternodes>");
+    Ok(format!("nodelist {{\n{text}}}\n"))
+}
+
+pub(super) fn convert(cluster: &Source<'_>, output: &mut Output) -> Result<String> {
     Ok([
-        section("", "totem", &totem)?,
-        section("", "quorum", &quorum)?,
-        section("", "logging", &logging)?,
-        format!("nodelist {{\n{nodes}}}\n"),
+        section("", "totem", &totem(cluster))?,
+        section("", "quorum", &quorum(cluster))?,
+        section("", "logging", &logging(cluster))?,
+        node_list(cluster, output)?,
     ]
     .join("\n"))
 }

@@ -1,120 +1,201 @@
 //! Each fence method becomes a level, and each use of a device a resource.
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 
-use super::{Output, Source, monitor};
+use super::fence_options::FenceOptions;
+use super::{Definitions, MetadataSource, Output, Source, monitor};
+use crate::Result;
+use crate::agent::AgentMetadata;
 
-/// One use of a device: the options of the device, overridden by those of the node.
-struct Use<'a> {
-    source: &'a Source<'a>,
-    device: &'a Source<'a>,
-    action: String,
-    options: BTreeMap<&'a str, &'a str>,
+/// Pacemaker has no higher level.
+const LEVELS_MAX: usize = 9;
+/// In a cluster of two, this gives the first node the time to fence the second.
+const RACE_DELAY: &str = "15s";
+
+/// Agents that must not become a device, and what to do instead.
+const NO_DEVICES: [(&str, &str); 3] = [
+    ("fence_manual", "manual fencing (use stonith_admin --confirm)"),
+    ("fence_ack_manual", "manual fencing (use stonith_admin --confirm)"),
+    ("fence_pcmk", "fence_pcmk, which only handed over to Pacemaker (copy the devices from the old CIB)"),
+];
+
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum Action {
+    On,
+    Off,
+    Reboot,
+    /// This does not fence, as `status` does not.
+    Other,
 }
 
-fn uses<'a>(cluster: &'a Source<'a>, sources: Vec<&'a Source<'a>>) -> anyhow::Result<Vec<Use<'a>>> {
-    let read = |source: &'a Source<'a>| {
-        let device = cluster.lookup("fencedevices/fencedevice", source.require("name")?, source)?;
-        let all = [device, source].into_iter().flat_map(|it| {
-            it.element.attributes.iter().filter_map(|(name, _)| Some((name.as_str(), it.take(name)?)))
-        });
-        let mut options: BTreeMap<_, _> = all.collect();
-        let action = options.remove("action").or(options.remove("option")).unwrap_or_default().to_lowercase();
-        Ok(Use { source, device, action, options })
-    };
-    sources.into_iter().map(read).collect()
+/// One use of a device by a node.
+struct DeviceUse<'a> {
+    source: &'a Source<'a>,
+    device: &'a Source<'a>,
+    agent: &'a str,
+    action: Action,
+    options: FenceOptions<'a>,
+}
+
+impl DeviceUse<'_> {
+    fn is_undone_by(&self, on: &Self) -> bool {
+        std::ptr::eq(self.device, on.device) && self.options.plug() == on.options.plug()
+    }
+
+    /// Reports it if this use cannot become a device.
+    fn can_fence(&self) -> bool {
+        let no_device = NO_DEVICES.iter().find(|(agent, _)| *agent == self.agent);
+        if let Some((_, loss)) = no_device {
+            [self.source, self.device].iter().for_each(|source| source.loses(loss));
+        } else if self.action == Action::Other {
+            self.source.loses("its action, which is not on, off or reboot");
+        }
+        no_device.is_none() && self.action != Action::Other
+    }
+}
+
+struct FenceConverter<'a, 'o> {
+    definitions: &'o Definitions<'a>,
+    source_of_metadata: MetadataSource<'o>,
+    /// Asking an agent takes a process, so each is asked once.
+    metadata: HashMap<&'a str, Option<AgentMetadata>>,
+    output: &'o mut Output,
 }
 
 /// Returns whether any node can be fenced.
-pub(super) fn convert<'a>(cluster: &'a Source<'a>, output: &mut Output) -> anyhow::Result<bool> {
-    let (nodes, mut unfenced): (_, Vec<&&Source<'_>>) =
-        (cluster.below("clusternodes/clusternode"), Vec::new());
-    for node in &nodes {
-        let (name, unfencing, mut index) =
-            (node.require("name")?, uses(cluster, node.below("unfence/device"))?, 0);
-        for method in node.below("fence/method") {
-            method.take("name");
-            let (on, off): (Vec<_>, Vec<_>) =
-                uses(cluster, method.below("device"))?.into_iter().partition(|it| it.action == "on");
-            let ids: Vec<_> = off
-                .iter()
-                .filter_map(|it| resource(it, name, &on, &unfencing, output).transpose())
-                .collect::<anyhow::Result<_>>()?;
-            note_unpaired(&on, &off);
-            // A level without one of its devices would report success too early.
-            if ids.is_empty() || ids.len() < off.len() || index == 9 {
-                method.loses("the method, which is empty, manual, or beyond the ninth");
-                continue;
-            }
-            index += 1;
-            let level = output.element("fencing-level", &format!("fence-{name}-{index}"));
-            output.add(
-                "fencing-topology",
-                level.with("target", name).with("index", index).with("devices", ids.join(",")),
-            );
-            method.becomes(format!("fencing level {index} of {name}"));
+pub(super) fn convert<'a>(
+    cluster: &'a Source<'a>,
+    definitions: &Definitions<'a>,
+    metadata: MetadataSource<'_>,
+    output: &mut Output,
+) -> Result<bool> {
+    let mut converter =
+        FenceConverter { definitions, source_of_metadata: metadata, metadata: HashMap::new(), output };
+    let (nodes, mut unfenced) = (cluster.below("clusternodes/clusternode"), Vec::new());
+    let has_delay = ["device", "fencedevice"]
+        .iter()
+        .flat_map(|tag| cluster.element.all(tag))
+        .any(|device| device.number::<u32>("delay") > 0);
+    for (position, node) in nodes.iter().enumerate() {
+        let needs_delay = nodes.len() == 2 && position == 0 && !has_delay;
+        if converter.add_levels(node, needs_delay)? == 0 {
+            unfenced.push(node);
         }
-        note_unpaired(&unfencing, &uses(cluster, node.below("fence/method/device"))?);
-        unfenced.extend((index == 0).then_some(node));
     }
     let fences = unfenced.len() < nodes.len();
     let consequence = if fences { "a failure of it blocks the cluster" } else { "stonith-enabled is false" };
-    unfenced
-        .iter()
-        .for_each(|node| node.loses(format!("fencing: the node has no automatic method, so {consequence}")));
+    for node in unfenced {
+        node.loses(format!("fencing: the node has no automatic method, so {consequence}"));
+    }
     Ok(fences)
 }
 
-fn note_unpaired(on: &[Use<'_>], off: &[Use<'_>]) {
+impl<'a> FenceConverter<'a, '_> {
+    fn uses(&mut self, sources: Vec<&'a Source<'a>>) -> Result<Vec<DeviceUse<'a>>> {
+        let read = |source: &'a Source<'a>| {
+            let device =
+                self.definitions.lookup("fencedevices/fencedevice", source.require("name")?, source)?;
+            let agent = device.require("agent")?.rsplit('/').next().unwrap_or_default();
+            let metadata = self.metadata.entry(agent).or_insert_with(|| (self.source_of_metadata)(agent));
+            let actions = [source, device].map(|it| ["action", "option"].map(|name| it.take(name)));
+            let action =
+                match actions.into_iter().flatten().flatten().next().map(str::to_lowercase).as_deref() {
+                    Some("on" | "enable") => Action::On,
+                    Some("off" | "disable") => Action::Off,
+                    Some("reboot") | None => Action::Reboot,
+                    Some(_) => Action::Other,
+                };
+            let options = FenceOptions::new([device, source], metadata.as_ref());
+            Ok(DeviceUse { source, device, agent, action, options })
+        };
+        sources.into_iter().map(read).collect()
+    }
+
+    /// Returns the number of levels.
+    fn add_levels(&mut self, node: &'a Source<'a>, needs_delay: bool) -> Result<usize> {
+        let (name, unfencing, mut index) =
+            (node.require("name")?, self.uses(node.below("unfence/device"))?, 0);
+        let mut converted = Vec::new();
+        for method in node.below("fence/method") {
+            method.take("name");
+            let (on, off): (Vec<_>, Vec<_>) =
+                self.uses(method.below("device"))?.into_iter().partition(|it| it.action == Action::On);
+            note_unpaired(&on, &off);
+            // A level without one of its devices would report success too early.
+            if off.iter().filter(|it| !it.can_fence()).count() > 0 || off.is_empty() || index == LEVELS_MAX {
+                method.loses(
+                    "the method, which is empty, has a device that cannot fence, or is beyond the ninth",
+                );
+                continue;
+            }
+            index += 1;
+            let ids = off.iter().enumerate().map(|(at, it)| {
+                let [on, unfence] = [&on, &unfencing].map(|all| all.iter().find(|on| it.is_undone_by(on)));
+                self.add_device(it, name, on, unfence, needs_delay && at == 0)
+            });
+            let ids = ids.collect::<Vec<_>>().join(",");
+            let level = self.output.element("fencing-level", &format!("fence-{name}-{index}"));
+            self.output.add(
+                "fencing-topology",
+                level.with("target", name).with("index", index).with("devices", ids),
+            );
+            method.becomes(format!("fencing level {index} of {name}"));
+            converted.extend(off);
+        }
+        note_unpaired(&unfencing, &converted);
+        Ok(index)
+    }
+
+    /// Returns the id of the resource.
+    fn add_device(
+        &mut self,
+        it: &DeviceUse<'a>,
+        node: &str,
+        on: Option<&DeviceUse<'a>>,
+        unfence: Option<&DeviceUse<'a>>,
+        needs_delay: bool,
+    ) -> String {
+        let mut parameters: Vec<_> = it.options.pairs().chain([("pcmk_host_list", node)]).collect();
+        match self.metadata.get(it.agent).and_then(Option::as_ref) {
+            Some(metadata) => {
+                for name in metadata.missing(parameters.iter().map(|(name, _)| *name)) {
+                    it.device.loses(format!("fencing, until you set {name}, which {} needs", it.agent));
+                }
+            }
+            None => it.device.loses(format!(
+                "fencing, unless you install {}, which is no known agent (its options are copied unchecked)",
+                it.agent
+            )),
+        }
+        if it.options.plug()[0].is_some() {
+            // Otherwise Pacemaker would also pass the name of the node as the plug.
+            parameters.push(("pcmk_host_argument", "none"));
+        }
+        if it.action == Action::Off && on.is_none() {
+            parameters.push(("pcmk_reboot_action", "off"));
+        }
+        parameters.extend(needs_delay.then_some(("pcmk_delay_base", RACE_DELAY)));
+        let resource = self.output.primitive(
+            &format!("{}-{node}", it.device.element.get("name")),
+            &format!("stonith:{}", it.agent),
+            parameters.into_iter().map(|(name, value)| (name, value.to_owned())).collect(),
+            unfence.iter().map(|_| ("provides", "unfencing".to_owned())).collect(),
+            vec![monitor()],
+        );
+        let id = resource.get("id").to_owned();
+        self.output.add("resources", resource);
+        [it.source, it.device].iter().for_each(|source| source.becomes(format!("the fence device {id}")));
+        if needs_delay {
+            it.source
+                .becomes(format!("a delay of {RACE_DELAY}, so that the two nodes do not fence each other"));
+        }
+        on.iter().for_each(|on| on.source.becomes(format!("part of a reboot by {id}")));
+        unfence.iter().for_each(|on| on.source.becomes(format!("unfencing by {id}")));
+        id
+    }
+}
+
+fn note_unpaired<'a>(on: &[DeviceUse<'a>], off: &[DeviceUse<'a>]) {
     let unpaired = on.iter().filter(|on| off.iter().all(|off| !off.is_undone_by(on)));
     unpaired.for_each(|on| on.source.loses("switching on what no method switches off"));
-}
-
-impl Use<'_> {
-    fn is_undone_by(&self, on: &Use<'_>) -> bool {
-        ["name", "port", "plug", "switch"].iter().all(|key| self.options.get(key) == on.options.get(key))
-    }
-}
-
-fn resource<'a>(
-    it: &Use<'a>,
-    node: &str,
-    on: &[Use<'a>],
-    unfencing: &[Use<'a>],
-    output: &mut Output,
-) -> anyhow::Result<Option<String>> {
-    let agent = it.device.require("agent")?.rsplit('/').next().unwrap_or_default();
-    if agent == "fence_manual" {
-        [it.source, it.device]
-            .iter()
-            .for_each(|source| source.loses("manual fencing (use stonith_admin --confirm)"));
-        return Ok(None);
-    }
-    let own = it.options.iter().filter(|(name, _)| !["name", "agent"].contains(name));
-    let mut parameters: Vec<_> = own
-        .map(|(name, value)| (*name, (*value).to_owned()))
-        .chain([("pcmk_host_list", node.to_owned())])
-        .collect();
-    if it.options.contains_key("port") || it.options.contains_key("plug") {
-        // Otherwise Pacemaker would also pass the name of the node as the plug.
-        parameters.push(("pcmk_host_argument", "none".to_owned()));
-    }
-    let [on, unfence] = [on, unfencing].map(|all| all.iter().find(|on| it.is_undone_by(on)));
-    if it.action == "off" && on.is_none() {
-        parameters.push(("pcmk_reboot_action", "off".to_owned()));
-    }
-    let meta = unfence.iter().map(|_| ("provides", "unfencing".to_owned())).collect();
-    let resource = output.primitive(
-        &format!("{}-{node}", it.options["name"]),
-        &format!("stonith:{agent}"),
-        parameters,
-        meta,
-        vec![monitor()],
-    );
-    let id = resource.get("id").to_owned();
-    output.add("resources", resource);
-    [it.source, it.device].iter().for_each(|source| source.becomes(format!("the fence device {id}")));
-    on.iter().for_each(|on| on.source.becomes(format!("part of a reboot by {id}")));
-    unfence.iter().for_each(|on| on.source.becomes(format!("unfencing by {id}")));
-    Ok(Some(id))
 }

@@ -2,17 +2,17 @@
 
 mod agents;
 mod corosync;
+mod fence_options;
 mod fencing;
 mod services;
 mod source;
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
-use anyhow::{Context, ensure};
-
-use crate::{Element, edit};
+use crate::agent::AgentMetadata;
+use crate::{Element, Kind, Result, edit};
 pub use source::Fate;
-use source::Source;
+use source::{Definitions, Source};
 
 /// What a `cluster.conf` becomes.
 pub struct Converted {
@@ -24,17 +24,26 @@ pub struct Converted {
     pub fates: Vec<Fate>,
 }
 
+/// Returns the metadata of a fence agent, if there is such an agent.
+pub type MetadataSource<'a> = &'a dyn Fn(&str) -> Option<AgentMetadata>;
+
 /// Converts a file. `with_dummies` replaces each agent of a service by one that does nothing, and turns fencing off.
 ///
 /// # Errors
 /// It is no `cluster.conf`, or refers to something that it does not define.
-pub fn convert(root: &Element, with_dummies: bool) -> anyhow::Result<Converted> {
-    ensure!(root.name == "cluster", "the root is <{}>, but that of a cluster.conf is <cluster>", root.name);
-    let (source, mut output) =
-        (Source::new(root), Output { cib: edit::empty("pacemaker-3.0"), ids: HashSet::new() });
+pub fn convert(root: &Element, with_dummies: bool, metadata: MetadataSource<'_>) -> Result<Converted> {
+    if root.name != "cluster" {
+        return Err(Kind::Invalid
+            .because(format!("the root is <{}>, but that of a cluster.conf is <cluster>", root.name)));
+    }
+    let (source, mut output) = (
+        Source::new(root),
+        Output { cib: edit::empty("pacemaker-3.0"), ids: HashSet::new(), numbers: HashMap::new() },
+    );
     let corosync = corosync::convert(&source, &mut output)?;
-    services::convert(&source, &mut output, with_dummies)?;
-    let fences = fencing::convert(&source, &mut output)? && !with_dummies;
+    let definitions = Definitions::new(&source);
+    services::convert(&source, &definitions, &mut output, with_dummies)?;
+    let fences = fencing::convert(&source, &definitions, metadata, &mut output)? && !with_dummies;
     let mut options =
         vec![("cluster-name", source.require("name")?.to_owned()), ("stonith-enabled", fences.to_string())];
     for daemon in source.below("fence_daemon") {
@@ -43,10 +52,9 @@ pub fn convert(root: &Element, with_dummies: bool) -> anyhow::Result<Converted> 
             daemon.becomes("the option startup-fencing");
         }
     }
-    let options = output
-        .pairs("cluster_property_set", "cib-bootstrap-options", options)
-        .context("there are no options")?;
-    output.add("crm_config", options);
+    if let Some(options) = output.pairs("cluster_property_set", "cib-bootstrap-options", options) {
+        output.add("crm_config", options);
+    }
     Ok(Converted { cib: output.cib, corosync, fates: source.fates() })
 }
 
@@ -56,6 +64,8 @@ type Pairs<'a> = Vec<(&'a str, String)>;
 struct Output {
     cib: Element,
     ids: HashSet<String>,
+    /// The last number that was appended to each id.
+    numbers: HashMap<String, usize>,
 }
 
 impl Output {
@@ -65,8 +75,12 @@ impl Output {
         if !crate::is_name(&id) {
             id.insert(0, '_');
         }
-        let mut candidates = std::iter::once(id.clone()).chain((2..).map(|number| format!("{id}-{number}")));
-        Element::new(tag).with("id", candidates.find(|id| self.ids.insert(id.clone())).unwrap_or_default())
+        let (number, mut unique) = (self.numbers.entry(id.clone()).or_insert(1), id.clone());
+        while !self.ids.insert(unique.clone()) {
+            *number += 1;
+            unique = format!("{id}-{number}");
+        }
+        Element::new(tag).with("id", unique)
     }
 
     /// Returns a set of options, unless it would be empty.

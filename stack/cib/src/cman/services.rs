@@ -1,14 +1,19 @@
 //! Each service becomes a group, and its failover domain becomes location constraints.
 
+use std::collections::HashMap;
+
 use super::agents::{START_ORDER, translate};
-use super::{Output, Pairs, Source, monitor};
-use crate::{Element, is_true};
+use super::{Definitions, Output, Pairs, Source, monitor};
+use crate::{Element, Result, is_true};
 
 /// The score between two priorities. It outweighs the stickiness of a group, which is 1 for each member.
 const STEP: usize = 1000;
 
 struct Group<'a, 'o> {
     cluster: &'a Source<'a>,
+    definitions: &'o Definitions<'a>,
+    /// The first resource with each agent and parameters.
+    instances: &'o mut HashMap<(String, Pairs<'a>), String>,
     output: &'o mut Output,
     with_dummies: bool,
     on_fail: &'a str,
@@ -17,14 +22,17 @@ struct Group<'a, 'o> {
 
 pub(super) fn convert<'a>(
     cluster: &'a Source<'a>,
+    definitions: &Definitions<'a>,
     output: &mut Output,
     with_dummies: bool,
-) -> anyhow::Result<()> {
-    let mut groups = Vec::new();
+) -> Result<()> {
+    let (mut groups, mut instances) = (Vec::new(), HashMap::new());
     for service in [cluster.below("rm/service"), cluster.below("rm/vm")].concat() {
         let on_fail = if service.take("recovery") == Some("disable") { "stop" } else { "" };
         let mut group = Group {
             cluster,
+            definitions,
+            instances: &mut instances,
             element: output.element("group", service.require("name")?),
             output,
             with_dummies,
@@ -43,7 +51,9 @@ pub(super) fn convert<'a>(
         let mut meta = recovery(service);
         let stays = service
             .take("domain")
-            .map(|name| group.place(cluster.lookup("rm/failoverdomains/failoverdomain", name, service)?))
+            .map(|name| {
+                group.place(definitions.lookup("rm/failoverdomains/failoverdomain", name, service)?)
+            })
             .transpose()?;
         meta.push(("resource-stickiness", if stays == Some(true) { "INFINITY" } else { "1" }.to_owned()));
         if service.take("autostart").is_some_and(|starts| !is_true(starts)) {
@@ -54,17 +64,27 @@ pub(super) fn convert<'a>(
         service.becomes(format!("the group {id}"));
         groups.push((service, id));
     }
-    for (at, (service, id)) in groups.iter().enumerate() {
-        let is_exclusive = service.is("exclusive");
-        for (_, other) in groups[..at].iter().filter(|(other, _)| is_exclusive || other.is("exclusive")) {
+    let mut by_name = HashMap::new();
+    for (service, id) in &groups {
+        let name = service.element.get("name");
+        for reference in [format!("{}:{name}", service.tag()), name.to_owned()] {
+            by_name.entry(reference).or_insert(id);
+        }
+    }
+    let mut exclusive = Vec::new();
+    for (at, group @ (service, id)) in groups.iter().enumerate() {
+        let others = if service.is("exclusive") {
+            exclusive.push(group);
+            groups[..at].iter().collect()
+        } else {
+            exclusive.clone()
+        };
+        for (_, other) in others {
             let apart = output.element("rsc_colocation", &format!("{id}-without-{other}"));
             output
                 .add("constraints", apart.with("rsc", id).with("with-rsc", other).with("score", "-INFINITY"));
         }
-        let needed = service.element.get("depend");
-        if let Some((_, first)) = groups.iter().find(|(it, _)| {
-            needed.strip_prefix(&format!("{}:", it.tag())).unwrap_or(needed) == it.element.get("name")
-        }) {
+        if let Some(first) = by_name.get(service.element.get("depend")) {
             service.take("depend");
             let kind = if service.take("depend_mode") == Some("soft") { "Optional" } else { "Mandatory" };
             let order = output.element("rsc_order", &format!("{id}-after-{first}"));
@@ -85,11 +105,14 @@ fn recovery<'a>(service: &Source<'a>) -> Pairs<'a> {
         Some(_) => service.loses("recovery (the service is restarted, and then moved)"),
     }
     let threshold = restarts.map(|number| ("migration-threshold", (u32::from(number) + 1).to_string()));
-    threshold.into_iter().chain(service.renamed("restart_expire_time:failure-timeout")).collect()
+    threshold
+        .into_iter()
+        .chain(service.time("restart_expire_time").map(|time| ("failure-timeout", time)))
+        .collect()
 }
 
 impl<'a> Group<'a, '_> {
-    fn add_children(&mut self, parent: &'a Source<'a>, parents: &[&'a Source<'a>]) -> anyhow::Result<()> {
+    fn add_children(&mut self, parent: &'a Source<'a>, parents: &[&'a Source<'a>]) -> Result<()> {
         let mut children: Vec<_> = parent
             .children
             .iter()
@@ -108,14 +131,15 @@ impl<'a> Group<'a, '_> {
         children.into_iter().try_for_each(|child| self.add(child, parents))
     }
 
-    fn add(&mut self, source: &'a Source<'a>, parents: &[&'a Source<'a>]) -> anyhow::Result<()> {
+    fn add(&mut self, source: &'a Source<'a>, parents: &[&'a Source<'a>]) -> Result<()> {
         let tag = source.tag();
-        let resource = source
-            .take("ref")
-            .map_or(Ok(source), |name| self.cluster.lookup(&format!("rm/resources/{tag}"), name, source))?;
+        let resource = source.take("ref").map_or(Ok(source), |name| {
+            self.definitions.lookup(&format!("rm/resources/{tag}"), name, source)
+        })?;
         let (name, both) =
             (resource.take("name").or(resource.take("address")).unwrap_or_default(), [source, resource]);
         if let Some((mut agent, mut parameters)) = translate(resource, parents)? {
+            let instance = (agent.clone(), parameters.clone());
             if self.with_dummies {
                 (agent, parameters) = ("ocf:pacemaker:Dummy".to_owned(), Vec::new());
             }
@@ -130,10 +154,14 @@ impl<'a> Group<'a, '_> {
                 operations,
             );
             both.iter().for_each(|it| it.becomes(format!("the resource {} ({agent})", primitive.get("id"))));
+            let id = primitive.get("id").to_owned();
+            let first = self.instances.entry(instance).or_insert_with(|| id.clone());
             self.element.children.push(primitive);
             if tag == "clusterfs" {
                 source
                     .loses("sharing between services (make it a clone, after one of ocf:pacemaker:controld)");
+            } else if *first != id {
+                source.loses(format!("a second instance, which Pacemaker cannot distinguish from {first} (replace both by one clone)"));
             }
         } else if tag == "nfsexport" {
             both.iter().for_each(|it| it.becomes("part of the exports to its clients"));
@@ -153,10 +181,11 @@ impl<'a> Group<'a, '_> {
             let name = action.element.get("name").replace("status", "monitor");
             if let Some(operation) = operations.iter_mut().find(|op| op.get("name") == name) {
                 action.take("name");
-                action
-                    .renamed("interval timeout")
-                    .into_iter()
-                    .for_each(|(name, value)| operation.set(name, value));
+                // Only a monitor recurs.
+                let keys = if name == "monitor" { &["interval", "timeout"][..] } else { &["timeout"] };
+                for (key, time) in keys.iter().filter_map(|key| Some((key, action.time(key)?))) {
+                    operation.set(key, time);
+                }
                 action.becomes(format!("the operation {name}"));
             }
         }
@@ -164,7 +193,7 @@ impl<'a> Group<'a, '_> {
     }
 
     /// Adds the constraints of a failover domain, and returns whether the group stays where it is when a better node returns.
-    fn place(&mut self, domain: &Source<'_>) -> anyhow::Result<bool> {
+    fn place(&mut self, domain: &Source<'_>) -> Result<bool> {
         let (id, members) = (self.element.get("id"), domain.below("failoverdomainnode"));
         let (is_ordered, is_restricted) = (domain.is("ordered"), domain.is("restricted"));
         let priority = |member: &Source<'_>| {

@@ -1,11 +1,10 @@
 //! The elements of `cluster.conf`. Each notes which attributes were used, so that nothing is lost silently.
 
 use std::cell::RefCell;
-
-use anyhow::Context;
+use std::collections::{HashMap, HashSet};
 
 use super::Pairs;
-use crate::Element;
+use crate::{Element, Error, Kind, Result};
 
 /// What to do about elements and attributes that have no counterpart.
 const ADVICE: [(&str, &str); 9] = [
@@ -71,15 +70,9 @@ impl<'a> Source<'a> {
         })
     }
 
-    /// Returns the element at a path that `user` refers to by name.
-    pub(super) fn lookup(&self, path: &str, name: &str, user: &Self) -> anyhow::Result<&Self> {
-        let is_named = |it: &&Self| {
-            ["name", "address"].into_iter().any(|key| it.element.get(key) == name && it.take(key).is_some())
-        };
-        self.below(path)
-            .into_iter()
-            .find(is_named)
-            .with_context(|| format!("line {}: there is no {path} named {name:?}", user.element.line))
+    /// Returns an error in this element.
+    pub(super) fn error(&self, reason: &str) -> Error {
+        Kind::Invalid.because(format!("line {}: {reason}", self.element.line))
     }
 
     pub(super) fn take(&self, name: &str) -> Option<&'a str> {
@@ -87,10 +80,17 @@ impl<'a> Source<'a> {
         self.element.attribute(name).filter(|value| !value.is_empty())
     }
 
-    pub(super) fn require(&self, name: &str) -> anyhow::Result<&'a str> {
-        self.take(name).with_context(|| {
-            format!("line {}: <{}> needs the attribute {name}", self.element.line, self.tag())
-        })
+    pub(super) fn require(&self, name: &str) -> Result<&'a str> {
+        self.take(name).ok_or_else(|| self.error(&format!("<{}> needs the attribute {name}", self.tag())))
+    }
+
+    /// Takes a time of rgmanager, such as `90`, `2m` or `1h30m`, and returns it as Pacemaker writes it.
+    pub(super) fn time(&self, name: &str) -> Option<String> {
+        let seconds = seconds(self.take(name)?);
+        if seconds.is_none() {
+            self.loses(format!("{name}, which is no time"));
+        }
+        Some(format!("{}s", seconds?))
     }
 
     pub(super) fn is(&self, name: &str) -> bool {
@@ -104,11 +104,11 @@ impl<'a> Source<'a> {
     }
 
     pub(super) fn becomes(&self, what: impl ToString) {
-        add_once(&self.results, what.to_string());
+        self.results.borrow_mut().push(what.to_string());
     }
 
     pub(super) fn loses(&self, what: impl ToString) {
-        add_once(&self.losses, what.to_string());
+        self.losses.borrow_mut().push(what.to_string());
     }
 
     pub(super) fn fates(&self) -> Vec<Fate> {
@@ -118,7 +118,8 @@ impl<'a> Source<'a> {
                 .find(|advice| advice.0 == name)
                 .map_or(what.to_owned(), |advice| format!("{what} ({})", advice.1))
         };
-        let (mut results, mut losses, unused) = (self.results.take(), self.losses.take(), self.unused.take());
+        let (mut results, mut losses, unused) =
+            (distinct(self.results.take()), distinct(self.losses.take()), self.unused.take());
         let below: Vec<_> = self.children.iter().flat_map(Self::fates).collect();
         if self.element.is_comment() {
             results.push("nothing, because it is a comment".to_owned());
@@ -136,8 +137,64 @@ impl<'a> Source<'a> {
     }
 }
 
-fn add_once(list: &RefCell<Vec<String>>, text: String) {
-    if !list.borrow().contains(&text) {
-        list.borrow_mut().push(text);
+fn distinct(mut texts: Vec<String>) -> Vec<String> {
+    let mut seen = HashSet::new();
+    texts.retain(|text| seen.insert(text.clone()));
+    texts
+}
+
+fn seconds(text: &str) -> Option<u32> {
+    const UNITS: [(char, u32); 5] = [('s', 1), ('m', 60), ('h', 3600), ('d', 86_400), ('w', 604_800)];
+    text.trim().to_ascii_lowercase().split_inclusive(char::is_alphabetic).try_fold(0_u32, |sum, part| {
+        let unit = UNITS.iter().find_map(|(unit, factor)| Some((part.strip_suffix(*unit)?, *factor)));
+        let (number, factor) = unit.unwrap_or((part, 1));
+        sum.checked_add(number.parse::<u32>().ok()?.checked_mul(factor)?)
+    })
+}
+
+/// The fence devices, failover domains and resources that other elements refer to.
+pub(super) struct Definitions<'a> {
+    /// By path and name: the element, and its attribute that has the name.
+    by_name: HashMap<(String, &'a str), (&'a Source<'a>, &'static str)>,
+}
+
+impl<'a> Definitions<'a> {
+    pub(super) fn new(cluster: &'a Source<'a>) -> Self {
+        let mut by_name = HashMap::new();
+        for path in ["fencedevices", "rm/failoverdomains", "rm/resources"] {
+            for source in cluster.below(path).into_iter().flat_map(|parent| &parent.children) {
+                for key in ["name", "address"] {
+                    let name = (format!("{path}/{}", source.tag()), source.element.get(key));
+                    by_name.entry(name).or_insert((source, key));
+                }
+            }
+        }
+        Self { by_name }
+    }
+
+    /// Returns the element at a path that `user` refers to by name.
+    pub(super) fn lookup(&self, path: &str, name: &'a str, user: &Source<'_>) -> Result<&'a Source<'a>> {
+        let found = self.by_name.get(&(path.to_owned(), name));
+        let (source, key) = found.ok_or_else(|| user.error(&format!("there is no {path} named {name:?}")))?;
+        source.take(key);
+        Ok(source)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn times_are_read_as_rgmanager_reads_them() {
+        for (text, expected) in [
+            ("90", Some(90)),
+            ("2M", Some(120)),
+            ("1h30m", Some(5400)),
+            ("1w", Some(604_800)),
+            ("-1", None),
+            ("soon", None),
+            ("9999999w", None),
+        ] {
+            assert_eq!(super::seconds(text), expected, "{text}");
+        }
     }
 }

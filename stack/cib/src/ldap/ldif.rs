@@ -2,8 +2,9 @@
 
 use std::fmt;
 
-use anyhow::{Context, bail};
 use data_encoding::BASE64;
+
+use crate::{Kind, Result};
 
 /// An entry. Its first attribute is `dn`.
 #[derive(Default)]
@@ -46,9 +47,10 @@ impl fmt::Display for Entry {
     }
 }
 
-pub(super) fn parse(text: &str) -> anyhow::Result<Vec<Entry>> {
+pub(super) fn parse(text: &str) -> Result<Vec<Entry>> {
     let (mut entries, mut lines) = (Vec::<Entry>::new(), (1..).zip(text.lines()).peekable());
     while let Some((number, first)) = lines.next() {
+        let wrong = |reason: &str| Kind::Invalid.because(format!("line {number}: {reason}"));
         let mut line = first.to_owned();
         while let Some((_, folded)) = lines.next_if(|(_, next)| next.starts_with(' ')) {
             line += &folded[1..];
@@ -56,20 +58,17 @@ pub(super) fn parse(text: &str) -> anyhow::Result<Vec<Entry>> {
         if line.trim().is_empty() || line.starts_with('#') {
             continue;
         }
-        let (name, value) =
-            line.split_once(':').with_context(|| format!("line {number}: expected `name: value` of LDIF"))?;
+        let (name, value) = line.split_once(':').ok_or_else(|| wrong("expected `name: value` of LDIF"))?;
         let value = match value.strip_prefix(':') {
-            Some(encoded) => String::from_utf8_lossy(
-                &BASE64
-                    .decode(encoded.trim().as_bytes())
-                    .with_context(|| format!("line {number}: wrong base64"))?,
-            )
-            .into_owned(),
-            None if value.starts_with('<') => bail!("line {number}: values from files are not supported"),
+            Some(encoded) => {
+                let bytes = BASE64.decode(encoded.trim().as_bytes()).map_err(|_| wrong("wrong base64"))?;
+                String::from_utf8_lossy(&bytes).into_owned()
+            }
+            None if value.starts_with('<') => return Err(wrong("values from files are not supported")),
             None => value.trim().to_owned(),
         };
         if name == "result" && !value.starts_with('0') {
-            bail!("line {number}: the search has failed with {value}");
+            return Err(wrong(&format!("the search has failed with {value}")));
         }
         if name.eq_ignore_ascii_case("dn") {
             entries.push(Entry::default());

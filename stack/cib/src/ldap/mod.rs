@@ -6,11 +6,9 @@ mod ldif;
 
 use std::collections::{HashMap, HashSet};
 
-use anyhow::{Context, ensure};
-
 use crate::element::COMMENT;
 use crate::text::DEPTH_MAX;
-use crate::{Element, is_name};
+use crate::{Element, Kind, Result, is_name};
 use ldif::Entry;
 
 /// An element, its class, and the attributes that the class requires and allows, as `XML:LDAP`.
@@ -131,14 +129,16 @@ fn write(
 ///
 /// # Errors
 /// The LDIF is malformed or incomplete.
-pub fn import(text: &str) -> anyhow::Result<Element> {
+pub fn import(text: &str) -> Result<Element> {
     let entries = ldif::parse(text)?;
     let roots: Vec<_> = entries.iter().filter(|entry| entry.name()[0] == "cn=cluster").collect();
-    ensure!(roots.len() == 1, "there are {} entries cn=cluster; search below one of them", roots.len());
+    require(roots.len() == 1, || {
+        format!("there are {} entries cn=cluster; search below one of them", roots.len())
+    })?;
     let (mut tree, top) = (Tree::default(), roots[0].name());
     for entry in &entries {
         let name = entry.name();
-        ensure!(name.len() < DEPTH_MAX, "entries are nested deeper than {DEPTH_MAX}");
+        require(name.len() < DEPTH_MAX, || format!("entries are nested deeper than {DEPTH_MAX}"))?;
         // corosync's own options stood beside the cluster.
         let is_beside = name[1..] == top[1..] && ["cn=totem", "cn=logging"].contains(&name[0].as_str());
         tree.children
@@ -146,13 +146,18 @@ pub fn import(text: &str) -> anyhow::Result<Element> {
             .or_default()
             .push(entry);
     }
-    let root = tree.read(roots[0], "")?.pop().context("the entry cn=cluster is empty")?.1;
+    let root = tree
+        .read(roots[0], "")?
+        .pop()
+        .ok_or_else(|| Kind::Invalid.because("the entry cn=cluster is empty"))?
+        .1;
     let expected = notes(roots[0], "entries").next().map_or(0, |(count, _)| count);
-    ensure!(
-        tree.count >= expected,
-        "only {} of {expected} entries are there; raise the server's size limit, or correct `description: entries` of cn=cluster",
-        tree.count
-    );
+    require(tree.count >= expected, || {
+        format!(
+            "only {} of {expected} entries are there; raise the server's size limit, or correct `description: entries` of cn=cluster",
+            tree.count
+        )
+    })?;
     Ok(root)
 }
 
@@ -172,7 +177,7 @@ struct Tree<'a> {
 
 impl Tree<'_> {
     /// Returns the element of an entry with its position, or the elements of an entry that only groups them.
-    fn read(&mut self, entry: &Entry, group: &str) -> anyhow::Result<Vec<(usize, Element)>> {
+    fn read(&mut self, entry: &Entry, group: &str) -> Result<Vec<(usize, Element)>> {
         self.count += 1;
         let name = entry.name();
         let (below, noted) =
@@ -181,7 +186,7 @@ impl Tree<'_> {
         let mut children: Vec<_> = below
             .iter()
             .map(|child| self.read(child, tag))
-            .collect::<anyhow::Result<Vec<_>>>()?
+            .collect::<Result<Vec<_>>>()?
             .into_iter()
             .flatten()
             .collect();
@@ -220,7 +225,11 @@ impl Tree<'_> {
         } else {
             is_name(tag) && element.attributes.iter().all(|(name, _)| is_name(name))
         };
-        ensure!(is_xml, "{} has a name that XML does not allow", name.join(","));
+        require(is_xml, || format!("{} has a name that XML does not allow", name.join(",")))?;
         Ok(vec![(position, element)])
     }
+}
+
+fn require(condition: bool, reason: impl FnOnce() -> String) -> Result<()> {
+    if condition { Ok(()) } else { Err(Kind::Invalid.because(reason())) }
 }

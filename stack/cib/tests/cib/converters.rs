@@ -1,5 +1,6 @@
 //! `suites/cluster/configuration.sh` tries the converters with a real cluster and directory.
 
+use fencelab_cib::agent::AgentMetadata;
 use fencelab_cib::{cman, ldap, xpath};
 
 use crate::common::{CLUSTER_CONF, example, xml};
@@ -20,10 +21,10 @@ fn a_cluster_conf_keeps_its_meaning() {
 #[test]
 fn no_attribute_is_lost_silently() {
     let (source, before) = (xml(CLUSTER_CONF), example());
-    for place in xpath::select(&source, "//*[not(@action='on')]").unwrap() {
+    for place in xpath::select(&source, "//*").unwrap() {
         let mut changed = source.clone();
         changed.at_mut(&place).set("unheard_of", "secret");
-        let converted = cman::convert(&changed, false).unwrap();
+        let converted = cman::convert(&changed, false, &AgentMetadata::known).unwrap();
         let fates = format!("{:?}", converted.fates);
         assert!(
             (converted.cib != before) != fates.contains("unheard_of") && !fates.contains("secret"),

@@ -1,5 +1,6 @@
 //! What both test programs need.
 
+use fencelab_cib::agent::AgentMetadata;
 use fencelab_cib::{Element, cman, xpath};
 
 pub(crate) const CLUSTER_CONF: &str = include_str!("../../../../docs/examples/cluster.conf");
@@ -9,7 +10,7 @@ pub(crate) fn xml(text: &str) -> Element {
 }
 
 pub(crate) fn example() -> Element {
-    cman::convert(&xml(CLUSTER_CONF), false).unwrap().cib
+    cman::convert(&xml(CLUSTER_CONF), false, &AgentMetadata::known).unwrap().cib
 }
 
 /// Returns a copy with random edits, of the first `kinds` kinds.

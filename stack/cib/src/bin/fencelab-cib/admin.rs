@@ -183,7 +183,10 @@ impl Options {
         acl.map_or(Ok(()), |acl| acl.check(&old, &new))?;
         edit::count(&old, &mut new)?;
         schema::validate(&mut new).context("the result was not saved")?;
-        files::write(&path, &new).map_err(|error| Kind::Failed.because(error))?;
+        // Writing would push a useful backup out.
+        if new != old {
+            files::write(&path, &new).map_err(|error| Kind::Failed.because(error))?;
+        }
         Ok(String::new())
     }
 

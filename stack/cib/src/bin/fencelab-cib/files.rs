@@ -1,42 +1,67 @@
 //! Input and output.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{ErrorKind, IsTerminal, Write};
 use std::path::Path;
 
 use anyhow::{Context, ensure};
-use fencelab_cib::Element;
+use fencelab_cib::{Element, decode_xml, load};
 use fencelab_host::{file, terminal};
 
-/// The scheduler stores its inputs like this.
-fn is_compressed(path: &Path) -> bool {
-    path.extension().is_some_and(|extension| extension == "bz2")
+use crate::transaction::Transaction;
+
+/// Pacemaker keeps as many.
+const BACKUPS: u32 = 100;
+
+fn bytes(path: &Path) -> anyhow::Result<Vec<u8>> {
+    if path == "-" {
+        return load::bytes(std::io::stdin()).context("cannot read standard input");
+    }
+    let read = || anyhow::Ok(load::bytes(File::open(path)?)?);
+    read().with_context(|| format!("cannot read {}", path.display()))
 }
 
 pub(crate) fn text(path: &Path) -> anyhow::Result<String> {
-    if path == "-" {
-        file::text_of(std::io::stdin()).context("cannot read standard input")
-    } else if is_compressed(path) {
-        let unpacked = File::open(path).map(bzip2::read::BzDecoder::new).map_err(Into::into);
-        unpacked.and_then(file::text_of).with_context(|| format!("cannot read {}", path.display()))
-    } else {
-        file::text(path)
-    }
+    file::text_of(&bytes(path)?[..]).with_context(|| format!("cannot read {}", path.display()))
 }
 
 pub(crate) fn read(path: &Path) -> anyhow::Result<Element> {
-    Element::parse_document(&text(path)?).with_context(|| path.display().to_string())
+    let document = decode_xml(&bytes(path)?).and_then(|text| Element::parse_document(&text));
+    document.with_context(|| path.display().to_string())
 }
 
+/// Replaces a CIB and its signature together.
 pub(crate) fn write(path: &Path, cib: &Element) -> anyhow::Result<()> {
     ensure!(
-        path != "-" && !is_compressed(path),
+        path != "-" && path.extension().is_none_or(|extension| extension != "bz2"),
         "only a plain file can be changed; save the output of --query first"
     );
-    file::replace(path, &format!("{cib:#}"))?;
-    // Pacemaker does not start from a file that differs from its signature.
-    let signature = path.with_added_extension("sig");
-    if signature.exists() { file::replace(&signature, &cib.file_digest()) } else { Ok(()) }
+    let (mut transaction, signature) = (Transaction::default(), path.with_added_extension("sig"));
+    if path.ends_with("cib.xml") {
+        back_up(path, &mut transaction)?;
+    }
+    transaction.write(path, &format!("{cib:#}"), None)?;
+    // Pacemaker does not start from a file that differs from its signature. After a crash between the two, it takes the backup.
+    if signature.exists() {
+        transaction.write(&signature, &cib.file_digest(), None)?;
+    }
+    transaction.commit()
+}
+
+/// Keeps a CIB as `cib-N.raw`, as Pacemaker does. `cib.last` holds the next number.
+fn back_up(path: &Path, transaction: &mut Transaction) -> anyhow::Result<()> {
+    let (counter, owner) = (path.with_file_name("cib.last"), fs::metadata(path)?);
+    let backup = |number: u32| path.with_file_name(format!("cib-{number}.raw"));
+    let stored = counter.is_file().then(|| file::text(&counter).ok()?.trim().parse().ok()).flatten();
+    let number = stored.or_else(|| (0..BACKUPS).find(|number| !backup(*number).exists())).unwrap_or(0);
+    let [signature, kept_signature] = [path, &backup(number)].map(|path| path.with_added_extension("sig"));
+    transaction.copy(path, &backup(number))?;
+    if signature.exists() {
+        transaction.copy(&signature, &kept_signature)?;
+    } else if kept_signature.exists() {
+        transaction.write(&kept_signature, &read(path)?.file_digest(), None)?;
+    }
+    transaction.write(&counter, &(number.saturating_add(1) % BACKUPS).to_string(), Some(&owner))
 }
 
 pub(crate) fn print(what: impl std::fmt::Display) -> anyhow::Result<()> {

@@ -3,6 +3,7 @@
 mod admin;
 mod files;
 mod schema;
+mod transaction;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -10,12 +11,13 @@ use std::process::ExitCode;
 
 use anyhow::{Context, bail, ensure};
 use clap::Parser;
+use fencelab_cib::agent::AgentMetadata;
 use fencelab_cib::edit::COUNTERS;
-use fencelab_cib::{Error, Kind, cman, ldap, patch};
-use fencelab_host::file;
+use fencelab_cib::{Error, Kind, cman, ldap, load, patch};
 use fencelab_host::terminal::{harmless, harmless_lines};
 
 use files::{print, read};
+use transaction::Transaction;
 
 /// Query, change and convert files of Pacemaker's configuration. `-` is standard input. A link named cibadmin runs `admin`.
 #[derive(Parser)]
@@ -123,8 +125,12 @@ fn run(verb: Verb) -> anyhow::Result<bool> {
 }
 
 fn convert(source: &Path, folder: &Path, with_dummies: bool, force: bool) -> anyhow::Result<bool> {
-    let converted =
-        cman::convert(&read(source)?, with_dummies).with_context(|| source.display().to_string())?;
+    let metadata = |agent: &str| {
+        let installed = load::installed_agent(load::AGENT_FOLDER.as_ref(), agent);
+        installed.ok().flatten().or_else(|| AgentMetadata::known(agent))
+    };
+    let converted = cman::convert(&read(source)?, with_dummies, &metadata)
+        .with_context(|| source.display().to_string())?;
     let files = [
         (folder.join("cib.xml"), format!("{:#}", converted.cib)),
         (folder.join("corosync.conf"), converted.corosync),
@@ -133,7 +139,9 @@ fn convert(source: &Path, folder: &Path, with_dummies: bool, force: bool) -> any
         bail!(Kind::Unsafe.because(format!("{} exists; --force overwrites it", path.display())));
     }
     std::fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
-    files.iter().try_for_each(|(path, content)| file::replace(path, content))?;
+    let mut transaction = Transaction::default();
+    files.iter().try_for_each(|(path, content)| transaction.write(path, content, None))?;
+    transaction.commit()?;
     for fate in &converted.fates {
         let parts = [("becomes", &fate.results), ("LOSES", &fate.losses)]
             .into_iter()

@@ -1,0 +1,72 @@
+//! Fits the options of a fence device to the metadata of today's agent.
+
+use std::collections::BTreeMap;
+
+use super::Source;
+use crate::agent::AgentMetadata;
+
+/// Names that agents of cman's time had, and the names of today. They count only where an agent lacks the old name.
+const RENAMED: [(&str, &str); 10] = [
+    ("hostname", "ip"),
+    ("udpport", "ipport"),
+    ("blade", "plug"),
+    ("domain", "plug"),
+    ("modulename", "plug"),
+    ("module_name", "plug"),
+    ("nodename", "plug"),
+    ("partition", "plug"),
+    ("uuid", "plug"),
+    ("vmname", "plug"),
+];
+
+/// These say which device and action is meant, and are no options.
+const STRUCTURAL: [&str; 4] = ["name", "agent", "action", "option"];
+
+/// The options of one use of a device: those of the device, overridden by those of the node.
+#[derive(Default)]
+pub(super) struct FenceOptions<'a> {
+    /// By the agent's current name for it, each option as it will be written.
+    by_meaning: BTreeMap<String, (&'a str, &'a str)>,
+}
+
+impl<'a> FenceOptions<'a> {
+    /// Without metadata, all options are copied.
+    pub(super) fn new(sources: [&Source<'a>; 2], metadata: Option<&AgentMetadata>) -> Self {
+        let mut options = Self::default();
+        for source in sources {
+            let names = source.element.attributes.iter().map(|(name, _)| name.as_str());
+            for old in names.filter(|name| !STRUCTURAL.contains(name)) {
+                let Some(value) = source.take(old) else { continue };
+                let Some(name) = metadata.map_or(Some(old), |metadata| fitting_name(old, metadata)) else {
+                    source.loses(format!("{old}, which the agent does not have"));
+                    continue;
+                };
+                if name != old {
+                    source.becomes(format!("{name} in place of {old}"));
+                }
+                let meaning = metadata.map_or(name, |metadata| metadata.current_name(name));
+                options.by_meaning.insert(meaning.replace("plug", "port"), (name, value));
+            }
+        }
+        options
+    }
+
+    /// Returns the outlet, and the switch in a chain of switches.
+    pub(super) fn plug(&self) -> [Option<&'a str>; 2] {
+        ["port", "switch"].map(|name| self.by_meaning.get(name).map(|(_, value)| *value))
+    }
+
+    pub(super) fn pairs(&self) -> impl Iterator<Item = (&'a str, &'a str)> {
+        self.by_meaning.values().copied()
+    }
+}
+
+fn fitting_name<'a>(old: &'a str, metadata: &AgentMetadata) -> Option<&'a str> {
+    // fence_xvm still lists `domain`, but fails if it also gets the plug that Pacemaker adds.
+    if metadata.takes(old)
+        && (old != "domain" || !metadata.takes("multicast_address") && !metadata.takes("serial_device"))
+    {
+        return Some(old);
+    }
+    RENAMED.iter().find(|(name, new)| *name == old && metadata.takes(new)).map(|(_, new)| *new)
+}

@@ -1,0 +1,41 @@
+//! Finds a child among many siblings without looking at each.
+
+use std::collections::HashMap;
+
+use crate::Element;
+
+/// The position of the first child with each name and id, and with each name.
+#[derive(Default)]
+pub(crate) struct ChildIndex(HashMap<(String, Option<String>), usize>);
+
+fn key(element: &Element) -> (String, Option<String>) {
+    (element.name.clone(), element.key().1.map(str::to_owned))
+}
+
+impl ChildIndex {
+    pub(crate) fn new(parent: &Element) -> Self {
+        let mut index = Self::default();
+        parent.children.iter().enumerate().for_each(|(at, child)| index.add(child, at));
+        index
+    }
+
+    pub(crate) fn add(&mut self, child: &Element, at: usize) {
+        self.0.entry(key(child)).or_insert(at);
+        self.0.entry((child.name.clone(), None)).or_insert(at);
+    }
+
+    /// Returns the position of the first child that [is named by](Element::is_named_by) a pattern.
+    pub(crate) fn find(&self, pattern: &Element) -> Option<usize> {
+        self.0.get(&key(pattern)).copied()
+    }
+
+    /// Returns that child. If there is none, an empty one is added, which the caller gives the id of the pattern.
+    pub(crate) fn find_or_add<'a>(&mut self, parent: &'a mut Element, pattern: &Element) -> &'a mut Element {
+        let at = self.find(pattern).unwrap_or_else(|| {
+            self.add(pattern, parent.children.len());
+            parent.children.push(Element::new(&pattern.name));
+            parent.children.len() - 1
+        });
+        &mut parent.children[at]
+    }
+}

@@ -1,0 +1,221 @@
+//! Applies the changes of format 2, in a time that grows in line with the document and the patch.
+//!
+//! Children keep their positions while the changes are read. Each parent is rearranged once, at the end.
+
+use std::collections::{BTreeMap, HashMap, VecDeque};
+
+use crate::{Element, Error, Kind, Place, Result};
+
+/// What a `<change>` does.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum Operation {
+    Create,
+    Delete,
+    Modify,
+    Move,
+}
+
+impl Operation {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Create => "create",
+            Self::Delete => "delete",
+            Self::Modify => "modify",
+            Self::Move => "move",
+        }
+    }
+
+    fn parse(name: &str) -> Option<Self> {
+        [Self::Create, Self::Delete, Self::Modify, Self::Move].into_iter().find(|it| it.name() == name)
+    }
+}
+
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum ChildState {
+    InPlace,
+    Moved,
+    Deleted,
+}
+
+enum Arrival<'a> {
+    Created(&'a Element),
+    /// The child that was at this position.
+    Moved(usize),
+}
+
+/// The children of one parent.
+struct Siblings<'a> {
+    /// The children that each step of a path can mean, in order.
+    by_step: HashMap<String, VecDeque<usize>>,
+    states: Vec<ChildState>,
+    /// What goes to which position of the result.
+    arrivals: Vec<(usize, Arrival<'a>)>,
+}
+
+impl Siblings<'_> {
+    fn new(parent: &Element) -> Self {
+        let mut by_step = HashMap::<_, VecDeque<_>>::new();
+        for (at, child) in parent.children.iter().enumerate() {
+            by_step.entry(child.step()).or_default().push_back(at);
+            if child.attribute("id").is_some() {
+                by_step.entry(format!("/{}", child.name)).or_default().push_back(at);
+            }
+        }
+        Self { by_step, states: vec![ChildState::InPlace; parent.children.len()], arrivals: Vec::new() }
+    }
+
+    /// Returns the child that a path begins with, and the rest of the path. An id may contain slashes.
+    fn follow<'p>(&mut self, path: &'p str) -> Option<(usize, &'p str)> {
+        let mut ends = path.match_indices('/').map(|(end, _)| end).chain([path.len()]).take(SLASHES_MAX);
+        ends.find_map(|end| {
+            let candidates = self.by_step.get_mut(&path[..end])?;
+            while candidates.pop_front_if(|at| self.states[*at] == ChildState::Deleted).is_some() {}
+            // Pacemaker parks a moved child after its siblings.
+            let in_place = candidates.iter().find(|at| self.states[**at] == ChildState::InPlace);
+            Some((*in_place.or(candidates.front())?, &path[end..]))
+        })
+    }
+
+    fn rearrange(mut self, parent: &mut Element) -> Option<()> {
+        let mut old: Vec<_> = std::mem::take(&mut parent.children).into_iter().map(Some).collect();
+        let in_place = old.iter_mut().zip(&self.states).filter(|(_, state)| **state == ChildState::InPlace);
+        let mut rest: VecDeque<_> = in_place.filter_map(|(child, _)| child.take()).collect();
+        // Positions count in the result, so the lowest are filled first.
+        self.arrivals.sort_by_key(|(position, _)| *position);
+        for (position, arrival) in self.arrivals {
+            let child = match arrival {
+                Arrival::Created(child) => child.clone(),
+                Arrival::Moved(at) => old[at].take().filter(|_| self.states[at] == ChildState::Moved)?,
+            };
+            let before = (position - parent.children.len()).min(rest.len());
+            parent.children.extend(rest.drain(..before));
+            rest.push_front(child);
+        }
+        parent.children.extend(rest);
+        Some(())
+    }
+}
+
+/// This bounds the work for a step that matches nothing.
+const SLASHES_MAX: usize = 64;
+
+struct Patcher<'a> {
+    outer: &'a mut Element,
+    parents: BTreeMap<Place, Siblings<'a>>,
+}
+
+impl<'a> Patcher<'a> {
+    fn children(&mut self, parent: &[usize]) -> &mut Siblings<'a> {
+        self.parents.entry(parent.to_vec()).or_insert_with(|| Siblings::new(self.outer.at(parent)))
+    }
+
+    fn locate(&mut self, path: &str) -> Option<Place> {
+        let (mut place, mut rest) = (Place::new(), path);
+        while !rest.is_empty() {
+            let (at, tail) = self.children(&place).follow(rest)?;
+            place.push(at);
+            rest = tail;
+        }
+        Some(place).filter(|place| !place.is_empty())
+    }
+
+    /// What does not exist needs no deletion. A comment has no id, so a position says which one is meant.
+    fn delete(&mut self, mut place: Place, position: Option<usize>) -> Option<()> {
+        let is_comment = self.outer.at(&place).is_comment();
+        let mut at = place.pop()?;
+        if let Some(position) = position.filter(|_| is_comment) {
+            let states = self.children(&place).states.iter().enumerate();
+            at = states.filter(|(_, state)| **state == ChildState::InPlace).nth(position)?.0;
+            self.outer.at(&place).children[at].is_comment().then_some(())?;
+        }
+        self.children(&place).states[at] = ChildState::Deleted;
+        Some(())
+    }
+
+    fn read(&mut self, change: &'a Element) -> Result<()> {
+        let incomplete = || failure(change, "the change is unknown or incomplete");
+        let operation = Operation::parse(change.get("operation")).ok_or_else(incomplete)?;
+        let position = change.attribute("position").map(str::parse).transpose().map_err(|_| incomplete())?;
+        let path = change.get("path");
+        let Some(mut place) = self.locate(path) else {
+            let missing = failure(change, &format!("the patch changes {path}, which does not exist"));
+            return if operation == Operation::Delete { Ok(()) } else { Err(missing) };
+        };
+        match operation {
+            Operation::Delete => _ = self.delete(place, position),
+            Operation::Modify => {
+                let result = change.named("change-result").find_map(|result| result.children.first());
+                self.outer.at_mut(&place).attributes.clone_from(&result.ok_or_else(incomplete)?.attributes);
+            }
+            Operation::Create => {
+                let child = change.children.first().ok_or_else(incomplete)?;
+                self.children(&place).arrivals.push((position.unwrap_or(0), Arrival::Created(child)));
+            }
+            Operation::Move => {
+                let at = place.pop().ok_or_else(incomplete)?;
+                let siblings = self.children(&place);
+                siblings.states[at] = ChildState::Moved;
+                siblings.arrivals.push((position.unwrap_or(0), Arrival::Moved(at)));
+            }
+        }
+        Ok(())
+    }
+}
+
+fn failure(change: &Element, reason: &str) -> Error {
+    Kind::Failed.because(format!("line {}: {reason}", change.line))
+}
+
+/// Changes the document that is the only child of `outer`.
+pub(super) fn apply(outer: &mut Element, patch: &Element) -> Result<()> {
+    let mut patcher = Patcher { outer, parents: BTreeMap::new() };
+    patch.named("change").try_for_each(|change| patcher.read(change))?;
+    // In this order a parent comes after all that is below it, so the places stay valid.
+    for (place, siblings) in patcher.parents.into_iter().rev() {
+        siblings.rearrange(patcher.outer.at_mut(&place)).ok_or_else(|| {
+            Kind::Failed.because("the patch moves an element twice, or moves and deletes it; make it again")
+        })?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::Element;
+
+    /// Applies changes that are written as `OPERATION PATH [POSITION]`, and returns the ids of the children.
+    fn patched(changes: &str) -> Option<String> {
+        let document = "<r><a id='1'/><!--x--><a id='2/b'><c/></a><!--y--><a id='3'/></r>";
+        let changes = changes.split(", ").map(|change| {
+            let words = ["operation", "path", "position"].into_iter().zip(change.split(' '));
+            let change = words.fold(Element::new("change"), |change, (name, word)| change.with(name, word));
+            change.holding([Element::new("a").with("id", "new")])
+        });
+        let patch = Element::new("diff").with("format", 2).holding(changes);
+        let result = crate::patch::apply(&Element::parse_document(document).unwrap(), &patch).ok()?;
+        Some(result.children.iter().filter_map(|child| child.key().1).collect::<Vec<_>>().join(" "))
+    }
+
+    #[test]
+    fn each_operation_finds_its_element() {
+        for (changes, expected) in [
+            ("delete /r/a[@id='2/b']", Some("1 x y 3")),
+            ("delete /r/a, delete /r/a", Some("x y 3")),
+            ("delete /r/a[@id='9']", Some("1 x 2/b y 3")),
+            ("delete /r/comment", Some("1 2/b y 3")),
+            ("delete /r/a, delete /r/comment 2", Some("x 2/b 3")),
+            ("delete /r/comment 2", Some("1 x 2/b y 3")),
+            ("create /r 99", Some("1 x 2/b y 3 new")),
+            ("create /r 1, move /r/a[@id='3'] 0", Some("3 new 1 x 2/b y")),
+            ("move /r/a 4, delete /r/a[@id='2/b']/c", Some("x 2/b y 3 1")),
+            ("move /r/a[@id='1'] 1, move /r/a[@id='1'] 2", None),
+            ("move /r/a[@id='1'] 1, delete /r/a[@id='1']", None),
+            ("create /r/b 0", None),
+            ("create /r first", None),
+            ("modify /r", None),
+            ("rename /r", None),
+        ] {
+            assert_eq!(patched(changes).as_deref(), expected, "{changes}");
+        }
+    }
+}
