@@ -1,82 +1,122 @@
-//! The history of fencing. Entries keep the form in which peers and clients get them.
+//! The history of fencing.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::{Element, Outcome};
+use crate::Action;
+use crate::message::Record;
 
-const ENTRIES_MAX: usize = 500;
-pub(crate) const DONE: u8 = 2;
-pub(crate) const FAILED: u8 = 4;
+const RECORDS_MAX: usize = 500;
 
-/// The attributes that say who has asked for what.
-pub(crate) const REQUEST: [&str; 6] =
-    ["st_remote_op", "st_target", "st_device_action", "st_origin", "st_clientid", "st_clientname"];
+/// Of two versions of a record, the later one in this order is right. Only a peer that has seen a success reports one.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub(crate) enum Progress {
+    Pending,
+    Failed,
+    Done,
+}
 
-/// Of two versions of an entry, the one with the higher rank is right. Only a peer that has seen a success reports one.
-pub(crate) fn rank(entry: &Element) -> u8 {
-    match entry.number("st_state") {
-        DONE => 2,
-        FAILED => 1,
-        _ => 0,
+impl Record {
+    pub(crate) fn progress(&self) -> Progress {
+        match &self.completion {
+            None => Progress::Pending,
+            Some(completion) if completion.outcome.is_ok() => Progress::Done,
+            Some(_) => Progress::Failed,
+        }
+    }
+
+    fn date(&self) -> Option<Duration> {
+        self.completion.as_ref().map(|completion| completion.date)
+    }
+
+    fn is_about(&self, target: Option<&str>) -> bool {
+        target.is_none_or(|target| self.subject.target == target)
     }
 }
 
-pub(crate) fn pending(request: &Element) -> Element {
-    Element::new("st_execute").copying(request, &REQUEST).with("st_state", 0).with("st_date", 0)
-}
-
-pub(crate) fn ended(request: &Element, delegate: &str, outcome: &Outcome, date: Duration) -> Element {
-    let entry = pending(request)
-        .with("st_delegate", delegate)
-        .with("st_state", if outcome.is_ok() { DONE } else { FAILED });
-    outcome
-        .write(entry)
-        .with("st_output", "")
-        .with("st_date", date.as_secs())
-        .with("st_date_nsec", date.subsec_nanos())
-}
-
 #[derive(Default)]
-pub(crate) struct History(pub(crate) BTreeMap<String, Element>);
+pub(crate) struct History(BTreeMap<String, Record>);
 
 impl History {
-    /// Takes an entry, and returns whether it was news.
-    pub(crate) fn merge(&mut self, entry: Element) -> bool {
-        let id = entry.get("st_remote_op").to_owned();
-        if id.is_empty() || self.0.get(&id).map(rank) >= Some(rank(&entry)) {
+    /// Takes a record, and returns whether it was news.
+    pub(crate) fn merge(&mut self, record: Record) -> bool {
+        if self.get(&record.subject.id).is_some_and(|known| known.progress() >= record.progress()) {
             return false;
         }
-        self.0.insert(id, entry);
-        if self.0.len() > ENTRIES_MAX {
-            let oldest = self
-                .0
-                .iter()
-                .min_by_key(|(_, entry)| (rank(entry) == 0, entry.number::<u64>("st_date")))
-                .map(|(id, _)| id.clone());
-            self.0.remove(&oldest.unwrap_or_default());
+        self.0.insert(record.subject.id.clone(), record);
+        if self.0.len() > RECORDS_MAX
+            && let Some(oldest) = self.0.values().min_by_key(|record| record.date().unwrap_or(Duration::MAX))
+        {
+            self.0.remove(&oldest.subject.id.clone());
         }
         true
     }
 
-    /// Returns the entries about a node, or all if `target` is empty.
-    pub(crate) fn list(&self, target: &str) -> Element {
-        Element::new("st_history")
-            .holding(self.0.values().filter(|entry| ["", entry.get("st_target")].contains(&target)).cloned())
+    pub(crate) fn get(&self, id: &str) -> Option<&Record> {
+        self.0.get(id)
     }
 
-    pub(crate) fn clear(&mut self, target: &str) {
-        self.0.retain(|_, entry| rank(entry) == 0 || !["", entry.get("st_target")].contains(&target));
+    /// Returns the records about one node, or all.
+    pub(crate) fn list(&self, target: Option<&str>) -> Vec<Record> {
+        self.0.values().filter(|record| record.is_about(target)).cloned().collect()
+    }
+
+    pub(crate) fn clear(&mut self, target: Option<&str>) {
+        self.0.retain(|_, record| record.completion.is_none() || !record.is_about(target));
     }
 
     /// Returns whether the last success for a node was this action, at `since` or later.
-    pub(crate) fn has_done(&self, target: &str, action: &str, since: u64) -> bool {
-        let date = |entry: &&Element| (entry.number::<u64>("st_date"), entry.number::<u64>("st_date_nsec"));
-        let last = self
-            .0
-            .values()
-            .filter(|entry| entry.get("st_target") == target && entry.number::<u8>("st_state") == DONE)
-            .max_by_key(date);
-        last.is_some_and(|entry| entry.get("st_device_action") == action && date(&entry).0 >= since)
+    pub(crate) fn has_done(&self, target: &str, action: Action, since: Duration) -> bool {
+        let done = self.0.values().filter(|it| it.is_about(Some(target)) && it.progress() == Progress::Done);
+        done.max_by_key(|record| record.date())
+            .is_some_and(|last| last.subject.action == action && last.date() >= Some(since))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Outcome;
+    use crate::message::{Completion, Subject};
+
+    fn record(id: u64, action: Action, code: Option<i32>) -> Record {
+        let (target, origin) = ("n2".to_owned(), "n1".to_owned());
+        let subject =
+            Subject { id: id.to_string(), target, action, origin, client_id: None, client_name: None };
+        let date = Duration::from_secs(id);
+        let ended = |code| Completion { delegate: None, outcome: Outcome::exited(code, String::new()), date };
+        Record { subject, completion: code.map(ended) }
+    }
+
+    #[test]
+    fn a_record_only_moves_from_pending_over_failed_to_done() {
+        let mut history = History::default();
+        let news = [None, None, Some(1), None, Some(0), Some(1)]
+            .map(|code| history.merge(record(1, Action::Off, code)));
+        assert_eq!(news, [true, false, true, false, true, false]);
+    }
+
+    #[test]
+    fn only_the_last_success_counts_for_the_tolerance() {
+        let mut history = History::default();
+        for (id, action, code) in [(10, Action::Off, 0), (20, Action::On, 0), (30, Action::Off, 1)] {
+            history.merge(record(id, action, Some(code)));
+        }
+        for (action, since, expected) in
+            [(Action::Off, 0, false), (Action::On, 20, true), (Action::On, 21, false)]
+        {
+            assert_eq!(history.has_done("n2", action, Duration::from_secs(since)), expected);
+        }
+    }
+
+    #[test]
+    fn pending_records_outlast_the_limit_and_clearing() {
+        let mut history = History::default();
+        for id in 0..=RECORDS_MAX as u64 {
+            history.merge(record(id, Action::Off, (id > 0).then_some(0)));
+        }
+        assert_eq!(["0", "1", "2"].map(|id| history.get(id).is_some()), [true, false, true]);
+        history.clear(None);
+        assert_eq!(history.list(None), [record(0, Action::Off, None)]);
     }
 }

@@ -1,22 +1,30 @@
-//! The core of a fencing daemon that speaks Pacemaker's protocols. It reads no clock and opens no socket: the program in `bin` and the
-//! [`search`] both drive the same [`Fencer`].
+//! The core of a fencing daemon that speaks Pacemaker's protocols. It reads no clock and opens no socket: the program in `bin`, the
+//! [`simulation`] and the [`search`] all drive the same [`Fencer`].
 //!
 //! Pacemaker's tests and people's log filters look for some phrases in the log, so those are part of the interface.
 #![forbid(unsafe_code)]
 
+mod action;
 pub mod cib;
+mod configuration;
 pub mod device;
+mod error;
 mod fencer;
 pub mod frame;
 mod history;
+pub mod message;
 mod offer;
 mod outcome;
+pub mod pattern;
 mod runner;
 pub mod search;
+pub mod simulation;
 pub mod topology;
-mod xml;
 
+pub use action::{Action, UnknownAction};
+pub use configuration::{Configuration, UnreadableDevice};
+pub use error::{ConfigError, Problem};
 pub use fencelab_cib::Element;
-pub use fencer::{Configuration, Fencer, Input, Output};
-pub use outcome::Outcome;
+pub use fencer::{Fencer, Input, Output};
+pub use outcome::{Outcome, Status};
 pub use runner::Run;

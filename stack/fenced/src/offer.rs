@@ -2,103 +2,154 @@
 
 use std::collections::VecDeque;
 
-use crate::Element;
-
-/// The bit of `st_device_support_flags` for an agent that has the action `on`.
-pub(crate) const SUPPORTS_ON: u32 = 1 << 5;
+use crate::Action;
+use crate::message::DeviceOffer;
 
 /// One action on one device.
-#[derive(Clone, Default)]
+#[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct Step {
     pub(crate) peer: String,
     pub(crate) device: String,
-    pub(crate) action: String,
+    pub(crate) action: Action,
     /// In seconds.
-    pub(crate) timeout: u64,
-    pub(crate) delay: u64,
+    pub(crate) timeout: u32,
+    /// The longest delay of the device, in seconds.
+    pub(crate) delay: u32,
 }
 
 /// Steps that must all succeed.
 pub(crate) type Attempt = VecDeque<Step>;
 
 /// The answers to a query.
-#[derive(Default)]
 pub(crate) struct Offers {
     /// The timeout of devices that have none of their own.
-    pub(crate) timeout: u64,
+    timeout: u32,
     pub(crate) answered: Vec<String>,
     /// Each peer with one of its devices, best first.
-    pub(crate) devices: Vec<(String, Element)>,
-}
-
-/// In the answer for a reboot, a device has the terms for `off` and `on` as its children.
-pub(crate) fn terms<'a>(device: &'a Element, action: &str) -> &'a Element {
-    device.children.iter().find(|terms| terms.get("id") == action).unwrap_or(device)
+    pub(crate) devices: Vec<(String, DeviceOffer)>,
 }
 
 impl Offers {
-    pub(crate) fn add(&mut self, peer: &str, list: &Element, target: &str) {
+    pub(crate) fn new(timeout: u32) -> Self {
+        Self { timeout, answered: Vec::new(), devices: Vec::new() }
+    }
+
+    pub(crate) fn add(&mut self, peer: &str, offers: &[DeviceOffer], target: &str) {
         self.answered.push(peer.to_owned());
-        self.devices.extend(list.children.iter().map(|device| (peer.to_owned(), device.clone())));
+        self.devices.extend(offers.iter().map(|device| (peer.to_owned(), device.clone())));
         // A node fences itself only as a last resort, and a peer that has reached a device before is likely to reach it again.
-        let has_reached: Vec<String> = self
-            .devices
-            .iter()
-            .filter(|(_, device)| device.is("st_monitor_verified"))
-            .map(|(peer, _)| peer.clone())
-            .collect();
+        let verified = self.devices.iter().filter(|(_, device)| device.is_verified);
+        let has_reached: Vec<String> = verified.map(|(peer, _)| peer.clone()).collect();
         self.devices
             .sort_by_key(|(peer, _)| (peer.eq_ignore_ascii_case(target), !has_reached.contains(peer)));
     }
 
-    fn steps(&self, action: &str) -> impl Iterator<Item = Step> {
+    fn steps(&self, action: Action) -> impl Iterator<Item = Step> {
         self.devices.iter().filter_map(move |(peer, device)| {
-            let terms = Some(terms(device, action)).filter(|terms| !terms.is("st_action_disallowed"))?;
-            let [timeout, base, max] = ["st_action_timeout", "st_delay_base", "st_delay_max"]
-                .map(|name| u64::from(terms.number::<u32>(name)));
-            Some(Step {
+            let terms = device.terms(action);
+            (!terms.is_disallowed).then(|| Step {
                 peer: peer.clone(),
-                device: device.get("id").to_owned(),
-                action: action.to_owned(),
-                timeout: if timeout > 0 { timeout } else { self.timeout },
-                delay: base.max(max),
+                device: device.id.clone(),
+                action,
+                timeout: terms.timeout.unwrap_or(self.timeout),
+                delay: terms.delay_base.max(terms.delay_max),
             })
         })
     }
 
     /// Returns the step of the best peer for a device.
-    pub(crate) fn step(&self, device: &str, action: &str) -> Option<Step> {
+    pub(crate) fn step(&self, device: &str, action: Action) -> Option<Step> {
         self.steps(action).find(|step| step.device == device)
     }
 
     /// Returns the attempts in their order. A level that lacks a device is left out, because it would switch some feeds in vain.
-    pub(crate) fn attempts(&self, levels: &[Vec<String>], action: &str) -> VecDeque<Attempt> {
+    pub(crate) fn attempts(&self, levels: &[Vec<String>], action: Action) -> VecDeque<Attempt> {
+        let required = self.required(action);
+        if levels.is_empty() && required.is_empty() {
+            return self.steps(action).map(|step| [step].into()).collect();
+        }
+        if levels.is_empty() {
+            return self.unfencing(&required);
+        }
         let of_level = |devices: &Vec<String>| {
             // A node with two feeds would survive one reboot after the other.
-            let action = if action == "reboot" && devices.len() > 1 { "off" } else { action };
-            devices.iter().map(|device| self.step(device, action)).collect()
+            let action = if action == Action::Reboot && devices.len() > 1 { Action::Off } else { action };
+            let others = required.iter().filter(|id| !devices.contains(id));
+            devices.iter().chain(others).map(|device| self.step(device, action)).collect()
         };
-        let mut attempts: VecDeque<Attempt> = if levels.is_empty() {
-            self.steps(action).map(|step| [step].into()).collect()
-        } else {
-            levels.iter().filter_map(of_level).collect()
-        };
-        let required: Vec<&str> = self
-            .devices
-            .iter()
-            .filter(|(_, device)| action == "on" && device.is("st_required"))
-            .map(|(_, device)| device.get("id"))
-            .collect();
-        if levels.is_empty() && !required.is_empty() {
-            attempts.truncate(1);
-        }
-        for attempt in &mut attempts {
-            for device in &required {
-                attempt.extend(
-                    self.step(device, action).filter(|_| attempt.iter().all(|step| step.device != *device)),
-                );
+        levels.iter().filter_map(of_level).collect()
+    }
+
+    /// Returns the devices without which unfencing is not complete.
+    fn required(&self, action: Action) -> Vec<String> {
+        let mut required = Vec::new();
+        for (_, device) in &self.devices {
+            if action == Action::On && device.terms.is_required && !required.contains(&device.id) {
+                required.push(device.id.clone());
             }
         }
+        required
+    }
+
+    /// Returns an attempt for each peer, with the required devices and no others. Other peers run those that it lacks.
+    fn unfencing(&self, required: &[String]) -> VecDeque<Attempt> {
+        let mut attempts = VecDeque::new();
+        for (peer, _) in &self.devices {
+            let step = |device: &String| {
+                let own = self.steps(Action::On).find(|step| step.peer == *peer && step.device == *device);
+                own.or_else(|| self.step(device, Action::On))
+            };
+            let attempt: Option<Attempt> = required.iter().map(step).collect();
+            attempts.extend(attempt.filter(|attempt| !attempts.contains(attempt)));
+        }
         attempts
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::message::Terms;
+
+    /// Reads offers such as `n1:a,b! n2:a+`, where `!` marks a required device and `+` a verified one. The target is n3.
+    fn offers(text: &str) -> Offers {
+        let mut offers = Offers::new(60);
+        for (peer, devices) in text.split(' ').filter_map(|word| word.split_once(':')) {
+            let offer = |name: &str| DeviceOffer {
+                id: name[..1].to_owned(),
+                agent: None,
+                is_verified: name.ends_with('+'),
+                supported: None,
+                terms: Terms { is_required: name.ends_with('!'), ..Terms::default() },
+                phases: Vec::new(),
+            };
+            offers.add(peer, &devices.split(',').map(offer).collect::<Vec<_>>(), "n3");
+        }
+        offers
+    }
+
+    #[test]
+    fn attempts_follow_from_offers_and_levels() {
+        for (offered, levels, action, expected) in [
+            ("n3:a n1:a n2:a+", "", Action::Off, "n2 off a | n1 off a | n3 off a"),
+            ("n1:a,b,c", "c a,b", Action::Reboot, "n1 reboot c | n1 off a, n1 off b"),
+            ("n1:a n2:b", "a,c a,b", Action::Off, "n1 off a, n2 off b"),
+            ("n1:a", "b", Action::Off, ""),
+            ("n1:a,b!", "", Action::On, "n1 on b"),
+            ("n1:a! n2:a! n3:b!", "", Action::On, "n1 on a, n3 on b | n2 on a, n3 on b"),
+            ("n1:a,b!", "a b", Action::On, "n1 on a, n1 on b | n1 on b"),
+        ] {
+            let levels: Vec<Vec<String>> = levels
+                .split_whitespace()
+                .map(|level| level.split(',').map(str::to_owned).collect())
+                .collect();
+            let text = |attempt: &Attempt| {
+                let steps =
+                    attempt.iter().map(|step| format!("{} {} {}", step.peer, step.action, step.device));
+                steps.collect::<Vec<_>>().join(", ")
+            };
+            let attempts: Vec<_> = offers(offered).attempts(&levels, action).iter().map(text).collect();
+            assert_eq!(attempts.join(" | "), expected, "{offered}");
+        }
     }
 }

@@ -1,88 +1,172 @@
 //! How an action has ended.
 
+use std::fmt;
+
 use crate::Element;
 
-/// The result of an agent, or of a request. The default is success.
-#[derive(Clone, Debug, Default, Eq, PartialEq)]
+/// Whether an agent has run to its end, or why not.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Status {
+    /// It has, and its exit code counts.
+    Done,
+    /// The time was over.
+    Timeout,
+    /// Something else went wrong.
+    Error,
+    /// The agent is not there.
+    NotInstalled,
+    /// The request or the configuration is not understood.
+    Invalid,
+    /// No device can do it.
+    NoDevice,
+    /// A secret of the device cannot be read.
+    NoSecrets,
+    /// A status that only Pacemaker's daemon reports.
+    Other(i32),
+}
+
+impl Status {
+    const KNOWN: [Self; 7] = [
+        Self::Done,
+        Self::Timeout,
+        Self::Error,
+        Self::NotInstalled,
+        Self::Invalid,
+        Self::NoDevice,
+        Self::NoSecrets,
+    ];
+
+    /// Returns Pacemaker's number for the status, and the one that its clients before 2.1.3 read if the action has failed.
+    fn numbers(self) -> (i32, i32) {
+        match self {
+            Self::Done => (0, -201),
+            Self::Timeout => (2, -62),
+            Self::Error => (4, -201),
+            Self::NotInstalled => (7, -2),
+            Self::Invalid => (9, -22),
+            Self::NoDevice => (10, -19),
+            Self::NoSecrets => (11, -13),
+            Self::Other(number) => (number, -201),
+        }
+    }
+}
+
+/// The result of an agent, or of a request.
+#[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Outcome {
-    /// Pacemaker's execution status: 0 if the agent has run to its end.
-    pub(crate) status: i32,
-    pub(crate) code: i32,
-    pub(crate) reason: String,
-    pub(crate) output: String,
+    status: Status,
+    code: i32,
+    reason: Option<String>,
+    output: String,
 }
 
 impl Outcome {
-    /// The time was over.
-    pub const TIMEOUT: i32 = 2;
-    /// Something else went wrong.
-    pub const ERROR: i32 = 4;
-    /// The agent is not there.
-    pub const NOT_INSTALLED: i32 = 7;
-    pub(crate) const INVALID: i32 = 9;
-    pub(crate) const NO_DEVICE: i32 = 10;
+    /// A request has succeeded.
+    pub const SUCCESS: Self = Self { status: Status::Done, code: 0, reason: None, output: String::new() };
 
     /// An agent has ended with this exit code and standard output.
     #[must_use]
     pub fn exited(code: i32, output: String) -> Self {
-        Self { code, output, ..Self::default() }
+        Self { status: Status::Done, code, reason: None, output }
     }
 
-    /// There is no exit code.
+    /// An action has failed without an exit code.
     #[must_use]
-    pub fn failed(status: i32, reason: impl ToString) -> Self {
-        Self {
-            status,
-            code: if status == Self::INVALID { 2 } else { 1 },
-            reason: reason.to_string(),
-            output: String::new(),
-        }
+    pub fn failed(status: Status, reason: impl ToString) -> Self {
+        let code = if status == Status::Invalid { 2 } else { 1 };
+        Self { status, code, reason: Some(reason.to_string()), output: String::new() }
     }
 
-    pub(crate) fn is_ok(&self) -> bool {
-        (self.status, self.code) == (0, 0)
+    pub(crate) fn denied() -> Self {
+        Self { code: 4, ..Self::failed(Status::Invalid, "only root and hacluster may do this") }
+    }
+
+    /// Returns whether this is a success.
+    #[must_use]
+    pub fn is_ok(&self) -> bool {
+        self.exit_code() == Some(0)
+    }
+
+    /// Returns whether the agent has run to its end, or why not.
+    #[must_use]
+    pub fn status(&self) -> Status {
+        self.status
+    }
+
+    /// Returns the exit code, if the agent has run to its end.
+    #[must_use]
+    pub fn exit_code(&self) -> Option<i32> {
+        (self.status == Status::Done).then_some(self.code)
+    }
+
+    /// Returns the reason for a failure, if more is known than an exit code.
+    #[must_use]
+    pub fn reason(&self) -> Option<&str> {
+        self.reason.as_deref()
+    }
+
+    pub(crate) fn output(&self) -> &str {
+        &self.output
+    }
+
+    pub(crate) fn without_output(&self) -> Self {
+        Self { output: String::new(), ..self.clone() }
     }
 
     /// Reads the attributes of a result. Without them it is a failure.
     pub(crate) fn read(element: &Element) -> Self {
-        let (status, code) = match (element.get("op-status").parse(), element.get("rc-code").parse()) {
-            (Ok(status), Ok(code)) => (status, code),
+        let number = |name| element.attribute(name)?.parse::<i32>().ok();
+        let (status, code) = match (number("op-status"), number("rc-code")) {
+            (Some(status), Some(code)) => {
+                let known = Status::KNOWN.into_iter().find(|known| known.numbers().0 == status);
+                (known.unwrap_or(Status::Other(status)), code)
+            }
             // Pacemaker before 2.1.3 sends only this.
-            _ if element.get("st_rc") == "0" => (0, 0),
-            _ => (Self::ERROR, 1),
+            (None, None) if number("st_rc") == Some(0) => (Status::Done, 0),
+            _ => (Status::Error, 1),
         };
-        Self {
-            status,
-            code,
-            reason: element.get("exit-reason").to_owned(),
-            output: element.get("st_output").to_owned(),
-        }
+        let reason = element.attribute("exit-reason").map(str::to_owned);
+        Self { status, code, reason, output: element.get("st_output").to_owned() }
     }
 
     pub(crate) fn write(&self, element: Element) -> Element {
-        let errno = match self.status {
-            _ if self.is_ok() => 0,
-            Self::TIMEOUT => 62,
-            Self::NOT_INSTALLED => 2,
-            Self::INVALID => 22,
-            Self::NO_DEVICE => 19,
-            _ => 201,
-        };
+        let (status, legacy) = self.status.numbers();
         element
-            .with("op-status", self.status)
+            .with("op-status", status)
             .with("rc-code", self.code)
-            .with("exit-reason", &self.reason)
+            .with("exit-reason", self.reason().unwrap_or_default())
             .with("st_output", &self.output)
-            .with("st_rc", -errno)
+            .with("st_rc", if self.is_ok() { 0 } else { legacy })
     }
 }
 
-impl std::fmt::Display for Outcome {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        if self.reason.is_empty() {
-            write!(f, "{}", self.code)
-        } else {
-            write!(f, "{} ({})", self.code, self.reason)
+impl fmt::Display for Outcome {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.reason {
+            Some(reason) => write!(f, "{} ({reason})", self.code),
+            None => write!(f, "{}", self.code),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_explicit_success_is_one() {
+        for (attributes, is_ok) in [
+            ("op-status='0' rc-code='0'", true),
+            ("st_rc='0'", true),
+            ("", false),
+            ("op-status='0'", false),
+            ("op-status='2' st_rc='0'", false),
+            ("op-status='-1' rc-code='0' st_rc='0'", false),
+            ("op-status='0' rc-code='x'", false),
+            ("op-status='0' rc-code='1' st_rc='0'", false),
+        ] {
+            let element = Element::parse(&format!("<a {attributes}/>")).unwrap();
+            assert_eq!(Outcome::read(&element).is_ok(), is_ok, "{attributes}");
         }
     }
 }

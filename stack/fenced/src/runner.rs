@@ -3,19 +3,25 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::Outcome;
+use crate::{Action, Outcome, Status};
 
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// The exit code by which `status` reports that a plug is off.
+pub(crate) const STATUS_OFF: i32 = 2;
 
 /// One process of an agent. The shell must kill it after `timeout`, and report its end in any case.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub struct Run {
     /// The number under which its end is reported.
     pub id: u64,
     /// The device, unless the run is for metadata.
-    pub device: String,
+    pub device: Option<String>,
     /// The name of the agent.
     pub agent: String,
+    /// What the daemon wants. `pcmk_ACTION_action` can give the agent another `action` in its input.
+    pub action: Action,
+    /// The node that it is about.
+    pub target: Option<String>,
     /// Its options, which may be secrets.
     pub input: BTreeMap<String, String>,
     /// How long it may take.
@@ -23,23 +29,23 @@ pub struct Run {
 }
 
 /// An action with all its attempts.
-#[derive(Default)]
 pub(crate) struct Call {
-    pub(crate) run: Run,
-    pub(crate) action: String,
-    pub(crate) target: String,
-    pub(crate) not_before: Duration,
+    run: Run,
+    not_before: Duration,
     /// Time in the queue counts, so that no order starts after its sender has given it up.
-    pub(crate) deadline: Duration,
+    deadline: Duration,
     /// The number of calls that may run on the device.
-    pub(crate) limit: usize,
-    pub(crate) attempts_max: u32,
-    pub(crate) attempts: u32,
-    pub(crate) is_running: bool,
+    limit: Option<usize>,
+    attempts_max: u32,
+    attempts: u32,
+    is_running: bool,
 }
 
-pub(crate) fn is_order(action: &str) -> bool {
-    matches!(action, "off" | "on" | "reboot")
+impl Call {
+    pub(crate) fn new(run: Run, not_before: Duration, limit: Option<usize>, attempts_max: u32) -> Self {
+        let deadline = not_before + run.timeout;
+        Self { run, not_before, deadline, limit, attempts_max, attempts: 0, is_running: false }
+    }
 }
 
 #[derive(Default)]
@@ -53,15 +59,17 @@ impl Runner {
     pub(crate) fn add(&mut self, call: Call) {
         self.calls.push(call);
         // Fencing does not wait behind monitors that have not started.
-        self.calls.sort_by_key(|call| !is_order(&call.action));
+        self.calls.sort_by_key(|call| !call.run.action.is_order());
     }
 
     /// Ends the calls whose time is over, and returns those that start now.
     pub(crate) fn advance(&mut self, now: Duration) -> Vec<Run> {
-        let late = self.calls.extract_if(.., |call| !call.is_running && call.deadline <= now);
-        self.ended.extend(late.map(|call| {
-            (call.run.id, Outcome::failed(Outcome::TIMEOUT, "the device was busy with other actions"))
-        }));
+        for call in self.calls.extract_if(.., |call| !call.is_running && call.deadline <= now) {
+            self.ended.insert(
+                call.run.id,
+                Outcome::failed(Status::Timeout, "the device was busy with other actions"),
+            );
+        }
         let mut runs = Vec::new();
         while let Some(at) = self
             .calls
@@ -69,9 +77,15 @@ impl Runner {
             .position(|call| !call.is_running && call.not_before <= now && self.has_room(call))
         {
             let call = &mut self.calls[at];
-            (call.is_running, call.attempts) = (true, call.attempts + 1);
+            call.is_running = true;
+            call.attempts += 1;
             if call.attempts > 1 {
-                tracing::info!("Attempt {} to execute {} ({})", call.attempts, call.run.agent, call.action);
+                tracing::info!(
+                    "Attempt {} to execute {} ({})",
+                    call.attempts,
+                    call.run.agent,
+                    call.run.action
+                );
             }
             runs.push(Run { timeout: call.deadline - now, ..call.run.clone() });
         }
@@ -79,26 +93,27 @@ impl Runner {
     }
 
     fn has_room(&self, call: &Call) -> bool {
-        let running = || self.calls.iter().filter(|other| other.is_running);
-        running().filter(|other| other.run.device == call.run.device).count() < call.limit
-            && !running().any(|other| {
-                is_order(&call.action)
-                    && is_order(&other.action)
-                    && other.target.eq_ignore_ascii_case(&call.target)
-            })
+        let running = || self.calls.iter().filter(|other| other.is_running).map(|other| &other.run);
+        let switched =
+            |run: &Run| run.target.as_deref().filter(|_| run.action.is_order()).map(str::to_lowercase);
+        let target = switched(&call.run);
+        call.limit
+            .is_none_or(|limit| running().filter(|other| other.device == call.run.device).count() < limit)
+            && (target.is_none() || running().all(|other| switched(other) != target))
     }
 
     pub(crate) fn end(&mut self, now: Duration, id: u64, outcome: Outcome) {
         let Some(call) = self.calls.extract_if(.., |call| call.run.id == id).next() else { return };
-        let has_failed =
-            outcome.status == 0 && outcome.code != 0 && (call.action.as_str(), outcome.code) != ("status", 2);
-        if has_failed && call.attempts >= call.attempts_max {
-            tracing::info!(
-                "Attempted to execute agent {} ({}) the maximum number of times",
-                call.run.agent,
-                call.action
-            );
-        } else if has_failed && now + RETRY_PAUSE + call.run.timeout / 4 < call.deadline {
+        let Run { agent, action, timeout, .. } = &call.run;
+        let may_pass = match outcome.exit_code() {
+            Some(code) => code != 0 && (*action, code) != (Action::Status, STATUS_OFF),
+            None => outcome.status() == Status::Error,
+        };
+        // Pacemaker tries again only within the first 70% of the time.
+        let has_time = now + *timeout * 3 / 10 < call.deadline && now + RETRY_PAUSE < call.deadline;
+        if may_pass && call.attempts >= call.attempts_max {
+            tracing::info!("Attempted to execute agent {agent} ({action}) the maximum number of times");
+        } else if may_pass && has_time {
             return self.add(Call { is_running: false, not_before: now + RETRY_PAUSE, ..call });
         }
         self.ended.insert(id, outcome);
@@ -106,5 +121,55 @@ impl Runner {
 
     pub(crate) fn times(&self) -> impl Iterator<Item = Duration> {
         self.calls.iter().filter(|call| !call.is_running).flat_map(|call| [call.not_before, call.deadline])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn call(id: u64, device: &str, action: Action, target: &str, limit: Option<usize>) -> Call {
+        let (device, target) = (Some(device.to_owned()), Some(target.to_owned()));
+        let timeout = Duration::from_secs(10);
+        let run = Run { id, device, agent: "fence_x".to_owned(), action, target, input: [].into(), timeout };
+        Call::new(run, Duration::ZERO, limit, 2)
+    }
+
+    #[test]
+    fn only_an_early_failure_is_tried_again() {
+        let exited = |code| Outcome::exited(code, String::new());
+        for (action, outcome, seconds, is_retried) in [
+            (Action::Off, exited(0), 1, false),
+            (Action::Off, exited(1), 6, true),
+            (Action::Off, exited(1), 7, false),
+            (Action::Off, exited(2), 1, true),
+            (Action::Status, exited(2), 1, false),
+            (Action::Off, Outcome::failed(Status::Error, "killed"), 1, true),
+            (Action::Off, Outcome::failed(Status::Timeout, "killed"), 1, false),
+            (Action::Off, Outcome::failed(Status::NoSecrets, "missing"), 1, false),
+        ] {
+            let mut runner = Runner::default();
+            runner.add(call(1, "a", action, "n1", None));
+            runner.advance(Duration::ZERO);
+            runner.end(Duration::from_secs(seconds), 1, outcome.clone());
+            assert_eq!(runner.ended.is_empty(), is_retried, "{action} {outcome} after {seconds} s");
+        }
+    }
+
+    #[test]
+    fn calls_wait_for_their_device_and_for_other_orders_to_their_node() {
+        for (second, started) in [
+            (call(2, "a", Action::Off, "n2", Some(1)), 1),
+            (call(2, "a", Action::Off, "n2", Some(2)), 2),
+            (call(2, "b", Action::On, "N1", None), 1),
+            (call(2, "b", Action::Status, "n1", Some(1)), 2),
+        ] {
+            let mut runner = Runner::default();
+            runner.add(call(1, "a", Action::Off, "n1", None));
+            runner.add(second);
+            assert_eq!(runner.advance(Duration::ZERO).len(), started);
+            assert!(runner.advance(Duration::from_secs(10)).is_empty());
+            assert_eq!(runner.ended.len(), 2 - started);
+        }
     }
 }

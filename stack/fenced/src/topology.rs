@@ -1,73 +1,195 @@
 //! Levels: the sets of devices that are tried for a node, one after another.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use regex::Regex;
+use crate::error::required;
+use crate::pattern::Pattern;
+use crate::{ConfigError, Element, Problem};
 
-use crate::Element;
-
-/// The attributes of a node.
-pub(crate) type Attributes = BTreeMap<String, String>;
-
-/// Which nodes a level is for. The first kind that fits a node counts.
-#[derive(Clone, Eq, Ord, PartialEq, PartialOrd)]
-enum Target {
+/// Which nodes a level is for. If several targets match a node, the first in this order counts.
+#[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub enum Target {
+    /// The node of this name, in lower case.
     Name(String),
-    Pattern(String),
+    /// The nodes whose names match.
+    Pattern(Pattern),
+    /// The nodes that have a permanent attribute of this name and value.
     Attribute(String, String),
 }
 
-/// All levels.
-#[derive(Clone, Default, Eq, PartialEq)]
-pub struct Topology(BTreeMap<(Target, u8), Vec<String>>);
+impl Target {
+    fn read(level: &Element) -> Result<Self, ConfigError> {
+        match ["target", "target-pattern", "target-attribute"].map(|name| level.attribute(name)) {
+            [Some(""), ..] | [None, None, None] => Err(Problem::Missing("a target").at(level)),
+            [Some(name), ..] => Ok(Self::Name(name.to_lowercase())),
+            [None, Some(pattern), _] => {
+                Pattern::new(pattern).map(Self::Pattern).map_err(|error| Problem::from(error).at(level))
+            }
+            [None, None, Some(name)] => {
+                Ok(Self::Attribute(name.to_owned(), required(level, "target-value")?.to_owned()))
+            }
+        }
+    }
+}
 
-fn key(level: &Element) -> Result<(Target, u8), &'static str> {
-    let target = match ["target", "target-pattern", "target-attribute"].map(|name| level.get(name)) {
-        ["", "", ""] => return Err("a level needs a target"),
-        ["", "", name] => Target::Attribute(name.to_owned(), level.get("target-value").to_owned()),
-        ["", pattern, _] => Regex::new(pattern)
-            .map(|_| Target::Pattern(pattern.to_owned()))
-            .map_err(|_| "the pattern of a level is no regular expression")?,
-        [name, ..] => Target::Name(name.to_lowercase()),
-    };
-    Some((target, level.number("index")))
-        .filter(|(_, index)| (1..=9).contains(index))
-        .ok_or("the index of a level must be from 1 to 9")
+/// Identifies a level.
+#[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub struct LevelKey {
+    /// The nodes that it is for.
+    pub target: Target,
+    /// Its place in the order, from 1 to 9.
+    pub index: u8,
+}
+
+impl LevelKey {
+    pub(crate) fn read(level: &Element) -> Result<Self, ConfigError> {
+        let index = required(level, "index")?.trim().parse().ok().filter(|index| (1..=9).contains(index));
+        let index = index.ok_or_else(|| Problem::invalid("index", "from 1 to 9").at(level))?;
+        Ok(Self { target: Target::read(level)?, index })
+    }
+}
+
+/// Devices that must all succeed.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Level {
+    /// Its target and index.
+    pub key: LevelKey,
+    /// The ids of the devices, in their order.
+    pub devices: Vec<String>,
+}
+
+impl Level {
+    /// Reads a `fencing-level` element.
+    ///
+    /// # Errors
+    /// Its target, index or devices are missing or not understood.
+    pub fn read(level: &Element) -> Result<Self, ConfigError> {
+        let names = required(level, "devices")?.split([',', ' ']).filter(|name| !name.is_empty());
+        let devices: Vec<String> = names.map(str::to_owned).collect();
+        if devices.is_empty() {
+            return Err(Problem::Missing("a device").at(level));
+        }
+        Ok(Self { key: LevelKey::read(level)?, devices })
+    }
+}
+
+/// All levels, including those that could not be read.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct Topology {
+    levels: BTreeMap<LevelKey, Vec<String>>,
+    /// Each has its target, if that could be read.
+    unreadable: Vec<(Option<Target>, ConfigError)>,
+    /// The node, name and value of each permanent attribute. Pacemaker's levels ignore the rules on them.
+    attributes: BTreeSet<[String; 3]>,
 }
 
 impl Topology {
-    /// Adds the devices of a `fencing-level` element to their level.
+    /// Adds the devices of a level to those that it has already.
+    pub fn add(&mut self, level: Level) {
+        let devices = self.levels.entry(level.key).or_default();
+        for device in level.devices {
+            if !devices.contains(&device) {
+                devices.push(device);
+            }
+        }
+    }
+
+    /// Adds a `fencing-level` element. If it cannot be read, the nodes that it may be for get an error instead of levels.
+    pub(crate) fn add_element(&mut self, element: &Element) {
+        match Level::read(element) {
+            Ok(level) => self.add(level),
+            Err(error) => self.unreadable.push((Target::read(element).ok(), error)),
+        }
+    }
+
+    pub(crate) fn add_attribute(&mut self, node: &str, name: &str, value: &str) {
+        self.attributes.insert([node.to_lowercase(), name.to_owned(), value.to_owned()]);
+    }
+
+    pub(crate) fn contains(&self, key: &LevelKey) -> bool {
+        self.levels.contains_key(key)
+    }
+
+    pub(crate) fn remove(&mut self, key: &LevelKey) {
+        self.levels.remove(key);
+    }
+
+    /// Returns all levels that could be read.
+    pub fn all(&self) -> impl Iterator<Item = Level> {
+        self.levels.iter().map(|(key, devices)| Level { key: key.clone(), devices: devices.clone() })
+    }
+
+    /// Returns why the other levels could not be read.
+    pub fn errors(&self) -> impl Iterator<Item = &ConfigError> {
+        self.unreadable.iter().map(|(_, error)| error)
+    }
+
+    /// Returns whether a target includes a node.
+    #[must_use]
+    pub fn matches(&self, target: &Target, node: &str) -> bool {
+        match target {
+            Target::Name(name) => *name == node.to_lowercase(),
+            Target::Pattern(pattern) => pattern.is_match(node),
+            Target::Attribute(name, value) => {
+                self.attributes.contains(&[node.to_lowercase(), name.clone(), value.clone()])
+            }
+        }
+    }
+
+    /// Returns the levels of a node in their order. Without levels, any one device fences it.
     ///
     /// # Errors
-    /// What is wrong with it.
-    pub fn add(&mut self, level: &Element) -> Result<(), &'static str> {
-        let devices: Vec<String> = level
-            .get("devices")
-            .split([',', ' '])
-            .filter(|name| !name.is_empty())
-            .map(str::to_owned)
-            .collect();
-        if devices.is_empty() {
-            return Err("a level needs a device");
+    /// A level that may be for the node could not be read.
+    pub fn levels(&self, node: &str) -> Result<Vec<Level>, ConfigError> {
+        let chosen = self.levels.keys().map(|key| &key.target).find(|target| self.matches(target, node));
+        let is_chosen_by_name = matches!(chosen, Some(Target::Name(_)));
+        let may_count = |target: &Option<Target>| match target {
+            Some(target @ Target::Name(_)) => self.matches(target, node),
+            Some(target) => !is_chosen_by_name && self.matches(target, node),
+            None => !is_chosen_by_name,
+        };
+        match self.unreadable.iter().find(|(target, _)| may_count(target)) {
+            Some((_, error)) => Err(error.clone()),
+            None => Ok(self.all().filter(|level| Some(&level.key.target) == chosen).collect()),
         }
-        self.0.entry(key(level)?).or_default().extend(devices);
-        Ok(())
     }
+}
 
-    pub(crate) fn remove(&mut self, level: &Element) -> Result<(), &'static str> {
-        key(level).map(|key| drop(self.0.remove(&key)))
-    }
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-    pub(crate) fn levels(&self, node: &str, attributes: Option<&Attributes>) -> Vec<Vec<String>> {
-        let chosen = self.0.keys().map(|(target, _)| target).find(|target| match target {
-            Target::Name(name) => name.eq_ignore_ascii_case(node),
-            Target::Pattern(pattern) => Regex::new(pattern).is_ok_and(|pattern| pattern.is_match(node)),
-            Target::Attribute(name, value) => attributes.and_then(|all| all.get(name)) == Some(value),
-        });
-        self.0
-            .iter()
-            .filter(|((target, _), _)| Some(target) == chosen)
-            .map(|(_, devices)| devices.clone())
-            .collect()
+    #[test]
+    fn a_node_gets_the_levels_of_one_target_or_an_error() {
+        const BY_NAME: &str = "target='N1' index='2' devices='a,b'";
+        const BY_PATTERN: &str = "target-pattern='^n' index='1' devices='c'";
+        const BY_ATTRIBUTE: &str = "target-attribute='rack' target-value='7' index='1' devices='d'";
+        const BAD_PATTERN: &str = "target-pattern='(' index='1' devices='e'";
+        for (levels, expected) in [
+            (&[][..], Some("")),
+            (&[BY_NAME, "target='n1' index='1' devices='c'"], Some("c a,b")),
+            (&[BY_NAME, "target='n1' index='2' devices='b,c'"], Some("a,b,c")),
+            (&[BY_ATTRIBUTE, BY_PATTERN, BY_NAME], Some("a,b")),
+            (&[BY_ATTRIBUTE, BY_PATTERN], Some("c")),
+            (&[BY_ATTRIBUTE], Some("d")),
+            (&["target-attribute='rack' target-value='8' index='1' devices='d'"], Some("")),
+            (&[BAD_PATTERN], None),
+            (&[BAD_PATTERN, BY_PATTERN], None),
+            (&[BAD_PATTERN, BY_NAME], Some("a,b")),
+            (&[BY_NAME, "target='n1' index='10' devices='c'"], None),
+            (&["target='n1' index='1' devices=''"], None),
+            (&["target='n2' index='0' devices='c'"], Some("")),
+            (&["target-attribute='rack' index='1' devices='c'"], None),
+        ] {
+            let mut topology = Topology::default();
+            topology.add_attribute("n1", "rack", "7");
+            for level in levels {
+                topology.add_element(&Element::parse(&format!("<fencing-level {level}/>")).unwrap());
+            }
+            let text = |levels: Vec<Level>| {
+                levels.iter().map(|level| level.devices.join(",")).collect::<Vec<_>>().join(" ")
+            };
+            assert_eq!(topology.levels("n1").ok().map(text).as_deref(), expected, "{levels:?}");
+        }
     }
 }

@@ -2,127 +2,111 @@
 
 use std::collections::BTreeSet;
 
-use rand_chacha::rand_core::Rng;
+use super::state::{Asker, Fencer, Output};
+use crate::message::{
+    CallOptions, Change, ClientEvent, ClientMessage, ClientRequest, Header, Job, Notice, PeerMessage, Record,
+    Reply, ReplyBody, Topic, Verb,
+};
+use crate::{Outcome, Status};
 
-use super::{Asker, Fencer, Output, option, reply};
-use crate::device::Device;
-use crate::xml::Envelope;
-use crate::{Element, Outcome};
-
-#[derive(Default)]
 pub(super) struct Client {
     id: String,
-    name: String,
+    /// The name in its first message, with the id of its process.
+    name: Option<String>,
     process: u32,
     is_privileged: bool,
-    subscriptions: BTreeSet<String>,
+    subscriptions: BTreeSet<Topic>,
 }
 
 impl Fencer {
-    pub(super) fn new_id(&mut self) -> String {
-        format!("{:016x}{:016x}", self.random.next_u64(), self.random.next_u64())
-    }
-
     pub(super) fn connect(&mut self, number: u64, process: u32, is_privileged: bool) {
-        let id = self.new_id();
-        self.clients.insert(number, Client { id, process, is_privileged, ..Client::default() });
+        let client =
+            Client { id: self.new_id(), name: None, process, is_privileged, subscriptions: [].into() };
+        self.clients.insert(number, client);
     }
 
-    pub(super) fn hear_client(&mut self, number: u64, id: Option<u32>, request: Element) {
+    pub(super) fn receive_from_client(&mut self, number: u64, id: Option<u32>, message: ClientMessage) {
         let Some(client) = self.clients.get_mut(&number) else { return };
-        if client.name.is_empty() {
-            client.name = format!("{}.{}", request.get("st_clientname"), client.process);
-        }
-        let (asker, request) = (
-            Asker::Client(number, id),
-            request.with("st_clientid", &client.id).with("st_clientname", &client.name),
-        );
-        tracing::trace!(client = client.name, request = request.get("st_op"));
-        let answer = match request.get("st_op") {
-            "register" => Element::new("reply").copying(&request, &["st_op", "st_clientid"]),
-            "st_notify" => {
-                client.subscriptions.insert(request.get("st_notify_activate").to_owned());
-                client.subscriptions.remove(request.get("st_notify_deactivate"));
-                Element::new("ack").with("status", 0)
+        let ClientMessage { verb, mut header, request } = message;
+        let name = client.name.get_or_insert_with(|| {
+            format!("{}.{}", header.client_name.as_deref().unwrap_or("unknown"), client.process)
+        });
+        tracing::trace!(client = name, ?verb);
+        header.client_name = Some(name.clone());
+        header.client_id = Some(client.id.clone());
+        let asker = Asker::Client(number, id);
+        let (outcome, body) = match request {
+            Ok(ClientRequest::Register) => {
+                return self.outputs.push(Output::Client(
+                    number,
+                    id,
+                    ClientEvent::Registered(client.id.clone()),
+                ));
             }
-            "st_query" | "st_execute" => return self.start_task(asker, request),
-            "st_fence" => return self.start_operation(Some(asker), request),
-            "st_fence_history" => {
-                let target = self.target(&request);
-                if option::has(&request, option::CLEAR) {
-                    self.broadcast_history(option::CLEAR, Element::new("history").with("st_target", &target));
-                } else if option::has(&request, option::SYNCHRONISE) {
-                    self.synchronise(false);
-                }
-                reply(&request, &Outcome::default()).with_data(self.history.list(&target))
+            Ok(ClientRequest::Subscribe { add, remove }) => {
+                client.subscriptions.extend(add);
+                client.subscriptions.retain(|topic| Some(*topic) != remove);
+                return self.outputs.push(Output::Client(number, id, ClientEvent::Subscribed));
             }
+            Ok(ClientRequest::Query(job)) => return self.start_task(asker, Verb::Query, header, job),
+            Ok(ClientRequest::Execute(job)) => return self.start_task(asker, Verb::Execute, header, job),
+            Ok(ClientRequest::Fence(job)) => return self.start_operation(Some(asker), header, job),
+            Ok(ClientRequest::History(target)) => {
+                (Outcome::SUCCESS, ReplyBody::History(self.serve_history(&header, target)))
+            }
+            Ok(ClientRequest::Change(_)) if !client.is_privileged => (Outcome::denied(), ReplyBody::Empty),
+            Ok(ClientRequest::Change(change)) => (self.change(change), ReplyBody::Empty),
             // crm_node tells all daemons to forget a node, and expects no answer.
-            "" if id.is_none() => return,
-            _ if !client.is_privileged => reply(
-                &request,
-                &Outcome {
-                    code: 4,
-                    ..Outcome::failed(Outcome::INVALID, "only root and hacluster may do this")
-                },
-            ),
-            change => {
-                let outcome = self
-                    .change(change, request.data())
-                    .map_or_else(|why| Outcome::failed(Outcome::INVALID, why), |()| Outcome::default());
-                tracing::info!("{change} of {} ended with {outcome}", request.data().get("id"));
-                self.notify(
-                    &outcome,
-                    Element::new(change)
-                        .with("st_device_id", request.data().get("id"))
-                        .with("st_active", self.devices().len()),
-                );
-                reply(&request, &outcome)
+            Err(_) if verb.is_none() && id.is_none() && header.call.is_none() => return,
+            Err(error) => {
+                tracing::warn!("A request of {name} is refused: {error}");
+                (Outcome::failed(Status::Invalid, error), ReplyBody::Empty)
             }
         };
-        self.send(&asker, answer);
+        self.reply(&asker, Reply { verb, header, outcome, body });
     }
 
-    fn change(&mut self, change: &str, data: &Element) -> Result<(), String> {
-        match change {
-            "st_device_register" => {
-                let options =
-                    data.named("attributes").flat_map(|options| options.attributes.clone()).collect();
-                let device = Device {
-                    agent: data.get("agent").to_owned(),
-                    options,
-                    provides_unfencing: data.get("rsc_provides") == "unfencing",
-                };
-                device.check()?;
-                self.registered.devices.insert(data.get("id").to_owned(), device);
-                self.describe_agents();
-            }
-            "st_device_remove" => {
-                self.registered.devices.remove(data.get("id"));
-                self.verified.remove(data.get("id"));
-            }
-            "st_level_add" => self.registered.topology.add(data)?,
-            "st_level_remove" => self.registered.topology.remove(data)?,
-            _ => return Err(format!("the request {change:?} is not known")),
+    fn serve_history(&mut self, header: &Header, target: Option<String>) -> Vec<Record> {
+        let target = self.node_name(header, target);
+        if header.options.has(CallOptions::CLEAR) {
+            self.broadcast(PeerMessage::ClearHistory(target.clone()));
+        } else if header.options.has(CallOptions::SYNCHRONISE) {
+            self.share_history(false);
         }
-        Ok(())
+        self.history.list(target.as_deref())
+    }
+
+    fn change(&mut self, change: Change) -> Outcome {
+        let (topic, name) = match &change {
+            Change::AddDevice(id, _) => (Topic::DeviceAdded, id.clone()),
+            Change::RemoveDevice(id) => (Topic::DeviceRemoved, id.clone()),
+            Change::AddLevel(level) => (Topic::LevelAdded, level.key.index.to_string()),
+            Change::RemoveLevel(key) => (Topic::LevelRemoved, key.index.to_string()),
+        };
+        if let Err(error) = self.inventory.change(change) {
+            return Outcome::failed(Status::Invalid, error);
+        }
+        tracing::info!("A client has made a change: {topic:?} {name}");
+        self.describe_agents();
+        self.notify(&Notice::Changed { topic, name, devices: self.inventory.devices().len() });
+        Outcome::SUCCESS
     }
 
     /// Returns the name of the node that a request is about. dlm names nodes by their ids.
-    pub(super) fn target(&self, request: &Element) -> String {
-        let named = self
-            .node_ids
-            .get(&request.data().number("st_target"))
-            .filter(|_| option::has(request, option::TARGET_IS_ID));
-        named.map_or(request.data().get("st_target"), String::as_str).to_owned()
+    fn node_name(&self, header: &Header, target: Option<String>) -> Option<String> {
+        let id = target.as_ref().filter(|_| header.options.has(CallOptions::TARGET_IS_ID));
+        id.and_then(|id| self.node_ids.get(&id.parse().ok()?).cloned()).or(target)
     }
 
-    /// Tells the clients that have subscribed to the name of `data`.
-    pub(super) fn notify(&mut self, outcome: &Outcome, data: Element) {
-        let kind = data.name.clone();
-        let message = outcome
-            .write(Element::new("notify").with("t", "st_notify").with("subt", &kind).with("st_op", &kind))
-            .with_data(data);
-        let subscribers = self.clients.iter().filter(|(_, client)| client.subscriptions.contains(&kind));
-        self.outputs.extend(subscribers.map(|(number, _)| Output::Client(*number, None, message.clone())));
+    pub(super) fn with_node_name(&self, header: &Header, job: Job) -> Job {
+        Job { target: self.node_name(header, job.target), ..job }
+    }
+
+    pub(super) fn notify(&mut self, notice: &Notice) {
+        let subscribers =
+            self.clients.iter().filter(|(_, client)| client.subscriptions.contains(&notice.topic()));
+        let event =
+            |(number, _): (&u64, _)| Output::Client(*number, None, ClientEvent::Notice(notice.clone()));
+        self.outputs.extend(subscribers.map(event));
     }
 }

@@ -1,23 +1,21 @@
-//! Leading a request to fence a node.
+//! Leading a request to fence a node, up to its first step and from its result on.
 //!
 //! Operations on one node take turns, in the order of their queries. One that waits behind an equal one takes its result.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::{Asker, Fencer, command, option, reply, timeout};
-use crate::offer::{Attempt, Offers, SUPPORTS_ON, Step, terms};
-use crate::runner::is_order;
-use crate::search::Defect;
-use crate::xml::Envelope;
-use crate::{Element, Outcome};
+use super::state::{Asker, Fencer, Output};
+use crate::message::{
+    Announcement, CallOptions, ClientEvent, Header, Job, PeerMessage, Reply, ReplyBody, Subject, Verb,
+};
+use crate::offer::{Attempt, Offers, Step};
+use crate::{Action, Outcome, Status};
 
 /// How long a silent peer is waited for, if the others have offered all that is needed. Messages get the same time to travel.
 const GRACE: Duration = Duration::from_secs(2);
 
-#[derive(Default)]
-enum Stage {
-    #[default]
+pub(super) enum Stage {
     Querying,
     /// An earlier operation on the node has not ended.
     Queued,
@@ -25,42 +23,54 @@ enum Stage {
     /// This node is the target, so another one leads.
     Relayed,
     /// The result is on its way to all peers. The client gets it after them.
-    Announced(Element),
+    Announced(Box<Announcement>),
 }
 
-#[derive(Default)]
 pub(super) struct Operation {
+    /// The client, unless a peer has relayed the request.
     asker: Option<Asker>,
-    query: Element,
+    pub(super) subject: Subject,
+    pub(super) header: Header,
+    pub(super) job: Job,
     stage: Stage,
-    begun: Duration,
+    pub(super) begun: Duration,
     /// When the stage is given up.
     deadline: Duration,
     /// Without levels, no further peer is tried after this time.
-    last_attempt: Duration,
-    levels: Vec<Vec<String>>,
-    offers: Offers,
-    attempts: VecDeque<Attempt>,
-    steps: Attempt,
+    pub(super) last_attempt: Duration,
+    pub(super) levels: Vec<Vec<String>>,
+    pub(super) offers: Offers,
+    /// The peers that cannot evaluate their configuration for this request, with the reasons.
+    refusals: Vec<(String, Outcome)>,
+    pub(super) attempts: VecDeque<Attempt>,
+    pub(super) steps: Attempt,
     /// The devices that a reboot has switched off one by one.
-    switched_off: Vec<String>,
+    pub(super) switched_off: Vec<String>,
     /// The number of the last step, so that a late reply is not taken for that of the next one.
-    number: u32,
-    delay: i32,
-    delegate: String,
+    pub(super) number: i32,
+    pub(super) delegate: Option<String>,
 }
 
 impl Operation {
-    fn id(&self) -> &str {
-        self.query.get("st_remote_op")
-    }
-
-    fn target(&self) -> &str {
-        self.query.get("st_target")
-    }
-
-    fn action(&self) -> &str {
-        self.query.get("st_device_action")
+    fn new(asker: Option<Asker>, subject: Subject, header: Header, job: Job, now: Duration) -> Self {
+        Self {
+            asker,
+            subject,
+            header,
+            stage: Stage::Querying,
+            begun: now,
+            deadline: now,
+            last_attempt: now,
+            levels: Vec::new(),
+            offers: Offers::new(job.timeout),
+            job,
+            refusals: Vec::new(),
+            attempts: VecDeque::new(),
+            steps: Attempt::new(),
+            switched_off: Vec::new(),
+            number: 0,
+            delegate: None,
+        }
     }
 
     pub(super) fn times(&self) -> [Duration; 2] {
@@ -70,108 +80,109 @@ impl Operation {
     /// Returns Pacemaker's total timeout in seconds: that of all levels, or of all devices of one peer, and a fifth more.
     fn total(&self) -> u64 {
         let steps = || self.attempts.iter().flatten();
-        let counts = |step: &&Step| {
-            !self.levels.is_empty() || steps().next().is_some_and(|first| first.peer == step.peer)
-        };
-        steps().filter(counts).map(|step| step.timeout + step.delay).sum::<u64>() * 6 / 5
+        let counts =
+            |step: &&Step| !self.levels.is_empty() || steps().next().is_some_and(|it| it.peer == step.peer);
+        steps().filter(counts).map(|step| u64::from(step.timeout) + u64::from(step.delay)).sum::<u64>() * 6
+            / 5
+    }
+
+    /// Returns the refusal that ends the operation. That of the target counts only if the request needs the target.
+    fn refusal(&self) -> Option<Outcome> {
+        let needs_target = self.attempts.is_empty() || self.subject.action == Action::On;
+        let counts = |peer: &str| needs_target || !peer.eq_ignore_ascii_case(&self.subject.target);
+        self.refusals.iter().find(|(peer, _)| counts(peer)).map(|(_, outcome)| outcome.clone())
     }
 }
 
 impl Fencer {
     pub(super) fn leads(&self, id: &str) -> bool {
-        self.operations.iter().any(|operation| operation.id() == id)
+        self.operations.iter().any(|operation| operation.subject.id == id)
     }
 
     /// Starts to lead the request of a client, or one that a peer has relayed.
-    pub(super) fn start_operation(&mut self, asker: Option<Asker>, request: Element) {
-        let (target, action, tolerance) = (
-            self.target(&request),
-            request.data().get("st_device_action"),
-            request.data().number("st_tolerance"),
-        );
-        let is_wrong = target.is_empty() || target.contains(char::is_control) || !is_order(action);
-        if is_wrong
-            || (asker.is_some()
-                && tolerance > 0
-                && self.history.has_done(&target, action, self.date.as_secs().saturating_sub(tolerance)))
-        {
-            let outcome = if is_wrong {
-                Outcome::failed(Outcome::INVALID, "name a node, and off, on or reboot")
-            } else {
-                Outcome::default()
-            };
-            return asker.iter().for_each(|asker| self.send(asker, reply(&request, &outcome)));
-        }
-        tracing::info!("{} asks for '{action}' of {target}", request.get("st_clientname"));
-        let query = command("st_query")
-            .copying(&request, &["st_callid", "st_clientid", "st_clientname"])
-            .with("st_callopt", request.number::<u32>("st_callopt") & !option::TARGET_IS_ID)
-            .with("st_remote_op", self.new_id())
-            .with("st_remote_op_relay", request.get("st_remote_op"))
-            .with("st_target", &target)
-            .with("st_device_action", action)
-            .with("st_origin", &self.name)
-            .with("st_timeout", timeout(&request));
-        let levels = [&self.configured, &self.registered]
-            .map(|source| source.topology.levels(&target, self.configured.attributes.get(&target)));
-        let mut operation = Operation {
-            query,
-            begun: self.now,
-            levels: levels.into_iter().find(|levels| !levels.is_empty()).unwrap_or_default(),
-            offers: Offers { timeout: timeout(&request), ..Offers::default() },
-            delay: request.number("st_delay"),
-            asker,
-            ..Operation::default()
+    pub(super) fn start_operation(&mut self, asker: Option<Asker>, header: Header, job: Job) {
+        let job = Job { device: None, ..self.with_node_name(&header, job) };
+        let Some(target) = job.target.clone().filter(|_| job.action.is_order()) else {
+            let outcome = Outcome::failed(Status::Invalid, "name a node, and off, on or reboot");
+            return self.answer(asker.as_ref(), &header, outcome, None);
         };
-        let is_own_end =
-            target.eq_ignore_ascii_case(&self.name) && action != "on" && operation.asker.is_some();
-        if option::has(&request, option::CONFIRMED_BY_HAND) {
-            operation.delegate = "a human".to_owned();
-            self.end(&mut operation, &Outcome::default());
-        } else if let Some(other) =
-            self.members.iter().find(|member| is_own_end && **member != self.name).cloned()
-        {
-            let seconds = timeout(&request) * (2 + operation.levels.concat().len() as u64);
-            self.enter(&mut operation, Stage::Relayed, seconds);
-            self.send(
-                &Asker::Peer(other),
-                request.with("st_op", "st_relay").with("st_remote_op", operation.id()),
-            );
+        let since = Duration::from_secs(self.date.as_secs().saturating_sub(job.tolerance.into()));
+        if asker.is_some() && job.tolerance > 0 && self.history.has_done(&target, job.action, since) {
+            return self.answer(asker.as_ref(), &header, Outcome::SUCCESS, None);
+        }
+        let subject = Subject {
+            id: self.new_id(),
+            target,
+            action: job.action,
+            origin: self.name.clone(),
+            client_id: header.client_id.clone(),
+            client_name: header.client_name.clone(),
+        };
+        tracing::info!("{} asks for '{}' of {}", subject.client(), subject.action, subject.target);
+        let relayed = header.operation.clone();
+        let options = header.options.without(CallOptions::TARGET_IS_ID);
+        let header = Header { options, operation: Some(subject.id.clone()), ..header };
+        let mut operation = Operation::new(asker, subject, header, Job { tolerance: 0, ..job }, self.now);
+        if options.has(CallOptions::CONFIRMED_BY_HAND) {
+            operation.delegate = Some("a human".to_owned());
+            self.end(&mut operation, Outcome::SUCCESS);
         } else {
-            self.enter(&mut operation, Stage::Querying, timeout(&request));
-            self.broadcast(operation.query.clone());
+            self.query_or_relay(&mut operation, relayed);
         }
         self.operations.push(operation);
     }
 
-    /// Enters a stage, and tells the client how much longer to wait.
-    fn enter(&mut self, operation: &mut Operation, stage: Stage, seconds: u64) {
-        (operation.stage, operation.deadline) =
-            (stage, self.now + Duration::from_secs(seconds) * 6 / 5 + GRACE);
-        if let Some(asker @ Asker::Client(_, None)) = &operation.asker {
-            let update = Element::new("st-async-timeout-value")
-                .with("t", "st-async-timeout-value")
-                .copying(&operation.query, &["st_callid"]);
-            self.send(asker, update.with("st_timeout", (operation.deadline - self.now).as_secs() + 1));
+    fn query_or_relay(&mut self, operation: &mut Operation, relayed: Option<String>) {
+        match self.inventory.levels(&operation.subject.target) {
+            Ok(levels) => operation.levels = levels,
+            Err(error) => return self.end(operation, Outcome::failed(Status::Invalid, error)),
+        }
+        let (header, job) = (operation.header.clone(), operation.job.clone());
+        let is_own_end = operation.subject.target.eq_ignore_ascii_case(&self.name)
+            && job.action.is_fencing()
+            && operation.asker.is_some();
+        if let Some(other) = self.members.iter().find(|member| is_own_end && **member != self.name).cloned() {
+            let seconds = u64::from(job.timeout) * (2 + operation.levels.concat().len() as u64);
+            self.enter(operation, Stage::Relayed, seconds + job.delay.seconds());
+            self.send(&other, PeerMessage::Relay(header, job));
+        } else {
+            self.enter(operation, Stage::Querying, job.timeout.into());
+            self.broadcast(PeerMessage::Query { header, job, origin: self.name.clone(), relayed });
         }
     }
 
-    fn end(&mut self, operation: &mut Operation, outcome: &Outcome) {
-        let result = self.announce(&operation.query, &operation.delegate, outcome);
-        self.enter(operation, Stage::Announced(result), operation.offers.timeout);
+    fn answer(&mut self, asker: Option<&Asker>, header: &Header, outcome: Outcome, delegate: Option<&str>) {
+        if let Some(asker) = asker {
+            let body = delegate.map_or(ReplyBody::Empty, |peer| ReplyBody::Delegate(peer.to_owned()));
+            self.reply(asker, Reply::new(Verb::Fence, header, outcome, body));
+        }
     }
 
-    /// Returns the queries that are ahead of an operation, or `None` if its own has not come back yet.
-    fn ahead(&self, operation: &Operation) -> Option<Vec<&Element>> {
-        let place = self.queue.iter().position(|(query, _)| query.get("st_remote_op") == operation.id())?;
+    /// Enters a stage, and tells the client how much longer to wait.
+    pub(super) fn enter(&mut self, operation: &mut Operation, stage: Stage, seconds: u64) {
+        let allowed = Duration::from_secs(seconds) * 6 / 5 + GRACE;
+        operation.stage = stage;
+        operation.deadline = self.now + allowed;
+        if let Some(Asker::Client(client, None)) = operation.asker {
+            let update = ClientEvent::LongerTimeout(operation.header.call, allowed.as_secs() + 1);
+            self.outputs.push(Output::Client(client, None, update));
+        }
+    }
+
+    pub(super) fn end(&mut self, operation: &mut Operation, outcome: Outcome) {
+        let result = self.announce(&operation.subject, operation.delegate.clone(), outcome);
+        self.enter(operation, Stage::Announced(Box::new(result)), operation.job.timeout.into());
+    }
+
+    /// Returns the operations that are ahead of one, or `None` if its own query has not come back yet.
+    fn ahead(&self, own: &Subject) -> Option<Vec<&Subject>> {
+        let place = self.queue.iter().position(|(subject, _)| subject.id == own.id)?;
         // A node that is to be fenced cannot be relied on to lead that itself.
-        let is_ahead = |query: &&Element| {
-            query.get("st_target").eq_ignore_ascii_case(operation.target())
-                && (query.get("st_origin") != operation.target()
-                    || query.get("st_origin") == self.name
-                    || query.get("st_device_action") == "on")
+        let is_ahead = |other: &&Subject| {
+            other.target.eq_ignore_ascii_case(&own.target)
+                && (other.origin != own.target || other.origin == self.name || other.action == Action::On)
         };
-        Some(self.queue[..place].iter().map(|(query, _)| query).filter(is_ahead).collect())
+        Some(self.queue[..place].iter().map(|(subject, _)| subject).filter(is_ahead).collect())
     }
 
     /// Calls `act` for each operation, and keeps those for which it returns true.
@@ -182,38 +193,57 @@ impl Fencer {
     }
 
     /// Takes a result that was announced just now. One from a history may be old, and must not answer a new request.
-    pub(super) fn settle_operations(&mut self, entry: &Element, outcome: &Outcome) {
+    pub(super) fn settle_operations(&mut self, ended: &Subject, delegate: Option<&str>, outcome: &Outcome) {
         self.each_operation(|fencer, operation| {
-            let is_same = |query: &Element, name| query.get(name) == entry.get(name);
-            let is_equal = |query: &Element| is_same(query, "st_device_action") || Defect::UnequalMerged.is_planted();
+            let own = &operation.subject;
             let is_own = match operation.stage {
-                Stage::Relayed => ["st_clientid", "st_target", "st_device_action"].into_iter().all(|name| is_same(&operation.query, name)),
-                _ => is_same(&operation.query, "st_remote_op"),
+                Stage::Relayed => {
+                    (&own.client_id, &own.target, own.action)
+                        == (&ended.client_id, &ended.target, ended.action)
+                }
+                _ => own.id == ended.id,
             };
-            let follows = |ahead: Vec<&Element>| ahead.iter().any(|query| is_same(query, "st_remote_op")) && ahead.into_iter().all(is_equal);
-            if let Some(asker) = operation.asker.as_ref().filter(|_| is_own) {
-                fencer.send(asker, reply(&operation.query, outcome).with("st_op", "st_fence").copying(entry, &["st_delegate"]));
-            } else if matches!(operation.stage, Stage::Querying | Stage::Queued) && is_equal(&operation.query) && fencer.ahead(operation).is_some_and(follows) {
-                let (action, target, client) = (operation.action(), operation.target(), operation.query.get("st_clientname"));
-                tracing::info!("Merging fencing action '{action}' targeting {target} originating from client {client} with an equal one");
-                entry.get("st_delegate").clone_into(&mut operation.delegate);
-                fencer.end(operation, outcome);
+            if is_own {
+                fencer.answer(operation.asker.as_ref(), &operation.header, outcome.clone(), delegate);
+            } else if matches!(operation.stage, Stage::Querying | Stage::Queued) && fencer.follows(own, ended)
+            {
+                tracing::info!(
+                    "Merging fencing action '{}' targeting {} originating from client {} with an equal one",
+                    own.action,
+                    own.target,
+                    own.client()
+                );
+                operation.delegate = delegate.map(str::to_owned);
+                fencer.end(operation, outcome.clone());
             }
             !is_own
         });
     }
 
-    pub(super) fn hear_reply(&mut self, peer: &str, message: &Element) {
+    /// Returns whether an operation waits behind one that has ended, and only behind equal ones.
+    fn follows(&self, own: &Subject, ended: &Subject) -> bool {
+        self.ahead(own).is_some_and(|ahead| {
+            ahead.iter().any(|other| other.id == ended.id)
+                && ahead.iter().all(|other| other.action == own.action)
+        })
+    }
+
+    pub(super) fn receive_reply(&mut self, peer: &str, reply: &Reply) {
         self.each_operation(|fencer, operation| {
-            match (&operation.stage, message.get("st_op")) {
-                _ if operation.id() != message.get("st_remote_op") => {}
-                (_, "st_query") => {
-                    operation.offers.add(peer, message.data(), operation.query.get("st_target"))
+            match (&operation.stage, &reply.body) {
+                _ if reply.header.operation.as_ref() != Some(&operation.subject.id) => {}
+                (_, ReplyBody::Offers(offers)) => {
+                    operation.offers.add(peer, offers, &operation.subject.target);
+                    if reply.outcome.status() == Status::Invalid {
+                        operation.refusals.push((peer.to_owned(), reply.outcome.clone()));
+                    }
                 }
-                (Stage::Running(step), "st_fence")
-                    if step.peer == peer && message.number::<u32>("st_callid") == operation.number =>
+                (Stage::Running(step), _)
+                    if reply.verb == Some(Verb::Fence)
+                        && step.peer == peer
+                        && reply.header.call == Some(operation.number) =>
                 {
-                    fencer.after_step(operation, Outcome::read(message))
+                    fencer.after_step(operation, step.clone(), reply.outcome.clone());
                 }
                 _ => {}
             }
@@ -222,7 +252,7 @@ impl Fencer {
     }
 
     pub(super) fn advance_operations(&mut self) {
-        let mut unheard = Vec::new();
+        let mut undelivered = Vec::new();
         self.each_operation(|fencer, operation| {
             let is_late = fencer.now >= operation.deadline;
             match &operation.stage {
@@ -232,174 +262,55 @@ impl Fencer {
                 Stage::Queued => fencer.take_turn(operation),
                 Stage::Running(step) if is_late || !fencer.members.contains(&step.peer) => {
                     let outcome =
-                        Outcome::failed(Outcome::TIMEOUT, format!("{} has not reported a result", step.peer));
-                    fencer.after_step(operation, outcome);
+                        Outcome::failed(Status::Timeout, format!("{} has not reported a result", step.peer));
+                    fencer.after_step(operation, step.clone(), outcome);
                 }
-                Stage::Relayed if is_late => fencer
-                    .end(operation, &Outcome::failed(Outcome::TIMEOUT, "no other node has fenced this one")),
-                Stage::Announced(result) if is_late => unheard.push(result.clone()),
+                Stage::Relayed if is_late => {
+                    fencer.end(
+                        operation,
+                        Outcome::failed(Status::Timeout, "no other node has fenced this one"),
+                    );
+                }
+                Stage::Announced(result) if is_late => undelivered.push((**result).clone()),
                 _ => {}
             }
             true
         });
-        unheard.iter().for_each(|result| self.hear_result("", result));
+        undelivered.into_iter().for_each(|result| self.receive_result(result));
     }
 
     fn has_enough_offers(&self, operation: &Operation) -> bool {
-        let Operation { offers, levels, .. } = operation;
-        let attempts = offers.attempts(levels, operation.action());
-        let by_others = attempts
-            .iter()
-            .filter(|attempt| attempt.iter().all(|step| step.peer != operation.target()))
-            .count();
+        let Operation { offers, levels, subject, .. } = operation;
+        let is_by_others = |attempt: &&Attempt| attempt.iter().all(|step| step.peer != subject.target);
         // Any peer may know a device that unfencing requires.
         self.members.iter().all(|member| offers.answered.contains(member))
             || (self.now >= operation.begun + GRACE
-                && operation.action() != "on"
-                && by_others >= levels.len().max(1))
+                && subject.action != Action::On
+                && offers.attempts(levels, subject.action).iter().filter(is_by_others).count()
+                    >= levels.len().max(1))
     }
 
     fn take_turn(&mut self, operation: &mut Operation) {
-        operation.attempts = operation.offers.attempts(&operation.levels, operation.action());
+        operation.attempts = operation.offers.attempts(&operation.levels, operation.subject.action);
         let total = operation.total();
-        if self.ahead(operation).is_some_and(|ahead| ahead.is_empty()) {
+        if let Some(refusal) = operation.refusal() {
+            self.end(operation, refusal);
+        } else if self.ahead(&operation.subject).is_some_and(|ahead| ahead.is_empty()) {
             tracing::info!(
                 "Total timeout set to {total} for peer's fencing targeting {}",
-                operation.target()
+                operation.subject.target
             );
-            operation.last_attempt =
-                self.now + Duration::from_secs(total + u64::from(operation.delay.unsigned_abs()));
-            self.next_attempt(
-                operation,
-                Outcome::failed(Outcome::NO_DEVICE, "no node has the devices for it"),
-            );
+            operation.last_attempt = self.now + Duration::from_secs(total + operation.job.delay.seconds());
+            self.next_attempt(operation, Outcome::failed(Status::NoDevice, "no node has the devices for it"));
         } else if matches!(operation.stage, Stage::Querying) {
-            self.enter(operation, Stage::Queued, total.max(operation.offers.timeout));
+            self.enter(operation, Stage::Queued, total.max(operation.job.timeout.into()));
         } else if self.now >= operation.deadline {
             self.end(
                 operation,
-                &Outcome::failed(Outcome::TIMEOUT, "an earlier request for the node has not ended"),
+                Outcome::failed(Status::Timeout, "an earlier request for the node has not ended"),
             );
             // Its result may have been lost.
-            self.synchronise(false);
+            self.share_history(false);
         }
-    }
-
-    fn next_attempt(&mut self, operation: &mut Operation, mut failure: Outcome) {
-        operation.attempts.retain(|_| !operation.levels.is_empty() || self.now < operation.last_attempt);
-        let Some(attempt) = operation.attempts.pop_front() else {
-            // In a cluster, Pacemaker's clients see a failure that has outlasted their timeout as a timeout.
-            if !self.node_ids.is_empty()
-                && failure.status == 0
-                && self.now > operation.begun + Duration::from_secs(operation.offers.timeout) * 6 / 5
-            {
-                failure = Outcome::failed(Outcome::TIMEOUT, "no device has succeeded in time");
-            }
-            return self.end(operation, &failure);
-        };
-        if operation.action() == "reboot" && attempt.len() > 1 {
-            tracing::info!(
-                "Remapping multiple-device reboot targeting {} to all off, then all on",
-                operation.target()
-            );
-        }
-        operation.steps = attempt;
-        operation.switched_off.clear();
-        self.next_step(operation);
-    }
-
-    fn next_step(&mut self, operation: &mut Operation) {
-        let Some(mut step) = operation.steps.pop_front() else {
-            return self.end(operation, &Outcome::default());
-        };
-        if !self.members.contains(&step.peer) {
-            operation.offers.devices.retain(|(peer, _)| self.members.contains(peer));
-            step = operation.offers.step(&step.device, &step.action).unwrap_or(step);
-        }
-        tracing::info!(
-            "Asking {} to perform '{}' action targeting {} using {}",
-            step.peer,
-            step.action,
-            operation.target(),
-            step.device
-        );
-        operation.number += 1;
-        // The client's delay is due once, unless the step that had it has come back too early.
-        let waited = (self.now - operation.begun).as_secs() >= u64::from(operation.delay.unsigned_abs());
-        let delay = if operation.number > 1 && waited { operation.delay.min(0) } else { operation.delay };
-        let order = operation
-            .query
-            .clone()
-            .with("st_op", "st_fence")
-            .with("st_callid", operation.number)
-            .with("st_device_id", &step.device);
-        self.send(
-            &Asker::Peer(step.peer.clone()),
-            order
-                .with("st_device_action", &step.action)
-                .with("st_timeout", step.timeout)
-                .with("st_delay", delay),
-        );
-        // Pacemaker 2.1 offers its delays as 0, so ours for the device count too.
-        let own =
-            self.device(&step.device).map_or(0, |device| device.delays(&step.action, operation.target()).1);
-        let seconds = step.timeout + step.delay.max(own.into()) + u64::from(delay.unsigned_abs());
-        self.enter(operation, Stage::Running(step), seconds);
-    }
-
-    fn after_step(&mut self, operation: &mut Operation, outcome: Outcome) {
-        let Stage::Running(step) = std::mem::take(&mut operation.stage) else { return };
-        let (is_phase, target) = (step.action != operation.action(), operation.target().to_owned());
-        // A node that does not come on again is fenced all the same.
-        let is_optional = is_phase && step.action == "on";
-        let goes_on = outcome.is_ok()
-            || is_optional
-            || (operation.steps.is_empty() && Defect::FailedLevelPasses.is_planted());
-        if !is_optional {
-            operation.delegate = step.peer;
-        }
-        if goes_on && is_phase && !is_optional {
-            operation.switched_off.push(step.device);
-            if operation.steps.is_empty() {
-                tracing::info!("Remapped 'off' targeting {target} complete, remapping to 'on'");
-                operation.steps = operation
-                    .switched_off
-                    .iter()
-                    .filter_map(|device| self.step_back(operation, device))
-                    .collect();
-            }
-        }
-        if is_phase && (!goes_on || operation.steps.is_empty()) {
-            tracing::info!("Undoing remap of reboot targeting {target}");
-        }
-        if goes_on { self.next_step(operation) } else { self.next_attempt(operation, outcome) }
-    }
-
-    /// Returns the step that switches a device on again after a reboot.
-    fn step_back(&self, operation: &Operation, device: &str) -> Option<Step> {
-        let (target, (_, offer)) = (
-            operation.target(),
-            operation.offers.devices.iter().find(|(_, offer)| offer.get("id") == device)?,
-        );
-        if terms(offer, "on").is("st_required") {
-            tracing::debug!("{target} is unfenced with {device} when it joins again");
-        } else if self.device(device).is_some_and(|device| device.action("reboot") == "off") {
-            tracing::info!(
-                "Not turning {target} back on using {device} because the device is configured to stay off"
-            );
-        } else if offer
-            .get("st_device_support_flags")
-            .parse()
-            .is_ok_and(|flags: u32| flags & SUPPORTS_ON == 0)
-        {
-            tracing::info!(
-                "Not turning {target} back on using {device} because the agent doesn't support 'on'"
-            );
-        } else if let Some(step) = operation.offers.step(device, "on") {
-            return Some(step);
-        } else {
-            tracing::warn!("Ignoring {device} 'on' failure (no capable peers) targeting {target}");
-        }
-        None
     }
 }

@@ -3,146 +3,133 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::{Asker, Fencer, command, option, timeout};
-use crate::history::{self, REQUEST, rank};
-use crate::xml::Envelope;
-use crate::{Element, Outcome};
+use super::state::{Asker, Fencer};
+use crate::message::{
+    Announcement, Completion, Header, Job, Notice, PeerMessage, Record, Subject, Topic, Verb,
+};
+use crate::{Outcome, Status};
 
 /// An operation of a peer that hangs holds up others for at most this many times its timeout.
-const ABANDONED: u64 = 10;
-/// This marks a history that answers another one, and is not answered again. Pacemaker ignores those that have its own mark for that.
-const ANSWER: &str = "fencelab_answer";
+const ABANDONED: u32 = 10;
+
+/// Returns the operation that a query or an order belongs to.
+pub(super) fn subject(header: &Header, job: &Job, origin: &str) -> Option<Subject> {
+    Some(Subject {
+        id: header.operation.clone()?,
+        target: job.target.clone()?,
+        action: job.action,
+        origin: origin.to_owned(),
+        client_id: header.client_id.clone(),
+        client_name: header.client_name.clone(),
+    })
+}
 
 impl Fencer {
     pub(super) fn set_members(&mut self, members: BTreeSet<String>) {
         tracing::info!("The members are {members:?}");
-        // Pacemaker learns the name of a peer from its messages.
-        self.broadcast(command("poke"));
+        self.broadcast(PeerMessage::Poke);
         if !members.is_subset(&self.members) {
-            self.synchronise(false);
+            self.share_history(false);
         }
         self.members = members;
     }
 
-    pub(super) fn hear_peer(&mut self, peer: String, message: Element) {
-        tracing::trace!(
-            peer,
-            kind = message.name,
-            request = message.get("st_op"),
-            id = message.get("st_remote_op")
-        );
-        match (message.name == "st-reply", message.get("st_op")) {
-            (true, "st_notify") => self.hear_result(&peer, message.data()),
-            (true, _) => self.hear_reply(&peer, &message),
-            (false, "st_query") => {
-                if self.record(history::pending(&message)) {
-                    self.queue.push((
-                        message.clone(),
-                        self.now + Duration::from_secs(ABANDONED * timeout(&message)),
-                    ));
+    pub(super) fn receive_from_peer(&mut self, peer: String, message: PeerMessage) {
+        match message {
+            PeerMessage::Poke => {}
+            PeerMessage::Query { header, job, origin, .. } => {
+                tracing::trace!(peer, id = header.operation, "query");
+                let job = self.with_node_name(&header, job);
+                if let Some(subject) = subject(&header, &job, &origin)
+                    && self.record(Record { subject: subject.clone(), completion: None })
+                {
+                    self.queue
+                        .push((subject, self.now + Duration::from_secs(job.timeout.into()) * ABANDONED));
                 }
-                self.start_task(Asker::Peer(peer), message);
+                self.start_task(Asker::Peer(peer), Verb::Query, header, job);
             }
-            (false, "st_fence") => self.start_task(Asker::Peer(peer), message),
-            (false, "st_relay") => self.start_operation(None, message),
-            (false, "st_fence_history") if option::has(&message, option::CLEAR) => {
-                self.history.clear(message.data().get("st_target"));
-                self.notify(&Outcome::default(), Element::new("st_notify_history"));
+            PeerMessage::Order { header, job, .. } => {
+                tracing::trace!(peer, id = header.operation, "order");
+                self.start_task(Asker::Peer(peer), Verb::Fence, header, job);
             }
-            (false, "st_fence_history") => self.hear_history(&peer, message.data()),
-            _ => {}
+            PeerMessage::Relay(header, job) => self.start_operation(None, header, job),
+            PeerMessage::Reply(reply) => {
+                tracing::trace!(peer, id = reply.header.operation, verb = ?reply.verb, "reply");
+                self.receive_reply(&peer, &reply);
+            }
+            PeerMessage::Result(result) => self.receive_result(result),
+            PeerMessage::ClearHistory(target) => {
+                self.history.clear(target.as_deref());
+                self.notify(&Notice::Plain(Topic::HistoryChanged));
+            }
+            PeerMessage::History { records, is_answer } => self.receive_history(&peer, &records, is_answer),
         }
     }
 
-    fn record(&mut self, entry: Element) -> bool {
-        self.queue
-            .retain(|(query, _)| rank(&entry) == 0 || query.get("st_remote_op") != entry.get("st_remote_op"));
-        let is_news = self.history.merge(entry);
+    fn record(&mut self, record: Record) -> bool {
+        self.queue.retain(|(subject, _)| record.completion.is_none() || subject.id != record.subject.id);
+        let is_news = self.history.merge(record);
         if is_news {
-            self.notify(&Outcome::default(), Element::new("st_notify_history"));
+            self.notify(&Notice::Plain(Topic::HistoryChanged));
         }
         is_news
     }
 
     /// Tells all peers the result of an operation, and returns what they get.
-    pub(super) fn announce(&mut self, query: &Element, delegate: &str, outcome: &Outcome) -> Element {
-        let state = if outcome.is_ok() { history::DONE } else { history::FAILED };
-        let result = outcome.write(
-            Element::new("st_notify_fence")
-                .copying(query, &REQUEST)
-                .with("state", state)
-                .with("st_delegate", delegate),
-        );
-        self.broadcast(
-            Element::new("st-reply")
-                .with("t", "st_notify")
-                .with("subt", "broadcast")
-                .with("st_op", "st_notify")
-                .with_data(result.clone()),
-        );
+    pub(super) fn announce(
+        &mut self,
+        subject: &Subject,
+        delegate: Option<String>,
+        outcome: Outcome,
+    ) -> Announcement {
+        let result =
+            Announcement { id: subject.id.clone(), subject: Some(subject.clone()), delegate, outcome };
+        self.broadcast(PeerMessage::Result(result.clone()));
         result
     }
 
-    pub(super) fn hear_result(&mut self, peer: &str, result: &Element) {
-        // The delegate itself announces the result if the leader was the target.
-        let delegate = if result.name == "st-reply" { peer } else { result.get("st_delegate") };
-        let (outcome, request) =
-            (Outcome::read(result), self.history.0.get(result.get("st_remote_op")).unwrap_or(result));
-        let entry = history::ended(request, delegate, &outcome, self.date);
-        self.settle_operations(&entry, &outcome);
-        if self.record(entry.clone()) {
-            let [action, target, client] =
-                ["st_device_action", "st_target", "st_clientname"].map(|name| entry.get(name));
+    pub(super) fn receive_result(&mut self, result: Announcement) {
+        let Announcement { id, subject, delegate, outcome } = result;
+        let Some(subject) = self.history.get(&id).map(|known| known.subject.clone()).or(subject) else {
+            return tracing::warn!("The unknown operation {id} has ended with {outcome}");
+        };
+        self.settle_operations(&subject, delegate.as_deref(), &outcome);
+        let completion =
+            Completion { delegate: delegate.clone(), outcome: outcome.without_output(), date: self.date };
+        if self.record(Record { subject: subject.clone(), completion: Some(completion) }) {
             tracing::info!(
-                "Operation '{action}' targeting {target} by {} for {client} ended with {outcome}",
-                if delegate.is_empty() { "nobody" } else { delegate }
+                "Operation '{}' targeting {} by {} for {} ended with {outcome}",
+                subject.action,
+                subject.target,
+                delegate.as_deref().unwrap_or("nobody"),
+                subject.client()
             );
-            self.notify(
-                &outcome,
-                Element::new("st_notify_fence").copying(&entry, &REQUEST).with("st_delegate", delegate),
-            );
+            self.notify(&Notice::Fenced(Box::new(subject), delegate, outcome));
         }
     }
 
-    pub(super) fn broadcast_history(&mut self, option: u32, data: Element) {
-        self.broadcast(
-            command("st_fence_history")
-                .with("subt", "broadcast")
-                .with("st_callopt", option | option::NO_REPLY)
-                .with_data(data),
-        );
+    pub(super) fn share_history(&mut self, is_answer: bool) {
+        self.broadcast(PeerMessage::History { records: self.history.list(None), is_answer });
     }
 
-    pub(super) fn synchronise(&mut self, is_answer: bool) {
-        self.broadcast_history(
-            option::SYNCHRONISE,
-            Element::new("history").with(ANSWER, is_answer).holding([self.history.list("")]),
-        );
-    }
-
-    fn hear_history(&mut self, peer: &str, data: &Element) {
-        self.notify(&Outcome::default(), Element::new("st_notify_history_synced"));
-        let entries = data.all("st_execute");
-        for entry in entries.iter().filter(|_| peer != self.name).collect::<Vec<_>>() {
-            if !self.leads(entry.get("st_remote_op"))
-                && self.record((*entry).clone())
-                && rank(entry) == 0
-                && entry.get("st_origin") == self.name
-            {
-                let result = self.announce(
-                    entry,
-                    "",
-                    &Outcome::failed(Outcome::ERROR, "the daemon that led it was restarted"),
-                );
-                self.hear_result(peer, &result);
+    fn receive_history(&mut self, peer: &str, records: &[Record], is_answer: bool) {
+        self.notify(&Notice::Plain(Topic::HistoryShared));
+        let foreign = if peer == self.name { &[] } else { records };
+        for record in foreign {
+            let is_news = !self.leads(&record.subject.id) && self.record(record.clone());
+            if is_news && record.completion.is_none() && record.subject.origin == self.name {
+                let outcome = Outcome::failed(Status::Error, "the daemon that led it was restarted");
+                let result = self.announce(&record.subject, None, outcome);
+                self.receive_result(result);
             }
         }
-        let is_answer = data.is(ANSWER) || data.children.iter().any(|list| list.is("st_differential"));
-        let has = |(id, own): (&String, &Element)| {
-            entries.iter().any(|entry| entry.get("st_remote_op") == id && rank(entry) >= rank(own))
+        let is_shared = |own: &Record| {
+            records
+                .iter()
+                .any(|record| record.subject.id == own.subject.id && record.progress() >= own.progress())
         };
-        if !is_answer && !self.history.0.iter().all(has) {
-            self.synchronise(true);
+        if !is_answer && !self.history.list(None).iter().all(is_shared) {
+            self.share_history(true);
         }
     }
 }

@@ -1,99 +1,115 @@
 //! What a peer does with its own devices: find those that reach a node, and run their agents.
 
-use std::collections::VecDeque;
+use std::cmp::Reverse;
 use std::time::Duration;
 
 use rand_chacha::rand_core::Rng;
 
-use super::{Asker, Fencer, Output, option, reply, timeout};
-use crate::device::{Abilities, Device, lists};
-use crate::offer::SUPPORTS_ON;
-use crate::runner::{Call, is_order};
-use crate::search::Defect;
-use crate::xml::Envelope;
-use crate::{Element, Outcome, Run};
+use super::peers::subject;
+use super::state::{Asker, Fencer, Output};
+use crate::device::{AgentMetadata, HostCheck};
+use crate::message::{CallOptions, Delay, DeviceOffer, Header, Job, Reply, ReplyBody, Terms, Verb};
+use crate::runner::{Call, STATUS_OFF};
+use crate::{Action, ConfigError, Outcome, Run, Status};
 
 const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// A device that may serve a task.
+struct Candidate {
+    device: String,
+    /// The call that has yet to show whether the device reaches the target.
+    check: Option<(Action, u64)>,
+}
+
 pub(super) struct Task {
     asker: Asker,
-    request: Element,
-    target: String,
-    action: String,
+    verb: Verb,
+    header: Header,
+    job: Job,
     /// When the time for the next device has begun.
     since: Duration,
-    /// The devices that are left, each with the call that has yet to tell whether it reaches the target.
-    devices: Option<VecDeque<(String, Option<u64>)>>,
+    /// The devices that are left, once the metadata of their agents is known.
+    candidates: Option<Vec<Candidate>>,
+    /// The device that runs the action, and the id of that call.
     running: Option<(String, u64)>,
 }
 
+/// Returns the action that a device runs. An agent without `reboot` only switches off, with the options of `off`.
+fn supported(agent: Option<&AgentMetadata>, action: Action) -> Action {
+    if action == Action::Reboot && agent.is_some_and(|agent| !agent.supports(action)) {
+        Action::Off
+    } else {
+        action
+    }
+}
+
 impl Fencer {
-    /// Asks the agents for their metadata that have not told it yet.
+    /// Asks the agents for their metadata that have not given it yet.
     pub(super) fn describe_agents(&mut self) {
-        for agent in self.devices().values().map(|device| device.agent.clone()).collect::<Vec<_>>() {
-            if !self.agents.entry(agent.clone()).or_default().is_known()
-                && !self.describing.contains_key(&agent)
-            {
-                let (id, action) = (self.random.next_u64(), "metadata".to_owned());
-                self.describing.insert(agent.clone(), id);
-                let run = Run {
-                    id,
-                    agent,
-                    input: [("action".to_owned(), action.clone())].into(),
-                    ..Run::default()
-                };
-                self.runner.add(Call {
-                    run,
-                    action,
-                    deadline: self.now + METADATA_TIMEOUT,
-                    limit: usize::MAX,
-                    ..Call::default()
-                });
+        for device in self.inventory.devices().into_values() {
+            let agent = &device.agent;
+            if self.inventory.agents.contains_key(agent) || self.describing.contains_key(agent) {
+                continue;
             }
+            let run = Run {
+                id: self.random.next_u64(),
+                device: None,
+                agent: agent.clone(),
+                action: Action::Metadata,
+                target: None,
+                input: [("action".to_owned(), Action::Metadata.to_string())].into(),
+                timeout: METADATA_TIMEOUT,
+            };
+            self.describing.insert(agent.clone(), run.id);
+            self.runner.add(Call::new(run, self.now, None, 1));
         }
     }
 
-    fn described(&self, id: &str) -> Option<(&Device, &Abilities)> {
-        self.device(id).and_then(|device| Some((device, self.agents.get(&device.agent)?)))
+    fn collect_metadata(&mut self) {
+        for (agent, id) in self.describing.clone() {
+            let Some(outcome) = self.runner.ended.remove(&id) else { continue };
+            self.describing.remove(&agent);
+            let Some(metadata) = AgentMetadata::read(outcome.output()) else {
+                tracing::warn!("The agent {agent} has no metadata, and ended with {outcome}");
+                continue;
+            };
+            if metadata.runs_on_target(Action::On) {
+                tracing::info!("The agent {agent} needs an action (on) to be executed on target");
+            }
+            self.inventory.agents.insert(agent, metadata);
+        }
     }
 
-    pub(super) fn start_task(&mut self, asker: Asker, request: Element) {
-        let (target, action) = (self.target(&request), request.data().get("st_device_action").to_owned());
-        if [&target, &action].iter().any(|text| text.contains(char::is_control)) {
-            return self.send(
-                &asker,
-                reply(&request, &Outcome::failed(Outcome::INVALID, "the request has control characters")),
+    pub(super) fn start_task(&mut self, asker: Asker, verb: Verb, header: Header, job: Job) {
+        let job = self.with_node_name(&header, job);
+        let task = Task { asker, verb, header, job, since: self.now, candidates: None, running: None };
+        if let Some(error) = self.configuration_error(&task) {
+            let outcome = Outcome::failed(Status::Invalid, format!("{} cannot evaluate {error}", self.name));
+            return self.finish(&task, None, outcome);
+        }
+        if verb == Verb::Fence && (task.job.target.is_none() || !task.job.action.is_order()) {
+            return self.finish(
+                &task,
+                None,
+                Outcome::failed(Status::Invalid, "name a node, and off, on or reboot"),
             );
         }
         self.describe_agents();
-        self.tasks.push(Task {
-            asker,
-            request,
-            target,
-            action,
-            since: self.now,
-            devices: None,
-            running: None,
-        });
+        self.tasks.push(task);
+    }
+
+    fn configuration_error(&self, task: &Task) -> Option<&ConfigError> {
+        match &task.job.device {
+            Some(device) => self.inventory.error_of(device),
+            None => self.inventory.error_for(task.job.target.as_ref()?, task.job.action),
+        }
     }
 
     pub(super) fn advance_tasks(&mut self) {
-        for (agent, id) in self.describing.clone() {
-            let Some(outcome) = self.runner.ended.remove(&id) else { continue };
-            let abilities = Abilities::read(&outcome.output);
-            if !abilities.is_known() {
-                tracing::warn!("The agent {agent} has no metadata, and ended with {outcome}");
-            } else if abilities.marks("on", "on_target") {
-                tracing::info!("The agent {agent} needs an action (on) to be executed on target");
-            }
-            self.describing.remove(&agent);
-            self.agents.insert(agent, abilities);
-        }
         loop {
-            self.tasks = std::mem::take(&mut self.tasks)
-                .into_iter()
-                .filter_map(|task| self.advance_task(task))
-                .collect();
+            self.collect_metadata();
+            let tasks = std::mem::take(&mut self.tasks);
+            self.tasks = tasks.into_iter().filter_map(|task| self.advance_task(task)).collect();
             let waiting = self.runner.ended.len();
             self.outputs.extend(self.runner.advance(self.now).into_iter().map(Output::Run));
             if self.runner.ended.len() == waiting {
@@ -104,209 +120,214 @@ impl Fencer {
 
     /// Returns the task if it has to wait.
     fn advance_task(&mut self, mut task: Task) -> Option<Task> {
-        let Some(mut devices) = task.devices.take().or_else(|| self.candidates(&task)) else {
+        let Some(mut candidates) = task.candidates.take().or_else(|| self.candidates(&task)) else {
             return Some(task);
         };
-        devices.retain_mut(|(id, check)| {
-            let Some(outcome) = check.and_then(|call| self.runner.ended.remove(&call)) else { return true };
-            (*check, task.since) = (None, self.now);
-            self.described(id).is_some_and(|(device, agent)| match device.reaches(&task.target, agent) {
-                Err("list") => {
-                    outcome.is_ok()
-                        && lists(&outcome.output, &device.plug(&task.target).unwrap_or(task.target.clone()))
-                }
-                _ => outcome.status == 0 && [0, 2].contains(&outcome.code),
-            })
-        });
-        if devices.iter().any(|(_, check)| check.is_some())
+        candidates.retain_mut(|candidate| self.is_still_candidate(&mut task, candidate));
+        if candidates.iter().any(|candidate| candidate.check.is_some())
             || task.running.as_ref().is_some_and(|(_, call)| !self.runner.ended.contains_key(call))
         {
-            return Some(Task { devices: Some(devices), ..task });
+            return Some(Task { candidates: Some(candidates), ..task });
         }
-        if task.request.get("st_op") == "st_query" {
-            let list = Element::new("devices")
-                .with("st_target", &task.target)
-                .holding(devices.iter().filter_map(|(id, _)| self.offer(&task, id)));
-            let count = list.children.len();
-            self.send(
+        if task.verb == Verb::Query {
+            let offers =
+                candidates.iter().filter_map(|candidate| self.offer(&task, &candidate.device)).collect();
+            self.reply(
                 &task.asker,
-                reply(&task.request, &Outcome::default()).with_data(list.with("st-available-devices", count)),
+                Reply::new(task.verb, &task.header, Outcome::SUCCESS, ReplyBody::Offers(offers)),
             );
             return None;
         }
-        let (mut used, mut outcome) =
-            (String::new(), Outcome::failed(Outcome::NO_DEVICE, "there is no such device"));
-        if let Some((id, call)) = task.running.take() {
-            (used, outcome, task.since) = (id, self.runner.ended.remove(&call)?, self.now);
-            if is_order(&task.action) || !outcome.is_ok() {
-                tracing::info!(
-                    "The action '{}' targeting {} using {used} returned {outcome}",
-                    task.action,
-                    task.target
-                );
-            }
-            self.verified.remove(&used);
-            self.verified.extend(outcome.is_ok().then(|| used.clone()));
-            devices.retain(|(id, _)| {
-                if outcome.is_ok() {
-                    self.is_required(id, &task.action)
-                } else {
-                    !self.is_required(&used, &task.action)
-                }
-            });
+        let mut last = (None, Outcome::failed(Status::NoDevice, "there is no such device"));
+        if let Some((device, call)) = task.running.take() {
+            let outcome = self.runner.ended.remove(&call)?;
+            task.since = self.now;
+            self.after_action(&task.job, &device, &outcome, &mut candidates);
+            last = (Some(device), outcome);
         }
-        while let Some((id, _)) = devices.pop_front() {
-            if let Some(call) = self.call(&task, &id, &task.action) {
-                return Some(Task { devices: Some(devices), running: Some((id, call)), ..task });
+        while !candidates.is_empty() {
+            let Candidate { device, .. } = candidates.remove(0);
+            if let Some(call) = self.call(&task, &device, task.job.action) {
+                return Some(Task { candidates: Some(candidates), running: Some((device, call)), ..task });
             }
         }
-        let request = &task.request;
-        if matches!(&task.asker, Asker::Peer(peer) if *peer == task.target)
-            && task.action != "on"
-            && request.get("st_device_id").is_empty()
-        {
-            // The leader cannot announce its own end.
-            self.announce(request, &self.name.clone(), &outcome);
-        } else {
-            self.send(
-                &task.asker,
-                reply(request, &outcome)
-                    .with("st_device_id", used)
-                    .copying(request, &["st_target", "st_device_action", "st_origin"]),
-            );
-        }
+        self.finish(&task, last.0, last.1);
         None
     }
 
+    /// Takes the result of a candidate's check, if it has come.
+    fn is_still_candidate(&mut self, task: &mut Task, candidate: &mut Candidate) -> bool {
+        let (Some((action, call)), Some(target)) = (candidate.check, &task.job.target) else { return true };
+        let Some(outcome) = self.runner.ended.remove(&call) else { return true };
+        candidate.check = None;
+        task.since = self.now;
+        match action {
+            Action::List => self.inventory.is_listed(&candidate.device, target, &outcome),
+            _ => matches!(outcome.exit_code(), Some(0 | STATUS_OFF)),
+        }
+    }
+
+    /// Notes the result of a device, and keeps the candidates that are still needed.
+    fn after_action(&mut self, job: &Job, device: &str, outcome: &Outcome, candidates: &mut Vec<Candidate>) {
+        if job.action.is_order() || !outcome.is_ok() {
+            let target = job.target.as_deref().unwrap_or("no node");
+            tracing::info!(
+                "The action '{}' targeting {target} using {device} returned {outcome}",
+                job.action
+            );
+        }
+        if outcome.is_ok() {
+            self.inventory.verified.insert(device.to_owned());
+            candidates.retain(|candidate| self.is_required(&candidate.device, job.action));
+        } else {
+            self.inventory.verified.remove(device);
+            if self.is_required(device, job.action) {
+                candidates.clear();
+            }
+        }
+    }
+
+    fn finish(&mut self, task: &Task, device: Option<String>, outcome: Outcome) {
+        let Task { asker, verb, header, job, .. } = task;
+        // A leader that is the target cannot announce its own end.
+        if let Asker::Peer(leader) = asker
+            && let Some(subject) = subject(header, job, leader).filter(|subject| subject.target == *leader)
+            && *verb == Verb::Fence
+            && job.action.is_fencing()
+            && job.device.is_none()
+        {
+            self.announce(&subject, Some(self.name.clone()), outcome);
+            return;
+        }
+        let body = match verb {
+            Verb::Query => ReplyBody::Offers(Vec::new()),
+            _ => ReplyBody::Run { device, target: job.target.clone() },
+        };
+        self.reply(asker, Reply::new(*verb, header, outcome, body));
+    }
+
     /// Returns the devices that may serve a task, or `None` while metadata is missing.
-    fn candidates(&mut self, task: &Task) -> Option<VecDeque<(String, Option<u64>)>> {
-        let named = task.request.data().get("st_device_id");
-        let mut all: Vec<_> =
-            self.devices().into_iter().filter(|(id, _)| named.is_empty() || *id == named).collect();
-        if all.iter().any(|(_, device)| self.describing.contains_key(&device.agent)) {
+    fn candidates(&mut self, task: &Task) -> Option<Vec<Candidate>> {
+        let mut devices: Vec<_> = self.inventory.devices().into_iter().collect();
+        devices.retain(|(id, _)| task.job.device.as_ref().is_none_or(|named| named == *id));
+        if devices.iter().any(|(_, device)| self.describing.contains_key(&device.agent)) {
             return None;
         }
-        all.sort_by_key(|(_, device)| {
-            std::cmp::Reverse(device.options.get("priority").and_then(|text| text.parse().ok()).unwrap_or(0))
+        devices.sort_by_key(|(id, device)| {
+            let priority = device.parameters.get("priority").and_then(|text| text.parse::<i32>().ok());
+            Reverse((self.is_required(id, task.job.action), priority.unwrap_or(0)))
         });
-        let ids: Vec<String> = all.into_iter().map(|(id, _)| id.clone()).collect();
-        let candidate = |id: String| {
-            let (device, agent) = self.described(&id)?;
-            let check = match device.reaches(&task.target, agent) {
-                _ if !named.is_empty() || task.target.is_empty() => None,
-                _ if !self.may_run(task, agent, &task.action) => return None,
-                Ok(reaches) => reaches.then_some(None)?,
-                Err(action) => Some(self.call(task, &id, action)?),
-            };
-            Some((id, check))
+        let ids: Vec<String> = devices.into_iter().map(|(id, _)| id.clone()).collect();
+        Some(ids.into_iter().filter_map(|id| self.candidate(task, id)).collect())
+    }
+
+    fn candidate(&mut self, task: &Task, id: String) -> Option<Candidate> {
+        let Some(target) = task.job.target.as_ref().filter(|_| task.job.device.is_none()) else {
+            return Some(Candidate { device: id, check: None });
         };
-        Some(ids.into_iter().filter_map(candidate).collect())
+        let (device, agent) = self.inventory.described(&id)?;
+        let check = match self.inventory.host_check(&id)? {
+            _ if !self.may_run(task, agent, task.job.action) => return None,
+            HostCheck::StaticList if !device.names(target) => return None,
+            HostCheck::StaticList | HostCheck::None => None,
+            HostCheck::DynamicList => Some((Action::List, self.call(task, &id, Action::List)?)),
+            HostCheck::Status => Some((Action::Status, self.call(task, &id, Action::Status)?)),
+        };
+        Some(Candidate { device: id, check })
     }
 
-    fn may_run(&self, task: &Task, agent: &Abilities, action: &str) -> bool {
-        let is_target = task.target.eq_ignore_ascii_case(&self.name);
-        let may_fence_itself =
-            option::has(&task.request, option::MAY_FENCE_ITSELF) && (action != "on" || task.action == "on");
-        (action != "on" || agent.can("on"))
-            && if agent.marks(action, "on_target") { is_target } else { !is_target || may_fence_itself }
+    /// Returns whether this node may run the action of a task, or a phase of it.
+    fn may_run(&self, task: &Task, agent: Option<&AgentMetadata>, action: Action) -> bool {
+        let is_target =
+            task.job.target.as_ref().is_some_and(|target| target.eq_ignore_ascii_case(&self.name));
+        // A node that has just been switched off cannot switch itself on.
+        let is_after_off = action == Action::On && task.job.action != Action::On;
+        if action == Action::On && !agent.is_some_and(|agent| agent.supports(action)) {
+            false
+        } else if agent.is_some_and(|agent| agent.runs_on_target(action)) {
+            is_target
+        } else {
+            !is_target || task.header.options.has(CallOptions::MAY_FENCE_ITSELF) && !is_after_off
+        }
     }
 
-    fn is_required(&self, id: &str, action: &str) -> bool {
-        action == "on"
-            && self.described(id).is_some_and(|(device, agent)| {
-                device.provides_unfencing || agent.marks("on", "automatic") || agent.marks("on", "required")
+    fn is_required(&self, id: &str, action: Action) -> bool {
+        action == Action::On
+            && self.inventory.described(id).is_some_and(|(device, agent)| {
+                device.provides_unfencing || agent.is_some_and(AgentMetadata::unfences_automatically)
             })
     }
 
-    /// Describes a device for the leader. Its options stay here, because they hold passwords.
-    fn offer(&self, task: &Task, id: &str) -> Option<Element> {
-        let (device, agent) = self.described(id)?;
-        let terms = |element: Element, action: &str| {
-            let (base, max) = device.delays(action, &task.target);
-            element
-                .with("st_required", u8::from(self.is_required(id, action)))
-                .with("st_action_timeout", device.timeout(supported(device, agent, action)).unwrap_or(0))
-                .with("st_delay_base", base)
-                .with("st_delay_max", max)
-                .with("st_action_disallowed", !self.may_run(task, agent, action))
+    fn offer(&self, task: &Task, id: &str) -> Option<DeviceOffer> {
+        let (device, agent) = self.inventory.described(id)?;
+        let terms = |action| {
+            let (delay_base, delay_max) =
+                task.job.target.as_ref().map_or((0, 0), |it| device.delays(action, it));
+            Terms {
+                timeout: device.timeout(supported(agent, action)),
+                delay_base,
+                delay_max,
+                is_required: self.is_required(id, action),
+                is_disallowed: !self.may_run(task, agent, action),
+            }
         };
-        let flags: u32 = [("list", 1), ("status", 2), ("reboot", 4), ("on", SUPPORTS_ON)]
-            .iter()
-            .filter(|(action, _)| agent.can(action))
-            .map(|(_, bit)| bit)
-            .sum();
-        let offer = Element::new("st_device_id")
-            .with("id", id)
-            .with("agent", &device.agent)
-            .with("st_monitor_verified", u8::from(self.verified.contains(id)))
-            .with("st_device_support_flags", flags);
-        let phases = ["off", "on"].into_iter().filter(|_| task.action == "reboot");
-        Some(
-            terms(offer, &task.action).holding(
-                phases.map(|action| terms(Element::new("st_device_action").with("id", action), action)),
-            ),
-        )
+        let phases = [Action::Off, Action::On].into_iter().filter(|_| task.job.action == Action::Reboot);
+        Some(DeviceOffer {
+            id: id.to_owned(),
+            agent: Some(device.agent.clone()),
+            is_verified: self.inventory.verified.contains(id),
+            supported: Some(DeviceOffer::supported_by(|action| agent.is_some_and(|it| it.supports(action)))),
+            terms: terms(task.job.action),
+            phases: phases.map(|action| (action, terms(action))).collect(),
+        })
     }
 
     /// Queues a call of an agent, and returns its id.
-    fn call(&mut self, task: &Task, name: &str, wanted: &str) -> Option<u64> {
+    fn call(&mut self, task: &Task, name: &str, wanted: Action) -> Option<u64> {
         let id = self.random.next_u64();
-        let (device, agent) = self.described(name)?;
-        let (action, target) =
-            (supported(device, agent, wanted), if wanted == "list" { "" } else { &task.target });
-        if action != wanted {
-            tracing::info!("The agent of {name} does not support reboot, so {target} is only switched off");
-        }
+        let (device, agent) = self.inventory.described(name)?;
+        let action = supported(agent, wanted);
+        let target = task.job.target.as_deref().filter(|_| action != Action::List);
         let mut input = device.input(action, target, agent);
-        if let Some((number, _)) =
-            self.node_ids.iter().find(|(_, node)| *node == target && agent.takes("nodeid"))
-        {
-            tracing::info!("Passing {number} as nodeid with fence action '{action}' targeting {target}");
-            input.insert("nodeid".to_owned(), number.to_string());
+        let seconds = device.timeout(action).unwrap_or(task.job.timeout);
+        let mut delay = 0;
+        if let Some(target) = target {
+            if action != wanted {
+                tracing::info!(
+                    "The agent of {name} does not support reboot, so {target} is only switched off"
+                );
+            }
+            if agent.is_some_and(|agent| agent.takes("nodeid"))
+                && !input.contains_key("nodeid")
+                && let Some((number, _)) =
+                    self.node_ids.iter().find(|(_, node)| node.eq_ignore_ascii_case(target))
+            {
+                tracing::info!("Passing {number} as nodeid with fence action '{action}' targeting {target}");
+                input.insert("nodeid".to_owned(), number.to_string());
+            }
+            let (base, max) = device.delays(action, target);
+            if let (Delay::Added(requested), true) = (task.job.delay, action.is_order()) {
+                delay = u64::from(requested) + u64::from(base) + id % u64::from(max - base).max(1);
+            }
+            if delay > 0 {
+                tracing::info!(
+                    "Delaying '{action}' action targeting {target} using {name} for {delay}s | timeout={seconds}s \
+                     requested_delay={}s base={base}s max={max}s",
+                    task.job.delay.seconds()
+                );
+            }
         }
-        let (seconds, (base, max)) =
-            (device.timeout(action).map_or(timeout(&task.request), u64::from), device.delays(action, target));
-        // A negative delay turns those of the device off, too.
-        let requested = u64::try_from(task.request.number::<i32>("st_delay"))
-            .ok()
-            .filter(|_| is_order(action) && !Defect::DelayIgnored.is_planted());
-        let delay =
-            requested.map_or(0, |requested| requested + u64::from(base) + id % u64::from(max - base).max(1));
-        if let Some(requested) = requested.filter(|_| delay > 0) {
-            tracing::info!(
-                "Delaying '{action}' action targeting {target} using {name} for {delay}s | timeout={seconds}s requested_delay={requested}s base={base}s max={max}s"
-            );
-        }
-        let (not_before, timeout) = (task.since + Duration::from_secs(delay), Duration::from_secs(seconds));
-        let number = |option: &str, default: i64| {
-            device
-                .option(option)
-                .and_then(|text| text.trim().parse().ok())
-                .filter(|number| *number != 0)
-                .unwrap_or(default)
+        let run = Run {
+            id,
+            device: Some(name.to_owned()),
+            agent: device.agent.clone(),
+            action,
+            target: target.map(str::to_owned),
+            input,
+            timeout: Duration::from_secs(seconds.into()),
         };
-        let call = Call {
-            run: Run { id, device: name.to_owned(), agent: device.agent.clone(), input, timeout },
-            action: action.to_owned(),
-            target: target.to_owned(),
-            not_before,
-            deadline: not_before + timeout,
-            limit: number("action_limit", 1).try_into().unwrap_or(usize::MAX),
-            attempts_max: device
-                .option(&format!("{action}_retries"))
-                .and_then(|text| text.trim().parse().ok())
-                .unwrap_or(2),
-            ..Call::default()
-        };
-        self.runner.add(call);
+        let not_before = task.since + Duration::from_secs(delay);
+        self.runner.add(Call::new(run, not_before, device.action_limit, device.attempts(action)));
         Some(id)
-    }
-}
-
-fn supported<'a>(device: &Device, agent: &Abilities, action: &'a str) -> &'a str {
-    if action == "reboot" && agent.is_known() && !agent.can(action) && !agent.can(device.action(action)) {
-        "off"
-    } else {
-        action
     }
 }

@@ -5,14 +5,18 @@ use std::time::Duration;
 
 use super::scenario::{DEVICES, Dice, Event, Request, Scenario, TIMEOUT};
 use crate::device::Device;
-use crate::fencer::command;
-use crate::history::rank;
-use crate::xml::Envelope;
-use crate::{Configuration, Element, Fencer, Input, Outcome, Output, Run};
+use crate::history::Progress;
+use crate::message::{ClientEvent, ClientMessage, Delay, Header, Job, PeerMessage};
+use crate::pattern::Pattern;
+use crate::topology::{Level, LevelKey, Target};
+use crate::{Configuration, Fencer, Input, Outcome, Output, Run, Status};
+
+/// Changes a message on its way. Tests make the daemons misbehave with it, to show that the properties notice.
+pub(super) type Tampering = fn(&mut PeerMessage);
 
 const METADATA: &str = "<agent><action name='on'/><action name='off'/><action name='reboot'/></agent>";
 /// All requests must have ended this long after the last event.
-const SETTLING: Duration = Duration::from_secs(30 * TIMEOUT);
+const SETTLING: Duration = Duration::from_secs(30 * TIMEOUT as u64);
 
 /// A request as its client saw it.
 pub(super) struct Asked {
@@ -26,6 +30,7 @@ pub(super) struct Asked {
 /// A run of an agent as the device saw it.
 pub(super) struct Order {
     pub(super) peer: usize,
+    pub(super) device: String,
     pub(super) run: Run,
     pub(super) from: Duration,
     pub(super) until: Duration,
@@ -37,12 +42,13 @@ pub(super) struct Order {
 pub(super) struct Observed {
     pub(super) asked: Vec<Asked>,
     pub(super) orders: Vec<Order>,
-    /// The rank of each entry at each peer, at the end.
-    pub(super) histories: Vec<Vec<(String, u8)>>,
+    /// The progress of each record at each peer, at the end.
+    pub(super) histories: Vec<Vec<(String, Progress)>>,
 }
 
 struct Cluster<'a> {
     scenario: &'a Scenario,
+    tampering: Tampering,
     dice: Dice,
     now: Duration,
     fencers: Vec<Fencer>,
@@ -59,11 +65,12 @@ pub(super) fn name(node: usize) -> String {
     format!("n{node}")
 }
 
-pub(super) fn run(scenario: &Scenario) -> Observed {
+pub(super) fn run(scenario: &Scenario, tampering: Tampering) -> Observed {
     let (now, fencers) =
         (Duration::ZERO, (0..scenario.peers).map(|peer| Fencer::new(&name(peer), 0)).collect());
     let mut cluster = Cluster {
         scenario,
+        tampering,
         dice: Dice::new(scenario.seed),
         now,
         fencers,
@@ -86,8 +93,9 @@ pub(super) fn run(scenario: &Scenario) -> Observed {
         [Event::Lose(0), Event::Split(1), Event::Split(0)].into_iter().for_each(|event| cluster.apply(event));
         cluster.run_until(cluster.now + Duration::from_secs(5));
     }
-    let history =
-        |fencer: &Fencer| fencer.history.0.iter().map(|(id, entry)| (id.clone(), rank(entry))).collect();
+    let history = |fencer: &Fencer| {
+        fencer.history.list(None).iter().map(|it| (it.subject.id.clone(), it.progress())).collect()
+    };
     Observed { histories: cluster.fencers.iter().map(history).collect(), ..cluster.seen }
 }
 
@@ -97,17 +105,13 @@ impl Cluster<'_> {
         // Each device is banned from one peer.
         for (_, id) in DEVICES.into_iter().enumerate().filter(|(at, _)| *at != peer) {
             let options = [("pcmk_delay_base".to_owned(), self.scenario.delay.to_string())].into();
-            configuration.devices.insert(
-                id.to_owned(),
-                Device { agent: "fence_virtual".to_owned(), options, provides_unfencing: false },
-            );
+            let device = Device::new("fence_virtual", &options, false).expect("the options are valid");
+            configuration.devices.insert(id.to_owned(), device);
         }
+        let target = Target::Pattern(Pattern::new("n").expect("the pattern is valid"));
         for (index, devices) in (1..).zip(self.scenario.levels) {
-            let level = Element::new("fencing-level")
-                .with("target-pattern", "n")
-                .with("index", index)
-                .with("devices", devices);
-            configuration.topology.add(&level).expect("the scenario has valid levels");
+            let devices = devices.split(',').map(str::to_owned).collect();
+            configuration.topology.add(Level { key: LevelKey { target: target.clone(), index }, devices });
         }
         self.fencers[peer] = Fencer::new(&name(peer), self.dice.below(u64::MAX));
         self.feed(peer, Input::Configured(configuration));
@@ -133,19 +137,11 @@ impl Cluster<'_> {
             Event::Ask(request @ Request { peer, action, target, delay }) => {
                 let client = self.seen.asked.len() as u64;
                 self.seen.asked.push(Asked { request, at: self.now, answers: Vec::new(), is_orphan: false });
-                let data =
-                    Element::new("data").with("st_target", name(target)).with("st_device_action", action);
-                self.feed(peer, Input::Connected(client, 0, false));
+                let job = Job { delay: Delay::Added(delay), ..Job::new(action, &name(target), TIMEOUT) };
+                self.feed(peer, Input::Connected { client, process: 0, is_privileged: false });
                 self.feed(
                     peer,
-                    Input::Request(
-                        client,
-                        Some(1),
-                        command("st_fence")
-                            .with("st_timeout", TIMEOUT)
-                            .with("st_delay", delay)
-                            .with_data(data),
-                    ),
+                    Input::Request(client, Some(1), ClientMessage::fence(Header::default(), job)),
                 );
             }
             Event::Split(split) => self.regroup(split),
@@ -198,11 +194,13 @@ impl Cluster<'_> {
     fn feed(&mut self, peer: usize, input: Input) {
         for output in self.fencers[peer].handle(self.now, self.now, input) {
             match output {
-                Output::Client(client, _, reply) => {
-                    self.seen.asked[client as usize].answers.push((self.now, Outcome::read(&reply).is_ok()))
+                Output::Client(client, _, ClientEvent::Reply(reply)) => {
+                    self.seen.asked[client as usize].answers.push((self.now, reply.outcome.is_ok()));
                 }
+                Output::Client(..) => {}
                 Output::Run(run) => self.start(peer, run),
-                Output::Peer(to, message) => {
+                Output::Peer(to, mut message) => {
+                    (self.tampering)(&mut message);
                     self.wire = self.wire.max(self.now + Duration::from_millis(1 + self.dice.below(20)));
                     for other in self.side(peer) {
                         if to.as_ref().is_none_or(|to| *to == name(other))
@@ -217,13 +215,13 @@ impl Cluster<'_> {
     }
 
     fn start(&mut self, peer: usize, run: Run) {
-        if run.device.is_empty() {
+        let Some(device) = run.device.clone() else {
             return self.schedule(
                 self.now,
                 peer,
                 Input::Ended(run.id, Outcome::exited(0, METADATA.to_owned())),
             );
-        }
+        };
         let troubles = [
             (40_000, 0, false),
             (u32::MAX.into(), 0, false),
@@ -239,12 +237,12 @@ impl Cluster<'_> {
         let takes = Duration::from_millis(1 + self.dice.below(longest));
         // What an agent prints must not count.
         let outcome = if takes > run.timeout {
-            Outcome::failed(Outcome::TIMEOUT, "killed")
+            Outcome::failed(Status::Timeout, "killed")
         } else {
             Outcome::exited(code, "Success".to_owned())
         };
         let (until, is_ok) = (self.now + takes.min(run.timeout), takes <= run.timeout && code == 0);
         self.schedule(until, peer, Input::Ended(run.id, outcome));
-        self.seen.orders.push(Order { peer, run, from: self.now, until, is_ok, is_lie });
+        self.seen.orders.push(Order { peer, device, run, from: self.now, until, is_ok, is_lie });
     }
 }

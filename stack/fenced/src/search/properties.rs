@@ -5,10 +5,12 @@ use std::time::Duration;
 use super::cluster::{Asked, Observed, Order, name};
 use super::scenario::{DEVICES, Request, Scenario};
 use super::{Finding, Tally};
+use crate::Action;
+use crate::history::Progress;
 
 impl Order {
-    fn action(&self) -> &str {
-        &self.run.input["action"]
+    fn action(&self) -> Action {
+        self.run.action
     }
 
     fn target(&self) -> &str {
@@ -39,10 +41,10 @@ pub(super) fn check(scenario: &Scenario, seen: &Observed, tally: &mut Tally) -> 
             usize::from(is_ok && !is_backed(scenario, seen, asked, |order| order.is_ok && !order.is_lie));
     }
     for (index, order) in seen.orders.iter().enumerate() {
-        let own = if order.action() == "on" { 0 } else { scenario.delay };
+        let own = if order.action() == Action::On { 0 } else { scenario.delay };
         let is_due = |asked: &Asked| {
             name(asked.request.target) == order.target()
-                && asked.at + Duration::from_secs(own + asked.request.delay) <= order.from
+                && asked.at + Duration::from_secs((own + asked.request.delay).into()) <= order.from
         };
         require(seen.asked.iter().any(is_due), "delays-hold", order.from)?;
         // Peers that do not hear each other cannot take turns.
@@ -54,9 +56,10 @@ pub(super) fn check(scenario: &Scenario, seen: &Observed, tally: &mut Tally) -> 
         require(!seen.orders[..index].iter().any(overlaps), "one-order-at-a-time", order.from)?;
     }
     require(
-        seen.histories
-            .iter()
-            .all(|history| *history == seen.histories[0] && history.iter().all(|(_, rank)| *rank > 0)),
+        seen.histories.iter().all(|history| {
+            *history == seen.histories[0]
+                && history.iter().all(|(_, progress)| *progress != Progress::Pending)
+        }),
         "histories-agree",
         Duration::MAX,
     )
@@ -84,10 +87,10 @@ fn is_backed(scenario: &Scenario, seen: &Observed, asked: &Asked, counts: impl F
         })
         .collect();
     if scenario.levels.is_empty() { &DEVICES } else { scenario.levels }.iter().any(|level| {
-        let needed = if action == "reboot" && level.contains(',') { "off" } else { action };
+        let needed = if action == Action::Reboot && level.contains(',') { Action::Off } else { action };
         level
             .split(',')
-            .all(|device| orders.iter().any(|order| order.run.device == device && order.action() == needed))
+            .all(|device| orders.iter().any(|order| order.device == device && order.action() == needed))
     })
 }
 
@@ -100,7 +103,7 @@ fn story(seen: &Observed, until: Duration) -> Vec<(Duration, String)> {
         }));
     }
     for order in &seen.orders {
-        let what = format!("{} of {} at {}", order.action(), order.target(), order.run.device);
+        let what = format!("{} of {} at {}", order.action(), order.target(), order.device);
         story.extend([
             (order.from, format!("n{} starts {what}", order.peer)),
             (order.until, format!("{what} has {}", word(order.is_ok))),

@@ -5,9 +5,11 @@ use std::time::Duration;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
+use crate::Action;
+
 pub(super) const DEVICES: [&str; 3] = ["bmc", "pdu-a", "pdu-b"];
 /// The timeout of each request, in seconds.
-pub(super) const TIMEOUT: u64 = 20;
+pub(super) const TIMEOUT: u32 = 20;
 
 pub(super) struct Dice(ChaCha8Rng);
 
@@ -28,10 +30,10 @@ impl Dice {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Request {
     pub(super) peer: usize,
-    pub(super) action: &'static str,
+    pub(super) action: Action,
     /// The number of a peer, or of a node that runs no daemon.
     pub(super) target: usize,
-    pub(super) delay: u64,
+    pub(super) delay: u32,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -50,7 +52,7 @@ pub(super) struct Scenario {
     pub(super) peers: usize,
     pub(super) levels: &'static [&'static str],
     /// The `pcmk_delay_base` of all devices.
-    pub(super) delay: u64,
+    pub(super) delay: u32,
     /// The percentage of runs in which an agent is slow, hangs, fails or lies.
     pub(super) trouble: u64,
     pub(super) events: Vec<(Duration, Event)>,
@@ -66,7 +68,7 @@ impl Scenario {
             let event = match dice.below(kinds) {
                 0..4 => Event::Ask(Request {
                     peer,
-                    action: dice.pick(&["off", "reboot", "on"]),
+                    action: dice.pick(&[Action::Off, Action::Reboot, Action::On]),
                     target: dice.pick(&[0, 1, 9, 9]),
                     delay: dice.pick(&[0, 0, 4]),
                 }),

@@ -5,56 +5,44 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use fencelab_fenced::{Input, Outcome, Run};
+use fencelab_fenced::{Action, Input, Outcome, Run, Status};
 use fencelab_process::KillOnDrop;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use crate::daemon::Inbox;
+use crate::daemon::{Event, Inbox};
+use crate::secrets;
 
 const OUTPUT_MAX: usize = 256 * 1024;
-/// Where `cibsecret` keeps the values that the CIB has as `lrm://`.
-const SECRETS: &str = "/var/lib/pacemaker/lrm/secrets";
 
 pub(crate) fn start(folder: &Path, mut run: Run, inbox: Inbox) {
     let program = folder.join(&run.agent);
     tokio::spawn(async move {
         tracing::debug!(agent = run.agent, device = run.device, action = run.input.get("action"), "starting");
-        let outcome = match timeout(run.timeout, execute(&program, &mut run)).await {
-            Ok(Ok(outcome)) => outcome,
-            Ok(Err(error)) => {
-                let status = if error.kind() == io::ErrorKind::NotFound {
-                    Outcome::NOT_INSTALLED
-                } else {
-                    Outcome::ERROR
-                };
-                Outcome::failed(status, format!("cannot run {}: {error}", program.display()))
-            }
-            Err(_) => Outcome::failed(
-                Outcome::TIMEOUT,
-                format!("{} was killed after {:.0?}", run.agent, run.timeout),
-            ),
+        let outcome = match secrets::substitute(Path::new(secrets::FOLDER), &mut run) {
+            Ok(secrets) => supervise(&program, &run, &secrets).await,
+            Err(error) => Outcome::failed(Status::NoSecrets, format!("{error:#}")),
         };
-        inbox.send(Some(Input::Ended(run.id, outcome)));
+        inbox.send(Event::Input(Box::new(Input::Ended(run.id, outcome))));
     });
 }
 
-async fn execute(program: &Path, run: &mut Run) -> io::Result<Outcome> {
-    let mut secrets = Vec::new();
-    for (name, value) in &mut run.input {
-        let is_stored = value == "lrm://" && !name.contains('/') && !run.device.contains('/');
-        if is_stored {
-            let stored = std::fs::read_to_string(Path::new(SECRETS).join(&run.device).join(name));
-            stored
-                .map_err(|error| io::Error::other(format!("the secret {name} cannot be read: {error}")))?
-                .trim_end()
-                .clone_into(value);
+async fn supervise(program: &Path, run: &Run, secrets: &[String]) -> Outcome {
+    match timeout(run.timeout, execute(program, run, secrets)).await {
+        Ok(Ok(outcome)) => outcome,
+        Ok(Err(error)) => {
+            let status =
+                if error.kind() == io::ErrorKind::NotFound { Status::NotInstalled } else { Status::Error };
+            Outcome::failed(status, format!("cannot run {}: {error}", program.display()))
         }
-        let is_secret = is_stored
-            || ["passw", "community", "secret", "token", "_kg"].iter().any(|word| name.contains(word));
-        secrets.extend((is_secret && value.len() > 2).then(|| value.clone()));
+        Err(_) => {
+            Outcome::failed(Status::Timeout, format!("{} was killed after {:.0?}", run.agent, run.timeout))
+        }
     }
+}
+
+async fn execute(program: &Path, run: &Run, secrets: &[String]) -> io::Result<Outcome> {
     let mut command = Command::new(program);
     let mut child = command
         .env("PCMK_service", "pacemaker-fenced")
@@ -101,13 +89,13 @@ async fn execute(program: &Path, run: &mut Run) -> io::Result<Outcome> {
         .filter(|line| !line.is_empty())
         .for_each(|line| tracing::warn!("{} says: {}", run.agent, line.escape_debug()));
     // The names in a list must stay whole, even if a password is a part of one.
-    let said = if run.input.contains_key("nodename") {
+    let said = if !matches!(run.action, Action::List | Action::Metadata) {
         hidden(&said)
     } else {
         String::from_utf8_lossy(&said).into_owned()
     };
     Ok(status.code().map_or_else(
-        || Outcome::failed(Outcome::ERROR, format!("{} ended with {status}", run.agent)),
+        || Outcome::failed(Status::Error, format!("{} ended with {status}", run.agent)),
         |code| Outcome::exited(code, said),
     ))
 }

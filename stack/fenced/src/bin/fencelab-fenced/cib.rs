@@ -1,27 +1,27 @@
-//! Follows the CIB. The whole configuration is fetched after each change of it, which spares applying patches.
+//! Follows the CIB. It is fetched anew after each change of the configuration, which spares applying patches.
 
 use std::process::Command;
 use std::sync::mpsc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use fencelab_fenced::Element;
 use fencelab_fenced::frame::Ipc;
-use fencelab_fenced::{Configuration, Element, Input, cib};
 
-use crate::daemon::Inbox;
+use crate::daemon::{Event, Inbox};
 use crate::sys::client::Connection;
 
 /// The call is answered at once, and from the copy of this node.
 const SYNCHRONOUS_AND_LOCAL: u32 = 0x1100;
 
-/// Returns the present configuration, and sends later ones to the inbox.
-pub(crate) fn follow(node: String, inbox: Inbox) -> Result<Configuration> {
+/// Returns the present CIB, and sends later ones to the inbox.
+pub(crate) fn follow(inbox: Inbox) -> Result<Element> {
     let (sender, received) = mpsc::channel();
     std::thread::spawn(move || {
         let (mut first, has_parts) = (Some(sender), has_parts());
         while let Err(error) = watch(has_parts, |root| match first.take() {
-            Some(first) => drop(first.send(cib::read(root, &node))),
-            None => inbox.send(Some(Input::Configured(cib::read(root, &node)))),
+            Some(first) => drop(first.send(root)),
+            None => inbox.send(Event::Cib(root)),
         }) {
             tracing::debug!("The CIB is not available: {error:#}");
             std::thread::sleep(Duration::from_millis(200));
@@ -46,7 +46,7 @@ fn has_parts() -> bool {
         .ge([3, 0, 1])
 }
 
-fn watch(has_parts: bool, mut take: impl FnMut(&Element)) -> Result<()> {
+fn watch(has_parts: bool, mut take: impl FnMut(Element)) -> Result<()> {
     let (connection, mut codec) = (Connection::open(c"cib_rw")?, Ipc::default());
     codec.has_parts = has_parts;
     let receive = |is_event| -> Result<Element> {
@@ -73,13 +73,14 @@ fn watch(has_parts: bool, mut take: impl FnMut(&Element)) -> Result<()> {
     ask(command("register"))?;
     ask(command("cib_notify").with("cib_notify_type", "cib_diff_notify").with("cib_notify_activate", 1))?;
     loop {
-        let answer = ask(command("cib_query")
-            .with("cib_section", "configuration")
-            .with("cib_callid", 1)
-            .with("cib_callopt", SYNCHRONOUS_AND_LOCAL))?;
-        take(answer.all("configuration").first().context("the answer has no configuration")?);
+        let answer =
+            ask(command("cib_query").with("cib_callid", 1).with("cib_callopt", SYNCHRONOUS_AND_LOCAL))?;
+        let root = *answer.all("cib").first().context("the answer has no CIB")?;
+        let configuration = root.named("configuration").next().context("the CIB has no configuration")?;
+        take(root.shallow().holding([configuration.clone()]));
         let is_relevant = |notice: Element| {
             !notice.all("configuration").is_empty()
+                || notice.all("change-attr").iter().any(|change| change.attribute("name") == Some("dc-uuid"))
                 || notice
                     .all("change")
                     .iter()

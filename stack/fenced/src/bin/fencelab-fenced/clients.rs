@@ -5,8 +5,9 @@ use std::os::fd::RawFd;
 use std::time::Duration;
 
 use anyhow::Result;
+use fencelab_fenced::Input;
 use fencelab_fenced::frame::Ipc;
-use fencelab_fenced::{Element, Input};
+use fencelab_fenced::message::{ClientEvent, ClientMessage};
 use nix::unistd::{User, geteuid};
 
 use crate::sys::server::{Event, Server};
@@ -45,25 +46,29 @@ impl Clients {
         let input = |(number, event)| match event {
             Event::Connected { user, process } => {
                 self.all.insert(number, Client::default());
-                Some(Input::Connected(number, process, self.privileged.contains(&user)))
+                Some(Input::Connected {
+                    client: number,
+                    process,
+                    is_privileged: self.privileged.contains(&user),
+                })
             }
             Event::Frame(frame) => self
                 .all
                 .get_mut(&number)?
                 .codec
                 .read(&frame)
-                .map(|(id, request)| Input::Request(number, id, request)),
+                .map(|(id, request)| Input::Request(number, id, ClientMessage::read(&request))),
             Event::Closed => self.all.remove(&number).map(|_| Input::Disconnected(number)),
         };
         events.into_iter().filter_map(input).collect()
     }
 
-    pub(crate) fn send(&mut self, number: u64, id: Option<u32>, message: &Element) {
+    pub(crate) fn send(&mut self, number: u64, id: Option<u32>, event: &ClientEvent) {
         if let Some(client) = self.all.get_mut(&number) {
             client.backlogs[usize::from(id.is_none())].extend(client.codec.write(
                 id.unwrap_or(0),
                 false,
-                message,
+                &event.write(),
             ));
         }
     }

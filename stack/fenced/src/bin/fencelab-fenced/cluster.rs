@@ -6,8 +6,9 @@ use std::os::fd::RawFd;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
+use fencelab_fenced::Input;
 use fencelab_fenced::frame::Letter;
-use fencelab_fenced::{Element, Input};
+use fencelab_fenced::message::PeerMessage;
 
 use crate::sys::cpg::{Event, Group};
 
@@ -85,7 +86,10 @@ impl Cluster {
                     if [0, self.group.node].contains(&id)
                         && (name.is_empty() || name.eq_ignore_ascii_case(&self.name()))
                     {
-                        inputs.push(Input::Peer(from, message));
+                        match PeerMessage::read(&from, &message) {
+                            Ok(message) => inputs.push(Input::Peer(from, message)),
+                            Err(error) => tracing::warn!("A message of {from:?} is not understood: {error}"),
+                        }
                     }
                 }
             }
@@ -93,7 +97,8 @@ impl Cluster {
         Ok(inputs)
     }
 
-    pub(crate) fn send(&mut self, to: Option<String>, message: Element) {
+    pub(crate) fn send(&mut self, to: Option<String>, message: &PeerMessage) {
+        let message = message.write();
         self.backlog.push_back(
             Letter { from: self.name(), to: (to.unwrap_or_default(), 0), message }.write(std::process::id()),
         );

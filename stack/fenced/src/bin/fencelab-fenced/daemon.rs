@@ -8,25 +8,33 @@ use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use anyhow::Result;
-use fencelab_fenced::{Fencer, Input, Output};
+use fencelab_fenced::{Element, Fencer, Input, Output};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::clients::Clients;
 use crate::cluster::{Cluster, host_name};
-use crate::{Options, agents, cib, file};
+use crate::source::CibSource;
+use crate::{Options, agents, cib, file, refusal};
 
 /// How soon a full buffer is tried again.
 const RETRY: Duration = Duration::from_millis(10);
 
+/// What other threads have for the loop.
+pub(crate) enum Event {
+    Input(Box<Input>),
+    /// The CIB has changed.
+    Cib(Element),
+    Stop,
+}
+
 /// The way from other threads into the loop.
 #[derive(Clone)]
-pub(crate) struct Inbox(mpsc::Sender<Option<Input>>, Arc<UnixDatagram>);
+pub(crate) struct Inbox(mpsc::Sender<Event>, Arc<UnixDatagram>);
 
 impl Inbox {
-    /// Hands over an input. `None` ends the daemon.
-    pub(crate) fn send(&self, input: Option<Input>) {
+    pub(crate) fn send(&self, event: Event) {
         // These fail if the loop has ended, or is about to wake anyway.
-        let _ = (self.0.send(input), self.1.send(&[0]));
+        let _ = (self.0.send(event), self.1.send(&[0]));
     }
 }
 
@@ -39,10 +47,15 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let mut cluster = (!options.stand_alone).then(Cluster::join).transpose()?;
     let name = cluster.as_ref().map_or_else(host_name, Cluster::name);
     // Without the levels, one feed of two could pass for fencing. So nobody is served before they are known.
+    let mut source = None;
     if let Some(path) = &options.devices {
         inputs.push_back(Input::Configured(file::read(path)?));
     } else if !options.stand_alone && !options.stand_alone_w_cpg {
-        inputs.push_back(Input::Configured(cib::follow(name.clone(), inbox.clone())?));
+        source = Some(CibSource::new(cib::follow(inbox.clone())?));
+    }
+    match &mut source {
+        Some(source) => inputs.extend(source.refresh(&name)?),
+        None => refusal::check_that_pacemaker_is_absent()?,
     }
     catch_signals(options, inbox.clone())?;
     let (mut clients, mut fencer, start) =
@@ -50,12 +63,17 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     tracing::info!("The fencing daemon of {name} has successfully started");
     loop {
         inputs.extend(cluster.as_mut().map(Cluster::receive).transpose()?.into_iter().flatten());
+        if let Some(source) = &mut source {
+            source.refresh(&name)?.into_iter().for_each(|input| inputs.push_front(input));
+        } else if inputs.iter().any(|input| matches!(input, Input::Connected { .. } | Input::Request(..))) {
+            refusal::check_that_pacemaker_is_absent()?;
+        }
         inputs.push_back(Input::Tick);
         while let Some(input) = inputs.pop_front() {
             for output in fencer.handle(start.elapsed(), UNIX_EPOCH.elapsed().unwrap_or_default(), input) {
                 match (output, &mut cluster) {
                     (Output::Client(client, id, message), _) => clients.send(client, id, &message),
-                    (Output::Peer(to, message), Some(cluster)) => cluster.send(to, message),
+                    (Output::Peer(to, message), Some(cluster)) => cluster.send(to, &message),
                     (Output::Peer(_, message), None) => inputs.push_back(Input::Peer(name.clone(), message)),
                     (Output::Run(run), _) => agents::start(&options.agents, run, inbox.clone()),
                 }
@@ -66,9 +84,12 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         let others: Vec<_> = cluster.iter().map(Cluster::descriptor).chain([woken.as_raw_fd()]).collect();
         inputs.extend(clients.wait(&others, if is_flushed { tick } else { tick.min(RETRY) }));
         while woken.recv(&mut [0]).is_ok() {}
-        for input in received.try_iter() {
-            let Some(input) = input else { return Ok(()) };
-            inputs.push_back(input);
+        for event in received.try_iter() {
+            match event {
+                Event::Input(input) => inputs.push_back(*input),
+                Event::Cib(root) => source = Some(CibSource::new(root)),
+                Event::Stop => return Ok(()),
+            }
         }
     }
 }
@@ -87,12 +108,14 @@ fn catch_signals(options: &Options, inbox: Inbox) -> Result<()> {
         while tokio::select! { _ = hangup.recv() => true, _ = terminate.recv() => false, _ = interrupt.recv() => false }
         {
             match path.as_deref().map(file::read) {
-                Some(Ok(configuration)) => inbox.send(Some(Input::Configured(configuration))),
+                Some(Ok(configuration)) => {
+                    inbox.send(Event::Input(Box::new(Input::Configured(configuration))))
+                }
                 Some(Err(error)) => tracing::error!("The devices stay as they were: {error:#}"),
                 None => {}
             }
         }
-        inbox.send(None);
+        inbox.send(Event::Stop);
     });
     Ok(())
 }

@@ -3,14 +3,16 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, bail, ensure};
+use fencelab_fenced::Configuration;
 use fencelab_fenced::device::Device;
-use fencelab_fenced::{Configuration, Element};
+use fencelab_fenced::topology::{Level, LevelKey, Target};
+use toml::{Spanned, Value};
 
 #[derive(serde::Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
-    device: BTreeMap<String, toml::Table>,
+    device: BTreeMap<String, BTreeMap<String, Spanned<Value>>>,
     #[serde(default)]
     levels: BTreeMap<String, Vec<Vec<String>>>,
 }
@@ -22,28 +24,82 @@ pub(crate) fn read(path: &Path) -> Result<Configuration> {
 fn convert(file: File) -> Result<Configuration> {
     let mut configuration = Configuration::default();
     for (id, table) in file.device {
-        let mut options: BTreeMap<_, _> = table
-            .into_iter()
-            .map(|(name, value)| (name, value.as_str().map_or_else(|| value.to_string(), str::to_owned)))
-            .collect();
-        let provides_unfencing = options.get("provides").is_some_and(|value| value == "unfencing");
-        let device =
-            Device { agent: options.remove("agent").unwrap_or_default(), options, provides_unfencing };
-        device.check().map_err(|why| anyhow!("[device.{id}]: {why}"))?;
+        let device = device(&table).with_context(|| format!("[device.{id}]"))?;
         configuration.devices.insert(id, device);
     }
     for (node, levels) in file.levels {
+        ensure!((1..=9).contains(&levels.len()), "{node} must have from 1 to 9 levels");
         for (index, devices) in (1..).zip(levels) {
-            ensure!(
-                devices.iter().all(|id| configuration.devices.contains_key(id)),
-                "level {index} of {node} names a device that the file lacks"
-            );
-            let level = Element::new("fencing-level")
-                .with("target", &node)
-                .with("index", index)
-                .with("devices", devices.join(","));
-            configuration.topology.add(&level).map_err(|why| anyhow!("level {index} of {node}: {why}"))?;
+            ensure!(!devices.is_empty(), "level {index} of {node} needs a device");
+            if let Some(id) = devices.iter().find(|id| !configuration.devices.contains_key(*id)) {
+                bail!("level {index} of {node} names the device {id:?}, which the file lacks");
+            }
+            let key = LevelKey { target: Target::Name(node.to_lowercase()), index };
+            configuration.topology.add(Level { key, devices });
         }
     }
     Ok(configuration)
+}
+
+fn device(table: &BTreeMap<String, Spanned<Value>>) -> Result<Device> {
+    let mut options = BTreeMap::new();
+    for (name, value) in table {
+        options.insert(name.clone(), text(name, value)?);
+    }
+    let agent = options.remove("agent").context("it needs an agent, such as agent = \"fence_ipmilan\"")?;
+    let provides = options.get("provides");
+    ensure!(provides.is_none_or(|it| it == "unfencing"), "the option provides must be \"unfencing\"");
+    Ok(Device::new(&agent, &options, provides.is_some())?)
+}
+
+/// Returns the text of an option. A value is refused if the agent would get it in another form than the file has it.
+fn text(name: &str, value: &Spanned<Value>) -> Result<String> {
+    match value.get_ref() {
+        Value::String(text) => Ok(text.clone()),
+        Value::Boolean(flag) => Ok(flag.to_string()),
+        // `0x10`, `1_000` and `+1` are integers too.
+        Value::Integer(number) if number.to_string().len() == value.span().len() => Ok(number.to_string()),
+        Value::Array(nodes) if name == "pcmk_host_list" => {
+            let names: Option<Vec<&str>> = nodes.iter().map(Value::as_str).collect();
+            Ok(names.context("the option pcmk_host_list must be a list of names in quotes")?.join(" "))
+        }
+        _ => bail!("the option {name:?} must be text in quotes, a plain whole number, true or false"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(lines: &str) -> Result<Configuration> {
+        convert(toml::from_str(&format!("[device.a]\nagent = 'fence_x'\n{lines}"))?)
+    }
+
+    #[test]
+    fn values_reach_the_agent_as_they_are_written() {
+        let read = read("pcmk_host_list = ['n2', 'n3']\nplug = 3\nssl = true\npassword = '1.10'").unwrap();
+        let device = &read.devices["a"];
+        assert!(device.names("n2") && device.names("n3"));
+        assert_eq!(device.parameters.values().collect::<Vec<_>>(), ["1.10", "3", "true"]);
+    }
+
+    #[test]
+    fn what_could_be_misread_is_refused() {
+        for lines in [
+            "plug = [3, 4]",
+            "password = 1.10",
+            "password = 1_000",
+            "password = 0x10",
+            "password = 1979-05-27",
+            "pcmk_host_map = { n1 = 3 }",
+            "pcmk_host_list = [1]",
+            "pcmk_host_map = 'n1:1,n2:2'",
+            "provides = 'unfence'",
+            "[levels]\nn1 = []",
+            "[levels]\nn1 = [[]]",
+            "[levels]\nn1 = [['b']]",
+        ] {
+            assert!(read(lines).is_err(), "{lines}");
+        }
+    }
 }

@@ -6,6 +6,9 @@ mod clients;
 mod cluster;
 mod daemon;
 mod file;
+mod refusal;
+mod secrets;
+mod source;
 #[expect(unsafe_code)]
 mod sys;
 
@@ -14,7 +17,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use clap::Parser;
 use fencelab_blackbox::Flight;
 use tracing::level_filters::LevelFilter;
@@ -61,23 +64,26 @@ fn main() -> ExitCode {
         println!("{}", fencelab_fenced::device::metadata());
     } else if let Err(error) = run(&options) {
         eprintln!("fencelab-fenced: {error:#}");
-        return ExitCode::FAILURE;
+        return if error.is::<refusal::Refusal>() { refusal::EXIT_CODE.into() } else { ExitCode::FAILURE };
     }
     ExitCode::SUCCESS
 }
 
 fn run(options: &Options) -> Result<()> {
-    let writer = match options.logfile.as_ref().filter(|path| path.as_os_str() != "none") {
-        Some(path) => BoxMakeWriter::new(
-            File::options()
-                .create(true)
-                .append(true)
-                .mode(0o660)
-                .open(path)
-                .with_context(|| format!("cannot open {}", path.display()))?,
-        ),
-        None => BoxMakeWriter::new(std::io::stderr),
-    };
+    let path = options.logfile.as_ref().filter(|path| path.as_os_str() != "none");
+    // A node without a log is better than a node without a fencer.
+    let writer =
+        match path.map(|path| (path, File::options().create(true).append(true).mode(0o660).open(path))) {
+            Some((_, Ok(file))) => BoxMakeWriter::new(file),
+            Some((path, Err(error))) => {
+                eprintln!(
+                    "fencelab-fenced: cannot open {}, so the log goes to standard error: {error}",
+                    path.display()
+                );
+                BoxMakeWriter::new(std::io::stderr)
+            }
+            None => BoxMakeWriter::new(std::io::stderr),
+        };
     let level =
         [LevelFilter::INFO, LevelFilter::DEBUG, LevelFilter::TRACE][usize::from(options.verbose.min(2))];
     let (flight, recorder) = Flight::start("fenced", 2 << 20).unzip();

@@ -1,0 +1,59 @@
+//! The XML of a configuration, with its references.
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+
+use jiff::Zoned;
+
+use crate::{ConfigError, Element, Problem};
+
+/// A `configuration` element at one point in time.
+pub(super) struct Document<'a> {
+    configuration: &'a Element,
+    /// The elements by their names and ids.
+    index: BTreeMap<(&'a str, &'a str), &'a Element>,
+    now: &'a Zoned,
+    has_read_time: Cell<bool>,
+}
+
+impl<'a> Document<'a> {
+    pub(super) fn new(configuration: &'a Element, now: &'a Zoned) -> Self {
+        let mut index = BTreeMap::new();
+        let mut pending = vec![configuration];
+        while let Some(element) = pending.pop() {
+            if let Some(id) = element.attribute("id") {
+                index.entry((element.name.as_str(), id)).or_insert(element);
+            }
+            pending.extend(element.children.iter().rev());
+        }
+        Self { configuration, index, now, has_read_time: Cell::new(false) }
+    }
+
+    pub(super) fn section(&self, name: &'static str) -> Option<&'a Element> {
+        self.configuration.named(name).next()
+    }
+
+    /// Returns the children of a section that have a name.
+    pub(super) fn entries(&self, section: &'static str, name: &'static str) -> Vec<&'a Element> {
+        self.configuration.named(section).flat_map(|section| section.named(name)).collect()
+    }
+
+    pub(super) fn find(&self, name: &str, id: &str) -> Option<&'a Element> {
+        self.index.get(&(name, id)).copied()
+    }
+
+    /// Returns the element that an `id-ref` stands for, or else the element itself.
+    pub(super) fn resolve(&self, element: &'a Element) -> Result<&'a Element, ConfigError> {
+        let Some(id) = element.attribute("id-ref") else { return Ok(element) };
+        self.find(&element.name, id).ok_or_else(|| Problem::BrokenReference(id.to_owned()).at(element))
+    }
+
+    pub(super) fn now(&self) -> &Zoned {
+        self.has_read_time.set(true);
+        self.now
+    }
+
+    pub(super) fn has_read_time(&self) -> bool {
+        self.has_read_time.get()
+    }
+}

@@ -1,0 +1,281 @@
+//! Location constraints, which decide whether a node may use a device.
+
+use std::collections::BTreeMap;
+
+use super::document::Document;
+use super::nodes::Node;
+use super::options::ClusterOptions;
+use super::resources::{KINDS, Resource, Role};
+use super::rules::{self, Groups, LocationScope, Scope};
+use super::score::Score;
+use crate::pattern::Pattern;
+use crate::{ConfigError, Element, Problem};
+
+/// A constraint as it applies to one resource.
+#[derive(Clone)]
+struct Constraint<'a> {
+    /// Its place among all constraints.
+    position: usize,
+    element: &'a Element,
+    /// The set that names the resource. Its score and role replace those of the constraint.
+    set: Option<&'a Element>,
+    groups: Groups,
+    /// Why it is not certain that the constraint is about the resource.
+    doubt: Option<ConfigError>,
+}
+
+/// The location constraints by the ids of their resources.
+pub(super) struct Locations<'a>(BTreeMap<&'a str, Vec<Constraint<'a>>>);
+
+/// What the constraints say about a device on a node.
+pub(super) enum Permission {
+    Allowed,
+    /// The ids of the constraints with negative scores.
+    Banned(Vec<String>),
+    NotOptedIn,
+}
+
+/// The score that one constraint, or the health of the node, gives to a resource of a lineage.
+struct Vote<'a> {
+    position: usize,
+    source: &'a str,
+    /// The place of the resource in the lineage.
+    depth: usize,
+    score: Score,
+    is_exclusive: bool,
+}
+
+impl<'a> Locations<'a> {
+    pub(super) fn read(document: &Document<'a>, primitives: &[Resource<'a>]) -> Self {
+        let mut derived: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for Resource { element, .. } in primitives {
+            if let (Some(template), Some(id)) = (element.attribute("template"), element.attribute("id")) {
+                derived.entry(template).or_default().push(id);
+            }
+        }
+        let expand = |id: &'a str| match (document.find("template", id), document.find("tag", id)) {
+            (Some(_), _) => derived.get(id).cloned().unwrap_or_default(),
+            (_, Some(tag)) => ids(tag.named("obj_ref")).collect(),
+            _ => vec![id],
+        };
+        let outermost = || ids(document.section("resources").into_iter().flat_map(|it| &it.children));
+        let mut locations = Self(BTreeMap::new());
+        for (position, element) in document.entries("constraints", "rsc_location").into_iter().enumerate() {
+            let plain = Constraint { position, element, set: None, groups: Groups::Literal, doubt: None };
+            let mut members: Vec<_> =
+                element.attribute("rsc").into_iter().flat_map(expand).map(|id| (id, None)).collect();
+            for set in element.named("resource_set") {
+                match document.resolve(set) {
+                    Ok(set) => {
+                        members.extend(
+                            ids(set.named("resource_ref")).flat_map(expand).map(|id| (id, Some(set))),
+                        );
+                    }
+                    Err(error) => locations.add_doubt(outermost(), &plain, &error),
+                }
+            }
+            // Pacemaker drops the rest of a constraint at a member that is no resource.
+            let mut doubt = None;
+            for (id, set) in members {
+                if KINDS.iter().all(|kind| document.find(kind, id).is_none()) {
+                    doubt.get_or_insert_with(|| Problem::BrokenReference(id.to_owned()).at(element));
+                }
+                locations.add(id, Constraint { set, doubt: doubt.clone(), ..plain.clone() });
+            }
+            if let Some(pattern) = element.attribute("rsc-pattern") {
+                locations.add_pattern(outermost(), &plain, pattern);
+            }
+        }
+        locations
+    }
+
+    fn add(&mut self, id: &'a str, constraint: Constraint<'a>) {
+        self.0.entry(id).or_default().push(constraint);
+    }
+
+    fn add_doubt(&mut self, ids: impl Iterator<Item = &'a str>, plain: &Constraint<'a>, error: &ConfigError) {
+        ids.for_each(|id| self.add(id, Constraint { doubt: Some(error.clone()), ..plain.clone() }));
+    }
+
+    fn add_pattern(&mut self, ids: impl Iterator<Item = &'a str>, plain: &Constraint<'a>, text: &str) {
+        let negated = text.strip_prefix('!');
+        let pattern = match Pattern::new(negated.unwrap_or(text)) {
+            Ok(pattern) => pattern,
+            Err(error) => return self.add_doubt(ids, plain, &Problem::from(error).at(plain.element)),
+        };
+        for id in ids.filter(|id| pattern.is_match(id) == negated.is_none()) {
+            let groups = match negated {
+                Some(_) => Groups::Literal,
+                None => pattern.groups(id).map_or(Groups::Ambiguous, Groups::Matched),
+            };
+            self.add(id, Constraint { groups, ..plain.clone() });
+        }
+    }
+
+    fn about(&self, resource: &Resource<'a>) -> &[Constraint<'a>] {
+        resource.element.attribute("id").and_then(|id| self.0.get(id)).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns whether a node may use a device.
+    pub(super) fn permission(
+        &self,
+        document: &Document<'a>,
+        options: &ClusterOptions,
+        device: &Resource<'a>,
+        node: &Node,
+    ) -> Result<Permission, ConfigError> {
+        let lineage = device.lineage();
+        let votes = self.votes(document, options, &lineage, node)?;
+        let start = if options.is_symmetric()? { Some(node.score.clone()?) } else { None };
+        let total = |depth: usize| -> Result<Option<Score>, ConfigError> {
+            let mut total = start;
+            for vote in votes.iter().filter(|vote| vote.depth <= depth) {
+                let counts = passes_scores(document, &lineage[vote.depth..=depth])?;
+                total = Some(total.unwrap_or(Score::ZERO) + if counts { vote.score } else { Score::ZERO });
+            }
+            Ok(total)
+        };
+        let depth = lineage.len() - 1;
+        let Some(own) = total(depth)? else { return Ok(Permission::NotOptedIn) };
+        let group = depth.checked_sub(1).filter(|parent| lineage[*parent].element.name == "group");
+        let of_group = group.map(total).transpose()?.flatten();
+        if own < Score::ZERO || of_group.is_some_and(|score| score < Score::ZERO) {
+            let negative = votes.iter().filter(|vote| vote.score < Score::ZERO);
+            return Ok(Permission::Banned(negative.map(|vote| vote.source.to_owned()).collect()));
+        }
+        // A resource that is probed only on some nodes runs only there.
+        let exclusive: Vec<_> = self.about(&lineage[0]).iter().filter(|it| it.is_exclusive()).collect();
+        if exclusive.is_empty() || votes.iter().any(|vote| vote.is_exclusive && vote.depth == 0) {
+            return Ok(Permission::Allowed);
+        }
+        match exclusive.iter().find_map(|constraint| constraint.doubt.clone()) {
+            Some(error) => Err(error),
+            None => Ok(Permission::Banned(exclusive.iter().map(|it| it.id().to_owned()).collect())),
+        }
+    }
+
+    /// Returns the votes in the order in which Pacemaker adds them up, which matters once a sum is infinite.
+    fn votes(
+        &self,
+        document: &Document<'a>,
+        options: &ClusterOptions,
+        lineage: &[Resource<'a>],
+        node: &Node,
+    ) -> Result<Vec<Vote<'a>>, ConfigError> {
+        let mut votes = Vec::new();
+        let health = options.health(&node.name, &node.attributes)?;
+        if health > Score::ZERO
+            || health < Score::ZERO && !lineage[0].flag(document, "allow-unhealthy-nodes", false)?
+        {
+            let source = "node-health-strategy";
+            votes.push(Vote { position: 0, source, depth: 0, score: health, is_exclusive: false });
+        }
+        for (depth, resource) in lineage.iter().enumerate() {
+            for constraint in self.about(resource) {
+                let scores = constraint.scores(document, options, resource, node)?;
+                if let Some(error) = constraint.doubt.clone().filter(|_| !scores.is_empty()) {
+                    return Err(error);
+                }
+                votes.extend(scores.into_iter().map(|score| Vote {
+                    position: constraint.position + 1,
+                    source: constraint.id(),
+                    depth,
+                    score,
+                    is_exclusive: constraint.is_exclusive(),
+                }));
+            }
+        }
+        votes.sort_by_key(|vote| vote.position);
+        votes.reverse();
+        Ok(votes)
+    }
+}
+
+fn ids<'a>(elements: impl Iterator<Item = &'a Element>) -> impl Iterator<Item = &'a str> {
+    elements.filter_map(|element| element.attribute("id"))
+}
+
+/// Returns whether the scores of the first resource reach the last. A group gives them only to its first member.
+fn passes_scores<'a>(document: &Document<'a>, lineage: &[Resource<'a>]) -> Result<bool, ConfigError> {
+    for (parent, child) in lineage.iter().zip(&lineage[1..]) {
+        let is_first =
+            parent.element.named("primitive").next().is_some_and(|it| std::ptr::eq(it, child.element));
+        if parent.element.name == "group" && !is_first && parent.flag(document, "collocated", true)? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+fn role(element: &Element) -> Result<Option<Role>, ConfigError> {
+    let invalid = || Problem::invalid("role", Role::EXPECTED).at(element);
+    element.attribute("role").map(|text| Role::parse(text).ok_or_else(invalid)).transpose()
+}
+
+fn fixed_score(element: &Element) -> Result<Option<Score>, ConfigError> {
+    let invalid = || Problem::invalid("score", Score::EXPECTED).at(element);
+    element.attribute("score").map(|text| Score::parse(text).ok_or_else(invalid)).transpose()
+}
+
+impl<'a> Constraint<'a> {
+    fn id(&self) -> &'a str {
+        self.element.attribute("id").unwrap_or("rsc_location")
+    }
+
+    fn is_exclusive(&self) -> bool {
+        self.element.attribute("resource-discovery") == Some("exclusive")
+    }
+
+    /// Returns the scores for a node: at most one, or one for each rule that holds.
+    fn scores(
+        &self,
+        document: &Document<'a>,
+        options: &ClusterOptions,
+        resource: &Resource<'a>,
+        node: &Node,
+    ) -> Result<Vec<Score>, ConfigError> {
+        if let Some(name) = self.element.attribute("node") {
+            if !name.eq_ignore_ascii_case(&node.name) {
+                return Ok(Vec::new());
+            }
+            let owner = |name| self.set.filter(|set| set.attribute(name).is_some()).unwrap_or(self.element);
+            let score =
+                fixed_score(owner("score"))?.ok_or_else(|| Problem::Missing("score").at(self.element))?;
+            let applies = matches!(role(owner("role"))?, None | Some(Role::Started | Role::Unpromoted));
+            return Ok(applies.then_some(score).into_iter().collect());
+        }
+        if self.element.named("rule").next().is_none() {
+            return Err(Problem::Missing("a node or a rule").at(self.element));
+        }
+        let parameters = &resource.parameters(document, Some(&node.attributes));
+        let location =
+            LocationScope { parameters, meta: &resource.meta(document, None), groups: &self.groups };
+        let scope = Scope { node: Some(&node.attributes), agent: None, location: Some(&location) };
+        let mut scores = Vec::new();
+        for rule in self.element.named("rule") {
+            let rule = document.resolve(rule)?;
+            // Pacemaker 2.1.5 has assigned no role at this stage, so even a rule for the role Started does not count.
+            if matches!(role(rule)?, None | Some(Role::Unpromoted)) && rules::holds(document, rule, &scope)? {
+                scores.push(self.rule_score(options, rule, node)?);
+            }
+        }
+        Ok(scores)
+    }
+
+    fn rule_score(
+        &self,
+        options: &ClusterOptions,
+        rule: &Element,
+        node: &Node,
+    ) -> Result<Score, ConfigError> {
+        if let Some(score) = fixed_score(rule)? {
+            return Ok(score);
+        }
+        let name = rule.attribute("score-attribute").ok_or_else(|| Problem::Missing("score").at(rule))?;
+        let name = self.groups.expand(name).map_err(|problem| problem.at(rule))?;
+        let Some(value) = node.attributes.get(&name)? else { return Ok(Score::BAN) };
+        let invalid =
+            || Problem::invalid(&format!("the attribute {name:?} of {}", node.name), Score::EXPECTED);
+        options.score(value)?.ok_or_else(|| invalid().at(rule))
+    }
+}

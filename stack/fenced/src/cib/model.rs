@@ -1,0 +1,245 @@
+//! The fencing configuration of a whole cluster.
+
+use std::collections::BTreeMap;
+
+use jiff::Zoned;
+
+use super::document::Document;
+use super::location::{Locations, Permission};
+use super::nodes::{Node, NodeKind};
+use super::options::ClusterOptions;
+use super::resources::{self, Resource};
+use super::values::Values;
+use crate::device::{Device, possible_targets};
+use crate::error::required;
+use crate::topology::Topology;
+use crate::{ConfigError, Configuration, Element, Problem, UnreadableDevice};
+
+/// What a CIB says about fencing at one point in time.
+#[derive(Clone, Debug)]
+pub struct Cib {
+    /// The options of the cluster.
+    pub options: ClusterOptions,
+    /// The nodes, including remote nodes and guests that only a resource defines.
+    pub nodes: Vec<Node>,
+    /// The resources of the class `stonith`, in the order of the document.
+    pub devices: Vec<FenceResource>,
+    /// The levels.
+    pub topology: Topology,
+    /// Whether a rule about dates was evaluated, so that a later reading may differ.
+    pub depends_on_time: bool,
+}
+
+/// A resource of the class `stonith`.
+#[derive(Clone, Debug)]
+pub struct FenceResource {
+    /// Its id.
+    pub id: String,
+    /// Its type as it is written, such as `fence_ipmilan` or `external/ssh`, unless its template is missing.
+    pub agent: Option<String>,
+    /// Its options as they are written, without those that depend on a node. They may be secrets.
+    pub options: Values,
+    /// The device that these options describe, wherever it may run.
+    pub device: Result<Device, ConfigError>,
+    /// What it is to each cluster node, by the name of the node.
+    pub placements: BTreeMap<String, Placement>,
+}
+
+/// Whether a node may use a device.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum Placement {
+    /// It may, with these options.
+    Allowed(Box<Device>),
+    /// The resource is stopped by its `target-role`.
+    Disabled,
+    /// The constraints with these ids forbid it. The health of the node counts as `node-health-strategy`.
+    Banned(Vec<String>),
+    /// The cluster is not symmetric, and no constraint allows it.
+    NotOptedIn,
+    /// The resource stands for the watchdog, and its agent is never run.
+    Watchdog,
+    /// Its options or constraints cannot be evaluated for the node.
+    Unreadable(UnreadableDevice),
+}
+
+impl Cib {
+    /// Reads a `cib` or `configuration` element. `now` is the time and the time zone for rules about dates.
+    ///
+    /// # Errors
+    /// The element holds no configuration. All other errors are kept in the parts that they affect.
+    pub fn read(root: &Element, now: &Zoned) -> Result<Self, ConfigError> {
+        Self::evaluate(root, now, None)
+    }
+
+    /// Does what [`read`](Self::read) does, but places the devices only on one node, which need not be in the CIB yet.
+    ///
+    /// # Errors
+    /// The element holds no configuration.
+    pub fn read_for(root: &Element, now: &Zoned, node: &str) -> Result<Self, ConfigError> {
+        Self::evaluate(root, now, Some(node))
+    }
+
+    fn evaluate(root: &Element, now: &Zoned, only: Option<&str>) -> Result<Self, ConfigError> {
+        let configuration = [root].into_iter().chain(&root.children).find(|it| it.name == "configuration");
+        let configuration = configuration.ok_or_else(|| Problem::Missing("a configuration").at(root))?;
+        let document = Document::new(configuration, now);
+        let options = ClusterOptions::read(&document);
+        let primitives = resources::primitives(&document);
+        let mut nodes = nodes(&document, &options, &primitives, root.attribute("dc-uuid"));
+        if let Some(name) = only.filter(|name| !nodes.iter().any(|node| node.name.eq_ignore_ascii_case(name)))
+        {
+            nodes.push(Node::unlisted(name, NodeKind::Cluster, &options));
+        }
+        let is_runner = |node: &&Node| match only {
+            Some(name) => node.name.eq_ignore_ascii_case(name),
+            None => node.kind == NodeKind::Cluster,
+        };
+        let reader = DeviceReader {
+            document: &document,
+            options: &options,
+            locations: Locations::read(&document, &primitives),
+            runners: nodes.iter().filter(is_runner).collect(),
+        };
+        let devices = primitives.iter().filter_map(|resource| reader.read(resource)).collect();
+        let topology = topology(&document);
+        Ok(Self { options, nodes, devices, topology, depends_on_time: document.has_read_time() })
+    }
+
+    /// Returns the devices and levels of the daemon on a cluster node.
+    #[must_use]
+    pub fn configuration(&self, node: &str) -> Configuration {
+        let mut configuration = Configuration { topology: self.topology.clone(), ..Configuration::default() };
+        for FenceResource { id, placements, .. } in &self.devices {
+            match placements.iter().find(|(name, _)| name.eq_ignore_ascii_case(node)) {
+                Some((_, Placement::Allowed(device))) => {
+                    configuration.devices.insert(id.clone(), (**device).clone());
+                }
+                Some((_, Placement::Unreadable(device))) => {
+                    configuration.unreadable.insert(id.clone(), device.clone());
+                }
+                _ => {}
+            }
+        }
+        configuration
+    }
+}
+
+fn nodes<'a>(
+    document: &Document<'a>,
+    options: &ClusterOptions,
+    primitives: &[Resource<'a>],
+    coordinator: Option<&str>,
+) -> Vec<Node> {
+    let listed = document.entries("nodes", "node").into_iter();
+    let mut nodes: Vec<_> = listed.filter_map(|it| Node::read(document, it, options, coordinator)).collect();
+    for resource in primitives {
+        let agent = resource.agent().map(|agent| ["class", "provider", "type"].map(|it| agent.attribute(it)));
+        let defined = if agent == Ok(["ocf", "pacemaker", "remote"].map(Some)) {
+            resource.element.attribute("id").zip(Some(NodeKind::Remote))
+        } else {
+            // Pacemaker looks for this name only in the resource itself, and ignores rules.
+            let mut pairs = resource.element.named("meta_attributes").flat_map(|set| set.named("nvpair"));
+            let pair = pairs.find(|pair| pair.attribute("name") == Some("remote-node"));
+            pair.and_then(|pair| pair.attribute("value")).zip(Some(NodeKind::Guest))
+        };
+        let Some((name, kind)) = defined else { continue };
+        match nodes.iter_mut().find(|node| node.name.eq_ignore_ascii_case(name)) {
+            Some(node) if node.kind == NodeKind::Remote => node.kind = kind,
+            Some(_) => {}
+            None => nodes.push(Node::unlisted(name, kind, options)),
+        }
+    }
+    nodes
+}
+
+fn topology(document: &Document<'_>) -> Topology {
+    let mut topology = Topology::default();
+    for level in document.entries("fencing-topology", "fencing-level") {
+        topology.add_element(level);
+    }
+    for node in document.entries("nodes", "node") {
+        let sets = node.named("instance_attributes").flat_map(|set| document.resolve(set));
+        for pair in sets.flat_map(|set| set.named("nvpair")) {
+            let of_pair =
+                |name| pair.attribute(name).or_else(|| document.resolve(pair).ok()?.attribute(name));
+            if let [Some(node), Some(name), Some(value)] =
+                [node.attribute("uname"), of_pair("name"), of_pair("value")]
+            {
+                topology.add_attribute(node, name, value);
+            }
+        }
+    }
+    topology
+}
+
+struct DeviceReader<'a, 'r> {
+    document: &'r Document<'a>,
+    options: &'r ClusterOptions,
+    locations: Locations<'a>,
+    runners: Vec<&'r Node>,
+}
+
+impl<'a> DeviceReader<'a, '_> {
+    /// Returns `None` for a resource that is certainly no fence device.
+    fn read(&self, resource: &Resource<'a>) -> Option<FenceResource> {
+        let agent = resource.agent().ok();
+        let is_device =
+            |agent: &Element| agent.attribute("class").is_some_and(|it| it.eq_ignore_ascii_case("stonith"));
+        if !agent.is_none_or(is_device) {
+            return None;
+        }
+        let placement = |node: &&Node| {
+            let placement = self.placement(resource, node).unwrap_or_else(|error| {
+                Placement::Unreadable(UnreadableDevice { error, targets: self.targets(resource, node) })
+            });
+            (node.name.clone(), placement)
+        };
+        Some(FenceResource {
+            id: resource.element.attribute("id")?.to_owned(),
+            agent: agent.and_then(|agent| agent.attribute("type")).map(str::to_owned),
+            options: resource.parameters(self.document, None),
+            device: self.device(resource, None),
+            placements: self.runners.iter().map(placement).collect(),
+        })
+    }
+
+    fn placement(&self, resource: &Resource<'a>, node: &Node) -> Result<Placement, ConfigError> {
+        if resource.agent()?.attribute("type") == Some("fence_watchdog") {
+            return Ok(Placement::Watchdog);
+        }
+        let is_disabled = resource.is_disabled(self.document);
+        if is_disabled == Ok(true) {
+            return Ok(Placement::Disabled);
+        }
+        Ok(match self.locations.permission(self.document, self.options, resource, node)? {
+            Permission::Banned(constraints) => Placement::Banned(constraints),
+            Permission::NotOptedIn => Placement::NotOptedIn,
+            Permission::Allowed => {
+                is_disabled?;
+                Placement::Allowed(Box::new(self.device(resource, Some(&node.attributes))?))
+            }
+        })
+    }
+
+    fn device(&self, resource: &Resource<'a>, node: Option<&Values>) -> Result<Device, ConfigError> {
+        let mut agent = required(resource.agent()?, "type")?;
+        let mut options = resource.parameters(self.document, node).all()?;
+        // The plugins of Linux-HA are run through a wrapper.
+        if !agent.starts_with("fence_") {
+            options.insert("plugin".to_owned(), agent.to_owned());
+            agent = "fence_legacy";
+        }
+        let meta = resource.meta(self.document, node);
+        let provides_unfencing = meta.get("provides")?.is_some_and(|it| it.eq_ignore_ascii_case("unfencing"));
+        Device::new(agent, &options, provides_unfencing)
+            .map_err(|error| Problem::from(error).at(resource.element))
+    }
+
+    fn targets(&self, resource: &Resource<'a>, node: &Node) -> Option<Vec<String>> {
+        resource.agent().ok()?;
+        let options = resource.parameters(self.document, Some(&node.attributes));
+        let [check, list, map] =
+            ["pcmk_host_check", "pcmk_host_list", "pcmk_host_map"].map(|it| options.get(it).ok());
+        possible_targets(check?, list?, map?)
+    }
+}

@@ -1,0 +1,142 @@
+//! The options of the cluster that concern fencing.
+
+use super::document::Document;
+use super::rules::Scope;
+use super::score::Score;
+use super::values::Values;
+use crate::device::seconds;
+use crate::{Action, ConfigError, Problem};
+
+/// The options in `crm_config`. Each method returns Pacemaker's default if its option is not set, and an error if the value is
+/// invalid or depends on a rule that cannot be evaluated.
+#[derive(Clone, Debug)]
+pub struct ClusterOptions {
+    /// All options.
+    pub values: Values,
+    /// Whether the cluster takes a node for fenced once its watchdog has had time to reset it. The daemon refuses such a cluster.
+    pub uses_watchdog: bool,
+}
+
+pub(super) fn boolean(text: &str) -> Option<bool> {
+    let is_false = ["false", "off", "no", "n", "0"].iter().any(|word| word.eq_ignore_ascii_case(text));
+    if is_false { Some(false) } else { fencelab_cib::is_true(text).then_some(true) }
+}
+
+impl ClusterOptions {
+    pub(super) fn read(document: &Document<'_>) -> Self {
+        let mut values = Values::default();
+        values.add_sets(document, document.entries("crm_config", "cluster_property_set"), &Scope::default());
+        // Pacemaker's fencer takes this option from any set, whatever its rule says.
+        let pairs = document.section("crm_config").into_iter().flat_map(|section| section.all("nvpair"));
+        let written = pairs.filter_map(|pair| pair.attribute("name").zip(pair.attribute("value")));
+        let evaluated = values.names().filter_map(|name| Some((name, values.get(name).ok()??)));
+        let uses_watchdog = written.chain(evaluated).any(|(name, value)| {
+            matches!(name, "stonith-watchdog-timeout" | "fencing-watchdog-timeout")
+                && !value.is_empty()
+                && seconds(value) != Some(0)
+        });
+        Self { values, uses_watchdog }
+    }
+
+    fn parsed<T>(
+        &self,
+        name: &str,
+        default: T,
+        expected: &'static str,
+        parse: impl Fn(&str) -> Option<T>,
+    ) -> Result<T, ConfigError> {
+        self.values.get(name)?.map_or(Some(default), parse).ok_or_else(|| ConfigError {
+            element: "cluster option".to_owned(),
+            id: name.to_owned(),
+            problem: Problem::invalid("its value", expected),
+        })
+    }
+
+    /// Returns `stonith-enabled`.
+    pub fn is_fencing_enabled(&self) -> Result<bool, ConfigError> {
+        self.parsed("stonith-enabled", true, "true or false", boolean)
+    }
+
+    /// Returns `symmetric-cluster`: whether a node may use a device that no constraint allows there.
+    pub fn is_symmetric(&self) -> Result<bool, ConfigError> {
+        self.parsed("symmetric-cluster", true, "true or false", boolean)
+    }
+
+    /// Returns `stonith-action`.
+    pub fn fencing_action(&self) -> Result<Action, ConfigError> {
+        self.parsed("stonith-action", Action::Reboot, "reboot or off", |text| match text {
+            "reboot" => Some(Action::Reboot),
+            "off" | "poweroff" => Some(Action::Off),
+            _ => None,
+        })
+    }
+
+    /// Returns `stonith-timeout` in seconds.
+    pub fn fencing_timeout(&self) -> Result<u32, ConfigError> {
+        self.parsed("stonith-timeout", 60, "a time such as 60s", seconds)
+    }
+
+    /// Returns `priority-fencing-delay` in seconds.
+    pub fn priority_fencing_delay(&self) -> Result<u32, ConfigError> {
+        self.parsed("priority-fencing-delay", 0, "a time such as 15s", seconds)
+    }
+
+    fn health_strategy(&self) -> Result<HealthStrategy, ConfigError> {
+        let expected = "none, migrate-on-red, only-green, progressive or custom";
+        self.parsed("node-health-strategy", HealthStrategy::None, expected, |text| {
+            match text.to_lowercase().as_str() {
+                "none" => Some(HealthStrategy::None),
+                "migrate-on-red" => Some(HealthStrategy::MigrateOnRed),
+                "only-green" => Some(HealthStrategy::OnlyGreen),
+                "progressive" => Some(HealthStrategy::Progressive),
+                "custom" => Some(HealthStrategy::Custom),
+                _ => None,
+            }
+        })
+    }
+
+    /// Reads the value of a node attribute as a score, which may be a colour. Returns `None` if it is neither.
+    pub(super) fn score(&self, text: &str) -> Result<Option<Score>, ConfigError> {
+        let colour = text.to_lowercase();
+        if !["red", "yellow", "green"].contains(&colour.as_str()) {
+            return Ok(Score::parse(text));
+        }
+        Ok(Some(match (self.health_strategy()?, colour.as_str()) {
+            (HealthStrategy::Progressive | HealthStrategy::Custom, _) => {
+                let default = if colour == "red" { Score::BAN } else { Score::ZERO };
+                self.parsed(&format!("node-health-{colour}"), default, Score::EXPECTED, Score::parse)?
+            }
+            (HealthStrategy::MigrateOnRed, "red") | (HealthStrategy::OnlyGreen, "red" | "yellow") => {
+                Score::BAN
+            }
+            _ => Score::ZERO,
+        }))
+    }
+
+    /// Returns the score that the `#health` attributes of a node give each resource.
+    pub(super) fn health(&self, node: &str, attributes: &Values) -> Result<Score, ConfigError> {
+        let mut sum = match self.health_strategy()? {
+            HealthStrategy::None => return Ok(Score::ZERO),
+            HealthStrategy::Progressive => {
+                self.parsed("node-health-base", Score::ZERO, Score::EXPECTED, Score::parse)?
+            }
+            _ => Score::ZERO,
+        };
+        for name in attributes.names().filter(|name| name.starts_with("#health")) {
+            let Some(value) = attributes.get(name)? else { continue };
+            let problem = Problem::invalid(name, "a score, red, yellow or green");
+            let invalid = ConfigError { element: "node".to_owned(), id: node.to_owned(), problem };
+            sum = sum + self.score(value)?.ok_or(invalid)?;
+        }
+        Ok(sum)
+    }
+}
+
+#[derive(Clone, Copy)]
+enum HealthStrategy {
+    None,
+    MigrateOnRed,
+    OnlyGreen,
+    Progressive,
+    Custom,
+}

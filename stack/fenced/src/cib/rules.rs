@@ -1,0 +1,199 @@
+//! Rules and their expressions.
+//!
+//! A result is true, false or an error. An error in one part does not matter if the other parts decide the rule.
+
+use std::cmp::Ordering;
+
+use super::dates;
+use super::document::Document;
+use super::values::Values;
+use crate::error::required;
+use crate::{ConfigError, Element, Problem};
+
+/// The number of parts that one rule may have. References can make a rule contain itself.
+const PARTS_MAX: usize = 1000;
+const DEPTH_MAX: usize = 64;
+
+type Verdict = Result<bool, ConfigError>;
+
+/// What a rule can refer to. As in Pacemaker, an expression about something that is not in scope is false.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Scope<'a> {
+    /// The attributes of the node.
+    pub(super) node: Option<&'a Values>,
+    /// The element that has the class and type of the resource.
+    pub(super) agent: Option<&'a Element>,
+    pub(super) location: Option<&'a LocationScope<'a>>,
+}
+
+/// What only the rules of a location constraint can refer to.
+pub(super) struct LocationScope<'a> {
+    pub(super) parameters: &'a Values,
+    pub(super) meta: &'a Values,
+    pub(super) groups: &'a Groups,
+}
+
+/// What `%0` to `%9` in the name of an attribute stand for.
+#[derive(Clone)]
+pub(super) enum Groups {
+    /// The constraint has no pattern, so they stand for themselves.
+    Literal,
+    Matched(Vec<String>),
+    Ambiguous,
+}
+
+impl Groups {
+    pub(super) fn expand(&self, name: &str) -> Result<String, Problem> {
+        let mut parts = name.split('%');
+        let mut expanded: String = parts.next().into_iter().collect();
+        for part in parts {
+            match (part.chars().next().and_then(|it| it.to_digit(10)), self) {
+                (None, _) | (_, Self::Literal) => expanded.extend(["%", part]),
+                (Some(number), Self::Matched(groups)) => {
+                    expanded.extend(groups.get(number as usize).map(String::as_str));
+                    expanded += &part[1..];
+                }
+                (Some(_), Self::Ambiguous) => {
+                    return Err(Problem::Unsupported("a submatch of a pattern with alternatives".to_owned()));
+                }
+            }
+        }
+        Ok(expanded)
+    }
+}
+
+/// Returns `decisive` if a part has that value, and otherwise the first error or the opposite.
+fn combine(parts: impl Iterator<Item = Verdict>, decisive: bool) -> Verdict {
+    let mut verdict = Ok(!decisive);
+    for part in parts {
+        if part == Ok(decisive) {
+            return part;
+        }
+        verdict = verdict.and(part);
+    }
+    verdict
+}
+
+pub(super) fn any(parts: impl Iterator<Item = Verdict>) -> Verdict {
+    combine(parts, true)
+}
+
+/// Evaluates a `rule` element.
+pub(super) fn holds<'a>(document: &Document<'a>, rule: &'a Element, scope: &Scope<'_>) -> Verdict {
+    evaluate(document, rule, scope, 0, &mut 0)
+}
+
+fn evaluate<'a>(
+    document: &Document<'a>,
+    part: &'a Element,
+    scope: &Scope<'_>,
+    depth: usize,
+    count: &mut usize,
+) -> Verdict {
+    *count += 1;
+    if *count > PARTS_MAX || depth > DEPTH_MAX {
+        let what = format!("a rule with more than {PARTS_MAX} parts or {DEPTH_MAX} layers");
+        return Err(Problem::Unsupported(what).at(part));
+    }
+    match part.name.as_str() {
+        "rule" => {
+            let rule = document.resolve(part)?;
+            let is_or = match rule.attribute("boolean-op") {
+                Some("or") => true,
+                Some("and") | None => false,
+                Some(_) => return Err(Problem::invalid("boolean-op", "and or or").at(rule)),
+            };
+            let mut parts = rule.children.iter().filter(|child| !child.is_comment()).peekable();
+            parts.peek().ok_or_else(|| Problem::Missing("an expression").at(rule))?;
+            combine(parts.map(|part| evaluate(document, part, scope, depth + 1, count)), is_or)
+        }
+        "expression" => attribute_holds(part, scope),
+        "date_expression" => dates::holds(part, document.now()),
+        "rsc_expression" => Ok(scope.agent.is_some_and(|agent| {
+            let fits = |name| part.attribute(name).is_none_or(|it| agent.attribute(name) == Some(it));
+            fits("class") && fits("type") && part.attribute("provider") == agent.attribute("provider")
+        })),
+        // The fencer never evaluates a rule for an operation.
+        "op_expression" => Ok(false),
+        _ => Err(Problem::Unsupported("this kind of expression".to_owned()).at(part)),
+    }
+}
+
+fn attribute_holds(expression: &Element, scope: &Scope<'_>) -> Verdict {
+    let name = required(expression, "attribute")?;
+    let operation = required(expression, "operation")?;
+    // The fencer knows no roles.
+    let Some(node) = scope.node.filter(|_| name != "#role") else { return Ok(false) };
+    let groups = scope.location.map_or(&Groups::Literal, |location| location.groups);
+    let actual = node.get(&groups.expand(name).map_err(|problem| problem.at(expression))?)?;
+    let accepts: fn(Ordering) -> bool = match operation {
+        "defined" => return Ok(actual.is_some()),
+        "not_defined" => return Ok(actual.is_none()),
+        "eq" => Ordering::is_eq,
+        "ne" => Ordering::is_ne,
+        "lt" => Ordering::is_lt,
+        "lte" => Ordering::is_le,
+        "gt" => Ordering::is_gt,
+        "gte" => Ordering::is_ge,
+        _ => {
+            let expected = "defined, not_defined, eq, ne, lt, lte, gt or gte";
+            return Err(Problem::invalid("operation", expected).at(expression));
+        }
+    };
+    let is_equality = matches!(operation, "eq" | "ne");
+    let (actual, wanted) = match (actual, wanted_value(expression, scope)?) {
+        (Some(actual), Some(wanted)) => (actual, wanted),
+        (actual, wanted) => return Ok(is_equality && accepts(actual.cmp(&wanted))),
+    };
+    let kind = match expression.attribute("type") {
+        Some(kind) => kind,
+        None if is_equality => "string",
+        None if actual.contains('.') || wanted.contains('.') => "number",
+        None => "integer",
+    };
+    compare(kind, actual, wanted).map(accepts).map_err(|problem| problem.at(expression))
+}
+
+fn wanted_value<'a>(expression: &'a Element, scope: &Scope<'a>) -> Result<Option<&'a str>, ConfigError> {
+    let value = expression.attribute("value");
+    let Some(location) = scope.location else { return Ok(value) };
+    let Some(value) = value.filter(|value| !value.is_empty()) else { return Ok(None) };
+    match expression.attribute("value-source") {
+        Some("literal") | None => Ok(Some(value)),
+        Some("param") => location.parameters.get(value),
+        Some("meta") => location.meta.get(value),
+        Some(_) => Err(Problem::invalid("value-source", "literal, param or meta").at(expression)),
+    }
+}
+
+/// Returns the longest start of a text that is a number, as C's `strtoll` and `strtod` do.
+fn leading<T: std::str::FromStr>(text: &str) -> Option<T> {
+    let text = text.trim_start();
+    (1..=text.len().min(64)).rev().find_map(|end| text.get(..end)?.parse().ok())
+}
+
+fn compare(kind: &str, left: &str, right: &str) -> Result<Ordering, Problem> {
+    let as_numbers = match kind {
+        "string" => None,
+        "integer" => leading::<i128>(left)
+            .zip(leading(right))
+            .filter(|(left, right)| i64::try_from(*left).and(i64::try_from(*right)).is_ok())
+            .map(|(left, right)| left.cmp(&right)),
+        "number" => leading::<f64>(left)
+            .zip(leading(right))
+            .map(|(left, right)| left.partial_cmp(&right).unwrap_or(Ordering::Equal)),
+        "version" => {
+            let order = version(left).zip(version(right)).map(|(left, right)| left.cmp(&right));
+            Some(order.ok_or_else(|| Problem::invalid("each version", "numbers with dots between them"))?)
+        }
+        _ => return Err(Problem::invalid("type", "string, integer, number or version")),
+    };
+    // Pacemaker compares as text what is no number.
+    Ok(as_numbers.unwrap_or_else(|| left.to_ascii_lowercase().cmp(&right.to_ascii_lowercase())))
+}
+
+fn version(text: &str) -> Option<Vec<u32>> {
+    let mut numbers: Vec<u32> = text.split('.').map(|part| part.parse().ok()).collect::<Option<_>>()?;
+    while numbers.pop_if(|last| *last == 0).is_some() {}
+    Some(numbers)
+}

@@ -1,0 +1,119 @@
+//! Sets of names and values, such as `instance_attributes`.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use super::document::Document;
+use super::rules::{self, Scope};
+use super::score::Score;
+use crate::{ConfigError, Element, Problem};
+
+/// The values of several sets. If the rule of a set cannot be evaluated, only the names in that set are unknown.
+#[derive(Clone, Default, Eq, PartialEq)]
+pub struct Values {
+    values: BTreeMap<String, Result<String, ConfigError>>,
+    /// A set could not be read at all, so any name may be affected.
+    error: Option<ConfigError>,
+}
+
+impl std::fmt::Debug for Values {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_set().entries(self.values.keys()).finish()
+    }
+}
+
+impl Values {
+    /// Returns a value, or `None` if it is not set.
+    ///
+    /// # Errors
+    /// The value depends on something that cannot be evaluated.
+    pub fn get(&self, name: &str) -> Result<Option<&str>, ConfigError> {
+        match &self.error {
+            Some(error) => Err(error.clone()),
+            None => self.values.get(name).map(|value| value.as_deref().map_err(Clone::clone)).transpose(),
+        }
+    }
+
+    /// Returns all names and values.
+    ///
+    /// # Errors
+    /// One of them depends on something that cannot be evaluated.
+    pub fn all(&self) -> Result<BTreeMap<String, String>, ConfigError> {
+        match &self.error {
+            Some(error) => Err(error.clone()),
+            None => self.values.iter().map(|(name, value)| Ok((name.clone(), value.clone()?))).collect(),
+        }
+    }
+
+    /// Returns the names that are or may be set.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.values.keys().map(String::as_str)
+    }
+
+    /// Sets a value, unless it is set already.
+    pub(super) fn fill(&mut self, name: &str, value: Result<Option<&str>, ConfigError>) {
+        if let Some(value) = value.transpose() {
+            self.values.entry(name.to_owned()).or_insert(value.map(str::to_owned));
+        }
+    }
+
+    /// Adds the values of the sets whose rules hold. Values that are there already stay.
+    pub(super) fn add_sets<'a>(
+        &mut self,
+        document: &Document<'a>,
+        sets: impl IntoIterator<Item = &'a Element>,
+        scope: &Scope<'_>,
+    ) {
+        let added = ranked(document, sets)
+            .and_then(|sets| sets.into_iter().try_for_each(|set| self.add_set(document, set, scope)));
+        self.error = self.error.take().or(added.err());
+    }
+
+    fn add_set<'a>(
+        &mut self,
+        document: &Document<'a>,
+        set: &'a Element,
+        scope: &Scope<'_>,
+    ) -> Result<(), ConfigError> {
+        let applies = match set.named("rule").next() {
+            Some(_) => rules::any(set.named("rule").map(|rule| rules::holds(document, rule, scope))),
+            None => Ok(true),
+        };
+        if applies == Ok(false) {
+            return Ok(());
+        }
+        // Very old configurations wrap the pairs in an `attributes` element.
+        for pair in set.named("attributes").next().unwrap_or(set).named("nvpair") {
+            let source = document.resolve(pair)?;
+            let [Some(name), Some(value)] =
+                ["name", "value"].map(|it| pair.attribute(it).or(source.attribute(it)))
+            else {
+                continue;
+            };
+            match (&applies, value.eq_ignore_ascii_case("#default")) {
+                (Ok(_), true) => drop(self.values.remove(name)),
+                (Err(error), true) => drop(self.values.insert(name.to_owned(), Err(error.clone()))),
+                (_, false) => self.fill(name, applies.clone().map(|_| Some(value))),
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the sets in the order in which they count: the cluster's own options, then by score, and then the last one first.
+fn ranked<'a>(
+    document: &Document<'a>,
+    sets: impl IntoIterator<Item = &'a Element>,
+) -> Result<Vec<&'a Element>, ConfigError> {
+    let mut ranked = Vec::new();
+    for (position, set) in sets.into_iter().enumerate() {
+        let set = document.resolve(set)?;
+        let score = set.attribute("score").map_or(Some(Score::ZERO), Score::parse);
+        let score = score.ok_or_else(|| Problem::invalid("score", Score::EXPECTED).at(set))?;
+        let is_first =
+            set.name == "cluster_property_set" && set.attribute("id") == Some("cib-bootstrap-options");
+        ranked.push(((is_first, score, position), set));
+    }
+    ranked.sort_by_key(|(rank, _)| Reverse(*rank));
+    Ok(ranked.into_iter().map(|(_, set)| set).collect())
+}

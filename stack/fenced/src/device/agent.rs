@@ -1,0 +1,58 @@
+//! What the metadata of an agent says.
+
+use std::collections::BTreeSet;
+
+use crate::{Action, Element};
+
+/// The actions and parameters of an agent.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct AgentMetadata {
+    actions: BTreeSet<Action>,
+    on_target: BTreeSet<Action>,
+    unfences_automatically: bool,
+    parameters: BTreeSet<String>,
+}
+
+impl AgentMetadata {
+    /// Reads the output of the action `metadata`. Returns `None` unless it is XML with at least one action.
+    #[must_use]
+    pub fn read(text: &str) -> Option<Self> {
+        let root = Element::parse(text).ok()?;
+        let listed = root.all("action");
+        let actions_where = |holds: fn(&Element) -> bool| -> BTreeSet<Action> {
+            listed.iter().filter(|it| holds(it)).filter_map(|it| it.attribute("name")?.parse().ok()).collect()
+        };
+        let parameters = root.all("parameter").into_iter().filter_map(|it| it.attribute("name"));
+        (!listed.is_empty()).then(|| Self {
+            actions: actions_where(|_| true),
+            on_target: actions_where(|it| it.is("on_target")),
+            unfences_automatically: actions_where(|it| it.is("automatic") || it.is("required"))
+                .contains(&Action::On),
+            parameters: parameters.map(str::to_owned).collect(),
+        })
+    }
+
+    /// Returns whether the agent has an action.
+    #[must_use]
+    pub fn supports(&self, action: Action) -> bool {
+        self.actions.contains(&action)
+    }
+
+    /// Returns whether only the target itself can run an action.
+    #[must_use]
+    pub fn runs_on_target(&self, action: Action) -> bool {
+        self.on_target.contains(&action)
+    }
+
+    /// Returns whether a node needs the action `on` each time that it joins.
+    #[must_use]
+    pub fn unfences_automatically(&self) -> bool {
+        self.unfences_automatically
+    }
+
+    /// Returns whether the agent has a parameter.
+    #[must_use]
+    pub fn takes(&self, parameter: &str) -> bool {
+        self.parameters.contains(parameter)
+    }
+}

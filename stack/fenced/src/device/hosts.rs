@@ -1,0 +1,131 @@
+//! Which nodes a device fences: host lists, host maps and the output of `list`.
+
+/// How the daemon finds out whether a device can fence a node.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum HostCheck {
+    /// The node must be in `pcmk_host_list` or `pcmk_host_map`.
+    StaticList,
+    /// The node's plug must be in the output of `list`.
+    DynamicList,
+    /// `status` must report the node's plug as on or off.
+    Status,
+    /// The device can fence any node.
+    None,
+}
+
+impl HostCheck {
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        match text.to_lowercase().as_str() {
+            "static-list" => Some(Self::StaticList),
+            "dynamic-list" => Some(Self::DynamicList),
+            "status" => Some(Self::Status),
+            "none" => Some(Self::None),
+            _ => None,
+        }
+    }
+}
+
+/// A value for each node, written as `node1:1;node2=2,3`.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct HostMap(Vec<(String, String)>);
+
+impl HostMap {
+    /// Returns `None` unless each entry has exactly one name and one value. A backslash escapes the next character.
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        let mut entries = Vec::new();
+        let mut name = None;
+        let mut word = String::new();
+        let mut characters = text.chars();
+        loop {
+            let character = characters.next();
+            match character {
+                Some('\\') => word.push(characters.next().filter(|it| !it.is_control())?),
+                Some(':' | '=') if name.is_some() || word.is_empty() => return None,
+                Some(':' | '=') => name = Some(std::mem::take(&mut word)),
+                Some(';' | ' ' | '\t' | '\r' | '\n') | None => match (name.take(), word.is_empty()) {
+                    (Some(name), false) => entries.push((name, std::mem::take(&mut word))),
+                    (None, true) => {}
+                    _ => return None,
+                },
+                Some(other) if other.is_control() => return None,
+                Some(other) => word.push(other),
+            }
+            if character.is_none() {
+                return Some(Self(entries));
+            }
+        }
+    }
+
+    /// Returns the names and values as they were written.
+    #[must_use]
+    pub fn entries(&self) -> &[(String, String)] {
+        &self.0
+    }
+
+    /// Returns the value for a node. If it has several, the last one counts.
+    #[must_use]
+    pub fn get(&self, node: &str) -> Option<&str> {
+        self.0.iter().rfind(|(name, _)| name.eq_ignore_ascii_case(node)).map(|(_, value)| value.as_str())
+    }
+}
+
+/// Splits a host list. Pacemaker also takes the two characters `\n` for a separator.
+pub(super) fn names(list: &str) -> impl Iterator<Item = String> {
+    list.split("\\n")
+        .flat_map(|line| line.split(|it: char| it.is_whitespace() || it == ',' || it == ';'))
+        .filter(|name| !name.is_empty())
+        .map(str::to_owned)
+}
+
+/// Returns the plugs in the output of `list`. As in Pacemaker, states and lines that look like error messages do not count.
+pub(crate) fn listed_plugs(output: &str) -> Vec<String> {
+    let lines = output.lines().filter(|line| !line.contains("invalid") && !line.contains("variable"));
+    let is_state = |word: &str| word.eq_ignore_ascii_case("on") || word.eq_ignore_ascii_case("off");
+    lines.flat_map(names).filter(|word| !is_state(word)).collect()
+}
+
+/// Returns all words that might name a target of a device with these options, even if they are malformed, or `None` for any node.
+pub(crate) fn possible_targets(
+    check: Option<&str>,
+    list: Option<&str>,
+    map: Option<&str>,
+) -> Option<Vec<String>> {
+    let is_static = match check {
+        Some(check) => HostCheck::parse(check) == Some(HostCheck::StaticList),
+        None => list.or(map).is_some(),
+    };
+    let words = list.into_iter().chain(map).flat_map(|text| text.split([':', '='])).flat_map(names);
+    is_static.then(|| words.collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn maps_are_read_as_administrators_write_them() {
+        let map = HostMap::parse(r"n1:0;n1:1; N2=2,13 n3:my\ guest;n4:1\:5;").unwrap();
+        assert_eq!(
+            ["n1", "n2", "n3", "n4", "n"].map(|node| map.get(node)),
+            [Some("1"), Some("2,13"), Some("my guest"), Some("1:5"), None]
+        );
+        assert_eq!(HostMap::parse(""), Some(HostMap::default()));
+    }
+
+    #[test]
+    fn malformed_maps_are_refused() {
+        for text in
+            ["n1:1,n2:2", "n1:1:5", "n1", "n1:", ":1", "n1:my guest", "n1: 1", "n1:1\\", "n1:1\\\naction"]
+        {
+            assert_eq!(HostMap::parse(text), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn states_and_errors_in_a_list_are_no_plugs() {
+        assert_eq!(
+            listed_plugs("1,n1,ON\n2 n2;off\ninvalid plug n3\nn4\\nn5"),
+            ["1", "n1", "2", "n2", "n4", "n5"]
+        );
+    }
+}

@@ -1,0 +1,14 @@
+//! Fence devices: their `pcmk_*` options, and what their agents can do.
+
+mod agent;
+mod description;
+mod hosts;
+mod settings;
+mod time;
+
+pub use agent::AgentMetadata;
+pub use description::metadata;
+pub use hosts::{HostCheck, HostMap};
+pub(crate) use hosts::{listed_plugs, possible_targets};
+pub use settings::{ActionSettings, DelayBase, Device, DeviceError, HostArgument};
+pub use time::seconds;

@@ -1,0 +1,131 @@
+//! The devices and levels of a daemon, and what it has learnt about them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::device::{AgentMetadata, Device, HostCheck, listed_plugs};
+use crate::message::Change;
+use crate::topology::Level;
+use crate::{Action, ConfigError, Configuration, Outcome};
+
+/// A client has tried to remove a level that it has not added.
+#[derive(Debug, thiserror::Error)]
+#[error("the level is in the CIB or in the file of devices; remove it there")]
+pub(super) struct ConfiguredLevel;
+
+/// What the action `list` of a device has brought so far.
+enum Listing {
+    Plugs(Vec<String>),
+    /// It has never succeeded.
+    Failed,
+}
+
+#[derive(Default)]
+pub(super) struct Inventory {
+    configured: Configuration,
+    /// What clients have added.
+    registered: Configuration,
+    /// The devices that have answered this node.
+    pub(super) verified: BTreeSet<String>,
+    listings: BTreeMap<String, Listing>,
+    /// The metadata by the names of the agents.
+    pub(super) agents: BTreeMap<String, AgentMetadata>,
+}
+
+impl Inventory {
+    pub(super) fn configure(&mut self, new: Configuration) {
+        if new == self.configured {
+            return;
+        }
+        tracing::info!("The configured devices are {:?}", new.devices.keys());
+        for error in new.unreadable.values().map(|device| &device.error).chain(new.topology.errors()) {
+            tracing::error!("Requests will fail if they depend on {error}");
+        }
+        self.listings.retain(|id, _| new.devices.get(id) == self.configured.devices.get(id));
+        self.configured = new;
+    }
+
+    pub(super) fn change(&mut self, change: Change) -> Result<(), ConfiguredLevel> {
+        match change {
+            Change::AddDevice(id, device) => {
+                if self.device(&id) != Some(&device) {
+                    self.listings.remove(&id);
+                }
+                self.registered.devices.insert(id, *device);
+            }
+            Change::RemoveDevice(id) => {
+                self.registered.devices.remove(&id);
+                self.verified.remove(&id);
+                self.listings.remove(&id);
+            }
+            Change::AddLevel(level) => self.registered.topology.add(level),
+            Change::RemoveLevel(key) => {
+                if self.configured.topology.contains(&key) && !self.registered.topology.contains(&key) {
+                    return Err(ConfiguredLevel);
+                }
+                self.registered.topology.remove(&key);
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn device(&self, id: &str) -> Option<&Device> {
+        self.configured.devices.get(id).or(self.registered.devices.get(id))
+    }
+
+    pub(super) fn devices(&self) -> BTreeMap<&String, &Device> {
+        self.registered.devices.iter().chain(&self.configured.devices).collect()
+    }
+
+    /// Returns a device, with the metadata of its agent if that has any.
+    pub(super) fn described(&self, id: &str) -> Option<(&Device, Option<&AgentMetadata>)> {
+        self.device(id).map(|device| (device, self.agents.get(&device.agent)))
+    }
+
+    /// Returns the devices of each level of a node, from the configuration and from clients.
+    pub(super) fn levels(&self, target: &str) -> Result<Vec<Vec<String>>, ConfigError> {
+        let mut topology = self.configured.topology.clone();
+        self.registered.topology.all().for_each(|level| topology.add(level));
+        Ok(topology.levels(target)?.into_iter().map(|Level { devices, .. }| devices).collect())
+    }
+
+    /// Returns why a device cannot be used, if that is because it is not understood.
+    pub(super) fn error_of(&self, id: &str) -> Option<&ConfigError> {
+        self.configured.unreadable.get(id).map(|device| &device.error)
+    }
+
+    /// Returns the error of a device that is not understood and that a request might have used.
+    pub(super) fn error_for(&self, target: &str, action: Action) -> Option<&ConfigError> {
+        let in_levels = self.levels(target).ok().map(|levels| levels.concat()).filter(|ids| !ids.is_empty());
+        // Unfencing also uses devices that are in no level.
+        let is_wanted = |id| action == Action::On || in_levels.as_ref().is_none_or(|ids| ids.contains(id));
+        let mut unreadable = self.configured.unreadable.iter();
+        unreadable
+            .find(|(id, device)| is_wanted(*id) && device.may_fence(target))
+            .map(|(_, device)| &device.error)
+    }
+
+    /// Returns how the targets of a device are found. Unless the administrator has chosen `list`, `status` replaces it once it fails.
+    pub(super) fn host_check(&self, id: &str) -> Option<HostCheck> {
+        let (device, agent) = self.described(id)?;
+        Some(match (device.check(agent), self.listings.get(id)) {
+            (HostCheck::DynamicList, Some(Listing::Failed)) if device.host_check.is_none() => {
+                HostCheck::Status
+            }
+            (check, _) => check,
+        })
+    }
+
+    /// Takes the result of `list`, and returns whether the device has a plug for the target. After a failure the last list counts.
+    pub(super) fn is_listed(&mut self, id: &str, target: &str, outcome: &Outcome) -> bool {
+        if outcome.is_ok() {
+            self.listings.insert(id.to_owned(), Listing::Plugs(listed_plugs(outcome.output())));
+        } else if !matches!(self.listings.get(id), Some(Listing::Plugs(plugs)) if !plugs.is_empty()) {
+            tracing::warn!("Assuming {id} cannot fence {target}, because list returned {outcome}");
+            self.listings.insert(id.to_owned(), Listing::Failed);
+        }
+        let (Some(device), Some(Listing::Plugs(plugs))) = (self.device(id), self.listings.get(id)) else {
+            return false;
+        };
+        plugs.iter().any(|plug| plug.eq_ignore_ascii_case(device.plug(target)))
+    }
+}

@@ -1,0 +1,160 @@
+//! The inputs and outputs of a daemon.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::{Rng, SeedableRng};
+
+use super::clients::Client;
+use super::inventory::Inventory;
+use super::operation::Operation;
+use super::task::Task;
+use crate::history::History;
+use crate::message::{ClientEvent, ClientMessage, PeerMessage, Reply, Subject};
+use crate::runner::Runner;
+use crate::{Configuration, Outcome, Run};
+
+/// What happens to a daemon.
+pub enum Input {
+    /// A client has connected.
+    Connected {
+        /// The number by which the shell knows it.
+        client: u64,
+        /// The id of its process.
+        process: u32,
+        /// Whether it may change devices and levels.
+        is_privileged: bool,
+    },
+    /// A client has gone.
+    Disconnected(u64),
+    /// A client has sent a message, with an id if it waits for the response.
+    Request(u64, Option<u32>, ClientMessage),
+    /// A peer, perhaps this one, has sent a message. All peers get messages in the same order.
+    Peer(String, PeerMessage),
+    /// These peers are the members now.
+    Members(BTreeSet<String>),
+    /// These are corosync's ids of all nodes.
+    NodeIds(BTreeMap<u32, String>),
+    /// The configuration has changed.
+    Configured(Configuration),
+    /// An agent has ended.
+    Ended(u64, Outcome),
+    /// Time has passed.
+    Tick,
+}
+
+/// What a daemon has to do.
+pub enum Output {
+    /// Send a client the response with this id, or else an event.
+    Client(u64, Option<u32>, ClientEvent),
+    /// Send a message to one peer, or to all including this one.
+    Peer(Option<String>, PeerMessage),
+    /// Start an agent.
+    Run(Run),
+}
+
+/// Who gets the reply to a request.
+#[derive(Clone)]
+pub(super) enum Asker {
+    Client(u64, Option<u32>),
+    Peer(String),
+}
+
+/// One fencing daemon.
+pub struct Fencer {
+    pub(super) name: String,
+    pub(super) now: Duration,
+    /// The time since 1970, which only the history uses.
+    pub(super) date: Duration,
+    pub(super) random: ChaCha8Rng,
+    pub(super) outputs: Vec<Output>,
+    pub(super) clients: BTreeMap<u64, Client>,
+    pub(super) members: BTreeSet<String>,
+    pub(super) node_ids: BTreeMap<u32, String>,
+    pub(super) inventory: Inventory,
+    /// The agents that are being asked for their metadata, with the ids of those calls.
+    pub(super) describing: BTreeMap<String, u64>,
+    pub(super) runner: Runner,
+    pub(super) tasks: Vec<Task>,
+    pub(super) operations: Vec<Operation>,
+    /// All unfinished operations in the order on which the peers agree, and when each counts as abandoned.
+    pub(super) queue: Vec<(Subject, Duration)>,
+    pub(crate) history: History,
+}
+
+impl Fencer {
+    /// Returns a daemon that is the only member. The seed must differ between nodes and between starts.
+    #[must_use]
+    pub fn new(name: &str, seed: u64) -> Self {
+        Self {
+            name: name.to_owned(),
+            now: Duration::ZERO,
+            date: Duration::ZERO,
+            random: ChaCha8Rng::seed_from_u64(seed),
+            outputs: Vec::new(),
+            clients: BTreeMap::new(),
+            members: [name.to_owned()].into(),
+            node_ids: BTreeMap::new(),
+            inventory: Inventory::default(),
+            describing: BTreeMap::new(),
+            runner: Runner::default(),
+            tasks: Vec::new(),
+            operations: Vec::new(),
+            queue: Vec::new(),
+            history: History::default(),
+        }
+    }
+
+    /// Takes an input. `now` is a monotonic time, and `date` the time since 1970.
+    pub fn handle(&mut self, now: Duration, date: Duration, input: Input) -> Vec<Output> {
+        (self.now, self.date) = (now, date);
+        match input {
+            Input::Connected { client, process, is_privileged } => {
+                self.connect(client, process, is_privileged)
+            }
+            Input::Disconnected(client) => drop(self.clients.remove(&client)),
+            Input::Request(client, id, message) => self.receive_from_client(client, id, message),
+            Input::Peer(peer, message) => self.receive_from_peer(peer, message),
+            Input::Members(members) => self.set_members(members),
+            Input::NodeIds(ids) => self.node_ids = ids,
+            Input::Configured(configuration) => {
+                self.inventory.configure(configuration);
+                self.describe_agents();
+            }
+            Input::Ended(id, outcome) => self.runner.end(now, id, outcome),
+            Input::Tick => {}
+        }
+        self.queue.retain(|(subject, until)| *until > now && self.members.contains(&subject.origin));
+        self.advance_operations();
+        self.advance_tasks();
+        std::mem::take(&mut self.outputs)
+    }
+
+    /// Returns when the next [`Input::Tick`] is due.
+    #[must_use]
+    pub fn next_tick(&self) -> Option<Duration> {
+        let operations = self.operations.iter().flat_map(Operation::times);
+        let queue = self.queue.iter().map(|(_, until)| *until);
+        self.runner.times().chain(operations).chain(queue).filter(|at| *at > self.now).min()
+    }
+
+    pub(super) fn new_id(&mut self) -> String {
+        format!("{:016x}{:016x}", self.random.next_u64(), self.random.next_u64())
+    }
+
+    pub(super) fn reply(&mut self, asker: &Asker, reply: Reply) {
+        self.outputs.push(match asker.clone() {
+            Asker::Client(client, id) => Output::Client(client, id, ClientEvent::Reply(reply)),
+            Asker::Peer(peer) => Output::Peer(Some(peer), PeerMessage::Reply(reply)),
+        });
+    }
+
+    pub(super) fn send(&mut self, peer: &str, message: PeerMessage) {
+        self.outputs.push(Output::Peer(Some(peer.to_owned()), message));
+    }
+
+    pub(super) fn broadcast(&mut self, message: PeerMessage) {
+        self.outputs.push(Output::Peer(None, message));
+    }
+}

@@ -1,0 +1,114 @@
+//! Carrying out an operation: one attempt after another, and in each attempt one step after another.
+
+use std::time::Duration;
+
+use super::operation::{Operation, Stage};
+use super::state::Fencer;
+use crate::message::{Delay, Header, Job, PeerMessage};
+use crate::offer::Step;
+use crate::{Action, Outcome, Status};
+
+impl Fencer {
+    /// Starts the next attempt, or ends the operation with the failure of the last one.
+    pub(super) fn next_attempt(&mut self, operation: &mut Operation, mut failure: Outcome) {
+        if operation.levels.is_empty() && self.now >= operation.last_attempt {
+            operation.attempts.clear();
+        }
+        let Some(attempt) = operation.attempts.pop_front() else {
+            // In a cluster, Pacemaker's clients see a failure that has outlasted their timeout as a timeout.
+            let patience = Duration::from_secs(operation.job.timeout.into()) * 6 / 5;
+            if !self.node_ids.is_empty()
+                && failure.status() == Status::Done
+                && self.now > operation.begun + patience
+            {
+                failure = Outcome::failed(Status::Timeout, "no device has succeeded in time");
+            }
+            return self.end(operation, failure);
+        };
+        if operation.subject.action == Action::Reboot && attempt.len() > 1 {
+            let target = &operation.subject.target;
+            tracing::info!("Remapping multiple-device reboot targeting {target} to all off, then all on");
+        }
+        operation.steps = attempt;
+        operation.switched_off.clear();
+        self.next_step(operation);
+    }
+
+    fn next_step(&mut self, operation: &mut Operation) {
+        let Some(mut step) = operation.steps.pop_front() else {
+            return self.end(operation, Outcome::SUCCESS);
+        };
+        if !self.members.contains(&step.peer) {
+            operation.offers.devices.retain(|(peer, _)| self.members.contains(peer));
+            step = operation.offers.step(&step.device, step.action).unwrap_or(step);
+        }
+        let target = &operation.subject.target;
+        let Step { peer, action, device, timeout, .. } = &step;
+        tracing::info!("Asking {peer} to perform '{action}' action targeting {target} using {device}");
+        operation.number += 1;
+        // The client's delay is due once, unless the step that had it has come back too early.
+        let has_waited =
+            operation.number > 1 && (self.now - operation.begun).as_secs() >= operation.job.delay.seconds();
+        let delay = match operation.job.delay {
+            Delay::Added(_) if has_waited => Delay::Added(0),
+            delay => delay,
+        };
+        let header = Header { call: Some(operation.number), ..operation.header.clone() };
+        let job = Job { device: Some(device.clone()), delay, ..Job::new(*action, target, *timeout) };
+        self.send(peer, PeerMessage::Order { header, job, origin: self.name.clone() });
+        // Pacemaker 2.1 offers its delays as 0, so ours for the device count too.
+        let own_delay = self.inventory.device(device).map_or(0, |device| device.delays(*action, target).1);
+        let seconds = u64::from(*timeout) + u64::from(step.delay.max(own_delay)) + delay.seconds();
+        self.enter(operation, Stage::Running(step), seconds);
+    }
+
+    pub(super) fn after_step(&mut self, operation: &mut Operation, step: Step, outcome: Outcome) {
+        let target = operation.subject.target.clone();
+        let is_phase = step.action != operation.subject.action;
+        // A node that does not come on again is fenced all the same.
+        let is_optional = is_phase && step.action == Action::On;
+        let goes_on = outcome.is_ok() || is_optional;
+        if !is_optional {
+            operation.delegate = Some(step.peer);
+        }
+        if outcome.is_ok() && is_phase && step.action == Action::Off {
+            operation.switched_off.push(step.device);
+            if operation.steps.is_empty() {
+                tracing::info!("Remapped 'off' targeting {target} complete, remapping to 'on'");
+                let switched_off = operation.switched_off.iter();
+                operation.steps =
+                    switched_off.filter_map(|device| self.step_back(operation, device)).collect();
+            }
+        }
+        if is_phase && (!goes_on || operation.steps.is_empty()) {
+            tracing::info!("Undoing remap of reboot targeting {target}");
+        }
+        if goes_on { self.next_step(operation) } else { self.next_attempt(operation, outcome) }
+    }
+
+    /// Returns the step that switches a device on again after a reboot.
+    fn step_back(&self, operation: &Operation, device: &str) -> Option<Step> {
+        let target = &operation.subject.target;
+        let (_, offer) = operation.offers.devices.iter().find(|(_, offer)| offer.id == device)?;
+        if offer.terms(Action::On).is_required {
+            tracing::debug!("{target} is unfenced with {device} when it joins again");
+        } else if self
+            .inventory
+            .device(device)
+            .is_some_and(|it| it.command(Action::Reboot) == Action::Off.name())
+        {
+            tracing::info!(
+                "Not turning {target} back on using {device} because the device is configured to stay off"
+            );
+        } else if offer.supported.as_ref().is_some_and(|actions| !actions.contains(&Action::On)) {
+            tracing::info!(
+                "Not turning {target} back on using {device} because the agent doesn't support 'on'"
+            );
+        } else if let Some(step) = operation.offers.step(device, Action::On) {
+            return Some(step);
+        } else {
+            tracing::warn!("Ignoring {device} 'on' failure (no capable peers) targeting {target}");
+        }
+        None
+    }
+}

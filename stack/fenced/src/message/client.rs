@@ -1,0 +1,239 @@
+//! What local clients send and receive.
+
+use super::xml::Attributes;
+use super::{Header, Job, MessageError, Reply, Subject, Verb};
+use crate::device::Device;
+use crate::topology::{Level, LevelKey};
+use crate::{Element, Outcome};
+
+/// A message of a client.
+#[derive(Clone, Debug)]
+pub struct ClientMessage {
+    /// Its kind, if that is known.
+    pub verb: Option<Verb>,
+    /// What the reply repeats.
+    pub header: Header,
+    /// What it asks for, or why that is not understood.
+    pub request: Result<ClientRequest, MessageError>,
+}
+
+/// What a client asks for.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum ClientRequest {
+    /// Its id.
+    Register,
+    /// A change of its subscriptions. Topics that the daemon never sends are left out.
+    Subscribe {
+        /// The topic to add.
+        add: Option<Topic>,
+        /// The topic to remove.
+        remove: Option<Topic>,
+    },
+    /// The devices of this node that can serve a job.
+    Query(Job),
+    /// An action on a device of this node.
+    Execute(Job),
+    /// That the cluster fences or unfences a node.
+    Fence(Job),
+    /// The history of one node or of all. The flags may ask to clear or share it.
+    History(Option<String>),
+    /// A change of the devices or levels.
+    Change(Change),
+}
+
+/// A change that only privileged clients may make.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum Change {
+    /// Adds or replaces the device with this id.
+    AddDevice(String, Box<Device>),
+    /// Removes the device with this id.
+    RemoveDevice(String),
+    /// Adds devices to a level.
+    AddLevel(Level),
+    /// Removes a level.
+    RemoveLevel(LevelKey),
+}
+
+impl ClientMessage {
+    /// Reads a message. If it is not understood, the client can still get a reply.
+    #[must_use]
+    pub fn read(message: &Element) -> Self {
+        let verb = Verb::read(message);
+        let (header, request) = match Header::read(message) {
+            Ok(header) => (header, verb.clone().and_then(|verb| ClientRequest::read(verb, message))),
+            Err(error) => (
+                Header { call: message.optional("st_callid").ok().flatten(), ..Header::default() },
+                Err(error),
+            ),
+        };
+        Self { verb: verb.ok(), header, request }
+    }
+
+    /// Returns a request to fence or unfence a node.
+    #[must_use]
+    pub fn fence(header: Header, job: Job) -> Self {
+        Self { verb: Some(Verb::Fence), header, request: Ok(ClientRequest::Fence(job)) }
+    }
+}
+
+impl ClientRequest {
+    fn read(verb: Verb, message: &Element) -> Result<Self, MessageError> {
+        let data = message.data();
+        let topic = |name| Topic::ALL.into_iter().find(|topic| message.attribute(name) == Some(topic.name()));
+        Ok(match verb {
+            Verb::Register => Self::Register,
+            Verb::Notify => {
+                Self::Subscribe { add: topic("st_notify_activate"), remove: topic("st_notify_deactivate") }
+            }
+            Verb::Query => Self::Query(Job::read(message)?),
+            Verb::Execute => {
+                data.required::<String>("st_device_id")?;
+                Self::Execute(Job::read(message)?)
+            }
+            Verb::Fence => Self::Fence(Job::read(message)?),
+            Verb::History => Self::History(data.optional("st_target")?),
+            Verb::AddDevice => Self::Change(Change::AddDevice(data.required("id")?, Box::new(device(data)?))),
+            Verb::RemoveDevice => Self::Change(Change::RemoveDevice(data.required("id")?)),
+            Verb::AddLevel => Self::Change(Change::AddLevel(Level::read(data).map_err(Box::new)?)),
+            Verb::RemoveLevel => Self::Change(Change::RemoveLevel(LevelKey::read(data).map_err(Box::new)?)),
+            Verb::Relay | Verb::Poke => return Err(MessageError::UnknownVerb(verb.name().to_owned())),
+        })
+    }
+}
+
+fn device(data: &Element) -> Result<Device, MessageError> {
+    let mut options = std::collections::BTreeMap::new();
+    for list in data.named("attributes") {
+        options.extend(list.attributes.iter().cloned());
+        // A name that cannot be that of an XML attribute comes as an element.
+        for parameter in list.named("param") {
+            let value = parameter.attribute("value").ok_or(MessageError::Missing("value"))?;
+            options.insert(parameter.required("name")?, value.to_owned());
+        }
+    }
+    let provides_unfencing =
+        data.attribute("rsc_provides").is_some_and(|it| it.eq_ignore_ascii_case("unfencing"));
+    Ok(Device::new(&data.required::<String>("agent")?, &options, provides_unfencing)?)
+}
+
+/// What a client can subscribe to.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub enum Topic {
+    /// An operation has ended.
+    Fenced,
+    /// The history has changed.
+    HistoryChanged,
+    /// A peer has shared its history.
+    HistoryShared,
+    /// A client has added a device.
+    DeviceAdded,
+    /// A client has removed a device.
+    DeviceRemoved,
+    /// A client has added a level.
+    LevelAdded,
+    /// A client has removed a level.
+    LevelRemoved,
+}
+
+impl Topic {
+    const ALL: [Self; 7] = [
+        Self::Fenced,
+        Self::HistoryChanged,
+        Self::HistoryShared,
+        Self::DeviceAdded,
+        Self::DeviceRemoved,
+        Self::LevelAdded,
+        Self::LevelRemoved,
+    ];
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Fenced => "st_notify_fence",
+            Self::HistoryChanged => "st_notify_history",
+            Self::HistoryShared => "st_notify_history_synced",
+            Self::DeviceAdded => Verb::AddDevice.name(),
+            Self::DeviceRemoved => Verb::RemoveDevice.name(),
+            Self::LevelAdded => Verb::AddLevel.name(),
+            Self::LevelRemoved => Verb::RemoveLevel.name(),
+        }
+    }
+}
+
+/// What the subscribers of a topic get.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum Notice {
+    /// Only the topic.
+    Plain(Topic),
+    /// An operation has ended: what was asked, the peer that has done it, and the result.
+    Fenced(Box<Subject>, Option<String>, Outcome),
+    /// A device or level has changed.
+    Changed {
+        /// Which kind of change it was.
+        topic: Topic,
+        /// The id of the device, or the index of the level.
+        name: String,
+        /// The number of devices that the node has now.
+        devices: usize,
+    },
+}
+
+impl Notice {
+    pub(crate) fn topic(&self) -> Topic {
+        match self {
+            Self::Plain(topic) | Self::Changed { topic, .. } => *topic,
+            Self::Fenced(..) => Topic::Fenced,
+        }
+    }
+
+    fn write(&self) -> Element {
+        let topic = self.topic().name();
+        let data = Element::new(topic);
+        let (outcome, data) = match self {
+            Self::Plain(_) => (&Outcome::SUCCESS, data),
+            Self::Fenced(subject, delegate, outcome) => {
+                (outcome, subject.write(data).with_some("st_delegate", delegate.as_ref()))
+            }
+            Self::Changed { name, devices, .. } => {
+                (&Outcome::SUCCESS, data.with("st_device_id", name).with("st_active", devices))
+            }
+        };
+        let notice =
+            Element::new("notify").with("t", Verb::Notify.name()).with("subt", topic).with("st_op", topic);
+        outcome.write(notice).with_data(data)
+    }
+}
+
+/// What a client receives.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum ClientEvent {
+    /// Its id.
+    Registered(String),
+    /// Its subscriptions have changed.
+    Subscribed,
+    /// The reply to a request.
+    Reply(Reply),
+    /// The reply to a call may take this many seconds more.
+    LongerTimeout(Option<i32>, u64),
+    /// News about a topic.
+    Notice(Notice),
+}
+
+impl ClientEvent {
+    /// Returns the XML.
+    #[must_use]
+    pub fn write(&self) -> Element {
+        const UPDATE: &str = "st-async-timeout-value";
+        match self {
+            Self::Registered(id) => {
+                Element::new("reply").with("st_op", Verb::Register.name()).with("st_clientid", id)
+            }
+            Self::Subscribed => Element::new("ack").with("status", 0),
+            Self::Reply(reply) => reply.write(),
+            Self::LongerTimeout(call, seconds) => Element::new(UPDATE)
+                .with("t", UPDATE)
+                .with_some("st_callid", *call)
+                .with("st_timeout", seconds),
+            Self::Notice(notice) => notice.write(),
+        }
+    }
+}

@@ -1,0 +1,82 @@
+//! A request that concerns devices.
+
+use super::MessageError;
+use super::xml::Attributes;
+use crate::{Action, Element};
+
+/// The seconds that a request allows if it names none.
+const DEFAULT_TIMEOUT: u32 = 60;
+
+/// The delay that a request asks for.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Delay {
+    /// These seconds are added to the delay of the device.
+    Added(u32),
+    /// Not even the delay of the device applies.
+    Disabled,
+}
+
+impl Delay {
+    pub(crate) fn seconds(self) -> u64 {
+        match self {
+            Self::Added(seconds) => seconds.into(),
+            Self::Disabled => 0,
+        }
+    }
+}
+
+/// What a query, an order or a request to fence asks for.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Job {
+    /// The action.
+    pub action: Action,
+    /// The node, or its id if the flags say so.
+    pub target: Option<String>,
+    /// The device, unless any will do.
+    pub device: Option<String>,
+    /// The seconds that one device may take.
+    pub timeout: u32,
+    /// The delay before the first order.
+    pub delay: Delay,
+    /// An equal success within this many seconds is enough.
+    pub tolerance: u32,
+}
+
+impl Job {
+    /// Returns a job for any device, without delay and tolerance.
+    #[must_use]
+    pub fn new(action: Action, target: &str, timeout: u32) -> Self {
+        let target = Some(target.to_owned());
+        Self { action, target, device: None, timeout, delay: Delay::Added(0), tolerance: 0 }
+    }
+
+    pub(super) fn read(message: &Element) -> Result<Self, MessageError> {
+        let data = message.data();
+        let positive = |number: Option<i32>| number.filter(|it| *it > 0).map(i32::unsigned_abs);
+        Ok(Self {
+            action: data.required::<String>("st_device_action")?.parse()?,
+            target: data.optional("st_target")?,
+            device: data.optional("st_device_id")?,
+            timeout: positive(message.optional("st_timeout")?).unwrap_or(DEFAULT_TIMEOUT),
+            delay: match message.optional::<i32>("st_delay")? {
+                Some(..0) => Delay::Disabled,
+                seconds => Delay::Added(positive(seconds).unwrap_or(0)),
+            },
+            tolerance: positive(data.optional("st_tolerance")?).unwrap_or(0),
+        })
+    }
+
+    pub(super) fn write(&self, message: Element) -> Element {
+        let delay = match self.delay {
+            Delay::Added(seconds) => i64::from(seconds),
+            Delay::Disabled => -1,
+        };
+        message
+            .with("st_device_action", self.action)
+            .with_some("st_target", self.target.as_ref())
+            .with_some("st_device_id", self.device.as_ref())
+            .with("st_timeout", self.timeout)
+            .with("st_delay", delay)
+            .with_some("st_tolerance", Some(self.tolerance).filter(|seconds| *seconds > 0))
+    }
+}

@@ -1,0 +1,114 @@
+//! The entries of the history.
+
+use std::time::Duration;
+
+use super::MessageError;
+use super::xml::Attributes;
+use crate::{Action, Element, Outcome, Status};
+
+const PENDING: u8 = 0;
+const DONE: u8 = 2;
+const FAILED: u8 = 4;
+
+/// Who has asked for what in an operation.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Subject {
+    /// The id of the operation.
+    pub id: String,
+    /// The node to fence.
+    pub target: String,
+    /// What is done to it.
+    pub action: Action,
+    /// The peer that leads the operation.
+    pub origin: String,
+    /// The id of the client.
+    pub client_id: Option<String>,
+    /// The name of the client.
+    pub client_name: Option<String>,
+}
+
+impl Subject {
+    pub(super) fn read(element: &Element) -> Result<Self, MessageError> {
+        Ok(Self {
+            id: element.required("st_remote_op")?,
+            target: element.required("st_target")?,
+            action: element.required::<String>("st_device_action")?.parse()?,
+            origin: element.required("st_origin")?,
+            client_id: element.optional("st_clientid")?,
+            client_name: element.optional("st_clientname")?,
+        })
+    }
+
+    pub(super) fn write(&self, element: Element) -> Element {
+        element
+            .with("st_remote_op", &self.id)
+            .with("st_target", &self.target)
+            .with("st_device_action", self.action)
+            .with("st_origin", &self.origin)
+            .with_some("st_clientid", self.client_id.as_ref())
+            .with_some("st_clientname", self.client_name.as_ref())
+    }
+
+    pub(crate) fn client(&self) -> &str {
+        self.client_name.as_deref().unwrap_or("an unknown client")
+    }
+}
+
+/// The end of an operation.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Completion {
+    /// The peer that has run the last device.
+    pub delegate: Option<String>,
+    /// The result.
+    pub outcome: Outcome,
+    /// The time since 1970.
+    pub date: Duration,
+}
+
+/// An operation in the history.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Record {
+    /// What was asked.
+    pub subject: Subject,
+    /// How it has ended, unless it is pending.
+    pub completion: Option<Completion>,
+}
+
+pub(super) fn state(outcome: &Outcome) -> u8 {
+    if outcome.is_ok() { DONE } else { FAILED }
+}
+
+impl Record {
+    pub(super) fn read(element: &Element) -> Result<Self, MessageError> {
+        // Pacemaker before 2.1.3 sends only the state.
+        let outcome = match element.required("st_state")? {
+            DONE => Some(Outcome::SUCCESS),
+            FAILED if Outcome::read(element).is_ok() => Some(Outcome::failed(Status::Error, "it has failed")),
+            FAILED => Some(Outcome::read(element)),
+            _ => None,
+        };
+        let completion = |outcome| -> Result<_, MessageError> {
+            let nanoseconds = element.optional::<u32>("st_date_nsec")?.unwrap_or(0).min(999_999_999);
+            let date = Duration::new(element.required("st_date")?, nanoseconds);
+            Ok(Completion { delegate: element.optional("st_delegate")?, outcome, date })
+        };
+        Ok(Self { subject: Subject::read(element)?, completion: outcome.map(completion).transpose()? })
+    }
+
+    fn write(&self) -> Element {
+        let entry = self.subject.write(Element::new("st_execute"));
+        let Some(Completion { delegate, outcome, date }) = &self.completion else {
+            return entry.with("st_state", PENDING).with("st_date", 0);
+        };
+        outcome
+            .write(entry)
+            .with_some("st_delegate", delegate.as_ref())
+            .with("st_state", state(outcome))
+            .with("st_date", date.as_secs())
+            .with("st_date_nsec", date.subsec_nanos())
+    }
+
+    pub(super) fn write_all(records: &[Self]) -> Element {
+        Element::new("st_history").holding(records.iter().map(Self::write))
+    }
+}

@@ -1,0 +1,65 @@
+//! Reading and writing the attributes of messages.
+
+use std::str::FromStr;
+
+use crate::device::DeviceError;
+use crate::{ConfigError, Element, UnknownAction};
+
+/// A message is not understood.
+#[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
+pub enum MessageError {
+    /// A required attribute is missing.
+    #[error("the message lacks {0}")]
+    Missing(&'static str),
+    /// An attribute is no number where one is needed, or has control characters.
+    #[error("the message has an invalid {0}")]
+    Invalid(&'static str),
+    /// The kind of message is not known.
+    #[error("the request {0:?} is not known")]
+    UnknownVerb(String),
+    /// The action is not known.
+    #[error(transparent)]
+    Action(#[from] UnknownAction),
+    /// A device is not understood.
+    #[error(transparent)]
+    Device(#[from] DeviceError),
+    /// A level is not understood.
+    #[error(transparent)]
+    Level(#[from] Box<ConfigError>),
+}
+
+pub(super) trait Attributes: Sized {
+    /// Returns an attribute, unless it is missing or empty. Names reach agents and logs, so control characters are refused.
+    fn optional<T: FromStr>(&self, name: &'static str) -> Result<Option<T>, MessageError>;
+
+    fn required<T: FromStr>(&self, name: &'static str) -> Result<T, MessageError> {
+        self.optional(name)?.ok_or(MessageError::Missing(name))
+    }
+
+    /// Returns the data of a message, which some messages have in their own attributes.
+    fn data(&self) -> &Self;
+
+    fn with_data(self, data: Self) -> Self;
+
+    fn with_some(self, name: &str, value: Option<impl ToString>) -> Self;
+}
+
+impl Attributes for Element {
+    fn optional<T: FromStr>(&self, name: &'static str) -> Result<Option<T>, MessageError> {
+        let parse = |text: &str| text.parse().ok().filter(|_| !text.contains(char::is_control));
+        let text = self.attribute(name).filter(|text| !text.is_empty());
+        text.map(|text| parse(text).ok_or(MessageError::Invalid(name))).transpose()
+    }
+
+    fn data(&self) -> &Self {
+        self.named("st_calldata").find_map(|wrapper| wrapper.children.first()).unwrap_or(self)
+    }
+
+    fn with_data(self, data: Self) -> Self {
+        self.holding([Self::new("st_calldata").holding([data])])
+    }
+
+    fn with_some(self, name: &str, value: Option<impl ToString>) -> Self {
+        value.into_iter().fold(self, |element, value| element.with(name, value))
+    }
+}
