@@ -46,6 +46,12 @@ pub fn is_root() -> bool {
     Uid::effective().is_root()
 }
 
+/// Returns whether this process is root, and has other users to change to. The user namespace of `unshare -r` has only one.
+fn can_change_user() -> bool {
+    let has_one_user = |map: String| matches!(map.split_whitespace().collect::<Vec<_>>()[..], [_, _, "1"]);
+    is_root() && !std::fs::read_to_string("/proc/self/uid_map").is_ok_and(has_one_user)
+}
+
 /// Reads a numeric id. The highest number is refused, because it tells the kernel to change nothing.
 fn numeric_id(text: &str) -> Option<u32> {
     text.parse().ok().filter(|id| *id != u32::MAX)
@@ -87,7 +93,7 @@ impl Account {
     /// # Errors
     /// The owner cannot be changed.
     pub fn take_ownership(&self, path: &Path) -> Result<(), AccountError> {
-        if !is_root() {
+        if !can_change_user() {
             return Ok(());
         }
         lchown(path, Some(self.user.as_raw()), Some(self.group.as_raw()))
@@ -101,7 +107,10 @@ impl Account {
     /// # Errors
     /// The kernel refuses the change. The daemon must then end.
     pub fn drop_root(&self) -> Result<(), AccountError> {
-        if !is_root() {
+        if !can_change_user() {
+            if is_root() {
+                tracing::warn!("Staying root, because this user namespace has no other user");
+            }
             return Ok(());
         }
         let Self { user, group, groups } = self;
