@@ -4,13 +4,19 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow};
-use clap::Args;
+use clap::{Args, ValueEnum};
 
 use crate::listen::{self, Receiver};
 use crate::memory::Patience;
 use crate::net::Port;
 
-const ACTIONS: [&str; 4] = ["off", "monitor", "metadata", "validate-all"];
+#[derive(Clone, Copy, ValueEnum)]
+enum Action {
+    Off,
+    Monitor,
+    Metadata,
+    ValidateAll,
+}
 
 #[derive(Args)]
 pub(crate) struct Options {
@@ -21,8 +27,8 @@ pub(crate) struct Options {
     #[arg(long)]
     plug: Option<String>,
     /// The action.
-    #[arg(short = 'o', long, default_value = "off", value_parser = ACTIONS, ignore_case = true)]
-    action: String,
+    #[arg(short = 'o', long, default_value = "off", ignore_case = true)]
+    action: Action,
     #[command(flatten)]
     port: Port,
     #[command(flatten)]
@@ -58,22 +64,23 @@ fn metadata() -> String {
             "<parameter name=\"{name}\" unique=\"0\" required=\"0\"><getopt mixed=\"--{name}=[value]\"/><content type=\"string\"{default}/><shortdesc lang=\"en\">{help}</shortdesc></parameter>\n"
         )
     };
+    let actions = Action::value_variants().iter().filter_map(Action::to_possible_value);
     format!(
         "<?xml version=\"1.0\"?>\n<resource-agent name=\"fence_kdump\" shortdesc=\"Fence agent for nodes that write a crash dump\">\n\
          <longdesc>Waits for a node to report from its crash kernel. Use it as the first level, before power fencing.</longdesc>\n\
          <vendor-url>https://docs.kernel.org/admin-guide/kdump/</vendor-url>\n<parameters>\n{}</parameters>\n<actions>{}</actions>\n</resource-agent>",
         described().get_arguments().map(parameter).collect::<String>(),
-        ACTIONS.map(|action| format!("<action name=\"{action}\"/>")).concat()
+        actions.map(|action| format!("<action name=\"{}\"/>", action.get_name())).collect::<String>()
     )
 }
 
 pub(crate) fn run(options: &Options) -> Result<()> {
-    match options.action.to_lowercase().as_str() {
-        "off" => return off(options),
-        // Whether this node can dump says nothing about the nodes that it fences.
-        "monitor" if listen::ask(options.port, &[]).is_err() => drop(options.port.bind()?),
-        "metadata" => println!("{}", metadata()),
-        _ => {}
+    match options.action {
+        Action::Off => return off(options),
+        Action::Metadata => println!("{}", metadata()),
+        // A monitor must leave the port alone, because the agent of another device may need it at any moment. And whether this node
+        // can dump says nothing about the nodes that it fences.
+        Action::Monitor | Action::ValidateAll => {}
     }
     Ok(())
 }
@@ -87,8 +94,9 @@ fn off(Options { nodename, plug, port, patience, verbose, .. }: &Options) -> Res
         .map(str::to_owned)
         .collect();
     let node: Vec<IpAddr> = port.resolve(&names)?.iter().map(SocketAddr::ip).collect();
-    let (own, begun) =
-        (listen::ask(*port, &node).is_err().then(|| Receiver::start(*port)).transpose()?, Instant::now());
+    let listen_here =
+        |why| port.bind().map(Receiver::start).with_context(|| format!("no listener answers ({why})"));
+    let (own, begun) = (listen::ask(*port, &node).err().map(listen_here).transpose()?, Instant::now());
     if verbose != "0" {
         println!("Waiting for a message from {node:?}.");
     }

@@ -1,26 +1,38 @@
 //! The listener. An agent sends it the addresses of a node as JSON, and gets the node's last crash.
 
 use std::io::Read;
-use std::net::{IpAddr, Shutdown};
+use std::net::{IpAddr, UdpSocket};
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
+use fencelab_host::account::Account;
+use fencelab_host::connections::ConnectionLimits;
+use fencelab_host::server::{self, Connection, DeadlineSocket};
 
 use crate::memory::{Crash, Memory};
 use crate::message::Message;
 use crate::net::Port;
 
-const PATIENCE: Option<Duration> = Some(Duration::from_secs(5));
+const LIMITS: ConnectionLimits = ConnectionLimits { capacity: 64, request_time: Duration::from_secs(5) };
+
+#[derive(clap::Args)]
+pub(crate) struct Options {
+    #[command(flatten)]
+    port: Port,
+    /// The user to run as after the sockets are open.
+    #[arg(long, value_name = "NAME", default_value = "nobody")]
+    user: String,
+}
 
 /// Receives messages until the program ends.
 #[derive(Clone)]
 pub(crate) struct Receiver(Arc<Mutex<Memory>>, Instant);
 
 impl Receiver {
-    pub(crate) fn start(port: Port) -> Result<Self> {
-        let (socket, receiver) = (port.bind()?, Self(Arc::default(), Instant::now()));
+    pub(crate) fn start(socket: UdpSocket) -> Self {
+        let receiver = Self(Arc::default(), Instant::now());
         let (own, mut buffer) = (receiver.clone(), [0; 32]);
         std::thread::spawn(move || {
             for (message, sender) in std::iter::repeat_with(|| {
@@ -36,7 +48,7 @@ impl Receiver {
                 });
             }
         });
-        Ok(receiver)
+        receiver
     }
 
     pub(crate) fn with<T>(&self, act: impl FnOnce(&mut Memory, f64) -> T) -> T {
@@ -44,31 +56,32 @@ impl Receiver {
     }
 }
 
-pub(crate) fn run(port: Port) -> Result<()> {
+pub(crate) fn run(Options { port, user }: &Options) -> Result<()> {
     // The port is ours, so a socket at the path is that of a listener which has ended.
-    let (receiver, path) = (Receiver::start(port)?, port.path());
+    let (socket, path) = (port.bind()?, port.path());
     let _ = std::fs::remove_file(&path);
     let listener = UnixListener::bind(&path)
         .with_context(|| format!("cannot make {}, which needs root", path.display()))?;
+    Account::find(user, None).and_then(|account| account.drop_root()).context("cannot use --user")?;
+    let receiver = Receiver::start(socket);
     println!("Listening for crash kernels.");
-    let answer = |agent: UnixStream| -> Result<()> {
-        agent.set_read_timeout(PATIENCE)?;
-        let node: Vec<IpAddr> = serde_json::from_reader((&agent).take(4096))?;
-        Ok(serde_json::to_writer(agent, &receiver.with(|memory, now| memory.ask(now, &node)))?)
+    let answer = |mut agent: Connection<'_, UnixStream>| -> Result<()> {
+        let node: Vec<IpAddr> = serde_json::from_reader((&mut agent.socket).take(4096))?;
+        agent.set_busy()?;
+        Ok(serde_json::to_writer(&mut agent.socket, &receiver.with(|memory, now| memory.ask(now, &node)))?)
     };
-    listener
-        .incoming()
-        .flatten()
-        .filter_map(|agent| answer(agent).err())
-        .for_each(|error| tracing::warn!(%error, "an agent got no answer"));
+    server::serve(listener.incoming(), LIMITS, |agent| {
+        if let Err(error) = answer(agent) {
+            tracing::warn!(%error, "an agent got no answer");
+        }
+    });
     Ok(())
 }
 
 /// Asks the listener of this machine.
 pub(crate) fn ask(port: Port, node: &[IpAddr]) -> Result<Option<Crash>> {
-    let listener = UnixStream::connect(port.path())?;
-    listener.set_read_timeout(PATIENCE)?;
-    serde_json::to_writer(&listener, node)?;
-    listener.shutdown(Shutdown::Write)?;
+    let mut listener = DeadlineSocket::new(UnixStream::connect(port.path())?, LIMITS.request_time);
+    serde_json::to_writer(&mut listener, node)?;
+    listener.finish_writing();
     Ok(serde_json::from_reader(listener)?)
 }

@@ -6,15 +6,17 @@ mod listen;
 mod memory;
 mod message;
 mod net;
+mod number;
 mod send;
 
+use std::io::BufRead;
 use std::process::ExitCode;
 
 use clap::Parser;
 use fencelab_blackbox::Flight;
 use tracing_subscriber::prelude::*;
 
-/// Fencing that waits for crash dumps. A link named fence_kdump runs `agent`, and one named fence_kdump_send runs `send`.
+/// Fencing that waits for crash dumps. A link named fence_kdump_send runs `send`, and any other named fence_kdump* runs `agent`.
 #[derive(Parser)]
 #[command(name = "fencelab-kdump", version, propagate_version = true, args_override_self = true)]
 enum Verb {
@@ -23,7 +25,7 @@ enum Verb {
     /// Report from a crash kernel to the other nodes.
     Send(send::Options),
     /// Receive reports all the time, and remember them for agents.
-    Listen(net::Port),
+    Listen(listen::Options),
     /// Check that this node could report after a crash.
     Check(check::Options),
 }
@@ -32,13 +34,13 @@ fn main() -> ExitCode {
     let mut words: Vec<String> =
         std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
     match words.first().and_then(|path| path.rsplit('/').next()) {
-        Some("fence_kdump") => words.insert(1, "agent".to_owned()),
         Some("fence_kdump_send") => words.insert(1, "send".to_owned()),
+        Some(name) if name.starts_with("fence_kdump") => words.insert(1, "agent".to_owned()),
         _ => {}
     }
     if words.len() == 2 && words[1] == "agent" {
-        words
-            .extend(std::io::stdin().lines().map_while(Result::ok).filter_map(|line| agent::argument(&line)));
+        let lines = std::io::stdin().lock().split(b'\n').map_while(Result::ok);
+        words.extend(lines.filter_map(|line| agent::argument(&String::from_utf8_lossy(&line))));
     }
     let verb = match Verb::try_parse_from(words) {
         Ok(verb) => verb,
@@ -53,7 +55,7 @@ fn main() -> ExitCode {
     let result = match verb {
         Verb::Agent(options) => agent::run(&options),
         Verb::Send(options) => send::run(&options),
-        Verb::Listen(port) => listen::run(port),
+        Verb::Listen(options) => listen::run(&options),
         Verb::Check(options) => check::run(&options),
     };
     if let Err(error) = result {

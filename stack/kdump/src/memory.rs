@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 
 use crate::message::Message;
+use crate::number;
 
 /// After this much silence, a message belongs to another crash.
 const SAME_CRASH: f64 = 120.0;
@@ -54,16 +55,16 @@ impl Memory {
 #[derive(clap::Args)]
 pub(crate) struct Patience {
     /// Seconds to wait for the first message.
-    #[arg(short, long, default_value_t = 60)]
+    #[arg(short, long, default_value_t = 60, value_parser = number::leading::<u32>)]
     timeout: u32,
     /// Seconds for which an earlier message counts. It must be less than a node needs to boot.
-    #[arg(long, default_value_t = 10)]
+    #[arg(long, default_value_t = 10, value_parser = number::seconds)]
     remember: u32,
     /// Seconds for which a dump may hold power fencing. With it the agent fails when the dump ends, so that the next level runs.
-    #[arg(long, default_value_t = 0)]
+    #[arg(long, default_value_t = 0, value_parser = number::seconds)]
     hold: u32,
     /// Seconds without progress that end a hold.
-    #[arg(long, default_value_t = 30)]
+    #[arg(long, default_value_t = 30, value_parser = number::seconds)]
     stall: u32,
 }
 

@@ -1,9 +1,14 @@
 //! The port and the addresses.
 
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs, UdpSocket};
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV6, ToSocketAddrs, UdpSocket};
+use std::os::fd::AsRawFd;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
+use nix::errno::Errno;
+use nix::sys::socket::{self, AddressFamily, SockFlag, SockType, SockaddrIn6, sockopt};
+
+use crate::number;
 
 #[derive(Clone, Copy, Eq, PartialEq, clap::ValueEnum)]
 enum Family {
@@ -15,7 +20,7 @@ enum Family {
 #[derive(Clone, Copy, clap::Args)]
 pub(crate) struct Port {
     /// The UDP port of the messages.
-    #[arg(short = 'p', long, default_value_t = 7410)]
+    #[arg(short = 'p', long, default_value_t = 7410, value_parser = number::leading::<u16>)]
     ipport: u16,
     /// The address family: auto, ipv4 or ipv6.
     #[arg(short, long, default_value = "auto", ignore_case = true)]
@@ -41,13 +46,24 @@ impl Port {
     }
 
     pub(crate) fn bind(self) -> Result<UdpSocket> {
-        // A socket of IPv6 also gets IPv4.
-        let any = [
-            SocketAddr::from((Ipv6Addr::UNSPECIFIED, self.ipport)),
-            (Ipv4Addr::UNSPECIFIED, self.ipport).into(),
-        ];
-        UdpSocket::bind(&any[usize::from(self.family == Family::Ipv4)..])
-            .with_context(|| format!("cannot listen on UDP port {}", self.ipport))
+        let bound = match (self.family != Family::Ipv4).then(|| self.bind_both_families()) {
+            Some(Ok(socket)) => Ok(socket),
+            // This machine has no IPv6.
+            Some(Err(Errno::EAFNOSUPPORT | Errno::EADDRNOTAVAIL)) | None => {
+                UdpSocket::bind((Ipv4Addr::UNSPECIFIED, self.ipport))
+            }
+            Some(Err(errno)) => Err(errno.into()),
+        };
+        bound.with_context(|| format!("cannot listen on UDP port {}", self.ipport))
+    }
+
+    fn bind_both_families(self) -> nix::Result<UdpSocket> {
+        let socket = socket::socket(AddressFamily::Inet6, SockType::Datagram, SockFlag::SOCK_CLOEXEC, None)?;
+        // Without this, the setting net.ipv6.bindv6only would decide whether messages of IPv4 arrive.
+        socket::setsockopt(&socket, sockopt::Ipv6V6Only, &false)?;
+        let any = SocketAddrV6::new(Ipv6Addr::UNSPECIFIED, self.ipport, 0, 0);
+        socket::bind(socket.as_raw_fd(), &SockaddrIn6::from(any))?;
+        Ok(socket.into())
     }
 
     /// Returns the socket at which agents ask the listener. Only root can make one there.

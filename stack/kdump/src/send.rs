@@ -1,6 +1,7 @@
 //! The sender, which runs in the crash kernel.
 
 use std::net::UdpSocket;
+use std::num::NonZeroU32;
 use std::path::PathBuf;
 use std::process::Command;
 use std::sync::mpsc;
@@ -10,6 +11,7 @@ use anyhow::{Context, Result, ensure};
 
 use crate::message::Message;
 use crate::net::Port;
+use crate::number;
 
 #[derive(clap::Args)]
 pub(crate) struct Options {
@@ -19,11 +21,11 @@ pub(crate) struct Options {
     #[command(flatten)]
     port: Port,
     /// The number of messages. With 0 there is no end.
-    #[arg(short, long, default_value_t = 0, conflicts_with = "command")]
+    #[arg(short, long, default_value_t = 0, value_parser = number::leading::<u64>, conflicts_with = "command")]
     count: u64,
     /// Seconds between two messages.
-    #[arg(short, long, default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..))]
-    interval: u32,
+    #[arg(short, long, default_value = "10", value_parser = number::leading::<NonZeroU32>)]
+    interval: NonZeroU32,
     /// Report the size of this file as the progress of the dump.
     #[arg(long, value_name = "FILE")]
     watch: Option<PathBuf>,
@@ -68,7 +70,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         if number == options.count {
             break;
         }
-        if let Ok(status) = ended.recv_timeout(Duration::from_secs(options.interval.into())) {
+        if let Ok(status) = ended.recv_timeout(Duration::from_secs(options.interval.get().into())) {
             // The power may go as soon as this is heard.
             nix::unistd::sync();
             send(Message::Done);

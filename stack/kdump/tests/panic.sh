@@ -15,13 +15,24 @@ trap 'echo "panic.sh: line $LINENO has failed"; tail -n 30 ./*.log' ERR
 
 fencelab-kdump send -p 7411 -i 1 --watch none 127.0.0.1 &
 fence_kdump -p 7411 -n 127.0.0.1 -t 20 >theirs.log
+echo 1 >/proc/sys/net/ipv6/bindv6only
 fence_kdump_send -p 7412 -i 1 127.0.0.1 &
 fencelab-kdump agent -p 7412 -n 127.0.0.1 -t 20
-mkfifo ready
+echo 0 >/proc/sys/net/ipv6/bindv6only
+mkfifo ready idle free
 fencelab-kdump listen -p 7413 >ready &
 read -r _ <ready
 fence_kdump_send -p 7413 -c 1 127.0.0.1
-printf '%s\n' nodename=127.0.0.1 ipport=7413 timeout=2 nodeid=3 | fencelab-kdump agent
+# These clients of the listener never send a byte.
+perl -MIO::Socket::UNIX -e '@all = map { IO::Socket::UNIX->new($ARGV[0]) or die } 1..100; print "\n"; close STDOUT; sleep' \
+  /run/fencelab-kdump-7413.socket >idle &
+read -r _ <idle
+printf '%s\n' nodename=127.0.0.1 ipport=7413 timeout=2s nodeid=3 | fencelab-kdump agent
+# The port is taken, and no listener of ours answers for it.
+fencelab-kdump listen -p 7414 >free &
+read -r _ <free
+rm /run/fencelab-kdump-7414.socket
+fencelab-kdump agent -p 7414 -o monitor
 
 mkdir -p root/{bin,proc,sys,dev}
 cp "$2/bin/busybox" root/bin
