@@ -26,8 +26,10 @@ routes() {
     vip() { agent 1 $protocol-vip "$1" "ip=$ip" "daemon=$scenario"; }
     peer_has() { await prints "^BIRD[^$]*"$'\n'"$1 of" on 2 birdc "show route where net = $ip/32 table master4 protocol by_$protocol count"; }
     exits 7 vip monitor
+    agent 1 $protocol-vip stop "ip=$ip" daemon=bird2
     vip start
     peer_has 1
+    exits 6 agent 1 $protocol-vip stop "ip=$ip" daemon=bird2
     vip monitor
     vip stop
     peer_has 0

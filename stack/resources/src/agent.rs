@@ -9,11 +9,37 @@ use fencelab_blackbox::Flight;
 use fencelab_host::command;
 use tracing_subscriber::prelude::*;
 
-const FAILED: u8 = 1;
-const UNIMPLEMENTED: u8 = 3;
-const NOT_INSTALLED: u8 = 5;
-const MISCONFIGURED: u8 = 6;
-const STOPPED: u8 = 7;
+/// The exit codes of the OCF standard that these agents use.
+#[derive(Clone, Copy)]
+enum Exit {
+    Success = 0,
+    Failed = 1,
+    Unimplemented = 3,
+    NotInstalled = 5,
+    Misconfigured = 6,
+    Stopped = 7,
+}
+
+/// The actions that need parameters.
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum Action {
+    Start,
+    Stop,
+    Monitor,
+    Validate,
+}
+
+impl Action {
+    fn parse(name: &str) -> Option<Self> {
+        match name {
+            "start" => Some(Self::Start),
+            "stop" => Some(Self::Stop),
+            "monitor" => Some(Self::Monitor),
+            "validate-all" => Some(Self::Validate),
+            _ => None,
+        }
+    }
+}
 
 /// The name, default and description of a parameter. One without a default is required.
 pub(crate) type Parameter = (&'static str, Option<&'static str>, &'static str);
@@ -23,6 +49,8 @@ pub(crate) struct Agent {
     pub(crate) about: &'static str,
     pub(crate) parameters: &'static [Parameter],
     pub(crate) open: fn(Call) -> anyhow::Result<Box<dyn Service>>,
+    /// Returns whether anything of the service may be here, judging by those parameters that are valid.
+    pub(crate) has_remains: fn(Call) -> anyhow::Result<bool>,
 }
 
 pub(crate) trait Service {
@@ -37,6 +65,7 @@ pub(crate) trait Service {
 /// One call of an agent.
 #[derive(Clone, Copy)]
 pub(crate) struct Call {
+    action: Action,
     parameters: &'static [Parameter],
     /// This is before the cluster's timeout, so that the agent can still say what went wrong.
     deadline: Instant,
@@ -50,6 +79,10 @@ impl Call {
         let value =
             given.as_deref().or(default).with_context(|| format!("the parameter {name} is missing"))?;
         value.parse().ok().with_context(|| format!("the parameter {name} cannot be {value:?}"))
+    }
+
+    pub(crate) fn is_stop(&self) -> bool {
+        self.action == Action::Stop
     }
 
     pub(crate) fn left(&self) -> Duration {
@@ -93,35 +126,35 @@ impl Agent {
         }
         let (flight, recorder) = Flight::start(self.name, 1 << 16).unzip();
         tracing_subscriber::registry().with(recorder).init();
-        self.act(action).inspect(|_| flight.into_iter().for_each(Flight::discard)).unwrap_or_else(
+        let exit = self.act(action).inspect(|_| flight.into_iter().for_each(Flight::discard)).unwrap_or_else(
             |(code, error)| {
                 tracing::error!("{action}: {error:#}");
                 eprintln!("ocf-exit-reason:{}", fencelab_host::terminal::harmless(&format!("{error:#}")));
                 code
             },
-        )
+        );
+        exit as u8
     }
 
-    fn act(&self, action: &str) -> Result<u8, (u8, anyhow::Error)> {
-        if !["start", "stop", "monitor", "validate-all"].contains(&action) {
-            return Err((
-                UNIMPLEMENTED,
-                anyhow!("the actions are start, stop, monitor, validate-all and meta-data"),
-            ));
-        }
-        let mut call = Call { parameters: self.parameters, deadline: Instant::now() };
+    fn act(&self, action: &str) -> Result<Exit, (Exit, anyhow::Error)> {
+        let action = Action::parse(action).ok_or_else(|| {
+            (Exit::Unimplemented, anyhow!("the actions are start, stop, monitor, validate-all and meta-data"))
+        })?;
+        let mut call = Call { action, parameters: self.parameters, deadline: Instant::now() };
         call.deadline += Duration::from_micros(900) * call.get("CRM_meta_timeout").unwrap_or(20_000);
         let service = match (self.open)(call) {
-            // Nothing can have started with these parameters, and a failed stop would fence the node.
-            Err(_) if action == "stop" => return Ok(0),
-            result => result.map_err(|error| (MISCONFIGURED, error))?,
+            // A stop follows each start that has failed, and a failed stop would fence the node.
+            Err(_) if call.is_stop() && matches!((self.has_remains)(call), Ok(false)) => {
+                return Ok(Exit::Success);
+            }
+            result => result.map_err(|error| (Exit::Misconfigured, error))?,
         };
         if let Some(missing) = service
             .programs()
             .into_iter()
-            .find(|program| matches!(action, "start" | "validate-all") && !is_installed(program))
+            .find(|program| matches!(action, Action::Start | Action::Validate) && !is_installed(program))
         {
-            return Err((NOT_INSTALLED, anyhow!("{missing} is not installed")));
+            return Err((Exit::NotInstalled, anyhow!("{missing} is not installed")));
         }
         let instance = std::env::var("OCF_RESOURCE_INSTANCE").unwrap_or_default().replace('/', "_");
         let alone = |change: &dyn Fn() -> anyhow::Result<()>| {
@@ -129,19 +162,19 @@ impl Agent {
                 .context("cannot write to /run; run the agent as root")?;
             call.wait(|| lock.try_lock().context("another action is still running"))
                 .and_then(|()| change())
-                .map(|()| 0)
+                .map(|()| Exit::Success)
         };
         let result = match action {
-            "start" => alone(&|| {
+            Action::Start => alone(&|| {
                 service
                     .start()
                     .and_then(|()| call.wait(|| service.runs()?.then_some(()).context("it has not started")))
             }),
-            "stop" => alone(&|| service.stop()),
-            "monitor" => service.runs().map(|runs| if runs { 0 } else { STOPPED }),
-            _ => Ok(0),
+            Action::Stop => alone(&|| service.stop()),
+            Action::Monitor => service.runs().map(|runs| if runs { Exit::Success } else { Exit::Stopped }),
+            Action::Validate => Ok(Exit::Success),
         };
-        result.map_err(|error| (FAILED, error))
+        result.map_err(|error| (Exit::Failed, error))
     }
 
     fn metadata(&self) -> String {
@@ -157,9 +190,8 @@ impl Agent {
         });
         format!(
             r#"<?xml version="1.0"?>
-<!DOCTYPE resource-agent SYSTEM "ra-api-1.dtd">
 <resource-agent name="{}" version="{}">
-<version>1.0</version>{}
+<version>1.1</version>{}
 <parameters>
 {}</parameters>
 <actions>

@@ -28,6 +28,7 @@ pub(crate) const AGENT: Agent = Agent {
         ),
     ],
     open,
+    has_remains,
 };
 
 /// A name and a type.
@@ -47,6 +48,15 @@ struct Record {
     ttl: u32,
 }
 
+fn start_marker(name: &str, ip: IpAddr) -> PathBuf {
+    format!("/run/dns-switch-{name}-{ip}.started").into()
+}
+
+fn has_remains(call: Call) -> anyhow::Result<bool> {
+    let (Ok(name), Ok(ip)) = (call.get::<String>("hostname"), call.get("ip")) else { return Ok(false) };
+    Ok(start_marker(&name, ip).exists())
+}
+
 fn open(call: Call) -> anyhow::Result<Box<dyn Service>> {
     // These become words of nsupdate's language.
     let word = |text: String| {
@@ -64,9 +74,12 @@ fn open(call: Call) -> anyhow::Result<Box<dyn Service>> {
             .trim()
             .to_owned(),
     )?;
-    let (kind, replaces) =
-        (if ip.is_ipv4() { "A" } else { "AAAA" }, call.get::<String>("replaces")?.replace(',', " "));
+    let kind = if ip.is_ipv4() { "A" } else { "AAAA" };
+    // A stop needs neither of these, so a mistake in them must not prevent it.
+    let (replaces, ttl) =
+        if call.is_stop() { (String::new(), 0) } else { (call.get("replaces")?, call.get("ttl")?) };
     let replaces = replaces
+        .replace(',', " ")
         .split_whitespace()
         .map(|text| text.parse().map(|ip: IpAddr| ip.to_string()))
         .collect::<Result<_, _>>();
@@ -74,12 +87,12 @@ fn open(call: Call) -> anyhow::Result<Box<dyn Service>> {
         call,
         sets: [Set(name.clone(), kind), Set(format!("_owner-{}.{name}", kind.to_lowercase()), "TXT")],
         own: [ip.to_string(), format!("\"{node} {ip}\"")],
-        started: format!("/run/dns-switch-{name}-{ip}.started").into(),
+        started: start_marker(&name, ip),
         replaces: replaces.context("the parameter replaces must be a list of addresses")?,
         server: word(call.get("server")?)?,
         port: call.get("serverport")?,
         keyfile: call.get("keyfile")?,
-        ttl: call.get("ttl")?,
+        ttl,
     }))
 }
 

@@ -22,12 +22,14 @@ pub(crate) const BGP: Agent = Agent {
     about: "Announces an address by BGP.",
     parameters: PARAMETERS,
     open: |call| open(call, "BGP"),
+    has_remains,
 };
 pub(crate) const OSPF: Agent = Agent {
     name: "ospf-vip",
     about: "Announces an address by OSPF.",
     parameters: PARAMETERS,
     open: |call| open(call, "OSPF"),
+    has_remains,
 };
 
 struct Address {
@@ -61,6 +63,14 @@ fn open(call: Call, protocol: &'static str) -> anyhow::Result<Box<dyn Service>> 
         nic: call.get("nic")?,
         client,
     }))
+}
+
+fn has_remains(call: Call) -> anyhow::Result<bool> {
+    // A prefix length is not allowed in the parameter, but it leaves no doubt which address is meant.
+    let ip = call.get::<String>("ip").ok().and_then(|text| text.split('/').next()?.parse::<IpAddr>().ok());
+    ip.map_or(Ok(false), |ip| {
+        Ok(!call.run(&["ip", "-o", "address", "show", "to", &ip.to_string()], "")?.is_empty())
+    })
 }
 
 impl Address {

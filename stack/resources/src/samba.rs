@@ -32,6 +32,7 @@ pub(crate) const AGENT: Agent = Agent {
         );
         Ok(Box::new(Samba { call, daemons }))
     },
+    has_remains: |_| Ok(["ctdbd", "smbd"].into_iter().any(|program| !processes(program).is_empty())),
 };
 
 struct Samba {
