@@ -22,6 +22,15 @@ sound() {
   test ! -e /mnt/escaped
   exits 0 fencelab ocf Dummy --shell 'set -e; test ! -w /proc/sys/kernel/panic; test ! -w /proc/sysrq-trigger; test ! -w /sys/kernel
     echo 5 >/proc/self/oom_score_adj; echo 1400 >/sys/class/net/eth0/mtu'
+  exits 0 fencelab ocf Dummy --memory 64 --shell "set -e; test \"\$(readlink /proc/self/ns/cgroup)\" != '$(readlink /proc/self/ns/cgroup)'
+    test ! -e /dev/.lab/proc/sys; test -x /sbin/mount.cgroup2; test -x /sbin/mount.configfs
+    for folder in /srv /run /dev/shm; do if head -c 40M /dev/zero >\$folder/large; then exit 1; fi; rm \$folder/large; done
+    if dd if=/dev/zero of=/dev/null bs=80M count=1; then exit 1; fi"
+  prints 'use more than 64 MiB' fencelab ocf Dummy --memory 64 \
+    --prepare 'for n in 1 2 3; do dd if=/dev/zero bs=40M count=1 | sleep 600 & done'
+  exits 0 fencelab ocf Dummy --steps start,stop --junit short.xml
+  [ "$(xmllint --xpath '//testcase[not(skipped)]/@name' short.xml | xargs)" = \
+    'name=no-false-stop name=no-false-start name=repeatable name=ends-in-time name=metadata' ]
   exits 8 fencelab ocf Dummy -o state=/no/such/folder
   printf '%s\n' '[[finding]]' 'agent = "any*"' 'property = "no-false-running"' 'condition = "reuse-pid"' 'reason = "known"' >expected.toml
   exits 0 fencelab ocf anything --steps start,reuse-pid,monitor --expected expected.toml

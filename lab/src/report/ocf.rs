@@ -1,7 +1,7 @@
 //! The reports of `fencelab ocf`.
 
 use fencelab_host::terminal::harmless_page;
-use fencelab_ocf::{Finding, Outcome, PROPERTIES};
+use fencelab_ocf::{Finding, Outcome, Property};
 use maud::html;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
@@ -35,10 +35,15 @@ pub(crate) fn verdict(outcomes: &[Outcome]) -> (Exit, String) {
 }
 
 fn row(outcome: &Outcome) -> [String; 4] {
-    let mut results: Vec<_> = outcome.findings.iter().map(|it| it.property.to_owned()).collect();
+    let mut results: Vec<_> = outcome.findings.iter().map(|it| it.property.to_string()).collect();
     results.dedup();
     results.extend(outcome.untested.iter().map(|why| format!("not tested: {why}")));
-    let result = if results.is_empty() { "all holds".to_owned() } else { results.join(", ") };
+    let not_observed = Vec::from_iter(outcome.not_observed.iter().map(|property| property.name())).join(", ");
+    let result = match (results.is_empty(), not_observed.is_empty()) {
+        (true, true) => "all holds".to_owned(),
+        (true, false) => format!("no finding; not observed: {not_observed}"),
+        (false, _) => results.join(", "),
+    };
     [
         outcome.agent.clone(),
         Vec::from_iter(outcome.service.clone()).join(", "),
@@ -85,12 +90,12 @@ pub(crate) fn json(seed: u64, outcomes: &[Outcome]) -> String {
     )
 }
 
-/// An expected finding is a skipped case, as for fence agents.
+/// An expected finding is a skipped case, as for fence agents, and so is a property that was not observed.
 pub(crate) fn junit(outcomes: &[Outcome]) -> String {
     let mut report = Report::new("fencelab ocf");
     for outcome in outcomes {
         let mut suite = TestSuite::new(&outcome.agent);
-        for (property, _) in PROPERTIES {
+        for &property in Property::ALL {
             let findings: Vec<_> = outcome.findings.iter().filter(|it| it.property == property).collect();
             let is_new = findings.iter().any(|it| it.expected.is_none());
             let mut status = if is_new {
@@ -106,9 +111,12 @@ pub(crate) fn junit(outcomes: &[Outcome]) -> String {
             );
             match findings.first().map(|it| &it.what).or(outcome.untested.as_ref()) {
                 Some(message) => _ = status.set_message(message),
+                None if outcome.not_observed.contains(&property) => {
+                    status.set_message("not observed: no case could have broken this property");
+                }
                 None => status = TestCaseStatus::success(),
             }
-            suite.add_test_case(TestCase::new(property, status));
+            suite.add_test_case(TestCase::new(property.name(), status));
         }
         report.add_test_suite(suite);
     }

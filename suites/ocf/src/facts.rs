@@ -115,3 +115,34 @@ pub(crate) fn service([before, first, stopped, second]: [&Facts; 4]) -> Facts {
         candidates.into_iter().find(|facts| !facts.is_empty()).unwrap_or_default()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn facts(text: &str) -> Facts {
+        text.split_terminator(", ").map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn the_service_is_what_a_start_adds() {
+        // Before a start, after it, after a stop, and after a second start.
+        for (seen, expected) in [
+            (
+                ["link lo", "link lo, process a, port 80, file /a", "link lo", "link lo, process a, port 80"],
+                "port 80, process a",
+            ),
+            (["", "process a, process helper", "", "process a"], "process a"),
+            (["", "address 1, process arping", "", "address 1, process arping"], "address 1"),
+            (["", "process a", "process a", "process a"], "process a"),
+            (["", "file /state, file /log", "file /log", "file /state, file /log"], "file /state"),
+            (
+                ["", "file /state, file /run/attribute-a", "", "file /state, file /run/attribute-a"],
+                "file /state",
+            ),
+            (["file /a", "file /a", "file /a", "file /a"], ""),
+        ] {
+            assert_eq!(service(seen.map(facts).each_ref()), facts(expected), "{seen:?}");
+        }
+    }
+}

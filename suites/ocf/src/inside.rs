@@ -5,21 +5,38 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
-use std::{fs, thread};
+use std::{fs, io, thread};
 
-use anyhow::ensure;
 use fencelab_host::command::{self, Running};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde::{Deserialize, Serialize};
 
+use crate::action::ExitCode;
 use crate::facts::{self, Facts, Process, State};
-use crate::{Recipe, Step};
+use crate::{Action, Recipe, Step, memory};
 
-const LAST_ID: &str = "/dev/.lab/proc/sys/kernel/ns_last_pid";
+const LAST_ID: &str = "/dev/.lab/last-pid";
 /// How long a service may take to become what its agent has said.
 const GRACE: Duration = Duration::from_secs(1);
 const NOBODY: u32 = 65534;
+
+/// Why a case cannot be played.
+#[derive(Debug, thiserror::Error)]
+pub enum PlayError {
+    /// This process does not run in a sandbox.
+    #[error("this only works in a sandbox of `fencelab ocf`")]
+    NoSandbox,
+    /// The case cannot be read, or its result cannot be written.
+    #[error("cannot exchange the case with `fencelab ocf`: {0}")]
+    Exchange(serde_json::Error),
+    /// The agent cannot be run.
+    #[error("check the first line and the line ends of the agent: {0:#}")]
+    Agent(anyhow::Error),
+    /// No process can be started with a chosen id.
+    #[error("cannot give the ids of the service to other processes: {0}")]
+    ReuseIds(io::Error),
+}
 
 #[derive(Clone, Default, Deserialize, Serialize)]
 pub(crate) struct Case {
@@ -30,14 +47,14 @@ pub(crate) struct Case {
     pub(crate) service: Facts,
     pub(crate) programs: BTreeSet<PathBuf>,
     /// The number of processes that each action starts.
-    pub(crate) forks: BTreeMap<String, u32>,
+    pub(crate) forks: BTreeMap<Action, u32>,
 }
 
 /// What is true before the first step, or after a step.
 #[derive(Default, Deserialize, Serialize)]
-pub(crate) struct Seen {
+pub(crate) struct Observation {
     /// The exit code of each action, or `None` if it has not ended.
-    pub(crate) codes: Vec<Option<i32>>,
+    pub(crate) codes: Vec<Option<ExitCode>>,
     pub(crate) reason: String,
     pub(crate) metadata: String,
     pub(crate) facts: Facts,
@@ -60,20 +77,23 @@ struct Player {
 ///
 /// # Errors
 /// This is no sandbox, or the agent cannot be run.
-pub fn play_from_stdin() -> anyhow::Result<()> {
-    ensure!(Path::new(LAST_ID).exists(), "this only works in a sandbox of `fencelab ocf`");
+pub fn play_from_stdin() -> Result<(), PlayError> {
+    if !Path::new(LAST_ID).exists() {
+        return Err(PlayError::NoSandbox);
+    }
     let given = facts::processes().iter().map(|process| process.id).collect();
     let mut player = Player {
-        case: serde_json::from_reader(std::io::stdin())?,
+        case: serde_json::from_reader(io::stdin()).map_err(PlayError::Exchange)?,
         given,
         others: Vec::new(),
         is_uninstalled: false,
     };
-    let mut all = vec![player.look(Seen::default(), None)];
+    memory::enforce(player.case.recipe.memory_mib());
+    let mut all = vec![player.look(Observation::default(), None)];
     for step in player.case.steps.clone() {
         all.push(player.play(&step)?);
     }
-    Ok(serde_json::to_writer(std::io::stdout(), &all)?)
+    serde_json::to_writer(io::stdout(), &all).map_err(PlayError::Exchange)
 }
 
 fn last_id() -> u32 {
@@ -90,21 +110,16 @@ impl Player {
         self.processes().iter().for_each(|process| _ = kill(Pid::from_raw(process.id), signal));
     }
 
-    fn start(&self, action: &str) -> anyhow::Result<Running> {
+    fn start(&self, action: Action) -> Result<Running, PlayError> {
         let (recipe, mut command) = (&self.case.recipe, Command::new(&self.case.recipe.path));
-        command.arg(match action {
-            "monitor" | "probe" if recipe.lsb => "status",
-            "probe" => "monitor",
-            "unconfigured" => "validate-all",
-            other => other,
-        });
-        command.env("OCF_RESKEY_CRM_meta_interval", if action == "monitor" { "10000" } else { "0" });
+        command.arg(action.argument(recipe.lsb));
+        command.env("OCF_RESKEY_CRM_meta_interval", if action == Action::Monitor { "10000" } else { "0" });
         command.env("OCF_RESKEY_CRM_meta_timeout", self.case.timeout.as_millis().to_string());
         command.envs(self.is_uninstalled.then_some(("OCF_TESTER_FAIL_HAVE_BINARY", "1")));
-        if matches!(action, "unconfigured" | "meta-data") {
+        if matches!(action, Action::Unconfigured | Action::Metadata) {
             recipe.variables().for_each(|(name, _)| _ = command.env_remove(name));
         }
-        if action == "meta-data" && self.is_uninstalled {
+        if action == Action::Metadata && self.is_uninstalled {
             // Tools ask as any user. The folder of an agent that is not installed yet may be private.
             recipe
                 .path
@@ -114,24 +129,26 @@ impl Player {
             command = command::shell("\"$AGENT\" meta-data");
             command.uid(NOBODY).gid(NOBODY).env("OCF_TESTER_FAIL_HAVE_BINARY", "1").current_dir("/");
         }
-        command::start(&mut command, &[])
-            .map_err(|error| error.context("check the first line and the line ends of the agent"))
+        command::start(&mut command, &[]).map_err(PlayError::Agent)
     }
 
-    fn play(&mut self, step: &Step) -> anyhow::Result<Seen> {
-        let (mut seen, mut claim, first_id) = (Seen::default(), None, last_id());
+    fn play(&mut self, step: &Step) -> Result<Observation, PlayError> {
+        let (mut seen, mut claim, first_id) = (Observation::default(), None, last_id());
         match step {
             Step::Call(actions) => {
                 let running =
-                    actions.iter().map(|action| self.start(action)).collect::<anyhow::Result<Vec<_>>>()?;
+                    actions.iter().map(|action| self.start(*action)).collect::<Result<Vec<_>, _>>()?;
                 for (action, ended) in
                     actions.iter().zip(running.into_iter().map(|it| it.end(self.case.timeout)))
                 {
                     let output = String::from_utf8_lossy(&ended.output);
-                    match (action.as_str(), ended.code) {
-                        ("start" | "reload", Some(0)) => claim = Some(State::Running),
-                        ("stop", Some(0)) => claim = Some(State::Stopped),
-                        ("meta-data", _) => seen.metadata = output.to_string(),
+                    let code = ended.code.map(|number| ExitCode::new(number, *action, self.case.recipe.lsb));
+                    match (action, code) {
+                        (Action::Start | Action::Reload, Some(ExitCode::Success)) => {
+                            claim = Some(State::Running)
+                        }
+                        (Action::Stop, Some(ExitCode::Success)) => claim = Some(State::Stopped),
+                        (Action::Metadata, _) => seen.metadata = output.to_string(),
                         _ => {}
                     }
                     seen.reason = self.case.recipe.reason(&format!(
@@ -139,19 +156,19 @@ impl Player {
                         if seen.metadata.is_empty() { &output } else { "" },
                         ended.errors
                     ));
-                    seen.codes.push(ended.code);
+                    seen.codes.push(code);
                 }
                 seen.forks = last_id().saturating_sub(first_id);
             }
             Step::Kill(action, percent) => {
-                let end = first_id + self.case.forks.get(action).unwrap_or(&1) * percent / 100;
+                let end = first_id + self.case.forks.get(action).unwrap_or(&1) * u32::from(*percent) / 100;
                 let _ =
-                    self.start(action)?.end_when(|elapsed| last_id() >= end || elapsed > self.case.timeout);
+                    self.start(*action)?.end_when(|elapsed| last_id() >= end || elapsed > self.case.timeout);
                 // What the action has set in motion is not the work of the next one.
                 thread::sleep(GRACE / 2);
             }
             Step::Crash | Step::Reuse => {
-                self.crash(*step == Step::Reuse)?;
+                self.crash(*step == Step::Reuse).map_err(PlayError::ReuseIds)?;
                 claim = Some(State::Stopped);
             }
             Step::Freeze => self.signal(Signal::SIGSTOP),
@@ -163,7 +180,7 @@ impl Player {
         Ok(self.look(seen, claim))
     }
 
-    fn crash(&mut self, reuses_ids: bool) -> anyhow::Result<()> {
+    fn crash(&mut self, reuses_ids: bool) -> io::Result<()> {
         let victims = self.processes();
         if let Some(crash) = &self.case.recipe.crash {
             let _ = facts::run(crash, "");
@@ -192,7 +209,7 @@ impl Player {
         Ok(())
     }
 
-    fn look(&mut self, mut seen: Seen, claim: Option<State>) -> Seen {
+    fn look(&mut self, mut seen: Observation, claim: Option<State>) -> Observation {
         let (service, started) = (&self.case.service, Instant::now());
         if service.is_empty() && claim == Some(State::Running) {
             // This shows a service that comes late, and leaves out helpers that end soon.

@@ -1,34 +1,75 @@
 //! Compares what an agent has said with what was true.
 
-use crate::Step;
-use crate::facts::State::{self, Running, Stopped};
-use crate::inside::{Case, Seen};
-use crate::metadata::Metadata;
+#[cfg(test)]
+mod tests;
 
-/// The name and meaning of each property, gravest first.
-pub const PROPERTIES: [(&str, &str); 11] = [
-    ("no-false-stop", "After a successful stop, nothing of the service is left."),
-    ("no-false-stopped", "A monitor does not report a running service as stopped."),
-    ("no-false-running", "A monitor does not report a dead service as running."),
-    ("no-false-start", "After a successful start or reload, the service runs."),
-    ("spares-others", "No action kills a process that is not part of the service."),
-    ("monitor-changes-nothing", "A monitor neither starts, stops nor restarts the service."),
-    (
-        "repeatable",
-        "Without trouble, start, stop, promote and demote succeed, however often they are called.",
-    ),
-    ("recovers", "After a crash, a killed action or concurrent actions, a stop and then a start succeed."),
-    ("ends-in-time", "Each action ends within the timeout that it is given."),
-    ("exit-codes", "Each action has the exit code that the standard gives it."),
-    ("metadata", "The metadata is complete and well-formed."),
-];
+use std::collections::BTreeSet;
+use std::fmt;
+use std::time::Duration;
+
+use crate::action::ExitCode;
+use crate::facts::State::{self, Running, Stopped};
+use crate::inside::{Case, Observation};
+use crate::metadata::Metadata;
+use crate::{Action, Property, Step};
+
+/// What an action does wrong.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Fault {
+    KillsOther,
+    ChangesService,
+    Hangs(Duration),
+    LeavesService,
+    StartsNothing,
+    ReportsRunning,
+    ReportsStopped,
+    WrongCode { given: ExitCode, right: ExitCode },
+}
+
+impl fmt::Display for Fault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::KillsOther => f.write_str("kills a process that only has the old id of the service"),
+            Self::ChangesService => f.write_str("changes the service"),
+            Self::Hangs(timeout) => write!(f, "does not end within {timeout:?}, or is killed"),
+            Self::LeavesService => f.write_str("succeeds, but the service is not gone"),
+            Self::StartsNothing => f.write_str("succeeds, but the service does not run"),
+            Self::ReportsRunning => f.write_str("reports a dead service as running"),
+            Self::ReportsStopped => f.write_str("reports a running service as stopped"),
+            Self::WrongCode { given, right } => write!(f, "exits with {given} instead of {right}"),
+        }
+    }
+}
 
 pub(crate) struct Violation {
     /// The number of steps up to and including the wrong one.
     pub(crate) steps: usize,
-    pub(crate) property: &'static str,
-    pub(crate) action: String,
-    pub(crate) what: String,
+    pub(crate) property: Property,
+    pub(crate) action: Action,
+    pub(crate) fault: Fault,
+}
+
+/// The result of one case.
+#[derive(Default)]
+pub(crate) struct CaseResult {
+    pub(crate) violations: Vec<Violation>,
+    /// The properties that an action of the case could have broken.
+    pub(crate) observed: BTreeSet<Property>,
+}
+
+/// One action, with what was true around it.
+struct Call {
+    action: Action,
+    /// It has none if it has not ended.
+    code: Option<ExitCode>,
+    before: State,
+    after: State,
+    /// Whether it ran beside an action that changes the service.
+    is_concurrent: bool,
+    /// Whether its step has only monitors.
+    only_monitors: bool,
+    has_changed_service: bool,
+    has_killed_other: bool,
 }
 
 /// What the earlier steps of a case have left.
@@ -42,153 +83,156 @@ struct Past {
     is_frozen: bool,
     is_uninstalled: bool,
     is_promoted: bool,
+    /// Whether other processes have the old ids of the service.
+    has_reused_ids: bool,
 }
 
-/// Returns the violations up to the first step after which the service is no longer what a cluster would believe.
-pub(crate) fn judge(case: &Case, metadata: &Metadata, seen: &[Seen]) -> Vec<Violation> {
-    let (mut past, mut violations) = (Past::default(), Vec::new());
-    for ((steps, step), [before, after]) in (1..).zip(&case.steps).zip(seen.array_windows()) {
-        let states = [before, after].map(|seen| State::of(&case.service, &seen.facts));
-        let only_looks = step.calls().iter().all(|action| action == "monitor" || action == "probe");
-        let is_trouble = step.condition().is_some() && !(only_looks && matches!(step, Step::Call(_)));
+/// Judges the steps up to the first one after which the service is no longer what a cluster would believe.
+pub(crate) fn judge(case: &Case, metadata: &Metadata, seen: &[Observation]) -> CaseResult {
+    let (mut past, mut result) = (Past::default(), CaseResult::default());
+    for ((steps, step), [earlier, later]) in (1..).zip(&case.steps).zip(seen.array_windows()) {
+        let [before, after] = [earlier, later].map(|seen| State::of(&case.service, &seen.facts));
+        let only_monitors = step.calls().iter().all(|action| action.is_monitor());
+        let is_trouble = step.condition().is_some() && !(only_monitors && matches!(step, Step::Call(_)));
         past.had_trouble |= is_trouble;
         past.needs_stop |= is_trouble;
-        past.is_in_motion |= matches!(step, Step::Kill(..)) || is_trouble && !only_looks;
+        past.is_in_motion |= matches!(step, Step::Kill(..)) || is_trouble && !only_monitors;
         past.is_frozen |= *step == Step::Freeze;
         past.is_uninstalled |= *step == Step::Uninstall;
-        for (action, code) in step.calls().iter().zip(&after.codes) {
-            let has_changed = states[0] != states[1] || before.daemons.keys().ne(after.daemons.keys());
-            let broken = match *code {
-                _ if after.has_killed_other => Some((
-                    "spares-others",
-                    "kills a process that only has the old id of the service".to_owned(),
-                )),
-                _ if only_looks && has_changed && !past.is_in_motion => {
-                    Some(("monitor-changes-nothing", "changes the service".to_owned()))
-                }
-                None => (!past.is_frozen && !is_trouble).then(|| {
-                    ("ends-in-time", format!("does not end within {:?}, or is killed", case.timeout))
-                }),
-                Some(code) => lie(action, code, case.recipe.lsb, states, is_trouble).or_else(|| {
-                    let (property, right) = past
-                        .right_codes(action, states, case.recipe.lsb, metadata)
-                        .filter(|(_, right)| !is_trouble && !right.contains(&code))?;
-                    Some((property, format!("exits with {code} instead of {}", right[0])))
-                }),
+        past.has_reused_ids |= *step == Step::Reuse && !earlier.daemons.is_empty();
+        for (&action, &code) in step.calls().iter().zip(&later.codes) {
+            let call = Call {
+                action,
+                code,
+                before,
+                after,
+                is_concurrent: is_trouble,
+                only_monitors,
+                has_changed_service: before != after || earlier.daemons.keys().ne(later.daemons.keys()),
+                has_killed_other: later.has_killed_other,
             };
-            if let Some((property, what)) = broken {
-                violations.push(Violation { steps, property, action: action.clone(), what });
-                if !only_looks && property != "exit-codes" {
-                    return violations;
+            // Only the first fault of an action counts, because the later ones follow from it.
+            for (property, fault) in past.checks(&call, case, metadata).into_iter().flatten() {
+                result.observed.insert(property);
+                let Some(fault) = fault else { continue };
+                result.violations.push(Violation { steps, property, action, fault });
+                if !only_monitors && property != Property::ExitCodes {
+                    return result;
                 }
+                break;
             }
-            match action.as_str() {
-                "stop" if *code == Some(0) && !is_trouble => {
-                    past = Past {
-                        had_trouble: past.had_trouble,
-                        is_uninstalled: past.is_uninstalled,
-                        ..Past::default()
-                    }
-                }
-                "promote" | "demote" if *code == Some(0) => past.is_promoted = action == "promote",
-                "migrate_to" | "migrate_from" => past.needs_stop = true,
-                _ => {}
-            }
+            past.note(&call);
         }
     }
-    violations
+    result
 }
 
-fn lie(
-    action: &str,
-    code: i32,
-    is_lsb: bool,
-    states: [State; 2],
-    is_concurrent: bool,
-) -> Option<(&'static str, String)> {
-    let says_stopped = if is_lsb { (1..=3).contains(&code) } else { code == 7 };
-    let (property, what) = match (action, code, states) {
-        ("stop", 0, [_, after]) if after != Stopped => {
-            ("no-false-stop", "succeeds, but the service is not gone")
-        }
-        ("start", 0, [_, after]) | ("reload", 0, [Running, after]) if after != Running => {
-            ("no-false-start", "succeeds, but the service does not run")
-        }
-        _ if is_concurrent => return None,
-        ("monitor" | "probe", 0 | 8, [Stopped, Stopped]) => {
-            ("no-false-running", "reports a dead service as running")
-        }
-        ("monitor" | "probe", _, [Running, Running]) if says_stopped => {
-            ("no-false-stopped", "reports a running service as stopped")
-        }
-        _ => return None,
-    };
-    Some((property, what.to_owned()))
+/// A property that an action could break, and how it does so, if it does.
+type Check = (Property, Option<Fault>);
+
+impl Call {
+    /// Compares the exit code with the true state.
+    fn check_claim(&self) -> Option<Check> {
+        let (code, after) = (self.code?, self.after);
+        let (property, fault, is_lie) = match (self.action, code, self.before) {
+            // To stop a service that is not there shows nothing.
+            (Action::Stop, ExitCode::Success, before) if [before, after] != [Stopped; 2] => {
+                (Property::NoFalseStop, Fault::LeavesService, after != Stopped)
+            }
+            (Action::Start, ExitCode::Success, _) | (Action::Reload, ExitCode::Success, Running) => {
+                (Property::NoFalseStart, Fault::StartsNothing, after != Running)
+            }
+            _ if self.is_concurrent || !self.action.is_monitor() || self.before != after => return None,
+            (_, _, Stopped) => (Property::NoFalseRunning, Fault::ReportsRunning, code.says_running()),
+            (_, _, Running) => (Property::NoFalseStopped, Fault::ReportsStopped, code.says_stopped()),
+            _ => return None,
+        };
+        Some((property, is_lie.then_some(fault)))
+    }
 }
 
 impl Past {
+    /// Returns the checks that apply to an action, in the order in which their faults are reported.
+    fn checks(&self, call: &Call, case: &Case, metadata: &Metadata) -> [Option<Check>; 5] {
+        let check = |applies: bool, property, is_broken: bool, fault| {
+            applies.then_some((property, is_broken.then_some(fault)))
+        };
+        let code_check = call.code.filter(|_| !call.is_concurrent).and_then(|given| {
+            let (property, right) = self.right_codes(call, case.recipe.lsb, metadata)?;
+            Some((property, (!right.contains(&given)).then_some(Fault::WrongCode { given, right: right[0] })))
+        });
+        let has_killed = call.has_killed_other;
+        [
+            check(self.has_reused_ids || has_killed, Property::SparesOthers, has_killed, Fault::KillsOther),
+            check(
+                call.only_monitors && !self.is_in_motion,
+                Property::MonitorChangesNothing,
+                call.has_changed_service,
+                Fault::ChangesService,
+            ),
+            check(
+                !self.is_frozen && !call.is_concurrent,
+                Property::EndsInTime,
+                call.code.is_none(),
+                Fault::Hangs(case.timeout),
+            ),
+            call.check_claim(),
+            code_check,
+        ]
+    }
+
+    fn note(&mut self, call: &Call) {
+        match (call.action, call.code) {
+            (Action::Stop, Some(ExitCode::Success)) if !call.is_concurrent => {
+                let Self { had_trouble, is_uninstalled, has_reused_ids, .. } = *self;
+                *self = Self { had_trouble, is_uninstalled, has_reused_ids, ..Self::default() };
+            }
+            (Action::Promote, Some(ExitCode::Success)) => self.is_promoted = true,
+            (Action::Demote, Some(ExitCode::Success)) => self.is_promoted = false,
+            (Action::MigrateTo | Action::MigrateFrom, _) => self.needs_stop = true,
+            _ => {}
+        }
+    }
+
     /// Returns the exit codes that an action may have now, the best one first, unless any is right.
     fn right_codes(
         &self,
-        action: &str,
-        [before, _]: [State; 2],
+        call: &Call,
         is_lsb: bool,
         metadata: &Metadata,
-    ) -> Option<(&'static str, &'static [i32])> {
-        let must_succeed = Some((if self.had_trouble { "recovers" } else { "repeatable" }, &[0][..]));
-        let codes: &[i32] = match (action, before) {
-            ("meta-data", _) => &[0],
-            ("probe", Stopped) if self.is_uninstalled && !is_lsb => &[7, 5],
+    ) -> Option<(Property, &'static [ExitCode])> {
+        use Action::*;
+        use ExitCode::*;
+        let must_succeed =
+            Some((if self.had_trouble { Property::Recovers } else { Property::Repeatable }, &[Success][..]));
+        let is_listed = metadata.has(call.action);
+        let codes: &[ExitCode] = match (call.action, call.before) {
+            (Metadata, _) => &[Success],
+            (Probe, Stopped) if self.is_uninstalled && !is_lsb => &[NotRunning, NotInstalled],
             _ if self.is_uninstalled || self.is_frozen => return None,
-            ("stop", _) => return must_succeed,
+            (Stop, _) => return must_succeed,
             _ if self.needs_stop => return None,
-            ("start", _) if !self.is_promoted => return must_succeed,
-            ("promote" | "demote", Running) if metadata.has("promote") || metadata.has("demote") => {
+            (Start, _) if !self.is_promoted => return must_succeed,
+            (Promote | Demote, Running) if metadata.has(Promote) || metadata.has(Demote) => {
                 return must_succeed;
             }
-            ("monitor" | "probe", Stopped) => {
-                if is_lsb {
-                    &[3]
-                } else {
-                    &[7]
-                }
+            (Monitor | Probe, Stopped) if is_lsb => &[LsbStopped],
+            (Monitor | Probe, Stopped) => &[NotRunning],
+            (Monitor | Probe, Running) if self.is_promoted => &[Promoted],
+            (Monitor | Probe, Running) | (Validate, _) => &[Success],
+            (Notify | Reload, Running) if is_listed => &[Success],
+            (Notify, Running) => &[Unimplemented, Success],
+            (Promote | Demote, Running) => &[Unimplemented],
+            (MigrateTo | MigrateFrom, _) if is_listed => {
+                &[Success, Failed, WrongArguments, NoPermission, NotInstalled, NotConfigured, NotRunning]
             }
-            ("monitor" | "probe", Running) => {
-                if self.is_promoted {
-                    &[8]
-                } else {
-                    &[0]
-                }
+            (Unconfigured, _) if !metadata.required.is_empty() => {
+                &[NotConfigured, Failed, WrongArguments, NotInstalled, NotRunning]
             }
-            ("validate-all", _) => &[0],
-            ("notify" | "reload", Running) if metadata.has(action) => &[0],
-            ("notify", Running) => &[3, 0],
-            ("promote" | "demote", Running) => &[3],
-            ("migrate_to" | "migrate_from", _) if metadata.has(action) => &[0, 1, 2, 4, 5, 6, 7],
-            ("unconfigured", _) if !metadata.required.is_empty() => &[6, 1, 2, 5, 7],
-            ("unknown", _) => {
-                if is_lsb {
-                    &[2, 3]
-                } else {
-                    &[3, 2]
-                }
-            }
+            (Unknown, _) if is_lsb => &[WrongArguments, Unimplemented],
+            (Unknown, _) => &[Unimplemented, WrongArguments],
             _ => return None,
         };
-        Some(("exit-codes", codes))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn the_manual_lists_each_property() {
-        for (name, meaning) in super::PROPERTIES {
-            assert!(
-                include_str!("../../../docs/resource-agents.md")
-                    .contains(&format!("| `{name}` | {meaning} |")),
-                "{name}"
-            );
-        }
+        Some((Property::ExitCodes, codes))
     }
 }

@@ -2,18 +2,25 @@
 //!
 //! Each case runs in a sandbox of its own, where this program plays its steps and notes the facts after each.
 
+#[macro_use]
+mod named_enum;
+
+mod action;
 mod facts;
 mod inside;
 mod judge;
+mod memory;
 mod metadata;
+mod property;
 mod recipe;
 mod sandbox;
 mod search;
 mod step;
 
-pub use inside::play_from_stdin;
-pub use judge::PROPERTIES;
-pub use recipe::Recipe;
+pub use action::Action;
+pub use inside::{PlayError, play_from_stdin};
+pub use property::Property;
+pub use recipe::{Recipe, RecipeError};
 pub use sandbox::shell;
 pub use search::{Finding, Outcome, Search};
-pub use step::Step;
+pub use step::{Condition, Step, StepError};

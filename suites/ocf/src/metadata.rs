@@ -2,17 +2,20 @@
 
 use fencelab_cib::Element;
 
+use crate::Action;
+
 #[derive(Default)]
 pub(crate) struct Metadata {
-    pub(crate) actions: Vec<String>,
+    /// The listed actions that a step can call.
+    pub(crate) actions: Vec<Action>,
     /// The parameters that are required and have no default.
     pub(crate) required: Vec<String>,
     pub(crate) faults: Vec<String>,
 }
 
 impl Metadata {
-    pub(crate) fn has(&self, action: &str) -> bool {
-        self.actions.iter().any(|own| own == action)
+    pub(crate) fn has(&self, action: Action) -> bool {
+        self.actions.contains(&action)
     }
 
     pub(crate) fn read(text: &str) -> Self {
@@ -21,7 +24,7 @@ impl Metadata {
             Err(error) => return Self { faults: vec![format!("it is not XML: {error}")], ..Self::default() },
         };
         let (mut read, actions, parameters) = (Self::default(), root.all("action"), root.all("parameter"));
-        read.actions = actions.iter().map(|action| action.get("name").to_owned()).collect();
+        read.actions = actions.iter().filter_map(|action| Action::from_name(action.get("name"))).collect();
         let mut faults = Vec::new();
         let mut require = |holds: bool, fault: String| faults.extend((!holds).then_some(fault));
         require(
@@ -72,12 +75,48 @@ impl Metadata {
                 format!("{} has no timeout", action.get("name")),
             );
         }
-        ["start", "stop", "monitor", "meta-data"]
-            .iter()
+        [Action::Start, Action::Stop, Action::Monitor, Action::Metadata]
+            .into_iter()
             .for_each(|action| require(read.has(action), format!("{action} is not listed")));
-        for (one, other) in [("promote", "demote"), ("migrate_to", "migrate_from")] {
+        for (one, other) in [(Action::Promote, Action::Demote), (Action::MigrateTo, Action::MigrateFrom)] {
             require(read.has(one) == read.has(other), format!("only one of {one} and {other} is listed"));
         }
         Self { faults, ..read }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SOUND: &str = r#"<resource-agent name="a"><version/><longdesc/><shortdesc/><parameters>
+        <parameter name="port" required="1"><longdesc/><shortdesc/><content type="integer"/></parameter>
+        <parameter name="user" required="1"><longdesc/><shortdesc/><content type="string" default="web"/></parameter>
+        </parameters><actions><action name="start" timeout="1s"/><action name="stop" timeout="2s"/>
+        <action name="monitor" timeout="3s"/><action name="meta-data" timeout="4s"/><action name="status" timeout="5s"/>
+        </actions></resource-agent>"#;
+
+    #[test]
+    fn only_a_parameter_without_a_default_must_be_given() {
+        let metadata = Metadata::read(SOUND);
+        assert_eq!((metadata.required, metadata.faults), (vec!["port".to_owned()], vec![]));
+    }
+
+    #[test]
+    fn each_fault_is_named() {
+        for (right, wrong, words) in [
+            ("</actions>", "", "it is not XML"),
+            (" name=\"a\"", "", "the root must be"),
+            ("<version/>", "", "a needs version, longdesc, shortdesc"),
+            ("\"user\"", "\"port\"", "needs a name of its own"),
+            ("\"port\" required=\"1\"", "\"port\" required=\"yes\"", "must be 0 or 1"),
+            ("integer", "number", "port has no known type"),
+            (" timeout=\"2s\"", "", "stop has no timeout"),
+            ("\"monitor\"", "\"watch\"", "monitor is not listed"),
+            ("\"status\"", "\"promote\"", "only one of promote and demote"),
+        ] {
+            let faults = Metadata::read(&SOUND.replace(right, wrong)).faults;
+            assert!(matches!(&faults[..], [fault] if fault.contains(words)), "{words}: {faults:?}");
+        }
     }
 }

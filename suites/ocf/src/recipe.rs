@@ -1,11 +1,48 @@
 //! What an agent needs to run.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU32;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, ensure};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
+
+const MEMORY_MIB: u32 = 2048;
+
+/// Why there is no recipe.
+#[derive(Debug, thiserror::Error)]
+pub enum RecipeError {
+    /// A file of recipes cannot be read.
+    #[error("{0:#}")]
+    File(anyhow::Error),
+    /// There is nothing at this path.
+    #[error("there is no agent {}; name a file of your own like ./NAME", .0.display())]
+    NoAgent(PathBuf, #[source] std::io::Error),
+    /// There is no program at this path.
+    #[error("nothing at {} is executable; use chmod +x", .0.display())]
+    NotExecutable(PathBuf),
+}
+
+/// A fraction is not among these, because `1.10` would reach the agent as `1.1`.
+#[derive(Deserialize)]
+#[serde(
+    untagged,
+    expecting = "a parameter must be a text, a whole number, true or false; put other values in quotes"
+)]
+enum ParameterValue {
+    Text(String),
+    Integer(i64),
+    Boolean(bool),
+}
+
+fn parameters<'de, D: Deserializer<'de>>(table: D) -> Result<BTreeMap<String, String>, D::Error> {
+    let text = |value| match value {
+        ParameterValue::Text(text) => text,
+        ParameterValue::Integer(number) => number.to_string(),
+        ParameterValue::Boolean(flag) => flag.to_string(),
+    };
+    Ok(BTreeMap::deserialize(table)?.into_iter().map(|(name, value)| (name, text(value))).collect())
+}
 
 /// An agent with its parameters. The commands run in the sandbox.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
@@ -16,6 +53,7 @@ pub struct Recipe {
     /// Whether it is an init script.
     pub lsb: bool,
     /// Its parameters.
+    #[serde(deserialize_with = "parameters")]
     pub parameters: BTreeMap<String, String>,
     /// A command that sets up what the service needs.
     pub prepare: String,
@@ -25,6 +63,8 @@ pub struct Recipe {
     pub crash: Option<String>,
     /// The timeout that its actions need at least.
     pub seconds: u16,
+    /// The MiB that the processes of a sandbox may use, unless it is the default.
+    pub memory: Option<NonZeroU32>,
     /// What the agent needs that a sandbox does not have.
     pub needs: Option<String>,
 }
@@ -41,27 +81,31 @@ impl Recipe {
     ///
     /// # Errors
     /// There is no such agent, or the file is wrong.
-    pub fn find(agent: &str, file: Option<&Path>) -> anyhow::Result<Vec<Self>> {
-        let mut tables: Vec<BTreeMap<String, Self>> = vec![toml::from_str(include_str!("../recipes.toml"))?];
+    pub fn find(agent: &str, file: Option<&Path>) -> Result<Vec<Self>, RecipeError> {
+        let built_in =
+            toml::from_str(include_str!("../recipes.toml")).expect("the built-in recipes are valid");
+        let mut tables: Vec<BTreeMap<String, Self>> = vec![built_in];
         if let Some(path) = file {
-            tables.insert(0, fencelab_host::file::settings(path)?);
+            tables.insert(0, fencelab_host::file::settings(path).map_err(RecipeError::File)?);
         }
+        let absolute =
+            |path: &str| std::path::absolute(path).map_err(|error| RecipeError::NoAgent(path.into(), error));
         let path = match agent.split_once(':') {
             Some(("lsb", name)) if !name.contains('/') => Path::new("/etc/init.d").join(name),
-            Some(("lsb", path)) => std::path::absolute(path)?,
+            Some(("lsb", path)) => absolute(path)?,
             Some(("ocf", rest)) => ocf_root().join("resource.d").join(rest.replace(':', "/")),
-            _ if agent.contains('/') => std::path::absolute(agent)?,
+            _ if agent.contains('/') => absolute(agent)?,
             _ => ocf_root().join("resource.d/heartbeat").join(agent),
         };
-        path.metadata().with_context(|| {
-            format!("there is no agent {}; name a file of your own like ./NAME", path.display())
-        })?;
+        path.metadata().map_err(|error| RecipeError::NoAgent(path.clone(), error))?;
         let mut paths = path.read_dir().map_or_else(
             |_| vec![path.clone()],
             |entries| entries.flatten().map(|entry| entry.path()).collect(),
         );
         paths.retain(|path| path.metadata().is_ok_and(|file| file.is_file() && file.mode() & 0o111 != 0));
-        ensure!(!paths.is_empty(), "nothing at {} is executable; use chmod +x", path.display());
+        if paths.is_empty() {
+            return Err(RecipeError::NotExecutable(path));
+        }
         paths.sort();
         let recipe = |path: PathBuf| {
             let lsb = agent.starts_with("lsb:") || path.with_file_name("").ends_with("init.d");
@@ -80,6 +124,10 @@ impl Recipe {
     #[must_use]
     pub fn name(&self) -> String {
         self.path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    }
+
+    pub(crate) fn memory_mib(&self) -> u32 {
+        self.memory.map_or(MEMORY_MIB, NonZeroU32::get)
     }
 
     /// Some agents have roles only in some configurations, and a cluster does not promote the others.
@@ -105,5 +153,46 @@ impl Recipe {
             .chars()
             .take(200)
             .collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_parameter_is_a_text_a_whole_number_or_a_boolean() {
+        for (value, expected) in [
+            ("'0'", Some("0")),
+            ("0", Some("0")),
+            ("-5", Some("-5")),
+            ("true", Some("true")),
+            ("1.10", None),
+            ("[1]", None),
+        ] {
+            match toml::from_str::<Recipe>(&format!("parameters = {{ startdelay = {value} }}")) {
+                Ok(recipe) => assert_eq!(Some(recipe.parameters["startdelay"].as_str()), expected),
+                Err(error) => assert!(expected.is_none() && error.message().contains("in quotes"), "{error}"),
+            }
+        }
+    }
+
+    #[test]
+    fn the_built_in_recipes_are_valid() {
+        assert!(matches!(Recipe::find("/no/such/agent", None), Err(RecipeError::NoAgent(..))));
+    }
+
+    #[test]
+    fn the_reason_is_the_exit_reason_or_the_last_line_without_secrets() {
+        let recipe =
+            Recipe { parameters: [("password".to_owned(), "Kq7".to_owned())].into(), ..Recipe::default() };
+        for (output, reason) in [
+            ("", ""),
+            ("a\nb\n\n", "b"),
+            ("ocf-exit-reason:a\nb", "a"),
+            ("login with Kq7 failed", "login with **** failed"),
+        ] {
+            assert_eq!(recipe.reason(output), reason);
+        }
     }
 }

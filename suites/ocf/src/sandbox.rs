@@ -3,23 +3,41 @@
 use std::process::Command;
 use std::time::Duration;
 
-use anyhow::{Context, bail};
 use fencelab_host::command;
 
-use crate::Recipe;
-use crate::inside::{Case, Seen};
+use crate::inside::{Case, Observation};
 use crate::recipe::ocf_root;
+use crate::{Recipe, memory};
+
+/// Why a sandbox has no result.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SandboxError {
+    #[error("{0:#}")]
+    Start(anyhow::Error),
+    #[error("the preparation has failed: {0}")]
+    Preparation(String),
+    #[error("the processes of the sandbox use more than {0} MiB; allow more with --memory")]
+    Memory(u32),
+    #[error("the run was interrupted")]
+    Interrupted,
+    #[error("the sandbox hangs, or was killed")]
+    Killed,
+    #[error("the sandbox has given no result: {0}")]
+    NoResult(serde_json::Error),
+}
 
 fn sandbox(recipe: &Recipe) -> Command {
     let mut command = Command::new("setpriv");
     command.args(
-        "--pdeathsig KILL unshare --mount --net --pid --ipc --uts --fork --kill-child sh -euc".split(' '),
+        "--pdeathsig KILL unshare --mount --net --pid --ipc --uts --cgroup --fork --kill-child sh -euc"
+            .split(' '),
     );
     command.args([include_str!("sandbox.sh"), "sh"]).env_clear().envs(recipe.variables());
     command
         .env("PATH", std::env::var("PATH").unwrap_or_default() + ":/usr/sbin:/usr/bin:/sbin:/bin")
         .env("OCF_ROOT", ocf_root());
     command
+        .env("MEMORY_MIB", recipe.memory_mib().to_string())
         .env("PREPARE", &recipe.prepare)
         .env("ATTRIBUTES", include_str!("attributes.sh"))
         .env("AGENT", &recipe.path);
@@ -45,16 +63,24 @@ pub fn shell(recipe: &Recipe, text: &str) -> Command {
     command
 }
 
-pub(crate) fn play(case: &Case, is_stopped: &dyn Fn() -> bool) -> anyhow::Result<Vec<Seen>> {
+pub(crate) fn play(case: &Case, is_stopped: &dyn Fn() -> bool) -> Result<Vec<Observation>, SandboxError> {
+    if is_stopped() {
+        return Err(SandboxError::Interrupted);
+    }
+    let start = || {
+        let mut command = sandbox(&case.recipe);
+        command::start(
+            command.arg(std::env::current_exe()?).args(["ocf", "--inside"]),
+            &serde_json::to_vec(case)?,
+        )
+    };
     let limit = Duration::from_secs(120) + case.timeout * case.steps.len() as u32;
-    let running = command::start(
-        sandbox(&case.recipe).arg(std::env::current_exe()?).args(["ocf", "--inside"]),
-        &serde_json::to_vec(case)?,
-    )?;
-    let ended = running.end_when(|elapsed| elapsed > limit || is_stopped());
+    let ended = start().map_err(SandboxError::Start)?.end_when(|elapsed| elapsed > limit || is_stopped());
     match ended.code {
-        Some(0) => serde_json::from_slice(&ended.output).context("the sandbox has given no result"),
-        Some(_) => bail!("the preparation has failed: {}", case.recipe.reason(&ended.errors)),
-        None => bail!("the run was interrupted, or the sandbox hangs"),
+        Some(0) => serde_json::from_slice(&ended.output).map_err(SandboxError::NoResult),
+        Some(memory::EXCEEDED) => Err(SandboxError::Memory(case.recipe.memory_mib())),
+        Some(_) => Err(SandboxError::Preparation(case.recipe.reason(&ended.errors))),
+        None if is_stopped() => Err(SandboxError::Interrupted),
+        None => Err(SandboxError::Killed),
     }
 }

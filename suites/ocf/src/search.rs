@@ -4,17 +4,18 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{bail, ensure};
 use fencelab_host::{Limit, side_by_side};
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use serde::Serialize;
 
+use crate::action::ExitCode;
 use crate::facts::{self, State};
-use crate::inside::{Case, Seen};
-use crate::judge::{PROPERTIES, Violation, judge};
+use crate::inside::{Case, Observation};
+use crate::judge::{Fault, Violation, judge};
 use crate::metadata::Metadata;
-use crate::{Recipe, Step, sandbox};
+use crate::sandbox::{self, SandboxError};
+use crate::{Action, Condition, Property, Recipe, Step};
 
 /// The first three cover what ocf-tester does.
 const CASES: [&str; 15] = [
@@ -53,11 +54,26 @@ const RANDOM: [&str; 14] = [
 /// Removing one of these would break the agent itself.
 const SHARED_PROGRAMS: [&str; 7] = ["sh", "bash", "dash", "python", "perl", "sleep", "busybox"];
 
+/// Why an agent was not tested completely.
+#[derive(Debug, thiserror::Error)]
+enum SkipReason {
+    #[error(transparent)]
+    Sandbox(#[from] SandboxError),
+    #[error("it needs {0}")]
+    Needs(String),
+    #[error("it needs parameters:{}", .0.iter().map(|name| format!(" -o {name}=…")).collect::<String>())]
+    Parameters(Vec<String>),
+    #[error("start fails with {codes}: {reason}")]
+    StartFails { codes: String, reason: String },
+    #[error("start succeeds, but no service can be seen; say with --alive how to see it")]
+    NoService,
+}
+
 /// A broken property, with the steps that show it.
 #[derive(Debug, Serialize)]
 pub struct Finding {
     /// The property.
-    pub property: &'static str,
+    pub property: Property,
     /// The trouble under which it shows, or `none`.
     pub condition: String,
     /// What the agent does wrong.
@@ -83,6 +99,8 @@ pub struct Outcome {
     pub cases: usize,
     /// Why not all were.
     pub untested: Option<String>,
+    /// The properties that no case could have broken.
+    pub not_observed: BTreeSet<Property>,
     /// What it does wrong, gravest first.
     pub findings: Vec<Finding>,
 }
@@ -113,25 +131,25 @@ impl Search<'_> {
     /// Tests one agent.
     #[must_use]
     pub fn test(&self, recipe: &Recipe) -> Outcome {
-        let mut outcome = Outcome { agent: recipe.name(), path: recipe.path.clone(), ..Outcome::default() };
-        outcome.untested = self.fill(recipe, &mut outcome).err().map(|error| format!("{error:#}"));
-        outcome.findings.sort_by_key(|finding| {
-            (PROPERTIES.iter().position(|(name, _)| *name == finding.property), finding.story.len())
-        });
+        let mut outcome = Outcome {
+            agent: recipe.name(),
+            path: recipe.path.clone(),
+            not_observed: Property::ALL.iter().copied().collect(),
+            ..Outcome::default()
+        };
+        outcome.untested = self.fill(recipe, &mut outcome).err().map(|error| error.to_string());
+        outcome.findings.sort_by_key(|finding| (finding.property, finding.story.len()));
         outcome
     }
 
-    fn play(&self, base: &Case, steps: Vec<Step>) -> anyhow::Result<(Case, Vec<Seen>)> {
+    fn play(&self, base: &Case, steps: Vec<Step>) -> Result<(Case, Vec<Observation>), SandboxError> {
         let case = Case { steps, ..base.clone() };
-        let seen = self.jobs.run(|| {
-            ensure!(!(self.is_stopped)(), "the run was interrupted");
-            sandbox::play(&case, self.is_stopped)
-        })?;
+        let seen = self.jobs.run(|| sandbox::play(&case, self.is_stopped))?;
         (self.progress)();
         Ok((case, seen))
     }
 
-    fn fill(&self, recipe: &Recipe, outcome: &mut Outcome) -> anyhow::Result<()> {
+    fn fill(&self, recipe: &Recipe, outcome: &mut Outcome) -> Result<(), SkipReason> {
         let mut base = Case {
             recipe: recipe.clone(),
             timeout: self.timeout.max(Duration::from_secs(recipe.seconds.into())),
@@ -140,12 +158,14 @@ impl Search<'_> {
         let metadata = if recipe.lsb {
             Metadata::default()
         } else {
-            Metadata::read(&self.play(&base, steps("meta-data"))?.1[1].metadata)
+            let (_, seen) = self.play(&base, steps("meta-data"))?;
+            outcome.not_observed.remove(&Property::Metadata);
+            Metadata::read(&seen[1].metadata)
         };
         if !metadata.faults.is_empty() {
             let (condition, steps) = ("none".to_owned(), "meta-data".to_owned());
             outcome.findings.push(Finding {
-                property: "metadata",
+                property: Property::Metadata,
                 condition,
                 what: metadata.faults.join("; "),
                 steps,
@@ -155,28 +175,22 @@ impl Search<'_> {
         }
         self.learn(&mut base, &metadata)?;
         outcome.service.clone_from(&base.service);
-        let (mut known, mut result) = (Vec::<(&str, String, BTreeSet<&str>)>::new(), Ok(()));
+        let (mut known, mut result) = (Vec::<(Cause, BTreeSet<Condition>)>::new(), Ok(()));
         let cases = self.cases(&base, &metadata).into_iter();
         for played in side_by_side(self.jobs.most(), cases, |steps| self.play(&base, steps)) {
-            let Ok((case, seen)) = played.map_err(|error| result = Err(error)) else { continue };
+            let Ok((case, seen)) = played.map_err(|error| result = Err(error.into())) else { continue };
             outcome.cases += 1;
-            for violation in judge(&case, &metadata, &seen) {
-                // All actions that an agent does not have share one cause.
-                let action = if violation.property == "exit-codes" && !violation.what.ends_with("of 3") {
-                    violation.action.replace("probe", "monitor")
-                } else {
-                    String::new()
-                };
-                let given = conditions(&case.steps[..violation.steps]);
-                let is_given = |condition: &&str| {
-                    given.contains(condition) || *condition == "crash" && given.contains("reuse-pid")
-                };
+            let judged = judge(&case, &metadata, &seen);
+            outcome.not_observed.retain(|property| !judged.observed.contains(property));
+            for violation in judged.violations {
+                let mut given = conditions(&case.steps[..violation.steps]);
+                given.extend(given.contains(&Condition::ReusePid).then_some(Condition::Crash));
                 if !known
                     .iter()
-                    .any(|it| (it.0, &it.1) == (violation.property, &action) && it.2.iter().all(is_given))
+                    .any(|(other, needed)| *other == cause(&violation) && needed.is_subset(&given))
                 {
                     let (finding, needed) = self.shorten(&case, &metadata, &seen, &violation);
-                    known.push((violation.property, action, needed));
+                    known.push((cause(&violation), needed));
                     outcome.findings.push(finding);
                 }
             }
@@ -184,31 +198,26 @@ impl Search<'_> {
         result
     }
 
-    fn learn(&self, base: &mut Case, metadata: &Metadata) -> anyhow::Result<()> {
+    fn learn(&self, base: &mut Case, metadata: &Metadata) -> Result<(), SkipReason> {
         if let Some(needs) = &base.recipe.needs {
-            bail!("it needs {needs}");
+            return Err(SkipReason::Needs(needs.clone()));
         }
         let (_, seen) = self.play(base, steps("start monitor stop start"))?;
-        if seen[1].codes != [Some(0)] {
-            let missing: String = metadata
-                .required
-                .iter()
-                .filter(|name| !base.recipe.parameters.contains_key(*name))
-                .map(|name| format!(" -o {name}=…"))
-                .collect();
-            ensure!(missing.is_empty(), "it needs parameters:{missing}");
-            bail!("start fails with {}: {}", codes(&seen[1]), seen[1].reason);
+        if seen[1].codes != [Some(ExitCode::Success)] {
+            let mut missing = metadata.required.clone();
+            missing.retain(|name| !base.recipe.parameters.contains_key(name));
+            return Err(if missing.is_empty() {
+                SkipReason::StartFails { codes: codes(&seen[1]), reason: seen[1].reason.clone() }
+            } else {
+                SkipReason::Parameters(missing)
+            });
         }
         base.service = facts::service([0, 1, 3, 4].map(|at| &seen[at].facts));
-        ensure!(
-            !base.service.is_empty(),
-            "start succeeds, but no service can be seen; say with --alive how to see it"
-        );
-        base.forks = ["start", "monitor", "stop"]
-            .iter()
-            .zip(&seen[1..])
-            .map(|(action, seen)| ((*action).to_owned(), seen.forks))
-            .collect();
+        if base.service.is_empty() {
+            return Err(SkipReason::NoService);
+        }
+        let forks = seen[1..].iter().map(|seen| seen.forks);
+        base.forks = [Action::Start, Action::Monitor, Action::Stop].into_iter().zip(forks).collect();
         let is_shared = |program: &PathBuf| {
             SHARED_PROGRAMS.iter().any(|name| {
                 program
@@ -232,11 +241,14 @@ impl Search<'_> {
         };
         let random = (0..self.random)
             .map(|_| steps(&((0..6).map(&mut draw).collect::<Vec<_>>().join(" ") + " monitor stop")));
-        let applies = |step: &Step| match (step, step.calls().first().map(String::as_str)) {
+        let applies = |step: &Step| match (step, step.calls().first()) {
             (Step::Reuse | Step::Freeze, _) => facts::has(&base.service, "process"),
-            (_, Some("start" | "stop" | "monitor" | "probe" | "unknown") | None) => true,
-            (_, Some(action @ ("reload" | "migrate_to"))) => metadata.has(action),
-            (_, Some("promote" | "demote")) if !base.recipe.may_be_promoted() => false,
+            (
+                _,
+                Some(Action::Start | Action::Stop | Action::Monitor | Action::Probe | Action::Unknown) | None,
+            ) => true,
+            (_, Some(action @ (Action::Reload | Action::MigrateTo))) => metadata.has(*action),
+            (_, Some(Action::Promote | Action::Demote)) if !base.recipe.may_be_promoted() => false,
             _ => !base.recipe.lsb,
         };
         // Without a program to remove, this would only make the shell library deny that its tools exist.
@@ -252,9 +264,9 @@ impl Search<'_> {
         &self,
         case: &Case,
         metadata: &Metadata,
-        seen: &[Seen],
+        seen: &[Observation],
         violation: &Violation,
-    ) -> (Finding, BTreeSet<&'static str>) {
+    ) -> (Finding, BTreeSet<Condition>) {
         let (mut steps, mut best) = (case.steps[..violation.steps].to_vec(), finding(case, seen, violation));
         let mut tries = |steps: &mut Vec<Step>, fewer: Vec<Step>| {
             let Some(Ok((case, seen))) =
@@ -262,7 +274,7 @@ impl Search<'_> {
             else {
                 return;
             };
-            if let Some(again) = judge(&case, metadata, &seen).iter().find(|it| {
+            if let Some(again) = judge(&case, metadata, &seen).violations.iter().find(|it| {
                 (it.property, &it.action, it.steps)
                     == (violation.property, &violation.action, case.steps.len())
             }) {
@@ -272,7 +284,7 @@ impl Search<'_> {
         // Most steps only look, so it saves time to try without all of those first.
         let changes = |step: &&Step| {
             step.condition().is_some()
-                || step.calls().iter().any(|action| action == "start" || action == "stop")
+                || step.calls().iter().any(|action| matches!(action, Action::Start | Action::Stop))
         };
         let fewer = steps[..steps.len() - 1].iter().filter(changes).chain(steps.last()).cloned().collect();
         tries(&mut steps, fewer);
@@ -288,11 +300,25 @@ impl Search<'_> {
     }
 }
 
-fn conditions(steps: &[Step]) -> BTreeSet<&'static str> {
+/// Violations with the same cause are one finding.
+type Cause = (Property, Option<Action>);
+
+fn cause(violation: &Violation) -> Cause {
+    let action = match (violation.property, violation.fault, violation.action) {
+        // All actions that an agent does not have share one cause.
+        (_, Fault::WrongCode { right: ExitCode::Unimplemented, .. }, _) => None,
+        (Property::ExitCodes, _, Action::Probe) => Some(Action::Monitor),
+        (Property::ExitCodes, _, action) => Some(action),
+        _ => None,
+    };
+    (violation.property, action)
+}
+
+fn conditions(steps: &[Step]) -> BTreeSet<Condition> {
     steps.iter().filter_map(Step::condition).collect()
 }
 
-fn codes(seen: &Seen) -> String {
+fn codes(seen: &Observation) -> String {
     seen.codes
         .iter()
         .map(|code| code.map_or("no end".to_owned(), |code| format!("exit {code}")))
@@ -300,19 +326,19 @@ fn codes(seen: &Seen) -> String {
         .join(", ")
 }
 
-fn finding(case: &Case, seen: &[Seen], violation: &Violation) -> Finding {
+fn finding(case: &Case, seen: &[Observation], violation: &Violation) -> Finding {
     let steps = &case.steps[..violation.steps];
-    let state = |seen: &Seen| match State::of(&case.service, &seen.facts) {
+    let state = |seen: &Observation| match State::of(&case.service, &seen.facts) {
         State::Partial => format!("only {}", Vec::from_iter(&case.service & &seen.facts).join(", ")),
         State::Running => "running".to_owned(),
         State::Stopped => "stopped".to_owned(),
     };
     Finding {
         property: violation.property,
-        condition: Some(Vec::from_iter(conditions(steps)).join("+"))
+        condition: Some(Vec::from_iter(conditions(steps).into_iter().map(Condition::name)).join("+"))
             .filter(|text| !text.is_empty())
             .unwrap_or("none".to_owned()),
-        what: format!("{} {}", violation.action, violation.what),
+        what: format!("{} {}", violation.action, violation.fault),
         steps: steps.iter().map(Step::to_string).collect::<Vec<_>>().join(","),
         story: steps
             .iter()

@@ -3,19 +3,30 @@
 use std::fmt;
 use std::str::FromStr;
 
-use anyhow::ensure;
 use serde::{Deserialize, Serialize};
 
-/// `probe` is a monitor with an interval of 0, and `unconfigured` is validate-all without parameters.
-const ACTIONS: &str = "start stop monitor probe promote demote notify reload migrate_to migrate_from validate-all meta-data unconfigured unknown";
+use crate::Action;
+
+named_enum! {
+    /// A kind of trouble under which a finding shows.
+    #[derive(Serialize)]
+    pub enum Condition {
+        Concurrent = "concurrent", "Actions run at the same time.";
+        Crash = "crash", "The service is destroyed.";
+        Freeze = "freeze", "Its processes are stopped.";
+        Killed = "killed", "An action is killed.";
+        ReusePid = "reuse-pid", "The service is destroyed, and other processes get its ids.";
+        Uninstall = "uninstall", "Its program is removed.";
+    }
+}
 
 /// One step. It is written as `start`, `start@40`, `start+monitor` or `crash`.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub enum Step {
     /// Call these actions at the same time.
-    Call(Vec<String>),
+    Call(Vec<Action>),
     /// Kill an action when it has started this percentage of its usual number of processes.
-    Kill(String, u32),
+    Kill(Action, u8),
     /// Destroy the service without the agent.
     Crash,
     /// Do the same, and give its process ids to other processes.
@@ -26,55 +37,102 @@ pub enum Step {
     Uninstall,
 }
 
-const TROUBLES: [(&str, Step); 4] = [
-    ("crash", Step::Crash),
-    ("reuse-pid", Step::Reuse),
-    ("freeze", Step::Freeze),
-    ("uninstall", Step::Uninstall),
-];
+/// The steps that do not call the agent.
+const TROUBLES: [Step; 4] = [Step::Crash, Step::Reuse, Step::Freeze, Step::Uninstall];
+
+/// Why a text is no step.
+#[derive(Debug, Eq, PartialEq, thiserror::Error)]
+pub enum StepError {
+    /// No action or trouble has this name.
+    #[error("there is no step {0:?}; there are {names}", names = step_names())]
+    Unknown(String),
+    /// This text follows the `@`.
+    #[error("{0:?} is no percentage; write the step like start@75")]
+    Percentage(String),
+}
+
+fn step_names() -> String {
+    let actions = Action::ALL.iter().map(Action::to_string);
+    actions.chain(TROUBLES.iter().map(Step::to_string)).collect::<Vec<_>>().join(" ")
+}
 
 impl Step {
     /// Returns the actions that run to their end.
-    pub(crate) fn calls(&self) -> &[String] {
+    pub(crate) fn calls(&self) -> &[Action] {
         if let Self::Call(actions) = self { actions } else { &[] }
     }
 
-    /// Returns the name of the condition that this step brings about.
-    pub(crate) fn condition(&self) -> Option<&'static str> {
+    /// Returns the condition that this step brings about.
+    pub(crate) fn condition(&self) -> Option<Condition> {
         match self {
-            Self::Call(actions) => (actions.len() > 1).then_some("concurrent"),
-            Self::Kill(..) => Some("killed"),
-            _ => TROUBLES.iter().find(|(_, step)| step == self).map(|(name, _)| *name),
+            Self::Call(actions) => (actions.len() > 1).then_some(Condition::Concurrent),
+            Self::Kill(..) => Some(Condition::Killed),
+            Self::Crash => Some(Condition::Crash),
+            Self::Reuse => Some(Condition::ReusePid),
+            Self::Freeze => Some(Condition::Freeze),
+            Self::Uninstall => Some(Condition::Uninstall),
         }
     }
 }
 
 impl FromStr for Step {
-    type Err = anyhow::Error;
+    type Err = StepError;
 
-    fn from_str(text: &str) -> anyhow::Result<Self> {
-        let action = |name: &str| {
-            ensure!(
-                ACTIONS.split(' ').any(|known| known == name),
-                "there is no step {name:?}; there are {ACTIONS} {}",
-                TROUBLES.map(|it| it.0).join(" ")
-            );
-            Ok(name.to_owned())
-        };
-        Ok(match (TROUBLES.into_iter().find(|(name, _)| *name == text), text.split_once('@')) {
-            (Some((_, trouble)), _) => trouble,
-            (_, Some((name, percent))) => Self::Kill(action(name)?, percent.parse::<u8>()?.into()),
-            _ => Self::Call(text.split('+').map(action).collect::<anyhow::Result<_>>()?),
-        })
+    fn from_str(text: &str) -> Result<Self, StepError> {
+        let action = |name: &str| Action::from_name(name).ok_or_else(|| StepError::Unknown(name.to_owned()));
+        if let Some(trouble) = TROUBLES.into_iter().find(|trouble| trouble.to_string() == text) {
+            return Ok(trouble);
+        }
+        match text.split_once('@') {
+            Some((name, percent)) => Ok(Self::Kill(
+                action(name)?,
+                percent.parse().map_err(|_| StepError::Percentage(percent.to_owned()))?,
+            )),
+            None => text.split('+').map(action).collect::<Result<_, _>>().map(Self::Call),
+        }
     }
 }
 
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Call(actions) => f.write_str(&actions.join("+")),
+            Self::Call(actions) => {
+                f.write_str(&actions.iter().map(|it| it.name()).collect::<Vec<_>>().join("+"))
+            }
             Self::Kill(action, percent) => write!(f, "{action}@{percent}"),
-            _ => f.write_str(self.condition().unwrap_or_default()),
+            _ => self.condition().iter().try_for_each(|condition| condition.fmt(f)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_step_is_written_as_it_is_read() {
+        for (text, step, condition) in [
+            ("validate-all", Step::Call(vec![Action::Validate]), None),
+            ("start+monitor", Step::Call(vec![Action::Start, Action::Monitor]), Some(Condition::Concurrent)),
+            ("stop@60", Step::Kill(Action::Stop, 60), Some(Condition::Killed)),
+            ("reuse-pid", Step::Reuse, Some(Condition::ReusePid)),
+        ] {
+            assert_eq!((step.to_string().as_str(), step.condition()), (text, condition));
+            assert_eq!(text.parse(), Ok(step));
+        }
+    }
+
+    #[test]
+    fn a_wrong_step_is_named() {
+        for (text, words) in [
+            ("begin", "no step \"begin\"; there are start stop"),
+            ("start+", "no step \"\""),
+            ("start+crash", "no step \"crash\""),
+            ("killed", "no step \"killed\""),
+            ("start@half", "\"half\" is no percentage"),
+        ] {
+            let error = text.parse::<Step>().unwrap_err().to_string();
+            assert!(error.contains(words), "{error}");
         }
     }
 }

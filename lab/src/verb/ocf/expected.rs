@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::ensure;
-use fencelab_ocf::{Outcome, PROPERTIES};
+use fencelab_ocf::{Outcome, Property};
 use fencelab_suites::expected::like;
 use serde::Deserialize;
 
@@ -26,7 +26,7 @@ struct Entry {
 
 pub(super) fn read(path: &Path) -> anyhow::Result<Expected> {
     let expected: Expected = fencelab_host::file::settings(path)?;
-    let names = PROPERTIES.map(|(name, _)| name);
+    let names = Vec::from_iter(Property::ALL.iter().map(|property| property.name()));
     for Entry { agent, property, reason, .. } in &expected.finding {
         ensure!(
             names.contains(&property.as_str()),
@@ -48,9 +48,12 @@ impl Expected {
         for entry in &self.finding {
             let own: Vec<_> =
                 outcomes.iter_mut().filter(|outcome| fits(&entry.agent, &outcome.agent)).collect();
-            let mut is_missed = !entry.seldom && own.iter().any(|outcome| outcome.untested.is_none());
+            let is_observed =
+                |outcome: &Outcome| outcome.not_observed.iter().all(|it| it.name() != entry.property);
+            let mut is_missed =
+                !entry.seldom && own.iter().any(|outcome| outcome.untested.is_none() && is_observed(outcome));
             for finding in own.into_iter().flat_map(|outcome| &mut outcome.findings) {
-                if finding.property == entry.property
+                if finding.property.name() == entry.property
                     && fits(entry.condition.as_deref().unwrap_or("*"), &finding.condition)
                 {
                     (finding.expected, is_missed) = (Some(entry.reason.clone()), false);

@@ -2,6 +2,7 @@
 
 mod expected;
 
+use std::num::NonZeroU32;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -58,6 +59,9 @@ pub(crate) struct OcfArgs {
     /// The number of sandboxes at the same time.
     #[arg(long, value_name = "N", default_value_t = 6, value_parser = clap::value_parser!(u8).range(1..))]
     jobs: u8,
+    /// The MiB that the processes of each sandbox may use; 2048 unless a recipe says otherwise. Its files may take 3/4 of that, too.
+    #[arg(long, value_name = "MIB")]
+    memory: Option<NonZeroU32>,
     /// A file of known findings, which are shown but do not fail the run.
     #[arg(long, value_name = "FILE")]
     expected: Option<PathBuf>,
@@ -86,7 +90,7 @@ impl OcfArgs {
             .agents
             .iter()
             .map(|agent| Recipe::find(agent, self.recipes.as_deref()))
-            .collect::<anyhow::Result<Vec<_>>>()?
+            .collect::<Result<Vec<_>, _>>()?
             .concat();
         for recipe in &mut recipes {
             recipe.parameters.extend(self.options.clone());
@@ -94,6 +98,7 @@ impl OcfArgs {
                 format!("({}\n:)\n{}", recipe.prepare, self.prepare.as_deref().unwrap_or_default());
             recipe.alive = self.alive.clone().or(recipe.alive.take());
             recipe.crash = self.crash.clone().or(recipe.crash.take());
+            recipe.memory = self.memory.or(recipe.memory);
             recipe.needs.take_if(|_| !self.options.is_empty());
         }
         Ok(recipes)
