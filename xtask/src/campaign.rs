@@ -36,6 +36,8 @@ enum Campaign {
     Cts,
     /// Long searches for faults in our agents and daemons, and all suites for ClusterLabs' agents.
     Hunts,
+    /// 2,100 generated histories of a ticket, with boothd alone and with our daemon among boothds. It needs root.
+    Tickets,
     /// The documentation of all programs and libraries.
     Docs,
     /// The measurements of benches/README.md, each of which fails if it misses a target.
@@ -68,6 +70,7 @@ impl Campaign {
             Self::Matrix => matrix().needs(),
             Self::Cts => stack::cts_needs(),
             Self::Hunts => Needs { programs: peers::LAB.to_vec(), ..Needs::default() },
+            Self::Tickets => Needs { programs: TICKET_PEERS.to_vec(), ..Needs::default() },
             Self::Docs => Needs { libraries: Part::Lint.needs().libraries, ..Needs::default() },
             Self::Benches => benches.iter().map(|bench| bench.needs()).fold(Needs::default(), Needs::and),
         }
@@ -78,6 +81,7 @@ impl Campaign {
             Self::Matrix => all_of([quick_matrix(), matrix_with_peers()]),
             Self::Cts => all_of([stack::cts_with_known_failure(), stack::cts_cli()]),
             Self::Hunts => hunts(),
+            Self::Tickets => ticket_histories(),
             Self::Docs => {
                 let mut doc = cargo();
                 doc.args(["doc", "--workspace", "--no-deps", "--locked"]).env("RUSTDOCFLAGS", "-D warnings");
@@ -129,6 +133,18 @@ fn hunts() -> anyhow::Result<()> {
         HUNTS.iter().map(|hunt| {
             run(hunt, Command::new(&program).args(hunt.split(' ')).current_dir(workspace_root()))
         }),
+    )
+}
+
+const TICKET_PEERS: [(&str, &str); 3] = [("boothd", "booth"), ("ip", "iproute2"), ("python3", "python3")];
+
+/// The histories are divided, because a script may run for 10 minutes.
+fn ticket_histories() -> anyhow::Result<()> {
+    run("tickets: daemon", cargo().args(["build", "--profile=test", "--locked", "--bin=fencelab-ticket"]))?;
+    all_of(
+        (0..2100)
+            .step_by(300)
+            .map(|seed| stack::script("ticket-histories", &[&format!("--seed {seed} --count 300")])),
     )
 }
 

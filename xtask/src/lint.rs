@@ -47,6 +47,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "python",
         "suites/src/warm",
         "benches/src",
+        "suites/cluster",
     ]);
     run("scripts: ruff", &mut ruff)?;
     let mut mypy = LINTERS.command("mypy");

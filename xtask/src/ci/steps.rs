@@ -68,7 +68,24 @@ const CLUSTERS: Work = SideBySide(&[
     Step("tickets", &[Cluster], |name, _| {
         stack::script(
             name,
-            &["obb failover", "bob failover", "obo their_client", "ooo reconnection", "ooo manual"],
+            &[
+                "obb failover",
+                "bob failover",
+                "obo their_client",
+                "ooo reconnection",
+                "ooo manual",
+                "ooo unreadable_cib",
+                "ooo daemon_basics",
+            ],
+        )
+    }),
+    Step("ticket-histories", &[Cluster], |name, _| {
+        stack::script(
+            name,
+            &[
+                "--safety-only --mix obb --steps grant:1,fail:1,revoke:2,start:1",
+                "--safety-only --count 7 --length 5",
+            ],
         )
     }),
 ]);
