@@ -14,9 +14,13 @@ fi
 mix=-$1 expire=8 pids=()
 
 mkdir /run/booth
-# boothd runs as another user, and crm_ticket does not lock a file by itself.
+# The daemons run as other users, and crm_ticket does not lock a file by itself.
 umask 0
-install /dev/stdin crm_ticket <<<$'#!/bin/sh\nexec flock "$CIB_file" /usr/sbin/crm_ticket "$@"'
+install /dev/stdin crm_ticket <<'END'
+#!/bin/sh
+case $* in *--get-attr*) [ ! -e "$CIB_file.unreadable" ] || exit 102 ;; esac
+exec flock "$CIB_file" /usr/sbin/crm_ticket "$@"
+END
 PATH=$PWD:$PATH
 install -m 600 /dev/stdin key <<<'the key of this test'
 install /dev/stdin handler <<<$'#!/bin/sh\n! test -e /run/lab/ill-$BOOTH_LOCAL'
@@ -98,6 +102,27 @@ attr_prereq_fail() { attr_prereq stale && sleep $((3 * expire)) && stop 3 && awa
 # The following are not among booth's scenarios. booth can fail the first two.
 reconnection() { external_prog_failed && rm ill-* && cut 2 && await holds 1 && sleep 2 && heal && stays; }
 daemon_killed() { grant && stop 1 && await holds 2 && sleep 1; }
+# The timer that the first daemon has left cannot find out that the second one has renewed the lease.
+unreadable_cib() {
+  grant && touch cib1.unreadable && stop 1 && start 1 && await grep -q 'cannot read whether' 1.log && agree 1 &&
+    stop 1 && rm cib1.unreadable && await agree 2 && await grep -q 'revoked t, because' 1.log
+}
+users() { start 1 3 && [ "$(ps -o user:9= -p "${pids[1]},${pids[3]}" | xargs)" = 'hacluster nobody' ]; }
+idle_clients() {
+  local idle
+  start 3
+  for _ in {1..100}; do exec {idle}<>/dev/tcp/127.0.0.3/9929 && printf x >&"$idle"; done
+  prints 'ticket: t' ask 3 list
+}
+own_address() {
+  echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind
+  ip address add 192.0.2.3/32 dev lo
+  mount -t tmpfs tmpfs /etc/booth
+  sed s/127.0.0/192.0.2/ booth.conf >/etc/booth/web.conf
+  fencelab-ticket daemon -c web --state . 2>web.log &
+  await fencelab-ticket list -c web
+}
+daemon_basics() { users && stop 3 && idle_clients && own_address; }
 manual() { echo 'mode = manual' >>booth.conf && grant && ask 2 revoke t 2>>client.log && await agree none && give 2; }
 seconds() { sed -i 's/500ms/1/; s/^retries.*/retries = 3/; s/^expire.*/expire = 10/' booth.conf && split_leader; }
 unsigned() { sed -i /^authfile/d booth.conf && their_client; }

@@ -4,7 +4,55 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context, bail, ensure};
+/// Why a file cannot be used.
+#[derive(Debug, Eq, PartialEq, thiserror::Error)]
+pub enum ConfigError {
+    /// The line of this number is wrong.
+    #[error("line {0}: {1}")]
+    Line(usize, LineError),
+    /// There are too few or too many members.
+    #[error("there must be 2 to 16 lines with `site` or `arbitrator`")]
+    MemberCount,
+    /// The times of this ticket are too short.
+    #[error("ticket {0}: expire must be 3 s or more, and timeout more than 0")]
+    ShortTimes(String),
+    /// A renewal of this ticket could outlast the next one.
+    #[error(
+        "ticket {0}: timeout * (retries + 1) must be less than renewal-freq, which is half of expire by default"
+    )]
+    SlowRenewal(String),
+}
+
+/// What is wrong with a line.
+#[derive(Debug, Eq, PartialEq, thiserror::Error)]
+pub enum LineError {
+    /// It has no `=`.
+    #[error("expected `name = value`; a comment starts with `#`")]
+    Syntax,
+    /// Its value has only one quote.
+    #[error("the closing quote is missing")]
+    OpenQuote,
+    /// There is no option of this name.
+    #[error("{0:?} is no option of booth; options are in lower case")]
+    UnknownOption(String),
+    /// The option of this name needs a time.
+    #[error("write {0} in seconds, or like `500ms`")]
+    Time(String),
+    /// An option has a value that it cannot have.
+    #[error("{option} must be {expected}")]
+    Value {
+        /// The option.
+        option: String,
+        /// The values that it can have.
+        expected: &'static str,
+    },
+    /// A member of this name cannot be found.
+    #[error("{0:?} is no address or known host")]
+    UnknownHost(String),
+    /// A member or a ticket of this name exists already.
+    #[error("{0} is listed twice")]
+    Duplicate(String),
+}
 
 /// A site or an arbitrator.
 #[derive(Clone, Debug)]
@@ -27,13 +75,47 @@ impl Member {
     }
 }
 
+/// Who wants a site to get a ticket.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum GrantKind {
+    /// An administrator.
+    Manual,
+    /// The site itself, after the holder has failed.
+    Automatic,
+}
+
 /// What an attribute must be for a site to get a ticket.
 #[derive(Clone, Debug)]
 pub(crate) struct Prerequisite {
-    pub(crate) is_for_administrator: bool,
+    pub(crate) kind: GrantKind,
     pub(crate) name: String,
-    pub(crate) is_equal: bool,
-    pub(crate) value: String,
+    must_be_equal: bool,
+    value: String,
+}
+
+impl Prerequisite {
+    fn parse(text: &str) -> Option<Self> {
+        let [kind @ ("auto" | "manual"), name, test @ ("eq" | "ne"), value] =
+            text.split_whitespace().collect::<Vec<_>>()[..]
+        else {
+            return None;
+        };
+        let kind = if kind == "manual" { GrantKind::Manual } else { GrantKind::Automatic };
+        Some(Self { kind, name: name.to_owned(), must_be_equal: test == "eq", value: value.to_owned() })
+    }
+
+    pub(crate) fn holds(&self, value: Option<&String>) -> bool {
+        (value == Some(&self.value)) == self.must_be_equal
+    }
+}
+
+/// The user and group that a daemon runs as, each by name or number.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Credentials {
+    /// The user.
+    pub user: String,
+    /// The group. Without one, it is the user's primary group.
+    pub group: Option<String>,
 }
 
 /// The options of one ticket.
@@ -84,142 +166,241 @@ pub struct Config {
     pub members: Vec<Member>,
     /// The tickets.
     pub tickets: Vec<Ticket>,
+    /// The account of a site, which needs access to the CIB.
+    pub site_credentials: Credentials,
+    /// The account of an arbitrator.
+    pub arbitrator_credentials: Credentials,
     /// Messages count in seconds, unless a time in the file needs milliseconds.
     pub(crate) unit: Duration,
 }
 
 const DEFAULTS: &str = "__defaults__";
 
+/// A configuration that is being read.
+struct Parser<R> {
+    config: Config,
+    resolve: R,
+    defaults: Ticket,
+    /// Whether the options of a ticket go to the defaults, and not to the last ticket.
+    is_in_defaults: bool,
+}
+
+fn wrong_value(option: &str, expected: &'static str) -> LineError {
+    LineError::Value { option: option.to_owned(), expected }
+}
+
+fn split_line(line: &str) -> Result<(&str, &str), LineError> {
+    let (option, value) = line.split_once('=').ok_or(LineError::Syntax)?;
+    let value = value.trim();
+    let value = match value.chars().next() {
+        Some(quote @ ('"' | '\'')) => value[1..].split_once(quote).ok_or(LineError::OpenQuote)?.0,
+        _ => value.split_once('#').map_or(value, |(value, _)| value.trim()),
+    };
+    Ok((option.trim(), value))
+}
+
+impl<R: Fn(&str) -> Option<IpAddr>> Parser<R> {
+    fn read_line(&mut self, line: &str) -> Result<(), LineError> {
+        let (option, value) = split_line(line)?;
+        let wrong = |expected| wrong_value(option, expected);
+        let name =
+            || (!value.is_empty()).then(|| value.to_owned()).ok_or_else(|| wrong("a name or a number"));
+        match option {
+            "transport" if value.eq_ignore_ascii_case("udp") => {}
+            "transport" => return Err(wrong("UDP")),
+            "port" => self.config.port = value.parse().map_err(|_| wrong("a number below 65536"))?,
+            "authfile" => self.config.authfile = Some(value.into()),
+            "maxtimeskew" => self.config.skew_max = self.time(option, value)?,
+            "site" | "arbitrator" => self.add_member(value, option == "site")?,
+            "site-user" => self.config.site_credentials.user = name()?,
+            "site-group" => self.config.site_credentials.group = Some(name()?),
+            "arbitrator-user" => self.config.arbitrator_credentials.user = name()?,
+            "arbitrator-group" => self.config.arbitrator_credentials.group = Some(name()?),
+            "ticket" if value == DEFAULTS => self.is_in_defaults = true,
+            "ticket" => self.add_ticket(value)?,
+            "expire" => self.ticket().expire = self.time(option, value)?,
+            "timeout" => self.ticket().timeout = self.time(option, value)?,
+            "renewal-freq" => self.ticket().renewal = Some(self.time(option, value)?),
+            "acquire-after" => self.ticket().acquire_after = self.time(option, value)?,
+            "retries" => {
+                let retries = value.parse().ok().filter(|retries| (3..=100).contains(retries));
+                self.ticket().retries = retries.ok_or_else(|| wrong("3 to 100"))?;
+            }
+            "before-acquire-handler" => {
+                self.ticket().handler = value.split_whitespace().map(str::to_owned).collect()
+            }
+            "mode" => {
+                self.ticket().is_manual = match value.to_ascii_lowercase().as_str() {
+                    "manual" => true,
+                    "auto" | "automatic" => false,
+                    _ => return Err(wrong("`manual` or `automatic`")),
+                }
+            }
+            "attr-prereq" => {
+                let prerequisite =
+                    Prerequisite::parse(value).ok_or_else(|| wrong("`auto|manual NAME eq|ne VALUE`"))?;
+                self.ticket().prerequisites.push(prerequisite);
+            }
+            // booth does not use the weights either, and an authfile is always used.
+            "name" | "debug" | "weights" | "enable-authfile" => {}
+            _ => return Err(LineError::UnknownOption(option.to_owned())),
+        }
+        Ok(())
+    }
+
+    fn ticket(&mut self) -> &mut Ticket {
+        self.config.tickets.last_mut().filter(|_| !self.is_in_defaults).unwrap_or(&mut self.defaults)
+    }
+
+    fn time(&mut self, option: &str, value: &str) -> Result<Duration, LineError> {
+        let (number, millis) = value.strip_suffix("ms").map_or((value, 1000), |number| (number, 1));
+        let number: u32 = number.parse().map_err(|_| LineError::Time(option.to_owned()))?;
+        let time = Duration::from_millis(millis) * number;
+        if time.subsec_millis() > 0 {
+            self.config.unit = Duration::from_millis(1);
+        }
+        Ok(time)
+    }
+
+    fn add_member(&mut self, name: &str, is_site: bool) -> Result<(), LineError> {
+        let address = name.parse().ok().or_else(|| (self.resolve)(name));
+        let member =
+            Member { address: address.ok_or_else(|| LineError::UnknownHost(name.to_owned()))?, is_site };
+        if self.config.member(member.id()).is_some() {
+            return Err(LineError::Duplicate(name.to_owned()));
+        }
+        self.config.members.push(member);
+        Ok(())
+    }
+
+    fn add_ticket(&mut self, name: &str) -> Result<(), LineError> {
+        let is_plain = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_/".contains(&byte));
+        if !is_plain || !(1..64).contains(&name.len()) {
+            return Err(wrong_value("ticket", "a name of 1 to 63 letters, digits, `-`, `_` or `/`"));
+        }
+        if self.config.tickets.iter().any(|other| other.name == name) {
+            return Err(LineError::Duplicate(name.to_owned()));
+        }
+        self.config.tickets.push(Ticket { name: name.to_owned(), ..self.defaults.clone() });
+        self.is_in_defaults = false;
+        Ok(())
+    }
+}
+
 impl Config {
     /// Reads a file. `resolve` looks up host names.
     ///
     /// # Errors
     /// An option is unknown or wrong.
-    pub fn parse(text: &str, resolve: impl Fn(&str) -> Option<IpAddr>) -> anyhow::Result<Self> {
+    pub fn parse(text: &str, resolve: impl Fn(&str) -> Option<IpAddr>) -> Result<Self, ConfigError> {
         let seconds = Duration::from_secs;
-        let defaults = Ticket { expire: seconds(600), timeout: seconds(5), retries: 10, ..Ticket::default() };
-        let mut config = Self {
+        let config = Self {
             port: 9929,
             authfile: None,
             skew_max: seconds(600),
             members: Vec::new(),
-            tickets: vec![defaults],
+            tickets: Vec::new(),
+            site_credentials: Credentials {
+                user: "hacluster".to_owned(),
+                group: Some("haclient".to_owned()),
+            },
+            arbitrator_credentials: Credentials { user: "nobody".to_owned(), group: None },
             unit: seconds(1),
         };
-        for (number, line) in (1..)
-            .zip(text.lines().map(str::trim))
-            .filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
-        {
-            config.read(line, &resolve).with_context(|| format!("line {number}"))?;
+        let defaults = Ticket { expire: seconds(600), timeout: seconds(5), retries: 10, ..Ticket::default() };
+        let mut parser = Parser { config, resolve, defaults, is_in_defaults: true };
+        for (number, line) in (1..).zip(text.lines().map(str::trim)) {
+            if !line.is_empty() && !line.starts_with('#') {
+                parser.read_line(line).map_err(|error| ConfigError::Line(number, error))?;
+            }
         }
-        config.tickets.remove(0);
-        ensure!(
-            (2..=16).contains(&config.members.len()),
-            "there must be 2 to 16 lines with `site` or `arbitrator`"
-        );
-        for ticket in &config.tickets {
-            let name = &ticket.name;
-            ensure!(
-                ticket.expire >= seconds(3) && !ticket.timeout.is_zero(),
-                "ticket {name}: expire must be 3 s or more, and timeout more than 0"
-            );
-            ensure!(
-                ticket.timeout * (ticket.retries + 1) < ticket.renewal(),
-                "ticket {name}: timeout * (retries + 1) must be less than renewal-freq, which is half of expire by default"
-            );
-        }
-        Ok(config)
+        parser.config.validate().map(|()| parser.config)
     }
 
-    fn read(&mut self, line: &str, resolve: impl Fn(&str) -> Option<IpAddr>) -> anyhow::Result<()> {
-        let (key, value) =
-            line.split_once('=').context("expected `name = value`; a comment starts with `#`")?;
-        let (key, value) = (key.trim(), value.trim());
-        let value = match value.chars().next() {
-            Some(quote @ ('"' | '\'')) => {
-                value[1..].split_once(quote).context("the closing quote is missing")?.0
+    fn validate(&self) -> Result<(), ConfigError> {
+        if !(2..=16).contains(&self.members.len()) {
+            return Err(ConfigError::MemberCount);
+        }
+        for ticket in &self.tickets {
+            if ticket.expire < Duration::from_secs(3) || ticket.timeout.is_zero() {
+                return Err(ConfigError::ShortTimes(ticket.name.clone()));
             }
-            _ => value.split('#').next().unwrap_or_default().trim(),
-        };
-        let mut time = || {
-            let (number, ms) = value.strip_suffix("ms").map_or((value, 1000), |number| (number, 1));
-            let time = Duration::from_millis(ms)
-                * number.parse().ok().with_context(|| format!("write {key} in seconds, or like `500ms`"))?;
-            if time.subsec_millis() > 0 {
-                self.unit = Duration::from_millis(1);
+            if ticket.timeout * (ticket.retries + 1) >= ticket.renewal() {
+                return Err(ConfigError::SlowRenewal(ticket.name.clone()));
             }
-            anyhow::Ok(time)
-        };
-        let last = self.tickets.len() - 1;
-        let ticket = &mut self.tickets[last];
-        match key {
-            "transport" => ensure!(value.eq_ignore_ascii_case("udp"), "the transport must be UDP"),
-            "port" => self.port = value.parse().context("the port must be a number below 65536")?,
-            "authfile" => self.authfile = Some(value.into()),
-            "maxtimeskew" => self.skew_max = time()?,
-            "site" | "arbitrator" => {
-                let address = value
-                    .parse()
-                    .ok()
-                    .or_else(|| resolve(value))
-                    .with_context(|| format!("{value:?} is no address or known host"))?;
-                let member = Member { address, is_site: key == "site" };
-                ensure!(
-                    self.members.iter().all(|other| other.id() != member.id()),
-                    "{value} is listed twice"
-                );
-                self.members.push(member);
-            }
-            "ticket" if value == DEFAULTS => ensure!(last == 0, "{DEFAULTS} must be the first ticket"),
-            "ticket" => {
-                let is_plain =
-                    value.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_/".contains(&byte));
-                ensure!(
-                    is_plain && (1..64).contains(&value.len()),
-                    "the name of a ticket has 1 to 63 letters, digits, `-`, `_` or `/`"
-                );
-                ensure!(self.tickets.iter().all(|other| other.name != value), "{value} is listed twice");
-                self.tickets.push(Ticket { name: value.to_owned(), ..self.tickets[0].clone() });
-            }
-            "expire" => ticket.expire = time()?,
-            "timeout" => ticket.timeout = time()?,
-            "renewal-freq" => ticket.renewal = Some(time()?),
-            "acquire-after" => ticket.acquire_after = time()?,
-            "retries" => {
-                ticket.retries = value
-                    .parse()
-                    .ok()
-                    .filter(|n| (3..=100).contains(n))
-                    .context("retries must be 3 to 100")?
-            }
-            "before-acquire-handler" => {
-                ticket.handler = value.split_whitespace().map(str::to_owned).collect()
-            }
-            "mode" => ticket.is_manual = value.eq_ignore_ascii_case("manual"),
-            "attr-prereq" => {
-                let [kind @ ("auto" | "manual"), name, test @ ("eq" | "ne"), value] =
-                    value.split_whitespace().collect::<Vec<_>>()[..]
-                else {
-                    bail!("write attr-prereq as `auto|manual NAME eq|ne VALUE`");
-                };
-                ticket.prerequisites.push(Prerequisite {
-                    is_for_administrator: kind == "manual",
-                    name: name.to_owned(),
-                    is_equal: test == "eq",
-                    value: value.to_owned(),
-                });
-            }
-            // booth does not use the weights either, and the service manager chooses the user.
-            "name" | "debug" | "weights" | "site-user" | "site-group" | "arbitrator-user"
-            | "arbitrator-group" | "enable-authfile" => {}
-            _ => bail!("{key:?} is no option of booth; options are in lower case"),
         }
         Ok(())
+    }
+
+    /// Returns the account of a member.
+    #[must_use]
+    pub fn credentials(&self, member: usize) -> &Credentials {
+        if self.members[member].is_site { &self.site_credentials } else { &self.arbitrator_credentials }
     }
 
     /// Returns the position of the member with this number.
     #[must_use]
     pub fn member(&self, id: u32) -> Option<usize> {
         self.members.iter().position(|member| member.id() == id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn config(more: &str) -> Result<Config, ConfigError> {
+        let text =
+            format!("site=192.0.2.1\nsite = '192.0.2.2' # two\narbitrator=third # three\nticket=t\n{more}");
+        Config::parse(&text, |name| (name == "third").then_some([192, 0, 2, 3].into()))
+    }
+
+    #[test]
+    fn mistakes_in_a_file_are_named() {
+        for (line, words) in [
+            ("expire", "line 5: expected `name = value`"),
+            ("expire = 1m", "line 5: write expire in seconds"),
+            ("Expire=9", "lower case"),
+            ("expire=2", "3 s or more"),
+            ("expire=60", "renewal-freq"),
+            ("ticket=a b", "letters"),
+            ("ticket=t", "t is listed twice"),
+            ("site=third", "third is listed twice"),
+            ("site=fourth", "no address or known host"),
+            ("authfile='key", "closing quote"),
+            ("transport=sctp", "transport must be UDP"),
+            ("port=65536", "below 65536"),
+            ("retries=2", "3 to 100"),
+            ("mode=manul", "`manual` or `automatic`"),
+            ("attr-prereq=auto a is b", "eq|ne"),
+            ("site-user=", "a name or a number"),
+        ] {
+            let error = config(line).unwrap_err().to_string();
+            assert!(error.contains(words), "{line}: {error}");
+        }
+        assert_eq!(Config::parse("site=192.0.2.1", |_| None).unwrap_err(), ConfigError::MemberCount);
+    }
+
+    #[test]
+    fn defaults_apply_to_the_tickets_after_them() {
+        let text = "ticket=__defaults__\nexpire=300\nticket=u\nticket=v\nexpire=200\nticket=w";
+        let tickets = config(text).unwrap().tickets;
+        assert_eq!(
+            Vec::from_iter(tickets.iter().map(|ticket| ticket.expire.as_secs())),
+            [600, 300, 200, 300]
+        );
+    }
+
+    #[test]
+    fn each_role_has_its_account() {
+        for (text, member, user, group) in [
+            ("", 0, "hacluster", Some("haclient")),
+            ("", 2, "nobody", None),
+            ("site-user=a\narbitrator-group=b", 0, "a", Some("haclient")),
+            ("site-user=a\narbitrator-group=b", 2, "nobody", Some("b")),
+        ] {
+            let expected = Credentials { user: user.to_owned(), group: group.map(str::to_owned) };
+            assert_eq!(*config(text).unwrap().credentials(member), expected);
+        }
     }
 }

@@ -2,4 +2,5 @@
 
 pub mod config;
 pub mod lease;
+pub mod record;
 pub mod wire;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use fencelab_ticket::config::{Member, Ticket};
 use fencelab_ticket::lease::{Effect, Event, State};
-use fencelab_ticket::wire::{Code, Message};
+use fencelab_ticket::wire::{Command, Message, Reason};
 
 use crate::scenario::Dice;
 
@@ -23,9 +23,9 @@ pub(crate) struct Booth<'a> {
     expires: Duration,
     voted_for: Option<usize>,
     /// The reason of the last election, which a holder gives again after it has lost the ticket.
-    reason: Code,
+    reason: Reason,
     /// The open request, how often it was repeated, and whom each answer names.
-    request: Option<(Code, u32, BTreeMap<usize, Option<usize>>)>,
+    request: Option<(Command, u32, BTreeMap<usize, Option<usize>>)>,
     wakes: Duration,
 }
 
@@ -49,7 +49,7 @@ impl<'a> Booth<'a> {
             committed_term: stored.term,
             expires: stored.left,
             voted_for: None,
-            reason: Code::AGAIN,
+            reason: Reason::Reacquire,
             request: None,
             wakes: if stored.holder.is_some() { Duration::ZERO } else { Duration::MAX },
         }
@@ -58,12 +58,12 @@ impl<'a> Booth<'a> {
     pub(crate) fn handle(&mut self, now: Duration, event: Event) -> Vec<Effect> {
         self.now = now;
         match event {
-            Event::Grant { .. } => (self.reason, self.wakes) = (Code::ADMINISTRATOR, now),
+            Event::Grant { .. } => (self.reason, self.wakes) = (Reason::Administrator, now),
             Event::Tick if now >= self.wakes => self.wake(),
-            Event::Checked(true) if self.leads() => self.ask(Code::HEARTBEAT),
+            Event::Checked(true) if self.leads() => self.ask(Command::Heartbeat),
             Event::Checked(false) if self.leads() => {
                 self.forget(self.reason);
-                self.ask(Code::VOTE);
+                self.ask(Command::Vote);
                 (self.request, self.wakes) = (None, Duration::MAX);
             }
             Event::Message(from, message) if message.term >= self.committed_term => {
@@ -91,31 +91,30 @@ impl<'a> Booth<'a> {
         }));
     }
 
-    fn send(&mut self, to: usize, command: Code, request: Code) {
-        let leader = if command == Code::VOTE { self.voted_for } else { self.leader.or(self.voted_for) };
+    fn send(&mut self, to: usize, command: Command, request: Option<Command>) {
+        let leader = if command == Command::Vote { self.voted_for } else { self.leader.or(self.voted_for) };
         let valid_for = Duration::from_secs(self.left().as_secs());
         self.effects.push(Effect::Send(
             to,
             Message {
-                command,
                 request,
                 reason: self.reason,
                 leader,
                 term: self.term,
                 valid_for,
-                ..Message::default()
+                ..Message::new(command)
             },
         ));
     }
 
-    fn ask(&mut self, command: Code) {
+    fn ask(&mut self, command: Command) {
         self.repeat(command, 0, [(self.own, Some(self.own))].into());
     }
 
-    fn repeat(&mut self, command: Code, count: u32, answers: BTreeMap<usize, Option<usize>>) {
+    fn repeat(&mut self, command: Command, count: u32, answers: BTreeMap<usize, Option<usize>>) {
         (0..self.members.len())
             .filter(|to| !answers.contains_key(to))
-            .for_each(|to| self.send(to, command, Code::OK));
+            .for_each(|to| self.send(to, command, None));
         (self.request, self.wakes) = (Some((command, count, answers)), self.now + self.ticket.timeout);
     }
 
@@ -123,7 +122,7 @@ impl<'a> Booth<'a> {
         Duration::from_millis(self.dice.below(1000).into())
     }
 
-    fn forget(&mut self, reason: Code) {
+    fn forget(&mut self, reason: Reason) {
         (self.leader, self.voted_for, self.request, self.expires) = (None, None, None, self.now);
         (self.reason, self.committed_term, self.wakes) = (reason, self.term, self.now + self.jitter());
         self.store();
@@ -131,7 +130,7 @@ impl<'a> Booth<'a> {
 
     fn stand(&mut self, raises_term: bool) {
         (self.term, self.voted_for) = (self.term + u32::from(raises_term), Some(self.own));
-        self.ask(Code::ASK_VOTE);
+        self.ask(Command::AskVote);
         self.wakes = self.now + self.ticket.timeout + self.jitter();
     }
 
@@ -139,16 +138,16 @@ impl<'a> Booth<'a> {
         let renewal = (self.expires + self.ticket.renewal()).saturating_sub(self.ticket.expire);
         match self.request.take() {
             _ if self.leader.is_some() && self.left().is_zero() => {
-                self.forget(if self.leads() { self.reason } else { Code::LOST })
+                self.forget(if self.leads() { self.reason } else { Reason::Lost })
             }
-            Some((Code::ASK_VOTE, _, votes)) => {
+            Some((Command::AskVote, _, votes)) => {
                 let own = votes.values().filter(|vote| **vote == Some(self.own)).count();
                 if own * 2 <= self.members.len() {
                     return self.stand(own * 2 == votes.len());
                 }
                 (self.leader, self.voted_for, self.committed_term) = (Some(self.own), None, self.term);
                 self.expires = self.now + self.ticket.expire;
-                self.ask(Code::HEARTBEAT);
+                self.ask(Command::Heartbeat);
             }
             Some((command, count, answers)) if count < self.ticket.retries => {
                 self.repeat(command, count + 1, answers)
@@ -174,10 +173,10 @@ impl<'a> Booth<'a> {
         let is_valid = has_other && !self.left().is_zero();
         match message.command {
             // A request that names a release as its reason overrides a valid lease.
-            Code::ASK_VOTE if is_old || is_valid && message.reason != Code::STEPPED_DOWN => {
-                self.send(from, Code::REJECTION, Code::ASK_VOTE)
+            Command::AskVote if is_old || is_valid && message.reason != Reason::SteppedDown => {
+                self.send(from, Command::Rejection, Some(Command::AskVote))
             }
-            Code::ASK_VOTE => {
+            Command::AskVote => {
                 if message.term > self.term {
                     (self.term, self.voted_for, self.request) = (message.term, None, None);
                     if self.leader.is_none() {
@@ -185,34 +184,35 @@ impl<'a> Booth<'a> {
                     }
                 }
                 self.voted_for.get_or_insert(from);
-                self.send(from, Code::VOTE, Code::ASK_VOTE);
+                self.send(from, Command::Vote, Some(Command::AskVote));
             }
-            Code::HEARTBEAT | Code::UPDATE
-                if self.leads() || has_other && (is_old || message.command == Code::UPDATE) => {}
-            Code::HEARTBEAT | Code::UPDATE => {
+            Command::Heartbeat | Command::Update
+                if self.leads() || has_other && (is_old || message.command == Command::Update) => {}
+            Command::Heartbeat | Command::Update => {
                 self.follow(message);
-                self.send(from, Code::ACK, message.command);
+                self.send(from, Command::Ack, Some(message.command));
             }
-            Code::VOTE if message.leader.is_none() && self.leader == Some(from) => {
-                self.forget(Code::STEPPED_DOWN)
+            Command::Vote if message.leader.is_none() && self.leader == Some(from) => {
+                self.forget(Reason::SteppedDown)
             }
-            Code::REJECTION
-                if matches!(self.request, Some((Code::ASK_VOTE, ..))) && message.leader != Some(self.own) =>
+            Command::Rejection
+                if matches!(self.request, Some((Command::AskVote, ..)))
+                    && message.leader != Some(self.own) =>
             {
                 self.follow(message)
             }
-            Code::VOTE | Code::ACK if message.term == self.term => {
+            Command::Vote | Command::Ack if message.term == self.term => {
                 let Some((command, _, answers)) =
-                    self.request.as_mut().filter(|open| open.0 == message.request)
+                    self.request.as_mut().filter(|open| Some(open.0) == message.request)
                 else {
                     return;
                 };
                 answers.insert(from, message.leader);
-                if *command == Code::HEARTBEAT && answers.len() * 2 > self.members.len() {
+                if *command == Command::Heartbeat && answers.len() * 2 > self.members.len() {
                     // The holder extends its lease before any other member knows of it.
                     self.expires = self.now + self.ticket.expire;
                     self.store();
-                    self.ask(Code::UPDATE);
+                    self.ask(Command::Update);
                 } else if answers.len() == self.members.len() {
                     self.wakes = self.now;
                 }

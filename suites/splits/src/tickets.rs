@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use fencelab_ticket::config::Config;
-use fencelab_ticket::lease::{Effect, Event, Lease, State};
+use fencelab_ticket::lease::{Effect, Event, Lease, State, Stored};
 
 use crate::Finding;
 use crate::booth::Booth;
@@ -28,12 +28,18 @@ pub(crate) fn run(scenario: &Scenario, is_booth: bool) -> Result<usize, Finding>
     let title = format!(
         "{size} members, of which 1 to {sites} are sites, with expire = 10 and acquire-after = {acquire_after}"
     );
-    let start = |own: usize, state, seed| -> Daemon<'_> {
+    let start = |own: usize, state: State, seed| -> Daemon<'_> {
         if is_booth {
             let mut booth = Booth::new(members, ticket, own, state, seed);
             return Box::new(move |now, event| booth.handle(now, event));
         }
-        let mut lease = Lease::new(members, ticket, own, state, seed);
+        // A site that does not hold the ticket is taken to have lost its CIB, which is the harder case.
+        let stored = match state {
+            State { is_granted: true, .. } => Stored::InCib(state),
+            State { holder: None, term: 0, .. } => Stored::Nothing,
+            _ => Stored::InFile(state),
+        };
+        let mut lease = Lease::new(members, ticket, own, stored, seed);
         Box::new(move |now, event| lease.handle(now, event))
     };
     let mut daemons: Vec<_> =

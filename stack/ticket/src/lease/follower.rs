@@ -3,22 +3,25 @@
 use std::time::Duration;
 
 use super::Lease;
-use crate::wire::{Code, Message};
+use crate::wire::{Command, Message, Reason, Refusal, Status};
 
 impl Lease<'_> {
     pub(super) fn receive(&mut self, from: usize, message: &Message) {
         self.highest_term = self.highest_term.max(message.term);
         match message.command {
-            Code::ASK_STATE => self.reply(from, message, self.message(Code::STATE)),
-            Code::STATE => self.learn(message),
-            Code::ASK_VOTE => self.vote(from, message),
-            Code::HEARTBEAT | Code::UPDATE if message.leader == Some(from) => self.back(from, message),
-            Code::REVOCATION if !self.is_bound_to_other_than(from) && message.term >= self.term => {
+            Command::AskState => self.report_state(from, message),
+            Command::State => {
+                self.learn(message);
+                self.count_witness(from, message);
+            }
+            Command::AskVote => self.vote(from, message),
+            Command::Heartbeat | Command::Update if message.leader == Some(from) => self.back(from, message),
+            Command::Revocation if !self.is_bound_to_other_than(from) && message.term >= self.term => {
                 self.note_revocation(message.term);
-                self.reply(from, message, self.message(Code::ACK));
+                self.reply(from, message, self.message(Command::Ack));
             }
             // A vote for nobody releases the ticket.
-            Code::VOTE
+            Command::Vote
                 if message.leader.is_none()
                     && self.holder == Some(from)
                     && message.term >= self.term
@@ -26,9 +29,9 @@ impl Lease<'_> {
             {
                 self.is_over = true;
                 self.promised_until = self.promised_until.min(self.now + self.ticket.acquire_after);
-                self.queue_up(self.promised_until);
+                self.schedule_election(self.promised_until);
             }
-            Code::VOTE | Code::ACK | Code::REJECTION => self.count(from, message),
+            Command::Vote | Command::Ack | Command::Rejection => self.count(from, message),
             _ => {}
         }
     }
@@ -37,21 +40,43 @@ impl Lease<'_> {
         // boothd counts from the arrival of our answer, and looks at the end of its lease only once in each timeout.
         let lateness = self.ticket.timeout * if is_to_booth { 2 } else { 0 };
         self.promised_until = self.promised_until.max(self.now + time + lateness + self.ticket.acquire_after);
-        self.queue_up(self.promised_until);
+        self.schedule_election(self.promised_until);
     }
 
     /// Ends whatever this site has tried or held, because the ticket is somewhere else now.
     pub(super) fn follow(&mut self, holder: Option<usize>, term: u32) {
         (self.holder, self.term, self.is_over) = (holder, term, holder.is_none());
-        (self.backed_until, self.is_granted, self.round, self.reason) = (None, false, None, Code::LOST);
+        (self.backed_until, self.is_granted, self.round, self.is_grant_requested) =
+            (None, false, None, false);
     }
 
     pub(super) fn note_revocation(&mut self, term: u32) {
-        if (self.holder, self.term) != (None, term) {
+        if !self.is_revoked() || self.term != term {
             self.follow(None, term);
+            (self.witnesses, self.ballot, self.revoked_at) = (None, None, self.now);
             self.promised_until = self.now;
             self.store();
         }
+    }
+
+    fn report_state(&mut self, to: usize, request: &Message) {
+        // A boothd that hears of an expired lease starts an election that overrides a revocation. So one that knows of no holder hears
+        // only of a lease that is known to be valid, as it would from another boothd.
+        let may_be_outdated = self.holder.is_some() && (self.leader().is_none() || self.witnesses.is_some());
+        let is_withheld = request.is_from_boothd() && request.leader.is_none() && may_be_outdated;
+        let state = if is_withheld { Message::new(Command::State) } else { self.message(Command::State) };
+        self.reply(to, request, state);
+    }
+
+    /// Notes whether a member's state supports what the state file says.
+    fn count_witness(&mut self, from: usize, state: &Message) {
+        let majority = self.majority();
+        let Some(witnesses) = &mut self.witnesses else { return };
+        // Our daemons store each revocation, so one with an older term has seen none since. A boothd may have forgotten one.
+        let is_witness =
+            if state.term < self.term { !state.is_from_boothd() } else { state.leader.is_some() };
+        witnesses.extend(is_witness.then_some(from));
+        self.witnesses.take_if(|witnesses| witnesses.len() >= majority);
     }
 
     /// Takes over what another member knows, if that is newer and breaks no promise.
@@ -61,7 +86,7 @@ impl Lease<'_> {
         if is_newer && message.leader.is_some() && self.leader().is_none() && self.request_ends.is_none() {
             self.follow(message.leader, message.term);
             if message.leader == Some(self.own) {
-                (self.is_over, self.reason) = (true, Code::AGAIN);
+                self.is_over = true;
             } else {
                 self.promise(message.valid_for.min(self.ticket.expire), false);
             }
@@ -69,9 +94,9 @@ impl Lease<'_> {
         }
     }
 
-    fn reject(&mut self, to: usize, request: &Message, result: Code) {
-        let mut rejection = Message { result, ..self.message(Code::REJECTION) };
-        if result == Code::OLD_TERM && request.is_of_booth() {
+    fn reject(&mut self, to: usize, request: &Message, refusal: Refusal) {
+        let mut rejection = Message { refusal: Some(refusal), ..self.message(Command::Rejection) };
+        if refusal == Refusal::OldTerm && request.is_from_boothd() {
             // boothd takes over a term only together with the lease of another member.
             (rejection.leader, rejection.valid_for) = (Some(self.own), Duration::ZERO);
         }
@@ -79,21 +104,25 @@ impl Lease<'_> {
     }
 
     fn vote(&mut self, from: usize, request: &Message) {
-        let has_missed_revocation = if request.is_of_booth() {
-            request.reason == Code::LOST && self.is_over
+        let has_missed_revocation = if request.is_from_boothd() {
+            request.reason == Reason::Lost
         } else {
-            request.reason != Code::ADMINISTRATOR && self.term > 0 && request.result.0 <= self.term
+            request.reason != Reason::Administrator && request.known_term <= self.term
         };
+        // A boothd that has restarted asks for its ticket in the old term.
+        let resumes = request.is_from_boothd()
+            && !self.is_over
+            && (self.holder, self.term) == (Some(from), request.term);
         if self.is_bound_to_other_than(from) {
-            self.reject(from, request, Code::STILL_VALID);
-        } else if self.holder.is_none() && has_missed_revocation {
-            self.reject(from, request, Code::REVOKED);
-        } else if request.term <= self.term && self.term > 0 {
-            self.reject(from, request, Code::OLD_TERM);
+            self.reject(from, request, Refusal::StillValid);
+        } else if self.is_revoked() && has_missed_revocation {
+            self.reject(from, request, Refusal::Revoked);
+        } else if request.term <= self.term && self.term > 0 && !resumes {
+            self.reject(from, request, Refusal::OldTerm);
         } else if self.ballot.is_none_or(|(site, until)| site == from || self.now > until) {
             // Two candidates that vote for each other would split the promises, so the later site in the file gives way.
-            if !request.is_of_booth()
-                && self.round.as_ref().is_some_and(|round| round.message.command == Code::ASK_VOTE)
+            if !request.is_from_boothd()
+                && self.round.as_ref().is_some_and(|round| round.message.command == Command::AskVote)
             {
                 if from > self.own {
                     return;
@@ -103,17 +132,17 @@ impl Lease<'_> {
             // boothd acts on votes alone, so it gets an exclusive one. It is not renewed at once, or a site that hears nothing
             // could keep it permanently.
             let time = self.ticket.timeout * 3 + Duration::from_secs(1);
-            if request.is_of_booth()
+            if request.is_from_boothd()
                 && self.ballot.is_none_or(|(site, until)| site != from || self.now > until + time)
             {
                 self.ballot = Some((from, self.now + time));
-                self.round.take_if(|round| round.message.command == Code::ASK_VOTE);
-                self.queue_up(self.now + time);
+                self.round.take_if(|round| round.message.command == Command::AskVote);
+                self.schedule_election(self.now + time);
             }
             self.reply(
                 from,
                 request,
-                Message { leader: Some(from), term: request.term, ..self.message(Code::VOTE) },
+                Message { leader: Some(from), term: request.term, ..self.message(Command::Vote) },
             );
         }
     }
@@ -121,21 +150,27 @@ impl Lease<'_> {
     fn back(&mut self, from: usize, request: &Message) {
         let is_known = (self.holder, self.term) == (Some(from), request.term);
         // A site sends updates only when a majority backs it, so all leases of lower terms have ended.
-        let is_proof = request.command == Code::UPDATE && request.term > self.term;
+        let is_proof = request.command == Command::Update && request.term > self.term;
         if self.is_bound_to_other_than(from) && !is_proof {
-            return self.reject(from, request, Code::STILL_VALID);
+            return self.reject(from, request, Refusal::StillValid);
         }
-        let is_late_copy = self.is_over && request.term == self.term;
+        // A boothd can lead in the term of a revocation: after a restart, or if the revocation has never reached it.
+        let may_still_lead = request.is_from_boothd()
+            && self.is_revoked()
+            && (self.ballot.is_some_and(|(site, _)| site == from)
+                || self.now > self.revoked_at + self.ticket.expire);
+        let is_late_copy = self.is_over && request.term == self.term && !may_still_lead;
         // boothd cannot raise its term while it leads.
-        if is_late_copy || request.term <= self.term && !is_known && !request.is_of_booth() {
-            return self.reject(from, request, Code::OLD_TERM);
+        if is_late_copy || request.term <= self.term && !is_known && !request.is_from_boothd() {
+            return self.reject(from, request, Refusal::OldTerm);
         }
         self.follow(Some(from), request.term);
-        self.promise(self.ticket.expire.max(request.valid_for), request.is_of_booth());
-        if !is_known || request.command == Code::UPDATE {
+        self.witnesses = None;
+        self.promise(self.ticket.expire.max(request.valid_for), request.is_from_boothd());
+        if !is_known || request.command == Command::Update {
             self.store();
         }
-        self.answer(Code::TAKEN);
-        self.reply(from, request, self.message(Code::ACK));
+        self.answer(Status::AlreadyGranted);
+        self.reply(from, request, self.message(Command::Ack));
     }
 }

@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use super::{Effect, Lease, Round};
-use crate::wire::{Code, Message};
+use crate::config::GrantKind;
+use crate::wire::{Command, Message, Reason, Refusal, Status};
 
 impl Lease<'_> {
-    fn patience(&self) -> Duration {
+    fn round_time(&self) -> Duration {
         self.ticket.timeout * (self.ticket.retries + 1)
     }
 
-    fn meets_prerequisites(&self, for_administrator: bool) -> bool {
-        let mut relevant =
-            self.ticket.prerequisites.iter().filter(|it| it.is_for_administrator == for_administrator);
-        relevant.all(|it| (self.attributes.get(&it.name) == Some(&it.value)) == it.is_equal)
+    fn meets_prerequisites(&self, kind: GrantKind) -> bool {
+        let mut relevant = self.ticket.prerequisites.iter().filter(|it| it.kind == kind);
+        relevant.all(|it| it.holds(self.attributes.get(&it.name)))
     }
 
     pub(super) fn check(&mut self) {
@@ -24,58 +24,66 @@ impl Lease<'_> {
 
     pub(super) fn grant(&mut self, is_forced: bool) {
         let result = if !self.members[self.own].is_site {
-            Code::FAILED
+            Status::Failed
         } else if self.leader().is_some() && !(self.ticket.is_manual && is_forced) {
-            Code::TAKEN
-        } else if self.meets_prerequisites(true) {
+            Status::AlreadyGranted
+        } else if self.meets_prerequisites(GrantKind::Manual) {
             // A site that does not answer may hold the ticket from a time that all others have forgotten.
             self.grant_after =
                 if is_forced { self.now } else { self.now + self.ticket.expire + self.ticket.acquire_after };
-            (self.reason, self.next_try, self.round) = (Code::ADMINISTRATOR, self.now, None);
+            (self.is_grant_requested, self.next_try, self.round) = (true, self.now, None);
             self.request_ends = Some(self.grant_after + self.ticket.expire);
-            Code::MORE
+            Status::InProgress
         } else {
-            Code::PREREQUISITE
+            Status::PrerequisiteFailed
         };
         self.effects.push(Effect::Answer(result));
     }
 
     pub(super) fn revoke(&mut self) {
         let result = if self.is_bound_to_other_than(self.own) {
-            Code::ELSEWHERE
+            Status::Elsewhere
         } else if self.is_leading() {
-            self.note_revocation(self.term);
-            self.start(Message { reason: Code::ADMINISTRATOR, ..self.message(Code::REVOCATION) });
+            self.announce_revocation();
             self.request_ends = Some(self.now + self.ticket.expire);
-            Code::MORE
+            Status::InProgress
         } else {
-            self.answer(Code::REVOKED);
-            self.round.take_if(|round| round.message.command == Code::ASK_VOTE);
-            Code::IDLE
+            self.answer(Status::Revoked);
+            self.round.take_if(|round| round.message.command == Command::AskVote);
+            // No site holds the ticket now, but one would take it as soon as a majority is back.
+            if self.holder.is_some() {
+                self.announce_revocation();
+            }
+            Status::NotGranted
         };
         self.effects.push(Effect::Answer(result));
+    }
+
+    fn announce_revocation(&mut self) {
+        self.note_revocation(self.term);
+        self.start(Message { reason: Reason::Administrator, ..self.message(Command::Revocation) });
     }
 
     pub(super) fn release(&mut self, why: &str) {
         tracing::warn!("Releasing {}: {why}", self.ticket.name);
         self.follow(self.holder, self.term);
-        (self.is_over, self.reason, self.promised_until) =
-            (true, Code::AGAIN, self.now + self.ticket.acquire_after);
+        (self.is_over, self.promised_until) = (true, self.now + self.ticket.acquire_after);
         self.store();
-        self.start(Message { leader: None, reason: Code::LOCAL_FAILURE, ..self.message(Code::VOTE) });
-        self.queue_up(self.promised_until);
-        self.answer(Code::FAILED);
+        self.start(Message { leader: None, reason: Reason::LocalFailure, ..self.message(Command::Vote) });
+        self.schedule_election(self.promised_until);
+        self.answer(Status::Failed);
     }
 
     pub(super) fn start(&mut self, mut message: Message) {
         self.rounds = self.rounds.wrapping_add(1).max(1);
-        message.options = self.rounds;
+        message.round = self.rounds;
         self.round = Some(Round {
             message,
             started: self.now,
             sent: self.now,
             agreed: [self.own].into(),
             updated: [self.own].into(),
+            asked_again: [].into(),
         });
         self.broadcast(message);
     }
@@ -84,25 +92,26 @@ impl Lease<'_> {
     fn repeat(&mut self) {
         let Some(round) = &mut self.round else { return };
         round.sent = self.now;
+        round.asked_again.clear();
         let is_backed =
-            round.message.command == Code::HEARTBEAT && round.agreed.len() * 2 > self.members.len();
+            round.message.command == Command::Heartbeat && round.agreed.len() * 2 > self.members.len();
         for to in 0..self.members.len() {
             if !round.agreed.contains(&to) {
                 self.effects.push(Effect::Send(to, round.message));
             }
             if is_backed && !round.updated.contains(&to) {
-                self.effects.push(Effect::Send(to, Message { command: Code::UPDATE, ..round.message }));
+                self.effects.push(Effect::Send(to, Message { command: Command::Update, ..round.message }));
             }
         }
     }
 
     /// Repeats or ends the current round.
-    pub(super) fn tend_round(&mut self) {
+    pub(super) fn continue_round(&mut self) {
         let Some(round) = &self.round else { return };
         let limit = match round.message.command {
-            Code::REVOCATION => self.ticket.expire,
-            Code::HEARTBEAT if self.backed_until.is_some() => Duration::MAX,
-            _ => self.patience(),
+            Command::Revocation => self.ticket.expire,
+            Command::Heartbeat if self.backed_until.is_some() => Duration::MAX,
+            _ => self.round_time(),
         };
         if self.now - round.started < limit {
             if self.now >= round.sent + self.ticket.timeout {
@@ -112,19 +121,21 @@ impl Lease<'_> {
             self.release("no majority has acknowledged the election");
         } else {
             self.round = None;
-            self.queue_up(self.now);
+            self.schedule_election(self.now);
         }
     }
 
     pub(super) fn tick(&mut self) {
         if self.request_ends.is_some_and(|end| self.now > end) {
-            self.round.take_if(|round| round.message.command == Code::ASK_VOTE);
-            self.answer(Code::FAILED);
+            self.round.take_if(|round| round.message.command == Command::AskVote);
+            self.answer(Status::Failed);
         }
-        self.tend_round();
-        if self.leader().is_none() && self.now >= self.next_question {
-            self.next_question = self.now + self.patience();
-            self.broadcast(self.message(Code::ASK_STATE));
+        self.finish_election();
+        self.continue_round();
+        if (self.leader().is_none() || self.witnesses.is_some()) && self.now >= self.next_question {
+            let pause = if self.witnesses.is_some() { self.ticket.timeout } else { self.round_time() };
+            self.next_question = self.now + pause;
+            self.broadcast(self.message(Command::AskState));
         }
         if self.now >= self.next_try && (self.backed_until.is_some() || self.may_stand()) {
             self.check();
@@ -132,9 +143,8 @@ impl Lease<'_> {
     }
 
     fn may_stand(&self) -> bool {
-        let is_wanted = self.reason == Code::ADMINISTRATOR
-            || self.holder.is_some_and(|holder| holder == self.own || self.meets_prerequisites(false));
-        is_wanted
+        let may_take_over = |holder| holder == self.own || self.meets_prerequisites(GrantKind::Automatic);
+        (self.is_grant_requested || self.witnesses.is_none() && self.holder.is_some_and(may_take_over))
             && self.members[self.own].is_site
             && self.round.is_none()
             && !self.is_bound_to_other_than(self.own)
@@ -143,11 +153,11 @@ impl Lease<'_> {
     pub(super) fn checked(&mut self, passes: bool) {
         self.is_checking = false;
         if !passes {
-            self.answer(Code::HANDLER);
+            self.answer(Status::HandlerFailed);
             if self.is_leading() {
                 self.release("the handler has failed");
             }
-            self.queue_up(self.now + self.patience());
+            self.schedule_election(self.now + self.round_time());
         } else if self.backed_until.is_some() {
             self.beat(self.term);
         } else if self.now >= self.next_try && self.may_stand() {
@@ -157,41 +167,58 @@ impl Lease<'_> {
 
     fn stand(&mut self) {
         self.highest_term = self.highest_term.saturating_add(1);
-        let request =
-            Message { reason: self.reason, result: Code(self.term), ..self.message(Code::ASK_VOTE) };
+        // boothd objects to a revoked ticket only if the reason is that it was lost, so the last holder gives that one, too.
+        let reason = if self.is_grant_requested { Reason::Administrator } else { Reason::Lost };
+        let request = Message { reason, known_term: self.term, ..self.message(Command::AskVote) };
         self.start(Message { leader: Some(self.own), term: self.highest_term, ..request });
+    }
+
+    /// Takes the ticket if the current round is an election that is won.
+    fn finish_election(&mut self) {
+        let Some(Round { message, started, agreed, .. }) = &self.round else { return };
+        // A member that answers after the majority may be the only one that knows of a revocation.
+        let may_end = message.reason == Reason::Administrator
+            || agreed.len() == self.members.len()
+            || self.now >= *started + self.ticket.timeout;
+        if message.command == Command::AskVote && agreed.len() >= self.majority() && may_end {
+            let term = message.term;
+            self.follow(Some(self.own), term);
+            self.witnesses = None;
+            self.store();
+            self.beat(term);
+        }
     }
 
     fn beat(&mut self, term: u32) {
         self.next_try = Duration::MAX;
-        self.start(Message { term, valid_for: self.ticket.expire, ..self.message(Code::HEARTBEAT) });
+        self.start(Message { term, valid_for: self.ticket.expire, ..self.message(Command::Heartbeat) });
     }
 
     /// Takes in an answer to the current round.
     pub(super) fn count(&mut self, from: usize, answer: &Message) {
+        let majority = self.majority();
         let Some(round) = self
             .round
             .as_mut()
-            .filter(|round| answer.is_of_booth() || answer.options == round.message.options)
+            .filter(|round| answer.is_from_boothd() || answer.round == round.message.round)
         else {
             return;
         };
         let Message { command, term, leader, .. } = round.message;
-        let agrees = answer.command != Code::REJECTION && (answer.term, answer.leader) == (term, leader);
-        if agrees && answer.request == Code::UPDATE {
+        let agrees = answer.command != Command::Rejection && (answer.term, answer.leader) == (term, leader);
+        if agrees && answer.request == Some(Command::Update) {
             round.updated.insert(from);
         }
-        if answer.request != command {
+        if answer.request != Some(command) {
             return;
         }
-        if answer.command == Code::REJECTION {
-            return self.weigh_rejection(term, answer);
+        if answer.command == Command::Rejection {
+            return self.handle_rejection(from, command, term, answer);
         }
-        let majority = self.members.len() / 2 + 1;
         if !agrees || !round.agreed.insert(from) {
             return;
         }
-        if command == Code::ASK_VOTE && answer.is_of_booth() {
+        if command == Command::AskVote && answer.is_from_boothd() {
             // boothd may vote again at once, and then acknowledges both winners. A later round shows whom it has kept.
             self.grant_after = self.grant_after.max(self.now + self.ticket.timeout * 3);
         }
@@ -200,13 +227,9 @@ impl Lease<'_> {
             self.members.iter().enumerate().all(|(at, member)| !member.is_site || round.agreed.contains(&at));
         match command {
             _ if agreed < majority => {}
-            Code::ASK_VOTE => {
-                self.follow(Some(self.own), term);
-                self.store();
-                self.beat(term);
-            }
-            Code::HEARTBEAT => self.backed(term, started, has_all_sites, agreed == majority),
-            _ => self.answer(Code::OK),
+            Command::AskVote => self.finish_election(),
+            Command::Heartbeat => self.backed(term, started, has_all_sites, agreed == majority),
+            _ => self.answer(Status::Ok),
         }
     }
 
@@ -221,27 +244,43 @@ impl Lease<'_> {
         self.store();
         self.repeat();
         if is_granted {
-            self.answer(Code::OK);
+            self.answer(Status::Ok);
         } else {
             self.next_try = self.next_try.min(self.grant_after);
-            self.effects.push(Effect::Answer(Code::PENDING));
+            self.effects.push(Effect::Answer(Status::Pending));
         }
     }
 
-    fn weigh_rejection(&mut self, term: u32, rejection: &Message) {
-        match (rejection.request, rejection.result) {
+    fn handle_rejection(&mut self, from: usize, request: Command, term: u32, rejection: &Message) {
+        let Some(refusal) = rejection.refusal else { return };
+        match (request, refusal) {
             // The member has backed a site that failed to get the ticket.
-            (Code::HEARTBEAT, Code::OLD_TERM) if self.backed_until.is_some() && !rejection.is_of_booth() => {
+            (Command::Heartbeat, Refusal::OldTerm)
+                if self.backed_until.is_some() && !rejection.is_from_boothd() =>
+            {
                 self.beat(self.highest_term.saturating_add(1))
             }
-            (Code::ASK_VOTE, Code::OLD_TERM) if rejection.term >= term && term < u32::MAX => self.stand(),
-            (Code::ASK_VOTE, Code::REVOKED) if rejection.term >= self.term => {
+            (Command::AskVote, Refusal::OldTerm) if rejection.term >= term && term < u32::MAX => self.stand(),
+            (Command::AskVote, Refusal::Revoked) if rejection.term >= self.term => {
                 self.note_revocation(rejection.term)
             }
             // The member has missed the last grant.
-            (Code::ASK_VOTE, Code::REVOKED) => self.reason = Code::AGAIN,
-            (Code::ASK_VOTE, Code::STILL_VALID) => self.learn(rejection),
+            (Command::AskVote, Refusal::Revoked) => self.ask_as_last_holder(from),
+            // The member still takes this site for the holder, so it knows of no revocation.
+            (Command::AskVote, Refusal::StillValid) if rejection.leader == Some(self.own) => {
+                self.ask_as_last_holder(from)
+            }
+            (Command::AskVote, Refusal::StillValid) => self.learn(rejection),
             _ => {}
+        }
+    }
+
+    /// Repeats the request for a vote with the reason that a boothd does not check.
+    fn ask_as_last_holder(&mut self, to: usize) {
+        if let Some(round) = &mut self.round
+            && round.asked_again.insert(to)
+        {
+            self.effects.push(Effect::Send(to, Message { reason: Reason::Reacquire, ..round.message }));
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Tickets with `mode = manual`. They need no majority and never expire, so the administrator has to prevent two holders.
 
 use super::{Event, Lease};
-use crate::wire::{Code, Message};
+use crate::wire::{Command, Message, Status};
 
 impl Lease<'_> {
     pub(super) fn handle_manual(&mut self, event: Event) {
@@ -10,28 +10,28 @@ impl Lease<'_> {
             Event::Checked(passes) => {
                 self.is_checking = false;
                 if !passes {
-                    self.answer(Code::HANDLER);
+                    self.answer(Status::HandlerFailed);
                     if self.is_granted {
                         self.revoke();
                     }
-                } else if self.is_granted || self.reason == Code::ADMINISTRATOR {
+                } else if self.is_granted || self.is_grant_requested {
                     self.follow(Some(self.own), self.highest_term.saturating_add((!self.is_granted).into()));
                     (self.is_granted, self.backed_until, self.highest_term) =
                         (true, Some(self.now), self.term);
                     self.store();
-                    self.start(self.message(Code::HEARTBEAT));
-                    self.answer(Code::OK);
+                    self.start(self.message(Command::Heartbeat));
+                    self.answer(Status::Ok);
                 }
             }
             _ => {
                 if self.holder == Some(self.own) && !self.is_granted {
                     self.follow(None, self.term);
                 }
-                self.tend_round();
-                if self.reason != Code::ADMINISTRATOR {
-                    self.answer(Code::OK);
+                self.continue_round();
+                if !self.is_grant_requested {
+                    self.answer(Status::Ok);
                 }
-                if self.now >= self.next_try && (self.is_granted || self.reason == Code::ADMINISTRATOR) {
+                if self.now >= self.next_try && (self.is_granted || self.is_grant_requested) {
                     self.next_try = self.now + self.ticket.renewal();
                     self.check();
                 }
@@ -42,28 +42,28 @@ impl Lease<'_> {
     fn receive_manual(&mut self, from: usize, message: &Message) {
         self.highest_term = self.highest_term.max(message.term);
         match message.command {
-            Code::ASK_STATE => self.reply(from, message, self.message(Code::STATE)),
-            Code::HEARTBEAT if self.is_granted => {
+            Command::AskState => self.reply(from, message, self.message(Command::State)),
+            Command::Heartbeat if self.is_granted => {
                 tracing::error!(
                     "{} is granted here and at {}; revoke it at one site",
                     self.ticket.name,
                     self.members[from].address
                 );
             }
-            Code::HEARTBEAT if self.reason != Code::ADMINISTRATOR => {
+            Command::Heartbeat if !self.is_grant_requested => {
                 self.follow(Some(from), message.term);
                 self.store();
-                self.reply(from, message, self.message(Code::ACK));
+                self.reply(from, message, self.message(Command::Ack));
             }
-            Code::REVOCATION => {
+            Command::Revocation => {
                 if self.holder == Some(from) {
                     self.note_revocation(message.term);
                 }
-                self.reply(from, message, self.message(Code::ACK));
+                self.reply(from, message, self.message(Command::Ack));
             }
-            Code::ACK => {
+            Command::Ack => {
                 if let Some(round) =
-                    self.round.as_mut().filter(|round| round.message.command == message.request)
+                    self.round.as_mut().filter(|round| Some(round.message.command) == message.request)
                 {
                     round.agreed.insert(from);
                     round.updated.insert(from);

@@ -3,16 +3,21 @@
 //! A member that acknowledges a heartbeat promises to acknowledge no other site for `expire`, counted from the arrival. The site
 //! holds the ticket for less than that, counted from the sending, and only if a majority has promised. Two majorities share a
 //! member, so two sites never hold it together, and each new holder has a higher term. Votes only keep sites from competing.
+//!
+//! A site that has missed a revocation must not get the ticket back. So only an administrator's grant is given as a reason that
+//! overrides a revocation, an election waits for the objections of all members, and what only a state file says has to be confirmed.
 
 mod follower;
 mod leader;
 mod manual;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::config::{Member, Ticket};
-use crate::wire::{Code, Message};
+use crate::wire::{Command, Message, Status};
 
 /// What has to survive a restart.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
@@ -25,6 +30,17 @@ pub struct State {
     pub is_granted: bool,
     /// The rest of the lease.
     pub left: Duration,
+}
+
+/// What a member finds at its start.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Stored {
+    /// It has never heard of the ticket.
+    Nothing,
+    /// The CIB has this state, so the site's cluster has been running since.
+    InCib(State),
+    /// Only the state file has it. The member may have been down for any time, and boothd would have forgotten the ticket.
+    InFile(State),
 }
 
 /// What happens to a member.
@@ -55,7 +71,7 @@ pub enum Effect {
     /// Run the handler.
     Check,
     /// Answer the administrator.
-    Answer(Code),
+    Answer(Status),
 }
 
 /// A request to all other members.
@@ -65,6 +81,8 @@ struct Round {
     sent: Duration,
     agreed: BTreeSet<usize>,
     updated: BTreeSet<usize>,
+    /// The boothds that were asked with another reason since the last repetition.
+    asked_again: BTreeSet<usize>,
 }
 
 /// One member's part in one ticket. Its time counts from its start.
@@ -78,8 +96,12 @@ pub struct Lease<'a> {
     effects: Vec<Effect>,
     holder: Option<usize>,
     term: u32,
-    /// Whether the holder has given up this term.
+    /// Whether the holder has given up this term. Without a holder, it means that the ticket is revoked.
     is_over: bool,
+    /// While only the state file names the holder: the members that know of no later revocation.
+    witnesses: Option<BTreeSet<usize>>,
+    /// When this member learned of the revocation, or started.
+    revoked_at: Duration,
     promised_until: Duration,
     /// Until when a majority backs this site.
     backed_until: Option<Duration>,
@@ -94,8 +116,8 @@ pub struct Lease<'a> {
     /// When to renew the lease, or to try to get it.
     next_try: Duration,
     next_question: Duration,
-    /// Why this site stands for election.
-    reason: Code,
+    /// Whether an administrator wants the ticket here.
+    is_grant_requested: bool,
     is_checking: bool,
     /// When the administrator's request counts as failed.
     request_ends: Option<Duration>,
@@ -104,7 +126,12 @@ pub struct Lease<'a> {
 impl<'a> Lease<'a> {
     /// Starts member `own` with what it has stored. `seed` must differ from that of its last start.
     #[must_use]
-    pub fn new(members: &'a [Member], ticket: &'a Ticket, own: usize, stored: State, seed: u32) -> Self {
+    pub fn new(members: &'a [Member], ticket: &'a Ticket, own: usize, stored: Stored, seed: u32) -> Self {
+        let (is_known, is_in_file) = (stored != Stored::Nothing, matches!(stored, Stored::InFile(_)));
+        let stored = match stored {
+            Stored::Nothing => State::default(),
+            Stored::InCib(state) | Stored::InFile(state) => state,
+        };
         let holder = stored.is_granted.then_some(own).or(stored.holder);
         let zero = Duration::ZERO;
         let mut lease = Self {
@@ -116,7 +143,9 @@ impl<'a> Lease<'a> {
             effects: Vec::new(),
             holder,
             term: stored.term,
-            is_over: holder == Some(own) && !stored.is_granted,
+            is_over: holder.map_or(is_known, |holder| holder == own && !stored.is_granted),
+            witnesses: (is_in_file && holder.is_some()).then(|| [own].into()),
+            revoked_at: zero,
             promised_until: ticket.acquire_after,
             backed_until: stored.is_granted.then_some(stored.left.min(ticket.hold())),
             is_granted: stored.is_granted,
@@ -127,13 +156,11 @@ impl<'a> Lease<'a> {
             rounds: seed,
             next_try: zero,
             next_question: zero,
-            reason: Code::LOST,
+            is_grant_requested: false,
             is_checking: false,
             request_ends: None,
         };
-        if holder == Some(own) {
-            lease.reason = Code::AGAIN;
-        } else if holder.is_some() {
+        if holder.is_some_and(|holder| holder != own) {
             // The last promise may have been given just before the restart.
             lease.promise(ticket.expire, true);
         }
@@ -180,6 +207,14 @@ impl<'a> Lease<'a> {
         self.holder == Some(self.own) && !self.is_over
     }
 
+    fn is_revoked(&self) -> bool {
+        self.holder.is_none() && self.is_over
+    }
+
+    fn majority(&self) -> usize {
+        self.members.len() / 2 + 1
+    }
+
     fn is_bound_to_other_than(&self, site: usize) -> bool {
         self.leader().is_some_and(|leader| leader != site)
     }
@@ -188,27 +223,28 @@ impl<'a> Lease<'a> {
         self.effects.push(Effect::Store(self.state()));
     }
 
-    fn answer(&mut self, result: Code) {
+    fn answer(&mut self, result: Status) {
         if self.request_ends.take().is_some() {
-            self.reason = Code::LOST;
+            self.is_grant_requested = false;
             self.effects.push(Effect::Answer(result));
         }
     }
 
-    fn message(&self, command: Code) -> Message {
+    fn message(&self, command: Command) -> Message {
         Message {
-            command,
-            options: self.rounds.max(1),
+            round: self.rounds.max(1),
             leader: self.holder,
             term: self.term,
             valid_for: self.state().left,
-            ..Message::default()
+            ..Message::new(command)
         }
     }
 
     fn reply(&mut self, to: usize, request: &Message, reply: Message) {
-        self.effects
-            .push(Effect::Send(to, Message { request: request.command, options: request.options, ..reply }));
+        self.effects.push(Effect::Send(
+            to,
+            Message { request: Some(request.command), round: request.round, ..reply },
+        ));
     }
 
     fn broadcast(&mut self, message: Message) {
@@ -217,14 +253,8 @@ impl<'a> Lease<'a> {
     }
 
     /// Has the sites try one after the other, starting at `time`.
-    fn queue_up(&mut self, time: Duration) {
+    fn schedule_election(&mut self, time: Duration) {
         let place = self.members[..self.own].iter().filter(|member| member.is_site).count();
         self.next_try = time + self.ticket.timeout / 2 * (1 + place as u32);
-    }
-}
-
-impl Message {
-    fn is_of_booth(&self) -> bool {
-        self.options == 0
     }
 }

@@ -5,16 +5,17 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
+use fencelab_host::server::DeadlineSocket;
 use fencelab_host::terminal::harmless_lines;
-use fencelab_ticket::wire::{Body, Code, Message};
+use fencelab_ticket::wire::{Reply, Request, Status, TicketRequest};
 
-use crate::{Site, read_message};
+use crate::site::{Site, clock, read_message};
 
-pub(crate) const FORCED: u32 = 1;
-const WAITS_FOR_CIB: u32 = 6;
+/// The time for the connection, and then for the first reply.
+const REPLY_TIME: Duration = Duration::from_secs(15);
 
 #[derive(clap::Subcommand)]
-pub(crate) enum Request {
+pub(crate) enum Verb {
     /// Show who holds each ticket.
     List,
     /// Show when each other member was last heard.
@@ -43,65 +44,63 @@ pub(crate) enum Request {
     },
 }
 
-impl Request {
-    pub(crate) fn send(&self, site: &Site) -> anyhow::Result<()> {
-        let (command, options, body) = match self {
-            Self::List => (Code::LIST, 0, Body::Ticket("")),
-            Self::Peers => (Code::PEERS, 0, Body::Ticket("")),
-            Self::Grant { ticket, force } => {
-                (Code::GRANT, WAITS_FOR_CIB | if *force { FORCED } else { 0 }, Body::Ticket(ticket))
-            }
-            Self::Revoke { ticket } => (Code::REVOKE, WAITS_FOR_CIB, Body::Ticket(ticket)),
+impl Verb {
+    fn request(self) -> anyhow::Result<Request> {
+        let (ticket, request) = match self {
+            Self::List => return Ok(Request::List),
+            Self::Peers => return Ok(Request::Peers),
+            Self::Grant { ticket, force } => (ticket, TicketRequest::Grant { is_forced: force }),
+            Self::Revoke { ticket } => (ticket, TicketRequest::Revoke),
             Self::Attribute { ticket, name, value } => {
-                let command = match (name, value.as_deref()) {
-                    (None, _) => Code::ATTRIBUTES,
-                    (_, None) => Code::GET,
-                    (_, Some("")) => Code::DELETE,
-                    _ => Code::SET,
+                let fits = |text: &Option<String>, size| text.as_ref().is_none_or(|text| text.len() < size);
+                ensure!(fits(&name, 64) && fits(&value, 128), "a name can have 63 bytes, and a value 127");
+                let request = match (name, value) {
+                    (None, _) => TicketRequest::ListAttributes,
+                    (Some(name), None) => TicketRequest::GetAttribute(name),
+                    (Some(name), Some(value)) if value.is_empty() => TicketRequest::DeleteAttribute(name),
+                    (Some(name), Some(value)) => TicketRequest::SetAttribute(name, value),
                 };
-                let [name, value] = [name, value].map(|text| text.as_deref().unwrap_or_default());
-                ensure!(name.len() < 64 && value.len() < 128, "a name can have 63 bytes, and a value 127");
-                (command, 0, Body::Attribute([ticket, name, value]))
+                (ticket, request)
             }
         };
-        let request = Message { command, options, ..Message::default() };
+        ensure!(ticket.len() < 64, "the name of a ticket can have 63 bytes");
+        Ok(Request::Ticket(ticket, request))
+    }
+
+    pub(crate) fn run(self, site: &Site) -> anyhow::Result<()> {
+        let request = self.request()?;
         let ask = |member| {
-            exchange(site, member, &request, body)
+            exchange(site, member, &request)
                 .with_context(|| format!("no answer from {}", site.address(member)))
         };
-        let mut answer = ask(site.own)?;
-        if let (Code::ELSEWHERE, Some(holder)) = (answer.result, answer.leader) {
-            answer = ask(holder)?;
+        let mut reply = ask(site.own)?;
+        if let (Status::Elsewhere, Some(holder)) = (reply.status, reply.leader) {
+            reply = ask(holder)?;
         }
-        match answer.result {
-            Code::OK | Code::IDLE => Ok(()),
-            result => bail!("{result:?}"),
+        let _ = write!(std::io::stdout(), "{}", harmless_lines(&reply.text.replace('\t', "  ")));
+        match reply.status {
+            Status::Ok | Status::Done | Status::NotGranted => Ok(()),
+            status => bail!("{status}"),
         }
     }
 }
 
-fn exchange(site: &Site, member: usize, request: &Message, body: Body<'_>) -> anyhow::Result<Message> {
-    let (limit, is_order) = (Duration::from_secs(15), matches!(request.command, Code::GRANT | Code::REVOKE));
-    let mut stream = TcpStream::connect_timeout(&site.address(member), limit)?;
-    stream.set_read_timeout(Some(limit))?;
-    stream.write_all(&site.encode(request, body))?;
-    let mut shown = Code::OK;
+/// Sends a request, reports its progress, and returns the final reply.
+fn exchange(site: &Site, member: usize, request: &Request) -> anyhow::Result<Reply> {
+    let stream = TcpStream::connect_timeout(&site.address(member), REPLY_TIME)?;
+    let mut socket = DeadlineSocket::new(stream, REPLY_TIME);
+    socket.write_all(&site.codec.encode_request(clock(), site.own, request))?;
+    let mut shown = None;
     loop {
-        let bytes = read_message(&stream)?;
-        let (message, text) =
-            bytes.split_at_checked(site.codec.frame()).filter(|_| !is_order).unwrap_or((&bytes, &[]));
-        let answer = site.codec.decode(message)?.message;
-        if !matches!(answer.result, Code::MORE | Code::PENDING) {
-            let _ = write!(
-                std::io::stdout(),
-                "{}",
-                harmless_lines(&String::from_utf8_lossy(text).replace('\t', "  "))
-            );
-            return Ok(answer);
+        let reply = site.codec.decode_reply(request, &read_message(&mut socket, usize::MAX)?)?;
+        if reply.status.is_final() {
+            return Ok(reply);
         }
-        if std::mem::replace(&mut shown, answer.result) != shown {
-            eprintln!("fencelab-ticket: {shown:?}");
+        if shown.is_none() {
+            socket.restart(REPLY_TIME + site.longest_grant());
         }
-        stream.set_read_timeout(None)?;
+        if shown.replace(reply.status) != Some(reply.status) {
+            eprintln!("fencelab-ticket: {}", reply.status);
+        }
     }
 }

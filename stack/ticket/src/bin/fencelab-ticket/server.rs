@@ -1,22 +1,32 @@
 //! The sockets of the daemon: UDP for members, and TCP for clients.
 
 use std::collections::BTreeMap;
-use std::io::Write;
+use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream, UdpSocket};
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, channel, sync_channel};
+use std::sync::mpsc::{RecvTimeoutError, SyncSender, channel, sync_channel};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
-use fencelab_ticket::wire::{Body, Code, Message, Packet};
+use fencelab_host::account::Account;
+use fencelab_host::connections::ConnectionLimits;
+use fencelab_host::server::{self, Connection};
+use fencelab_ticket::config::Credentials;
+use fencelab_ticket::lease::Event;
+use fencelab_ticket::wire::{Datagram, DecodeError, Reply, Request, Signed, Status};
 
-use crate::worker::{Answer, Input, Worker};
-use crate::{Site, clock, local_time, read_message};
+use crate::site::{Site, clock, local_time, read_message};
+use crate::state_file::StateFile;
+use crate::worker::{Input, Worker};
 
-/// The number of clients that are served at the same time.
-const CLIENTS_MAX: usize = 16;
+const LIMITS: ConnectionLimits = ConnectionLimits { capacity: 64, request_time: Duration::from_secs(5) };
+const REQUEST_SIZE_MAX: usize = 1024;
+/// The time for a request that needs no other member. It allows for one `crm_ticket` that hangs, and is less than a client waits.
+const LOCAL_TIME: Duration = Duration::from_secs(12);
+/// How often a client hears that its grant or revocation is still running.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 
 struct Server {
     site: &'static Site,
@@ -29,28 +39,27 @@ pub(crate) fn run(site: &'static Site, folder: &Path) -> anyhow::Result<()> {
     let address = site.address(site.own);
     let sockets = UdpSocket::bind(address).and_then(|socket| Ok((socket, TcpListener::bind(address)?)));
     let (socket, listener) = sockets.with_context(|| format!("cannot listen on {address}"))?;
-    let mut server = Server {
-        site,
-        workers: BTreeMap::new(),
-        heard: site.config().members.iter().map(|_| 0.into()).collect(),
-    };
-    for ticket in &site.config().tickets {
+    let tickets = &site.config().tickets;
+    let files = tickets.iter().map(|ticket| StateFile::open(site, ticket, folder));
+    let files = files.collect::<anyhow::Result<Vec<_>>>()?;
+    drop_root(site)?;
+    let heard = site.config().members.iter().map(|_| 0.into()).collect();
+    let mut server = Server { site, workers: BTreeMap::new(), heard };
+    for (ticket, file) in tickets.iter().zip(files) {
         let (inbox, inputs) = sync_channel(256);
-        let worker = Worker::load(site, ticket, folder, socket.try_clone()?, inbox.clone())?;
+        let worker = Worker::load(site, ticket, file, socket.try_clone()?, inbox.clone())?;
         server.workers.insert(&ticket.name, inbox);
         thread::spawn(move || worker.run(&inputs));
     }
     tracing::info!("Listening on {address}");
     thread::scope(|scope| {
-        for _ in 0..CLIENTS_MAX {
-            scope.spawn(|| {
-                listener
-                    .incoming()
-                    .flatten()
-                    .filter_map(|stream| server.serve(stream).err())
-                    .for_each(|error| tracing::debug!("A client has left: {error:#}"))
+        scope.spawn(|| {
+            server::serve(listener.incoming(), LIMITS, |connection| {
+                if let Err(error) = server.serve(connection) {
+                    tracing::debug!("A client has left: {error:#}");
+                }
             });
-        }
+        });
         let (mut bytes, mut newest, mut warned) =
             ([0; 512], vec![Duration::ZERO; server.heard.len()], Duration::ZERO);
         loop {
@@ -65,25 +74,32 @@ pub(crate) fn run(site: &'static Site, folder: &Path) -> anyhow::Result<()> {
     })
 }
 
+fn drop_root(site: &Site) -> anyhow::Result<()> {
+    if !fencelab_host::account::is_root() {
+        return Ok(());
+    }
+    let Credentials { user, group } = site.config().credentials(site.own);
+    let role = if site.config().members[site.own].is_site { "site" } else { "arbitrator" };
+    Account::find(user, group.as_deref())
+        .and_then(|account| account.drop_root())
+        .with_context(|| format!("cannot use the {role}-user and {role}-group of {}", site.path.display()))
+}
+
 impl Server {
-    fn is_recent(&self, packet: &Packet) -> bool {
-        packet.signed.is_none_or(|time| time + self.site.config().skew_max > clock())
+    fn is_recent(&self, signed: Option<Duration>) -> bool {
+        signed.is_none_or(|time| time + self.site.config().skew_max > clock())
     }
 
     fn route(&self, bytes: &[u8], newest: &mut [Duration]) -> anyhow::Result<()> {
-        let packet = self.site.codec.decode(bytes)?;
-        let from =
-            packet.from.filter(|from| *from != self.site.own).context("the sender is no other member")?;
-        ensure!(
-            packet.signed > Some(newest[from]) || self.is_recent(&packet),
-            "it is older than maxtimeskew"
-        );
-        newest[from] = packet.signed.unwrap_or_default();
+        let Signed { time, content: Datagram { from, ticket, message } } =
+            self.site.codec.decode_message(bytes)?;
+        ensure!(from != self.site.own, "the sender is no other member");
+        ensure!(time > Some(newest[from]) || self.is_recent(time), "it is older than maxtimeskew");
+        newest[from] = time.unwrap_or_default();
         self.heard[from].store(clock().as_secs(), Ordering::Relaxed);
-        let worker =
-            self.workers.get(packet.names[0].as_str()).context("its ticket is not in the configuration")?;
+        let worker = self.workers.get(ticket.as_str()).context("its ticket is not in the configuration")?;
         worker
-            .try_send(Input::Event(fencelab_ticket::lease::Event::Message(from, packet.message)))
+            .try_send(Input::Event(Event::Message(from, message)))
             .ok()
             .context("too many messages are waiting")
     }
@@ -111,52 +127,77 @@ impl Server {
         lines.collect()
     }
 
-    fn serve(&self, mut stream: TcpStream) -> anyhow::Result<()> {
-        stream.set_read_timeout(Some(Duration::from_secs(5)))?;
-        stream.set_write_timeout(Some(Duration::from_secs(5)))?;
-        let packet =
-            self.site.codec.decode(&read_message(&stream)?).ok().filter(|packet| self.is_recent(packet));
-        let order =
-            packet.as_ref().filter(|packet| matches!(packet.message.command, Code::GRANT | Code::REVOKE));
-        let mut send = |Answer { result, leader, text }| {
-            let body = order.map_or(Body::Text(&text), |packet| Body::Ticket(&packet.names[0]));
-            stream.write_all(
-                &self
-                    .site
-                    .encode(&Message { command: Code::RESULT, result, leader, ..Message::default() }, body),
-            )
+    /// Returns the lines of all tickets. A list with a line missing would read as a ticket that does not exist.
+    fn list(&self) -> Reply {
+        let deadline = Instant::now() + LOCAL_TIME;
+        let line = |worker: &SyncSender<Input>| {
+            let (client, replies) = channel();
+            worker.try_send(Input::List(client)).ok()?;
+            replies
+                .recv_timeout(deadline.saturating_duration_since(Instant::now()))
+                .ok()
+                .map(|reply| reply.text)
         };
-        let Some(packet) = &packet else {
-            send(Code::UNSIGNED.into())?;
-            bail!("its signature is wrong or too old");
+        self.workers.values().map(line).collect::<Option<String>>().map_or(Status::Busy.into(), Reply::from)
+    }
+
+    fn serve(&self, mut connection: Connection<'_, TcpStream>) -> anyhow::Result<()> {
+        let Site { codec, own, .. } = self.site;
+        let request = match codec.decode_request(&read_message(&mut connection.socket, REQUEST_SIZE_MAX)?) {
+            Ok(request) if self.is_recent(request.time) => request.content,
+            refused => {
+                let error = refused.err();
+                let is_unauthenticated = matches!(error, None | Some(DecodeError::Signature));
+                let status = if is_unauthenticated { Status::Unauthenticated } else { Status::Failed };
+                connection.socket.write_all(&codec.encode_reply(clock(), *own, None, &status.into()))?;
+                return Err(error.map_or_else(|| anyhow::anyhow!("it is older than maxtimeskew"), Into::into));
+            }
         };
-        let ask = |worker: &SyncSender<Input>| -> Receiver<Answer> {
-            let (client, answers) = channel();
-            let _ = worker.send(Input::Request(packet.message, packet.names.clone(), client));
-            answers
+        connection.set_busy()?;
+        let socket = &mut connection.socket;
+        self.answer(&request, |reply| {
+            socket.restart(LIMITS.request_time);
+            socket.write_all(&codec.encode_reply(clock(), *own, request.moved_ticket(), &reply))
+        })?;
+        // Closing a connection with unread bytes resets it, and booth's client sends more than it announces.
+        socket.finish_writing();
+        socket.restart(Duration::from_millis(100));
+        let _ = socket.read(&mut [0; REQUEST_SIZE_MAX]);
+        Ok(())
+    }
+
+    fn answer(
+        &self,
+        request: &Request,
+        mut send: impl FnMut(Reply) -> std::io::Result<()>,
+    ) -> anyhow::Result<()> {
+        let (ticket, about_ticket) = match request {
+            Request::Peers => return Ok(send(self.peers().into())?),
+            Request::List => return Ok(send(self.list())?),
+            Request::Ticket(ticket, about_ticket) => (ticket, about_ticket.clone()),
         };
-        match (packet.message.command, self.workers.get(packet.names[0].as_str())) {
-            (Code::PEERS, _) => send(self.peers().into())?,
-            (Code::LIST, _) => send(
-                self.workers.values().flat_map(ask).map(|answer| answer.text).collect::<String>().into(),
-            )?,
-            (_, None) => send(Code::UNKNOWN.into())?,
-            (_, Some(worker)) => {
-                let (answers, mut progress) = (ask(worker), Code::MORE);
-                loop {
-                    match answers.recv_timeout(Duration::from_secs(2)) {
-                        // The other sites usually answer a moment after the majority, so this is not worth reporting yet.
-                        Ok(answer) if answer.result == Code::PENDING => progress = Code::PENDING,
-                        Ok(answer) => send(answer)?,
-                        Err(RecvTimeoutError::Timeout) => order.map_or(Ok(()), |_| send(progress.into()))?,
-                        Err(RecvTimeoutError::Disconnected) => break,
-                    }
-                }
+        let Some(worker) = self.workers.get(ticket.as_str()) else {
+            return Ok(send(Status::UnknownTicket.into())?);
+        };
+        let (client, replies) = channel();
+        if worker.try_send(Input::Request(about_ticket, client)).is_err() {
+            return Ok(send(Status::Busy.into())?);
+        }
+        let moves_ticket = request.moved_ticket().is_some();
+        let time = LOCAL_TIME + if moves_ticket { self.site.longest_grant() } else { Duration::ZERO };
+        let (started, mut progress) = (Instant::now(), Status::InProgress);
+        while started.elapsed() < time {
+            match replies.recv_timeout(PROGRESS_INTERVAL) {
+                // The other sites usually answer a moment after the majority, so this is not worth reporting yet.
+                Ok(reply) if reply.status == Status::Pending => progress = Status::Pending,
+                Ok(reply) if reply.status.is_final() => return Ok(send(reply)?),
+                Ok(reply) => send(reply)?,
+                Err(RecvTimeoutError::Timeout) if moves_ticket => send(progress.into())?,
+                Err(RecvTimeoutError::Timeout) => {}
+                Err(RecvTimeoutError::Disconnected) => break,
             }
         }
-        // Closing a connection with unread bytes resets it, and booth's client sends more than it announces.
-        stream.shutdown(std::net::Shutdown::Write)?;
-        let _ = std::io::Read::read(&mut stream, &mut [0; 64]);
-        Ok(())
+        send(Status::Failed.into())?;
+        bail!("its request has not ended within {time:?}")
     }
 }

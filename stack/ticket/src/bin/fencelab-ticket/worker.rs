@@ -2,7 +2,7 @@
 
 use std::net::UdpSocket;
 use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::sync::mpsc::{Receiver, Sender, SyncSender};
 use std::time::{Duration, Instant};
@@ -10,33 +10,17 @@ use std::time::{Duration, Instant};
 use fencelab_host::command;
 use fencelab_ticket::config::Ticket;
 use fencelab_ticket::lease::{Effect, Event, Lease};
-use fencelab_ticket::wire::{Body, Code, Message};
+use fencelab_ticket::wire::{Reply, Status, TicketRequest};
 
+use crate::site::{Site, clock, local_time};
+use crate::state_file::StateFile;
 use crate::store::Store;
-use crate::{Site, client, clock, local_time};
 
 pub(crate) enum Input {
     Event(Event),
-    Request(Message, [String; 3], Sender<Answer>),
-}
-
-#[derive(Default)]
-pub(crate) struct Answer {
-    pub(crate) result: Code,
-    pub(crate) leader: Option<usize>,
-    pub(crate) text: String,
-}
-
-impl From<Code> for Answer {
-    fn from(result: Code) -> Self {
-        Self { result, ..Self::default() }
-    }
-}
-
-impl From<String> for Answer {
-    fn from(text: String) -> Self {
-        Self { text, ..Self::default() }
-    }
+    /// A client wants the ticket's line of `list`.
+    List(Sender<Reply>),
+    Request(TicketRequest, Sender<Reply>),
 }
 
 pub(crate) struct Worker {
@@ -49,21 +33,21 @@ pub(crate) struct Worker {
     started: Instant,
     /// When storing last failed, unless it has succeeded since.
     failed: Option<Instant>,
-    client: Option<Sender<Answer>>,
+    client: Option<Sender<Reply>>,
 }
 
 impl Worker {
     pub(crate) fn load(
         site: &'static Site,
         ticket: &'static Ticket,
-        folder: &Path,
+        file: StateFile,
         socket: UdpSocket,
         inbox: SyncSender<Input>,
     ) -> anyhow::Result<Self> {
-        let (started, mut store) = (Instant::now(), Store::new(site, ticket, folder)?);
-        let (state, attributes) = store.load()?;
+        let started = Instant::now();
+        let (store, stored, attributes) = Store::load(site, ticket, file)?;
         let mut lease =
-            Lease::new(&site.config().members, ticket, site.own, state, clock().as_micros() as u32);
+            Lease::new(&site.config().members, ticket, site.own, stored, clock().as_micros() as u32);
         lease.attributes = attributes;
         Ok(Self { site, ticket, lease, store, socket, inbox, started, failed: None, client: None })
     }
@@ -73,7 +57,8 @@ impl Worker {
             self.handle(Event::Tick);
             match inputs.recv_timeout(Duration::from_millis(50)) {
                 Ok(Input::Event(event)) => self.handle(event),
-                Ok(Input::Request(request, names, client)) => self.request(&request, names, client),
+                Ok(Input::List(client)) => drop(client.send(self.line().into())),
+                Ok(Input::Request(request, client)) => self.request(request, client),
                 Err(_) => {}
             }
         }
@@ -98,20 +83,16 @@ impl Worker {
                 }
                 Effect::Send(..) if self.failed.is_some() => {}
                 Effect::Send(to, message) => drop(self.socket.send_to(
-                    &self.site.encode(&message, Body::Ticket(&self.ticket.name)),
+                    &self.site.codec.encode_message(clock(), self.site.own, &self.ticket.name, &message),
                     self.site.address(to),
                 )),
                 Effect::Check => self.check(),
                 Effect::Answer(result) => {
-                    let result = if self.failed.is_some() { Code::FAILED } else { result };
-                    let is_heard = |client: &Sender<Answer>| {
-                        client.send(Answer { leader: self.lease.leader(), ..result.into() }).is_ok()
+                    let result = if self.failed.is_some() { Status::Failed } else { result };
+                    let is_heard = |client: &Sender<Reply>| {
+                        client.send(Reply { leader: self.lease.leader(), ..result.into() }).is_ok()
                     };
-                    self.client = self
-                        .client
-                        .take()
-                        .filter(is_heard)
-                        .filter(|_| matches!(result, Code::MORE | Code::PENDING));
+                    self.client = self.client.take().filter(is_heard).filter(|_| !result.is_final());
                 }
             }
         }
@@ -143,44 +124,45 @@ impl Worker {
         });
     }
 
-    fn request(&mut self, request: &Message, [_, name, value]: [String; 3], client: Sender<Answer>) {
-        let attributes = &mut self.lease.attributes;
-        let answer = match request.command {
-            Code::GRANT | Code::REVOKE => {
-                let earlier = self.client.replace(client);
-                let is_forced = request.options & client::FORCED != 0;
-                self.handle(if request.command == Code::GRANT {
-                    Event::Grant { is_forced }
-                } else {
-                    Event::Revoke
-                });
-                if self.client.is_none() && request.command == Code::GRANT {
-                    self.client = earlier;
-                } else if let Some(earlier) = earlier {
-                    let _ = earlier.send(Code::FAILED.into());
-                }
-                return;
-            }
-            Code::LIST => self.line().into(),
-            Code::ATTRIBUTES => {
+    fn request(&mut self, request: TicketRequest, client: Sender<Reply>) {
+        let attributes = &self.lease.attributes;
+        let reply = match request {
+            TicketRequest::Grant { is_forced } => return self.order(Event::Grant { is_forced }, client),
+            TicketRequest::Revoke => return self.order(Event::Revoke, client),
+            TicketRequest::ListAttributes => {
                 attributes.iter().map(|(name, value)| format!("{name} {value}\n")).collect::<String>().into()
             }
-            Code::GET | Code::DELETE if !attributes.contains_key(&name) => Code::NO_ATTRIBUTE.into(),
-            Code::GET => format!("{}\n", attributes[&name]).into(),
-            Code::SET | Code::DELETE => {
-                let value = (request.command == Code::SET).then_some(value);
-                if let Err(error) = self.store.set_attribute(&name, value.as_deref()) {
-                    tracing::warn!("Cannot change the attribute {name:?}: {error:#}");
-                    Code::FAILED.into()
-                } else {
-                    attributes.remove(&name);
-                    attributes.extend(value.map(|value| (name, value)));
-                    Code::OK.into()
-                }
+            TicketRequest::GetAttribute(name) | TicketRequest::DeleteAttribute(name)
+                if !attributes.contains_key(&name) =>
+            {
+                Status::UnknownAttribute.into()
             }
-            _ => Code::FAILED.into(),
+            TicketRequest::GetAttribute(name) => format!("{}\n", attributes[&name]).into(),
+            TicketRequest::SetAttribute(name, value) => self.set_attribute(name, Some(value)).into(),
+            TicketRequest::DeleteAttribute(name) => self.set_attribute(name, None).into(),
         };
-        let _ = client.send(answer);
+        let _ = client.send(reply);
+    }
+
+    /// Starts a grant or a revocation. It replaces an earlier one, unless it is a grant that is refused at once.
+    fn order(&mut self, event: Event, client: Sender<Reply>) {
+        let earlier = self.client.replace(client);
+        self.handle(event);
+        if self.client.is_none() && matches!(event, Event::Grant { .. }) {
+            self.client = earlier;
+        } else if let Some(earlier) = earlier {
+            let _ = earlier.send(Status::Failed.into());
+        }
+    }
+
+    fn set_attribute(&mut self, name: String, value: Option<String>) -> Status {
+        if let Err(error) = self.store.set_attribute(&name, value.as_deref()) {
+            tracing::warn!("Cannot change the attribute {name:?}: {error:#}");
+            return Status::Failed;
+        }
+        self.lease.attributes.remove(&name);
+        self.lease.attributes.extend(value.map(|value| (name, value)));
+        Status::Ok
     }
 
     fn line(&self) -> String {

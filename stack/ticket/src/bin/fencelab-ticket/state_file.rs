@@ -1,0 +1,61 @@
+//! The file in which a member keeps its promise for one ticket.
+//!
+//! The daemon opens it as root, and later overwrites it in place. So its user needs no access to the folder, and a full disk does
+//! not matter. The content has a fixed size within the first sector, which a disk writes as a whole.
+
+use std::fs::File;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use fencelab_host::file;
+use fencelab_ticket::config::Ticket;
+use fencelab_ticket::lease::State;
+use fencelab_ticket::record::{self, Record};
+
+use crate::site::Site;
+
+const SIZE: usize = 128;
+
+pub(crate) struct StateFile {
+    path: PathBuf,
+    file: File,
+    /// What the file said when it was opened.
+    pub(crate) initial: Record,
+    /// What this process has last written successfully.
+    written: Option<String>,
+}
+
+fn padded_content(site: &Site, state: Option<State>) -> String {
+    format!("{:1$}\n", record::file_content(site.config(), state).trim_end(), SIZE - 1)
+}
+
+impl StateFile {
+    pub(crate) fn open(site: &Site, ticket: &Ticket, folder: &Path) -> anyhow::Result<Self> {
+        std::fs::create_dir_all(folder)
+            .with_context(|| format!("cannot make {}; name another folder with --state", folder.display()))?;
+        let path = folder.join(format!("{}@{}", ticket.name.replace('/', "%"), site.address(site.own)));
+        if !path.try_exists().with_context(|| format!("cannot read {}", path.display()))? {
+            file::replace(&path, &padded_content(site, None))?;
+        }
+        let initial = file::text(&path)?.parse().with_context(|| {
+            format!("{} is damaged; wait until the lease has ended, and remove it", path.display())
+        })?;
+        let file = File::options().write(true).open(&path);
+        let file = file.with_context(|| format!("cannot write {}", path.display()))?;
+        Ok(Self { path, file, initial, written: None })
+    }
+
+    pub(crate) fn save(&mut self, site: &Site, state: State) -> anyhow::Result<()> {
+        let content = padded_content(site, Some(state));
+        if self.written.take().as_ref() != Some(&content) {
+            self.file
+                .write_all_at(content.as_bytes(), 0)
+                .and_then(|()| self.file.set_len(SIZE as u64))
+                .and_then(|()| self.file.sync_data())
+                .with_context(|| format!("cannot write {}", self.path.display()))?;
+        }
+        self.written = Some(content);
+        Ok(())
+    }
+}

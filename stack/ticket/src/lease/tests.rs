@@ -1,0 +1,298 @@
+//! A table for each rule. The member under test is site 0. Member 1 is the other site, and member 2 is the arbitrator.
+
+use std::sync::LazyLock;
+
+use super::*;
+use crate::config::Config;
+use crate::wire::{Reason, Refusal};
+
+static CONFIG: LazyLock<Config> = LazyLock::new(|| {
+    let text = "site = 192.0.2.1\nsite = 192.0.2.2\narbitrator = 192.0.2.3\n\
+        expire = 20\ntimeout = 1\nretries = 3\nticket = t\n\
+        ticket = guarded\nattr-prereq = auto copy eq current\nattr-prereq = manual state ne broken\n\
+        ticket = manual\nmode = manual";
+    Config::parse(text, |_| None).unwrap()
+});
+/// The round of a message says which daemon has sent it.
+const BOOTHD: u32 = 0;
+const OURS: u32 = 7;
+/// By this second each promise of the start has ended.
+const LATER: u64 = 30;
+
+/// A member whose handler always passes, and what it has done since the last event.
+struct Member {
+    lease: Lease<'static>,
+    sent: Vec<(usize, Message)>,
+    answer: Option<Status>,
+}
+
+impl Member {
+    fn with_ticket(ticket: usize, stored: Stored) -> Self {
+        Self {
+            lease: Lease::new(&CONFIG.members, &CONFIG.tickets[ticket], 0, stored, 1),
+            sent: Vec::new(),
+            answer: None,
+        }
+    }
+
+    fn new(stored: Stored) -> Self {
+        Self::with_ticket(0, stored)
+    }
+
+    fn at(&mut self, second: u64, event: Event) -> &mut Self {
+        let now = Duration::from_secs(second);
+        let mut effects = self.lease.handle(now, event);
+        if effects.iter().any(|effect| matches!(effect, Effect::Check)) {
+            effects.extend(self.lease.handle(now, Event::Checked(true)));
+        }
+        (self.sent, self.answer) = (Vec::new(), None);
+        for effect in effects {
+            match effect {
+                Effect::Send(to, message) => self.sent.push((to, message)),
+                Effect::Answer(status) => self.answer = Some(status),
+                Effect::Store(_) | Effect::Check => {}
+            }
+        }
+        self
+    }
+
+    fn last(&self, command: Command) -> Option<Message> {
+        self.sent.iter().rev().map(|(_, message)| *message).find(|message| message.command == command)
+    }
+
+    /// Returns the refusal of a request of the other site, or `None` if the member agrees.
+    fn refusal(&mut self, second: u64, request: Message) -> Option<Refusal> {
+        let [(1, reply)] = self.at(second, Event::Message(1, request)).sent[..] else {
+            panic!("{request:?} is answered by {:?}", self.sent);
+        };
+        reply.refusal
+    }
+
+    /// Has another member agree to a request.
+    fn agree(&mut self, second: u64, from: usize, request: Message) -> &mut Self {
+        let command = if request.command == Command::AskVote { Command::Vote } else { Command::Ack };
+        self.at(second, Event::Message(from, Message { command, request: Some(request.command), ..request }))
+    }
+
+    /// Grants the ticket with the help of one other member.
+    fn grant_with(&mut self, helper: usize, is_forced: bool) -> &mut Self {
+        let request =
+            self.at(0, Event::Grant { is_forced }).at(0, Event::Tick).last(Command::AskVote).unwrap();
+        let heartbeat = self.agree(0, helper, request).last(Command::Heartbeat).unwrap();
+        self.agree(0, helper, heartbeat)
+    }
+}
+
+fn state(holder: Option<usize>, term: u32) -> State {
+    State { holder, term, ..State::default() }
+}
+
+fn message(command: Command, round: u32, leader: Option<usize>, term: u32) -> Message {
+    Message { round, leader, term, ..Message::new(command) }
+}
+
+#[test]
+fn a_vote_is_refused_for_a_lease_a_revocation_or_an_old_term() {
+    use Reason::{Administrator, Lost, Reacquire};
+    use Refusal::{OldTerm, Revoked, StillValid};
+    let (held_by_third, held_by_candidate) =
+        (Stored::InCib(state(Some(2), 5)), Stored::InCib(state(Some(1), 5)));
+    let [revoked, revoked_at_first] = [5, 0].map(|term| Stored::InFile(state(None, term)));
+    for (stored, second, round, reason, known_term, term, expected) in [
+        (Stored::Nothing, 0, BOOTHD, Administrator, 0, 0, None),
+        (Stored::Nothing, 0, BOOTHD, Lost, 0, 1, None),
+        (Stored::Nothing, 0, OURS, Lost, 0, 1, None),
+        (held_by_third, 0, OURS, Administrator, 5, 6, Some(StillValid)),
+        (held_by_third, LATER, OURS, Lost, 5, 6, None),
+        (held_by_third, LATER, OURS, Lost, 4, 5, Some(OldTerm)),
+        (held_by_third, LATER, BOOTHD, Reacquire, 0, 5, Some(OldTerm)),
+        (held_by_candidate, 0, BOOTHD, Reacquire, 0, 5, None),
+        (held_by_candidate, 0, OURS, Lost, 4, 5, Some(OldTerm)),
+        (revoked, 0, OURS, Lost, 5, 6, Some(Revoked)),
+        (revoked, 0, OURS, Reacquire, 5, 6, Some(Revoked)),
+        (revoked, 0, OURS, Lost, 6, 7, None),
+        (revoked, 0, OURS, Administrator, 5, 6, None),
+        (revoked, 0, BOOTHD, Lost, 0, 6, Some(Revoked)),
+        (revoked, 0, BOOTHD, Administrator, 0, 6, None),
+        (revoked_at_first, 0, OURS, Lost, 0, 1, Some(Revoked)),
+        (revoked_at_first, 0, BOOTHD, Lost, 0, 1, Some(Revoked)),
+    ] {
+        let request = Message { reason, known_term, ..message(Command::AskVote, round, Some(1), term) };
+        assert_eq!(
+            Member::new(stored).refusal(second, request),
+            expected,
+            "{stored:?} at {second}: {request:?}"
+        );
+    }
+}
+
+#[test]
+fn a_heartbeat_is_refused_for_a_promise_or_an_old_term() {
+    use Command::{Heartbeat, Update};
+    use Refusal::{OldTerm, StillValid};
+    for (holder, second, command, round, term, expected) in [
+        (Some(1), 0, Heartbeat, OURS, 5, None),
+        (Some(2), 0, Heartbeat, OURS, 6, Some(StillValid)),
+        (Some(2), 0, Update, OURS, 6, None),
+        (Some(2), 0, Update, OURS, 5, Some(StillValid)),
+        (Some(2), LATER, Heartbeat, OURS, 6, None),
+        (Some(2), LATER, Heartbeat, OURS, 5, Some(OldTerm)),
+        (Some(2), LATER, Heartbeat, BOOTHD, 4, None),
+        (None, 0, Heartbeat, OURS, 6, None),
+        (None, LATER, Heartbeat, OURS, 5, Some(OldTerm)),
+        (None, 0, Heartbeat, BOOTHD, 5, Some(OldTerm)),
+        (None, LATER, Heartbeat, BOOTHD, 5, None),
+    ] {
+        let mut member = Member::new(Stored::InCib(state(holder, 5)));
+        let request = message(command, round, Some(1), term);
+        assert_eq!(member.refusal(second, request), expected, "{holder:?} at {second}: {request:?}");
+        assert!(expected.is_some() || member.lease.leader() == Some(1));
+    }
+}
+
+#[test]
+fn what_only_the_file_says_needs_a_witness_before_an_election() {
+    let last = state(Some(0), 5);
+    for (stored, heard, stands) in [
+        (Stored::InCib(last), None, true),
+        (Stored::InFile(last), None, false),
+        (Stored::InFile(last), Some((BOOTHD, Some(0), 5)), true),
+        (Stored::InFile(last), Some((BOOTHD, None, 0)), false),
+        (Stored::InFile(last), Some((BOOTHD, Some(1), 4)), false),
+        (Stored::InFile(last), Some((BOOTHD, None, 6)), false),
+        (Stored::InFile(last), Some((OURS, Some(0), 5)), true),
+        (Stored::InFile(last), Some((OURS, None, 4)), true),
+        (Stored::InFile(last), Some((OURS, None, 5)), false),
+        (Stored::InFile(state(None, 5)), Some((OURS, Some(0), 5)), false),
+        (Stored::Nothing, None, false),
+    ] {
+        let mut member = Member::new(stored);
+        if let Some((round, leader, term)) = heard {
+            member.at(0, Event::Message(2, message(Command::State, round, leader, term)));
+        }
+        let reason = member.at(LATER, Event::Tick).last(Command::AskVote).map(|request| request.reason);
+        assert_eq!(reason, stands.then_some(Reason::Lost), "{stored:?} and {heard:?}");
+    }
+}
+
+#[test]
+fn a_boothd_without_a_holder_hears_only_of_a_valid_lease_or_a_revocation() {
+    let (held, revoked) = (state(Some(2), 5), state(None, 5));
+    for (stored, second, round, its_holder, expected) in [
+        (Stored::InCib(held), 0, BOOTHD, None, (Some(2), 5)),
+        (Stored::InCib(held), LATER, BOOTHD, None, (None, 0)),
+        (Stored::InCib(held), LATER, BOOTHD, Some(1), (Some(2), 5)),
+        (Stored::InFile(held), 0, BOOTHD, None, (None, 0)),
+        (Stored::InFile(held), LATER, OURS, None, (Some(2), 5)),
+        (Stored::InFile(revoked), 0, BOOTHD, None, (None, 5)),
+    ] {
+        let question = Event::Message(1, message(Command::AskState, round, its_holder, 0));
+        let reply = Member::new(stored).at(second, question).last(Command::State).unwrap();
+        assert_eq!((reply.leader, reply.term), expected, "{stored:?} at {second}: {question:?}");
+    }
+}
+
+#[test]
+fn an_election_waits_one_timeout_for_an_objection() {
+    use Refusal::{Revoked, StillValid};
+    // What the boothd at the other site says after the arbitrator's vote, whether it is asked again, and whether the site wins.
+    for (objection, is_asked_again, wins) in [
+        (None, false, true),
+        (Some((Revoked, None, 5)), false, false),
+        (Some((Revoked, None, 6)), false, false),
+        (Some((Revoked, None, 4)), true, true),
+        (Some((StillValid, Some(0), 5)), true, true),
+        (Some((StillValid, Some(1), 6)), false, false),
+    ] {
+        let mut member = Member::new(Stored::InCib(state(Some(0), 5)));
+        let request = member.at(0, Event::Tick).last(Command::AskVote).unwrap();
+        assert_eq!(member.agree(0, 2, request).last(Command::Heartbeat), None);
+        if let Some((refusal, leader, term)) = objection {
+            let rejection = message(Command::Rejection, BOOTHD, leader, term);
+            let rejection = Message { request: Some(Command::AskVote), refusal: Some(refusal), ..rejection };
+            let again = member.at(0, Event::Message(1, rejection)).last(Command::AskVote);
+            assert_eq!(again.map(|request| request.reason), is_asked_again.then_some(Reason::Reacquire));
+            assert_eq!(member.at(0, Event::Message(1, rejection)).sent, []);
+        }
+        assert_eq!(member.at(1, Event::Tick).last(Command::Heartbeat).is_some(), wins, "{objection:?}");
+    }
+}
+
+#[test]
+fn a_first_grant_waits_for_a_silent_site_unless_it_is_forced() {
+    for (helper, is_forced, expected) in
+        [(1, false, Status::Ok), (2, false, Status::Pending), (2, true, Status::Ok)]
+    {
+        let mut member = Member::new(Stored::Nothing);
+        assert_eq!(member.grant_with(helper, is_forced).answer, Some(expected));
+        assert_eq!(member.lease.state().is_granted, expected == Status::Ok);
+    }
+}
+
+#[test]
+fn a_holder_stops_a_tenth_early_unless_a_majority_renews_the_lease() {
+    for (is_renewed, second, is_granted) in
+        [(false, 17, true), (false, 18, false), (true, 27, true), (true, 28, false)]
+    {
+        let mut member = Member::new(Stored::Nothing);
+        let heartbeat = member.grant_with(1, false).at(10, Event::Tick).last(Command::Heartbeat).unwrap();
+        if is_renewed {
+            member.agree(12, 2, heartbeat);
+        }
+        assert_eq!(member.at(second, Event::Tick).lease.state().is_granted, is_granted, "at {second}");
+    }
+}
+
+#[test]
+fn a_failed_handler_releases_the_ticket() {
+    let mut member = Member::new(Stored::Nothing);
+    let release = member.grant_with(1, false).at(1, Event::Checked(false)).last(Command::Vote).unwrap();
+    assert_eq!((release.leader, member.lease.state().is_granted), (None, false));
+}
+
+#[test]
+fn a_revocation_is_noted_unless_another_site_has_a_lease() {
+    let granted = State { is_granted: true, left: Duration::from_secs(9), ..state(Some(0), 5) };
+    for (stored, second, status, is_revoked) in [
+        (Stored::InCib(granted), 0, Status::InProgress, true),
+        (Stored::InCib(state(Some(1), 5)), 0, Status::Elsewhere, false),
+        (Stored::InCib(state(Some(1), 5)), LATER, Status::NotGranted, true),
+        (Stored::InFile(state(Some(0), 5)), 0, Status::NotGranted, true),
+        (Stored::Nothing, 0, Status::NotGranted, false),
+    ] {
+        let mut member = Member::new(stored);
+        assert_eq!(member.at(second, Event::Revoke).answer, Some(status), "{stored:?}");
+        assert_eq!([member.lease.is_revoked(), member.last(Command::Revocation).is_some()], [is_revoked; 2]);
+    }
+}
+
+#[test]
+fn prerequisites_apply_to_their_kind_of_grant() {
+    for (attribute, takes_over, grant) in [
+        (None, false, Status::InProgress),
+        (Some(("copy", "current")), true, Status::InProgress),
+        (Some(("copy", "stale")), false, Status::InProgress),
+        (Some(("state", "broken")), false, Status::PrerequisiteFailed),
+    ] {
+        let mut member = Member::with_ticket(1, Stored::InCib(state(Some(1), 5)));
+        member.lease.attributes.extend(attribute.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        assert_eq!(
+            member.at(LATER, Event::Tick).last(Command::AskVote).is_some(),
+            takes_over,
+            "{attribute:?}"
+        );
+        assert_eq!(member.at(LATER, Event::Grant { is_forced: false }).answer, Some(grant), "{attribute:?}");
+    }
+}
+
+#[test]
+fn a_manual_ticket_needs_no_majority_and_never_expires() {
+    let elsewhere = Stored::InCib(state(Some(1), 5));
+    for (stored, is_forced, is_granted) in
+        [(Stored::Nothing, false, true), (elsewhere, false, false), (elsewhere, true, true)]
+    {
+        let mut member = Member::with_ticket(2, stored);
+        member.at(LATER, Event::Grant { is_forced }).at(LATER, Event::Tick).at(1000, Event::Tick);
+        assert_eq!(member.lease.state().is_granted, is_granted, "{stored:?}");
+    }
+}
