@@ -143,8 +143,8 @@ fn ticket_histories() -> anyhow::Result<()> {
     run("tickets: daemon", cargo().args(["build", "--profile=test", "--locked", "--bin=fencelab-ticket"]))?;
     all_of(
         (0..2100)
-            .step_by(300)
-            .map(|seed| stack::script("ticket-histories", &[&format!("--seed {seed} --count 300")])),
+            .step_by(210)
+            .map(|seed| stack::script("ticket-histories", &[&format!("--seed {seed} --count 210")])),
     )
 }
 

@@ -1,9 +1,6 @@
 //! The user and group that a daemon runs as after it has opened its sockets and keys.
 
 use std::ffi::CString;
-use std::io;
-use std::os::unix::fs::lchown;
-use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use nix::unistd::{Gid, Group, Uid, User, getgrouplist, setgroups, setresgid, setresuid};
@@ -26,9 +23,6 @@ pub enum AccountError {
     /// The kernel has refused the change.
     #[error("cannot change to user {0} and group {1}")]
     Switch(u32, u32, #[source] Errno),
-    /// A file cannot be given to the account.
-    #[error("cannot change the owner of {}", .0.display())]
-    Owner(PathBuf, #[source] io::Error),
 }
 
 /// A user with its groups.
@@ -84,20 +78,6 @@ impl Account {
             None => vec![group],
         };
         Ok(Self { user: user_id, group, groups })
-    }
-
-    /// Makes the account the owner of a file or folder. A symbolic link is not followed.
-    ///
-    /// Like [`Self::drop_root`], this does nothing unless the process runs as root.
-    ///
-    /// # Errors
-    /// The owner cannot be changed.
-    pub fn take_ownership(&self, path: &Path) -> Result<(), AccountError> {
-        if !can_change_user() {
-            return Ok(());
-        }
-        lchown(path, Some(self.user.as_raw()), Some(self.group.as_raw()))
-            .map_err(|error| AccountError::Owner(path.to_owned(), error))
     }
 
     /// Changes all threads of this process to the account, permanently.

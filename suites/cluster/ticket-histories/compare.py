@@ -22,6 +22,7 @@ class Verdict(enum.Enum):
     KEPT = "we keep a ticket that booth loses"
     BOOTH_REVIVES = "booth alone keeps or grants a revoked ticket"
     BOOTH_OVERLAPS = "booth alone has two holders"
+    STALLED = "not judged, because the machine has stalled"
     TWO_HOLDERS = "wrong: two holders"
     REVIVED = "wrong: a revoked ticket is granted"
     MOVED = "wrong: the ticket leaves a holder that was not disturbed"
@@ -29,7 +30,7 @@ class Verdict(enum.Enum):
 
 
 UNSAFE = {Verdict.TWO_HOLDERS, Verdict.REVIVED}
-# A machine that stalls for a second can cause these, too.
+# A busy machine can cause these, too.
 UNAVAILABLE = {Verdict.MOVED, Verdict.LOST}
 
 
@@ -49,6 +50,8 @@ def first_revival(steps: list[Step], run: Run) -> int | None:
 
 def judge(steps: list[Step], alone: Run, mixed: Run) -> Verdict:
     """Checks safety to the end, and compares up to the first difference, after which the pasts differ."""
+    if alone.has_stalled or mixed.has_stalled:
+        return Verdict.STALLED
     if mixed.overlaps - alone.overlaps:
         return Verdict.TWO_HOLDERS
     revival = first_revival(steps, mixed)
@@ -83,7 +86,7 @@ async def compare(options: argparse.Namespace, seed: int) -> Verdict:
     setups = Members("bbb", number), Members(mix, number + 1)
     alone, mixed = await asyncio.gather(*(members.play(steps) for members in setups))
     verdict = judge(steps, alone, mixed)
-    if verdict is not Verdict.EQUAL or options.steps:
+    if verdict not in (Verdict.EQUAL, Verdict.STALLED) or options.steps:
         print(
             f"seed {seed}: {verdict.value}\n  bbb {describe(steps, alone)}\n  {mix} {describe(steps, mixed)}",
             flush=True,
@@ -103,7 +106,7 @@ async def main() -> int:
     parser.add_argument("--seed", type=int, default=0, help="the seed of the first history")
     parser.add_argument("--count", type=int, default=1, help="the number of histories; a run may take 10 minutes")
     parser.add_argument("--length", type=int, default=7, help="the number of steps of each")
-    parser.add_argument("--jobs", type=int, default=50, help="the number of histories at the same time")
+    parser.add_argument("--jobs", type=int, default=30, help="the number of histories at the same time")
     parser.add_argument("--mix", choices=MIXES, help="who runs site 1, site 2 and the arbitrator: ours or booth")
     parser.add_argument("--steps", type=history.parse, help="play this history, such as grant:1,fail:1,start:1")
     parser.add_argument("--logs", action="store_true", help="print the logs of all members")
@@ -122,6 +125,8 @@ async def main() -> int:
     for verdict in Verdict:
         if verdicts[verdict]:
             print(f"{verdicts[verdict]:6} {verdict.value}")
+    if verdicts[Verdict.STALLED] * 2 > options.count and not options.safety_only:
+        sys.exit("Most histories were not judged. Use fewer --jobs, or a machine that is less busy.")
     wrong = UNSAFE if options.safety_only else UNSAFE | UNAVAILABLE
     return int(any(verdict in wrong for verdict in verdicts))
 

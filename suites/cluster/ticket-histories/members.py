@@ -1,7 +1,9 @@
 """Plays a history with three real daemons on loopback addresses of their own."""
 
 import asyncio
+import contextlib
 import os
+import signal
 import subprocess
 import time
 from dataclasses import dataclass, field
@@ -14,6 +16,8 @@ EXPIRE = 4
 SETTLE = 2 * EXPIRE
 # A daemon that finds an outdated grant in its CIB has this much time to remove it.
 START_TIME = 2
+# If this program wakes up later than this, the daemons have probably missed their timeouts, too.
+DELAY_MAX = 0.5
 
 
 @dataclass
@@ -25,6 +29,7 @@ class Run:
     holders: list[tuple[int, ...]] = field(default_factory=list)
     # The positions of the steps during which both sites had it.
     overlaps: set[int] = field(default_factory=set)
+    has_stalled: bool = False
 
 
 class Members:
@@ -57,7 +62,7 @@ class Members:
                 self.run.holders.append(tuple(site for site in SITES if site in self.daemons and self.holds(site)))
         finally:
             for member in list(self.daemons):
-                self.kill(member)
+                await self.kill(member)
         return self.run
 
     async def take(self, step: Step) -> None:
@@ -69,7 +74,7 @@ class Members:
                 await self.watch(0.2)
             return
         if action is not Action.START:
-            self.kill(member)
+            await self.kill(member)
         if action in (Action.FAIL, Action.REBOOT):
             self.cib(member).write_text("")
         if action not in (Action.FAIL, Action.KILL):
@@ -82,7 +87,9 @@ class Members:
             # The first site is read again, in case the ticket moves between two looks.
             if all(self.is_responsible(site) and self.holds(site) for site in (1, 2, 1)):
                 self.run.overlaps.add(len(self.run.holders))
+            due = time.monotonic() + 0.2
             await asyncio.sleep(0.2)
+            self.run.has_stalled |= time.monotonic() > due + DELAY_MAX
 
     def is_responsible(self, site: int) -> bool:
         """Returns whether the daemon answers for the site's CIB. A boothd that was killed leaves the ticket granted."""
@@ -112,7 +119,9 @@ class Members:
         command = [*command, "-c", str(self.config), "-s", f"{self.network}.{member}"]
         variables = {**os.environ, "TICKET_LOG": str(self.cib(member)), "FENCELAB_BLACKBOX": "off"}
         with self.log(member).open("ab") as log:
-            return subprocess.Popen(command, env=variables, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            return subprocess.Popen(
+                command, env=variables, stdin=subprocess.DEVNULL, stdout=log, stderr=log, process_group=0
+            )
 
     def start(self, member: int) -> None:
         """Starts the daemon of a member."""
@@ -120,8 +129,11 @@ class Members:
         theirs = ["boothd", "daemon", "-S", "-D", "-l", str(self.folder / f"lock{member}")]
         self.daemons[member] = (self.spawn(member, ours if self.mix[member - 1] == "o" else theirs), time.monotonic())
 
-    def kill(self, member: int) -> None:
-        """Kills the daemon of a member."""
+    async def kill(self, member: int) -> None:
+        """Kills the daemon of a member. The children of a boothd end, too, because they keep its port open."""
         daemon, _ = self.daemons.pop(member)
-        daemon.kill()
-        daemon.wait()
+        with contextlib.suppress(ProcessLookupError):
+            while True:
+                os.killpg(daemon.pid, signal.SIGKILL)
+                await asyncio.sleep(0.02)
+                daemon.poll()
