@@ -12,11 +12,13 @@ HEADER = """\
 
 
 def action(element: ElementTree.Element) -> str:
+    """Returns an action as the table has it."""
     marks = [("automatic", "+"), ("on_target", "@")]
     return element.attrib["name"] + "".join(mark for name, mark in marks if element.get(name) == "1")
 
 
 def parameter(element: ElementTree.Element) -> str:
+    """Returns a parameter as the table has it."""
     text = element.attrib["name"]
     if element.get("required") == "1":
         text += "!"

@@ -189,3 +189,45 @@ fn check(old: &Marked<'_>, old_place: &[usize], new: &Marked<'_>, new_place: &[u
     }
     unmatched.into_values().flatten().try_for_each(|at| old.may_write(&below(old_place, at)))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn cib(rules: &str) -> Element {
+        let text = format!(
+            "<cib><crm_config><nvpair name='enable-acl' value='true'/></crm_config><group id='g'><primitive id='p' a='1'/></group>\
+             <acls><acl_role id='r'>{rules}</acl_role><acl_target id='ann'><role id='r'/></acl_target></acls></cib>"
+        );
+        Element::parse(&text).unwrap()
+    }
+
+    #[test]
+    fn the_rules_decide_the_access_to_an_element() {
+        use Access::{Deny, Read, Write};
+        for (rules, expected) in [
+            ("", Some(Deny)),
+            ("<acl_permission kind='read' xpath='/cib'/>", Some(Read)),
+            ("<write ref='g'/><read ref='p'/>", Some(Write)),
+            ("<write xpath='/cib'/><deny ref='g'/>", Some(Deny)),
+            ("<deny ref='g'/><read ref='p'/>", Some(Read)),
+            ("<deny ref='p'/><write ref='p'/>", Some(Deny)),
+            ("<acl_permission kind='write' object-type='primitive' attribute='a'/>", Some(Write)),
+            ("<acl_permission kind='write' object-type='primitive' attribute='b'/>", Some(Deny)),
+            ("<write xpath='/cib'/><deny xpath='id(1)'/>", None),
+        ] {
+            let (old, mut new) = (cib(rules), cib(rules));
+            new.at_mut(&[1, 0]).set("a", 2);
+            let acl = Acl::of(&old, "ann", |_| false).unwrap();
+            assert_eq!(acl.mark(&old).ok().map(|marked| marked.access(&[1, 0])), expected, "{rules}");
+            assert_eq!(acl.check(&old, &new).is_ok(), expected == Some(Write), "{rules}");
+        }
+    }
+
+    #[test]
+    fn only_the_users_of_the_cluster_are_exempt() {
+        for (user, is_exempt) in [("root", true), ("hacluster", true), ("ann", false), ("stranger", false)] {
+            assert_eq!(Acl::of(&cib(""), user, |_| false).is_none(), is_exempt, "{user}");
+        }
+    }
+}

@@ -46,3 +46,20 @@ impl Element {
 fn md5(text: &str) -> String {
     data_encoding::HEXLOWER.encode(&Md5::digest(text))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The expected values are those of `cibadmin` 2.1.5.
+    #[test]
+    fn digests_equal_those_of_pacemaker() {
+        for (text, expected) in [
+            ("<a/>", "36f3fe87323978c81376fbe84b315483"),
+            ("<a b='1'><!-- c --></a>", "f194d41348b492b750276826a164dab1"),
+            ("<cib crm_feature_set='3.0.10' update-user='x'/>", "bfc7446b6d4a11f0abb17773f68e0589"),
+        ] {
+            assert_eq!(Element::parse_document(text).unwrap().digest(), expected, "{text}");
+        }
+    }
+}

@@ -86,7 +86,11 @@ fn read(text: &str, is_document: bool) -> Result<Element> {
                 return Err(wrong(&format!("elements are nested deeper than {DEPTH_MAX}")));
             }
             Event::Start(tag) => {
-                open.push(start(&tag, line, is_document).map_err(|error| wrong(&error))?);
+                // The library would quote a part of the value, which may be a password.
+                open.push(start(&tag, line, is_document).map_err(|error| match error {
+                    quick_xml::Error::Escape(_) => wrong(&"a value has an unknown entity; write & as &amp;"),
+                    other => wrong(&other),
+                })?);
                 continue;
             }
             Event::Comment(text) if is_document && !open.is_empty() => {
@@ -131,5 +135,24 @@ impl fmt::Display for Element {
             value.chars().try_for_each(|c| escape(out, c))?;
             out.write_char('"')
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_error_names_its_line_and_quotes_no_value() {
+        for (text, expected) in [
+            ("", "line 1: there is no XML element"),
+            ("<a>\n<b>", "line 2: <b> of line 2 is not closed"),
+            ("<a/>\n<b/>", "line 2: there is a second root"),
+            ("<a>\n<b password='x&walnut;'/></a>", "line 2: a value has an unknown entity"),
+            ("<a password=walnut/>", "line 1: "),
+        ] {
+            let error = Element::parse_document(text).unwrap_err().to_string();
+            assert!(error.starts_with(expected) && !error.contains("walnut"), "{error}");
+        }
     }
 }

@@ -169,3 +169,32 @@ impl Document<'_> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_kind_of_expression_selects_its_elements() {
+        let root = Element::parse("<r id='r'><a id='1' n='5'><b id='2'/></a><a id='3' n='10'/></r>").unwrap();
+        for (xpath, expected) in [
+            ("/r/a", Some("1 3")),
+            ("//b | /r", Some("r 2")),
+            ("//a[b]", Some("1")),
+            ("//a[last()]", Some("3")),
+            ("//a[@n > 9]", Some("3")),
+            ("//a[not(@n = 5) or @id = '1']", Some("1 3")),
+            ("//b/ancestor::*", Some("r 1")),
+            ("//a/@n", Some("1 3")),
+            ("//*[count(*) = 2]", Some("r")),
+            ("//c", Some("")),
+            ("//a[", None),
+            ("//a[translate(@id, 1, 2)]", None),
+        ] {
+            let ids = |places: Vec<Place>| {
+                places.iter().map(|it| root.at(it).get("id")).collect::<Vec<_>>().join(" ")
+            };
+            assert_eq!(select(&root, xpath).ok().map(ids).as_deref(), expected, "{xpath}");
+        }
+    }
+}
