@@ -8,8 +8,8 @@ use fencelab_blackbox::Flight;
 use tracing_subscriber::prelude::*;
 
 use crate::verb::{
-    beat, bench, blackbox, compare, completions, demo, emulate, export, fmt, hunt, import, lab, learn, lint,
-    list, man, merge, ocf, quorum, record, replay, show, stack, test,
+    beat, bench, blackbox, check, compare, completions, demo, emulate, export, fmt, hunt, import, lab, learn,
+    lint, list, man, merge, ocf, quorum, record, replay, show, stack, test,
 };
 
 /// The text below the options of `fencelab --help`.
@@ -82,6 +82,8 @@ pub(crate) enum Verb {
     Bench(bench::BenchArgs),
     /// Test OCF and LSB resource agents in sandboxes, and judge them by what their service really does. It needs root.
     Ocf(Box<ocf::OcfArgs>),
+    /// Show who fences each node of a Pacemaker cluster, and find mistakes in its fencing.
+    Check(check::CheckArgs),
     /// Show from a corosync.conf who stays quorate after splits and failures, and why.
     Quorum(quorum::QuorumArgs),
     /// Test the cluster stack: fencing, quorum, tickets, agents under Pacemaker, and init scripts.

@@ -13,7 +13,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Test fence agents", &["demo", "hunt", "test", "emulate", "list"]),
     ("Add a device", &["record", "learn", "import"]),
     ("Use real hardware", &["lab", "beat"]),
-    ("Measure and test a cluster", &["bench", "ocf", "quorum", "stack", "blackbox"]),
+    ("Measure and test a cluster", &["check", "bench", "ocf", "quorum", "stack", "blackbox"]),
     ("Work with reports", &["compare", "merge"]),
     ("Work with transcripts", &["show", "replay", "lint", "fmt", "export"]),
     ("Set up", &["completions", "man"]),

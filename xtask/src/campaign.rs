@@ -34,6 +34,8 @@ enum Campaign {
     Matrix,
     /// Pacemaker's own tests of its fencing daemon and of cibadmin, run against ours. It needs root.
     Cts,
+    /// `fencelab check` beside pacemaker-fenced, and its fixes with pcs and crmsh. It needs root.
+    Check,
     /// Long searches for faults in our agents and daemons, and all suites for ClusterLabs' agents.
     Hunts,
     /// 2,100 generated histories of a ticket, with boothd alone and with our daemon among boothds. It needs root.
@@ -69,6 +71,7 @@ impl Campaign {
         match self {
             Self::Matrix => matrix().needs(),
             Self::Cts => stack::cts_needs(),
+            Self::Check => stack::check_needs(),
             Self::Hunts => Needs { programs: peers::LAB.to_vec(), ..Needs::default() },
             Self::Tickets => Needs { programs: TICKET_PEERS.to_vec(), ..Needs::default() },
             Self::Docs => Needs { libraries: Part::Lint.needs().libraries, ..Needs::default() },
@@ -80,6 +83,7 @@ impl Campaign {
         match self {
             Self::Matrix => all_of([quick_matrix(), matrix_with_peers()]),
             Self::Cts => all_of([stack::cts_with_known_failure(), stack::cts_cli()]),
+            Self::Check => all_of([stack::check_fixes(), stack::check_scheduler_inputs()]),
             Self::Hunts => hunts(),
             Self::Tickets => ticket_histories(),
             Self::Docs => {

@@ -108,6 +108,24 @@ pub(crate) fn cts_cli() -> anyhow::Result<()> {
     run("cts-cli", guarded(workspace_root().join("xtask/cts-cli.sh")).arg(programs()).arg(folder))
 }
 
+/// Returns what the campaign of `fencelab check` needs.
+pub(crate) fn check_needs() -> Needs {
+    let programs = vec![("crm", "crmsh"), ("fence_ipmilan", "fence-agents"), ("pcs", "pcs")];
+    cts_needs().and(Needs { programs, ..Needs::default() })
+}
+
+/// Applies the commands that `fencelab check` prints.
+pub(crate) fn check_fixes() -> anyhow::Result<()> {
+    run("check: fixes", cargo().args(["test", "--locked", "-p", "fencelab-check", "--test=tools"]))
+}
+
+/// Checks the scheduler's configurations, and compares a sample with pacemaker-fenced.
+pub(crate) fn check_scheduler_inputs() -> anyhow::Result<()> {
+    run("check: program", cargo().args(["build", "--profile=test", "--locked", "--bin=fencelab"]))?;
+    let mut script = as_root(workspace_root().join("suites/cluster/check.py"));
+    run("check", script.arg(programs().join("fencelab")).arg(pacemaker_source().join("cts/scheduler/xml")))
+}
+
 /// Runs cts-fencing against our daemon.
 pub(crate) fn cts(options: &[String]) -> anyhow::Result<()> {
     run("cts", cts_command()?.args(options))

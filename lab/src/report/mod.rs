@@ -2,6 +2,7 @@
 
 mod advice;
 mod card;
+pub(crate) mod check;
 mod common;
 pub(crate) mod compare;
 pub(crate) mod fabric;

@@ -3,6 +3,7 @@
 pub(crate) mod beat;
 pub(crate) mod bench;
 pub(crate) mod blackbox;
+pub(crate) mod check;
 pub(crate) mod compare;
 pub(crate) mod completions;
 pub(crate) mod demo;
@@ -52,6 +53,7 @@ pub(crate) fn run(verb: Verb) -> Result<Exit, Failure> {
         Verb::Beat(args) => beat::run(args),
         Verb::Bench(args) => bench::run(args),
         Verb::Ocf(args) => ocf::run(&args),
+        Verb::Check(args) => check::run(&args),
         Verb::Quorum(args) => quorum::run(&args),
         Verb::Stack(args) => stack::run(args),
         Verb::Blackbox(args) => blackbox::run(&args),

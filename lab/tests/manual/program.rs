@@ -34,6 +34,11 @@ fn hunting() {
 }
 
 #[test]
+fn check() {
+    shell().follow("docs/check.md");
+}
+
+#[test]
 fn install() {
     shell().follow("docs/install.md");
 }

@@ -1,0 +1,163 @@
+//! The page of `fencelab check`.
+
+use fencelab_check::{Fenceable, Finding, NodeReport, Report, Route, RouteDevice, Severity, Verdict};
+use maud::{Markup, PreEscaped, html};
+
+use super::page;
+
+const STYLE: &str = "
+.routes { display: block; } .routes text { font: 12px system-ui, 'DejaVu Sans', sans-serif; fill: var(--faint); }
+.routes .name { font-size: 14px; font-weight: 650; fill: var(--ink); }
+.routes rect { fill: var(--card); stroke: var(--line); } .routes rect.level { fill: var(--soft); }
+.routes rect.good { fill: var(--good-soft); stroke: var(--good); } .routes rect.bad { fill: var(--bad-soft); stroke: var(--bad); }
+.routes rect.odd { fill: var(--odd-soft); stroke: var(--odd); }
+.routes rect.best { fill: var(--on); stroke: none; } .routes rect.worst { fill: var(--off); stroke: none; opacity: .45; }
+.routes path { fill: none; stroke: var(--faint); } .routes line { stroke: var(--line); }
+.card { overflow-wrap: anywhere; } .card.plain { border-left-color: var(--off); } .pill.plain { background: var(--soft); }
+";
+
+/// Sizes in pixels.
+const MARGIN: usize = 14;
+const NODE_WIDTH: usize = 230;
+const DEVICE_WIDTH: usize = 300;
+const DEVICE_HEIGHT: usize = 62;
+const PADDING: usize = 8;
+const HEADING: usize = 24;
+const ARROW: usize = 62;
+const ROUTE_WIDTH: usize = ARROW + DEVICE_WIDTH + 2 * PADDING;
+
+fn look(severity: Severity) -> &'static str {
+    match severity {
+        Severity::Error => "bad",
+        Severity::Warning | Severity::Unknown => "odd",
+        Severity::Note => "plain",
+    }
+}
+
+pub(crate) fn html(source: &str, report: &Report) -> String {
+    let verdict = match report.verdict {
+        Verdict::Passed => "good",
+        Verdict::Failed => "bad",
+        Verdict::Unknown => "odd",
+    };
+    let title = report.cluster.as_ref().map_or("Fencing".to_owned(), |name| format!("Fencing of {name}"));
+    let body = html! {
+        style { (PreEscaped(STYLE)) }
+        (page::head(&title, &html! { "fencelab check of " (source) }, (verdict, &report.summary())))
+        h2 { "Who fences each node" }
+        p.faint { "The routes are tried from left to right. All devices in one route must succeed. A coloured device has a finding." }
+        div.scroll { (drawing(report)) }
+        @if !report.findings.is_empty() { h2 { "Findings" } }
+        @for finding in &report.findings { (card(finding)) }
+        footer {
+            @for remark in &report.remarks { p { (remark) } }
+            p { "fencelab " (env!("CARGO_PKG_VERSION")) ". No device was contacted. In commands, words in capitals stand for your own values." }
+        }
+    };
+    page::render(&title, body)
+}
+
+fn card(finding: &Finding) -> Markup {
+    let (look, fix) = (look(finding.severity), &finding.fix);
+    html! {
+        details.card.(look) open {
+            summary { span.pill.(look) { (finding.severity.name()) } h3 { (finding.kind.name()) } }
+            p { (finding.reason) }
+            @if !fix.pcs.is_empty() { (page::copied("fix", &fix.pcs.join("\n"))) }
+            @if !fix.crm.is_empty() && fix.crm != fix.pcs {
+                h4 { "With crmsh" }
+                (page::copied("fix", &fix.crm.join("\n")))
+            }
+        }
+    }
+}
+
+fn route_height(devices: usize) -> usize {
+    HEADING + devices * (DEVICE_HEIGHT + PADDING)
+}
+
+fn drawing(report: &Report) -> Markup {
+    let routes = report.nodes.iter().map(|node| node.routes.len()).max().unwrap_or(0);
+    let longest = report.nodes.iter().filter_map(|node| node.worst_seconds).max().unwrap_or(0).max(1);
+    let (mut rows, mut top) = (Vec::new(), 0);
+    for node in &report.nodes {
+        rows.push((node, top));
+        let devices = node.routes.iter().map(|route| route.devices.len()).max().unwrap_or(1);
+        top += route_height(devices) + 2 * MARGIN;
+    }
+    let width = 2 * MARGIN + NODE_WIDTH + routes * ROUTE_WIDTH;
+    html! {
+        svg.routes width="100%" style={ "min-width: " (width) "px" } height=(top) role="img" aria-label="The devices that fence each node" {
+            @for (node, top) in rows {
+                @if top > 0 { line x1="0" x2="100%" y1=(top) y2=(top) {} }
+                g transform=(shifted(MARGIN, top + MARGIN)) {
+                    (node_box(node, longest))
+                    @for (position, route) in node.routes.iter().enumerate() {
+                        g transform=(shifted(NODE_WIDTH + position * ROUTE_WIDTH, 0)) { (route_box(report, node, route, position)) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn shifted(x: usize, y: usize) -> String {
+    format!("translate({x} {y})")
+}
+
+/// A line of text that is cut to fit into its box. The whole text shows as a tooltip.
+fn label(class: &str, y: usize, characters: usize, text: &str) -> Markup {
+    let is_cut = text.chars().count() > characters;
+    let shown: String =
+        text.chars().take(characters - usize::from(is_cut)).chain(is_cut.then_some('…')).collect();
+    html! { text class=(class) x="10" y=(y) { (shown) @if is_cut { title { (text) } } } }
+}
+
+fn node_box(node: &NodeReport, longest: u64) -> Markup {
+    let (look, state) = match node.fenceable {
+        Fenceable::Yes => ("good", "can be fenced"),
+        Fenceable::No => ("bad", "cannot be fenced"),
+        Fenceable::Unknown => ("odd", "unknown"),
+        Fenceable::Guest => ("plain", "guest: its resource is stopped"),
+    };
+    let bar = |seconds: u64| (seconds * (NODE_WIDTH as u64 - 20) / longest).max(2);
+    html! {
+        rect class=(look) width=(NODE_WIDTH) height=(route_height(1)) rx="8" {}
+        (label("name", 23, 22, &node.name))
+        (label("", 42, 32, state))
+        @if let Some((best, worst)) = node.best_seconds.zip(node.worst_seconds) {
+            (label("", 66, 32, &format!("{best} s at best, {worst} s at worst")))
+            rect.worst x="10" y="74" width=(bar(worst)) height="7" rx="2" {}
+            rect.best x="10" y="74" width=(bar(best)) height="7" rx="2" {}
+        }
+    }
+}
+
+fn route_box(report: &Report, node: &NodeReport, route: &Route, position: usize) -> Markup {
+    let middle = route_height(1) / 2;
+    html! {
+        path d=(format!("M4 {middle}h{}m-6 -4l6 4l-6 4", ARROW - 8)) {}
+        text x=(ARROW / 2 - 2) y=(middle - 8) text-anchor="middle" { @if position == 0 { "first" } @else { "else" } }
+        g transform=(shifted(ARROW, 0)) {
+            rect.level width=(ROUTE_WIDTH - ARROW) height=(route_height(route.devices.len())) rx="8" {}
+            (label("", 16, 20, &route.level.map_or("no level".to_owned(), |level| format!("level {level}"))))
+            @for (at, device) in route.devices.iter().enumerate() {
+                g transform=(shifted(PADDING, route_height(at))) { (device_box(report, node, device)) }
+            }
+        }
+    }
+}
+
+fn device_box(report: &Report, node: &NodeReport, device: &RouteDevice) -> Markup {
+    let is_about = |finding: &&Finding| {
+        finding.devices.contains(&device.id)
+            && (finding.nodes.is_empty() || finding.nodes.contains(&node.name))
+    };
+    let gravest = report.findings.iter().filter(is_about).map(|finding| finding.severity).min();
+    html! {
+        rect class=(gravest.map_or("plain", look)) width=(DEVICE_WIDTH) height=(DEVICE_HEIGHT) rx="6" {}
+        (label("name", 19, 30, &device.id))
+        (label("", 37, 44, &device.description()))
+        @if device.agent.is_some() { (label("", 53, 44, &device.origin())) }
+    }
+}

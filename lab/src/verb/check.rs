@@ -1,0 +1,70 @@
+//! `fencelab check`: whether the fencing of a Pacemaker cluster is set up right.
+
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use fencelab_check::{Input, Verdict};
+
+use crate::exit::{Exit, Failure, OrExit};
+use crate::output;
+use crate::report::check as page;
+
+/// Options of `check`.
+#[derive(clap::Args, Debug)]
+#[command(
+    after_help = "Examples:\n  pcs cluster cib | fencelab check - --corosync /etc/corosync/corosync.conf\n  \
+    fencelab check pe-input-7.bz2\n  fencelab check report.tar.bz2 --html check.html\n\n\
+    The exit code is 1 for an error or a warning, and 8 if there is none but something could not be evaluated."
+)]
+pub(crate) struct CheckArgs {
+    /// A CIB, an input of the scheduler, or a crm_report as an archive or folder. `-` is standard input.
+    cib: PathBuf,
+    /// The corosync.conf, which decides whether two nodes can race. Without it, that of a report is used.
+    #[arg(long, value_name = "FILE")]
+    corosync: Option<PathBuf>,
+    /// Write the result as JSON. Without a file, it is printed instead of the text.
+    #[arg(long, value_name = "FILE", num_args = 0..=1, default_missing_value = "-")]
+    json: Option<PathBuf>,
+    /// Write the result as a page with a drawing.
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+}
+
+pub(crate) fn run(args: &CheckArgs) -> Result<Exit, Failure> {
+    let identity = |path: &Path| path.metadata().ok().map(|file| (file.dev(), file.ino()));
+    let inputs: Vec<_> = args.corosync.iter().chain([&args.cib]).filter_map(|path| identity(path)).collect();
+    for path in args.json.iter().chain(&args.html) {
+        if identity(path).is_some_and(|file| inputs.contains(&file)) {
+            return Err(Failure::new(
+                Exit::Refused,
+                format!("{} is an input; choose another name", path.display()),
+            ));
+        }
+        output::may_write(path, true)?;
+    }
+    let source =
+        if args.cib == Path::new("-") { "standard input".to_owned() } else { args.cib.display().to_string() };
+    let mut input =
+        Input::open(&args.cib).with_context(|| format!("cannot read {source}")).or_exit(Exit::Input)?;
+    if let Some(path) = &args.corosync {
+        input.corosync = Some(fencelab_host::file::text(path).or_exit(Exit::Input)?);
+        input.remarks.retain(|remark| !remark.ends_with("corosync.conf"));
+    }
+    let report = fencelab_check::check(input, &fencelab_check::installed_or_known, &jiff::Zoned::now())
+        .with_context(|| format!("cannot check {source}"))
+        .or_exit(Exit::Input)?;
+    let json = serde_json::to_string_pretty(&report).or_exit(Exit::System)? + "\n";
+    let json_file = args.json.as_ref().filter(|path| *path != Path::new("-"));
+    let prints_json = args.json.is_some() && json_file.is_none();
+    let printed = output::to_stdout(if prints_json { json.clone() } else { report.to_string() }.as_bytes());
+    let json_saved = json_file.map_or(Ok(()), |path| output::to_file(path, json.as_bytes()));
+    let html_saved =
+        args.html.iter().try_for_each(|path| output::to_file(path, page::html(&source, &report).as_bytes()));
+    printed.and(json_saved).and(html_saved)?;
+    Ok(match report.verdict {
+        Verdict::Passed => Exit::Success,
+        Verdict::Failed => Exit::Findings,
+        Verdict::Unknown => Exit::Untested,
+    })
+}

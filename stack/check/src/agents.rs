@@ -1,0 +1,126 @@
+//! What is known about agents: their metadata, the hardware that they switch, and the time that they need.
+
+use std::collections::BTreeMap;
+
+use fencelab_cib::agent::AgentMetadata;
+use fencelab_cib::load;
+
+/// Where metadata is from.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub enum MetadataOrigin {
+    /// The agent on this machine has printed it.
+    Installed,
+    /// It is that of ClusterLabs' fence-agents 4.12.1.
+    BuiltIn,
+}
+
+/// A fence agent.
+#[derive(Clone, Debug)]
+pub struct Agent {
+    /// Its metadata.
+    pub metadata: AgentMetadata,
+    /// Where that is from.
+    pub origin: MetadataOrigin,
+}
+
+/// Returns an agent of the built-in table.
+#[must_use]
+pub fn known_agent(name: &str) -> Option<Agent> {
+    AgentMetadata::known(name).map(|metadata| Agent { metadata, origin: MetadataOrigin::BuiltIn })
+}
+
+/// Asks the agent on this machine for its metadata. If it is missing or fails, the built-in table is used.
+#[must_use]
+pub fn installed_or_known(name: &str) -> Option<Agent> {
+    let installed = load::installed_agent(load::AGENT_FOLDER.as_ref(), name).ok().flatten();
+    installed
+        .map(|metadata| Agent { metadata, origin: MetadataOrigin::Installed })
+        .or_else(|| known_agent(name))
+}
+
+/// What an agent switches.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Hardware {
+    /// A management controller, which is powered by its server.
+    Bmc,
+    /// Outlets. A node runs until all of its feeds are off.
+    Pdu,
+    /// Ports of a switch. A node writes until all of its paths are cut.
+    Fabric,
+    /// The agent only waits for a node to report its own crash.
+    CrashWatcher,
+    /// The agent succeeds without switching anything.
+    Nothing,
+    Other,
+}
+
+const HARDWARE: [(Hardware, &str); 5] = [
+    (
+        Hardware::Bmc,
+        "alom amt drac drac5 idrac ilo ilo2 ilo3 ilo3_ssh ilo4 ilo4_ssh ilo5 ilo5_ssh ilo_mp ilo_ssh imm ipmilan ipmilanplus redfish rsa rsb",
+    ),
+    (
+        Hardware::Pdu,
+        "apc apc_snmp cdu cyberpower_ssh eaton_snmp eaton_ssh emerson eps ipdu lindypdu netio raritan raritan_px3 tripplite_snmp wti",
+    ),
+    (Hardware::Fabric, "brocade cisco_mds ifmib sanbox2"),
+    (Hardware::CrashWatcher, "kdump"),
+    (Hardware::Nothing, "dummy heuristics_ping"),
+];
+
+impl Hardware {
+    pub(crate) fn of_agent(agent: &str) -> Self {
+        let has_agent = |names: &str| names.split(' ').any(|name| Some(name) == agent.strip_prefix("fence_"));
+        HARDWARE.iter().find(|(_, names)| has_agent(names)).map_or(Self::Other, |(hardware, _)| *hardware)
+    }
+}
+
+/// The options of a device, as its agent understands them.
+#[derive(Clone, Copy)]
+pub(crate) struct AgentOptions<'a> {
+    pub(crate) given: &'a BTreeMap<String, String>,
+    pub(crate) metadata: Option<&'a AgentMetadata>,
+}
+
+impl<'a> AgentOptions<'a> {
+    pub(crate) fn takes(self, name: &str) -> bool {
+        self.metadata.is_some_and(|metadata| metadata.takes(name))
+    }
+
+    /// Returns an option that is given under this name or its older one.
+    pub(crate) fn explicit(self, name: &str) -> Option<&'a str> {
+        let old = self.metadata.and_then(|metadata| metadata.parameters.get(name)?.obsoletes.as_ref());
+        self.given.get(name).or_else(|| self.given.get(old?)).map(String::as_str)
+    }
+
+    /// Returns an option, or the default of the agent.
+    pub(crate) fn get(self, name: &str) -> Option<&'a str> {
+        self.explicit(name).or_else(|| self.metadata?.parameters.get(name)?.default.as_deref())
+    }
+
+    pub(crate) fn is_set(self, name: &str) -> bool {
+        self.get(name).is_some_and(fencelab_cib::is_true)
+    }
+
+    /// Returns the time in an option. It is 0 if the agent has no such option, or if it is no time.
+    pub(crate) fn seconds(self, name: &str) -> u32 {
+        let value = self.get(name).filter(|_| self.metadata.is_none() || self.takes(name));
+        value.and_then(fencelab_fenced::device::seconds).unwrap_or(0)
+    }
+
+    /// Returns the time that an action takes if the device answers at once.
+    pub(crate) fn shortest_time(self, action: &str) -> u32 {
+        let switches = if action == "reboot" && self.get("method") != Some("cycle") { 2 } else { 1 };
+        self.delay(action) + 1 + switches * self.seconds("power_wait")
+    }
+
+    pub(crate) fn delay(self, action: &str) -> u32 {
+        if action == "on" { 0 } else { self.seconds("delay") }
+    }
+
+    /// Returns the options whose times the agent may wait for until the power is off.
+    pub(crate) fn waits(self) -> Vec<(&'static str, u32)> {
+        let names = ["delay", "login_timeout", "power_timeout", "power_wait", "timeout"];
+        names.into_iter().map(|name| (name, self.seconds(name))).filter(|(_, time)| *time > 0).collect()
+    }
+}

@@ -1,0 +1,127 @@
+//! A whole check.
+
+use fencelab_cib::Element;
+use fencelab_fenced::ConfigError;
+use fencelab_fenced::cib::{Cib, NodeKind};
+use fencelab_quorum::conf::Section;
+use fencelab_quorum::rules::Rules;
+use jiff::Zoned;
+
+use crate::agents::{Agent, MetadataOrigin};
+use crate::finding::listed;
+use crate::plan::NodePlan;
+use crate::rules::{self, Subject};
+use crate::setup::Setup;
+use crate::simulation::Simulation;
+use crate::{Input, Report, Verdict};
+
+/// The work grows with the product of these.
+const MEMBERS_MAX: usize = 64;
+const NODES_MAX: usize = 1024;
+const DEVICES_MAX: usize = 1024;
+
+/// Why a configuration cannot be checked.
+#[derive(Debug, thiserror::Error)]
+pub enum CheckError {
+    /// The CIB has no configuration.
+    #[error(transparent)]
+    Cib(#[from] ConfigError),
+    /// corosync would not work with its file.
+    #[error("corosync.conf: {0}")]
+    Corosync(String),
+    /// The two files are of different clusters.
+    #[error("corosync.conf has none of the nodes of the CIB; use the file of the same cluster")]
+    OtherCluster,
+    /// The cluster is larger than the limits.
+    #[error(
+        "it has more than {MEMBERS_MAX} cluster nodes, {NODES_MAX} nodes in all, or {DEVICES_MAX} fence devices"
+    )]
+    TooLarge,
+}
+
+/// Checks a configuration. `now` is the time for rules about dates.
+///
+/// # Errors
+/// See [`CheckError`]. A part of the CIB that cannot be evaluated is a finding instead.
+pub fn check(
+    input: Input,
+    find_agent: &dyn Fn(&str) -> Option<Agent>,
+    now: &Zoned,
+) -> Result<Report, CheckError> {
+    let Input { cib: mut root, corosync, mut remarks } = input;
+    let quorum = corosync.as_deref().map(quorum_rules).transpose()?;
+    if let Some(rules) = &quorum {
+        add_nodes(&mut root, rules)?;
+    }
+    let members = root.all("nodes").into_iter().flat_map(|nodes| nodes.named("node"));
+    if members.filter(|node| node.get("type") != "remote").count() > MEMBERS_MAX {
+        return Err(CheckError::TooLarge);
+    }
+    let mut cib = Cib::read(&root, now)?;
+    mark_bundles(&root, &mut cib);
+    if cib.nodes.len() > NODES_MAX || cib.devices.len() > DEVICES_MAX {
+        return Err(CheckError::TooLarge);
+    }
+    let setup = Setup::new(cib, find_agent);
+    let simulation = Simulation::new(&setup);
+    let plans: Vec<_> = setup.cib.nodes.iter().map(|node| NodePlan::new(&setup, &simulation, node)).collect();
+    let subject = Subject {
+        root: &root,
+        setup: &setup,
+        simulation: &simulation,
+        plans: &plans,
+        quorum: quorum.as_ref(),
+    };
+    let findings = rules::findings(&subject);
+    let built_in: Vec<_> =
+        setup.agents().filter(|(_, agent)| agent.origin == MetadataOrigin::BuiltIn).collect();
+    if !built_in.is_empty() {
+        let names = listed(built_in.iter().map(|(name, _)| name));
+        remarks.push(format!("The metadata of {names} is that of fence-agents 4.12.1."));
+    }
+    if setup.cib.depends_on_time {
+        remarks.push(format!("Rules about dates were evaluated for {}.", now.strftime("%F %R %:z")));
+    }
+    Ok(Report {
+        cluster: setup.cib.options.values.get("cluster-name").ok().flatten().map(str::to_owned),
+        verdict: Verdict::from_findings(&findings),
+        nodes: plans.iter().map(NodePlan::report).collect(),
+        findings,
+        remarks,
+    })
+}
+
+/// The containers of a bundle are listed as remote nodes, but they are guests.
+fn mark_bundles(root: &Element, cib: &mut Cib) {
+    let bundles = root.all("bundle");
+    for node in cib.nodes.iter_mut().filter(|node| node.kind == NodeKind::Remote) {
+        let replica = node.name.rsplit_once('-').filter(|(_, number)| number.parse::<u32>().is_ok());
+        if replica.is_some_and(|(id, _)| bundles.iter().any(|bundle| bundle.get("id") == id)) {
+            node.kind = NodeKind::Guest;
+        }
+    }
+}
+
+fn quorum_rules(text: &str) -> Result<Rules, CheckError> {
+    let file = Section::parse(text).map_err(|error| CheckError::Corosync(format!("{error:#}")))?;
+    Rules::of(&file).map_err(|error| CheckError::Corosync(format!("{error:#}")))
+}
+
+/// Adds the nodes of corosync that have not joined yet, as Pacemaker will.
+fn add_nodes(root: &mut Element, rules: &Rules) -> Result<(), CheckError> {
+    let known: Vec<_> = root.all("nodes").into_iter().flat_map(|nodes| nodes.named("node")).collect();
+    let is_known = |(name, id): &(&String, &u32)| {
+        known
+            .iter()
+            .any(|node| node.get("uname").eq_ignore_ascii_case(name) || node.get("id") == id.to_string())
+    };
+    let (old, new): (Vec<_>, Vec<_>) = rules.names.iter().partition(is_known);
+    if old.is_empty() && !new.is_empty() && !known.is_empty() {
+        return Err(CheckError::OtherCluster);
+    }
+    let new = new.into_iter().map(|(name, id)| Element::new("node").with("id", id).with("uname", name));
+    if let Some(configuration) = root.children.iter_mut().find(|child| child.name == "configuration") {
+        configuration.children.push(Element::new("nodes").holding(new));
+    }
+    Ok(())
+}

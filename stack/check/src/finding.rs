@@ -1,0 +1,149 @@
+//! What a check can find.
+
+use serde::Serialize;
+
+use crate::fix::{Change, Fix};
+
+/// How much a finding matters. The gravest comes first.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Severity {
+    /// Fencing fails, or reports a success that is not true, although all hardware works.
+    Error,
+    /// Fencing can fail in a likely situation, or a setting has no effect.
+    Warning,
+    /// The configuration does not say whether this works.
+    Unknown,
+    /// A risk that no setting of the device removes. It does not count for the verdict.
+    Note,
+}
+
+impl Severity {
+    /// Returns the word for it.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Error => "error",
+            Self::Warning => "warning",
+            Self::Unknown => "unknown",
+            Self::Note => "note",
+        }
+    }
+}
+
+macro_rules! kinds {
+    ($($(#[$doc:meta])* $kind:ident $name:literal $severity:ident,)*) => {
+        /// The kinds of findings.
+        #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+        pub enum FindingKind {
+            $($(#[$doc])* #[serde(rename = $name)] $kind,)*
+        }
+
+        impl FindingKind {
+            /// All kinds.
+            pub const ALL: &[Self] = &[$(Self::$kind),*];
+
+            /// Returns its name in reports.
+            #[must_use]
+            pub fn name(self) -> &'static str {
+                match self { $(Self::$kind => $name,)* }
+            }
+
+            /// Returns how much it matters.
+            #[must_use]
+            pub fn severity(self) -> Severity {
+                match self { $(Self::$kind => Severity::$severity,)* }
+            }
+        }
+    };
+}
+
+kinds! {
+    /// `stonith-enabled` is false.
+    FencingDisabled "fencing-disabled" Error,
+    /// Nothing can fence a node.
+    UnfenceableNode "unfenceable-node" Error,
+    /// A host map, host list or level names something that is no node.
+    UnknownNode "unknown-node" Error,
+    /// A level has a device that is missing, or is not for the node.
+    BrokenLevel "broken-level" Error,
+    /// Two nodes are fenced by the same plug.
+    SharedPlug "shared-plug" Error,
+    /// The feeds of a node are not switched off together.
+    SplitFeeds "split-feeds" Error,
+    /// Only its own target can run a device.
+    VictimOnly "victim-only" Error,
+    /// No node can run a device.
+    UnusableDevice "unusable-device" Error,
+    /// An agent lacks an option that it needs.
+    MissingOption "missing-option" Error,
+    /// With these options an agent is known to lie.
+    LyingOption "lying-option" Error,
+    /// A node can count as fenced by an agent that switches nothing.
+    IdleAgent "idle-agent" Error,
+    /// After one failure, a node cannot be fenced.
+    SingleFailure "single-failure" Warning,
+    /// Two nodes fence each other at the same time.
+    FenceRace "fence-race" Warning,
+    /// One of two nodes has no quorum alone, so it does not fence.
+    NoQuorum "no-quorum" Warning,
+    /// Pacemaker ends an agent that is still within its own timeouts.
+    ShortTimeout "short-timeout" Warning,
+    /// The metadata of an agent lacks an option.
+    UnknownOption "unknown-option" Warning,
+    /// An option of Pacemaker is malformed, or two options conflict.
+    InvalidOption "invalid-option" Warning,
+    /// Only a device itself knows which nodes it fences.
+    UnknownTargets "unknown-targets" Unknown,
+    /// There is no metadata for an agent.
+    UnknownAgent "unknown-agent" Unknown,
+    /// A part of the configuration cannot be evaluated.
+    NotEvaluated "not-evaluated" Unknown,
+    /// An agent is known to lie, whatever its options.
+    LyingAgent "lying-agent" Note,
+    /// One PDU powers a node and its BMC.
+    SharedPower "shared-power" Note,
+}
+
+/// One finding. No text in it holds the value of an option, except for addresses, plugs, names of nodes, and times.
+#[derive(Clone, Debug, Eq, PartialEq, Serialize)]
+pub struct Finding {
+    /// Its kind.
+    pub kind: FindingKind,
+    /// The severity of that kind.
+    pub severity: Severity,
+    /// The nodes that it is about.
+    pub nodes: Vec<String>,
+    /// The devices that it is about.
+    pub devices: Vec<String>,
+    /// What is wrong, and what follows from it.
+    pub reason: String,
+    /// How to fix it.
+    pub fix: Fix,
+}
+
+impl Finding {
+    pub(crate) fn new(kind: FindingKind, reason: impl Into<String>) -> Self {
+        let (nodes, devices) = (Vec::new(), Vec::new());
+        Self { kind, severity: kind.severity(), nodes, devices, reason: reason.into(), fix: Fix::default() }
+    }
+
+    pub(crate) fn nodes(self, nodes: impl IntoIterator<Item = impl ToString>) -> Self {
+        Self { nodes: nodes.into_iter().map(|node| node.to_string()).collect(), ..self }
+    }
+
+    pub(crate) fn devices(self, devices: impl IntoIterator<Item = impl ToString>) -> Self {
+        Self { devices: devices.into_iter().map(|device| device.to_string()).collect(), ..self }
+    }
+
+    pub(crate) fn fixed_by(self, changes: impl IntoIterator<Item = Change>) -> Self {
+        Self { fix: changes.into_iter().collect(), ..self }
+    }
+}
+
+/// Writes words as `a, b and c`.
+pub(crate) fn listed(words: impl IntoIterator<Item = impl ToString>) -> String {
+    let mut words: Vec<_> = words.into_iter().map(|word| word.to_string()).collect();
+    let last = words.pop().unwrap_or_default();
+    if words.is_empty() { last } else { format!("{} and {last}", words.join(", ")) }
+}

@@ -1,0 +1,167 @@
+//! Changes of the configuration, as commands of pcs and crmsh.
+
+use serde::Serialize;
+
+/// One change. Words in capitals stand for what only the administrator knows.
+#[derive(Clone, Debug)]
+pub(crate) enum Change {
+    /// An empty value removes an option.
+    Options {
+        device: String,
+        values: Vec<(String, String)>,
+    },
+    Property {
+        name: &'static str,
+        value: String,
+    },
+    CreateDevice {
+        id: String,
+        agent: String,
+        options: Vec<String>,
+    },
+    EnableDevice {
+        device: String,
+    },
+    AllowDevice {
+        device: String,
+        node: String,
+    },
+    DeleteConstraint {
+        id: String,
+    },
+    /// The target is written as pcs takes it.
+    AddLevel {
+        index: u8,
+        target: String,
+        devices: Vec<String>,
+    },
+    DeleteLevel {
+        index: u8,
+        target: String,
+    },
+    /// A command of another program.
+    Run(&'static str),
+}
+
+impl Change {
+    pub(crate) fn option(device: &str, name: &str, value: impl ToString) -> Self {
+        Self::Options { device: device.to_owned(), values: vec![(name.to_owned(), value.to_string())] }
+    }
+
+    fn pcs(&self) -> String {
+        match self {
+            Self::Options { device, values } => {
+                let values = values.iter().map(|(name, value)| format!("{name}={value}"));
+                line("pcs stonith update", [device.clone()].into_iter().chain(values))
+            }
+            Self::Property { name, value } => line("pcs property set", [format!("{name}={value}")]),
+            Self::CreateDevice { id, agent, options } => {
+                line("pcs stonith create", [id, agent].into_iter().chain(options))
+            }
+            Self::EnableDevice { device } => line("pcs stonith enable", [device]),
+            Self::AllowDevice { device, node } => {
+                line("pcs constraint location", [device.as_str(), "prefers", &format!("{node}=0")])
+            }
+            Self::DeleteConstraint { id } => line("pcs constraint delete", [id]),
+            Self::AddLevel { index, target, devices } => {
+                line(&format!("pcs stonith level add {index}"), [target].into_iter().chain(devices))
+            }
+            Self::DeleteLevel { index, target } => {
+                line(&format!("pcs stonith level delete {index} target"), [target])
+            }
+            Self::Run(command) => (*command).to_owned(),
+        }
+    }
+
+    fn crm(&self) -> Option<Vec<String>> {
+        match self {
+            Self::Options { device, values } => {
+                let command = |(name, value): &(String, String)| match value.as_str() {
+                    "" => crm_line("crm resource param", &[device, "delete", name]),
+                    _ => crm_line("crm resource param", &[device, "set", name, value]),
+                };
+                return values.iter().map(command).collect();
+            }
+            Self::Property { name, value } => {
+                crm_line("crm configure property", &[&format!("{name}={value}")])
+            }
+            Self::CreateDevice { id, agent, options } => {
+                let class = format!("stonith:{agent}");
+                let words =
+                    [id.as_str(), &class, "params"].into_iter().chain(options.iter().map(String::as_str));
+                crm_line("crm configure primitive", &words.collect::<Vec<_>>())
+            }
+            Self::EnableDevice { device } => crm_line("crm resource start", &[device]),
+            Self::AllowDevice { device, node } => {
+                crm_line("crm configure location", &[&format!("{device}-on-{node}"), device, "0:", node])
+            }
+            Self::DeleteConstraint { id } => crm_line("crm configure delete", &[id]),
+            // crmsh has all levels in one object, and no command that changes one of them.
+            Self::AddLevel { .. } | Self::DeleteLevel { .. } => None,
+            Self::Run(command) => Some((*command).to_owned()),
+        }
+        .map(|command| vec![command])
+    }
+}
+
+fn line(command: &str, words: impl IntoIterator<Item = impl AsRef<str>>) -> String {
+    words.into_iter().fold(command.to_owned(), |line, word| format!("{line} {}", quoted(word.as_ref())))
+}
+
+/// crmsh parses its arguments again and passes them to a shell, so quotes do not protect them.
+fn crm_line(command: &str, words: &[&str]) -> Option<String> {
+    words.iter().all(|word| word.chars().all(|c| is_plain(c) || c == ';')).then(|| line(command, words))
+}
+
+fn is_plain(c: char) -> bool {
+    c.is_ascii_alphanumeric() || "_-.,:/=+@%".contains(c)
+}
+
+fn quoted(word: &str) -> String {
+    if !word.is_empty() && word.chars().all(is_plain) {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
+}
+
+/// The commands that fix a finding, for a POSIX shell.
+#[derive(Clone, Debug, Default, Eq, PartialEq, Serialize)]
+pub struct Fix {
+    /// The commands for pcs.
+    pub pcs: Vec<String>,
+    /// The commands for crmsh. There are none if it cannot make one of the changes.
+    pub crm: Vec<String>,
+}
+
+impl FromIterator<Change> for Fix {
+    fn from_iter<T: IntoIterator<Item = Change>>(changes: T) -> Self {
+        let (pcs, crm): (_, Vec<_>) = changes.into_iter().map(|change| (change.pcs(), change.crm())).unzip();
+        Self { pcs, crm: crm.into_iter().collect::<Option<Vec<_>>>().unwrap_or_default().concat() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shell_reads_each_word_back_unchanged() {
+        for word in ["", "a:1;b:2", "it's", "$(echo x) `echo y`", "a\nb", "\\", "*", "~", "#", "\"", "ä"] {
+            let output = fencelab_host::command::shell(&line("printf '[%s]'", [word])).output().unwrap();
+            assert_eq!(String::from_utf8(output.stdout).unwrap(), format!("[{word}]"));
+        }
+    }
+
+    #[test]
+    fn crmsh_gets_only_plain_words() {
+        for (value, expected) in [
+            ("a:1;b:2", &["crm resource param d set o 'a:1;b:2'"][..]),
+            ("", &["crm resource param d delete o"]),
+            ("a'b", &[]),
+            ("$(a)", &[]),
+        ] {
+            assert_eq!(Fix::from_iter([Change::option("d", "o", value)]).crm, expected);
+        }
+    }
+}

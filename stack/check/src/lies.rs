@@ -1,0 +1,138 @@
+//! The known lies of ClusterLabs' fence-agents 4.12.1. Each has a page in `docs/findings`.
+
+/// When an agent lies.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Condition {
+    /// No option prevents it.
+    Always,
+    /// It has `method=cycle`.
+    Cycle,
+    /// It gets several plugs in one call.
+    SeveralPlugs,
+    /// It lacks `systems_uri`.
+    NoSystem,
+}
+
+pub(crate) struct Lie {
+    agents: &'static str,
+    pub(crate) condition: Condition,
+    /// This continues a sentence that begins with the name of the agent.
+    pub(crate) effect: &'static str,
+    pub(crate) page: &'static str,
+}
+
+const IPMI: &str = "ipmilan ipmilanplus idrac ilo3 ilo4 ilo5 imm";
+const UNVERIFIED: &str =
+    "reports a reboot as done when the order is acknowledged, without checking that the power went off";
+
+const LIES: [Lie; 15] = [
+    Lie { agents: IPMI, condition: Condition::Cycle, effect: UNVERIFIED, page: "cycle-unverified" },
+    Lie { agents: "pve", condition: Condition::Cycle, effect: UNVERIFIED, page: "http" },
+    Lie {
+        agents: "apc_snmp tripplite_snmp ipdu eaton_snmp",
+        condition: Condition::SeveralPlugs,
+        effect: "switches only one outlet if it gets several, and reports success",
+        page: "first-of-several",
+    },
+    Lie {
+        agents: "vmware_soap vmware_rest rhevm",
+        condition: Condition::SeveralPlugs,
+        effect: "handles only one machine if it gets several",
+        page: "http",
+    },
+    Lie {
+        agents: "redfish",
+        condition: Condition::NoSystem,
+        effect: "asks the last system that the BMC lists, which may be another one, and then reports \"off\" for a server that runs",
+        page: "last-of-several-systems",
+    },
+    Lie {
+        agents: IPMI,
+        condition: Condition::Always,
+        effect: "takes an empty answer for \"off\"",
+        page: "empty-answer-is-off",
+    },
+    Lie {
+        agents: "apc_snmp cisco_mds eaton_snmp emerson ifmib lindypdu",
+        condition: Condition::Always,
+        effect: "takes every answer but \"on\" for \"off\"",
+        page: "not-on-is-off",
+    },
+    Lie {
+        agents: "cisco_mds emerson intelmodular ipdu",
+        condition: Condition::Always,
+        effect: "takes an outlet that does not exist for \"off\"",
+        page: "absent-plug",
+    },
+    Lie {
+        agents: "ipdu apc_snmp",
+        condition: Condition::Always,
+        effect: "reads the wrong object on some models, and reports success without switching",
+        page: "threshold-for-outlet",
+    },
+    Lie {
+        agents: "ilo_ssh ilo3_ssh ilo4_ssh ilo5_ssh ilo_mp",
+        condition: Condition::Always,
+        effect: "takes an answer that arrives in two pieces for \"off\"",
+        page: "answer-in-pieces",
+    },
+    Lie {
+        agents: "cisco_ucs skalar vmware_rest vmware_soap vmware_vcloud ibmz",
+        condition: Condition::Always,
+        effect: "takes a machine that is suspended, degraded or out of reach for \"off\"",
+        page: "http",
+    },
+    Lie {
+        agents: "redfish",
+        condition: Condition::Always,
+        effect: "believes a BMC that reports \"off\" for a server that is starting",
+        page: "http",
+    },
+    Lie {
+        agents: "virt xvm",
+        condition: Condition::Always,
+        effect: "reports \"off\" for a machine that the host does not know",
+        page: "hypervisors",
+    },
+    Lie {
+        agents: "cyberpower_ssh",
+        condition: Condition::Always,
+        effect: "takes outlet 18 for outlet 8",
+        page: "consoles",
+    },
+    Lie {
+        agents: "rhevm",
+        condition: Condition::Always,
+        effect: "reports a reboot as done while the machine still waits for its start",
+        page: "http",
+    },
+];
+
+pub(crate) fn of_agent(agent: &str) -> impl Iterator<Item = &'static Lie> {
+    let name = agent.strip_prefix("fence_");
+    LIES.iter().filter(move |lie| lie.agents.split(' ').any(|known| Some(known) == name))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use fencelab_cib::agent::AgentMetadata;
+
+    use super::*;
+
+    #[test]
+    fn the_table_agrees_with_the_pages() {
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/findings");
+        for lie in &LIES {
+            assert!(folder.join(lie.page).with_extension("md").exists(), "{}", lie.page);
+            assert!(
+                lie.agents.split(' ').all(|name| AgentMetadata::known(&format!("fence_{name}")).is_some())
+            );
+        }
+        let index = std::fs::read_to_string(folder.join("README.md")).unwrap();
+        for row in index.lines().filter(|row| row.contains("| lie")) {
+            assert!(LIES.iter().any(|lie| row.contains(&format!("({}.md)", lie.page))), "{row}");
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! The result of a check. Its JSON is part of the interface.
+
+use serde::Serialize;
+
+use crate::{Finding, Severity};
+
+/// The result of a check. `{}` displays it as text.
+#[derive(Clone, Debug, Serialize)]
+pub struct Report {
+    /// The name of the cluster.
+    pub cluster: Option<String>,
+    /// The conclusion from the findings.
+    pub verdict: Verdict,
+    /// How each node is fenced.
+    pub nodes: Vec<NodeReport>,
+    /// The findings, with the gravest first.
+    pub findings: Vec<Finding>,
+    /// What was read, and what was assumed.
+    pub remarks: Vec<String>,
+}
+
+/// The conclusion of a check.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Verdict {
+    /// Everything could be evaluated, and no mistake was found.
+    Passed,
+    /// There is an error or a warning.
+    Failed,
+    /// No mistake was found, but something could not be evaluated.
+    Unknown,
+}
+
+impl Verdict {
+    pub(crate) fn from_findings(findings: &[Finding]) -> Self {
+        match findings.iter().map(|finding| finding.severity).min() {
+            Some(Severity::Error | Severity::Warning) => Self::Failed,
+            Some(Severity::Unknown) => Self::Unknown,
+            Some(Severity::Note) | None => Self::Passed,
+        }
+    }
+}
+
+/// Whether the other nodes can fence a node while all devices work.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Fenceable {
+    /// They can.
+    Yes,
+    /// They cannot.
+    No,
+    /// The configuration does not say.
+    Unknown,
+    /// It is a guest, which is fenced by stopping its resource.
+    Guest,
+}
+
+/// How one node is fenced.
+#[derive(Clone, Debug, Serialize)]
+pub struct NodeReport {
+    /// Its name.
+    pub name: String,
+    /// Whether it can be fenced.
+    pub fenceable: Fenceable,
+    /// The ways to fence it, in the order in which they are tried.
+    pub routes: Vec<Route>,
+    /// The runs of agents while all devices work.
+    pub calls: Vec<AgentCall>,
+    /// The time that fencing takes at best.
+    pub best_seconds: Option<u64>,
+    /// The time until fencing has succeeded or failed, if every agent runs until its timeout.
+    pub worst_seconds: Option<u64>,
+}
+
+/// Devices that must all succeed.
+#[derive(Clone, Debug, Serialize)]
+pub struct Route {
+    /// The index of the level, if the node has levels.
+    pub level: Option<u8>,
+    /// The devices in their order.
+    pub devices: Vec<RouteDevice>,
+}
+
+/// A device as it is used for one node.
+#[derive(Clone, Debug, Serialize)]
+pub struct RouteDevice {
+    /// The id of its resource.
+    pub id: String,
+    /// Its agent, unless the resource is missing or cannot be read.
+    pub agent: Option<String>,
+    /// The address that the agent contacts.
+    pub address: Option<String>,
+    /// The plug that the agent switches, if the device has plugs.
+    pub plug: Option<String>,
+    /// The other nodes that can run it for this node.
+    pub from: Vec<String>,
+}
+
+/// One run of an agent.
+#[derive(Clone, Debug, Serialize)]
+pub struct AgentCall {
+    /// The id of the device.
+    pub device: String,
+    /// The action that the agent is given.
+    pub action: String,
+    /// The node that runs it. Pacemaker takes whichever capable node answers first.
+    pub from: String,
+    /// The time since the request.
+    pub start_seconds: u64,
+}
+
+impl Report {
+    /// Returns the counts of the findings in words, such as `1 error, 2 warnings`.
+    #[must_use]
+    pub fn summary(&self) -> String {
+        let counts =
+            [Severity::Error, Severity::Warning, Severity::Unknown].into_iter().filter_map(|severity| {
+                let count = self.findings.iter().filter(|finding| finding.severity == severity).count();
+                let plural = if count > 1 && severity != Severity::Unknown { "s" } else { "" };
+                (count > 0).then(|| format!("{count} {}{plural}", severity.name()))
+            });
+        counts.reduce(|all, next| format!("{all}, {next}")).unwrap_or_else(|| "no findings".to_owned())
+    }
+}
+
+impl NodeReport {
+    /// Returns in words whether the node can be fenced, and how long that takes.
+    #[must_use]
+    pub fn summary(&self) -> String {
+        let times = self.best_seconds.zip(self.worst_seconds);
+        match (self.fenceable, times.map(|(best, worst)| format!("{best} s at best, {worst} s at worst"))) {
+            (Fenceable::Yes, Some(times)) => format!("fenced in {times}"),
+            (Fenceable::Unknown, Some(times)) => format!("unknown; if its devices know it, {times}"),
+            (Fenceable::Yes | Fenceable::Unknown, None) => "unknown".to_owned(),
+            (Fenceable::No, _) => "cannot be fenced".to_owned(),
+            (Fenceable::Guest, _) => "a guest, fenced by stopping its resource".to_owned(),
+        }
+    }
+}
+
+impl RouteDevice {
+    /// Returns the agent, address and plug in words.
+    #[must_use]
+    pub fn description(&self) -> String {
+        let Some(agent) = &self.agent else { return "missing, unreadable or not for this node".to_owned() };
+        let address = self.address.iter().map(|address| format!(" at {address}"));
+        let plug = self.plug.iter().map(|plug| format!(", plug {plug}"));
+        [agent.clone()].into_iter().chain(address).chain(plug).collect()
+    }
+
+    /// Returns in words where the device can run.
+    #[must_use]
+    pub fn origin(&self) -> String {
+        match &self.from[..] {
+            [] => "no other node can run it".to_owned(),
+            [a, b, c, rest @ ..] if rest.len() > 1 => format!("from {a}, {b}, {c} or {} others", rest.len()),
+            nodes => format!("from {}", nodes.join(" or ")),
+        }
+    }
+}

@@ -1,0 +1,216 @@
+//! Whether each node has a device that another node can run.
+
+use std::collections::BTreeSet;
+
+use fencelab_fenced::cib::{FenceResource, Placement};
+
+use super::Subject;
+use crate::agents::Hardware;
+use crate::finding::{Finding, FindingKind, listed};
+use crate::fix::Change;
+use crate::plan::NodePlan;
+use crate::report::Fenceable;
+use crate::setup::{Candidate, Claim};
+
+pub(super) fn disabled_fencing(subject: &Subject<'_>) -> Vec<Finding> {
+    let reason = "stonith-enabled is false, so no node is ever fenced. The resources of a lost node are started elsewhere \
+                  while it may still run them.";
+    let finding = Finding::new(FindingKind::FencingDisabled, reason)
+        .fixed_by([Change::Property { name: "stonith-enabled", value: "true".to_owned() }]);
+    (subject.setup.cib.options.is_fencing_enabled() == Ok(false)).then_some(finding).into_iter().collect()
+}
+
+pub(super) fn unfenceable_nodes(subject: &Subject<'_>) -> Vec<Finding> {
+    let unfenceable = subject.plans.iter().filter(|plan| plan.fenceable == Fenceable::No);
+    let finding = |plan: &NodePlan<'_>| {
+        let (cause, changes) = cause(subject, plan);
+        let reason = format!(
+            "Nothing can fence {}: {cause}. If it fails, its resources are not recovered.",
+            plan.name
+        );
+        Finding::new(FindingKind::UnfenceableNode, reason).nodes([plan.name]).fixed_by(changes)
+    };
+    unfenceable.map(finding).collect()
+}
+
+fn cause(subject: &Subject<'_>, plan: &NodePlan<'_>) -> (String, Vec<Change>) {
+    let switches = |it: &&Candidate<'_>| it.hardware != Hardware::CrashWatcher;
+    let stranded: Vec<_> = plan.used().filter(switches).filter(|it| it.runners.is_empty()).collect();
+    let working = plan.candidates.iter().filter(switches).filter(|it| !it.runners.is_empty());
+    let working: Vec<_> = working.map(|it| it.id().to_owned()).collect();
+    let mut routes = sound_routes(plan);
+    if !stranded.is_empty() {
+        let changes = stranded.iter().flat_map(|it| allow_elsewhere(subject, it.resource, Some(plan.name)));
+        return (
+            format!("no other node can run {}", listed(stranded.iter().map(|it| it.id()))),
+            changes.collect(),
+        );
+    }
+    if !working.is_empty() {
+        routes.push(working);
+        let cause = if plan.levels.is_empty() {
+            "its devices do not finish in time"
+        } else {
+            "none of its levels can succeed"
+        };
+        return (cause.to_owned(), plan.set_levels(routes));
+    }
+    let cause = if plan.candidates.is_empty() {
+        "no device is for it"
+    } else {
+        "fence_kdump succeeds only after a crash"
+    };
+    let (id, create) = new_device(subject, plan.name, Hardware::Bmc);
+    routes.push(vec![id]);
+    let levels =
+        if routes.len() > 1 || !plan.levels.is_empty() { plan.set_levels(routes) } else { Vec::new() };
+    (cause.to_owned(), [vec![create], levels].concat())
+}
+
+/// Returns the routes whose devices are all for the node.
+pub(super) fn sound_routes(plan: &NodePlan<'_>) -> Vec<Vec<String>> {
+    plan.routes.iter().filter(|ids| ids.iter().all(|id| plan.candidate(id).is_some())).cloned().collect()
+}
+
+/// Returns the id of a new device for a node, and the change that creates it.
+pub(super) fn new_device(subject: &Subject<'_>, node: &str, hardware: Hardware) -> (String, Change) {
+    let list = format!("pcmk_host_list={node}");
+    let map = format!("pcmk_host_map={}", super::names::map_entry(node, "PLUG"));
+    let (prefix, agent, options) = match hardware {
+        Hardware::Bmc => (
+            "bmc",
+            "fence_ipmilan",
+            vec!["ip=ADDRESS", "lanplus=1", "username=USER", "password_script=SCRIPT", &list],
+        ),
+        Hardware::Pdu => ("pdu", "fence_apc_snmp", vec!["ip=ADDRESS", &map]),
+        _ => ("sbd", "fence_sbd", vec!["devices=DISK", &list]),
+    };
+    let id = subject.new_id(&format!("{prefix}-{node}"));
+    (
+        id.clone(),
+        Change::CreateDevice {
+            id,
+            agent: agent.to_owned(),
+            options: options.into_iter().map(str::to_owned).collect(),
+        },
+    )
+}
+
+/// Returns the changes that let all members but the target run a device.
+pub(super) fn allow_elsewhere(
+    subject: &Subject<'_>,
+    resource: &FenceResource,
+    target: Option<&str>,
+) -> Vec<Change> {
+    let (device, mut changes, mut bans) = (resource.id.clone(), Vec::new(), BTreeSet::new());
+    for (node, placement) in resource.placements.iter().filter(|(node, _)| Some(node.as_str()) != target) {
+        match placement {
+            Placement::Disabled => return vec![Change::EnableDevice { device }],
+            Placement::NotOptedIn => {
+                changes.push(Change::AllowDevice { device: device.clone(), node: node.clone() })
+            }
+            Placement::Banned(ids) => bans.extend(ids),
+            _ => {}
+        }
+    }
+    // The health of a node can ban a device, too.
+    let constraints = subject.root.all("rsc_location");
+    bans.retain(|id| constraints.iter().any(|constraint| constraint.get("id") == *id));
+    bans.into_iter().map(|id| Change::DeleteConstraint { id: id.clone() }).chain(changes).collect()
+}
+
+pub(super) fn misplaced_devices(subject: &Subject<'_>) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    let has_peers = subject.setup.members().count() > 1;
+    for plan in subject.plans {
+        for candidate in plan.used().filter(|it| it.runners.is_empty()) {
+            let (id, node, placements) = (candidate.id(), plan.name, &candidate.resource.placements);
+            if placements.is_empty() || placements.values().any(|it| matches!(it, Placement::Unreadable(_))) {
+                continue;
+            }
+            // Such a device is for the other nodes, and takes this one only because it has no host list.
+            if candidate.runs_on_target
+                && (!has_peers || candidate.claim != Claim::Named && plan.levels.is_empty())
+            {
+                continue;
+            }
+            let finding = if candidate.runs_on_target {
+                let reason = format!(
+                    "Only {node} itself can run {id} to fence {node}. A node that has failed cannot fence itself."
+                );
+                Finding::new(FindingKind::VictimOnly, reason).nodes([node]).fixed_by(allow_elsewhere(
+                    subject,
+                    candidate.resource,
+                    Some(node),
+                ))
+            } else {
+                let is_stopped = placements.values().any(|it| *it == Placement::Disabled);
+                let cause =
+                    if is_stopped { "it is disabled" } else { "the location constraints allow it nowhere" };
+                Finding::new(FindingKind::UnusableDevice, format!("No node can run {id}, because {cause}."))
+                    .fixed_by(allow_elsewhere(subject, candidate.resource, None))
+            };
+            findings.push(finding.devices([id]));
+        }
+    }
+    findings
+}
+
+pub(super) fn broken_levels(subject: &Subject<'_>) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for plan in subject.plans {
+        for (level, id) in
+            plan.levels.iter().flat_map(|level| level.devices.iter().map(move |id| (level, id)))
+        {
+            let (cause, changes) = match subject.setup.resource(id).map(|resource| &resource.device) {
+                _ if plan.candidate(id).is_some() => continue,
+                // Pacemaker has this device without a resource.
+                None if id == "watchdog" && subject.setup.cib.options.uses_watchdog => continue,
+                Some(Err(_)) => continue,
+                Some(Ok(device)) => match &device.host_map {
+                    Some(map) => {
+                        let entries = map.entries().iter().filter(|(node, _)| subject.setup.is_node(node));
+                        let entries = entries
+                            .map(|(node, plug)| (node.as_str(), plug.as_str()))
+                            .chain([(plan.name, "PLUG")]);
+                        let entries: Vec<_> =
+                            entries.map(|(node, plug)| super::names::map_entry(node, plug)).collect();
+                        (
+                            "whose host map lacks the node",
+                            vec![Change::option(id, "pcmk_host_map", entries.join(";"))],
+                        )
+                    }
+                    None if device.host_list.iter().flatten().all(|name| !subject.setup.is_node(name)) => {
+                        ("whose host list has no node", vec![Change::option(id, "pcmk_host_list", plan.name)])
+                    }
+                    None => ("whose host list lacks the node", corrected_levels(subject, plan)),
+                },
+                None => ("which is no fence device", corrected_levels(subject, plan)),
+            };
+            let reason = format!(
+                "Level {} of {} can never succeed, because it has {id}, {cause}.",
+                level.key.index, plan.name
+            );
+            findings.push(
+                Finding::new(FindingKind::BrokenLevel, reason)
+                    .nodes([plan.name])
+                    .devices([id])
+                    .fixed_by(changes),
+            );
+        }
+    }
+    findings
+}
+
+/// Replaces each wrong device by the most similar unused one of the node. A level without such a device is removed.
+fn corrected_levels(subject: &Subject<'_>, plan: &NodePlan<'_>) -> Vec<Change> {
+    let unused =
+        || plan.candidates.iter().map(Candidate::id).filter(|id| plan.used().all(|it| it.id() != *id));
+    let corrected = |id: &String| match plan.candidate(id) {
+        None if subject.setup.resource(id).is_none_or(|resource| resource.device.is_ok()) => {
+            unused().min_by_key(|other| strsim::levenshtein(id, other)).map(str::to_owned)
+        }
+        _ => Some(id.clone()),
+    };
+    plan.set_levels(plan.routes.iter().filter_map(|ids| ids.iter().map(corrected).collect()).collect())
+}

@@ -1,0 +1,149 @@
+//! Names that are no nodes.
+
+use fencelab_fenced::cib::FenceResource;
+use fencelab_fenced::device::{DelayBase, Device};
+use fencelab_fenced::topology::Target;
+
+use super::Subject;
+use crate::finding::{Finding, FindingKind, listed};
+use crate::fix::Change;
+use crate::plan::NodePlan;
+
+/// Writes one entry of a host map.
+pub(super) fn map_entry(node: &str, value: &str) -> String {
+    let escaped = |text: &str| -> String {
+        text.chars().flat_map(|c| "\\:=; \t".contains(c).then_some('\\').into_iter().chain([c])).collect()
+    };
+    format!("{}:{}", escaped(node), escaped(value))
+}
+
+/// Returns the node among `plans` that a wrong name in a device or level probably means.
+fn intended<'a>(
+    name: &str,
+    device: Option<&str>,
+    plans: impl Iterator<Item = &'a NodePlan<'a>>,
+) -> Option<&'a str> {
+    let short = |name: &str| name.split('.').next().unwrap_or_default().to_lowercase();
+    let digits = |name: &str| short(name).replace(|c: char| !c.is_ascii_digit(), "");
+    // The name may be that of a former node, whose plug must not be given to another. So a similar name is not enough.
+    let rank = |plan: &NodePlan<'_>| {
+        let is_misspelt = digits(name) == digits(plan.name)
+            && strsim::damerau_levenshtein(&short(name), &short(plan.name)) <= 1;
+        let has_device = plan.routes.iter().flatten().any(|id| Some(id.as_str()) == device);
+        [short(name) == short(plan.name), is_misspelt, has_device && digits(name) == digits(plan.name)]
+            .iter()
+            .position(|it| *it)
+    };
+    let best = plans.filter_map(|plan| Some((rank(plan)?, plan.name))).min();
+    // A forgotten quote can put a password into the option, and its entry must not be repeated.
+    best.map(|(_, node)| node).filter(|_| !fencelab_cib::is_secret(name))
+}
+
+pub(super) fn in_devices(subject: &Subject<'_>) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    let devices = subject.setup.cib.devices.iter().filter_map(|it| Some((it, it.device.as_ref().ok()?)));
+    for (resource, device) in devices.filter(|_| !subject.plans.is_empty()) {
+        for (option, entries) in options_with_names(device) {
+            findings.extend(in_option(subject, resource, option, &entries));
+        }
+    }
+    findings
+}
+
+/// A name, with its value if the option is a map.
+type Entry<'a> = (&'a str, Option<String>);
+
+fn options_with_names(device: &Device) -> [(&'static str, Vec<Entry<'_>>); 3] {
+    let list = device.host_list.iter().flatten().map(|name| (name.as_str(), None));
+    let map = device
+        .host_map
+        .iter()
+        .flat_map(|map| map.entries())
+        .map(|(name, plug)| (name.as_str(), Some(plug.clone())));
+    let delays = match &device.delay_base {
+        DelayBase::PerNode(delays) => &delays[..],
+        DelayBase::Fixed(_) => &[],
+    };
+    let delays = delays.iter().map(|(name, delay)| (name.as_str(), Some(format!("{delay}s"))));
+    [
+        ("pcmk_host_list", list.collect()),
+        ("pcmk_host_map", map.collect()),
+        ("pcmk_delay_base", delays.collect()),
+    ]
+}
+
+fn in_option(
+    subject: &Subject<'_>,
+    resource: &FenceResource,
+    option: &str,
+    entries: &[Entry<'_>],
+) -> Option<Finding> {
+    let (mut wrong, mut meant, mut corrected) = (Vec::new(), Vec::<&str>::new(), Vec::new());
+    for (name, value) in entries {
+        let mut entry = (*name, value.as_deref());
+        if !subject.setup.is_node(name) {
+            wrong.push(name.split_once('=').map_or((*name).to_owned(), |(name, _)| format!("{name}=…")));
+            let is_free = |plan: &&NodePlan<'_>| {
+                !meant.contains(&plan.name)
+                    && entries.iter().all(|(name, _)| !name.eq_ignore_ascii_case(plan.name))
+            };
+            let is_reversed = |value: &&str| subject.setup.is_node(value) && name.parse::<u32>().is_ok();
+            entry = match (
+                entry.1.filter(is_reversed),
+                intended(name, Some(&resource.id), subject.plans.iter().filter(is_free)),
+            ) {
+                (Some(node), _) => (node, Some(name)),
+                (None, Some(node)) => (node, entry.1),
+                (None, None) => continue,
+            };
+            meant.push(entry.0);
+        }
+        corrected.push(entry.1.map_or(entry.0.to_owned(), |value| map_entry(entry.0, value)));
+    }
+    let is_map = entries.first().filter(|_| !wrong.is_empty())?.1.is_some();
+    let value = match (corrected.is_empty(), option) {
+        // Without the option, the device would take any node.
+        (true, "pcmk_host_list") => "NODE".to_owned(),
+        (true, "pcmk_host_map") => "NODE:PLUG".to_owned(),
+        _ => corrected.join(if is_map { ";" } else { "," }),
+    };
+    let which = if wrong.len() == 1 { "which is no node" } else { "which are no nodes" };
+    let hint =
+        if meant.is_empty() { String::new() } else { format!(" It probably means {}.", listed(&meant)) };
+    let reason =
+        format!("The {option} of {} has {}, {which} of the cluster.{hint}", resource.id, listed(wrong));
+    let finding = Finding::new(FindingKind::UnknownNode, reason).nodes(meant).devices([&resource.id]);
+    Some(finding.fixed_by([Change::option(&resource.id, option, value)]))
+}
+
+pub(super) fn in_levels(subject: &Subject<'_>) -> Vec<Finding> {
+    let (topology, mut findings) = (&subject.setup.cib.topology, Vec::new());
+    for level in topology.all().filter(|_| !subject.plans.is_empty()) {
+        if subject.plans.iter().any(|plan| topology.matches(&level.key.target, plan.name)) {
+            continue;
+        }
+        let (index, mut meant) = (level.key.index, None);
+        let target = match &level.key.target {
+            Target::Name(name) => {
+                let is_free = |plan: &&NodePlan<'_>| plan.levels.iter().all(|own| own.key.index != index);
+                meant = intended(name, None, subject.plans.iter().filter(is_free));
+                // The daemon keeps the name in lower case, but pcs needs it as it is written.
+                let written = subject.root.all("fencing-level").into_iter().map(|it| it.get("target"));
+                written.into_iter().find(|it| it.to_lowercase() == *name).unwrap_or(name).to_owned()
+            }
+            Target::Pattern(pattern) => format!("regexp%{}", pattern.as_str()),
+            Target::Attribute(name, value) => format!("attrib%{name}={value}"),
+        };
+        let reason = format!(
+            "Level {index} for {target} is never used, because no node of the cluster fits that target."
+        );
+        let added = meant.map(|node| Change::AddLevel {
+            index,
+            target: node.to_owned(),
+            devices: level.devices.clone(),
+        });
+        let finding = Finding::new(FindingKind::UnknownNode, reason).nodes(meant).devices(&level.devices);
+        findings.push(finding.fixed_by([Change::DeleteLevel { index, target }].into_iter().chain(added)));
+    }
+    findings
+}

@@ -1,0 +1,294 @@
+//! The options of single devices.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fencelab_cib::Element;
+use fencelab_cib::agent::AgentMetadata;
+use fencelab_fenced::Action;
+use fencelab_fenced::cib::{FenceResource, Placement};
+use fencelab_fenced::device::{Device, HostArgument};
+
+use super::Subject;
+use super::coverage::{new_device, sound_routes};
+use super::names::map_entry;
+use crate::agents::Hardware;
+use crate::finding::{Finding, FindingKind, listed};
+use crate::fix::Change;
+use crate::lies::{self, Condition, Lie};
+use crate::plan::NodePlan;
+use crate::setup::Candidate;
+
+/// Pacemaker takes these for any device, besides those in the metadata of its fencer.
+const OLD_OPTIONS: [&str; 4] = ["action", "priority", "provides", "stonith-timeout"];
+/// `fence-agents` has none of these agents.
+const WITHOUT_REPLACEMENT: [&str; 8] =
+    ["cisco_ucs", "ibmz", "pve", "rhevm", "skalar", "vmware_rest", "vmware_soap", "vmware_vcloud"];
+
+pub(super) fn against_metadata(subject: &Subject<'_>) -> Vec<Finding> {
+    let fencer = Element::parse(&fencelab_fenced::device::metadata()).unwrap_or_default();
+    let of_pacemaker: Vec<_> =
+        fencer.all("parameter").into_iter().map(|it| it.get("name")).chain(OLD_OPTIONS).collect();
+    let mut findings = Vec::new();
+    for resource in &subject.setup.cib.devices {
+        let Some(name) = resource.agent.as_deref() else { continue };
+        let Some(agent) = subject.setup.agent(name) else {
+            let hint =
+                if name.starts_with("fence_") { " Run the check on a node of the cluster." } else { "" };
+            let reason = format!(
+                "{name} is neither installed here nor a known agent, so its options and timeouts are not checked.{hint}"
+            );
+            findings.push(Finding::new(FindingKind::UnknownAgent, reason).devices([&resource.id]));
+            continue;
+        };
+        let placed: Vec<&Device> = resource.placements.values().filter_map(allowed).collect();
+        let of_nodes = placed.iter().flat_map(|device| device.parameters.keys().map(String::as_str));
+        let given: BTreeSet<&str> = resource.options.names().chain(of_nodes).collect();
+        findings.extend(unknown_options(resource, &agent.metadata, &given, &of_pacemaker));
+        for device in placed {
+            findings.extend(missing_options(subject, resource, device, &agent.metadata));
+        }
+    }
+    findings
+}
+
+fn allowed(placement: &Placement) -> Option<&Device> {
+    if let Placement::Allowed(device) = placement { Some(device) } else { None }
+}
+
+fn unknown_options(
+    resource: &FenceResource,
+    metadata: &AgentMetadata,
+    given: &BTreeSet<&str>,
+    of_pacemaker: &[&str],
+) -> Option<Finding> {
+    let known = || metadata.parameters.keys().map(String::as_str).chain(of_pacemaker.iter().copied());
+    let (mut names, mut values) = (Vec::new(), Vec::new());
+    for name in given.iter().filter(|name| known().all(|known| known != **name)) {
+        let similar =
+            known().map(|known| (strsim::damerau_levenshtein(&name.to_lowercase(), known), known)).min();
+        let meant =
+            similar.filter(|(distance, known)| *distance <= 2 && name.len() > 3 && !given.contains(known));
+        names.push(meant.map_or((*name).to_owned(), |(_, known)| format!("{name} (probably {known})")));
+        values.push(((*name).to_owned(), String::new()));
+        values.extend(meant.map(|(_, known)| (known.to_owned(), "VALUE".to_owned())));
+    }
+    let agent = resource.agent.as_deref().filter(|_| !names.is_empty())?;
+    let reason = format!(
+        "{} has {}, which the metadata of {agent} and of Pacemaker lack.",
+        resource.id,
+        listed(names)
+    );
+    let change = Change::Options { device: resource.id.clone(), values };
+    Some(Finding::new(FindingKind::UnknownOption, reason).devices([&resource.id]).fixed_by([change]))
+}
+
+fn missing_options(
+    subject: &Subject<'_>,
+    resource: &FenceResource,
+    device: &Device,
+    metadata: &AgentMetadata,
+) -> Option<Finding> {
+    let options = subject.setup.options(device);
+    let passed = if let HostArgument::Named(name) = &device.host_argument { Some(name) } else { None };
+    let given: Vec<_> =
+        device.parameters.keys().chain(passed).map(|name| metadata.current_name(name)).collect();
+    let mut missing = metadata.missing(given.iter().copied());
+    // The metadata of such an agent cannot say that it needs one of the two.
+    if options.takes("port_as_ip")
+        && !options.is_set("port_as_ip")
+        && !given.contains(&"ip")
+        && !missing.contains(&"ip")
+    {
+        missing.push("ip");
+    }
+    let needs_plug =
+        metadata.parameters.get("plug").is_some_and(|plug| plug.is_required) && !options.takes("nodename");
+    let is_node_name = ["fence_scsi", "fence_sbd"].contains(&device.agent.as_str());
+    if needs_plug
+        && !is_node_name
+        && device.host_argument == HostArgument::None
+        && !given.contains(&"plug")
+        && !given.contains(&"domain")
+    {
+        missing.push("plug");
+    }
+    let reason = format!("{} lacks {}, so {} will fail.", resource.id, listed(&missing), device.agent);
+    let values = missing.iter().map(|name| ((*name).to_owned(), "VALUE".to_owned())).collect();
+    let finding = Finding::new(FindingKind::MissingOption, reason).devices([&resource.id]);
+    (!missing.is_empty()).then(|| finding.fixed_by([Change::Options { device: resource.id.clone(), values }]))
+}
+
+/// Finds settings with which an agent does something else than to fence.
+pub(super) fn wrong_orders(subject: &Subject<'_>) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for plan in subject.plans {
+        for call in plan.best.calls.iter().chain(&plan.worst.calls).filter(|call| call.action.is_fencing()) {
+            let Some(candidate) = plan.candidate(&call.device) else { continue };
+            let (id, device, action) = (candidate.id(), candidate.device, call.action);
+            let is_harmless = call.command.parse().is_ok_and(|command: Action| !command.is_fencing());
+            if is_harmless && candidate.hardware != Hardware::CrashWatcher {
+                let reason = format!(
+                    "{id} runs the action {} in place of {action}, so it reports success while the node keeps running.",
+                    call.command
+                );
+                let names = [format!("pcmk_{action}_action"), "action".to_owned()];
+                let given =
+                    names.into_iter().filter(|name| candidate.resource.options.names().any(|it| it == name));
+                let change = Change::Options {
+                    device: id.to_owned(),
+                    values: given.map(|name| (name, String::new())).collect(),
+                };
+                findings
+                    .push(Finding::new(FindingKind::LyingOption, reason).devices([id]).fixed_by([change]));
+            }
+            let has_domain = ["fence_virt", "fence_xvm"].contains(&device.agent.as_str())
+                && device.parameters.contains_key("domain");
+            if has_domain && device.host_argument == HostArgument::Automatic {
+                let reason = format!(
+                    "{id} has domain, and Pacemaker adds the plug. {} fails if it gets both.",
+                    device.agent
+                );
+                let change = Change::option(id, "pcmk_host_argument", "none");
+                findings
+                    .push(Finding::new(FindingKind::InvalidOption, reason).devices([id]).fixed_by([change]));
+            }
+        }
+    }
+    findings
+}
+
+/// Finds routes whose agents all succeed without switching anything.
+pub(super) fn idle_routes(subject: &Subject<'_>) -> Vec<Finding> {
+    let of_plan = |plan: &NodePlan<'_>| {
+        let is_idle = |id: &String| plan.candidate(id).is_some_and(|it| it.hardware == Hardware::Nothing);
+        let (idle, rest): (Vec<_>, Vec<_>) =
+            sound_routes(plan).into_iter().partition(|ids| ids.iter().all(is_idle));
+        let ids = idle.first()?;
+        let reason = format!(
+            "{} can count as fenced by {} alone, whose agent switches nothing.",
+            plan.name,
+            listed(ids)
+        );
+        let (id, create) = new_device(subject, plan.name, Hardware::Bmc);
+        let changes = if rest.is_empty() {
+            [vec![create], plan.set_levels(vec![vec![id]])].concat()
+        } else {
+            plan.set_levels(rest)
+        };
+        Some(Finding::new(FindingKind::IdleAgent, reason).nodes([plan.name]).devices(ids).fixed_by(changes))
+    };
+    subject.plans.iter().filter_map(of_plan).collect()
+}
+
+pub(super) fn short_timeouts(subject: &Subject<'_>) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for plan in subject.plans {
+        for call in plan.best.calls.iter().chain(&plan.worst.calls).filter(|call| call.action.is_fencing()) {
+            let Some(candidate) = plan.candidate(&call.device) else { continue };
+            let (waits, id) = (candidate.options.waits(), candidate.id());
+            let needed: u64 = waits.iter().map(|(_, time)| u64::from(*time)).sum();
+            let limit = candidate.device.timeout(call.action).unwrap_or(subject.simulation.timeout);
+            if needed <= limit.into() {
+                continue;
+            }
+            let reason = format!(
+                "Pacemaker gives {id} {limit} s for {}, but its agent may need {needed} s: {}.",
+                call.action,
+                listed(waits.iter().map(|(name, time)| format!("{name} {time} s")))
+            );
+            // A reboot also has to switch the power on again.
+            let advised = format!("{}s", (2 * needed).next_multiple_of(10));
+            let change = Change::option(id, &format!("pcmk_{}_timeout", call.action), advised);
+            findings.push(Finding::new(FindingKind::ShortTimeout, reason).devices([id]).fixed_by([change]));
+        }
+    }
+    findings
+}
+
+pub(super) fn known_lies(subject: &Subject<'_>) -> Vec<Finding> {
+    let (mut findings, mut liars) = (Vec::new(), BTreeMap::<&str, BTreeSet<&str>>::new());
+    for (plan, candidate) in subject.plans.iter().flat_map(|plan| plan.used().map(move |it| (plan, it))) {
+        for lie in lies::of_agent(&candidate.device.agent) {
+            if lie.condition == Condition::Always {
+                liars.entry(&candidate.device.agent).or_default().insert(candidate.id());
+            }
+            findings.extend(lying_option(subject, plan, candidate, lie));
+        }
+    }
+    for (agent, devices) in liars {
+        let lies = lies::of_agent(agent).filter(|lie| lie.condition == Condition::Always);
+        let effects = lies.map(|lie| format!("{} (docs/findings/{}.md)", lie.effect, lie.page));
+        let reason = format!("ClusterLabs' {agent} 4.12.1 {}.", effects.collect::<Vec<_>>().join(", and "));
+        let has_replacement =
+            WITHOUT_REPLACEMENT.iter().all(|name| Some(*name) != agent.strip_prefix("fence_"));
+        let install = has_replacement.then_some(Change::Run("fence-agents install --force /usr/sbin"));
+        findings.push(Finding::new(FindingKind::LyingAgent, reason).devices(devices).fixed_by(install));
+    }
+    findings
+}
+
+fn lying_option(
+    subject: &Subject<'_>,
+    plan: &NodePlan<'_>,
+    candidate: &Candidate<'_>,
+    lie: &Lie,
+) -> Option<Finding> {
+    let (id, options) = (candidate.id(), candidate.options);
+    let (setting, changes) = match lie.condition {
+        Condition::Cycle if options.get("method").is_some_and(|it| it.eq_ignore_ascii_case("cycle")) => {
+            ("uses method=cycle".to_owned(), vec![Change::option(id, "method", "onoff")])
+        }
+        Condition::NoSystem if options.explicit("systems_uri").is_none() => (
+            "has no systems_uri".to_owned(),
+            vec![Change::option(id, "systems_uri", "/redfish/v1/Systems/ID")],
+        ),
+        Condition::SeveralPlugs if candidate.plugs().len() > 1 => (
+            format!("has several plugs for {}", plan.name),
+            one_device_for_each_plug(subject, plan, candidate),
+        ),
+        _ => return None,
+    };
+    let agent = &candidate.device.agent;
+    let reason = format!(
+        "{id} {setting}. ClusterLabs' {agent} 4.12.1 then {} (docs/findings/{}.md).",
+        lie.effect, lie.page
+    );
+    Some(Finding::new(FindingKind::LyingOption, reason).devices([id]).fixed_by(changes))
+}
+
+/// Leaves the first plug to the device, and puts a copy for each further plug into the same levels.
+fn one_device_for_each_plug(
+    subject: &Subject<'_>,
+    plan: &NodePlan<'_>,
+    candidate: &Candidate<'_>,
+) -> Vec<Change> {
+    let (id, device, plugs) = (candidate.id(), candidate.device, candidate.plugs());
+    let fixed = ["plug", "port"].into_iter().find(|name| device.parameters.contains_key(*name));
+    let entries =
+        device.host_map.iter().flat_map(|map| map.entries()).filter(|(node, _)| subject.setup.is_node(node));
+    let entry = |(node, plug): &(String, String)| {
+        map_entry(node, if node.eq_ignore_ascii_case(plan.name) { plugs[0] } else { plug })
+    };
+    let mut changes = vec![match fixed {
+        Some(name) => Change::option(id, name, plugs[0]),
+        None => Change::option(id, "pcmk_host_map", entries.map(entry).collect::<Vec<_>>().join(";")),
+    }];
+    let mut ids = vec![id.to_owned()];
+    for plug in &plugs[1..] {
+        let copied =
+            device.parameters.keys().filter(|name| Some(name.as_str()) != fixed).map(|name| match candidate
+                .address
+            {
+                Some(address) if ["ip", "ipaddr"].contains(&name.as_str()) => format!("{name}={address}"),
+                _ => format!("{name}=VALUE"),
+            });
+        let options = copied.chain([format!("pcmk_host_map={}", map_entry(plan.name, plug))]).collect();
+        let copy = subject.new_id(&format!("{id}-{}-{plug}", plan.name));
+        changes.push(Change::CreateDevice { id: copy.clone(), agent: device.agent.clone(), options });
+        ids.push(copy);
+    }
+    let expanded = |route: Vec<String>| {
+        route.into_iter().flat_map(|it| if it == id { ids.clone() } else { vec![it] }).collect()
+    };
+    [changes, plan.set_levels(sound_routes(plan).into_iter().map(expanded).collect())].concat()
+}

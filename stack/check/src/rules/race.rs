@@ -1,0 +1,92 @@
+//! What two nodes do when they lose contact.
+
+use fencelab_quorum::cluster::Cluster;
+use fencelab_quorum::rules::Rules;
+
+use super::Subject;
+use super::names::map_entry;
+use crate::agents::Hardware;
+use crate::finding::{Finding, FindingKind};
+use crate::fix::Change;
+use crate::plan::NodePlan;
+
+/// With a smaller head start in seconds, both orders may be on their way before either takes effect.
+const HEAD_START_MIN: u64 = 3;
+const ADVISED_DELAY: u64 = 15;
+
+/// Returns how many of two nodes have quorum after a split.
+fn quorate_halves(rules: &Rules) -> usize {
+    if rules.device_votes > 0 {
+        return 1;
+    }
+    let mut cluster = Cluster::whole(rules);
+    rules.votes.keys().for_each(|id| cluster.form(&[*id].into()));
+    cluster.voters.values().filter(|voter| voter.decision().is_quorate()).count()
+}
+
+/// Returns the earliest time of the order that stops a node, and the random delay that may be added to it.
+fn order_time(subject: &Subject<'_>, plan: &NodePlan<'_>) -> Option<(u64, u64)> {
+    let (call, candidate) = plan.best.calls.iter().filter(|_| plan.best.is_fenced).find_map(|call| {
+        plan.first_choice().find(|it| it.id() == call.device).map(|candidate| (call, candidate))
+    })?;
+    let (least, most) = candidate.device.delays(subject.simulation.action, plan.name);
+    Some((call.start + u64::from(candidate.options.delay(&call.command)), (most - least).into()))
+}
+
+pub(super) fn two_nodes(subject: &Subject<'_>) -> Vec<Finding> {
+    let options = &subject.setup.cib.options;
+    let members: Vec<_> =
+        subject.plans.iter().filter(|plan| subject.setup.members().any(|it| it == plan.name)).collect();
+    let [first, second] = members[..] else { return Vec::new() };
+    let ignores_quorum = options.values.get("no-quorum-policy") == Ok(Some("ignore"));
+    let halves = subject.quorum.filter(|rules| !ignores_quorum && rules.votes.len() == 2).map(quorate_halves);
+    if halves == Some(0) {
+        let reason = format!(
+            "Neither {} nor {} has quorum alone, so the survivor of a failure does not fence. Set two_node: 1 in corosync.conf, or add a quorum device.",
+            first.name, second.name
+        );
+        let device = Change::Run("pcs quorum device add model net host=ADDRESS algorithm=ffsplit");
+        return vec![
+            Finding::new(FindingKind::NoQuorum, reason).nodes([first.name, second.name]).fixed_by([device]),
+        ];
+    }
+    let has_priorities = subject
+        .root
+        .all("meta_attributes")
+        .into_iter()
+        .flat_map(|set| set.named("nvpair"))
+        .any(|pair| pair.get("name") == "priority" && !["", "0"].contains(&pair.get("value")));
+    let prefers_one = has_priorities
+        && options.priority_fencing_delay().is_ok_and(|delay| u64::from(delay) >= HEAD_START_MIN);
+    let Some((a, b)) = order_time(subject, first).zip(order_time(subject, second)) else { return Vec::new() };
+    if halves == Some(1) || prefers_one || a.0.abs_diff(b.0).max(a.1).max(b.1) >= HEAD_START_MIN {
+        return Vec::new();
+    }
+    let proviso = match subject.quorum {
+        None if !ignores_quorum => {
+            " A quorum device or a tie breaker prevents this; pass --corosync to check for one."
+        }
+        _ => "",
+    };
+    let reason = format!(
+        "If {} and {} lose contact, each fences the other at the same time, and both may go down. A delay on the devices of {0} lets it win.{proviso}",
+        first.name, second.name
+    );
+    let leading = first.routes.iter().filter_map(|ids| first.candidate(ids.first()?));
+    let leading: Vec<_> = leading.filter(|it| it.hardware != Hardware::CrashWatcher).collect();
+    let changes = leading.iter().map(|it| {
+        let base = |node| u64::from(it.device.delays(subject.simulation.action, node).0);
+        let mut delay = format!("{}s", base(first.name) + ADVISED_DELAY);
+        if second.used().any(|other| other.id() == it.id()) {
+            delay =
+                [map_entry(first.name, &delay), map_entry(second.name, &format!("{}s", base(second.name)))]
+                    .join(";");
+        }
+        // pcmk_delay_max would limit the delay.
+        let limit = it.device.delay_max.map(|_| ("pcmk_delay_max".to_owned(), String::new()));
+        let values = [("pcmk_delay_base".to_owned(), delay)].into_iter().chain(limit).collect();
+        Change::Options { device: it.id().to_owned(), values }
+    });
+    let finding = Finding::new(FindingKind::FenceRace, reason).nodes([first.name, second.name]);
+    vec![finding.devices(leading.iter().map(|it| it.id())).fixed_by(changes)]
+}

@@ -1,0 +1,107 @@
+//! Whether a node can still be fenced after one more failure.
+
+use std::collections::BTreeSet;
+
+use super::Subject;
+use super::coverage::{allow_elsewhere, new_device, sound_routes};
+use crate::agents::Hardware;
+use crate::finding::{Finding, FindingKind, listed};
+use crate::fix::Change;
+use crate::plan::NodePlan;
+use crate::setup::Candidate;
+use crate::simulation::Scenario;
+
+/// With a watchdog, a node whose devices fail resets itself.
+fn plans<'a>(subject: &Subject<'a>) -> impl Iterator<Item = &'a NodePlan<'a>> {
+    let has_fallback = subject.setup.cib.options.uses_watchdog;
+    let setup = subject.setup;
+    let has_peer = move |plan: &NodePlan<'_>| setup.members().any(|member| member != plan.name);
+    subject.plans.iter().filter(move |plan| plan.best.is_fenced && !has_fallback && has_peer(plan))
+}
+
+pub(super) fn single_failures(subject: &Subject<'_>) -> Vec<Finding> {
+    plans(subject)
+        .flat_map(|plan| [silent_device(subject, plan), lost_runner(subject, plan)])
+        .flatten()
+        .collect()
+}
+
+/// Returns the ids of the devices that use the same hardware as a candidate.
+fn on_same_unit<'a>(plan: &NodePlan<'a>, candidate: &Candidate<'a>) -> Vec<&'a str> {
+    plan.candidates.iter().filter(|it| it.unit() == candidate.unit()).map(Candidate::id).collect()
+}
+
+fn silent_device(subject: &Subject<'_>, plan: &NodePlan<'_>) -> Option<Finding> {
+    // sbd needs only a majority of its disks.
+    let is_redundant = |it: &Candidate<'_>| {
+        it.device.agent == "fence_sbd"
+            && it.options.get("devices").is_some_and(|disks| disks.split([',', ';']).count() > 2)
+    };
+    let is_vital = |it: &&Candidate<'_>| {
+        !is_redundant(it)
+            && !subject.simulation.play(plan, &Scenario::Silent(on_same_unit(plan, it))).is_fenced
+    };
+    let vital: Vec<_> = plan.first_choice().filter(is_vital).collect();
+    let (hint, other) = match vital.first()?.hardware {
+        Hardware::Bmc => (" A BMC is silent when its server has lost power.", Hardware::Pdu),
+        Hardware::Pdu | Hardware::Fabric => ("", Hardware::Bmc),
+        _ => ("", Hardware::Other),
+    };
+    let ids: Vec<_> = vital.iter().map(|it| it.id()).collect();
+    let reason = format!("If {} does not answer, nothing can fence {}.{hint}", ids.join(" or "), plan.name);
+    let is_spare = |it: &&Candidate<'_>| {
+        !it.runners.is_empty()
+            && it.hardware != Hardware::CrashWatcher
+            && plan.used().all(|used| used.unit() != it.unit())
+    };
+    let spares: Vec<_> = plan.candidates.iter().filter(is_spare).map(|it| it.id().to_owned()).collect();
+    let (id, create) = new_device(subject, plan.name, other);
+    let (level, create) = if spares.is_empty() { (vec![id], Some(create)) } else { (spares, None) };
+    let changes = create.into_iter().chain(plan.set_levels([sound_routes(plan), vec![level]].concat()));
+    Some(Finding::new(FindingKind::SingleFailure, reason).nodes([plan.name]).devices(ids).fixed_by(changes))
+}
+
+fn lost_runner(subject: &Subject<'_>, plan: &NodePlan<'_>) -> Option<Finding> {
+    let has_third = subject.setup.members().filter(|member| *member != plan.name).count() > 1;
+    let (candidate, runner) =
+        plan.first_choice().filter(|_| has_third).find_map(|it| match it.runners[..] {
+            [runner] if !subject.simulation.play(plan, &Scenario::Down(runner)).is_fenced => {
+                Some((it, runner))
+            }
+            _ => None,
+        })?;
+    let reason = format!(
+        "If {runner} is down, nothing can fence {}, because no other node can run {}.",
+        plan.name,
+        candidate.id()
+    );
+    let finding =
+        Finding::new(FindingKind::SingleFailure, reason).nodes([plan.name]).devices([candidate.id()]);
+    Some(finding.fixed_by(allow_elsewhere(subject, candidate.resource, Some(plan.name))))
+}
+
+/// A node whose only PDU is dead is off, but neither the PDU nor the BMC can confirm that.
+pub(super) fn shared_power(subject: &Subject<'_>) -> Vec<Finding> {
+    let depends_on_one_pdu = |plan: &&NodePlan<'_>| {
+        let pdus: BTreeSet<_> =
+            plan.used().filter(|it| it.hardware == Hardware::Pdu).map(Candidate::unit).collect();
+        let powered: Vec<_> =
+            plan.used().filter(|it| matches!(it.hardware, Hardware::Pdu | Hardware::Bmc)).collect();
+        pdus.len() == 1
+            && powered.iter().any(|it| it.hardware == Hardware::Bmc)
+            && !subject
+                .simulation
+                .play(plan, &Scenario::Silent(powered.iter().map(|it| it.id()).collect()))
+                .is_fenced
+    };
+    let nodes: Vec<_> = plans(subject).filter(depends_on_one_pdu).map(|plan| plan.name).collect();
+    let reason = format!(
+        "One PDU each powers {}. If it loses power, the BMC is silent too, and the cluster waits until you confirm that the node is off.",
+        listed(&nodes)
+    );
+    let confirm = Change::Run("stonith_admin --confirm NODE");
+    (!nodes.is_empty())
+        .then(|| Finding::new(FindingKind::SharedPower, reason).nodes(nodes).fixed_by([confirm]))
+        .into_iter()
+        .collect()
+}

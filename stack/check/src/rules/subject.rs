@@ -1,0 +1,61 @@
+//! What the rules look at, and the list of all rules.
+
+use std::collections::BTreeSet;
+
+use fencelab_cib::Element;
+use fencelab_quorum::rules::Rules;
+
+use super::{coverage, names, options, plugs, race, redundancy, unknowns};
+use crate::Finding;
+use crate::plan::NodePlan;
+use crate::setup::Setup;
+use crate::simulation::Simulation;
+
+pub(crate) struct Subject<'a> {
+    pub(crate) root: &'a Element,
+    pub(crate) setup: &'a Setup,
+    pub(crate) simulation: &'a Simulation<'a>,
+    pub(crate) plans: &'a [NodePlan<'a>],
+    pub(crate) quorum: Option<&'a Rules>,
+}
+
+const RULES: [fn(&Subject<'_>) -> Vec<Finding>; 19] = [
+    coverage::disabled_fencing,
+    coverage::unfenceable_nodes,
+    coverage::misplaced_devices,
+    coverage::broken_levels,
+    names::in_devices,
+    names::in_levels,
+    plugs::shared_plugs,
+    plugs::split_feeds,
+    redundancy::single_failures,
+    redundancy::shared_power,
+    race::two_nodes,
+    options::against_metadata,
+    options::wrong_orders,
+    options::idle_routes,
+    options::short_timeouts,
+    options::known_lies,
+    unknowns::unreadable_parts,
+    unknowns::asked_devices,
+    unknowns::cluster,
+];
+
+pub(crate) fn findings(subject: &Subject<'_>) -> Vec<Finding> {
+    let mut findings: Vec<_> = RULES.iter().flat_map(|rule| rule(subject)).collect();
+    let mut seen = BTreeSet::new();
+    findings.retain(|finding| seen.insert(finding.reason.clone()));
+    findings.sort_by_key(|finding| (finding.severity, finding.kind));
+    findings
+}
+
+impl Subject<'_> {
+    /// Returns an id like `wish` that is valid, and that no device has.
+    pub(super) fn new_id(&self, wish: &str) -> String {
+        let mut id = wish.replace(|c: char| !c.is_ascii_alphanumeric() && !"-.".contains(c), "_");
+        while self.setup.resource(&id).is_some() {
+            id += "-new";
+        }
+        id
+    }
+}

@@ -1,0 +1,108 @@
+//! What the configuration leaves open.
+
+use fencelab_fenced::cib::Placement;
+use fencelab_fenced::device::DeviceError;
+use fencelab_fenced::{ConfigError, Problem};
+
+use super::Subject;
+use super::names::map_entry;
+use crate::finding::{Finding, FindingKind, listed};
+use crate::fix::Change;
+use crate::setup::Claim;
+
+fn not_evaluated(error: &ConfigError) -> Finding {
+    Finding::new(
+        FindingKind::NotEvaluated,
+        format!("This cannot be evaluated, so what depends on it is not checked: {error}."),
+    )
+}
+
+pub(super) fn unreadable_parts(subject: &Subject<'_>) -> Vec<Finding> {
+    let (cib, options) = (&subject.setup.cib, &subject.setup.cib.options);
+    let of_cluster = [
+        options.is_fencing_enabled().err(),
+        options.fencing_action().err(),
+        options.fencing_timeout().err(),
+        options.priority_fencing_delay().err(),
+    ];
+    let mut findings: Vec<_> =
+        of_cluster.iter().flatten().chain(cib.topology.errors()).map(not_evaluated).collect();
+    for resource in &cib.devices {
+        let of_nodes = resource.placements.values().filter_map(|placement| match placement {
+            Placement::Unreadable(device) => Some(&device.error),
+            _ => None,
+        });
+        for error in resource.device.as_ref().err().into_iter().chain(of_nodes) {
+            let finding = match &error.problem {
+                Problem::Device(DeviceError::Watchdog) if options.uses_watchdog => continue,
+                Problem::Device(DeviceError::Value { option, expected }) => {
+                    let value = match option.as_str() {
+                        "pcmk_host_map" => subject
+                            .setup
+                            .members()
+                            .map(|it| map_entry(it, "PLUG"))
+                            .collect::<Vec<_>>()
+                            .join(";"),
+                        _ => "VALUE".to_owned(),
+                    };
+                    let reason = format!(
+                        "The {option} of {} must be {expected}. The device is not checked further.",
+                        resource.id
+                    );
+                    Finding::new(FindingKind::InvalidOption, reason).fixed_by([Change::option(
+                        &resource.id,
+                        option,
+                        value,
+                    )])
+                }
+                _ => not_evaluated(error),
+            };
+            findings.push(finding.devices([&resource.id]));
+        }
+    }
+    findings
+}
+
+pub(super) fn asked_devices(subject: &Subject<'_>) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for resource in &subject.setup.cib.devices {
+        let id = resource.id.as_str();
+        let asking = subject.plans.iter().filter_map(|plan| {
+            Some((plan.name, plan.used().find(|it| it.id() == id && it.claim == Claim::Asked)?.device))
+        });
+        let (nodes, devices): (Vec<_>, Vec<_>) = asking.unzip();
+        let Some(device) = devices.first() else { continue };
+        let mut values = Vec::new();
+        if device.host_list.is_none() && device.host_map.is_none() {
+            let map: Vec<_> = nodes.iter().map(|node| map_entry(node, "PLUG")).collect();
+            values.push(("pcmk_host_map".to_owned(), map.join(";")));
+        }
+        values.extend(device.host_check.map(|_| ("pcmk_host_check".to_owned(), "static-list".to_owned())));
+        let reason = format!(
+            "Pacemaker asks {id} which nodes it can fence, so the configuration does not say. The routes assume that it knows {}.",
+            listed(&nodes)
+        );
+        let finding = Finding::new(FindingKind::UnknownTargets, reason).nodes(nodes).devices([id]);
+        findings.push(finding.fixed_by([Change::Options { device: id.to_owned(), values }]));
+    }
+    findings
+}
+
+pub(super) fn cluster(subject: &Subject<'_>) -> Vec<Finding> {
+    let reasons = [
+        (
+            subject.setup.members().next().is_none(),
+            "The CIB has no cluster nodes. Pass --corosync, or take the CIB of a running cluster.",
+        ),
+        (
+            subject.setup.cib.options.uses_watchdog,
+            "stonith-watchdog-timeout is set, so a node that no device fences counts as fenced after that time. Whether sbd and a \
+             watchdog run on each node is not in the CIB; `pcs stonith sbd status` shows it.",
+        ),
+    ];
+    reasons
+        .into_iter()
+        .filter(|(holds, _)| *holds)
+        .map(|(_, reason)| Finding::new(FindingKind::NotEvaluated, reason))
+        .collect()
+}

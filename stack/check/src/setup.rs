@@ -1,0 +1,214 @@
+//! The configuration of a cluster, seen from the nodes that are to be fenced.
+
+use std::collections::BTreeMap;
+
+use fencelab_fenced::cib::{Cib, FenceResource, NodeKind, Placement};
+use fencelab_fenced::device::{AgentMetadata, Device, HostCheck};
+
+use crate::agents::{Agent, AgentOptions, Hardware};
+
+/// An agent without metadata is played as a usual one.
+const USUAL_METADATA: &str = "<resource-agent><parameter name='port'/><action name='on'/><action name='off'/>\
+                              <action name='reboot'/><action name='status'/><action name='list'/></resource-agent>";
+
+/// Besides the address and the plug, these options say what an agent switches.
+const SELECTORS: [&str; 17] = [
+    "ipport",
+    "switch",
+    "target",
+    "systems_uri",
+    "managed",
+    "serial_device",
+    "multicast_address",
+    "key_file",
+    "devices",
+    "key",
+    "uuid",
+    "region",
+    "zone",
+    "project",
+    "resourceGroup",
+    "namespace",
+    "status_file",
+];
+
+pub(crate) struct Setup {
+    pub(crate) cib: Cib,
+    /// The agents that have metadata, with that metadata as the daemon reads it.
+    agents: BTreeMap<String, (Agent, String)>,
+}
+
+/// Why a device counts for a node.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Claim {
+    /// Its host list or host map names the node.
+    Named,
+    /// It takes any node.
+    AnyNode,
+    /// Pacemaker asks the device.
+    Asked,
+}
+
+/// A device that may fence a node.
+#[derive(Clone)]
+pub(crate) struct Candidate<'a> {
+    pub(crate) resource: &'a FenceResource,
+    pub(crate) device: &'a Device,
+    pub(crate) options: AgentOptions<'a>,
+    pub(crate) claim: Claim,
+    pub(crate) hardware: Hardware,
+    /// The nodes that can run it for this node, without the node itself.
+    pub(crate) runners: Vec<&'a str>,
+    pub(crate) runs_on_target: bool,
+    pub(crate) address: Option<&'a str>,
+    pub(crate) plug: Option<&'a str>,
+}
+
+/// One piece of hardware. Several resources can use the same one. It may hold any value, so it must not be printed.
+#[derive(Clone, Eq, Ord, PartialEq, PartialOrd)]
+pub(crate) struct Unit<'a> {
+    /// The address, or the agent if it has none.
+    place: String,
+    selectors: [Option<&'a str>; SELECTORS.len()],
+}
+
+impl Setup {
+    pub(crate) fn new(cib: Cib, find_agent: &dyn Fn(&str) -> Option<Agent>) -> Self {
+        let mut agents = BTreeMap::new();
+        for name in cib.devices.iter().filter_map(|resource| resource.agent.as_deref()) {
+            agents.entry(name.to_owned()).or_insert_with(|| find_agent(name));
+        }
+        let with_text = |(name, agent): (String, Option<Agent>)| {
+            let text = agent.as_ref()?.metadata.to_xml().to_string();
+            Some((name, (agent?, text)))
+        };
+        Self { cib, agents: agents.into_iter().filter_map(with_text).collect() }
+    }
+
+    pub(crate) fn agent(&self, name: &str) -> Option<&Agent> {
+        self.agents.get(name).map(|(agent, _)| agent)
+    }
+
+    pub(crate) fn agents(&self) -> impl Iterator<Item = (&str, &Agent)> {
+        self.agents.iter().map(|(name, (agent, _))| (name.as_str(), agent))
+    }
+
+    /// Returns what an agent prints as its metadata.
+    pub(crate) fn metadata_text(&self, agent: &str) -> &str {
+        self.agents.get(agent).map_or(USUAL_METADATA, |(_, text)| text)
+    }
+
+    pub(crate) fn options<'a>(&'a self, device: &'a Device) -> AgentOptions<'a> {
+        AgentOptions { given: &device.parameters, metadata: self.agent(&device.agent).map(|it| &it.metadata) }
+    }
+
+    /// Returns the nodes that run a fencer.
+    pub(crate) fn members(&self) -> impl Iterator<Item = &str> {
+        self.cib.nodes.iter().filter(|node| node.kind == NodeKind::Cluster).map(|node| node.name.as_str())
+    }
+
+    pub(crate) fn is_node(&self, name: &str) -> bool {
+        self.cib.nodes.iter().any(|node| node.name.eq_ignore_ascii_case(name))
+    }
+
+    pub(crate) fn resource(&self, id: &str) -> Option<&FenceResource> {
+        self.cib.devices.iter().find(|resource| resource.id == id)
+    }
+
+    /// Returns the devices that may fence a node, wherever they can run.
+    pub(crate) fn candidates<'a>(&'a self, node: &'a str) -> Vec<Candidate<'a>> {
+        self.cib.devices.iter().filter_map(|resource| self.candidate(resource, node)).collect()
+    }
+
+    fn candidate<'a>(&'a self, resource: &'a FenceResource, node: &'a str) -> Option<Candidate<'a>> {
+        let is_static = |device: &Device| {
+            device.check(None) == HostCheck::StaticList
+                && (device.host_check.is_some() || device.host_list.is_some() || device.host_map.is_some())
+        };
+        let may_fence = |device: &&Device| !is_static(device) || device.names(node);
+        let placed = resource.placements.iter().filter_map(|(runner, placement)| match placement {
+            Placement::Allowed(device) if may_fence(&&**device) => Some((runner.as_str(), &**device)),
+            _ => None,
+        });
+        let (own, others): (Vec<_>, Vec<_>) = placed.partition(|(runner, _)| *runner == node);
+        let device = others.iter().chain(&own).map(|(_, device)| *device).next();
+        let device = device.or(resource.device.as_ref().ok().filter(may_fence))?;
+        let (metadata, options) =
+            (AgentMetadata::read(self.metadata_text(&device.agent)), self.options(device));
+        let passed = device.plug_parameter(metadata.as_ref()).map(|name| (name, device.plug(node)));
+        let value = |names: &[&str]| {
+            let given = names.iter().find_map(|name| device.parameters.get(*name).map(String::as_str));
+            passed.filter(|(name, _)| names.contains(name)).map(|(_, plug)| plug).or(given)
+        };
+        let (mut address, mut plug) = (value(&["ip", "ipaddr"]), value(&["plug", "port"]));
+        if options.takes("port_as_ip") {
+            // Such an agent is for one machine, and takes the plug only as its address.
+            address = plug.take().filter(|_| options.is_set("port_as_ip")).or(address);
+        } else if options.metadata.is_some() && !options.takes("plug") && !options.takes("port") {
+            plug = options.takes("nodename").then(|| options.explicit("nodename").unwrap_or(node));
+        }
+        let claim = match device.check(metadata.as_ref()) {
+            HostCheck::StaticList => Claim::Named,
+            HostCheck::None => Claim::AnyNode,
+            // The agent reports the state of the same machine, whichever node it is asked about.
+            HostCheck::Status
+                if [address, plug].iter().all(|it| *it != passed.map(|(_, plug)| plug) || it.is_none()) =>
+            {
+                Claim::AnyNode
+            }
+            HostCheck::Status | HostCheck::DynamicList => Claim::Asked,
+        };
+        Some(Candidate {
+            resource,
+            device,
+            options,
+            claim,
+            hardware: Hardware::of_agent(&device.agent),
+            runners: others.iter().map(|(runner, _)| *runner).collect(),
+            runs_on_target: !own.is_empty(),
+            address: address.map(host_of),
+            plug,
+        })
+    }
+}
+
+/// Returns the host of an address. A URL may have a password before it or after it.
+fn host_of(address: &str) -> &str {
+    let rest = address.split_once("://").map_or(address, |(_, rest)| rest);
+    let rest = rest.split_whitespace().next().unwrap_or_default().rsplit('@').next().unwrap_or_default();
+    rest.split(['/', '?', '#', ';']).next().unwrap_or_default()
+}
+
+impl<'a> Candidate<'a> {
+    pub(crate) fn id(&self) -> &'a str {
+        &self.resource.id
+    }
+
+    pub(crate) fn unit(&self) -> Unit<'a> {
+        let place = self.address.map_or_else(|| self.device.agent.clone(), str::to_lowercase);
+        // A port that is left out equals the usual port, and one device is reached with several protocols.
+        let default_port =
+            self.options.metadata.and_then(|it| it.parameters.get("ipport")?.default.as_deref());
+        let selector = |name| {
+            self.options.explicit(name).filter(|value| name != "ipport" || Some(*value) != default_port)
+        };
+        Unit { place, selectors: SELECTORS.map(selector) }
+    }
+
+    /// Returns the plugs of one call.
+    pub(crate) fn plugs(&self) -> Vec<&'a str> {
+        let separator = self.options.explicit("plug_separator").filter(|it| !it.is_empty()).unwrap_or(",");
+        self.plug.into_iter().flat_map(|plug| plug.split(separator)).map(str::trim).collect()
+    }
+
+    /// Returns what is switched. There is nothing if the options do not say.
+    pub(crate) fn outlets(&self) -> Vec<(Unit<'a>, Option<&'a str>)> {
+        if self.plug.is_none() && self.address.is_some() {
+            return vec![(self.unit(), None)];
+        }
+        // Agents read 01 as 1.
+        let number =
+            |plug: &'a str| if plug.parse::<u32>().is_ok() { plug.trim_start_matches('0') } else { plug };
+        self.plugs().into_iter().map(|plug| (self.unit(), Some(number(plug)))).collect()
+    }
+}

@@ -1,0 +1,146 @@
+//! Has the daemons of the other nodes fence a node, in virtual time.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fencelab_fenced::simulation::{self, AgentModel, Behaviour, RandomDelay, Request};
+use fencelab_fenced::{Action, Configuration, Outcome, Run};
+
+use crate::agents::Hardware;
+use crate::plan::NodePlan;
+use crate::setup::Setup;
+
+/// What the devices and the other nodes do.
+pub(crate) enum Scenario<'a> {
+    /// All of them work, and each device that is asked knows the node.
+    Healthy,
+    /// Each order to switch off takes all of its time, and the last device of each route fails.
+    Slowest,
+    /// The devices with these ids never answer.
+    Silent(Vec<&'a str>),
+    /// This member is down, too.
+    Down(&'a str),
+}
+
+/// One run of an agent that switches a plug. Unlike the daemon's record, it holds no options.
+pub(crate) struct Order {
+    pub(crate) device: String,
+    pub(crate) runner: String,
+    pub(crate) action: Action,
+    /// The action as the agent gets it.
+    pub(crate) command: String,
+    pub(crate) start: u64,
+}
+
+/// What has come of a request.
+#[derive(Default)]
+pub(crate) struct Trace {
+    pub(crate) calls: Vec<Order>,
+    pub(crate) is_fenced: bool,
+    pub(crate) seconds: u64,
+}
+
+pub(crate) struct Simulation<'a> {
+    setup: &'a Setup,
+    members: BTreeMap<&'a str, Configuration>,
+    pub(crate) action: Action,
+    pub(crate) timeout: u32,
+}
+
+impl<'a> Simulation<'a> {
+    /// An option of the cluster that cannot be read is a finding, and its default is played.
+    pub(crate) fn new(setup: &'a Setup) -> Self {
+        Self {
+            setup,
+            members: setup.members().map(|name| (name, setup.cib.configuration(name))).collect(),
+            action: setup.cib.options.fencing_action().unwrap_or(Action::Reboot),
+            timeout: setup.cib.options.fencing_timeout().unwrap_or(60),
+        }
+    }
+
+    pub(crate) fn play(&self, plan: &NodePlan<'_>, scenario: &Scenario<'_>) -> Trace {
+        // The only member of a cluster has to fence itself.
+        let is_alone = self.members.len() == 1;
+        let is_up = |name: &str| {
+            (name != plan.name || is_alone) && !matches!(scenario, Scenario::Down(down) if *down == name)
+        };
+        let members = self.members.iter().filter(|(name, _)| is_up(name));
+        let members: BTreeMap<_, _> =
+            members.map(|(name, all)| ((*name).to_owned(), relevant_part(all, plan))).collect();
+        let Some(asked) = members.keys().next() else { return Trace::default() };
+        let request = Request {
+            timeout: self.timeout,
+            may_fence_itself: is_alone,
+            random_delay: if matches!(scenario, Scenario::Slowest) {
+                RandomDelay::Longest
+            } else {
+                RandomDelay::Shortest
+            },
+            ..Request::new(asked, self.action, plan.name)
+        };
+        let played =
+            simulation::play(&members, &request, &mut ModelledAgents { setup: self.setup, plan, scenario });
+        let orders = played.calls.into_iter().filter(|call| call.run.action.is_order()).map(|call| Order {
+            command: command(&call.run).to_owned(),
+            action: call.run.action,
+            start: call.start.as_secs(),
+            device: call.device,
+            runner: call.node,
+        });
+        Trace {
+            calls: orders.collect(),
+            is_fenced: played.outcome.is_ok(),
+            seconds: played.duration.as_secs(),
+        }
+    }
+}
+
+/// Leaves out the devices of other nodes, which would only cost time.
+fn relevant_part(all: &Configuration, plan: &NodePlan<'_>) -> Configuration {
+    let devices =
+        plan.candidates.iter().filter_map(|it| Some((it.id().to_owned(), all.devices.get(it.id())?.clone())));
+    Configuration {
+        devices: devices.collect(),
+        unreadable: all.unreadable.clone(),
+        topology: all.topology.clone(),
+    }
+}
+
+fn command(run: &Run) -> &str {
+    run.input.get("action").map_or(run.action.name(), String::as_str)
+}
+
+struct ModelledAgents<'a> {
+    setup: &'a Setup,
+    plan: &'a NodePlan<'a>,
+    scenario: &'a Scenario<'a>,
+}
+
+impl AgentModel for ModelledAgents<'_> {
+    fn metadata(&mut self, agent: &str) -> Option<String> {
+        Some(self.setup.metadata_text(agent).to_owned())
+    }
+
+    fn run(&mut self, _node: &str, run: &Run) -> Behaviour {
+        let ends = |seconds: u32, code, output: &str| Behaviour {
+            takes: Duration::from_secs(seconds.into()),
+            outcome: Outcome::exited(code, output.to_owned()),
+        };
+        let hangs = Behaviour { takes: Duration::MAX, ..ends(0, 1, "") };
+        let Some(candidate) = run.device.as_ref().and_then(|id| self.plan.candidate(id)) else {
+            return hangs;
+        };
+        let (id, options) = (candidate.id(), candidate.options);
+        match self.scenario {
+            Scenario::Silent(ids) if ids.contains(&id) => hangs,
+            _ if !run.action.is_order() => ends(0, 0, candidate.device.plug(self.plan.name)),
+            _ if candidate.hardware == Hardware::CrashWatcher => ends(options.seconds("timeout"), 1, ""),
+            Scenario::Slowest if run.action.is_fencing() => {
+                let is_last = self.plan.levels.is_empty()
+                    || self.plan.routes.iter().any(|ids| ids.last().is_some_and(|it| it == id));
+                if is_last { hangs } else { Behaviour { takes: run.timeout, ..ends(0, 0, "") } }
+            }
+            _ => ends(options.shortest_time(command(run)), 0, ""),
+        }
+    }
+}

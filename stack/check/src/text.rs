@@ -1,0 +1,56 @@
+//! A report for a terminal.
+
+use std::fmt;
+
+use fencelab_host::terminal::harmless;
+
+use crate::{Finding, NodeReport, Report};
+
+const WIDTH: usize = 100;
+
+fn node_lines(node: &NodeReport) -> Vec<String> {
+    let mut lines = vec![format!("{}: {}", node.name, node.summary())];
+    for (position, route) in node.routes.iter().enumerate() {
+        let first = match route.level {
+            Some(level) => format!("level {level}"),
+            None if position == 0 => "by".to_owned(),
+            None => "or".to_owned(),
+        };
+        let labels = [first.as_str()].into_iter().chain(std::iter::repeat("and"));
+        for (label, device) in labels.zip(&route.devices) {
+            let origin =
+                if device.agent.is_some() { format!(", {}", device.origin()) } else { String::new() };
+            lines.push(format!("  {label:>7} {} ({}){origin}", device.id, device.description()));
+        }
+    }
+    lines
+}
+
+fn finding_lines(finding: &Finding) -> Vec<String> {
+    let mut lines = vec![String::new(), format!("{}: {}", finding.severity.name(), finding.kind.name())];
+    let mut line = " ".to_owned();
+    for word in finding.reason.split(' ') {
+        if line.len() > 1 && line.len() + word.len() >= WIDTH {
+            lines.push(std::mem::replace(&mut line, " ".to_owned()));
+        }
+        line.extend([" ", word]);
+    }
+    lines.push(line);
+    lines.extend(finding.fix.pcs.iter().map(|command| format!("    {command}")));
+    if !finding.fix.crm.is_empty() && finding.fix.crm != finding.fix.pcs {
+        lines.push("  With crmsh:".to_owned());
+        lines.extend(finding.fix.crm.iter().map(|command| format!("    {command}")));
+    }
+    lines
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut lines: Vec<_> = self.nodes.iter().flat_map(node_lines).collect();
+        lines.extend(self.findings.iter().flat_map(finding_lines));
+        lines.push(String::new());
+        lines.extend(self.remarks.iter().cloned());
+        lines.push(format!("Result: {}.", self.summary()));
+        lines.iter().try_for_each(|line| writeln!(f, "{}", harmless(line)))
+    }
+}

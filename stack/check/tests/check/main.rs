@@ -1,0 +1,195 @@
+//! Checks of whole configurations. The test program `tools` applies the fixes with pcs and crmsh.
+
+#[path = "../common/mod.rs"]
+mod common;
+
+use common::{MISTAKES, checked, edited, kinds};
+use fencelab_check::{Fenceable, FindingKind, Severity, Verdict};
+use fencelab_cib::agent::AgentMetadata;
+use fencelab_cib::{Element, cman};
+
+const THIRD_NODE: &str = "nodes + <node id='3' uname='n3'/> | pdu-a-hosts value=n1:1;n2:2;n3:3 | pdu-b-hosts value=n1:5;n2:6;n3:7 | \
+                          fencing-topology + <fencing-level id='l' target='n3' index='1' devices='pdu-a,pdu-b'/>";
+
+#[test]
+fn each_planted_mistake_is_found_and_has_a_fix() {
+    let mut wrong = Vec::new();
+    for (edits, expected) in MISTAKES {
+        let report = checked(edited(edits), None);
+        let mut counted = report.findings.iter().filter(|finding| finding.severity != Severity::Note);
+        if kinds(&report) != *expected
+            || report.verdict != Verdict::Failed
+            || counted.any(|it| it.fix.pcs.is_empty())
+        {
+            wrong.push(format!("{edits}\nexpected: {expected}\n{report}"));
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+fn sound_configurations_have_no_findings() {
+    for edits in [
+        "",
+        "pdu-a-hosts value=N1=1 N2=2",
+        "bmc1-ip name=ipaddr | bmc1-username name=login",
+        "bmc1-delay name=delay | bmc1-delay value=15",
+        "bmc1-delay name=pcmk_delay_max",
+        "bmc1-delay value=n1:15s;n2:0",
+        "bmc1-delay - | cib-bootstrap-options + <nvpair id='p' name='priority-fencing-delay' value='15'/> | \
+         configuration + <rsc_defaults><meta_attributes id='m'><nvpair id='q' name='priority' value='1'/></meta_attributes></rsc_defaults>",
+        "bmc2-ip value=192.0.2.101 | bmc2-options + <nvpair id='p' name='ipport' value='8443'/>",
+        "bmc2-hosts -",
+        "resources + <bundle id='web'/> | nodes + <node id='web-0' uname='web-0' type='remote'/>",
+        "bmc2-options + <nvpair id='t' name='power_timeout' value='90'/> | bmc2-options + <nvpair id='u' name='pcmk_reboot_timeout' value='3m'/>",
+        "resources + <primitive id='vm' class='ocf' provider='heartbeat' type='VirtualDomain'><meta_attributes id='m'>\
+         <nvpair id='g' name='remote-node' value='guest'/></meta_attributes></primitive>",
+    ] {
+        let report = checked(edited(edits), None);
+        assert!(report.findings.is_empty() && report.verdict == Verdict::Passed, "{edits}\n{report}");
+    }
+}
+
+#[test]
+fn what_cannot_be_evaluated_is_unknown() {
+    use Fenceable::{Unknown, Yes};
+    for (edits, expected, second_node) in [
+        ("pdu-a-hosts -", "unknown-targets", Yes),
+        ("bmc2 type=fence_mine", "unknown-agent", Yes),
+        (
+            "bmc2 type=external/ipmi | bmc2-hosts - | n2-2 -",
+            "single-failure unknown-targets unknown-agent",
+            Unknown,
+        ),
+        ("bmc2-not-on-n2 node=n1 | bmc2-not-on-n2 score=many", "not-evaluated", Unknown),
+        ("n2-2 index=first", "not-evaluated", Unknown),
+        ("stonith-timeout value=long", "not-evaluated", Yes),
+        (
+            "n2-1 - | n2-2 - | bmc2-not-on-n2 - | bmc2 - | pdu-a-hosts value=n1:1 | pdu-b-hosts value=n1:5 | \
+          cib-bootstrap-options + <nvpair id='w' name='stonith-watchdog-timeout' value='10'/>",
+            "not-evaluated",
+            Unknown,
+        ),
+    ] {
+        let report = checked(edited(edits), None);
+        assert_eq!(
+            (kinds(&report).as_str(), report.nodes[1].fenceable),
+            (expected, second_node),
+            "{edits}\n{report}"
+        );
+        assert_ne!(report.verdict, Verdict::Passed);
+    }
+    assert_eq!(checked(edited("nodes -"), None).verdict, Verdict::Unknown);
+}
+
+#[test]
+fn corosync_decides_whether_two_nodes_race() {
+    let ignore =
+        "bmc1-delay - | cib-bootstrap-options + <nvpair id='q' name='no-quorum-policy' value='ignore'/>";
+    let device = "device {\nmodel: net\nvotes: 1\nnet {\nhost: q\nalgorithm: ffsplit\n}\n}";
+    for (edits, quorum, expected) in [
+        ("bmc1-delay -", "two_node: 1", "fence-race"),
+        ("bmc1-delay -", "auto_tie_breaker: 1", ""),
+        ("bmc1-delay -", device, ""),
+        (ignore, device, "fence-race"),
+        ("", "", "no-quorum"),
+        ("nodes -", "two_node: 1", ""),
+    ] {
+        let nodes =
+            "node {\nnodeid: 1\nname: n1\nring0_addr: a\n}\nnode {\nnodeid: 2\nname: n2\nring0_addr: b\n}";
+        let conf =
+            format!("quorum {{\nprovider: corosync_votequorum\n{quorum}\n}}\nnodelist {{\n{nodes}\n}}\n");
+        let report = checked(edited(edits), Some(&conf));
+        assert_eq!(
+            (kinds(&report).as_str(), report.nodes.len()),
+            (expected, 2),
+            "{edits} {quorum}\n{report}"
+        );
+    }
+}
+
+#[test]
+fn a_device_that_one_peer_alone_can_run_is_a_single_failure() {
+    let ban = "constraints + <rsc_location id='c' rsc='pdu-a' node='n2' score='-INFINITY'/>";
+    let report = checked(edited(&format!("{THIRD_NODE} | {ban}")), None);
+    let finding =
+        report.findings.iter().find(|it| it.reason.starts_with("If n1 is down, nothing can fence n3"));
+    assert_eq!(finding.unwrap().fix.pcs, ["pcs constraint delete c"]);
+}
+
+/// A BMC needs 1 s and waits 15 s. At worst it takes its 60 s, and then each PDU takes as long for `off`.
+#[test]
+fn routes_and_times_are_those_of_the_daemon() {
+    let report = checked(edited(""), None);
+    let node = &report.nodes[0];
+    let ids = |route: &fencelab_check::Route| {
+        route.devices.iter().map(|it| it.id.clone()).collect::<Vec<_>>().join(",")
+    };
+    assert_eq!(node.routes.iter().map(ids).collect::<Vec<_>>(), ["bmc1", "pdu-a,pdu-b"]);
+    let calls: Vec<_> =
+        node.calls.iter().map(|it| (&*it.device, &*it.action, &*it.from, it.start_seconds)).collect();
+    assert_eq!(calls, [("bmc1", "reboot", "n2", 15)]);
+    assert_eq!((node.best_seconds, node.worst_seconds), (Some(16), Some(195)));
+}
+
+#[test]
+fn the_plug_of_a_former_node_is_not_given_to_another() {
+    for (map, expected) in [
+        ("n1:1;N2.example.org:2", "'pcmk_host_map=n1:1;n2:2'"),
+        ("n1:1;node2:2", "'pcmk_host_map=n1:1;n2:2'"),
+        ("1:n1;2:n2", "'pcmk_host_map=n1:1;n2:2'"),
+        ("n1:1;n7:7", "pcmk_host_map=n1:1"),
+    ] {
+        let report = checked(edited(&format!("pdu-a-hosts value={map}")), None);
+        assert_eq!(report.findings[0].fix.pcs, [format!("pcs stonith update pdu-a {expected}")]);
+    }
+}
+
+#[test]
+fn a_converted_cluster_conf_has_no_findings() {
+    let source = Element::parse(include_str!("../../../../docs/examples/cluster.conf")).unwrap();
+    let mut two_nodes = source.clone();
+    two_nodes.visit(&mut |element| element.children.retain(|it| it.get("name") != "n3" && it.name != "rm"));
+    two_nodes.visit(&mut |element| {
+        if element.name == "cman" {
+            element.set("two_node", 1);
+        }
+    });
+    for source in [source, two_nodes] {
+        let converted = cman::convert(&source, false, &AgentMetadata::known).unwrap();
+        let report = checked(converted.cib, Some(&converted.corosync));
+        assert_eq!(report.verdict, Verdict::Passed, "{report}");
+    }
+}
+
+#[test]
+fn no_password_is_in_a_report() {
+    let slips = [
+        "bmc2-password name=pasword",
+        "bmc2-hosts value=n2 password=example-password",
+        "pdu-a-hosts value=n1:1 password=example-password",
+        "bmc2-ip value=https://lab:example-password@bmc/?password=example-password",
+        "bmc2-ip value=bmc password=example-password",
+    ];
+    for edits in MISTAKES.iter().map(|(edits, _)| *edits).chain(slips) {
+        let report = checked(edited(edits), None);
+        let all = format!("{report}{}", serde_json::to_string(&report).unwrap());
+        assert!(!all.contains("example-password"), "{edits}\n{report}");
+    }
+}
+
+#[test]
+fn a_name_cannot_paint_the_terminal_or_add_a_command() {
+    let report = checked(edited("nodes + <node id='3' uname='a&#10;&#155;2J&#x202e;$(reboot)'/>"), None);
+    let text = report.to_string();
+    assert!(text.contains(r"'pcmk_host_list=a\n\u{9b}2J\u{202e}$(reboot)'"), "{text}");
+    assert!(!text.contains("crm configure"), "{text}");
+}
+
+#[test]
+fn the_manual_lists_each_kind() {
+    let page = include_str!("../../../../docs/check.md");
+    for kind in FindingKind::ALL {
+        assert!(page.contains(&format!("| `{}` | {} |", kind.name(), kind.severity().name())), "{kind:?}");
+    }
+}

@@ -1,0 +1,60 @@
+//! Applies the fixes of each planted mistake to a CIB file, with the real pcs and crmsh.
+
+#[path = "../common/mod.rs"]
+mod common;
+
+use std::process::Command;
+
+use common::{MISTAKES, checked, edited, kinds};
+use fencelab_check::{Fix, Severity};
+use fencelab_cib::Element;
+
+/// Fixes the gravest finding until none is left. Returns the number of commands that were run.
+fn repair(edits: &str, commands: fn(&Fix) -> &Vec<String>) -> Result<usize, String> {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("cib.xml");
+    std::fs::write(&file, format!("{:#}", edited(edits))).unwrap();
+    let mut count = 0;
+    for round in 10..20 {
+        let report = checked(Element::parse(&std::fs::read_to_string(&file).unwrap()).unwrap(), None);
+        let Some(finding) = report.findings.iter().find(|it| it.severity != Severity::Note) else {
+            return Ok(count);
+        };
+        if commands(&finding.fix).is_empty() {
+            return Ok(count);
+        }
+        for command in commands(&finding.fix) {
+            let command = command
+                .replace("ADDRESS", &format!("192.0.2.{round}"))
+                .replacen("PLUG", &round.to_string(), 1)
+                .replace("PLUG", "24")
+                .replace("VALUE", "90")
+                .replacen("pcs ", "pcs -f \"$CIB_file\" ", 1);
+            let output = Command::new("sh").args(["-c", &command]).env("CIB_file", &file).output().unwrap();
+            if !output.status.success() {
+                return Err(format!("{edits}\n{command}\n{}", String::from_utf8_lossy(&output.stderr)));
+            }
+            count += 1;
+        }
+    }
+    let rest = checked(Element::parse(&std::fs::read_to_string(&file).unwrap()).unwrap(), None);
+    Err(format!("{edits}\nleaves {}\n{rest}", kinds(&rest)))
+}
+
+fn repair_all(commands: fn(&Fix) -> &Vec<String>) {
+    let results: Vec<_> = MISTAKES.iter().map(|(edits, _)| repair(edits, commands)).collect();
+    let count: usize = results.iter().flatten().sum();
+    let errors: Vec<_> = results.into_iter().filter_map(Result::err).collect();
+    println!("{count} commands were run for {} mistakes", MISTAKES.len());
+    assert!(errors.is_empty() && count > 0, "{}", errors.join("\n\n"));
+}
+
+#[test]
+fn the_commands_for_pcs_remove_all_findings() {
+    repair_all(|fix| &fix.pcs);
+}
+
+#[test]
+fn the_commands_for_crmsh_remove_the_findings_that_have_them() {
+    repair_all(|fix| &fix.crm);
+}
