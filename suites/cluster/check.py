@@ -145,14 +145,15 @@ def differences(node: Report, runner: str) -> Iterator[str]:
     devices = [device for route in routes for device in route["devices"]]
     has_levels = any(route["level"] for route in routes)
     expected = {device["id"] for device in devices if runner in device["from"]}
-    capable = set(re.findall(r"(?m)^\s*(\S+)$", run("stonith_admin", "--list", node["name"]).stdout))
+    # Pacemaker appends the number of the instance to the id of a clone.
+    capable = set(re.findall(r"(?m)^\s*(\S+?)(?::\d+)?$", run("stonith_admin", "--list", node["name"]).stdout))
     if has_levels:
         capable &= {device["id"] for device in devices}
     if capable != expected:
         yield f"Pacemaker can use {sorted(capable)}, and check names {sorted(expected)}"
     start = len(LOG.read_text())
     is_fenced = run("stonith_admin", "--reboot", node["name"]).returncode == 0
-    pattern = r"Operation '(?:off|reboot)' \[\d+\].* targeting \S+ using (\S+) returned 0"
+    pattern = r"Operation '(?:off|reboot)' \[\d+\].* targeting \S+ using (\S+?)(?::\d+)? returned 0"
     used = re.findall(pattern, LOG.read_text()[start:])
     ways = [[device["id"] for device in route["devices"]] for route in routes]
     ways = [way for way in ways if set(way) <= expected]

@@ -54,7 +54,7 @@ pub(crate) fn run(args: &CheckArgs) -> Result<Exit, Failure> {
     let report = fencelab_check::check(input, &fencelab_check::installed_or_known, &jiff::Zoned::now())
         .with_context(|| format!("cannot check {source}"))
         .or_exit(Exit::Input)?;
-    let json = serde_json::to_string_pretty(&report).or_exit(Exit::System)? + "\n";
+    let json = ascii(&serde_json::to_string_pretty(&report).or_exit(Exit::System)?) + "\n";
     let json_file = args.json.as_ref().filter(|path| *path != Path::new("-"));
     let prints_json = args.json.is_some() && json_file.is_none();
     let printed = output::to_stdout(if prints_json { json.clone() } else { report.to_string() }.as_bytes());
@@ -67,4 +67,13 @@ pub(crate) fn run(args: &CheckArgs) -> Result<Exit, Failure> {
         Verdict::Failed => Exit::Findings,
         Verdict::Unknown => Exit::Untested,
     })
+}
+
+/// Escapes all that is not ASCII in JSON, which would otherwise pass some control characters on to a terminal.
+fn ascii(json: &str) -> String {
+    let unit = |unit: u16| match u8::try_from(unit) {
+        Ok(byte @ ..0x7f) => char::from(byte).to_string(),
+        _ => format!("\\u{unit:04x}"),
+    };
+    json.encode_utf16().map(unit).collect()
 }

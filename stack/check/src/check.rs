@@ -26,7 +26,7 @@ pub enum CheckError {
     /// The CIB has no configuration.
     #[error(transparent)]
     Cib(#[from] ConfigError),
-    /// corosync would not work with its file.
+    /// corosync would refuse the syntax of its file.
     #[error("corosync.conf: {0}")]
     Corosync(String),
     /// The two files are of different clusters.
@@ -49,7 +49,12 @@ pub fn check(
     now: &Zoned,
 ) -> Result<Report, CheckError> {
     let Input { cib: mut root, corosync, mut remarks } = input;
-    let quorum = corosync.as_deref().map(quorum_rules).transpose()?;
+    let file = corosync.as_deref().map(Section::parse).transpose();
+    let file = file.map_err(|error| CheckError::Corosync(format!("{error:#}")))?;
+    let (quorum, quorum_error) = match file.as_ref().map(Rules::of).transpose() {
+        Ok(rules) => (rules, None),
+        Err(error) => (None, Some(format!("{error:#}"))),
+    };
     if let Some(rules) = &quorum {
         add_nodes(&mut root, rules)?;
     }
@@ -71,6 +76,7 @@ pub fn check(
         simulation: &simulation,
         plans: &plans,
         quorum: quorum.as_ref(),
+        quorum_error,
     };
     let findings = rules::findings(&subject);
     let built_in: Vec<_> =
@@ -100,11 +106,6 @@ fn mark_bundles(root: &Element, cib: &mut Cib) {
             node.kind = NodeKind::Guest;
         }
     }
-}
-
-fn quorum_rules(text: &str) -> Result<Rules, CheckError> {
-    let file = Section::parse(text).map_err(|error| CheckError::Corosync(format!("{error:#}")))?;
-    Rules::of(&file).map_err(|error| CheckError::Corosync(format!("{error:#}")))
 }
 
 /// Adds the nodes of corosync that have not joined yet, as Pacemaker will.

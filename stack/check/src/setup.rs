@@ -167,9 +167,16 @@ impl Setup {
             runners: others.iter().map(|(runner, _)| *runner).collect(),
             runs_on_target: !own.is_empty(),
             address: address.map(host_of),
-            plug,
+            plug: plug.map(without_secret),
         })
     }
+}
+
+/// A forgotten quote can put `password=…` after a plug.
+fn without_secret(plug: &str) -> &str {
+    let before =
+        plug.match_indices('=').map(|(at, _)| &plug[..at]).find(|name| fencelab_cib::is_secret(name));
+    before.unwrap_or(plug)
 }
 
 /// Returns the host of an address. A URL may have a password before it or after it.

@@ -63,7 +63,7 @@ pub(super) fn two_nodes(subject: &Subject<'_>) -> Vec<Finding> {
         return Vec::new();
     }
     let proviso = match subject.quorum {
-        None if !ignores_quorum => {
+        None if !ignores_quorum && subject.quorum_error.is_none() => {
             " A quorum device or a tie breaker prevents this; pass --corosync to check for one."
         }
         _ => "",

@@ -17,6 +17,8 @@ pub(crate) struct Subject<'a> {
     pub(crate) simulation: &'a Simulation<'a>,
     pub(crate) plans: &'a [NodePlan<'a>],
     pub(crate) quorum: Option<&'a Rules>,
+    /// Why the rules of a corosync.conf could not be read.
+    pub(crate) quorum_error: Option<String>,
 }
 
 const RULES: [fn(&Subject<'_>) -> Vec<Finding>; 19] = [

@@ -100,9 +100,10 @@ pub(super) fn cluster(subject: &Subject<'_>) -> Vec<Finding> {
              watchdog run on each node is not in the CIB; `pcs stonith sbd status` shows it.",
         ),
     ];
-    reasons
-        .into_iter()
-        .filter(|(holds, _)| *holds)
-        .map(|(_, reason)| Finding::new(FindingKind::NotEvaluated, reason))
-        .collect()
+    let reasons = reasons.into_iter().filter(|(holds, _)| *holds).map(|(_, reason)| reason.to_owned());
+    let of_quorum = subject
+        .quorum_error
+        .iter()
+        .map(|error| format!("The quorum of corosync.conf is not checked: {error}."));
+    reasons.chain(of_quorum).map(|reason| Finding::new(FindingKind::NotEvaluated, reason)).collect()
 }

@@ -93,6 +93,7 @@ fn corosync_decides_whether_two_nodes_race() {
         ("bmc1-delay -", device, ""),
         (ignore, device, "fence-race"),
         ("", "", "no-quorum"),
+        ("", "two_node: maybe", "not-evaluated"),
         ("nodes -", "two_node: 1", ""),
     ] {
         let nodes =
@@ -166,6 +167,7 @@ fn a_converted_cluster_conf_has_no_findings() {
 fn no_password_is_in_a_report() {
     let slips = [
         "bmc2-password name=pasword",
+        "pdu-a-options + <nvpair id='p' name='port' value='1 password=example-password'/>",
         "bmc2-hosts value=n2 password=example-password",
         "pdu-a-hosts value=n1:1 password=example-password",
         "bmc2-ip value=https://lab:example-password@bmc/?password=example-password",
