@@ -19,7 +19,7 @@ const STYLE: &str = "
 /// Sizes in pixels.
 const MARGIN: usize = 14;
 const NODE_WIDTH: usize = 230;
-const DEVICE_WIDTH: usize = 300;
+const DEVICE_WIDTH: usize = 324;
 const DEVICE_HEIGHT: usize = 62;
 const PADDING: usize = 8;
 const HEADING: usize = 24;
