@@ -4,6 +4,7 @@ mod alone;
 mod baseline;
 mod bench;
 mod captures;
+mod check;
 mod ci;
 mod command_line;
 mod compare;
