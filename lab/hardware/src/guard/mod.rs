@@ -156,10 +156,9 @@ impl Guard {
             self.device.with(|device, _| (device.contacts() > 0, device.idle_faults().cloned().collect()));
         let mut dialogue = self.device.with(|device, _| device.take_events());
         let mut relay = lock(&self.relay);
-        let redactor = Redactor::new(
-            relay.secrets.iter().fold(Scan::new(), |scan, secret| scan.with("password", secret)),
-        );
-        dialogue.iter_mut().for_each(|event| drop(redactor.redact(event)));
+        let known =
+            relay.real.login.secrets().fold(Scan::new(), |scan, secret| scan.with("password", secret));
+        Redactor::new(known).clean_all(&mut dialogue);
         Traffic { dialogue, was_contacted, idle_faults, ..std::mem::take(&mut relay.traffic) }
     }
 }

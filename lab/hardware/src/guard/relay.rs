@@ -1,6 +1,6 @@
 //! What the guard does with each request and each answer.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, Weak, mpsc};
 use std::thread::JoinHandle;
@@ -12,8 +12,8 @@ use fencelab_devices::{ConsoleFace, Context, Credentials, Face, Listener, Plant,
 use fencelab_link::Way;
 use fencelab_serve::Shared;
 use fencelab_suites::run::Request;
+use fencelab_wire::http::Response;
 use fencelab_wire::http::relay::{Output, Problem, Relay as HttpRelay};
-use fencelab_wire::http::{Named, Response, values};
 use fencelab_wire::snmp::Binding;
 use fencelab_wire::telnet::{Config, Telnet};
 
@@ -28,7 +28,7 @@ const CLIENTS_MAX: usize = 32;
 
 pub(super) struct Relay {
     this: Weak<Mutex<Self>>,
-    real: RealDevice,
+    pub(super) real: RealDevice,
     device: Shared,
     permit: Permit,
     /// It reads all datagrams. Each connection gets a copy.
@@ -40,7 +40,6 @@ pub(super) struct Relay {
     due: Option<(Duration, Replies)>,
     is_closed: bool,
     pub(super) traffic: Traffic,
-    pub(super) secrets: BTreeSet<Vec<u8>>,
 }
 
 struct Client {
@@ -72,7 +71,6 @@ impl Relay {
                 due: None,
                 is_closed: false,
                 traffic: Traffic::default(),
-                secrets: real.login.secrets().map(Vec::from).collect(),
             })
         })
     }
@@ -184,7 +182,6 @@ impl Relay {
         outputs.into_iter().all(|output| match output {
             Output::ToDevice { bytes, .. } => self.pass_requests(now, client, &bytes),
             Output::ToClient(bytes) => {
-                self.note_secrets(&bytes);
                 replies.push((peer, Reply::new(bytes, Duration::ZERO, client.last.1)));
                 true
             }
@@ -231,7 +228,6 @@ impl Relay {
     }
 
     fn lets_pass(&mut self, now: Duration, request: &Screened) -> bool {
-        self.note_secrets(&request.bytes);
         let name = veiled(&request.name, &self.real);
         let decision = self.decide(now, &name, &request.intent);
         if !name.is_empty() {
@@ -276,7 +272,6 @@ impl Relay {
 
     /// Takes what the device has sent. On a stream, no bytes are its end.
     fn answer(&mut self, now: Duration, peer: SocketAddr, bytes: Vec<u8>) {
-        self.note_secrets(&bytes);
         if self.traffic.answers.len() < ANSWERS_MAX {
             self.traffic.answers.extend(&bytes);
         }
@@ -295,14 +290,6 @@ impl Relay {
         self.due.get_or_insert((now, Vec::new())).1.extend(replies);
         if stays_open {
             self.clients.insert(peer, client);
-        }
-    }
-
-    /// Remembers tokens, cookies and encoded logins, which must not be recorded.
-    fn note_secrets(&mut self, bytes: &[u8]) {
-        if self.is_stream() && self.real.spec.faces[0].carrier().is_none() {
-            let secrets = values(bytes).into_iter().filter(|(named, _)| *named == Named::Secret);
-            self.secrets.extend(secrets.filter_map(|(_, range)| bytes.get(range)).map(Vec::from));
         }
     }
 
