@@ -62,41 +62,96 @@ master_wins() {
   shows 2 Yes 2
 }
 
-# Node 1 has our device and node 2 has corosync's. The heuristics move the vote between them.
+# Makes certificates with corosync's tools, and converts them for our daemons.
+certificates() {
+  [ ! -e etc/qnetd ] || return 0
+  mount --bind etc /etc/corosync
+  mkdir -p etc/qnetd etc/qdevice/net
+  local arbiter=/etc/corosync/qnetd node=/etc/corosync/qdevice/net
+  corosync-qnetd-certutil -i
+  corosync-qdevice-net-certutil -i -c $arbiter/nssdb/qnetd-cacert.crt
+  corosync-qdevice-net-certutil -r -n lab
+  corosync-qnetd-certutil -s -c $node/nssdb/qdevice-net-node.crq -n lab
+  corosync-qdevice-net-certutil -M -c $arbiter/nssdb/cluster-lab.crt
+  openssl pkcs12 -in $node/nssdb/qdevice-net-node.p12 -passin pass: -nodes -out $node/fencelab.pem
+  pk12util -d $arbiter/nssdb -n 'QNetd Cert' -W '' -o arbiter.p12
+  openssl pkcs12 -in arbiter.p12 -passin pass: -nodes -out $arbiter/fencelab.pem
+} >certificates.log 2>&1
+
+# arbitrated ALGORITHM TLS: node 1 has our device and node 2 has corosync's. The heuristics move the vote between them.
 arbitrated() {
   local arbiter=$!
   rm -f ill-*
-  cluster 2 'device {' 'model: net' 'votes: 1' 'timeout: 5000' 'net {' 'host: 192.0.2.100' 'tls: off' "algorithm: $1" '}' \
+  cluster 2 'device {' 'model: net' 'votes: 1' 'timeout: 5000' 'net {' 'host: 192.0.2.100' "tls: $2" "algorithm: $1" '}' \
     'heuristics {' 'mode: on' 'interval: 1000' 'exec_well: /bin/sh -c "! test -e /run/lab/ill-$(hostname)"' '}' '}'
   devices 1
   their_device 2
   as_predicted
   touch ill-n1
   isolate 2
-  as_predicted --split 1/2 --vote 2
+  as_predicted --fail-heuristics 1 --split 1/2
   if [ "$1" = ffsplit ]; then
     mv ill-n1 ill-n2
-    as_predicted --split 1/2 --vote 1
+    as_predicted --fail-heuristics 1 --split 1/2 --pass-heuristics 1 --fail-heuristics 2
   fi
   reconnect 2
   as_predicted
   kill $arbiter
-  as_predicted --vote none
+  as_predicted --lose-arbiter all
 }
 
 our_arbiter() {
-  fencelab-arbiter --listen 192.0.2.100:5403 >arbiter.log 2>&1 &
-  arbitrated "${1:-ffsplit}"
+  certificates
+  fencelab-arbiter >arbiter.log 2>&1 &
+  arbitrated "${1:-ffsplit}" required
+  grep -q 'node 2 of "lab", with TLS' arbiter.log
+}
+
+qnetd() {
+  certificates
+  mkdir -p /run/corosync-qnetd
+  corosync-qnetd -f -d -s "$1" -4 >qnetd.log 2>&1 &
 }
 
 their_arbiter() {
-  mkdir -p /run/corosync-qnetd
-  corosync-qnetd -f -d -s off -4 >qnetd.log 2>&1 &
-  arbitrated "${1:-ffsplit}"
+  qnetd req
+  arbitrated ffsplit on
+  grep -q 'Connected to the arbiter with TLS' n1-fencelab-qdevice.log
 }
 
 our_lms() { our_arbiter lms; }
-their_lms() { their_arbiter lms; }
+
+their_lms() {
+  qnetd off
+  arbitrated lms on
+  grep -q 'WARN Connected to the arbiter in clear text' n1-fencelab-qdevice.log
+}
+
+# Node 3 shuts down and is removed, and then a device is stopped. Waiting for any timeout would take longer than `await` allows.
+maintenance() {
+  fencelab-arbiter --listen 192.0.2.100:5403 --tls off >arbiter.log 2>&1 &
+  local arbiter=$!
+  cluster 3 'device {' 'model: net' 'votes: 1' 'timeout: 120000' 'sync_timeout: 120000' 'net {' 'host: 192.0.2.100' 'tls: off' '}' '}'
+  daemon 1 sh -c 'echo $$ >device.pid && exec fencelab-qdevice'
+  devices 2
+  their_device 3
+  as_predicted
+  prints 'Uid:[[:space:]]+[1-9]' on 1 cat "/proc/$(<device.pid)/status"
+  on 3 corosync-cfgtool -H >/dev/null
+  await grep -q 'The partition 1,2 has the vote' n1-sh.log
+  { head -n -6 etc/corosync.conf && echo '}'; } >smaller && cat smaller >etc/corosync.conf
+  await on 1 corosync-cfgtool -R
+  isolate 2
+  as_predicted --split 1/2
+  on 1 sh -c 'kill "$(cat device.pid)"'
+  shows 1 No 1
+  kill $arbiter
+}
+
+generated() {
+  nodes=()
+  "$SOURCE/suites/cluster/qnetd.py" --scenarios 3 | tee generated.log
+}
 
 # corosync-vqsim can neither shut a node down nor set the expected votes.
 downscale() {
@@ -129,7 +184,7 @@ overflow() {
   shows 1 Yes 400 && shows 3 Yes 200
 }
 
-[ $# -gt 0 ] || set -- tie_breaker overflow by_command by_http master_wins our_arbiter their_arbiter our_lms their_lms downscale
+[ $# -gt 0 ] || set -- tie_breaker overflow by_command by_http master_wins our_arbiter their_arbiter our_lms their_lms maintenance downscale generated
 power_on
 for scenario; do
   $scenario

@@ -7,6 +7,7 @@ use clap::{Args, ValueEnum};
 
 use crate::ci::{Build, Part};
 use crate::feature::Feature;
+use crate::host::as_root;
 use crate::needs::Needs;
 use crate::step::{cargo, run, workspace_root};
 use crate::{benches, peers, stack, tools};
@@ -32,6 +33,8 @@ pub(crate) struct Campaigns {
 enum Campaign {
     /// All tests, with every action, version, state, transport and planted defect.
     Matrix,
+    /// 2,000 generated clusters with corosync, corosync-qdevice and qnetd, compared with `fencelab quorum`. It needs root.
+    Quorum,
     /// Pacemaker's own tests of its fencing daemon and of cibadmin, run against ours. It needs root.
     Cts,
     /// `fencelab check` beside pacemaker-fenced, and its fixes with pcs and crmsh. It needs root.
@@ -70,6 +73,7 @@ impl Campaign {
     fn needs(self, benches: &[&benches::Bench]) -> Needs {
         match self {
             Self::Matrix => matrix().needs(),
+            Self::Quorum => Needs { programs: QUORUM_PEERS.to_vec(), ..Needs::default() },
             Self::Cts => stack::cts_needs(),
             Self::Check => stack::check_needs(),
             Self::Hunts => Needs { programs: peers::LAB.to_vec(), ..Needs::default() },
@@ -82,6 +86,7 @@ impl Campaign {
     fn run(self, benches: &[&benches::Bench]) -> anyhow::Result<()> {
         match self {
             Self::Matrix => all_of([quick_matrix(), matrix_with_peers()]),
+            Self::Quorum => quorum_scenarios(),
             Self::Cts => all_of([stack::cts_with_known_failure(), stack::cts_cli()]),
             Self::Check => all_of([stack::check_fixes(), stack::check_scheduler_inputs()]),
             Self::Hunts => hunts(),
@@ -97,6 +102,24 @@ impl Campaign {
             }
         }
     }
+}
+
+const QUORUM_PEERS: [(&str, &str); 6] = [
+    ("corosync", "corosync"),
+    ("corosync-qdevice", "corosync-qdevice"),
+    ("corosync-qnetd", "corosync-qnetd"),
+    ("ip", "iproute2"),
+    ("nft", "nftables"),
+    ("python3", "python3"),
+];
+
+fn quorum_scenarios() -> anyhow::Result<()> {
+    build_release()?;
+    let mut script = as_root(format!("PROGRAMS={}", tools::target().join("release").display()));
+    run(
+        "quorum",
+        script.arg(workspace_root().join("suites/cluster/qnetd.py")).args(["--scenarios=2000", "--jobs=12"]),
+    )
 }
 
 fn matrix() -> Build {

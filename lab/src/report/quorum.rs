@@ -2,15 +2,52 @@
 
 use fencelab_quorum::cluster::Cluster;
 use fencelab_quorum::rules::Rules;
+use fencelab_quorum::simulation::Outcome;
 use fencelab_quorum::{Nodes, list};
 use maud::html;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::terminal::harmless;
 
 const WARNING: &str = "SPLIT BRAIN: more than one partition is quorate";
 /// The size of a cell of the picture, in pixels.
 const CELL: usize = 32;
+
+/// A step, and the states that the cluster can be in after it.
+pub(crate) struct Stage<'a> {
+    step: String,
+    /// There is at least one, and no two look alike.
+    clusters: Vec<Cluster<'a>>,
+}
+
+impl<'a> Stage<'a> {
+    pub(crate) fn new(step: String, outcomes: &[Outcome<'a>]) -> Self {
+        let decisions =
+            |cluster: &Cluster<'_>| cluster.voters.values().map(|voter| voter.decision()).collect::<Vec<_>>();
+        let mut clusters: Vec<Cluster<'a>> = Vec::new();
+        for Outcome { cluster, .. } in outcomes {
+            if !clusters.iter().any(|known| decisions(known) == decisions(cluster)) {
+                clusters.push(cluster.clone());
+            }
+        }
+        Self { step, clusters }
+    }
+
+    pub(crate) fn has_split_brain(&self) -> bool {
+        self.clusters.iter().any(Cluster::has_split_brain)
+    }
+
+    /// Returns each state with its heading.
+    fn alternatives(&self) -> impl Iterator<Item = (String, &Cluster<'a>)> {
+        (1..).zip(&self.clusters).map(|(number, cluster)| match self.clusters.len() {
+            1 => (self.step.clone(), cluster),
+            count => (
+                format!("{} (outcome {number} of {count}; the order of messages decides)", self.step),
+                cluster,
+            ),
+        })
+    }
+}
 
 /// Nodes of one partition that decide alike, or the nodes that are down.
 struct Row {
@@ -20,11 +57,11 @@ struct Row {
 }
 
 fn rows(rules: &Rules, cluster: &Cluster<'_>) -> Vec<Row> {
-    let mut rows = Vec::new();
+    let (mut rows, has_split_brain) = (Vec::new(), cluster.has_split_brain());
     for ring in cluster.rings() {
         for (nodes, decision) in cluster.decisions(&ring) {
             let (verdict, colour) = match decision.is_quorate() {
-                true => ("quorate", if cluster.has_split_brain() { "#c1272d" } else { "#0b7a55" }),
+                true => ("quorate", if has_split_brain { "#c1272d" } else { "#0b7a55" }),
                 false => ("not quorate", "#8a5a00"),
             };
             let within = if nodes == ring { String::new() } else { format!(" in {}", list(&ring)) };
@@ -36,30 +73,55 @@ fn rows(rules: &Rules, cluster: &Cluster<'_>) -> Vec<Row> {
     rows
 }
 
-pub(crate) fn text(rules: &Rules, step: &str, cluster: &Cluster<'_>) -> String {
+pub(crate) fn text(rules: &Rules, stage: &Stage<'_>) -> String {
     let width = list(&rules.votes.keys().copied().collect()).len().min(24);
-    let rows =
-        rows(rules, cluster).into_iter().map(|row| format!("{:width$}  {}", list(&row.nodes), row.text));
-    rows.chain(cluster.has_split_brain().then(|| WARNING.to_owned()))
-        .fold(step.to_owned(), |text, row| text + "\n  " + &row)
+    let mut lines = Vec::new();
+    for (heading, cluster) in stage.alternatives() {
+        lines.push(heading);
+        lines.extend(
+            rows(rules, cluster).iter().map(|row| format!("  {:width$}  {}", list(&row.nodes), row.text)),
+        );
+        lines.extend(cluster.has_split_brain().then(|| format!("  {WARNING}")));
+    }
+    lines.join("\n")
 }
 
-pub(crate) fn json(step: &str, cluster: &Cluster<'_>) -> String {
+fn nodes_json(cluster: &Cluster<'_>) -> Vec<Value> {
     let nodes = cluster.voters.iter().map(|(id, voter)| {
         let it = voter.decision();
-        json!({"id": id, "partition": voter.ring(), "quorate": it.is_quorate(), "votes": it.votes, "needed": it.needed, "expected": it.expected, "reason": it.to_string()})
+        json!({"id": id, "partition": **voter.ring(), "quorate": it.is_quorate(), "votes": it.votes, "needed": it.needed, "expected": it.expected, "reason": it.to_string()})
     });
-    json!({"step": step, "split_brain": cluster.has_split_brain(), "nodes": nodes.collect::<Vec<_>>()})
-        .to_string()
+    nodes.collect()
+}
+
+/// If there are several outcomes, `nodes` has null wherever they differ, and `outcomes` lists them.
+pub(crate) fn json(stage: &Stage<'_>) -> String {
+    let all: Vec<_> = stage.clusters.iter().map(nodes_json).collect();
+    let mut common = all[0].clone();
+    for (position, node) in common.iter_mut().enumerate() {
+        for (name, value) in node.as_object_mut().into_iter().flatten() {
+            if all.iter().any(|nodes| nodes[position][name] != *value) {
+                *value = Value::Null;
+            }
+        }
+    }
+    let mut line = json!({"step": stage.step, "split_brain": stage.has_split_brain(), "nodes": common});
+    if all.len() > 1 {
+        let outcomes = stage.clusters.iter().zip(all);
+        line["outcomes"] = outcomes
+            .map(|(cluster, nodes)| json!({"split_brain": cluster.has_split_brain(), "nodes": nodes}))
+            .collect();
+    }
+    line.to_string()
 }
 
 /// Draws a column for each node, and a line through the nodes of each partition.
-pub(crate) fn picture(rules: &Rules, stages: &[(String, Cluster<'_>)]) -> String {
+pub(crate) fn picture(rules: &Rules, stages: &[Stage<'_>]) -> String {
     let column = CELL.max(16 + 9 * rules.votes.keys().last().map_or(0, |id| id.to_string().len()));
     let x =
         |id: Option<&u32>| column * (1 + rules.votes.keys().take_while(|other| Some(*other) != id).count());
     let (mut drawn, mut y, width) = (Vec::new(), 0, x(None) + 640);
-    for (step, cluster) in stages {
+    for (step, cluster) in stages.iter().flat_map(Stage::alternatives) {
         y += CELL;
         drawn.push(html! {
             path d={ "M0 " (y - 16) "H" (width) } stroke="#dde3ea" {}

@@ -1,52 +1,12 @@
-//! All nodes of a cluster, and the steps that can happen to it.
+//! The quorum services of all nodes of a cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
+use std::rc::Rc;
 
-use anyhow::{Context, bail};
-
+use crate::Nodes;
 use crate::rules::Rules;
+use crate::step::{Step, StepError};
 use crate::voter::{Decision, Event, Voter};
-use crate::{Nodes, list};
-
-/// One step. It is displayed as the option of `fencelab quorum`.
-#[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Step {
-    /// Each set becomes a partition, and its nodes start if they are down. Other nodes stay where they are.
-    Split(Vec<Nodes>),
-    /// All running nodes form one partition.
-    Heal,
-    /// These nodes fail at the same moment.
-    Down(Nodes),
-    /// These nodes shut down one after the other.
-    Leave(Nodes),
-    /// These nodes start, and join the largest partition.
-    Up(Nodes),
-    /// The device votes for these nodes and no others.
-    Vote(Nodes),
-    /// The window of `last_man_standing` passes.
-    Wait,
-    /// An administrator sets the expected votes at a node.
-    Expect(u64, u32),
-}
-
-impl fmt::Display for Step {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Split(parts) => {
-                write!(f, "--split {}", parts.iter().map(list).collect::<Vec<_>>().join("/"))
-            }
-            Self::Heal => f.write_str("--heal"),
-            Self::Down(nodes) => write!(f, "--down {}", list(nodes)),
-            Self::Leave(nodes) => write!(f, "--leave {}", list(nodes)),
-            Self::Up(nodes) => write!(f, "--up {}", list(nodes)),
-            Self::Vote(nodes) if nodes.is_empty() => f.write_str("--vote none"),
-            Self::Vote(nodes) => write!(f, "--vote {}", list(nodes)),
-            Self::Wait => f.write_str("--wait"),
-            Self::Expect(votes, node) => write!(f, "--expect {votes}@{node}"),
-        }
-    }
-}
 
 /// A cluster.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
@@ -76,7 +36,9 @@ impl<'a> Cluster<'a> {
     /// Returns the partitions.
     #[must_use]
     pub fn rings(&self) -> BTreeSet<Nodes> {
-        self.voters.values().map(|voter| voter.ring().clone()).collect()
+        let by_lowest: BTreeMap<_, _> =
+            self.voters.values().map(|voter| (voter.ring().first(), voter.ring())).collect();
+        by_lowest.into_values().map(|ring| Nodes::clone(ring)).collect()
     }
 
     /// Returns the decisions in a partition. Its members can disagree.
@@ -101,10 +63,15 @@ impl<'a> Cluster<'a> {
 
     /// Gives an event to those of the nodes that run.
     pub fn deliver(&mut self, nodes: &Nodes, event: &Event) {
-        self.voters
-            .iter_mut()
-            .filter(|(id, _)| nodes.contains(id))
-            .for_each(|(_, voter)| voter.handle(event.clone()));
+        self.deliver_all(nodes, std::slice::from_ref(event));
+    }
+
+    fn deliver_all(&mut self, nodes: &Nodes, events: &[Event]) {
+        for id in nodes {
+            if let Some(voter) = self.voters.get_mut(id) {
+                events.iter().for_each(|event| voter.handle(event.clone()));
+            }
+        }
     }
 
     /// Has these nodes form a ring. One that is down starts in a ring of its own first.
@@ -117,9 +84,9 @@ impl<'a> Cluster<'a> {
                 }
             }
         }
-        self.deliver(ring, &Event::Ring(ring.clone()));
-        let statuses: Vec<_> = ring.iter().map(|id| Event::Status(self.voters[id].status())).collect();
-        statuses.iter().chain([&Event::Synchronized]).for_each(|event| self.deliver(ring, event));
+        self.deliver(ring, &Event::Ring(Rc::new(ring.clone())));
+        let statuses = ring.iter().map(|id| Event::Status(self.voters[id].status()));
+        self.deliver_all(ring, &statuses.chain([Event::Synchronized]).collect::<Vec<_>>());
     }
 
     /// Sets the vote of the device at one node.
@@ -128,12 +95,16 @@ impl<'a> Cluster<'a> {
         let before = voter.status();
         voter.handle(Event::Device(vote));
         if voter.status() != before {
-            let (ring, event) = (voter.ring().clone(), Event::Status(voter.status()));
-            self.voters
-                .values_mut()
-                .filter(|voter| *voter.ring() == ring)
-                .for_each(|voter| voter.handle(event.clone()));
+            self.announce(id);
         }
+    }
+
+    /// Has a node send its status to its ring, as it does when its device registers or changes its vote.
+    pub(crate) fn announce(&mut self, id: u32) {
+        let Some(voter) = self.voters.get(&id) else { return };
+        let (ring, event) = (voter.ring().clone(), Event::Status(voter.status()));
+        let members = self.voters.values_mut().filter(|voter| *voter.ring() == ring);
+        members.for_each(|voter| voter.handle(event.clone()));
     }
 
     /// Has the partitions of these nodes go on without them.
@@ -149,28 +120,32 @@ impl<'a> Cluster<'a> {
         self.part_from(nodes);
     }
 
-    /// Takes a step whose nodes are all in the rules. A device keeps its vote in the largest partition that had it.
-    ///
-    /// # Errors
-    /// The step is not possible now.
-    pub fn take(&mut self, step: &Step) -> anyhow::Result<()> {
-        let (running, rings): (Nodes, _) = (self.voters.keys().copied().collect(), self.rings());
-        let largest =
-            |rings: BTreeSet<Nodes>| rings.into_iter().rev().max_by_key(Nodes::len).unwrap_or_default();
+    /// Returns the nodes that run.
+    #[must_use]
+    pub fn running(&self) -> Nodes {
+        self.voters.keys().copied().collect()
+    }
+
+    /// Returns the largest of the partitions with a node that fits. Of equal ones, it is that with the lowest node.
+    pub(crate) fn largest_ring(&self, fits: impl Fn(&Voter<'_>) -> bool) -> Nodes {
+        let rings = self.voters.values().filter(|voter| fits(voter)).map(Voter::ring);
+        let largest = rings.min_by_key(|ring| (std::cmp::Reverse(ring.len()), ring.first()));
+        largest.map(|ring| Nodes::clone(ring)).unwrap_or_default()
+    }
+
+    /// Takes a step whose nodes are all in the rules. The votes of a device stay as they are, unless the step sets them.
+    pub(crate) fn take(&mut self, step: &Step) -> Result<(), StepError> {
+        let running = self.running();
         match step {
             Step::Down(nodes) | Step::Leave(nodes) | Step::Vote(nodes) if !nodes.is_subset(&running) => {
-                bail!("node {} is down", list(&(nodes - &running)))
+                return Err(StepError::Down(nodes - &running));
             }
-            Step::Up(nodes) if !nodes.is_disjoint(&running) => {
-                bail!("node {} is up already", list(&(nodes & &running)))
-            }
-            Step::Vote(_) if self.rules.device_votes == 0 => {
-                bail!("the file has no quorum device with a model and votes")
-            }
+            Step::Up(nodes) if !nodes.is_disjoint(&running) => return Err(StepError::Up(nodes & &running)),
+            Step::Vote(_) if self.rules.device_votes == 0 => return Err(StepError::NoDevice),
             Step::Split(parts) => {
-                let named: Nodes = parts.iter().flatten().copied().collect();
+                let (named, rings): (Nodes, _) = (parts.iter().flatten().copied().collect(), self.rings());
                 if named.len() < parts.iter().map(Nodes::len).sum() {
-                    bail!("a node can be in one partition only");
+                    return Err(StepError::Overlap);
                 }
                 self.part_from(&named);
                 parts.iter().filter(|part| !rings.contains(part)).for_each(|part| self.form(part));
@@ -183,26 +158,24 @@ impl<'a> Cluster<'a> {
                     self.stop(&[*id].into());
                 }
             }
-            Step::Up(nodes) => self.form(&(nodes | &largest(rings.clone()))),
+            Step::Up(nodes) => self.form(&(nodes | &self.largest_ring(|_| true))),
             Step::Vote(nodes) => running.iter().for_each(|id| self.vote(*id, nodes.contains(id))),
             Step::Wait => self.deliver(&running, &Event::WindowPassed),
             Step::Expect(votes, id) => {
-                let voter = self.voters.get(id).with_context(|| format!("node {id} is down"))?;
+                let voter = self.voters.get(id).ok_or_else(|| StepError::Down([*id].into()))?;
                 let (ring, now) = (voter.ring().clone(), voter.decision());
                 if *votes < now.votes.max(1)
                     || now.is_quorate() && votes / 2 >= now.votes && !self.rules.two_node
                 {
-                    bail!(
-                        "corosync refuses expected votes that are below the present votes, or that would end the quorum"
-                    );
+                    return Err(StepError::ExpectedVotes);
                 }
                 self.deliver(&ring, &Event::Expect(*votes));
             }
-        }
-        if self.rings() != rings {
-            let had_vote = self.voters.values().filter(|voter| voter.decision().of_device > 0);
-            let winner = largest(had_vote.map(|voter| voter.ring().clone()).collect());
-            self.rules.votes.keys().for_each(|id| self.vote(*id, winner.contains(id)));
+            // votequorum learns of these only through the device.
+            Step::LoseArbiter(_)
+            | Step::ReachArbiter(_)
+            | Step::FailHeuristics(_)
+            | Step::PassHeuristics(_) => {}
         }
         Ok(())
     }

@@ -1,8 +1,97 @@
 //! The syntax of `corosync.conf`.
 
-use anyhow::{Context, bail};
+use crate::NODES_MAX;
 
 const DEPTH_MAX: usize = 16;
+
+/// What is wrong with a `corosync.conf`.
+#[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
+pub enum ConfigError {
+    /// A line goes on after the brace that opens a section.
+    #[error("line {0}: corosync allows nothing after `{{`; move the rest to the next line")]
+    TextAfterBrace(usize),
+    /// There are too many sections within each other.
+    #[error("line {0}: sections are nested deeper than {DEPTH_MAX}")]
+    TooDeep(usize),
+    /// A closing brace is too many.
+    #[error("line {0}: this `}}` closes no section")]
+    StrayBrace(usize),
+    /// A line is no option and no brace.
+    #[error("line {0}: expected `name: value`, `name {{` or `}}`; a comment starts with `#`")]
+    BadLine(usize),
+    /// The section with this line and name is not closed.
+    #[error("line {0}: the section `{1}` lacks its `}}`")]
+    OpenSection(usize, String),
+    /// An option has a value that is not understood.
+    #[error("line {line}: {name} must be {expected}, not {value:?}")]
+    BadValue {
+        /// The line of the option.
+        line: usize,
+        /// Its name.
+        name: String,
+        /// Its value.
+        value: String,
+        /// The values that it can have.
+        expected: &'static str,
+    },
+    /// The option with this path is missing or empty.
+    #[error("the option {0} is missing")]
+    MissingOption(&'static str),
+    /// The file does not load votequorum.
+    #[error(
+        "every partition is always quorate, because the section `quorum` lacks `provider: corosync_votequorum` (in lower case)"
+    )]
+    NoVotequorum,
+    /// There are no nodes, or too many.
+    #[error("the section `nodelist` must have 1 to {NODES_MAX} nodes")]
+    NodeCount,
+    /// The node in this line has no id, and no IPv4 address to make one from.
+    #[error("line {0}: the node needs a nodeid")]
+    MissingNodeId(usize),
+    /// The node in this line repeats an id.
+    #[error("line {0}: an earlier node has the nodeid {1}, too")]
+    DuplicateNodeId(usize, u32),
+    /// Options do not fit together.
+    #[error(transparent)]
+    Conflict(#[from] Conflict),
+}
+
+/// Options that are valid alone, but not together.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
+#[expect(missing_docs, reason = "the messages describe the variants")]
+pub enum Conflict {
+    #[error(
+        "corosync refuses a device together with two_node, last_man_standing, auto_tie_breaker or allow_downscale"
+    )]
+    DeviceWithSpecialRule,
+    #[error("with an odd number of votes, auto_tie_breaker and last_man_standing need wait_for_all")]
+    OddVotesWithoutWaiting,
+    #[error("expected_votes must exceed the votes of the device by 2 or more")]
+    DeviceTooHeavy,
+    #[error("with expected_votes or quorum_votes, the section `device` needs `votes`")]
+    DeviceVotesUnknown,
+    #[error(
+        "corosync-qdevice does not start with ffsplit, its default algorithm, unless the section `device` has `votes: 1` and each node has one vote"
+    )]
+    FfsplitVotes,
+    #[error("corosync-qdevice does not start without a section `nodelist`")]
+    DeviceWithoutNodeList,
+    #[error("the tie_breaker of the device is not the nodeid of any node")]
+    UnknownTieBreaker,
+    #[error(
+        "the model heuristics needs `exec_NAME: COMMAND` in the section `heuristics`, whose mode must not be off"
+    )]
+    NoHeuristics,
+}
+
+/// Reads a switch as corosync-qdevice does.
+pub(crate) fn switch(text: &str) -> Option<bool> {
+    match text.to_ascii_lowercase().as_str() {
+        "on" | "yes" | "1" => Some(true),
+        "off" | "no" | "0" => Some(false),
+        _ => None,
+    }
+}
 
 /// A section, or the whole file.
 #[derive(Debug, Default)]
@@ -19,7 +108,7 @@ impl Section {
     ///
     /// # Errors
     /// corosync would refuse its syntax.
-    pub fn parse(text: &str) -> anyhow::Result<Self> {
+    pub fn parse(text: &str) -> Result<Self, ConfigError> {
         let (mut current, mut outer) = (Self::default(), Vec::new());
         for (line, text) in (1..).zip(text.lines().map(str::trim)) {
             if text.is_empty() || text.starts_with('#') {
@@ -27,10 +116,10 @@ impl Section {
             }
             if let Some((name, rest)) = text.split_once('{') {
                 if !rest.is_empty() {
-                    bail!("line {line}: corosync allows nothing after `{{`; move the rest to the next line");
+                    return Err(ConfigError::TextAfterBrace(line));
                 }
                 if outer.len() == DEPTH_MAX {
-                    bail!("line {line}: sections are nested deeper than {DEPTH_MAX}");
+                    return Err(ConfigError::TooDeep(line));
                 }
                 outer.push(std::mem::replace(
                     &mut current,
@@ -39,16 +128,15 @@ impl Section {
             } else if let Some((name, value)) = text.split_once(':') {
                 current.options.push((name.trim().to_owned(), value.trim().to_owned(), line));
             } else if text == "}" {
-                let parent =
-                    outer.pop().with_context(|| format!("line {line}: this `}}` closes no section"))?;
+                let parent = outer.pop().ok_or(ConfigError::StrayBrace(line))?;
                 let closed = std::mem::replace(&mut current, parent);
                 current.sections.push(closed);
             } else {
-                bail!("line {line}: expected `name: value`, `name {{` or `}}`; a comment starts with `#`");
+                return Err(ConfigError::BadLine(line));
             }
         }
         if !outer.is_empty() {
-            bail!("line {}: the section `{}` lacks its `}}`", current.line, current.name);
+            return Err(ConfigError::OpenSection(current.line, current.name));
         }
         Ok(current)
     }
@@ -88,12 +176,69 @@ impl Section {
     ///
     /// # Errors
     /// It is something else.
-    pub fn number(&self, path: &str) -> anyhow::Result<Option<u32>> {
+    pub fn number(&self, path: &str) -> Result<Option<u32>, ConfigError> {
+        self.read(path, "a number", |text| text.parse().ok())
+    }
+
+    /// Returns a value that `parse` understands. `expected` describes those values for the error.
+    pub(crate) fn read<T>(
+        &self,
+        path: &str,
+        expected: &'static str,
+        parse: impl FnOnce(&str) -> Option<T>,
+    ) -> Result<Option<T>, ConfigError> {
         let Some((name, value, line)) = self.option(path) else { return Ok(None) };
-        value
-            .parse()
-            .ok()
-            .map(Some)
-            .with_context(|| format!("line {line}: {name} must be a number, not {value:?}"))
+        let error =
+            || ConfigError::BadValue { line: *line, name: name.clone(), value: value.clone(), expected };
+        parse(value).map(Some).ok_or_else(error)
+    }
+
+    /// Returns a value that must be there and must not be empty.
+    pub(crate) fn required(&self, path: &'static str) -> Result<String, ConfigError> {
+        self.get(path)
+            .filter(|value| !value.is_empty())
+            .map(str::to_owned)
+            .ok_or(ConfigError::MissingOption(path))
+    }
+
+    /// Returns the names of the options and sections within the sections at a path.
+    pub(crate) fn names_within(&self, path: &str) -> impl Iterator<Item = &str> {
+        self.sections(path).into_iter().flat_map(|section| {
+            section
+                .options()
+                .map(|(name, _)| name)
+                .chain(section.sections.iter().map(|inner| inner.name.as_str()))
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wrong_syntax_is_refused_with_its_line() {
+        for (text, error) in [
+            ("a { b: 1 }", ConfigError::TextAfterBrace(1)),
+            (&"a {\n".repeat(17), ConfigError::TooDeep(17)),
+            ("a {\n}\n}", ConfigError::StrayBrace(3)),
+            ("# comment\n\n// comment", ConfigError::BadLine(3)),
+            ("a {\nb {\n}", ConfigError::OpenSection(1, "a".to_owned())),
+        ] {
+            assert_eq!(Section::parse(text).unwrap_err(), error);
+        }
+    }
+
+    #[test]
+    fn the_last_value_of_a_path_counts() {
+        let file = Section::parse("a {\nn: 1\nurl: http://x:1\n}\na {\nn: 2\nempty:\n}").unwrap();
+        assert_eq!(file.number("a.n"), Ok(Some(2)));
+        assert_eq!(file.number("n"), Ok(None));
+        assert_eq!(file.get("a.url"), Some("http://x:1"));
+        assert_eq!(file.required("a.empty"), Err(ConfigError::MissingOption("a.empty")));
+        assert_eq!(
+            file.number("a.empty").unwrap_err().to_string(),
+            "line 7: empty must be a number, not \"\""
+        );
     }
 }

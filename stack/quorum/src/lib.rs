@@ -4,9 +4,16 @@ pub mod arbiter;
 pub mod client;
 pub mod cluster;
 pub mod conf;
+pub mod device;
 pub mod qnet;
+mod qnetd;
 pub mod rules;
+pub mod simulation;
+pub mod step;
 pub mod voter;
+
+/// The highest number of nodes in a cluster.
+const NODES_MAX: usize = 128;
 
 /// A set of node ids.
 pub type Nodes = std::collections::BTreeSet<u32>;

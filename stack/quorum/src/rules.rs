@@ -3,13 +3,24 @@
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-use anyhow::{Context, bail};
+use crate::NODES_MAX;
+use crate::conf::{ConfigError, Conflict, Section, switch};
 
-use crate::conf::Section;
-
-const NODES_MAX: usize = 128;
-const OPTIONS: &str = "provider votes expected_votes expected_votes_tracking two_node wait_for_all last_man_standing \
-                       last_man_standing_window auto_tie_breaker auto_tie_breaker_node allow_downscale";
+/// The options and sections that the section `quorum` can have.
+const KNOWN_NAMES: [&str; 12] = [
+    "allow_downscale",
+    "auto_tie_breaker",
+    "auto_tie_breaker_node",
+    "device",
+    "expected_votes",
+    "expected_votes_tracking",
+    "last_man_standing",
+    "last_man_standing_window",
+    "provider",
+    "two_node",
+    "votes",
+    "wait_for_all",
+];
 
 /// Which half stays quorate.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
@@ -31,8 +42,10 @@ pub struct Rules {
     /// What corosync ignores in the file.
     pub warnings: Vec<String>,
     pub(crate) expected: u64,
-    pub(crate) two_node: bool,
-    pub(crate) wait_for_all: bool,
+    /// Whether one of two nodes is quorate alone.
+    pub two_node: bool,
+    /// Whether a node must have seen all votes before it becomes quorate.
+    pub wait_for_all: bool,
     pub(crate) last_man_standing: bool,
     pub(crate) tie_breaker: Option<TieBreaker>,
     pub(crate) allow_downscale: bool,
@@ -46,32 +59,34 @@ impl Rules {
     ///
     /// # Errors
     /// corosync would not start with them.
-    pub fn of(file: &Section) -> anyhow::Result<Self> {
+    pub fn of(file: &Section) -> Result<Self, ConfigError> {
         if file.get("quorum.provider") != Some("corosync_votequorum") {
-            bail!(
-                "every partition is always quorate, because the section `quorum` lacks `provider: corosync_votequorum` (in lower case)"
-            );
+            return Err(ConfigError::NoVotequorum);
         }
         let number = |name: &str| file.number(&format!("quorum.{name}")).map(|number| number.map(u64::from));
-        let is_on = |name: &str| number(name).map(|number| number > Some(0));
+        let flag = |name: &str| {
+            file.read(&format!("quorum.{name}"), "a number such as 0 or 1", |text| text.parse::<u8>().ok())
+        };
+        let is_on = |name: &str| flag(name).map(|number| number > Some(0));
         let stated = number("expected_votes")?.filter(|votes| *votes > 0);
-        let options = file.sections("quorum").into_iter().flat_map(Section::options);
-        let unknown = options.filter(|(name, _)| !OPTIONS.split(' ').any(|known| known == *name));
+        // The length of the window makes no difference to the rules, but corosync refuses one that is no number.
+        number("last_man_standing_window")?;
+        let unknown = file.names_within("quorum").filter(|name| !KNOWN_NAMES.contains(name));
         let mut rules = Self {
             votes: BTreeMap::new(),
             names: BTreeMap::new(),
             device_votes: 0,
             warnings: unknown
-                .map(|(name, _)| format!("{name} is no option of votequorum, and has no effect"))
+                .map(|name| format!("{name} is no option of votequorum, and has no effect"))
                 .collect(),
             expected: 0,
             two_node: is_on("two_node")?,
-            wait_for_all: number("wait_for_all")?.or(number("two_node")?) > Some(0),
+            wait_for_all: flag("wait_for_all")?.or(flag("two_node")?) > Some(0),
             last_man_standing: is_on("last_man_standing")?,
             tie_breaker: None,
             allow_downscale: is_on("allow_downscale")?,
             tracks_expected: is_on("allow_downscale")? || is_on("expected_votes_tracking")?,
-            master_wins: matches!(file.get("quorum.device.master_wins"), Some("1" | "on" | "yes")),
+            master_wins: file.read("quorum.device.master_wins", "0 or 1", switch)? == Some(true),
         };
         rules.read_nodes(file)?;
         let listed = rules.votes.values().sum();
@@ -82,7 +97,7 @@ impl Rules {
                 (1..=NODES_MAX as u32 + 1).take((of_nodes / each) as usize).map(|id| (id, each)).collect();
         }
         if !(1..=NODES_MAX).contains(&rules.votes.len()) {
-            bail!("the section `nodelist` must have 1 to {NODES_MAX} nodes");
+            return Err(ConfigError::NodeCount);
         }
         rules.expected = stated.filter(|_| !rules.tracks_expected || listed == 0).unwrap_or(listed);
         if is_on("auto_tie_breaker")? {
@@ -94,9 +109,7 @@ impl Rules {
                 || rules.tie_breaker.is_some()
                 || rules.allow_downscale
             {
-                bail!(
-                    "corosync refuses a device together with two_node, last_man_standing, auto_tie_breaker or allow_downscale"
-                );
+                return Err(Conflict::DeviceWithSpecialRule.into());
             }
             rules.read_device(number("device.votes")?, stated)?;
         }
@@ -108,23 +121,20 @@ impl Rules {
         Ok(rules)
     }
 
-    fn read_nodes(&mut self, file: &Section) -> anyhow::Result<()> {
+    fn read_nodes(&mut self, file: &Section) -> Result<(), ConfigError> {
         for node in file.sections("nodelist.node") {
             let by_address =
                 node.get("ring0_addr").and_then(|address| address.parse().ok()).map(Ipv4Addr::to_bits);
-            let id = node
-                .number("nodeid")?
-                .or(by_address)
-                .with_context(|| format!("line {}: the node needs a nodeid", node.line))?;
+            let id = node.number("nodeid")?.or(by_address).ok_or(ConfigError::MissingNodeId(node.line))?;
             if self.votes.insert(id, node.number("quorum_votes")?.unwrap_or(1).into()).is_some() {
-                bail!("line {}: an earlier node has the nodeid {id}, too", node.line);
+                return Err(ConfigError::DuplicateNodeId(node.line, id));
             }
             self.names.extend(node.get("name").or(node.get("ring0_addr")).map(|name| (name.to_owned(), id)));
         }
         Ok(())
     }
 
-    fn read_tie_breaker(&mut self, text: &str, listed: u64) -> anyhow::Result<()> {
+    fn read_tie_breaker(&mut self, text: &str, listed: u64) -> Result<(), Conflict> {
         let digits =
             text.split(|c: char| !c.is_ascii_digit() && !c.is_whitespace()).next().unwrap_or_default();
         let ids: Vec<u32> = digits.split_whitespace().map_while(|id| id.parse().ok()).collect();
@@ -146,9 +156,7 @@ impl Rules {
         }
         if listed % 2 == 1 && !self.wait_for_all {
             if self.last_man_standing {
-                bail!(
-                    "with an odd number of votes, auto_tie_breaker and last_man_standing need wait_for_all"
-                );
+                return Err(Conflict::OddVotesWithoutWaiting);
             }
             self.tie_breaker = None;
             self.warnings.push(
@@ -158,18 +166,97 @@ impl Rules {
         Ok(())
     }
 
-    fn read_device(&mut self, votes: Option<u64>, expected: Option<u64>) -> anyhow::Result<()> {
+    fn read_device(&mut self, votes: Option<u64>, expected: Option<u64>) -> Result<(), Conflict> {
         match (votes, expected) {
             (Some(votes), Some(expected)) if expected < votes + 2 => {
-                bail!("expected_votes must exceed the votes of the device by 2 or more")
+                return Err(Conflict::DeviceTooHeavy);
             }
             (Some(votes), _) => self.device_votes = votes,
             (None, None) if self.expected == self.votes.len() as u64 => {
                 self.device_votes = self.expected - 1;
                 self.expected += self.device_votes;
             }
-            (None, _) => bail!("with expected_votes or quorum_votes, the section `device` needs `votes`"),
+            (None, _) => return Err(Conflict::DeviceVotesUnknown),
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+
+    /// Returns a file for nodes with these votes. Semicolons separate the lines of `options`.
+    pub(crate) fn file(votes: &[u32], options: &str) -> Section {
+        let node = |(id, votes)| format!("node {{;nodeid: {id};quorum_votes: {votes};}};");
+        let nodes: String = (1..).zip(votes).map(node).collect();
+        let text = format!(
+            "totem {{;cluster_name: lab;}};quorum {{;provider: corosync_votequorum;{options};}};nodelist {{;{nodes}}}"
+        );
+        Section::parse(&text.replace(';', "\n")).unwrap()
+    }
+
+    #[test]
+    fn options_take_effect_as_in_corosync() {
+        type Effect = fn(&Rules) -> bool;
+        let table: [(&[u32], &str, Effect); 12] = [
+            (&[1, 2, 3], "", |rules| rules.expected == 6 && rules.warnings.is_empty()),
+            (&[1, 1, 1], "expected_votes: 7", |rules| rules.expected == 7),
+            (&[1, 1, 1], "expected_votes: 7;allow_downscale: 1", |rules| rules.expected == 3),
+            (&[], "expected_votes: 6;votes: 2", |rules| rules.votes.len() == 3),
+            (&[1, 1], "two_node: 1", |rules| rules.two_node && rules.wait_for_all),
+            (&[1, 1], "two_node: 1;wait_for_all: 0", |rules| rules.two_node && !rules.wait_for_all),
+            (&[1, 1], "two_node: 1;auto_tie_breaker: 1", |rules| !rules.two_node && rules.wait_for_all),
+            (&[1, 1, 1], "auto_tie_breaker: 1", |rules| rules.tie_breaker.is_none()),
+            (&[1, 1], "auto_tie_breaker: 1;auto_tie_breaker_node: 2 1", |rules| {
+                rules.tie_breaker == Some(TieBreaker::FirstOf(vec![2, 1]))
+            }),
+            (&[1, 1, 1], "device {;model: net;}", |rules| (rules.device_votes, rules.expected) == (2, 5)),
+            (&[1, 1], "device {;model: net;votes: 1;}", |rules| {
+                (rules.device_votes, rules.expected) == (1, 2)
+            }),
+            (&[1, 1], "device {;votes: 1;}", |rules| rules.device_votes == 0),
+        ];
+        for (votes, options, has_effect) in table {
+            let rules = Rules::of(&file(votes, options)).unwrap();
+            assert!(has_effect(&rules), "{options}: {rules:?}");
+        }
+    }
+
+    #[test]
+    fn what_corosync_ignores_gets_a_warning() {
+        for (votes, options, words) in [
+            (&[1, 1][..], "Wait_For_All: 1", "Wait_For_All is no option"),
+            (&[1, 1], "qdevice {;model: net;}", "qdevice is no option"),
+            (&[1, 1], "auto_tie_breaker: 1;auto_tie_breaker_node: 2,3", "as \"2\""),
+            (&[1, 1], "auto_tie_breaker: 1;two_node: 1", "turns two_node off"),
+            (&[1, 1, 1], "auto_tie_breaker: 1", "auto_tie_breaker is off"),
+            (&[200, 200, 200], "", "overflows"),
+        ] {
+            let warnings = Rules::of(&file(votes, options)).unwrap().warnings.concat();
+            assert!(warnings.contains(words), "{options}: {warnings}");
+        }
+    }
+
+    #[test]
+    fn what_corosync_refuses_is_refused() {
+        for (votes, options, words) in [
+            (&[1, 1][..], "provider: Corosync_Votequorum", "always quorate"),
+            (&[1, 1], "two_node: yes", "line 6: two_node must be a number"),
+            (&[1, 1], "wait_for_all: 256", "wait_for_all must be a number"),
+            (&[1, 1], "last_man_standing_window: 10s", "must be a number"),
+            (&[1, 1], "device {;master_wins: maybe;}", "must be 0 or 1"),
+            (&[], "", "1 to 128 nodes"),
+            (&[1; 129], "", "1 to 128 nodes"),
+            (&[1, 1], "};nodelist {;node {;nodeid: 2;}", "has the nodeid 2, too"),
+            (&[1, 1], "};nodelist {;node {;ring0_addr: n3;}", "needs a nodeid"),
+            (&[1, 1], "two_node: 1;device {;model: net;}", "refuses a device together"),
+            (&[1, 1, 1], "auto_tie_breaker: 1;last_man_standing: 1", "need wait_for_all"),
+            (&[1, 1], "expected_votes: 3;device {;model: net;votes: 2;}", "by 2 or more"),
+            (&[1, 2], "device {;model: net;}", "needs `votes`"),
+        ] {
+            let error = Rules::of(&file(votes, options)).unwrap_err().to_string();
+            assert!(error.contains(words), "{options}: {error}");
+        }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::rc::Rc;
 
 use crate::Nodes;
 use crate::rules::{Rules, TieBreaker};
@@ -10,6 +11,7 @@ use crate::rules::{Rules, TieBreaker};
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
 pub struct Status {
     id: u32,
+    votes: u64,
     expected: u64,
     is_quorate: bool,
     is_waiting: bool,
@@ -20,7 +22,7 @@ pub struct Status {
 #[derive(Clone, Debug)]
 pub enum Event {
     /// It is now in a ring with these members.
-    Ring(Nodes),
+    Ring(Rc<Nodes>),
     /// The status of a member arrives.
     Status(Status),
     /// The synchronization of the ring has ended.
@@ -97,16 +99,59 @@ enum Threshold {
     Shrinks,
 }
 
+/// The other members of a ring, with the sums that each count needs. Without those, forming a ring would take cubic time.
+#[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]
+struct Peers {
+    statuses: BTreeMap<u32, Status>,
+    votes: u64,
+    with_device_vote: usize,
+    /// The number of peers that expect each number of votes.
+    expectations: BTreeMap<u64, usize>,
+}
+
+impl Peers {
+    /// Stores a status, and returns whether it is news.
+    fn update(&mut self, status: Status) -> bool {
+        match self.statuses.insert(status.id, status) {
+            Some(old) if old == status => return false,
+            Some(old) => self.subtract(old),
+            None => {}
+        }
+        self.votes += status.votes;
+        self.with_device_vote += usize::from(status.has_device_vote);
+        *self.expectations.entry(status.expected).or_default() += 1;
+        true
+    }
+
+    /// Removes a peer, and returns whether it was one.
+    fn remove(&mut self, id: u32) -> bool {
+        self.statuses.remove(&id).map(|old| self.subtract(old)).is_some()
+    }
+
+    fn subtract(&mut self, old: Status) {
+        self.votes -= old.votes;
+        self.with_device_vote -= usize::from(old.has_device_vote);
+        self.expectations.entry(old.expected).and_modify(|count| *count -= 1);
+        self.expectations.retain(|_, count| *count > 0);
+    }
+
+    fn expect(&mut self, votes: u64) {
+        self.statuses.values_mut().for_each(|status| status.expected = votes);
+        self.expectations =
+            self.statuses.values().next().map(|_| (votes, self.statuses.len())).into_iter().collect();
+    }
+}
+
 /// The quorum service of one node.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
 pub struct Voter<'a> {
     rules: &'a Rules,
     own: Status,
-    others: BTreeMap<u32, Status>,
-    ring: Nodes,
-    previous_ring: Nodes,
-    /// The members when the votes last sufficed.
-    last_majority: Nodes,
+    others: Peers,
+    ring: Rc<Nodes>,
+    previous_ring: Rc<Nodes>,
+    /// The lowest and the highest member when the votes last sufficed.
+    last_majority: Option<(u32, u32)>,
     /// This differs from `own` after the node has received an outdated status of itself.
     is_waiting: bool,
     is_window_open: bool,
@@ -125,11 +170,17 @@ impl<'a> Voter<'a> {
         let expected = if tracked > 0 { tracked } else { rules.expected };
         let mut voter = Self {
             rules,
-            own: Status { id, expected, is_waiting: rules.wait_for_all, ..Status::default() },
-            others: BTreeMap::new(),
-            ring: Nodes::new(),
-            previous_ring: Nodes::new(),
-            last_majority: Nodes::new(),
+            own: Status {
+                id,
+                votes: rules.votes[&id],
+                expected,
+                is_waiting: rules.wait_for_all,
+                ..Status::default()
+            },
+            others: Peers::default(),
+            ring: Rc::default(),
+            previous_ring: Rc::default(),
+            last_majority: None,
             is_waiting: rules.wait_for_all,
             is_window_open: false,
             has_met_heavy_node: false,
@@ -149,7 +200,7 @@ impl<'a> Voter<'a> {
 
     /// Returns the members of its ring.
     #[must_use]
-    pub fn ring(&self) -> &Nodes {
+    pub fn ring(&self) -> &Rc<Nodes> {
         &self.ring
     }
 
@@ -167,7 +218,7 @@ impl<'a> Voter<'a> {
             Event::Synchronized => self.count(Threshold::Rises),
             Event::Device(vote) => self.own.has_device_vote = vote,
             Event::Leaves(id) => {
-                if self.rules.allow_downscale && self.others.remove(&id).is_some() {
+                if self.rules.allow_downscale && self.others.remove(id) {
                     self.count(Threshold::Shrinks);
                 }
             }
@@ -187,28 +238,30 @@ impl<'a> Voter<'a> {
         }
     }
 
-    fn members(&self) -> impl Iterator<Item = &Status> {
-        self.others.values().chain([&self.own])
+    fn counts(&self, id: u32) -> bool {
+        id == self.own.id || self.others.statuses.contains_key(&id)
     }
 
-    fn counts(&self, id: Option<&u32>) -> bool {
-        self.members().any(|member| Some(&member.id) == id)
+    fn counts_lowest(&self) -> bool {
+        self.last_majority.is_some_and(|(lowest, _)| self.counts(lowest))
     }
 
     fn expect(&mut self, votes: u64) {
-        self.others.values_mut().chain([&mut self.own]).for_each(|member| member.expected = votes);
+        self.others.expect(votes);
+        self.own.expected = votes;
     }
 
     fn wait(&mut self, is_waiting: bool) {
         (self.is_waiting, self.own.is_waiting) = (is_waiting, is_waiting);
     }
 
-    fn enter(&mut self, ring: Nodes) {
-        self.others.retain(|id, _| ring.contains(id));
+    fn enter(&mut self, ring: Rc<Nodes>) {
+        for id in self.ring.difference(&ring) {
+            self.others.remove(*id);
+        }
         let (size, needed) = (ring.len() as u64, self.decision.needed);
         let survives = size >= needed && !self.ring.is_subset(&ring);
-        let may_win_tie =
-            size <= needed && self.rules.tie_breaker.is_some() && self.counts(self.last_majority.first());
+        let may_win_tie = size <= needed && self.rules.tie_breaker.is_some() && self.counts_lowest();
         self.is_window_open |= self.rules.last_man_standing && (survives || may_win_tie);
         self.previous_ring = std::mem::replace(&mut self.ring, ring);
     }
@@ -221,12 +274,12 @@ impl<'a> Voter<'a> {
         } else if !status.is_quorate && !self.rules.tracks_expected {
             status.expected = self.own.expected;
         }
-        self.has_met_heavy_node |= self.rules.votes[&status.id] > 1;
+        self.has_met_heavy_node |= status.votes > 1;
         if status.id == self.own.id {
             self.own = status;
             self.count(threshold);
             status = self.own;
-        } else if self.others.insert(status.id, status) != Some(status) {
+        } else if self.others.update(status) {
             self.count(threshold);
         }
         if status.is_quorate && !status.is_waiting {
@@ -236,8 +289,8 @@ impl<'a> Voter<'a> {
 
     fn count(&mut self, threshold: Threshold) {
         let rules = self.rules;
-        let size = self.members().count() as u64;
-        let of_nodes: u64 = self.members().map(|member| rules.votes[&member.id]).sum();
+        let size = self.others.statuses.len() as u64 + 1;
+        let of_nodes = self.own.votes + self.others.votes;
         let of_device = if self.own.has_device_vote { rules.device_votes } else { 0 };
         let votes = of_nodes + of_device;
         self.own.expected = self.own.expected.max(of_nodes + rules.device_votes);
@@ -247,7 +300,8 @@ impl<'a> Voter<'a> {
         if threshold == Threshold::Shrinks {
             self.expect(size);
         }
-        let expected = self.members().map(|member| member.expected).max().unwrap_or_default();
+        let expected =
+            self.own.expected.max(self.others.expectations.keys().next_back().copied().unwrap_or(0));
         let at_least = match threshold {
             Threshold::Rises => self.decision.needed,
             Threshold::Shrinks if rules.allow_downscale => self.floor / 2 + 1,
@@ -259,11 +313,13 @@ impl<'a> Voter<'a> {
         let reason = if self.is_waiting && votes != self.own.expected {
             Reason::Waiting
         } else if votes >= needed {
-            self.last_majority = self.members().map(|member| member.id).collect();
+            let (own, mut ids) = (self.own.id, self.others.statuses.keys().copied());
+            let lowest = ids.clone().next().map_or(own, |id| id.min(own));
+            self.last_majority = Some((lowest, ids.next_back().map_or(own, |id| id.max(own))));
             if is_pair { Reason::TwoNode } else { Reason::Enough }
         } else if let Some(breaker) = rules.tie_breaker.as_ref().filter(|_| votes == self.own.expected / 2) {
             if self.wins_tie(breaker, needed) { Reason::TieWon } else { Reason::TieLost }
-        } else if rules.master_wins && self.members().any(|member| member.has_device_vote) {
+        } else if rules.master_wins && (self.own.has_device_vote || self.others.with_device_vote > 0) {
             Reason::MasterWins
         } else {
             Reason::TooFew
@@ -279,8 +335,8 @@ impl<'a> Voter<'a> {
         // A ring does not win if it has shrunk by enough nodes for a quorum.
         (self.previous_ring.len() as u64) < self.ring.len() as u64 + needed
             && match breaker {
-                TieBreaker::Lowest => self.counts(self.last_majority.first()),
-                TieBreaker::Highest => self.counts(self.last_majority.last()),
+                TieBreaker::Lowest => self.counts_lowest(),
+                TieBreaker::Highest => self.last_majority.is_some_and(|(_, highest)| self.counts(highest)),
                 TieBreaker::FirstOf(ids) => ids
                     .iter()
                     .find(|id| self.ring.contains(id) || self.previous_ring.contains(id))

@@ -6,11 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use fencelab_quorum::arbiter::Arbiter;
-use fencelab_quorum::client::{Client, Settings};
+use fencelab_quorum::arbiter::{Arbiter, Ending, Output};
+use fencelab_quorum::client::{Client, NodeState, Settings};
 use fencelab_quorum::cluster::Cluster;
 use fencelab_quorum::conf::Section;
-use fencelab_quorum::qnet::{Message, Ring};
+use fencelab_quorum::device::{Device, Model};
+use fencelab_quorum::qnet::{Ring, RingId, TlsMode};
 use fencelab_quorum::rules::Rules;
 use fencelab_quorum::{Nodes, list};
 
@@ -18,8 +19,8 @@ use crate::network::Network;
 use crate::scenario::Scenario;
 use crate::{Finding, steps};
 
-const FFSPLIT: &str = "device {\nmodel: net\nvotes: 1\n}";
-const LMS: &str = "device {\nmodel: net\nnet {\nalgorithm: lms\n}\n}";
+const FFSPLIT: &str = "device {\nmodel: net\nvotes: 1\nnet {\nhost: arbiter\n}\n}";
+const LMS: &str = "device {\nmodel: net\nnet {\nhost: arbiter\nalgorithm: lms\n}\n}";
 const TIME_TO_RECOVER: Duration = Duration::from_secs(45);
 
 #[derive(Default)]
@@ -31,8 +32,8 @@ struct Node {
 }
 
 struct World<'a> {
-    /// A message of `None` closes its connection.
-    network: Network<'a, (u64, Option<Message>)>,
+    network: Network<'a, (u64, Output)>,
+    configured: Nodes,
     cluster: Cluster<'a>,
     nodes: BTreeMap<u32, Node>,
     arbiter: Arbiter,
@@ -40,23 +41,28 @@ struct World<'a> {
     connections: Vec<(u32, [bool; 2])>,
     /// When each missing ring will form.
     forming: BTreeMap<Nodes, Duration>,
-    rings: u128,
+    rings: u64,
 }
 
 pub(crate) fn run(scenario: &Scenario) -> Result<usize, Finding> {
     let mut network = Network::new(scenario);
     let options = network.dice.pick(&["wait_for_all: 0", "wait_for_all: 1", FFSPLIT, FFSPLIT, LMS, LMS]);
     let read = Section::parse(&steps::file(&vec![1; scenario.size as usize], options))
-        .and_then(|file| Ok((Rules::of(&file)?, Settings::of(&file)?)));
-    let (rules, settings) = read.expect("the options above are valid");
+        .and_then(|file| Ok((Rules::of(&file)?, Device::of(&file)?)));
+    let (rules, device) = read.expect("the options above are valid");
+    let settings = device.and_then(|device| match &device.model {
+        Model::Net(net) => Some(Settings::new(&device, net)),
+        _ => None,
+    });
     let title =
         format!("{} nodes with {}, where 0 is the arbiter", scenario.size, options.replace('\n', " "));
     let nodes = rules.votes.keys().map(|id| (*id, Node::default())).collect();
     let mut world = World {
         network,
+        configured: rules.votes.keys().copied().collect(),
         cluster: Cluster::cold(&rules),
         nodes,
-        arbiter: Arbiter::default(),
+        arbiter: Arbiter::new(TlsMode::Off),
         connections: Vec::new(),
         forming: BTreeMap::new(),
         rings: 0,
@@ -65,8 +71,8 @@ pub(crate) fn run(scenario: &Scenario) -> Result<usize, Finding> {
     while let Some(changed) = world.network.tick() {
         changed.into_iter().for_each(|id| world.reset(id));
         world.form_rings();
-        if rules.device_votes > 0 {
-            world.run_devices(&settings);
+        if let Some(settings) = &settings {
+            world.run_devices(settings);
         }
         let now = world.quorate(rules.device_votes > 0);
         for ring in now.symmetric_difference(&quorate) {
@@ -90,12 +96,17 @@ pub(crate) fn run(scenario: &Scenario) -> Result<usize, Finding> {
 impl World<'_> {
     fn reset(&mut self, id: u32) {
         if id == 0 {
-            self.arbiter = Arbiter::default();
+            self.arbiter = Arbiter::new(TlsMode::Off);
             self.connections.iter_mut().for_each(|(_, is_broken)| is_broken[0] = true);
             return;
         }
         self.cluster.voters.remove(&id);
-        self.nodes.remove(&id);
+        // The kernel closes the connection of a device that ends, unless the node has lost its power.
+        if let Some(Node { connection: Some((connection, _)), .. }) = self.nodes.remove(&id)
+            && !self.network.down.contains(&id)
+        {
+            self.network.send_in_order(id, 0, (connection, Output::Close));
+        }
         self.nodes.extend((!self.network.down.contains(&id)).then(|| (id, Node::default())));
     }
 
@@ -112,7 +123,7 @@ impl World<'_> {
             .map(|(id, _)| &self.nodes[id]);
         let rings: BTreeMap<_, _> = quorate
             .filter(|node| node.has_voted || !has_device)
-            .map(|node| (node.ring.id, &node.ring))
+            .map(|node| (node.ring.id.sequence, &node.ring))
             .collect();
         rings.into_values().filter(|ring| self.is_complete(ring)).map(|ring| ring.members.clone()).collect()
     }
@@ -145,7 +156,13 @@ impl World<'_> {
                 self.rings += 1;
                 self.cluster.form(&members);
                 for (_, node) in self.nodes.iter_mut().filter(|(id, _)| members.contains(id)) {
-                    (node.ring, node.has_voted) = (Ring { id: self.rings, members: members.clone() }, false);
+                    (node.ring, node.has_voted) = (
+                        Ring {
+                            id: RingId { representative: 0, sequence: self.rings },
+                            members: members.clone(),
+                        },
+                        false,
+                    );
                 }
             }
         }
@@ -157,10 +174,12 @@ impl World<'_> {
             *is_broken |= !self.network.reaches(from, to);
             match (self.nodes.get_mut(&to), message) {
                 _ if *is_broken => {}
-                (None, Some(message)) => self.arbiter.receive(self.network.clock(0), connection, &message),
-                (None, None) => self.arbiter.close(connection),
+                (None, Output::Send(message)) => {
+                    self.arbiter.receive(self.network.clock(0), connection, None, &message)
+                }
+                (None, Output::Close) => self.arbiter.close(connection, Ending::ClosedByNode),
                 (Some(node), message) => drop(node.connection.take_if(|(own, client)| {
-                    *own == connection && message.is_none_or(|it| client.receive(&it).is_err())
+                    *own == connection && !matches!(message, Output::Send(it) if client.receive(&it).is_ok())
                 })),
             }
         }
@@ -172,19 +191,21 @@ impl World<'_> {
         for sent in self.arbiter.outbox.drain(..) {
             self.network.send_in_order(0, self.connections[sent.0 as usize].0, sent);
         }
-        for (&id, node) in self.nodes.iter_mut().filter(|(_, node)| node.ring.id > 0) {
+        for (&id, node) in self.nodes.iter_mut().filter(|(_, node)| !node.ring.members.is_empty()) {
             let now = self.network.clock(id);
             let (connection, client) = node.connection.get_or_insert_with(|| {
                 self.connections.push((id, [false; 2]));
                 (self.connections.len() as u64 - 1, Client::new(now, settings, id))
             });
-            let vote = client.tick(now, &node.ring, Some(self.network.is_well(id))).ok();
+            let passes = Some(self.network.is_well(id));
+            let vote =
+                client.tick(now, NodeState { configured: &self.configured, ring: &node.ring, passes }).ok();
             client
                 .outbox
                 .drain(..)
-                .for_each(|message| self.network.send_in_order(id, 0, (*connection, Some(message))));
+                .for_each(|message| self.network.send_in_order(id, 0, (*connection, Output::Send(message))));
             if vote.is_none() {
-                self.network.send_in_order(id, 0, (*connection, None));
+                self.network.send_in_order(id, 0, (*connection, Output::Close));
                 node.connection = None;
             }
             if let Some(vote) = vote.unwrap_or(Some(false)) {

@@ -1,8 +1,9 @@
 //! Searches one configuration for steps that leave two partitions quorate.
 
 use fencelab_quorum::Nodes;
-use fencelab_quorum::cluster::{Cluster, Step};
-use fencelab_quorum::rules::Rules;
+use fencelab_quorum::device::Model;
+use fencelab_quorum::simulation::{Outcome, Setup};
+use fencelab_quorum::step::Step;
 
 use crate::scenario::Dice;
 
@@ -18,33 +19,80 @@ pub fn file(votes: &[u32], options: &str) -> String {
     )
 }
 
-/// Plays the steps of a seed. If they end in a split brain, it returns those that matter. A device votes for one partition only.
+/// Returns the number of sequences to try. A step takes time in the square of the nodes, so large clusters get fewer.
 #[must_use]
-pub fn split_brain(rules: &Rules, start: &Cluster<'_>, seed: u64) -> Option<Vec<Step>> {
-    let (mut dice, mut cluster, mut steps) = (Dice::new(seed), start.clone(), Vec::new());
-    let all: Nodes = rules.votes.keys().copied().collect();
+pub fn sequences(setup: &Setup) -> u64 {
+    const USUAL: u64 = 3000;
+    const USUAL_UP_TO_NODES: u64 = 16;
+    USUAL.min(USUAL * USUAL_UP_TO_NODES / setup.rules.votes.len() as u64)
+}
+
+/// Plays the steps of a seed. If they end in a split brain, it returns those that matter.
+///
+/// A device whose vote cannot be predicted votes for one partition only.
+#[must_use]
+pub fn split_brain(setup: &Setup, start: &Outcome<'_>, seed: u64) -> Option<Vec<Step>> {
+    let (mut dice, mut outcome, mut steps) = (Dice::new(seed), start.clone(), Vec::new());
     for _ in 0..12 {
-        let ring = dice.pick(&cluster.rings().into_iter().chain([all.clone()]).collect::<Vec<_>>());
-        let some = dice.some(&ring);
-        let step = match dice.below(9) {
-            0..3 => Step::Split([&ring - &some, some].into_iter().filter(|part| !part.is_empty()).collect()),
-            3 => Step::Split(vec![if ring == all { ring } else { &all - &ring }]),
-            4 => Step::Down(some),
-            5 => Step::Leave(some),
-            6 if rules.device_votes > 0 => Step::Vote(ring),
-            _ => Step::Wait,
-        };
-        steps.extend(takes(&mut cluster, &step).then_some(step));
-        if cluster.has_split_brain() {
+        let step = draw_step(setup, &outcome, &mut dice);
+        let Some(next) = after(outcome.clone(), &step) else { continue };
+        outcome = next;
+        steps.push(step);
+        if outcome.cluster.has_split_brain() {
             return Some(crate::shrink(steps, |fewer| {
-                let mut cluster = start.clone();
-                fewer.iter().all(|step| takes(&mut cluster, step)) && cluster.has_split_brain()
+                fewer.iter().try_fold(start.clone(), after).is_some_and(|end| end.cluster.has_split_brain())
             }));
         }
     }
     None
 }
 
-fn takes(cluster: &mut Cluster<'_>, step: &Step) -> bool {
-    !matches!(step, Step::Vote(ring) if !cluster.rings().contains(ring)) && cluster.take(step).is_ok()
+fn draw_step(setup: &Setup, outcome: &Outcome<'_>, dice: &mut Dice) -> Step {
+    let all: Nodes = setup.rules.votes.keys().copied().collect();
+    let ring = dice.pick(&outcome.cluster.rings().into_iter().chain([all.clone()]).collect::<Vec<_>>());
+    let some = dice.some(&ring);
+    match (dice.below(9), setup.model()) {
+        (0..3, _) => Step::Split([&ring - &some, some].into_iter().filter(|part| !part.is_empty()).collect()),
+        (3, _) => Step::Split(vec![if ring == all { ring } else { &all - &ring }]),
+        (4, _) => Step::Down(some),
+        (5, _) => Step::Leave(some),
+        (6, Some(Model::Command(_) | Model::Http(_))) => Step::Vote(ring),
+        (6 | 7, Some(Model::Net(_))) => {
+            dice.pick(&[Step::LoseArbiter, Step::ReachArbiter])(dice.choose(&ring, 1))
+        }
+        (_, Some(Model::Net(_) | Model::Heuristics)) => {
+            dice.pick(&[Step::FailHeuristics, Step::PassHeuristics])(dice.choose(&ring, 1))
+        }
+        _ => Step::Wait,
+    }
+}
+
+fn after<'a>(outcome: Outcome<'a>, step: &Step) -> Option<Outcome<'a>> {
+    let splits_vote = matches!(step, Step::Vote(ring) if !outcome.cluster.rings().contains(ring));
+    if splits_vote { None } else { outcome.after(step).ok() }
+}
+
+#[cfg(test)]
+mod tests {
+    use fencelab_quorum::conf::Section;
+
+    use super::*;
+
+    #[test]
+    fn the_search_finds_the_options_that_allow_a_split_brain() {
+        let net = |votes, algorithm| {
+            format!("device {{\nmodel: net\nvotes: {votes}\nnet {{\nhost: q\nalgorithm: {algorithm}\n}}\n}}")
+        };
+        for (size, options, is_found) in [
+            (3, String::new(), false),
+            (2, "two_node: 1".to_owned(), true),
+            (4, "auto_tie_breaker: 1".to_owned(), true),
+            (4, net(1, "ffsplit"), false),
+            (3, net(2, "lms"), true),
+        ] {
+            let setup = Setup::of(&Section::parse(&file(&vec![1; size], &options)).unwrap()).unwrap();
+            let steps = (0..500).find_map(|seed| split_brain(&setup, &Outcome::whole(&setup), seed));
+            assert_eq!(steps.is_some(), is_found, "{options}: {steps:?}");
+        }
+    }
 }

@@ -61,7 +61,11 @@ const CLUSTERS: Work = SideBySide(&[
     Step("quorum", &[Cluster], |name, _| {
         stack::script(
             name,
-            &["by_command by_http master_wins downscale", "our_arbiter their_arbiter their_lms"],
+            &[
+                "by_command by_http master_wins downscale maintenance",
+                "our_arbiter their_arbiter their_lms",
+                "generated",
+            ],
         )
     }),
     Step("resources", &[Cluster], |name, _| stack::script(name, &["bird frr dns", "samba"])),

@@ -2,14 +2,14 @@
 
 use anyhow::Context;
 use clap::{Arg, ArgAction, ArgMatches, Command};
-use fencelab_quorum::cluster::Step;
 use fencelab_quorum::rules::Rules;
+use fencelab_quorum::step::Step;
 use fencelab_quorum::{Nodes, list};
 
 type Reader = fn(&Rules, &str) -> anyhow::Result<Step>;
 
 /// The name, value, help and meaning of each option.
-const OPTIONS: [(&str, &str, &str, Reader); 8] = [
+const OPTIONS: [(&str, &str, &str, Reader); 12] = [
     (
         "split",
         "NODES/NODES",
@@ -31,6 +31,21 @@ const OPTIONS: [(&str, &str, &str, Reader); 8] = [
     ("vote", "NODES", "Have the quorum device vote for these nodes only, or for `none`", |rules, text| {
         Ok(Step::Vote(if text == "none" { Nodes::new() } else { nodes(rules, text)? }))
     }),
+    ("lose-arbiter", "NODES", "Cut these nodes, or `all`, off from corosync-qnetd", |rules, text| {
+        nodes_or_all(rules, text).map(Step::LoseArbiter)
+    }),
+    ("reach-arbiter", "NODES", "Let these nodes, or `all`, reach corosync-qnetd again", |rules, text| {
+        nodes_or_all(rules, text).map(Step::ReachArbiter)
+    }),
+    ("fail-heuristics", "NODES", "Have the heuristics of these nodes, or `all`, fail", |rules, text| {
+        nodes_or_all(rules, text).map(Step::FailHeuristics)
+    }),
+    (
+        "pass-heuristics",
+        "NODES",
+        "Have the heuristics of these nodes, or `all`, pass again",
+        |rules, text| nodes_or_all(rules, text).map(Step::PassHeuristics),
+    ),
     ("wait", "", "Let the window of last_man_standing pass", |_, _| Ok(Step::Wait)),
     ("expect", "VOTES@NODE", "Set the expected votes at a node", |rules, text| {
         let (votes, at) = text.split_once('@').context("name the node, too, as in 2@1")?;
@@ -47,6 +62,10 @@ fn node(rules: &Rules, text: &str) -> anyhow::Result<u32> {
 
 fn nodes(rules: &Rules, text: &str) -> anyhow::Result<Nodes> {
     text.split(',').map(|text| node(rules, text.trim())).collect()
+}
+
+fn nodes_or_all(rules: &Rules, text: &str) -> anyhow::Result<Nodes> {
+    if text == "all" { Ok(rules.votes.keys().copied().collect()) } else { nodes(rules, text) }
 }
 
 /// The position on the command line, the row of `OPTIONS` and the value of each step.

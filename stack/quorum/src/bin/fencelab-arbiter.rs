@@ -1,94 +1,270 @@
 //! The arbiter on TCP.
 
-use std::collections::HashMap;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail};
 use clap::Parser;
-use fencelab_quorum::arbiter::Arbiter;
-use fencelab_quorum::qnet::{Message, PORT};
+use fencelab_host::account::{Account, is_root};
+use fencelab_host::connections::{ConnectionLimits, ConnectionSet};
+use fencelab_quorum::arbiter::{Arbiter, Ending, Output};
+use fencelab_quorum::qnet::{Body, Channel, Credentials, DecodeError, Message, PORT, TlsMode};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc::{Receiver, Sender, channel};
-use tokio::time::timeout;
+use tokio::time::{MissedTickBehavior, timeout};
 
-const CONNECTIONS_MAX: usize = 1000;
-/// This is longer than the longest heartbeat.
-const SILENCE_MAX: Duration = Duration::from_secs(300);
+const CERTIFICATE: &str = "/etc/corosync/qnetd/fencelab.pem";
+/// The request is everything up to the admission of a node. After that, its heartbeat is its deadline.
+const LIMITS: ConnectionLimits = ConnectionLimits { capacity: 1000, request_time: Duration::from_secs(10) };
+const TICK: Duration = Duration::from_millis(100);
+const QUEUE_SIZE: usize = 64;
 
 /// Give a vote to one partition of each cluster. fencelab-qdevice and corosync-qdevice can ask for it.
 #[derive(Parser)]
 #[command(name = "fencelab-arbiter", version)]
 struct Options {
-    /// The address to listen on. There is no TLS and no login, so only the clusters should be able to reach it.
-    #[arg(long, value_name = "ADDRESS:PORT", default_value_t = ([127, 0, 0, 1], PORT).into())]
-    listen: SocketAddr,
+    /// The address to listen on [default: port 5403 of all addresses if TLS is required, or else 127.0.0.1:5403]
+    #[arg(long, value_name = "ADDRESS:PORT")]
+    listen: Option<SocketAddr>,
+    /// A PEM file with the arbiter's key and certificate, and the certificate of the authority
+    /// [default: /etc/corosync/qnetd/fencelab.pem, if it exists]
+    #[arg(long, value_name = "FILE")]
+    certificate: Option<PathBuf>,
+    /// Whether nodes use TLS. With `on`, anybody can connect in clear text [default: required with a certificate, or else off]
+    #[arg(long, value_name = "MODE")]
+    tls: Option<TlsMode>,
+    /// The user to run as, if the arbiter is started as root.
+    #[arg(long, value_name = "NAME", default_value = "nobody")]
+    user: String,
 }
 
 fn main() -> ExitCode {
     let options = Options::parse();
-    fencelab_host::daemon("arbiter", || serve(options.listen))
+    fencelab_host::daemon("arbiter", || serve(&options))
+}
+
+fn read_tls(options: &Options) -> anyhow::Result<(TlsMode, Option<Credentials>)> {
+    let path = options.certificate.as_deref().unwrap_or(Path::new(CERTIFICATE));
+    // The folder of corosync-qnetd is closed to other users, who then have no certificate.
+    let is_given = options.certificate.is_some() || path.try_exists().unwrap_or(is_root());
+    let mode = options.tls.unwrap_or(if is_given { TlsMode::Required } else { TlsMode::Off });
+    if mode != TlsMode::Required {
+        tracing::warn!(
+            "Nodes can connect in clear text, so anybody who reaches the port can move the vote. To require TLS, put a certificate into {}",
+            path.display()
+        );
+    }
+    if mode == TlsMode::Off {
+        return Ok((mode, None));
+    }
+    let pem = fencelab_host::file::text(path)?;
+    Ok((mode, Some(Credentials::for_arbiter(pem.as_bytes()).with_context(|| path.display().to_string())?)))
+}
+
+async fn listen(address: Option<SocketAddr>, tls: TlsMode) -> anyhow::Result<TcpListener> {
+    let addresses = match (address, tls) {
+        (Some(address), _) => vec![address],
+        (None, TlsMode::Required) => {
+            vec![(Ipv6Addr::UNSPECIFIED, PORT).into(), (Ipv4Addr::UNSPECIFIED, PORT).into()]
+        }
+        (None, TlsMode::On | TlsMode::Off) => {
+            tracing::warn!(
+                "Other machines cannot connect until TLS is required or --listen names an address"
+            );
+            vec![(Ipv4Addr::LOCALHOST, PORT).into()]
+        }
+    };
+    TcpListener::bind(addresses.as_slice())
+        .await
+        .with_context(|| format!("cannot listen on {}", addresses[0]))
+}
+
+/// What the task of a connection reports.
+enum Event {
+    /// A message, and the name in the certificate if it came through TLS.
+    Received(Message, Option<String>),
+    Undecodable(DecodeError),
+    Ended(Ending, String),
+}
+
+struct Peer {
+    address: SocketAddr,
+    /// Dropping this ends the task of the connection.
+    queue: Sender<Message>,
+}
+
+struct Server {
+    arbiter: Arbiter,
+    peers: ConnectionSet<Peer>,
+    credentials: Option<Credentials>,
+    events: Sender<(u64, Event)>,
 }
 
 #[tokio::main(flavor = "current_thread")]
-async fn serve(address: SocketAddr) -> anyhow::Result<()> {
-    let listener = TcpListener::bind(address).await.with_context(|| format!("cannot listen on {address}"))?;
+async fn serve(options: &Options) -> anyhow::Result<()> {
+    let (tls, credentials) = read_tls(options)?;
+    let listener = listen(options.listen, tls).await?;
+    if is_root() {
+        Account::find(&options.user, None)?.drop_root()?;
+    }
     tracing::info!("Listening on {}", listener.local_addr()?);
-    let (mut arbiter, started, mut ticks) =
-        (Arbiter::default(), Instant::now(), tokio::time::interval(Duration::from_millis(100)));
-    let (mut connections, mut last, (inbox, mut received)) = (HashMap::new(), 0, channel(64));
+    let (events, mut inbox) = channel(QUEUE_SIZE);
+    let mut server =
+        Server { arbiter: Arbiter::new(tls), peers: ConnectionSet::new(LIMITS), credentials, events };
+    let (started, mut ticks, mut can_accept) = (Instant::now(), tokio::time::interval(TICK), true);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
-            Ok((stream, peer)) = listener.accept(), if connections.len() < CONNECTIONS_MAX => {
-                last += 1;
-                tracing::info!("Connection {last} comes from {peer}");
-                let (outbox, queued) = channel(64);
-                connections.insert(last, outbox);
-                tokio::spawn(relay(last, stream, inbox.clone(), queued));
-            }
-            Some((id, message)) = received.recv() => match message {
-                Some(message) => arbiter.receive(started.elapsed(), id, &message),
-                None => arbiter.close(id),
+            accepted = listener.accept(), if can_accept => match accepted {
+                Ok((stream, address)) => server.accept(started.elapsed(), stream, address),
+                // The process is probably out of descriptors. It goes on when one is free, or with the next tick.
+                Err(error) => {
+                    tracing::debug!("Cannot accept a connection: {error}");
+                    let oldest = server.peers.remove_oldest_idle();
+                    server.drop_idle(oldest);
+                    can_accept = false;
+                }
             },
-            _ = ticks.tick() => arbiter.tick(started.elapsed()),
+            Some((id, event)) = inbox.recv() => {
+                can_accept |= matches!(event, Event::Ended(..));
+                server.handle(started.elapsed(), id, event);
+            }
+            _ = ticks.tick() => {
+                can_accept = true;
+                let overdue = server.peers.remove_overdue(started.elapsed());
+                server.drop_idle(overdue);
+                server.arbiter.tick(started.elapsed());
+            }
         }
-        for (id, message) in arbiter.outbox.drain(..) {
-            if connections
-                .get(&id)
-                .zip(message)
-                .is_none_or(|(outbox, message)| outbox.try_send(message).is_err())
-            {
-                connections.remove(&id);
+        server.flush();
+    }
+}
+
+impl Server {
+    fn accept(&mut self, now: Duration, stream: TcpStream, address: SocketAddr) {
+        let (queue, queued) = channel(QUEUE_SIZE);
+        match self.peers.insert(now, Peer { address, queue }) {
+            Ok(admission) => {
+                self.drop_idle(admission.pushed_out);
+                let (credentials, events) = (self.credentials.clone(), self.events.clone());
+                let relay =
+                    Relay { id: admission.id, stream, channel: Channel::default(), credentials, events };
+                tokio::spawn(relay.run(queued));
+            }
+            Err(error) => tracing::warn!("Refusing {address}: {error}"),
+        }
+    }
+
+    fn drop_idle(&mut self, removed: impl IntoIterator<Item = (u64, Peer)>) {
+        for (id, peer) in removed {
+            tracing::debug!("Closing the idle connection {id} from {}", peer.address);
+            self.arbiter.close(id, Ending::Broken);
+        }
+    }
+
+    fn handle(&mut self, now: Duration, id: u64, event: Event) {
+        let Some(&Peer { address, .. }) = self.peers.get(id) else { return };
+        match event {
+            Event::Received(message, certified) => {
+                if matches!(message.body, Body::Preinit(_)) {
+                    tracing::info!("Connection {id} comes from {address}");
+                }
+                self.arbiter.receive(now, id, certified.as_deref(), &message);
+                if self.arbiter.is_admitted(id) {
+                    self.peers.set_busy(id);
+                }
+            }
+            Event::Undecodable(error) => self.arbiter.refuse(id, error.into()),
+            Event::Ended(ending, reason) => {
+                tracing::info!("Connection {id} from {address} has ended: {reason}");
+                self.arbiter.close(id, ending);
+            }
+        }
+    }
+
+    fn flush(&mut self) {
+        for (id, output) in std::mem::take(&mut self.arbiter.outbox) {
+            match (output, self.peers.get(id)) {
+                (_, None) => {}
+                (Output::Close, Some(_)) => drop(self.peers.remove(id)),
+                (Output::Send(message), Some(peer)) => {
+                    // If the task has ended, its report of how that happened is on the way.
+                    if !peer.queue.is_closed() && peer.queue.try_send(message).is_err() {
+                        tracing::info!("Closing connection {id}, because its node does not read");
+                        self.peers.remove(id);
+                        self.arbiter.close(id, Ending::Broken);
+                    }
+                }
             }
         }
     }
 }
 
-async fn relay(
+/// The task that carries the bytes of one connection.
+struct Relay {
     id: u64,
-    mut stream: TcpStream,
-    inbox: Sender<(u64, Option<Message>)>,
-    mut queued: Receiver<Message>,
-) {
-    let _ = stream.set_nodelay(true);
-    let mut bytes = Vec::new();
-    let reason = loop {
-        let step = async {
-            tokio::select! {
-                read = stream.read_buf(&mut bytes) => ensure!(read? > 0, "the node has closed it"),
-                next = queued.recv() => stream.write_all(&next.context("the node was silent or refused")?.encode()).await?,
-            }
-            while let Some(message) = Message::take(&mut bytes)? {
-                inbox.send((id, Some(message))).await?;
-            }
-            Ok(())
+    stream: TcpStream,
+    channel: Channel,
+    credentials: Option<Credentials>,
+    events: Sender<(u64, Event)>,
+}
+
+impl Relay {
+    async fn run(mut self, mut queued: Receiver<Message>) {
+        let event = match self.carry(&mut queued).await {
+            Ok(()) => Event::Ended(Ending::ClosedByNode, "the node has closed it".to_owned()),
+            Err(error) => Event::Ended(Ending::Broken, error.to_string()),
         };
-        if let Err(error) = timeout(SILENCE_MAX, step).await.context("the node is silent").flatten() {
-            break error;
+        // This is an alert of TLS, if anything.
+        let _ = self.stream.try_write(&self.channel.unsent);
+        drop(self.stream);
+        let _ = self.events.send((self.id, event)).await;
+    }
+
+    /// Returns without an error when the node closes the connection.
+    async fn carry(&mut self, queued: &mut Receiver<Message>) -> anyhow::Result<()> {
+        self.stream.set_nodelay(true)?;
+        let (mut bytes, mut is_understood) = ([0; 4096], true);
+        loop {
+            tokio::select! {
+                biased;
+                message = queued.recv() => self.channel.send(&message.context("the arbiter has closed it")?)?,
+                size = self.stream.read(&mut bytes), if is_understood => match size? {
+                    0 => return Ok(()),
+                    size => {
+                        self.channel.feed(&bytes[..size])?;
+                        is_understood = self.forward().await?;
+                    }
+                },
+            }
+            let unsent = std::mem::take(&mut self.channel.unsent);
+            timeout(LIMITS.request_time, self.stream.write_all(&unsent))
+                .await
+                .context("the node does not read")??;
         }
-    };
-    tracing::info!("Connection {id} has ended: {reason}");
-    let _ = inbox.send((id, None)).await;
+    }
+
+    /// Passes on the messages that are complete, and returns whether all were understood.
+    async fn forward(&mut self) -> anyhow::Result<bool> {
+        loop {
+            let message = match self.channel.receive() {
+                Ok(Some(message)) => message,
+                Ok(None) => return Ok(true),
+                Err(error) => {
+                    self.events.send((self.id, Event::Undecodable(error))).await?;
+                    return Ok(false);
+                }
+            };
+            match (&self.credentials, self.channel.is_encrypted(), self.channel.peer_name()) {
+                (Some(credentials), false, _) if message.body == Body::StartTls => {
+                    self.channel.start_tls(credentials.connection()?)?;
+                }
+                (_, true, None) => bail!("the certificate of the node needs exactly one common name"),
+                (_, _, certified) => self.events.send((self.id, Event::Received(message, certified))).await?,
+            }
+        }
+    }
 }

@@ -239,7 +239,7 @@ fn agrees(
 
 /// In vqsim a node ends its synchronization as soon as it has sent its status, and it may have heard others before.
 fn form_by_chance(cluster: &mut Cluster<'_>, ring: &Nodes, dice: &mut Dice) {
-    cluster.deliver(ring, &Event::Ring(ring.clone()));
+    cluster.deliver(ring, &Event::Ring(ring.clone().into()));
     let mut voters: Vec<_> =
         cluster.voters.iter_mut().filter(|(id, _)| ring.contains(id)).map(|(_, voter)| (voter, 0)).collect();
     voters.sort_by_cached_key(|_| dice.below(1000));

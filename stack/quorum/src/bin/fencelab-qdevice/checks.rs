@@ -1,120 +1,175 @@
 //! Heuristics, the command and the HTTP address. All that are configured must agree.
+//!
+//! They run in a second process, which stays root as the heuristics of corosync-qdevice do. It reads the commands from the file
+//! itself, and takes nothing but numbers from the process that talks to the network.
 
-use std::thread::{self, JoinHandle};
-use std::time::{Duration, Instant};
+use std::io::{self, BufRead, BufReader, Write};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError, TryRecvError};
+use std::thread;
+use std::time::Duration;
 
 use anyhow::{Context, bail};
 use fencelab_host::command;
-use fencelab_quorum::client::Settings;
-use fencelab_quorum::conf::Section;
-use fencelab_quorum::list;
+use fencelab_quorum::device::{Device, HeuristicsMode, Model};
 use fencelab_quorum::qnet::Ring;
+use fencelab_quorum::{Nodes, list};
 
 /// The address comes from standard input, because it may contain a password.
 const HTTP: &str = r#"test 200 = "$(curl -q --config - --silent --output /dev/null --write-out '%{http_code}' --get \
     --data-urlencode "cluster=$QDEVICE_CLUSTER" --data "node=$QDEVICE_NODE&members=$QDEVICE_MEMBERS&ring=$QDEVICE_RING")""#;
 
-struct Check {
-    name: String,
-    script: String,
+struct Check<'a> {
+    name: &'a str,
+    script: &'a str,
     input: String,
 }
 
-pub(crate) struct Checks {
-    all: Vec<Check>,
-    cluster: String,
+fn checks(device: &Device) -> Vec<Check<'_>> {
+    let of_model = match &device.model {
+        Model::Command(script) => Some(Check { name: "command", script, input: String::new() }),
+        Model::Http(url) => Some(Check { name: "url", script: HTTP, input: format!("url = {url:?}") }),
+        Model::Net(_) | Model::Heuristics => None,
+    };
+    let heuristics = device.heuristics.commands.iter();
+    heuristics.map(|(name, script)| Check { name, script, input: String::new() }).chain(of_model).collect()
+}
+
+/// Reads lines in a thread, so that nobody has to block for them.
+fn lines_of(input: impl io::Read + Send + 'static) -> Receiver<String> {
+    let (sender, lines) = mpsc::channel();
+    thread::spawn(move || {
+        BufReader::new(input).lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
+    });
+    lines
+}
+
+/// The ring for which the checks are to run. It travels as the line `NODE SEQUENCE MEMBERS`.
+struct Request {
+    node: u32,
+    sequence: u64,
+    members: Nodes,
+}
+
+impl Request {
+    fn parse(line: &str) -> Option<Self> {
+        let [node, sequence, members] = line.split(' ').collect::<Vec<_>>()[..] else { return None };
+        let members = members.split(',').map(|id| id.parse().ok()).collect::<Option<_>>()?;
+        Some(Self { node: node.parse().ok()?, sequence: sequence.parse().ok()?, members })
+    }
+}
+
+/// Runs all checks side by side, and returns the names of those that fail. They are killed as soon as `is_obsolete` says so.
+fn failures<'a>(
+    device: &'a Device,
+    request: &Request,
     limit: Duration,
-    interval: Duration,
-    /// The ring that `running` and `last` belong to.
-    ring: u128,
-    running: Option<JoinHandle<bool>>,
-    last: Option<(bool, Instant)>,
+    mut is_obsolete: impl FnMut() -> bool,
+) -> Vec<&'a str> {
+    let variables = [
+        ("QDEVICE_CLUSTER", device.cluster.clone()),
+        ("QDEVICE_NODE", request.node.to_string()),
+        ("QDEVICE_MEMBERS", list(&request.members)),
+        ("QDEVICE_RING", request.sequence.to_string()),
+    ];
+    let start = |check: Check<'a>| {
+        (
+            check.name,
+            command::start(command::shell(check.script).envs(variables.clone()), check.input.as_bytes()),
+        )
+    };
+    let started: Vec<_> = checks(device).into_iter().map(start).collect();
+    let failed = started.into_iter().filter_map(|(name, running)| {
+        let code = running.ok().and_then(|it| it.end_when(|elapsed| elapsed >= limit || is_obsolete()).code);
+        (code != Some(0)).then_some(name)
+    });
+    failed.collect()
+}
+
+/// Is the second process. After each run it prints the sequence number of the ring and the names of the checks that fail.
+pub(crate) fn serve(device: &Device) -> anyhow::Result<()> {
+    let (lines, heuristics) = (lines_of(io::stdin()), &device.heuristics);
+    let interval = if heuristics.mode == HeuristicsMode::Sync { Duration::MAX } else { heuristics.interval };
+    let (mut next, mut request) = (lines.recv_timeout(Duration::MAX), None);
+    loop {
+        let limit = match next {
+            Ok(line) => {
+                request = Request::parse(&line);
+                heuristics.sync_timeout
+            }
+            Err(RecvTimeoutError::Timeout) => heuristics.timeout,
+            Err(RecvTimeoutError::Disconnected) => return Ok(()),
+        };
+        let request = request.as_ref().context("the device has sent no valid ring")?;
+        next = Err(RecvTimeoutError::Timeout);
+        let failed = failures(device, request, limit, || {
+            if next == Err(RecvTimeoutError::Timeout) {
+                next = lines.recv_timeout(Duration::ZERO);
+            }
+            next != Err(RecvTimeoutError::Timeout)
+        });
+        if next == Err(RecvTimeoutError::Timeout) {
+            writeln!(io::stdout(), "{} {}", request.sequence, failed.join(", "))?;
+            next = lines.recv_timeout(interval);
+        }
+    }
+}
+
+/// The first process's view of the checks.
+pub(crate) struct Checks {
+    /// There is no second process if there is nothing to check. It ends when its input is closed.
+    runner: Option<(Child, Receiver<String>)>,
+    sequence: u64,
+    passes: Option<bool>,
 }
 
 impl Checks {
-    pub(crate) fn of(file: &Section, settings: &Settings) -> anyhow::Result<Self> {
-        let get = |name: &str| {
-            file.get(&format!("quorum.device.{name}"))
-                .filter(|value| !value.is_empty())
-                .with_context(|| format!("the section quorum.device needs `{name}`"))
+    pub(crate) fn start(device: &Device, config: &Path) -> anyhow::Result<Self> {
+        let spawn = || {
+            let mut command = Command::new(std::env::current_exe()?);
+            command
+                .args(["--run-checks", "--config"])
+                .arg(config)
+                .stdin(Stdio::piped())
+                .stdout(Stdio::piped());
+            let mut child = command.spawn()?;
+            let lines = lines_of(child.stdout.take().context("it has no output")?);
+            anyhow::Ok((child, lines))
         };
-        let check = |name: &str, script: &str| Check {
-            name: name.to_owned(),
-            script: script.to_owned(),
-            input: String::new(),
-        };
-        let model = get("model")?;
-        let mode = get("heuristics.mode").unwrap_or(if model == "heuristics" { "on" } else { "off" });
-        let heuristics = file.sections("quorum.device.heuristics").into_iter().flat_map(Section::options);
-        let is_on = !matches!(mode, "off" | "no" | "0");
-        let mut all: Vec<_> = heuristics
-            .filter(|(name, _)| is_on && name.starts_with("exec_"))
-            .map(|(name, script)| check(name, script))
-            .collect();
-        match model {
-            "heuristics" if all.is_empty() => {
-                bail!("the section quorum.device.heuristics needs `exec_NAME: COMMAND`, and must not be off")
-            }
-            "net" | "heuristics" => {}
-            "command" => all.push(check("command", get("command")?)),
-            "http" => all.push(Check { input: format!("url = {:?}", get("url")?), ..check("url", HTTP) }),
-            _ => bail!("the model of the device must be net, heuristics, command or http"),
-        }
-        let time = |name: &str| {
-            file.number(&format!("quorum.device.heuristics.{name}"))
-                .map(|ms| ms.map_or(settings.heartbeat * 5 / 8, |ms| Duration::from_millis(ms.into())))
-        };
-        let interval = if mode == "sync" { Duration::MAX } else { time("interval")? };
+        let runner = (!checks(device).is_empty()).then(spawn).transpose();
         Ok(Self {
-            all,
-            cluster: settings.cluster.clone(),
-            limit: time("timeout")?,
-            interval,
-            ring: 0,
-            running: None,
-            last: None,
+            runner: runner.context("cannot start the process for the checks")?,
+            sequence: 0,
+            passes: None,
         })
     }
 
-    /// Returns whether all have passed in this ring, once that is known.
-    pub(crate) fn result(&mut self, node: u32, ring: &Ring) -> Option<bool> {
-        if self.ring != ring.id {
-            (self.ring, self.running, self.last) = (ring.id, None, None);
-        }
-        if let Some(done) = self.running.take_if(|thread| thread.is_finished()) {
-            self.last = Some((done.join().unwrap_or(false), Instant::now()));
-        }
-        if self.running.is_none() && self.last.is_none_or(|(_, at)| at.elapsed() > self.interval) {
-            let variables = [
-                ("QDEVICE_CLUSTER", self.cluster.clone()),
-                ("QDEVICE_NODE", node.to_string()),
-                ("QDEVICE_MEMBERS", list(&ring.members)),
-                ("QDEVICE_RING", (ring.id as u64).to_string()),
-            ];
-            let start = |check: &Check| {
-                (
-                    check.name.clone(),
-                    command::start(
-                        command::shell(&check.script).envs(variables.clone()),
-                        check.input.as_bytes(),
-                    ),
-                )
+    /// Has the checks run for a new ring.
+    pub(crate) fn enter(&mut self, node: u32, ring: &Ring) -> anyhow::Result<()> {
+        (self.sequence, self.passes) = (ring.id.sequence, None);
+        let Some(input) = self.runner.as_mut().and_then(|(child, _)| child.stdin.as_mut()) else {
+            return Ok(());
+        };
+        writeln!(input, "{node} {} {}", ring.id.sequence, list(&ring.members))
+            .context("the process for the checks has ended")
+    }
+
+    /// Returns whether all have passed in the present ring, once that is known.
+    pub(crate) fn result(&mut self) -> anyhow::Result<Option<bool>> {
+        let Some((_, lines)) = &self.runner else { return Ok(Some(true)) };
+        loop {
+            let line = match lines.try_recv() {
+                Ok(line) => line,
+                Err(TryRecvError::Empty) => return Ok(self.passes),
+                Err(TryRecvError::Disconnected) => bail!("the process for the checks has ended"),
             };
-            let (started, limit): (Vec<_>, _) = (self.all.iter().map(start).collect(), self.limit);
-            let has_failed_before = matches!(self.last, Some((false, _)));
-            self.running = Some(thread::spawn(move || {
-                let failed: Vec<_> = started
-                    .into_iter()
-                    .filter_map(|(name, running)| {
-                        (!running.is_ok_and(|it| it.end(limit).code == Some(0))).then_some(name)
-                    })
-                    .collect();
-                if !failed.is_empty() && !has_failed_before {
-                    tracing::info!("These checks fail: {}", failed.join(", "));
+            if let Some(failed) = line.strip_prefix(&format!("{} ", self.sequence)) {
+                if !failed.is_empty() && self.passes != Some(false) {
+                    tracing::info!("These checks fail: {failed}");
                 }
-                failed.is_empty()
-            }));
+                self.passes = Some(failed.is_empty());
+            }
         }
-        self.last.map(|(passes, _)| passes)
     }
 }

@@ -1,96 +1,159 @@
 //! The connection to the arbiter. Nothing here blocks, because corosync waits for the vote.
 
 use std::io::{self, ErrorKind, Read, Write};
-use std::net::{Shutdown, TcpStream, ToSocketAddrs};
+use std::net::{TcpStream, ToSocketAddrs};
+use std::path::Path;
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
-use fencelab_quorum::client::{Client, Settings};
-use fencelab_quorum::conf::Section;
-use fencelab_quorum::qnet::{Message, PORT, Ring};
+use fencelab_quorum::client::{Client, NodeState, Settings};
+use fencelab_quorum::qnet::{Body, Channel, Credentials, TlsMode};
+
+const CERTIFICATE: &str = "/etc/corosync/qdevice/net/fencelab.pem";
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+
+struct Connection {
+    stream: TcpStream,
+    channel: Channel,
+    client: Client,
+}
 
 pub(crate) struct Link {
-    address: (String, u16),
     settings: Settings,
+    credentials: Option<Credentials>,
+    /// Why a connection that is in clear text is so.
+    clear_text_reason: String,
     started: Instant,
     connecting: Option<JoinHandle<io::Result<TcpStream>>>,
-    connection: Option<(TcpStream, Vec<u8>, Client)>,
+    connection: Option<Connection>,
     /// corosync-qnetd gives the vote away as soon as a connection closes, so it stays open until corosync has dropped the vote.
-    failed: Option<TcpStream>,
+    failed: Option<Connection>,
     last_error: String,
 }
 
 impl Link {
-    pub(crate) fn of(file: &Section, settings: Settings) -> anyhow::Result<Option<Self>> {
-        if file.get("quorum.device.model") != Some("net") {
-            return Ok(None);
-        }
-        let host =
-            file.get("quorum.device.net.host").context("the section quorum.device.net needs `host`")?;
-        let port = file
-            .number("quorum.device.net.port")?
-            .map_or(Ok(PORT), u16::try_from)
-            .context("the port must be below 65536")?;
-        Ok(Some(Self {
-            address: (host.to_owned(), port),
+    /// Reads the certificate. Only with `tls: on` and without `--certificate` may there be none.
+    pub(crate) fn new(mut settings: Settings, certificate: Option<&Path>) -> anyhow::Result<Self> {
+        let path = certificate.unwrap_or(Path::new(CERTIFICATE));
+        let (credentials, clear_text_reason) = match settings.net.tls {
+            TlsMode::Off => (None, "the file has `tls: off`".to_owned()),
+            TlsMode::On if certificate.is_none() && matches!(path.try_exists(), Ok(false)) => {
+                settings.net.tls = TlsMode::Off;
+                (None, format!("{CERTIFICATE} is missing; fencelab-qdevice(1) says how to make it"))
+            }
+            TlsMode::On | TlsMode::Required => {
+                let pem = fencelab_host::file::text(path)
+                    .context("TLS needs a certificate; see fencelab-qdevice(1)")?;
+                let credentials = Credentials::for_node(pem.as_bytes(), &settings.cluster);
+                let reason = "the arbiter does not offer TLS; `tls: required` forbids this";
+                (Some(credentials.with_context(|| path.display().to_string())?), reason.to_owned())
+            }
+        };
+        Ok(Self {
             settings,
+            credentials,
+            clear_text_reason,
             started: Instant::now(),
             connecting: None,
             connection: None,
             failed: None,
             last_error: String::new(),
-        }))
+        })
     }
 
-    pub(crate) fn vote(&mut self, node: u32, ring: &Ring, passes: Option<bool>) -> Option<bool> {
-        self.advance(node, ring, passes).unwrap_or_else(|error| {
-            self.failed = self.connection.take().map(|(stream, ..)| stream);
-            if std::mem::replace(&mut self.last_error, error.to_string()) != self.last_error {
-                tracing::warn!("There is no vote from {} port {}: {error}", self.address.0, self.address.1);
-            }
+    /// Returns the vote for the ring, if there is one yet.
+    pub(crate) fn vote(&mut self, node: u32, state: NodeState<'_>) -> Option<bool> {
+        self.advance(node, state).unwrap_or_else(|error| {
+            self.fail(&error);
             Some(false)
         })
     }
 
-    fn advance(&mut self, node: u32, ring: &Ring, passes: Option<bool>) -> anyhow::Result<Option<bool>> {
+    fn fail(&mut self, error: &anyhow::Error) {
+        self.failed = self.connection.take();
+        if std::mem::replace(&mut self.last_error, error.to_string()) != self.last_error {
+            tracing::warn!(
+                "There is no vote from {} port {}: {error}",
+                self.settings.net.host,
+                self.settings.net.port
+            );
+        }
+    }
+
+    fn advance(&mut self, node: u32, state: NodeState<'_>) -> anyhow::Result<Option<bool>> {
         let now = self.started.elapsed();
         if let Some(Ok(stream)) = self.connecting.take_if(|thread| thread.is_finished()).map(JoinHandle::join)
         {
-            self.connection = Some((stream?, Vec::new(), Client::new(now, &self.settings, node)));
+            let client = Client::new(now, &self.settings, node);
+            self.connection = Some(Connection { stream: stream?, channel: Channel::default(), client });
         }
-        let Some((stream, received, client)) = &mut self.connection else {
-            let (address, limit) = (self.address.clone(), self.settings.heartbeat);
-            self.connecting.get_or_insert_with(|| thread::spawn(move || connect(&address, limit)));
+        let Some(Connection { stream, channel, client }) = &mut self.connection else {
+            if self.connecting.is_none() {
+                let settings = self.settings.clone();
+                self.connecting = Some(thread::spawn(move || connect(&settings)));
+            }
             return Ok(Some(false));
         };
-        let mut bytes = [0; 4096];
+        let mut bytes = [0; 16 << 10];
         match stream.read(&mut bytes) {
             Ok(0) => bail!("the arbiter has closed the connection"),
             Err(error) if error.kind() == ErrorKind::WouldBlock => {}
-            read => received.extend(&bytes[..read?]),
+            size => channel.feed(&bytes[..size?])?,
         }
-        while let Some(message) = Message::take(received)? {
+        let was_admitted = client.is_admitted();
+        while let Some(message) = channel.receive()? {
+            // TLS starts with the next flush, and no reply to what follows can be there yet.
+            if client.outbox.iter().any(|unsent| unsent.body == Body::StartTls) {
+                bail!("the arbiter goes on in clear text after it has offered TLS");
+            }
             client.receive(&message)?;
         }
-        client.tick(now, ring, passes)
+        if client.is_admitted() && !was_admitted {
+            self.last_error.clear();
+            if channel.is_encrypted() {
+                tracing::info!("Connected to the arbiter with TLS");
+            } else {
+                tracing::warn!("Connected to the arbiter in clear text, because {}", self.clear_text_reason);
+            }
+        }
+        Ok(client.tick(now, state)?)
     }
 
+    /// Sends what is due. corosync must have the last result of [`Self::vote`] by now, because the messages confirm it.
     pub(crate) fn flush(&mut self) {
-        self.failed = None;
-        if let Some((stream, _, client)) = &mut self.connection
-            && client.outbox.drain(..).any(|message| stream.write_all(&message.encode()).is_err())
-        {
-            let _ = stream.shutdown(Shutdown::Read);
+        if let Some(mut failed) = self.failed.take() {
+            // This is an alert of TLS, if anything.
+            let _ = failed.stream.write(&failed.channel.unsent);
+        }
+        if let Some(Err(error)) = self.connection.as_mut().map(|it| it.flush(self.credentials.as_ref())) {
+            self.fail(&error);
         }
     }
 }
 
-fn connect(address: &(String, u16), limit: Duration) -> io::Result<TcpStream> {
-    thread::sleep(limit / 8);
-    let mut stream = Err(ErrorKind::NotFound.into());
-    for address in address.to_socket_addrs()? {
-        stream = stream.or_else(|_| TcpStream::connect_timeout(&address, limit));
+impl Connection {
+    fn flush(&mut self, credentials: Option<&Credentials>) -> anyhow::Result<()> {
+        for message in self.client.outbox.drain(..) {
+            self.channel.send(&message)?;
+            if message.body == Body::StartTls {
+                self.channel.start_tls(credentials.context("there is no certificate")?.connection()?)?;
+            }
+        }
+        // The messages are small, so a full buffer means that the arbiter has long stopped reading.
+        Ok(self.stream.write_all(&std::mem::take(&mut self.channel.unsent))?)
+    }
+}
+
+fn connect(Settings { heartbeat, net, .. }: &Settings) -> io::Result<TcpStream> {
+    // This spaces out the attempts.
+    thread::sleep(PAUSE_MAX.min(*heartbeat / 8));
+    let mut stream = Err(io::Error::other("the host has no address of the allowed IP version"));
+    for address in
+        (net.host.as_str(), net.port).to_socket_addrs()?.filter(|address| net.ip_version.allows(address))
+    {
+        stream = stream
+            .or_else(|_| TcpStream::connect_timeout(&address, net.connect_timeout.unwrap_or(*heartbeat)));
     }
     let stream = stream?;
     stream.set_nodelay(true)?;

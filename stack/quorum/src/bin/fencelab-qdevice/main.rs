@@ -1,30 +1,32 @@
 //! A quorum device for corosync, whose vote comes from outside the cluster.
 
 mod checks;
+mod corosync;
 mod link;
 
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use clap::Parser;
-use fencelab_quorum::client::Settings;
-use fencelab_quorum::conf::Section;
-use fencelab_quorum::list;
+use fencelab_host::account::{Account, is_root};
+use fencelab_quorum::client::{NodeState, Settings};
+use fencelab_quorum::conf::{ConfigError, Section};
+use fencelab_quorum::device::{Device, Model};
 use fencelab_quorum::qnet::Ring;
 use fencelab_quorum::rules::Rules;
-use rust_corosync::votequorum::{self, Callbacks, Handle, RingId};
-use rust_corosync::{CsError, DispatchFlags, NodeId, TrackFlags, cfg};
+use fencelab_quorum::{Nodes, list};
+use tokio::signal::unix::{SignalKind, signal};
 
 use checks::Checks;
+use corosync::Corosync;
 use link::Link;
 
-/// corosync-qdevice has the same name, so that a cluster can change over node by node.
-const NAME: &str = "Qdevice";
-/// The callbacks of rust-corosync cannot capture anything.
-static NEW_RING: Mutex<Option<Ring>> = Mutex::new(None);
+const TICK: Duration = Duration::from_millis(25);
+/// An arbiter accepts the heartbeats that follow from these.
+const TIMEOUTS: RangeInclusive<Duration> = Duration::from_millis(1250)..=Duration::from_secs(150);
 
 /// Give corosync the vote of an arbiter, of heuristics, of a command or of an HTTP address.
 #[derive(Parser)]
@@ -33,93 +35,144 @@ struct Options {
     /// The configuration of corosync. Its section quorum.device says where the vote comes from.
     #[arg(short, long, value_name = "FILE", default_value = "/etc/corosync/corosync.conf")]
     config: PathBuf,
+    /// A PEM file with the cluster's key and certificate, and the certificate of the authority
+    /// [default: /etc/corosync/qdevice/net/fencelab.pem]
+    #[arg(long, value_name = "FILE")]
+    certificate: Option<PathBuf>,
+    /// The user to run as after connecting to corosync. Heuristics and commands keep the user that started the device.
+    #[arg(long, value_name = "NAME", default_value = "nobody")]
+    user: String,
+    /// Be the process that runs the checks.
+    #[arg(long, hide = true)]
+    run_checks: bool,
 }
 
 fn main() -> ExitCode {
     let options = Options::parse();
-    fencelab_host::daemon("qdevice", || run(&options.config))
-}
-
-fn note_ring(_: &Handle, _: u64, id: RingId, members: Vec<NodeId>) {
-    let id = u128::from(u32::from(id.nodeid)) << 64 | u128::from(id.seq);
-    *NEW_RING.lock().unwrap_or_else(PoisonError::into_inner) =
-        Some(Ring { id, members: members.into_iter().map(u32::from).collect() });
-}
-
-/// corosync refuses calls while it forms a ring.
-fn patiently<T>(call: impl Fn() -> Result<T, CsError>) -> Result<T, CsError> {
-    loop {
-        match call() {
-            Err(CsError::CsErrTryAgain) => std::thread::sleep(Duration::from_millis(100)),
-            result => return result,
-        }
+    if options.run_checks {
+        return fencelab_host::exit_code(
+            "qdevice",
+            read(&options.config).and_then(|(_, device)| checks::serve(&device)),
+        );
     }
+    fencelab_host::daemon("qdevice", || run(&options))
 }
 
-/// Returns the connection to corosync, and the id of this node.
-fn register(master_wins: bool) -> Result<(Handle, u32), CsError> {
-    let node =
-        cfg::local_get(&cfg::initialize(&cfg::Callbacks { corosync_cfg_shutdown_callback_fn: None })?)?;
-    let handle = votequorum::initialize(&Callbacks {
-        quorum_notification_fn: None,
-        nodelist_notification_fn: Some(note_ring),
-        expectedvotes_notification_fn: None,
-    })?;
-    votequorum::qdevice_register(&handle, NAME)?;
-    votequorum::qdevice_master_wins(&handle, NAME, master_wins)?;
-    votequorum::trackstart(&handle, 0, TrackFlags::Changes)?;
-    Ok((handle, node.into()))
-}
-
-fn run(path: &Path) -> anyhow::Result<()> {
+fn read(path: &Path) -> anyhow::Result<(Rules, Device)> {
     let text = fencelab_host::file::text(path)?;
-    let read = || {
+    let parse = || {
         let file = Section::parse(&text)?;
-        let settings = Settings::of(&file)?;
-        anyhow::Ok((
-            Rules::of(&file)?,
-            settings.heartbeat,
-            Checks::of(&file, &settings)?,
-            Link::of(&file, settings)?,
-        ))
+        let rules = Rules::of(&file)?;
+        let device = Device::of(&file)?.ok_or(ConfigError::MissingOption("quorum.device.model"))?;
+        ensure!(
+            TIMEOUTS.contains(&device.timeout),
+            "the timeout of the device must be between 1250 and 150000 ms"
+        );
+        Ok((rules, device))
     };
-    let (rules, heartbeat, mut checks, mut link) = read().with_context(|| path.display().to_string())?;
-    let (handle, node) = patiently(|| register(rules.master_wins))
-        .context("cannot register; corosync must run with this file, and the device as root")?;
-    tracing::info!("Registered at node {node}");
-    let (mut ring, mut cast, mut polled) = (Ring::default(), None, Instant::now());
+    parse().with_context(|| path.display().to_string())
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn run(options: &Options) -> anyhow::Result<()> {
+    let (rules, device) = read(&options.config)?;
+    device.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
+    let link = match &device.model {
+        Model::Net(net) => Some(Link::new(Settings::new(&device, net), options.certificate.as_deref())?),
+        Model::Heuristics | Model::Command(_) | Model::Http(_) => None,
+    };
+    let checks = Checks::start(&device, &options.config)?;
+    let corosync = Corosync::connect()
+        .context("cannot connect; corosync must run, and the device must start as root")?;
+    if is_root() {
+        Account::find(&options.user, None)?.drop_root()?;
+    }
+    let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+    let mut hangup = signal(SignalKind::hangup())?;
+    corosync.register(rules.master_wins).context("cannot register; corosync must run with this file")?;
+    tracing::info!("Registered at node {}", corosync.node);
+    let mut daemon = Daemon {
+        corosync,
+        checks,
+        link,
+        repeat_interval: device.heartbeat() / 4,
+        configured: rules.votes.into_keys().collect(),
+        ring: Ring::default(),
+        cast: None,
+    };
+    let mut result = Ok(());
     loop {
-        std::thread::sleep(Duration::from_millis(25));
-        votequorum::dispatch(&handle, DispatchFlags::All).context("corosync has ended")?;
-        if let Some(new) = NEW_RING.lock().unwrap_or_else(PoisonError::into_inner).take() {
-            (ring, cast) = (new, None);
-        }
-        if ring.members.is_empty() {
-            continue;
-        }
-        let passes = checks.result(node, &ring);
-        // Without a vote for a new ring, corosync waits and reports no quorum yet.
-        let vote = link.as_mut().map_or(passes, |link| link.vote(node, &ring, passes));
-        if let Some(vote) = vote.filter(|_| vote != cast || polled.elapsed() > heartbeat / 4) {
-            match votequorum::qdevice_poll(
-                &handle,
-                NAME,
-                vote,
-                &RingId { nodeid: ((ring.id >> 64) as u32).into(), seq: ring.id as u64 },
-            ) {
-                // The ring has just changed.
-                Err(CsError::CsErrMessageError | CsError::CsErrTryAgain) => continue,
-                result => result.context("corosync does not take the vote")?,
+        tokio::select! {
+            biased;
+            _ = terminate.recv() => {}
+            _ = interrupt.recv() => {}
+            _ = hangup.recv() => {}
+            // An error waits for one more tick, because a signal to all processes of the service ends the checks first.
+            () = tokio::time::sleep(TICK) => {
+                if result.is_err() {
+                    break;
+                }
+                result = daemon.tick();
+                continue;
             }
-            polled = Instant::now();
-            if cast.replace(vote) != Some(vote) {
+        }
+        result = Ok(());
+        break;
+    }
+    // The connection stays open until corosync has dropped the vote, because closing it lets the arbiter give the vote away.
+    match daemon.corosync.unregister() {
+        Ok(()) => tracing::info!("Unregistered"),
+        Err(error) if result.is_ok() => tracing::warn!("Cannot unregister: {error}"),
+        Err(_) => {}
+    }
+    tokio::time::sleep(TICK * 4).await;
+    result
+}
+
+struct Daemon {
+    corosync: Corosync,
+    checks: Checks,
+    link: Option<Link>,
+    /// The time after which a vote is cast again, so that corosync keeps it.
+    repeat_interval: Duration,
+    configured: Nodes,
+    ring: Ring,
+    /// The last vote that corosync has taken in this ring, and when.
+    cast: Option<(bool, Instant)>,
+}
+
+impl Daemon {
+    fn tick(&mut self) -> anyhow::Result<()> {
+        let node = self.corosync.node;
+        if let Some(ring) = self.corosync.new_ring().context("corosync has ended")? {
+            self.checks.enter(node, &ring)?;
+            (self.ring, self.cast) = (ring, None);
+        }
+        if self.ring.members.is_empty() {
+            return Ok(());
+        }
+        if let Some(nodes) = self.corosync.configured_nodes().filter(|nodes| *nodes != self.configured) {
+            tracing::info!("The cluster now has the nodes {}", list(&nodes));
+            self.configured = nodes;
+        }
+        let passes = self.checks.result()?;
+        let state = NodeState { configured: &self.configured, ring: &self.ring, passes };
+        // Without a vote for a new ring, corosync waits and reports no quorum yet.
+        if let Some(vote) = self.link.as_mut().map_or(passes, |link| link.vote(node, state))
+            && self.cast.is_none_or(|(cast, at)| cast != vote || at.elapsed() > self.repeat_interval)
+        {
+            if !self.corosync.cast(self.ring.id, vote).context("corosync does not take the vote")? {
+                return Ok(());
+            }
+            if self.cast.replace((vote, Instant::now())).is_none_or(|(before, _)| before != vote) {
                 tracing::info!(
                     "The partition {} has {} vote",
-                    list(&ring.members),
+                    list(&self.ring.members),
                     if vote { "the" } else { "no" }
                 );
             }
         }
-        link.iter_mut().for_each(Link::flush);
+        self.link.iter_mut().for_each(Link::flush);
+        Ok(())
     }
 }

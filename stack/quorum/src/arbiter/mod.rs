@@ -1,0 +1,12 @@
+//! Gives its vote to one partition of each cluster.
+//!
+//! A partition gets the vote only after every other node has confirmed that it has none, or has been silent for so long that it
+//! must have dropped it, or has closed its connection in a ring that no longer exists. After a restart, the arbiter assumes that
+//! every node has a vote.
+
+mod election;
+mod server;
+#[cfg(test)]
+mod tests;
+
+pub use server::{Arbiter, Ending, Output};

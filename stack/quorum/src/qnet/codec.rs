@@ -1,0 +1,518 @@
+//! Messages as bytes. A message and each of its fields consist of a type, a length and a value, in big-endian order.
+
+use std::time::Duration;
+
+use super::message::{
+    Algorithm, Body, HeuristicsResult, Init, ListKind, Message, NodeList, Options, Refusal, Ring, RingId,
+    TieBreaker, TlsMode, Verdict, Vote,
+};
+use crate::Nodes;
+
+const HEADER_SIZE: usize = 6;
+/// The longest body of a message. corosync-qdevice refuses an arbiter that allows less.
+const BODY_MAX: u32 = 1 << 15;
+
+/// Why bytes are no message.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
+#[expect(missing_docs, reason = "the messages describe the variants")]
+pub enum DecodeError {
+    #[error("the peer announces a message of {0} bytes; it does not speak the protocol of qnetd")]
+    TooLong(u32),
+    #[error("a message has the unknown type {0}")]
+    UnknownKind(u16),
+    #[error("a field is longer than its message")]
+    Truncated,
+    #[error("a message lacks the field {0}")]
+    MissingField(u16),
+    #[error("the field {0} has a wrong size or an unknown value")]
+    BadField(u16),
+}
+
+impl From<DecodeError> for Refusal {
+    fn from(error: DecodeError) -> Self {
+        match error {
+            DecodeError::TooLong(_) => Self::TooLong,
+            DecodeError::UnknownKind(_) => Self::UnknownMessage,
+            DecodeError::MissingField(_) => Self::MissingField,
+            DecodeError::BadField(field) if field == Field::Algorithm as u16 => Self::Algorithm,
+            DecodeError::Truncated | DecodeError::BadField(_) => Self::Undecodable,
+        }
+    }
+}
+
+/// The types of messages.
+mod kind {
+    pub(super) const PREINIT: u16 = 0;
+    pub(super) const PREINIT_REPLY: u16 = 1;
+    pub(super) const START_TLS: u16 = 2;
+    pub(super) const INIT: u16 = 3;
+    pub(super) const INIT_REPLY: u16 = 4;
+    pub(super) const ERROR: u16 = 5;
+    pub(super) const SET_OPTION: u16 = 6;
+    pub(super) const SET_OPTION_REPLY: u16 = 7;
+    pub(super) const ECHO: u16 = 8;
+    pub(super) const ECHO_REPLY: u16 = 9;
+    pub(super) const NODE_LIST: u16 = 10;
+    pub(super) const NODE_LIST_REPLY: u16 = 11;
+    pub(super) const ASK: u16 = 12;
+    pub(super) const ASK_REPLY: u16 = 13;
+    pub(super) const VOTE: u16 = 14;
+    pub(super) const VOTE_REPLY: u16 = 15;
+    pub(super) const HEURISTICS: u16 = 16;
+    pub(super) const HEURISTICS_REPLY: u16 = 17;
+}
+
+/// The types of fields. The protocol has a receiver skip those that it does not know.
+#[derive(Clone, Copy)]
+enum Field {
+    Sequence = 0,
+    Cluster = 1,
+    Tls = 2,
+    NeedsCertificate = 3,
+    KnownKinds = 4,
+    KnownFields = 5,
+    Error = 6,
+    RequestMax = 7,
+    ReplyMax = 8,
+    NodeId = 9,
+    KnownAlgorithms = 10,
+    Algorithm = 11,
+    Heartbeat = 12,
+    Ring = 13,
+    Node = 17,
+    ListKind = 18,
+    Vote = 19,
+    TieBreaker = 21,
+    Heuristics = 22,
+    KeepsActive = 23,
+}
+
+/// The value of a field.
+trait Value: Sized {
+    fn to_bytes(&self) -> Vec<u8>;
+    fn from_bytes(bytes: &[u8]) -> Option<Self>;
+}
+
+macro_rules! numbers {
+    ($($number:ty),*) => {$(
+        impl Value for $number {
+            fn to_bytes(&self) -> Vec<u8> {
+                self.to_be_bytes().to_vec()
+            }
+
+            fn from_bytes(bytes: &[u8]) -> Option<Self> {
+                bytes.try_into().ok().map(Self::from_be_bytes)
+            }
+        }
+    )*};
+}
+
+numbers!(u8, u16, u32, u64);
+
+/// Implements [`Value`] by a table of codes.
+macro_rules! codes {
+    ($name:ty as $number:ty { $($code:literal => $value:tt $(:: $variant:ident)?),* }) => {
+        impl Value for $name {
+            fn to_bytes(&self) -> Vec<u8> {
+                <$number>::to_bytes(&match self { $($value $(:: $variant)? => $code),* })
+            }
+
+            fn from_bytes(bytes: &[u8]) -> Option<Self> {
+                match <$number>::from_bytes(bytes)? {
+                    $($code => Some($value $(:: $variant)?),)*
+                    _ => None,
+                }
+            }
+        }
+    };
+}
+
+codes!(bool as u8 { 0 => false, 1 => true });
+codes!(TlsMode as u8 { 0 => Self::Off, 1 => Self::On, 2 => Self::Required });
+codes!(Algorithm as u16 { 1 => Self::Ffsplit, 3 => Self::Lms });
+codes!(ListKind as u8 { 0 => Self::FirstConfigured, 1 => Self::Configured, 2 => Self::Membership, 3 => Self::Quorum });
+codes!(Vote as u8 { 1 => Self::Yes, 2 => Self::No, 3 => Self::AskLater, 4 => Self::Wait, 5 => Self::Unchanged });
+codes!(HeuristicsResult as u8 { 0 => Self::Undefined, 1 => Self::Pass, 2 => Self::Fail });
+
+const REFUSALS: [(u16, Refusal); 14] = [
+    (3, Refusal::TlsRequired),
+    (4, Refusal::UnknownMessage),
+    (5, Refusal::TooLong),
+    (7, Refusal::MissingField),
+    (8, Refusal::Unexpected),
+    (9, Refusal::Undecodable),
+    (10, Refusal::Internal),
+    (12, Refusal::Algorithm),
+    (13, Refusal::Heartbeat),
+    (15, Refusal::OtherTieBreaker),
+    (16, Refusal::OtherAlgorithm),
+    (17, Refusal::DuplicateNode),
+    (18, Refusal::BadConfiguration),
+    (19, Refusal::BadMembership),
+];
+
+impl Value for Result<(), Refusal> {
+    fn to_bytes(&self) -> Vec<u8> {
+        let code = match self {
+            Ok(()) => 0,
+            Err(Refusal::Other(code)) => *code,
+            Err(refusal) => {
+                REFUSALS.iter().find(|(_, known)| known == refusal).map_or(u16::MAX, |(code, _)| *code)
+            }
+        };
+        code.to_bytes()
+    }
+
+    fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        let code = u16::from_bytes(bytes)?;
+        let refusal =
+            REFUSALS.iter().find(|(known, _)| *known == code).map_or(Refusal::Other(code), |known| known.1);
+        Some(if code == 0 { Ok(()) } else { Err(refusal) })
+    }
+}
+
+impl Value for String {
+    fn to_bytes(&self) -> Vec<u8> {
+        self.as_bytes().to_vec()
+    }
+
+    fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        Self::from_utf8(bytes.to_vec()).ok()
+    }
+}
+
+impl Value for Duration {
+    fn to_bytes(&self) -> Vec<u8> {
+        u32::try_from(self.as_millis()).unwrap_or(u32::MAX).to_bytes()
+    }
+
+    fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        u32::from_bytes(bytes).map(|milliseconds| Self::from_millis(milliseconds.into()))
+    }
+}
+
+impl Value for RingId {
+    fn to_bytes(&self) -> Vec<u8> {
+        [self.representative.to_bytes(), self.sequence.to_bytes()].concat()
+    }
+
+    fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        let (representative, sequence) = bytes.split_at_checked(4)?;
+        Some(Self { representative: u32::from_bytes(representative)?, sequence: u64::from_bytes(sequence)? })
+    }
+}
+
+impl Value for TieBreaker {
+    fn to_bytes(&self) -> Vec<u8> {
+        let (mode, id) = match self {
+            Self::Lowest => (1, 0),
+            Self::Highest => (2, 0),
+            Self::Node(id) => (3, *id),
+        };
+        [vec![mode], id.to_bytes()].concat()
+    }
+
+    fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        let (mode, id) = bytes.split_first()?;
+        match (mode, u32::from_bytes(id)?) {
+            (1, _) => Some(Self::Lowest),
+            (2, _) => Some(Self::Highest),
+            (3, id) => Some(Self::Node(id)),
+            _ => None,
+        }
+    }
+}
+
+#[derive(Default)]
+struct FieldWriter(Vec<u8>);
+
+impl FieldWriter {
+    fn bytes(mut self, field: Field, value: &[u8]) -> Self {
+        self.0.extend([&(field as u16).to_be_bytes(), &(value.len() as u16).to_be_bytes(), value].concat());
+        self
+    }
+
+    fn put(self, field: Field, value: &impl Value) -> Self {
+        self.bytes(field, &value.to_bytes())
+    }
+
+    fn optional(self, field: Field, value: Option<impl Value>) -> Self {
+        value.iter().fold(self, |fields, value| fields.put(field, value))
+    }
+
+    fn list(self, field: Field, values: impl IntoIterator<Item = impl Value>) -> Self {
+        self.bytes(field, &values.into_iter().flat_map(|value| value.to_bytes()).collect::<Vec<_>>())
+    }
+
+    fn abilities(self) -> Self {
+        self.list(Field::KnownKinds, 0..=kind::HEURISTICS_REPLY)
+            .list(Field::KnownFields, 0..=Field::KeepsActive as u16)
+    }
+
+    fn nodes(self, nodes: &Nodes) -> Self {
+        nodes
+            .iter()
+            .fold(self, |fields, id| fields.bytes(Field::Node, &Self::default().put(Field::NodeId, id).0))
+    }
+
+    fn options(self, options: &Options) -> Self {
+        self.optional(Field::Heartbeat, options.heartbeat).optional(Field::KeepsActive, options.keeps_active)
+    }
+
+    fn verdict(self, verdict: &Verdict) -> Self {
+        self.put(Field::Ring, &verdict.ring).put(Field::Vote, &verdict.vote)
+    }
+
+    fn node_list(self, list: &NodeList) -> Self {
+        let fields = self.put(Field::ListKind, &list.kind());
+        match list {
+            NodeList::FirstConfigured(nodes) | NodeList::Configured(nodes) => fields.nodes(nodes),
+            NodeList::Membership(ring, result) => {
+                fields.put(Field::Ring, &ring.id).nodes(&ring.members).optional(
+                    Field::Heuristics,
+                    Some(*result).filter(|result| *result != HeuristicsResult::Undefined),
+                )
+            }
+            NodeList::Quorum => fields,
+        }
+    }
+
+    fn init(self, init: &Init) -> Self {
+        self.abilities()
+            .put(Field::NodeId, &init.node)
+            .put(Field::Ring, &init.ring)
+            .put(Field::Algorithm, &init.algorithm)
+            .put(Field::TieBreaker, &init.tie_breaker)
+            .put(Field::Heartbeat, &init.heartbeat)
+    }
+
+    fn init_reply(self, result: &Result<(), Refusal>) -> Self {
+        self.put(Field::Error, result)
+            .abilities()
+            .list(Field::KnownAlgorithms, [Algorithm::Ffsplit, Algorithm::Lms])
+            .put(Field::RequestMax, &BODY_MAX)
+            .put(Field::ReplyMax, &BODY_MAX)
+    }
+}
+
+struct FieldReader<'a>(Vec<(u16, &'a [u8])>);
+
+impl<'a> FieldReader<'a> {
+    fn new(mut bytes: &'a [u8]) -> Result<Self, DecodeError> {
+        let mut fields = Vec::new();
+        while !bytes.is_empty() {
+            let (&[a, b, c, d], rest) = bytes.split_first_chunk().ok_or(DecodeError::Truncated)?;
+            let value;
+            (value, bytes) =
+                rest.split_at_checked(u16::from_be_bytes([c, d]).into()).ok_or(DecodeError::Truncated)?;
+            fields.push((u16::from_be_bytes([a, b]), value));
+        }
+        Ok(Self(fields))
+    }
+
+    fn all(&self, field: Field) -> impl Iterator<Item = &'a [u8]> {
+        self.0.iter().filter(move |(own, _)| *own == field as u16).map(|(_, value)| *value)
+    }
+
+    fn optional<T: Value>(&self, field: Field) -> Result<Option<T>, DecodeError> {
+        self.all(field)
+            .last()
+            .map(|bytes| T::from_bytes(bytes).ok_or(DecodeError::BadField(field as u16)))
+            .transpose()
+    }
+
+    fn get<T: Value>(&self, field: Field) -> Result<T, DecodeError> {
+        self.optional(field)?.ok_or(DecodeError::MissingField(field as u16))
+    }
+
+    fn nodes(&self) -> Result<Nodes, DecodeError> {
+        self.all(Field::Node).map(|node| FieldReader::new(node)?.get::<u32>(Field::NodeId)).collect()
+    }
+
+    fn options(&self) -> Result<Options, DecodeError> {
+        Ok(Options {
+            heartbeat: self.optional(Field::Heartbeat)?,
+            keeps_active: self.optional(Field::KeepsActive)?,
+        })
+    }
+
+    fn verdict(&self) -> Result<Verdict, DecodeError> {
+        Ok(Verdict { ring: self.get(Field::Ring)?, vote: self.get(Field::Vote)? })
+    }
+
+    fn node_list(&self) -> Result<NodeList, DecodeError> {
+        Ok(match self.get(Field::ListKind)? {
+            ListKind::FirstConfigured => NodeList::FirstConfigured(self.nodes()?),
+            ListKind::Configured => NodeList::Configured(self.nodes()?),
+            ListKind::Membership => NodeList::Membership(
+                Ring { id: self.get(Field::Ring)?, members: self.nodes()? },
+                self.optional(Field::Heuristics)?.unwrap_or(HeuristicsResult::Undefined),
+            ),
+            ListKind::Quorum => NodeList::Quorum,
+        })
+    }
+
+    fn body(&self, kind: u16) -> Result<Body, DecodeError> {
+        Ok(match kind {
+            kind::PREINIT => Body::Preinit(self.get(Field::Cluster)?),
+            kind::PREINIT_REPLY => {
+                Body::PreinitReply(self.get(Field::Tls)?, self.get(Field::NeedsCertificate)?)
+            }
+            kind::START_TLS => Body::StartTls,
+            kind::INIT => Body::Init(Init {
+                node: self.get(Field::NodeId)?,
+                ring: self.get(Field::Ring)?,
+                algorithm: self.get(Field::Algorithm)?,
+                tie_breaker: self.get(Field::TieBreaker)?,
+                heartbeat: self.get(Field::Heartbeat)?,
+            }),
+            kind::INIT_REPLY => Body::InitReply(self.get(Field::Error)?),
+            kind::ERROR => {
+                let result: Result<(), Refusal> = self.get(Field::Error)?;
+                Body::Error(result.err().ok_or(DecodeError::BadField(Field::Error as u16))?)
+            }
+            kind::SET_OPTION => Body::SetOption(self.options()?),
+            kind::SET_OPTION_REPLY => Body::SetOptionReply(self.options()?),
+            kind::ECHO => Body::Echo,
+            kind::ECHO_REPLY => Body::EchoReply,
+            kind::NODE_LIST => Body::NodeList(self.node_list()?),
+            kind::NODE_LIST_REPLY => Body::NodeListReply(self.get(Field::ListKind)?, self.verdict()?),
+            kind::ASK => Body::Ask,
+            kind::ASK_REPLY => Body::AskReply(self.verdict()?),
+            kind::VOTE => Body::Vote(self.verdict()?),
+            kind::VOTE_REPLY => Body::VoteReply,
+            kind::HEURISTICS => Body::Heuristics(self.get(Field::Heuristics)?),
+            kind::HEURISTICS_REPLY => Body::HeuristicsReply(self.get(Field::Heuristics)?, self.verdict()?),
+            _ => return Err(DecodeError::UnknownKind(kind)),
+        })
+    }
+}
+
+impl Message {
+    /// Returns the bytes to send.
+    #[must_use]
+    pub fn encode(&self) -> Vec<u8> {
+        let fields = FieldWriter::default().optional(Field::Sequence, self.sequence);
+        let (kind, FieldWriter(body)) = match &self.body {
+            Body::Preinit(cluster) => (kind::PREINIT, fields.put(Field::Cluster, cluster)),
+            Body::PreinitReply(tls, needs_certificate) => (
+                kind::PREINIT_REPLY,
+                fields.put(Field::Tls, tls).put(Field::NeedsCertificate, needs_certificate),
+            ),
+            Body::StartTls => (kind::START_TLS, fields),
+            Body::Init(init) => (kind::INIT, fields.init(init)),
+            Body::InitReply(result) => (kind::INIT_REPLY, fields.init_reply(result)),
+            Body::Error(refusal) => (kind::ERROR, fields.put(Field::Error, &Err::<(), _>(*refusal))),
+            Body::SetOption(options) => (kind::SET_OPTION, fields.options(options)),
+            Body::SetOptionReply(options) => (kind::SET_OPTION_REPLY, fields.options(options)),
+            Body::Echo => (kind::ECHO, fields),
+            Body::EchoReply => (kind::ECHO_REPLY, fields),
+            Body::NodeList(list) => (kind::NODE_LIST, fields.node_list(list)),
+            Body::NodeListReply(list, verdict) => {
+                (kind::NODE_LIST_REPLY, fields.put(Field::ListKind, list).verdict(verdict))
+            }
+            Body::Ask => (kind::ASK, fields),
+            Body::AskReply(verdict) => (kind::ASK_REPLY, fields.verdict(verdict)),
+            Body::Vote(verdict) => (kind::VOTE, fields.verdict(verdict)),
+            Body::VoteReply => (kind::VOTE_REPLY, fields),
+            Body::Heuristics(result) => (kind::HEURISTICS, fields.put(Field::Heuristics, result)),
+            Body::HeuristicsReply(result, verdict) => {
+                (kind::HEURISTICS_REPLY, fields.put(Field::Heuristics, result).verdict(verdict))
+            }
+        };
+        [kind.to_bytes(), (body.len() as u32).to_bytes(), body].concat()
+    }
+
+    /// Takes the first message out of received bytes, if it is complete.
+    ///
+    /// # Errors
+    /// It is longer than 32 KiB, or is not understood.
+    pub fn take(received: &mut Vec<u8>) -> Result<Option<Self>, DecodeError> {
+        let Some(&[a, b, ref size @ ..]) = received.first_chunk::<HEADER_SIZE>() else { return Ok(None) };
+        let size = u32::from_be_bytes(*size);
+        if size > BODY_MAX {
+            return Err(DecodeError::TooLong(size));
+        }
+        let end = HEADER_SIZE + size as usize;
+        if received.len() < end {
+            return Ok(None);
+        }
+        let body: Vec<u8> = received.drain(..end).skip(HEADER_SIZE).collect();
+        let fields = FieldReader::new(&body)?;
+        Ok(Some(Self {
+            sequence: fields.optional(Field::Sequence)?,
+            body: fields.body(u16::from_be_bytes([a, b]))?,
+        }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn decode(hex: &str) -> Result<Option<Body>, DecodeError> {
+        let mut bytes = data_encoding::HEXLOWER.decode(hex.replace(' ', "").as_bytes()).unwrap();
+        Ok(Message::take(&mut bytes)?.map(|message| message.body))
+    }
+
+    #[test]
+    fn each_message_survives_encoding() {
+        let ring = RingId { representative: 1, sequence: 1 << 40 };
+        let (verdict, nodes) = (Verdict { ring, vote: Vote::Wait }, Nodes::from([1, u32::MAX]));
+        let options = Options { heartbeat: Some(Duration::from_secs(8)), keeps_active: Some(false) };
+        let membership =
+            |result| Body::NodeList(NodeList::Membership(Ring { id: ring, members: nodes.clone() }, result));
+        let (algorithm, tie_breaker, heartbeat) =
+            (Algorithm::Lms, TieBreaker::Node(9), Duration::from_secs(1));
+        let bodies = [
+            Body::Preinit("lab".to_owned()),
+            Body::PreinitReply(TlsMode::Required, true),
+            Body::StartTls,
+            Body::Init(Init { node: 2, ring, algorithm, tie_breaker, heartbeat }),
+            Body::InitReply(Ok(())),
+            Body::InitReply(Err(Refusal::Other(99))),
+            Body::SetOption(options),
+            Body::SetOptionReply(Options { heartbeat: None, ..options }),
+            Body::Echo,
+            Body::EchoReply,
+            Body::NodeList(NodeList::FirstConfigured(nodes.clone())),
+            Body::NodeList(NodeList::Configured(nodes.clone())),
+            membership(HeuristicsResult::Undefined),
+            membership(HeuristicsResult::Fail),
+            Body::NodeList(NodeList::Quorum),
+            Body::NodeListReply(ListKind::Membership, verdict),
+            Body::Ask,
+            Body::AskReply(verdict),
+            Body::Vote(verdict),
+            Body::VoteReply,
+            Body::Heuristics(HeuristicsResult::Pass),
+            Body::HeuristicsReply(HeuristicsResult::Pass, verdict),
+        ];
+        for body in bodies.into_iter().chain(REFUSALS.map(|(_, refusal)| Body::Error(refusal))) {
+            let message = Message { sequence: Some(7), body };
+            let mut bytes = message.encode();
+            assert_eq!(Message::take(&mut bytes[..bytes.len() - 1].to_vec()), Ok(None));
+            assert_eq!((Message::take(&mut bytes), bytes), (Ok(Some(message)), Vec::new()));
+        }
+    }
+
+    #[test]
+    fn what_is_not_understood_is_refused() {
+        for (hex, expected) in [
+            ("0008 00000005 0063 0001 ff", Ok(Some(Body::Echo))),
+            ("0008 00008001", Err(DecodeError::TooLong(0x8001))),
+            ("0012 00000000", Err(DecodeError::UnknownKind(18))),
+            ("0008 00000002 0000", Err(DecodeError::Truncated)),
+            ("0008 00000005 0000 0004 01", Err(DecodeError::Truncated)),
+            ("0008 00000005 0000 0001 01", Err(DecodeError::BadField(0))),
+            ("0000 00000000", Err(DecodeError::MissingField(1))),
+            ("0000 00000005 0001 0001 ff", Err(DecodeError::BadField(1))),
+            ("0010 00000005 0016 0001 03", Err(DecodeError::BadField(22))),
+            ("000a 00000005 0012 0001 04", Err(DecodeError::BadField(18))),
+            ("000a 00000009 0012 0001 00 0011 0000", Err(DecodeError::MissingField(9))),
+            ("0005 00000006 0006 0002 0000", Err(DecodeError::BadField(6))),
+        ] {
+            assert_eq!(decode(hex), expected, "{hex}");
+        }
+    }
+}

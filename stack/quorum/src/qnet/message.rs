@@ -1,0 +1,257 @@
+//! The messages and their values.
+
+use std::time::Duration;
+
+use crate::Nodes;
+
+/// The identity of a membership of corosync.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub struct RingId {
+    /// The node that represents it.
+    pub representative: u32,
+    /// A number that is higher than that of each earlier ring of its members.
+    pub sequence: u64,
+}
+
+/// A membership of corosync.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct Ring {
+    /// Its identity.
+    pub id: RingId,
+    /// Its nodes.
+    pub members: Nodes,
+}
+
+impl Ring {
+    /// Returns whether a member of `older` has moved on to this ring, which means that `older` no longer works.
+    pub(crate) fn supersedes(&self, older: &Self) -> bool {
+        self.id.sequence > older.id.sequence && !self.members.is_disjoint(&older.members)
+    }
+}
+
+/// How an arbiter chooses.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Algorithm {
+    /// A partition needs at least half of the nodes.
+    Ffsplit,
+    /// Any partition can get the vote.
+    Lms,
+}
+
+/// The node whose partition wins a tie.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum TieBreaker {
+    /// The one with the lowest id.
+    Lowest,
+    /// The one with the highest id.
+    Highest,
+    /// The one with this id.
+    Node(u32),
+}
+
+impl TieBreaker {
+    /// Returns that node. The ids must ascend.
+    pub(crate) fn among(self, mut ids: impl DoubleEndedIterator<Item = u32>) -> Option<u32> {
+        match self {
+            Self::Lowest => ids.next(),
+            Self::Highest => ids.next_back(),
+            Self::Node(id) => Some(id),
+        }
+    }
+}
+
+/// Whether one side of a connection uses TLS.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, clap::ValueEnum)]
+pub enum TlsMode {
+    /// Never.
+    Off,
+    /// If the other side can.
+    On,
+    /// Always.
+    Required,
+}
+
+/// The result of a node's heuristics.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum HeuristicsResult {
+    /// It has none.
+    Undefined,
+    /// All have passed.
+    Pass,
+    /// One has failed.
+    Fail,
+}
+
+/// What an arbiter says about its vote.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Vote {
+    /// The node has it.
+    Yes,
+    /// The node does not have it.
+    No,
+    /// The node should ask again.
+    AskLater,
+    /// The arbiter will send its decision.
+    Wait,
+    /// The last decision stands.
+    Unchanged,
+}
+
+/// A vote, and the ring in which it counts.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct Verdict {
+    /// The ring.
+    pub ring: RingId,
+    /// The vote.
+    pub vote: Vote,
+}
+
+/// How a node introduces itself.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct Init {
+    /// Its id.
+    pub node: u32,
+    /// Its ring.
+    pub ring: RingId,
+    /// The algorithm of its cluster.
+    pub algorithm: Algorithm,
+    /// The tie breaker of its cluster.
+    pub tie_breaker: TieBreaker,
+    /// The longest time between two of its messages.
+    pub heartbeat: Duration,
+}
+
+/// The settings that a node can change later.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct Options {
+    /// The longest time between two of its messages.
+    pub heartbeat: Option<Duration>,
+    /// Whether the partition with the vote wins a tie.
+    pub keeps_active: Option<bool>,
+}
+
+/// What a list of nodes is about.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[expect(missing_docs, reason = "NodeList describes the variants")]
+pub enum ListKind {
+    FirstConfigured,
+    Configured,
+    Membership,
+    Quorum,
+}
+
+/// A list of nodes that a device sends.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum NodeList {
+    /// The nodes of the configuration, at the start of a connection.
+    FirstConfigured(Nodes),
+    /// The nodes of the configuration, after a change.
+    Configured(Nodes),
+    /// A new ring, and the result of the heuristics in it.
+    Membership(Ring, HeuristicsResult),
+    /// The view of votequorum. No rule here reads it.
+    Quorum,
+}
+
+impl NodeList {
+    pub(crate) fn kind(&self) -> ListKind {
+        match self {
+            Self::FirstConfigured(_) => ListKind::FirstConfigured,
+            Self::Configured(_) => ListKind::Configured,
+            Self::Membership(..) => ListKind::Membership,
+            Self::Quorum => ListKind::Quorum,
+        }
+    }
+}
+
+/// Why an arbiter refuses a message.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
+#[expect(missing_docs, reason = "the messages describe the variants")]
+pub enum Refusal {
+    #[error("the arbiter requires TLS, with a certificate that names the cluster")]
+    TlsRequired,
+    #[error("the type of the message is not known")]
+    UnknownMessage,
+    #[error("the message is too long")]
+    TooLong,
+    #[error("a field is missing")]
+    MissingField,
+    #[error("the message is not expected now")]
+    Unexpected,
+    #[error("the message cannot be decoded")]
+    Undecodable,
+    #[error("the arbiter has no room for another node or cluster, or has failed")]
+    Internal,
+    #[error("the algorithm must be ffsplit or lms")]
+    Algorithm,
+    #[error("the heartbeat must be between 1 and 120 s")]
+    Heartbeat,
+    #[error("other nodes have another tie_breaker")]
+    OtherTieBreaker,
+    #[error("other nodes have another algorithm")]
+    OtherAlgorithm,
+    #[error("a node with this id and cluster_name is connected already")]
+    DuplicateNode,
+    #[error("the list of configured nodes is too long, or lacks the sender")]
+    BadConfiguration,
+    #[error("the list of members is too long, or lacks the sender")]
+    BadMembership,
+    #[error("error {0}; see the log of the arbiter")]
+    Other(u16),
+}
+
+/// What a message says.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum Body {
+    /// A device names its cluster.
+    Preinit(String),
+    /// The arbiter says whether it uses TLS, and whether it then needs the node's certificate.
+    PreinitReply(TlsMode, bool),
+    /// All further bytes are TLS.
+    StartTls,
+    /// A node introduces itself.
+    Init(Init),
+    /// The arbiter admits the node, or refuses it.
+    InitReply(Result<(), Refusal>),
+    /// The arbiter refuses another message.
+    Error(Refusal),
+    /// A node changes settings.
+    SetOption(Options),
+    /// The arbiter confirms them.
+    SetOptionReply(Options),
+    /// A node shows that it lives.
+    Echo,
+    /// The arbiter shows that it lives.
+    EchoReply,
+    /// A node sends a list.
+    NodeList(NodeList),
+    /// The arbiter confirms a list.
+    NodeListReply(ListKind, Verdict),
+    /// A node asks for the vote.
+    Ask,
+    /// The arbiter answers that question.
+    AskReply(Verdict),
+    /// The arbiter sends a decision.
+    Vote(Verdict),
+    /// The node confirms that corosync has that decision.
+    VoteReply,
+    /// The result of a node's heuristics has changed.
+    Heuristics(HeuristicsResult),
+    /// The arbiter confirms that result.
+    HeuristicsReply(HeuristicsResult, Verdict),
+}
+
+/// A message.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Message {
+    /// The number of a request, which its reply repeats.
+    pub sequence: Option<u32>,
+    /// What it says.
+    pub body: Body,
+}
+
+impl Message {
+    pub(crate) fn reply(&self, body: Body) -> Self {
+        Self { sequence: self.sequence, body }
+    }
+}

@@ -1,0 +1,354 @@
+//! Certificates as qnetd uses them: one authority signs those of the arbiter and of all clusters.
+//!
+//! They have no alternative names, so the common name says who the peer is.
+
+use std::sync::Arc;
+
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::{Resumption, verify_server_cert_signed_by_trust_anchor};
+use rustls::crypto::{
+    CryptoProvider, WebPkiSupportedAlgorithms, ring, verify_tls12_signature, verify_tls13_signature,
+};
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
+use rustls::server::{NoServerSessionStorage, ParsedCertificate, VerifierBuilderError, WebPkiClientVerifier};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{
+    CertificateError, ClientConfig, ClientConnection, Connection, DigitallySignedStruct, RootCertStore,
+    ServerConfig, ServerConnection, SignatureScheme,
+};
+
+use super::server_name::CIPHER_SUITES;
+
+/// The common name that corosync-qdevice expects of its arbiter.
+const ARBITER_NAME: &str = "Qnetd Server";
+
+/// Why a PEM file cannot be used. No message quotes the file, because it holds a key.
+#[derive(Debug, thiserror::Error)]
+#[expect(missing_docs, reason = "the messages describe the variants")]
+pub enum CredentialsError {
+    #[error("it has no private key in PEM without a password")]
+    NoKey,
+    #[error("a certificate in it is not valid PEM")]
+    BadCertificate,
+    #[error("it has no certificate for its private key")]
+    NoCertificate,
+    #[error("it lacks the certificate of the authority")]
+    NoAuthority(#[from] VerifierBuilderError),
+    #[error("its certificate must have the common name {expected:?}, not {found:?}")]
+    WrongName { expected: String, found: String },
+    #[error("its key or a certificate cannot be used: {0}")]
+    Unusable(#[from] rustls::Error),
+}
+
+/// The key and certificate of a node or an arbiter, and the authority that it trusts.
+#[derive(Clone)]
+pub struct Credentials(Side);
+
+#[derive(Clone)]
+enum Side {
+    Node(Arc<ClientConfig>),
+    Arbiter(Arc<ServerConfig>),
+}
+
+impl Credentials {
+    /// Reads the PEM file of a cluster.
+    ///
+    /// # Errors
+    /// It lacks the key, the certificate with the name of the cluster, or the authority.
+    pub fn for_node(pem: &[u8], cluster: &str) -> Result<Self, CredentialsError> {
+        let (identity, authorities) = read_bundle(pem, cluster)?;
+        let provider = provider();
+        let verifier =
+            ArbiterVerifier { authorities, algorithms: provider.signature_verification_algorithms };
+        let mut config = ClientConfig::builder_with_provider(provider)
+            .with_safe_default_protocol_versions()?
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(verifier))
+            .with_client_cert_resolver(identity);
+        config.resumption = Resumption::disabled();
+        Ok(Self(Side::Node(Arc::new(config))))
+    }
+
+    /// Reads the PEM file of an arbiter, which then asks every node for its certificate.
+    ///
+    /// # Errors
+    /// It lacks the key, the certificate with the name `Qnetd Server`, or the authority.
+    pub fn for_arbiter(pem: &[u8]) -> Result<Self, CredentialsError> {
+        let (identity, authorities) = read_bundle(pem, ARBITER_NAME)?;
+        let provider = Arc::new(CryptoProvider {
+            cipher_suites: CIPHER_SUITES.clone(),
+            ..Arc::unwrap_or_clone(provider())
+        });
+        let verifier =
+            WebPkiClientVerifier::builder_with_provider(Arc::new(authorities), provider.clone()).build()?;
+        let mut config = ServerConfig::builder_with_provider(provider)
+            .with_safe_default_protocol_versions()?
+            .with_client_cert_verifier(verifier)
+            .with_cert_resolver(identity);
+        config.session_storage = Arc::new(NoServerSessionStorage {});
+        config.send_tls13_tickets = 0;
+        Ok(Self(Side::Arbiter(Arc::new(config))))
+    }
+
+    /// Returns this side of a new connection, for [`super::Channel::start_tls`].
+    ///
+    /// # Errors
+    /// The system has no random numbers.
+    pub fn connection(&self) -> Result<Connection, rustls::Error> {
+        Ok(match &self.0 {
+            // The verifier does not use this name, and an address is not sent to the server.
+            Side::Node(config) => {
+                ClientConnection::new(config.clone(), ServerName::from(std::net::Ipv4Addr::UNSPECIFIED))?
+                    .into()
+            }
+            Side::Arbiter(config) => ServerConnection::new(config.clone())?.into(),
+        })
+    }
+}
+
+fn provider() -> Arc<CryptoProvider> {
+    #[expect(
+        deprecated,
+        reason = "it lacks post-quantum algorithms, which the certificates of qnetd do not use either"
+    )]
+    Arc::new(ring::default_provider())
+}
+
+/// Returns the key with its certificate, and all other certificates as authorities. Their order does not matter.
+fn read_bundle(pem: &[u8], name: &str) -> Result<(Arc<SingleCertAndKey>, RootCertStore), CredentialsError> {
+    let key = PrivateKeyDer::from_pem_slice(pem).map_err(|_| CredentialsError::NoKey)?;
+    let key = provider().key_provider.load_private_key(key)?;
+    let (mut identity, mut authorities) = (None, RootCertStore::empty());
+    for certificate in CertificateDer::pem_slice_iter(pem) {
+        let certificate = certificate.map_err(|_| CredentialsError::BadCertificate)?;
+        let pair = CertifiedKey::new(vec![certificate.clone()], key.clone());
+        if pair.keys_match().is_err() {
+            authorities.add(certificate)?;
+        } else if has_name(&certificate, name) {
+            identity = Some(pair);
+        } else {
+            let found = common_name(&certificate).unwrap_or_default().to_owned();
+            return Err(CredentialsError::WrongName { expected: name.to_owned(), found });
+        }
+    }
+    let identity = identity.ok_or(CredentialsError::NoCertificate)?;
+    if authorities.is_empty() {
+        return Err(VerifierBuilderError::NoRootAnchors.into());
+    }
+    Ok((Arc::new(identity.into()), authorities))
+}
+
+/// Returns the tag and the content of each DER value in a row.
+fn der_values(mut bytes: &[u8]) -> impl Iterator<Item = (u8, &[u8])> {
+    std::iter::from_fn(move || {
+        let (size, rest) = match bytes {
+            [_, 0x81, size, rest @ ..] => (usize::from(*size), rest),
+            [_, 0x82, high, low, rest @ ..] => (usize::from(u16::from_be_bytes([*high, *low])), rest),
+            [_, size @ 0..=0x7f, rest @ ..] => (usize::from(*size), rest),
+            _ => return None,
+        };
+        let (tag, content) = (bytes[0], rest.get(..size)?);
+        bytes = &rest[size..];
+        Some((tag, content))
+    })
+}
+
+/// Returns the common name of a certificate's subject, if there is exactly one (RFC 5280 §4.1).
+pub(super) fn common_name(certificate: &[u8]) -> Option<&str> {
+    const SEQUENCE: u8 = 0x30;
+    const COMMON_NAME: (u8, &[u8]) = (0x06, &[0x55, 0x04, 0x03]);
+    let (_, signed) = der_values(der_values(certificate).next()?.1).next()?;
+    // The sequences before the subject are the algorithm, the issuer and the validity.
+    let (_, subject) = der_values(signed).filter(|(tag, _)| *tag == SEQUENCE).nth(3)?;
+    let attributes = der_values(subject).flat_map(|(_, set)| der_values(set));
+    let mut names = attributes.filter_map(|(_, attribute)| {
+        let mut parts = der_values(attribute);
+        (parts.next()? == COMMON_NAME).then(|| parts.next()).flatten()
+    });
+    let (_, name) = names.next().filter(|_| names.next().is_none())?;
+    str::from_utf8(name).ok()
+}
+
+fn has_name(certificate: &[u8], name: &str) -> bool {
+    common_name(certificate).is_some_and(|own| own.eq_ignore_ascii_case(name))
+}
+
+/// Checks an arbiter's certificate as rustls does, but compares the common name instead of the name of the host.
+#[derive(Debug)]
+struct ArbiterVerifier {
+    authorities: RootCertStore,
+    algorithms: WebPkiSupportedAlgorithms,
+}
+
+impl ServerCertVerifier for ArbiterVerifier {
+    fn verify_server_cert(
+        &self,
+        certificate: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        _: &ServerName<'_>,
+        _: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, rustls::Error> {
+        let parsed = ParsedCertificate::try_from(certificate)?;
+        verify_server_cert_signed_by_trust_anchor(
+            &parsed,
+            &self.authorities,
+            intermediates,
+            now,
+            self.algorithms.all,
+        )?;
+        if !has_name(certificate, ARBITER_NAME) {
+            return Err(CertificateError::NotValidForName.into());
+        }
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        verify_tls12_signature(message, certificate, signature, &self.algorithms)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        verify_tls13_signature(message, certificate, signature, &self.algorithms)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.algorithms.supported_schemes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rcgen::{BasicConstraints, CertificateParams, DistinguishedName, DnType, IsCa, Issuer, KeyPair};
+
+    use super::*;
+    use crate::qnet::{Body, Channel, ChannelError, Message};
+
+    fn pem(label: &str, der: &[u8]) -> String {
+        format!("-----BEGIN {label}-----\n{}\n-----END {label}-----\n", data_encoding::BASE64.encode(der))
+    }
+
+    fn named(name: &str) -> CertificateParams {
+        let mut parameters = CertificateParams::default();
+        parameters.distinguished_name = DistinguishedName::new();
+        parameters.distinguished_name.push(DnType::OrganizationName, "Qnetd Server");
+        parameters.distinguished_name.push(DnType::CommonName, name);
+        parameters
+    }
+
+    struct Authority {
+        issuer: Issuer<'static, KeyPair>,
+        certificate: String,
+    }
+
+    impl Authority {
+        fn new() -> Self {
+            let (mut parameters, key) = (named("QNet CA"), KeyPair::generate().unwrap());
+            parameters.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+            let certificate = pem("CERTIFICATE", parameters.self_signed(&key).unwrap().der());
+            Self { issuer: Issuer::new(parameters, key), certificate }
+        }
+
+        /// Returns a new key and its certificate.
+        fn sign(&self, parameters: &CertificateParams) -> [String; 2] {
+            let key = KeyPair::generate().unwrap();
+            let certificate = parameters.signed_by(&key, &self.issuer).unwrap();
+            [pem("PRIVATE KEY", &key.serialize_der()), pem("CERTIFICATE", certificate.der())]
+        }
+
+        fn bundle(&self, signer: &Self, parameters: &CertificateParams) -> Vec<u8> {
+            (self.certificate.clone() + &signer.sign(parameters).concat()).into_bytes()
+        }
+    }
+
+    /// Sends one message from a node to an arbiter, and returns the name under which it arrives.
+    fn exchange(node: &Credentials, arbiter: &Credentials) -> Result<Option<String>, ChannelError> {
+        let message = |body| Message { sequence: Some(1), body };
+        let (mut client, mut server) = (Channel::default(), Channel::default());
+        client.send(&message(Body::StartTls))?;
+        client.start_tls(node.connection()?)?;
+        client.send(&message(Body::Echo))?;
+        server.feed(&std::mem::take(&mut client.unsent))?;
+        assert_eq!(server.receive()?, Some(message(Body::StartTls)));
+        server.start_tls(arbiter.connection()?)?;
+        assert_eq!(server.peer_name(), None);
+        client.feed(&std::mem::take(&mut server.unsent))?;
+        server.feed(&client.unsent)?;
+        assert_eq!(server.receive()?, Some(message(Body::Echo)));
+        Ok(server.peer_name())
+    }
+
+    #[test]
+    fn both_sides_need_a_valid_certificate_of_the_authority() {
+        let (ours, other) = (Authority::new(), Authority::new());
+        let (lab, server, mut expired) = (named("lab"), named(ARBITER_NAME), named("lab"));
+        expired.not_after = rcgen::date_time_ymd(2000, 1, 1);
+        for (node_signer, node, arbiter_signer, expected) in [
+            (&ours, &lab, &ours, Ok("lab")),
+            (&other, &lab, &ours, Err("BadSignature")),
+            (&ours, &lab, &other, Err("BadSignature")),
+            (&ours, &expired, &ours, Err("expired")),
+        ] {
+            let node = Credentials::for_node(&ours.bundle(node_signer, node), "lab").unwrap();
+            let arbiter = Credentials::for_arbiter(&ours.bundle(arbiter_signer, &server)).unwrap();
+            match (exchange(&node, &arbiter), expected) {
+                (Ok(name), Ok(expected)) => assert_eq!(name.as_deref(), Some(expected)),
+                (Err(error), Err(words)) => assert!(error.to_string().contains(words), "{error}"),
+                (result, _) => panic!("{result:?} instead of {expected:?}"),
+            }
+        }
+    }
+
+    #[test]
+    fn the_certificate_of_a_cluster_does_not_pass_for_that_of_the_arbiter() {
+        let authority = Authority::new();
+        let (_, authorities) = read_bundle(&authority.bundle(&authority, &named("lab")), "lab").unwrap();
+        let verifier =
+            ArbiterVerifier { authorities, algorithms: provider().signature_verification_algorithms };
+        for (name, is_accepted) in [(ARBITER_NAME, true), ("lab", false)] {
+            let [_, certificate] = authority.sign(&named(name));
+            let certificate = CertificateDer::from_pem_slice(certificate.as_bytes()).unwrap();
+            let host = ServerName::try_from("lab").unwrap();
+            assert_eq!(
+                verifier.verify_server_cert(&certificate, &[], &host, &[], UnixTime::now()).is_ok(),
+                is_accepted
+            );
+        }
+    }
+
+    #[test]
+    fn clear_text_after_the_start_of_tls_is_refused() {
+        let authority = Authority::new();
+        let arbiter = Credentials::for_arbiter(&authority.bundle(&authority, &named(ARBITER_NAME))).unwrap();
+        let mut channel = Channel::default();
+        channel.feed(&Message { sequence: None, body: Body::Echo }.encode()).unwrap();
+        assert!(matches!(channel.start_tls(arbiter.connection().unwrap()), Err(ChannelError::Tls(_))));
+        assert_eq!(channel.receive(), Ok(None));
+    }
+
+    #[test]
+    fn an_incomplete_file_is_refused_at_once() {
+        let authority = Authority::new();
+        let ([key, own], [_, foreign]) = (authority.sign(&named("lab")), authority.sign(&named("lab")));
+        for (parts, cluster, words) in [
+            (&[&own, &authority.certificate][..], "lab", "no private key"),
+            (&[&key, &foreign, &authority.certificate], "lab", "no certificate for its private key"),
+            (&[&key, &own], "lab", "lacks the certificate of the authority"),
+            (&[&key, &own, &authority.certificate], "shop", "the common name \"shop\", not \"lab\""),
+        ] {
+            let text: String = parts.iter().map(|part| part.as_str()).collect();
+            let error = Credentials::for_node(text.as_bytes(), cluster).err().unwrap().to_string();
+            assert!(error.contains(words), "{error}");
+        }
+    }
+}

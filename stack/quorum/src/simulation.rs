@@ -1,0 +1,343 @@
+//! A cluster with its quorum device, as `fencelab quorum` plays it.
+//!
+//! The answers of corosync-qnetd can depend on the order in which the nodes report, so a step can have several outcomes.
+
+use std::rc::Rc;
+
+use crate::Nodes;
+use crate::cluster::Cluster;
+use crate::conf::{ConfigError, Conflict, Section};
+use crate::device::{Device, HeuristicsMode, Model, NetOptions};
+use crate::qnet::{Algorithm, HeuristicsResult, TieBreaker};
+use crate::qnetd::{Qnetd, Report, Votes};
+use crate::rules::Rules;
+use crate::step::{Step, StepError};
+
+const OUTCOMES_MAX: usize = 256;
+
+/// A file that can be simulated.
+#[derive(Debug)]
+pub struct Setup {
+    /// The rules of votequorum.
+    pub rules: Rules,
+    /// What is ignored in the file, and what the simulation assumes.
+    pub warnings: Vec<String>,
+    device: Option<Device>,
+    nodes: Nodes,
+}
+
+impl Setup {
+    /// Reads a file.
+    ///
+    /// # Errors
+    /// corosync or its device would not start with it, or it has a value whose effect is not known.
+    pub fn of(file: &Section) -> Result<Self, ConfigError> {
+        let (mut rules, device) = (Rules::of(file)?, Device::of(file)?);
+        let nodes: Nodes = rules.votes.keys().copied().collect();
+        let mut warnings = rules.warnings.clone();
+        warnings.extend(device.iter().flat_map(|device| device.warnings.clone()));
+        match device.as_ref().map(|device| &device.model) {
+            Some(Model::Net(net)) => {
+                check_net(file, &rules, net)?;
+                if std::mem::take(&mut rules.master_wins) {
+                    warnings.push("corosync-qdevice ignores master_wins in the file".to_owned());
+                }
+            }
+            Some(Model::Command(_) | Model::Http(_)) => warnings.push(
+                "the vote of this device cannot be predicted; it is assumed to stay with the largest partition that had it, until --vote says otherwise"
+                    .to_owned(),
+            ),
+            Some(Model::Heuristics) | None => {}
+        }
+        Ok(Self { rules, warnings, device, nodes })
+    }
+
+    /// Returns where the vote of the device comes from, if there is one.
+    #[must_use]
+    pub fn model(&self) -> Option<&Model> {
+        self.device.as_ref().map(|device| &device.model)
+    }
+
+    fn heuristics_mode(&self) -> HeuristicsMode {
+        match &self.device {
+            Some(Device { model: Model::Net(_) | Model::Heuristics, heuristics, .. })
+                if !heuristics.commands.is_empty() =>
+            {
+                heuristics.mode
+            }
+            _ => HeuristicsMode::Off,
+        }
+    }
+}
+
+/// Refuses what corosync-qdevice refuses, and a tie breaker that would leave the choice to chance.
+fn check_net(file: &Section, rules: &Rules, net: &NetOptions) -> Result<(), ConfigError> {
+    for name in ["timeout", "sync_timeout", "interval"] {
+        file.read(
+            &format!("quorum.device.heuristics.{name}"),
+            "1000 or more for corosync-qdevice",
+            |text| text.parse::<u32>().ok().filter(|milliseconds| *milliseconds >= 1000),
+        )?;
+    }
+    let has_single_votes =
+        file.number("quorum.device.votes")? == Some(1) && rules.votes.values().all(|votes| *votes == 1);
+    if file.sections("nodelist.node").is_empty() {
+        Err(Conflict::DeviceWithoutNodeList.into())
+    } else if net.algorithm == Algorithm::Ffsplit && !has_single_votes {
+        Err(Conflict::FfsplitVotes.into())
+    } else if matches!(net.tie_breaker, TieBreaker::Node(id) if !rules.votes.contains_key(&id)) {
+        Err(Conflict::UnknownTieBreaker.into())
+    } else {
+        Ok(())
+    }
+}
+
+/// One state that the cluster can be in.
+#[derive(Clone, Debug)]
+pub struct Outcome<'a> {
+    setup: &'a Setup,
+    /// The nodes.
+    pub cluster: Cluster<'a>,
+    qnetd: Qnetd,
+    /// The nodes that cannot reach the arbiter.
+    cut_off: Nodes,
+    /// The nodes whose heuristics fail.
+    failing: Nodes,
+}
+
+impl PartialEq for Outcome<'_> {
+    fn eq(&self, other: &Self) -> bool {
+        (&self.cluster, &self.qnetd, &self.cut_off, &self.failing)
+            == (&other.cluster, &other.qnetd, &other.cut_off, &other.failing)
+    }
+}
+
+/// Which orders of reports are played.
+#[derive(Clone, Copy, PartialEq)]
+enum Orders {
+    First,
+    All,
+}
+
+impl<'a> Outcome<'a> {
+    /// Returns a cluster whose nodes are all down.
+    #[must_use]
+    pub fn cold(setup: &'a Setup) -> Self {
+        let cluster = Cluster::cold(&setup.rules);
+        Self { setup, cluster, qnetd: Qnetd::default(), cut_off: Nodes::new(), failing: Nodes::new() }
+    }
+
+    /// Returns a cluster whose nodes all run together, with the vote of the device if there is one.
+    #[must_use]
+    pub fn whole(setup: &'a Setup) -> Self {
+        let mut outcome = Self { cluster: Cluster::whole(&setup.rules), ..Self::cold(setup) };
+        if let Some(Model::Net(net)) = setup.model() {
+            outcome.connect_devices(net);
+        }
+        outcome
+    }
+
+    /// Returns one outcome of a step. This is quicker than [`take_step`], and gives the first of its outcomes.
+    ///
+    /// # Errors
+    /// The step is not possible now.
+    pub fn after(self, step: &Step) -> Result<Self, StepError> {
+        step.parts()
+            .iter()
+            .try_fold(self, |outcome, part| Ok(outcome.take(part, Orders::First)?.swap_remove(0)))
+    }
+
+    /// Returns at least one outcome.
+    fn take(mut self, step: &Step, orders: Orders) -> Result<Vec<Self>, StepError> {
+        let (model, mode) = (self.setup.model(), self.setup.heuristics_mode());
+        match step {
+            Step::LoseArbiter(_) | Step::ReachArbiter(_) if !matches!(model, Some(Model::Net(_))) => {
+                return Err(StepError::NoArbiter);
+            }
+            Step::FailHeuristics(_) | Step::PassHeuristics(_) if mode == HeuristicsMode::Off => {
+                return Err(StepError::NoHeuristics);
+            }
+            Step::LoseArbiter(nodes) => self.cut_off.extend(nodes),
+            Step::ReachArbiter(nodes) => self.cut_off = &self.cut_off - nodes,
+            Step::FailHeuristics(nodes) => self.failing.extend(nodes),
+            Step::PassHeuristics(nodes) => self.failing = &self.failing - nodes,
+            _ => {}
+        }
+        if let Some(Model::Net(net)) = model {
+            return self.take_with_arbiter(net, step, orders);
+        }
+        let were_running = self.cluster.running();
+        let moved = self.change_rings(step)?;
+        if model.is_some() {
+            moved.difference(&were_running).for_each(|id| self.cluster.announce(*id));
+        }
+        match (model, step) {
+            (Some(Model::Heuristics), Step::FailHeuristics(nodes) | Step::PassHeuristics(nodes))
+                if mode == HeuristicsMode::On =>
+            {
+                self.vote_by_heuristics(nodes);
+            }
+            (Some(Model::Heuristics), _) => self.vote_by_heuristics(&moved),
+            (Some(_), _) if !moved.is_empty() => {
+                let winner = self.cluster.largest_ring(|voter| voter.decision().of_device > 0);
+                self.setup.nodes.iter().for_each(|id| self.cluster.vote(*id, winner.contains(id)));
+            }
+            _ => {}
+        }
+        Ok(vec![self])
+    }
+
+    /// Gives a step to votequorum, and returns the nodes that are in a new ring afterwards.
+    fn change_rings(&mut self, step: &Step) -> Result<Nodes, StepError> {
+        let before = self.cluster.rings();
+        self.cluster.take(step)?;
+        Ok(self.cluster.rings().difference(&before).flatten().copied().collect())
+    }
+
+    fn vote_by_heuristics(&mut self, nodes: &Nodes) {
+        nodes.iter().for_each(|id| self.cluster.vote(*id, !self.failing.contains(id)));
+    }
+
+    fn heuristics(&self, id: u32) -> HeuristicsResult {
+        match self.setup.heuristics_mode() {
+            HeuristicsMode::Off => HeuristicsResult::Undefined,
+            _ if self.failing.contains(&id) => HeuristicsResult::Fail,
+            _ => HeuristicsResult::Pass,
+        }
+    }
+
+    fn is_quorate(&self, id: u32) -> bool {
+        self.cluster.voters.get(&id).is_some_and(|voter| voter.decision().is_quorate())
+    }
+
+    fn quorate(&self) -> Nodes {
+        self.cluster.running().into_iter().filter(|id| self.is_quorate(*id)).collect()
+    }
+
+    fn ring_report(&self, id: u32) -> Report {
+        match self.cluster.voters.get(&id) {
+            Some(voter) => Report::Ring(Rc::clone(voter.ring()), self.heuristics(id)),
+            None => Report::Closed,
+        }
+    }
+
+    fn cast(&mut self, votes: Votes) {
+        votes.into_iter().for_each(|(id, vote)| self.cluster.vote(id, vote));
+    }
+
+    fn report(&mut self, net: &NetOptions, id: u32, report: &Report) {
+        let votes = self.qnetd.receive(net, &self.setup.nodes, id, report);
+        self.cast(votes);
+    }
+
+    /// Connects the devices that can reach the arbiter, one after the other.
+    fn connect_devices(&mut self, net: &NetOptions) {
+        for id in &self.cluster.running() - &self.cut_off {
+            if !self.qnetd.is_connected(id) {
+                self.report(net, id, &self.ring_report(id));
+                self.report(net, id, &Report::Quorum);
+            }
+        }
+    }
+
+    fn take_with_arbiter(
+        mut self,
+        net: &NetOptions,
+        step: &Step,
+        orders: Orders,
+    ) -> Result<Vec<Self>, StepError> {
+        let (were_running, were_quorate) = (self.cluster.running(), self.quorate());
+        match step {
+            Step::Vote(nodes) => {
+                self.cluster.take(step)?;
+                self.qnetd.assume_vote(nodes);
+                return Ok(vec![self]);
+            }
+            Step::LoseArbiter(nodes) | Step::Leave(nodes) => {
+                // corosync-qdevice relies on wait_for_all to keep a second partition from becoming quorate.
+                let may_keep_vote = matches!(step, Step::LoseArbiter(_))
+                    && net.algorithm == Algorithm::Lms
+                    && self.setup.rules.wait_for_all;
+                for &id in nodes {
+                    if !(may_keep_vote && self.is_quorate(id)) {
+                        self.cluster.vote(id, false);
+                    }
+                    self.report(net, id, &Report::Closed);
+                }
+            }
+            Step::FailHeuristics(nodes) | Step::PassHeuristics(nodes)
+                if self.setup.heuristics_mode() == HeuristicsMode::On =>
+            {
+                nodes.iter().for_each(|id| self.report(net, *id, &Report::Heuristics(self.heuristics(*id))));
+            }
+            _ => {}
+        }
+        let moved = self.change_rings(step)?;
+        let running = self.cluster.running();
+        let reporters = Vec::from_iter(&moved | &(&were_running - &running));
+        let finish = |mut outcome: Self, order: &[u32]| {
+            for &id in order {
+                if outcome.qnetd.is_connected(id) {
+                    outcome.report(net, id, &outcome.ring_report(id));
+                } else {
+                    outcome.cluster.vote(id, false);
+                }
+            }
+            let votes = outcome.qnetd.answer_waiting(net);
+            outcome.cast(votes);
+            let notified = &moved | &(&were_quorate ^ &outcome.quorate());
+            notified.iter().for_each(|id| outcome.report(net, *id, &Report::Quorum));
+            running.difference(&were_running).for_each(|id| outcome.cluster.announce(*id));
+            outcome.connect_devices(net);
+            outcome
+        };
+        if orders == Orders::First {
+            return Ok(vec![finish(self, &reporters)]);
+        }
+        let mut outcomes = Vec::new();
+        for order in self.orders(net, &reporters) {
+            add_outcome(&mut outcomes, finish(self.clone(), &order))?;
+        }
+        Ok(outcomes)
+    }
+
+    /// Returns the orders of reports that can make a difference: one node of each kind is first or last, and so is its ring.
+    fn orders(&self, net: &NetOptions, reporters: &[u32]) -> Vec<Vec<u32>> {
+        let ring = |id: &u32| self.cluster.voters.get(id).map(|voter| voter.ring());
+        let (mut orders, mut kinds) = (vec![reporters.to_vec()], Vec::new());
+        for last in reporters {
+            let kind = (ring(last), self.heuristics(*last), self.qnetd.traits(net, *last));
+            if !kinds.contains(&kind) {
+                kinds.push(kind);
+                let mut order = reporters.to_vec();
+                order.sort_by_key(|id| (ring(id) == ring(last), id == last));
+                orders.extend([order.iter().rev().copied().collect(), order]);
+            }
+        }
+        orders
+    }
+}
+
+fn add_outcome<'a>(outcomes: &mut Vec<Outcome<'a>>, outcome: Outcome<'a>) -> Result<(), StepError> {
+    if !outcomes.contains(&outcome) {
+        outcomes.push(outcome);
+    }
+    if outcomes.len() > OUTCOMES_MAX { Err(StepError::TooManyOutcomes(OUTCOMES_MAX)) } else { Ok(()) }
+}
+
+/// Returns the outcomes that a step can have, starting from any of `before`. Its nodes must all be in the file.
+///
+/// # Errors
+/// The step is not possible in one of them.
+pub fn take_step<'a>(before: &[Outcome<'a>], step: &Step) -> Result<Vec<Outcome<'a>>, StepError> {
+    step.parts().iter().try_fold(before.to_vec(), |before, part| {
+        let mut outcomes = Vec::new();
+        for outcome in before {
+            outcome
+                .take(part, Orders::All)?
+                .into_iter()
+                .try_for_each(|next| add_outcome(&mut outcomes, next))?;
+        }
+        Ok(outcomes)
+    })
+}

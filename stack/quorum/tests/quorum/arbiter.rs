@@ -1,0 +1,113 @@
+//! The program `fencelab-arbiter` on loopback.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
+use std::process::{Child, ChildStderr, Command, Stdio};
+use std::time::Duration;
+
+use fencelab_quorum::qnet::{Algorithm, Body, Init, Message, Refusal, RingId, TieBreaker, TlsMode};
+
+struct Arbiter {
+    process: Child,
+    address: String,
+    /// What it has logged up to now, and the rest.
+    log: (String, BufReader<ChildStderr>),
+}
+
+impl Arbiter {
+    /// Starts it with so few descriptors that a test can use them up.
+    fn start() -> Self {
+        let mut process = Command::new("sh")
+            .args([
+                "-c",
+                "ulimit -n 40 && exec \"$0\" --listen 127.0.0.1:0 --tls off",
+                env!("CARGO_BIN_EXE_fencelab-arbiter"),
+            ])
+            .envs([("FENCELAB_BLACKBOX", "off"), ("FENCELAB_LOG", "info")])
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let log = (String::new(), BufReader::new(process.stderr.take().unwrap()));
+        let mut arbiter = Self { process, address: String::new(), log };
+        arbiter.address = arbiter.await_log("Listening on ");
+        arbiter
+    }
+
+    /// Returns what follows some words in the log.
+    fn await_log(&mut self, words: &str) -> String {
+        let (text, rest) = &mut self.log;
+        while !text.contains(words) {
+            assert!(rest.read_line(text).unwrap() > 0, "{text}");
+        }
+        text.split_once(words).unwrap().1.trim().to_owned()
+    }
+
+    fn connect(&self) -> TcpStream {
+        TcpStream::connect(&self.address).unwrap()
+    }
+
+    fn admit(&self, node: u32) -> TcpStream {
+        let stream = self.connect();
+        assert_eq!(
+            ask(&stream, Body::Preinit("lab".to_owned())),
+            Some(Body::PreinitReply(TlsMode::Off, false))
+        );
+        let (algorithm, tie_breaker, heartbeat) =
+            (Algorithm::Lms, TieBreaker::Lowest, Duration::from_secs(120));
+        let init = Init { node, ring: RingId::default(), algorithm, tie_breaker, heartbeat };
+        assert_eq!(ask(&stream, Body::Init(init)), Some(Body::InitReply(Ok(()))));
+        stream
+    }
+}
+
+impl Drop for Arbiter {
+    fn drop(&mut self) {
+        let _ = self.process.kill().and_then(|()| self.process.wait());
+    }
+}
+
+/// Returns the next message, unless the connection ends first.
+fn answer(mut stream: &TcpStream) -> Option<Body> {
+    let (mut received, mut byte) = (Vec::new(), [0]);
+    loop {
+        stream.read_exact(&mut byte).ok()?;
+        received.extend(byte);
+        if let Some(message) = Message::take(&mut received).unwrap() {
+            return Some(message.body);
+        }
+    }
+}
+
+fn ask(mut stream: &TcpStream, body: Body) -> Option<Body> {
+    stream.write_all(&Message { sequence: Some(1), body }.encode()).ok()?;
+    answer(stream)
+}
+
+#[test]
+fn idle_connections_make_room_and_admitted_nodes_stay() {
+    let arbiter = Arbiter::start();
+    let first = arbiter.admit(1);
+    let idle: Vec<_> = (0..100).map(|_| arbiter.connect()).collect();
+    arbiter.admit(2);
+    assert_eq!(ask(&first, Body::Echo), Some(Body::EchoReply));
+    assert_eq!(ask(&idle[0], Body::Preinit("lab".to_owned())), None);
+}
+
+#[test]
+fn other_protocols_are_refused_with_the_reason() {
+    let arbiter = Arbiter::start();
+    let mut stream = arbiter.connect();
+    stream.write_all(b"GET / HTTP/1.1\r\n\r\n").unwrap();
+    assert_eq!([answer(&stream), answer(&stream)], [Some(Body::Error(Refusal::TooLong)), None]);
+}
+
+#[test]
+fn it_is_not_root_and_warns_of_clear_text() {
+    let mut arbiter = Arbiter::start();
+    let status = std::fs::read_to_string(format!("/proc/{}/status", arbiter.process.id())).unwrap();
+    let users = status.lines().find(|line| line.starts_with("Uid:")).unwrap();
+    assert!(users.split_whitespace().all(|id| id != "0"), "{users}");
+    assert!(arbiter.log.0.contains("WARN Nodes can connect in clear text"), "{}", arbiter.log.0);
+    arbiter.admit(1);
+    arbiter.await_log("WARN Connection 1 claims to be node 1");
+}

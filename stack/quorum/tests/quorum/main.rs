@@ -1,0 +1,4 @@
+//! The library and the arbiter from outside.
+
+mod arbiter;
+mod steps;
