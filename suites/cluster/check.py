@@ -95,10 +95,11 @@ def replace_agents(cibs: list[Path]) -> None:
     """Hides every fence agent behind one that has its metadata, and knows every node."""
     used = {"fence_legacy"}
     for cib in cibs:
-        used.update(re.findall(r'type="(fence_\w+)"', cib.read_text()))
+        types = (it.get("type", "") for it in ElementTree.parse(cib).iterfind(".//*[@class='stonith']"))
+        used.update(name for name in types if re.fullmatch(r"\w+", name))
     for name in used | {path.name for path in Path("/usr/sbin").glob("fence_*")}:
         real = Path("/usr/sbin", name)
-        is_known = name in used and name != "fence_legacy" and real.exists()
+        is_known = name in used and name.startswith("fence_") and name != "fence_legacy" and real.exists()
         (WORK / "metadata" / name).write_text(run(real, "-o", "metadata").stdout if is_known else USUAL_METADATA)
         (WORK / "sbin" / name).write_text(AGENT)
         (WORK / "sbin" / name).chmod(0o755)

@@ -54,7 +54,7 @@ pub(crate) enum Hardware {
     Other,
 }
 
-const HARDWARE: [(Hardware, &str); 5] = [
+const HARDWARE: [(Hardware, &str); 4] = [
     (
         Hardware::Bmc,
         "alom amt drac drac5 idrac ilo ilo2 ilo3 ilo3_ssh ilo4 ilo4_ssh ilo5 ilo5_ssh ilo_mp ilo_ssh imm ipmilan ipmilanplus redfish rsa rsb",
@@ -64,12 +64,15 @@ const HARDWARE: [(Hardware, &str); 5] = [
         "apc apc_snmp cdu cyberpower_ssh eaton_snmp eaton_ssh emerson eps ipdu lindypdu netio raritan raritan_px3 tripplite_snmp wti",
     ),
     (Hardware::Fabric, "brocade cisco_mds ifmib sanbox2"),
-    (Hardware::CrashWatcher, "kdump"),
     (Hardware::Nothing, "dummy heuristics_ping"),
 ];
 
 impl Hardware {
     pub(crate) fn of_agent(agent: &str) -> Self {
+        // Our own agent is linked under a name that begins like this.
+        if agent.starts_with("fence_kdump") {
+            return Self::CrashWatcher;
+        }
         let has_agent = |names: &str| names.split(' ').any(|name| Some(name) == agent.strip_prefix("fence_"));
         HARDWARE.iter().find(|(_, names)| has_agent(names)).map_or(Self::Other, |(hardware, _)| *hardware)
     }

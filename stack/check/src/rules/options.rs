@@ -218,7 +218,8 @@ pub(super) fn known_lies(subject: &Subject<'_>) -> Vec<Finding> {
     for (agent, devices) in liars {
         let lies = lies::of_agent(agent).filter(|lie| lie.condition == Condition::Always);
         let effects = lies.map(|lie| format!("{} (docs/findings/{}.md)", lie.effect, lie.page));
-        let reason = format!("ClusterLabs' {agent} 4.12.1 {}.", effects.collect::<Vec<_>>().join(", and "));
+        let reason =
+            format!("ClusterLabs' {agent} 4.12.1 {}.", effects.collect::<Vec<_>>().join(". It also "));
         let has_replacement =
             WITHOUT_REPLACEMENT.iter().all(|name| Some(*name) != agent.strip_prefix("fence_"));
         let install = has_replacement.then_some(Change::Run("fence-agents install --force /usr/sbin"));

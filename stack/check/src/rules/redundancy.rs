@@ -96,7 +96,7 @@ pub(super) fn shared_power(subject: &Subject<'_>) -> Vec<Finding> {
     };
     let nodes: Vec<_> = plans(subject).filter(depends_on_one_pdu).map(|plan| plan.name).collect();
     let reason = format!(
-        "One PDU each powers {}. If it loses power, the BMC is silent too, and the cluster waits until you confirm that the node is off.",
+        "The power of {} comes from a single PDU. If that loses power, the BMC is silent too, and the cluster waits until you confirm that the node is off.",
         listed(&nodes)
     );
     let confirm = Change::Run("stonith_admin --confirm NODE");

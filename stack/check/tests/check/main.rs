@@ -56,6 +56,7 @@ fn what_cannot_be_evaluated_is_unknown() {
     for (edits, expected, second_node) in [
         ("pdu-a-hosts -", "unknown-targets", Yes),
         ("bmc2 type=fence_mine", "unknown-agent", Yes),
+        ("bmc2 type=fence_kdump_fencelab | n2-2 -", "unfenceable-node unknown-agent", Fenceable::No),
         (
             "bmc2 type=external/ipmi | bmc2-hosts - | n2-2 -",
             "single-failure unknown-targets unknown-agent",

@@ -29,6 +29,7 @@ fn repair(edits: &str, commands: fn(&Fix) -> &Vec<String>) -> Result<usize, Stri
                 .replacen("PLUG", &round.to_string(), 1)
                 .replace("PLUG", "24")
                 .replace("VALUE", "90")
+                .replace("NODE", "n2")
                 .replacen("pcs ", "pcs -f \"$CIB_file\" ", 1);
             let output = Command::new("sh").args(["-c", &command]).env("CIB_file", &file).output().unwrap();
             if !output.status.success() {
