@@ -97,8 +97,10 @@ class Members:
         return has_started or self.mix[site - 1] == "o"
 
     def require_running(self) -> None:
-        """Fails if a daemon has ended by itself, so that its silence is not compared as a result."""
+        """Fails if a daemon has ended or cannot read its CIB, so that this is not compared as a result."""
         for member, (daemon, _) in self.daemons.items():
+            if "xml parse failed" in self.log(member).read_text():
+                raise RuntimeError("boothd does not understand the stand-in for crm_ticket")
             if daemon.poll() is not None:
                 raise RuntimeError(f"member {member} of {self.mix} has ended: {self.log(member).read_text()[-500:]}")
 
