@@ -39,6 +39,8 @@ enum Campaign {
     Cts,
     /// `fencelab check` beside pacemaker-fenced, and its fixes with pcs and crmsh. It needs root.
     Check,
+    /// 2,000 generated fencing configurations, played against Pacemaker's daemon and ours. It needs root.
+    Fencing,
     /// Long searches for faults in our agents and daemons, and all suites for ClusterLabs' agents.
     Hunts,
     /// 2,100 generated histories of a ticket, with boothd alone and with our daemon among boothds. It needs root.
@@ -76,6 +78,7 @@ impl Campaign {
             Self::Quorum => Needs { programs: QUORUM_PEERS.to_vec(), ..Needs::default() },
             Self::Cts => stack::cts_needs(),
             Self::Check => stack::check_needs(),
+            Self::Fencing => stack::fencing_needs(),
             Self::Hunts => Needs { programs: peers::LAB.to_vec(), ..Needs::default() },
             Self::Tickets => Needs { programs: TICKET_PEERS.to_vec(), ..Needs::default() },
             Self::Docs => Needs { libraries: Part::Lint.needs().libraries, ..Needs::default() },
@@ -89,6 +92,7 @@ impl Campaign {
             Self::Quorum => quorum_scenarios(),
             Self::Cts => all_of([stack::cts_with_known_failure(), stack::cts_cli()]),
             Self::Check => all_of([stack::check_fixes(), stack::check_scheduler_inputs()]),
+            Self::Fencing => stack::fencing_campaign(),
             Self::Hunts => hunts(),
             Self::Tickets => ticket_histories(),
             Self::Docs => {

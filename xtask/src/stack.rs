@@ -91,6 +91,28 @@ pub(crate) fn cts_needs() -> Needs {
     Needs { libraries: Vec::new(), programs, downloads: vec![&PACEMAKER_SOURCE] }
 }
 
+/// Returns what the comparison of the two fencing daemons needs.
+pub(crate) fn fencing_needs() -> Needs {
+    let programs = vec![
+        ("corosync", "corosync"),
+        ("ip", "iproute2"),
+        ("pacemakerd", "pacemaker"),
+        ("python3", "python3"),
+        ("stonith_admin", "pacemaker-cli-utils"),
+    ];
+    Needs { programs, ..Needs::default() }
+}
+
+/// Plays 2,000 generated configurations against both fencing daemons, in batches that fit the time limit of a script.
+pub(crate) fn fencing_campaign() -> anyhow::Result<()> {
+    build_fencer()?;
+    (0..2000).step_by(200).try_for_each(|first| script("fencing", &[&format!("{first} 200 2")]))
+}
+
+fn build_fencer() -> anyhow::Result<()> {
+    run("fencer", cargo().args(["build", "--profile=test", "--locked", "--bin=fencelab-fenced"]))
+}
+
 /// Runs cts-cli with our cibadmin, and exchanges patches for the scheduler's configurations.
 pub(crate) fn cts_cli() -> anyhow::Result<()> {
     let folder = pacemaker_source();
@@ -146,7 +168,7 @@ pub(crate) fn cts_with_known_failure() -> anyhow::Result<()> {
 }
 
 fn cts_command() -> anyhow::Result<Command> {
-    run("cts: daemon", cargo().args(["build", "--profile=test", "--locked", "--bin=fencelab-fenced"]))?;
+    build_fencer()?;
     let mut command = as_root(workspace_root().join("xtask/cts.sh"));
     command.arg(programs()).arg(pacemaker_source());
     Ok(command)

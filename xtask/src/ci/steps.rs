@@ -57,6 +57,7 @@ pub(super) const ALL: Work = InOrder(&[
 /// The scripts in `suites/cluster`.
 const CLUSTERS: Work = SideBySide(&[
     Step("configuration", &[Cluster], |name, _| stack::script(name, &[""])),
+    Step("fencing", &[Cluster], |name, _| stack::script(name, &["0 20"])),
     Step("ocf", &[Cluster], |name, _| stack::script(name, &[""])),
     Step("quorum", &[Cluster], |name, _| {
         stack::script(

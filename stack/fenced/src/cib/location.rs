@@ -61,7 +61,13 @@ impl<'a> Locations<'a> {
         let outermost = || ids(document.section("resources").into_iter().flat_map(|it| &it.children));
         let mut locations = Self(BTreeMap::new());
         for (position, element) in document.entries("constraints", "rsc_location").into_iter().enumerate() {
-            let plain = Constraint { position, element, set: None, groups: Groups::Literal, doubt: None };
+            let lifetime = element.named("lifetime").next();
+            let is_alive = lifetime.map_or(Ok(true), |it| rules::apply(document, it, &Scope::default()));
+            if is_alive == Ok(false) {
+                continue;
+            }
+            let plain =
+                Constraint { position, element, set: None, groups: Groups::Literal, doubt: is_alive.err() };
             let mut members: Vec<_> =
                 element.attribute("rsc").into_iter().flat_map(expand).map(|id| (id, None)).collect();
             for set in element.named("resource_set") {
@@ -75,7 +81,7 @@ impl<'a> Locations<'a> {
                 }
             }
             // Pacemaker drops the rest of a constraint at a member that is no resource.
-            let mut doubt = None;
+            let mut doubt = plain.doubt.clone();
             for (id, set) in members {
                 if KINDS.iter().all(|kind| document.find(kind, id).is_none()) {
                     doubt.get_or_insert_with(|| Problem::BrokenReference(id.to_owned()).at(element));

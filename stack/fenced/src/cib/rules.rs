@@ -74,8 +74,12 @@ fn combine(parts: impl Iterator<Item = Verdict>, decisive: bool) -> Verdict {
     verdict
 }
 
-pub(super) fn any(parts: impl Iterator<Item = Verdict>) -> Verdict {
-    combine(parts, true)
+/// Returns whether an element has no rule, or one that holds.
+pub(super) fn apply<'a>(document: &Document<'a>, owner: &'a Element, scope: &Scope<'_>) -> Verdict {
+    if owner.named("rule").next().is_none() {
+        return Ok(true);
+    }
+    combine(owner.named("rule").map(|rule| holds(document, rule, scope)), true)
 }
 
 /// Evaluates a `rule` element.

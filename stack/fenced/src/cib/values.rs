@@ -75,10 +75,7 @@ impl Values {
         set: &'a Element,
         scope: &Scope<'_>,
     ) -> Result<(), ConfigError> {
-        let applies = match set.named("rule").next() {
-            Some(_) => rules::any(set.named("rule").map(|rule| rules::holds(document, rule, scope))),
-            None => Ok(true),
-        };
+        let applies = rules::apply(document, set, scope);
         if applies == Ok(false) {
             return Ok(());
         }

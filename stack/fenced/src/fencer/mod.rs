@@ -10,5 +10,7 @@ mod peers;
 mod state;
 mod steps;
 mod task;
+#[cfg(test)]
+mod tests;
 
 pub use state::{Fencer, Input, Output};

@@ -260,6 +260,9 @@ impl Fencer {
 
     fn offer(&self, task: &Task, id: &str) -> Option<DeviceOffer> {
         let (device, agent) = self.inventory.described(id)?;
+        // The leader may be banned from the device, and then does not know its options.
+        let stays_off =
+            task.job.action == Action::Reboot && device.command(Action::Reboot) == Action::Off.name();
         let terms = |action| {
             let (delay_base, delay_max) =
                 task.job.target.as_ref().map_or((0, 0), |it| device.delays(action, it));
@@ -268,7 +271,7 @@ impl Fencer {
                 delay_base,
                 delay_max,
                 is_required: self.is_required(id, action),
-                is_disallowed: !self.may_run(task, agent, action),
+                is_disallowed: !self.may_run(task, agent, action) || (stays_off && action == Action::On),
             }
         };
         let phases = [Action::Off, Action::On].into_iter().filter(|_| task.job.action == Action::Reboot);

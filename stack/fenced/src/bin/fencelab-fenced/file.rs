@@ -57,13 +57,15 @@ fn text(name: &str, value: &Spanned<Value>) -> Result<String> {
     match value.get_ref() {
         Value::String(text) => Ok(text.clone()),
         Value::Boolean(flag) => Ok(flag.to_string()),
-        // `0x10`, `1_000` and `+1` are integers too.
-        Value::Integer(number) if number.to_string().len() == value.span().len() => Ok(number.to_string()),
+        // `0x10`, `1_000` and `1.10` would become `16`, `1000` and `1.1`.
+        number @ (Value::Integer(_) | Value::Float(_)) if number.to_string().len() == value.span().len() => {
+            Ok(number.to_string())
+        }
         Value::Array(nodes) if name == "pcmk_host_list" => {
             let names: Option<Vec<&str>> = nodes.iter().map(Value::as_str).collect();
             Ok(names.context("the option pcmk_host_list must be a list of names in quotes")?.join(" "))
         }
-        _ => bail!("the option {name:?} must be text in quotes, a plain whole number, true or false"),
+        _ => bail!("the option {name:?} must be text in quotes, a plain number, true or false"),
     }
 }
 
@@ -77,10 +79,12 @@ mod tests {
 
     #[test]
     fn values_reach_the_agent_as_they_are_written() {
-        let read = read("pcmk_host_list = ['n2', 'n3']\nplug = 3\nssl = true\npassword = '1.10'").unwrap();
+        let read =
+            read("pcmk_host_list = ['n2', 'n3']\nplug = 3\npower_wait = 0.5\nssl = true\npassword = '1.10'")
+                .unwrap();
         let device = &read.devices["a"];
         assert!(device.names("n2") && device.names("n3"));
-        assert_eq!(device.parameters.values().collect::<Vec<_>>(), ["1.10", "3", "true"]);
+        assert_eq!(device.parameters.values().collect::<Vec<_>>(), ["1.10", "3", "0.5", "true"]);
     }
 
     #[test]

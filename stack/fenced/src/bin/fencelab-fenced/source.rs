@@ -21,6 +21,8 @@ pub(crate) struct CibSource {
 
 impl CibSource {
     pub(crate) fn new(root: Element) -> Self {
+        let version = ["admin_epoch", "epoch"].map(|name| root.attribute(name).unwrap_or("?")).join(".");
+        tracing::debug!("The CIB has the version {version}");
         Self { root, validity: Validity::Unread }
     }
 

@@ -1,0 +1,154 @@
+//! Tables of requests to fence n3, played on n1 and n2 in virtual time.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::inventory::Inventory;
+use crate::cib::Cib;
+use crate::message::Change;
+use crate::simulation::{AgentModel, Behaviour, Cluster, Played, RandomDelay, Request};
+use crate::topology::Level;
+use crate::{Action, Configuration, Element, Outcome, Run, Status};
+
+/// Agents that take the option `takes` in seconds, or 1, and fail the actions in the option `fails`.
+#[derive(Default)]
+struct Agents {
+    is_list_broken: bool,
+}
+
+impl AgentModel for Agents {
+    /// The name of an agent lists its actions.
+    fn metadata(&mut self, agent: &str) -> Option<String> {
+        let actions: String = agent.split('_').map(|name| format!("<action name='{name}'/>")).collect();
+        Some(format!("<agent>{actions}</agent>"))
+    }
+
+    fn run(&mut self, _: &str, run: &Run) -> Behaviour {
+        let fails = run.input.get("fails").is_some_and(|actions| actions.contains(run.action.name()))
+            || (self.is_list_broken && run.action == Action::List);
+        let takes = Duration::from_secs(run.input.get("takes").map_or(1, |seconds| seconds.parse().unwrap()));
+        Behaviour { takes, outcome: Outcome::exited(fails.into(), "n3,\n".to_owned()) }
+    }
+}
+
+/// Reads devices such as `a:off_on ip=x`, which are banned from n2, and levels such as `a,b`.
+fn members(devices: &[&str], levels: &[&str]) -> BTreeMap<String, Configuration> {
+    let device = |text: &&str| {
+        let mut words = text.split(' ');
+        let (id, agent) = words.next().unwrap().split_once(':').unwrap();
+        let pairs = words.filter_map(|pair| pair.split_once('='));
+        let pairs: String =
+            pairs.map(|(name, value)| format!("<nvpair name='{name}' value='{value}'/>")).collect();
+        format!(
+            "<primitive id='{id}' class='stonith' type='fence_{agent}'>
+             <instance_attributes>{pairs}</instance_attributes><meta_attributes>{pairs}</meta_attributes></primitive>"
+        )
+    };
+    let level =
+        |(index, devices)| format!("<fencing-level target='n3' index='{index}' devices='{devices}'/>");
+    let text = format!(
+        "<configuration><nodes><node uname='n1'/><node uname='n2'/></nodes><resources>{}</resources>
+         <constraints><rsc_location rsc-pattern='.' node='n2' score='-1'/></constraints>
+         <fencing-topology>{}</fencing-topology></configuration>",
+        devices.iter().map(device).collect::<String>(),
+        (1..).zip(levels).map(level).collect::<String>()
+    );
+    let now = jiff::Timestamp::UNIX_EPOCH.to_zoned(jiff::tz::TimeZone::UTC);
+    let cib = Cib::read(&Element::parse(&text).unwrap(), &now).unwrap();
+    ["n1", "n2"].map(|node| (node.to_owned(), cib.configuration(node))).into()
+}
+
+fn summary(played: &Played) -> String {
+    let calls = played.calls.iter().map(|call| format!("{} {}, ", call.run.input["action"], call.device));
+    let result =
+        if played.outcome.is_ok() { "ok".to_owned() } else { format!("{:?}", played.outcome.status()) };
+    calls.collect::<String>() + &result
+}
+
+#[test]
+fn requests_run_the_right_devices() {
+    use Action::{Off, On, Reboot};
+    const A: &str = "a:reboot_off_on";
+    const B: &str = "b:reboot_off_on";
+    const ODD: &str = "x:off pcmk_host_map=n3:1:2";
+    for (action, devices, levels, expected) in [
+        (Reboot, &[A, B][..], &[][..], "reboot a, ok"),
+        (Reboot, &[A, B], &["a,b"], "off a, off b, on a, on b, ok"),
+        (Reboot, &["a:off_on fails=on", "b:off"], &["a,b"], "off a, off b, on a, on a, ok"),
+        (Reboot, &["a:off_on pcmk_reboot_action=off", B], &["a,b"], "off a, off b, on b, ok"),
+        (Off, &["a:off fails=off", B], &[], "off a, off a, off b, ok"),
+        (Off, &[A, "b:off fails=off pcmk_off_retries=1"], &["a,b"], "off a, off b, Done"),
+        (Off, &[A, B], &["a,missing", "b"], "off b, ok"),
+        (Off, &["a:off takes=61"], &[], "off a, Timeout"),
+        (Reboot, &["a:off takes=61 pcmk_reboot_action=off pcmk_off_timeout=70"], &[], "off a, ok"),
+        (Reboot, &["a:off fails=off pcmk_reboot_action=off pcmk_off_retries=1"], &[], "off a, Done"),
+        (Off, &["a:off_status pcmk_host_list="], &[], "NoDevice"),
+        (Off, &["a:off_status pcmk_host_map="], &[], "NoDevice"),
+        (Off, &["a:off_status"], &[], "status a, off a, ok"),
+        (Off, &["a:off_list pcmk_host_map=n3:7 pcmk_host_check=dynamic-list"], &[], "list a, NoDevice"),
+        (On, &["a:on fails=on", "b:on provides=unfencing"], &[], "on b, ok"),
+        (On, &[A, "b:on provides=unfencing fails=on"], &[], "on b, on b, Done"),
+        (On, &["a:off"], &[], "NoDevice"),
+        (Off, &[A, ODD], &[], "Invalid"),
+        (Off, &[A, ODD], &["a", "x"], "Invalid"),
+        (Off, &[A, ODD], &["a"], "off a, ok"),
+        (On, &[A, ODD], &["a"], "Invalid"),
+        (Off, &[A, "x:off pcmk_host_map=n2:1:2"], &[], "off a, ok"),
+        (Off, &[A], &["a", ""], "Invalid"),
+    ] {
+        let played = Cluster::new(members(devices, levels))
+            .play(&Request::new("n2", action, "n3"), &mut Agents::default());
+        assert_eq!(summary(&played), expected, "{action} {devices:?} {levels:?}");
+    }
+}
+
+#[test]
+fn a_refusal_names_the_node_the_device_and_the_option() {
+    let mut cluster = Cluster::new(members(&["x:off pcmk_delay_max=soon"], &[]));
+    let outcome = cluster.play(&Request::new("n2", Action::Off, "n3"), &mut Agents::default()).outcome;
+    let reason = "n1 cannot evaluate primitive \"x\": the option pcmk_delay_max must be a time such as 20s";
+    assert_eq!(outcome, Outcome::failed(Status::Invalid, reason));
+}
+
+#[test]
+fn a_failed_list_falls_back_to_the_last_one_or_to_status() {
+    for (device, is_first_broken, second) in [
+        ("a:off_list", false, "list a, list a, off a, ok"),
+        ("a:off_list", true, "status a, off a, ok"),
+        ("a:off_list pcmk_host_check=dynamic-list", true, "list a, list a, NoDevice"),
+    ] {
+        let (mut cluster, request) =
+            (Cluster::new(members(&[device], &[])), Request::new("n1", Action::Off, "n3"));
+        let first = cluster.play(&request, &mut Agents { is_list_broken: is_first_broken });
+        assert_eq!(first.outcome.is_ok(), !is_first_broken);
+        assert_eq!(
+            summary(&cluster.play(&request, &mut Agents { is_list_broken: true })),
+            second,
+            "{device}"
+        );
+    }
+}
+
+#[test]
+fn a_simulation_takes_the_shortest_or_the_longest_delay() {
+    for (random_delay, seconds) in [(RandomDelay::Shortest, 3), (RandomDelay::Longest, 10)] {
+        let mut cluster = Cluster::new(members(&["a:off pcmk_delay_base=2 pcmk_delay_max=9"], &[]));
+        let request = Request { random_delay, ..Request::new("n1", Action::Off, "n3") };
+        assert_eq!(cluster.play(&request, &mut Agents::default()).duration, Duration::from_secs(seconds));
+    }
+}
+
+#[test]
+fn a_client_adds_levels_to_those_of_the_configuration_and_removes_only_its_own() {
+    let level = |index: u8| {
+        let element = Element::new("level").with("target", "n3").with("index", index).with("devices", "b");
+        Level::read(&element).unwrap()
+    };
+    let mut inventory = Inventory::default();
+    inventory.configure(members(&[], &["a"])["n1"].clone());
+    inventory.change(Change::AddLevel(level(2))).unwrap();
+    assert_eq!(inventory.levels("n3").unwrap(), [["a"], ["b"]]);
+    assert!(inventory.change(Change::RemoveLevel(level(1).key)).is_err());
+    inventory.change(Change::RemoveLevel(level(2).key)).unwrap();
+    assert_eq!(inventory.levels("n3").unwrap(), [["a"]]);
+}
