@@ -75,7 +75,7 @@ class Case:
 
     def agent(self, device: str) -> str:
         """Returns the agent of a device."""
-        elements = {it.get("id"): it for it in self.cib.iter()}
+        elements = {it.get("id"): it for it in self.cib.iter() if it.tag in ("primitive", "template")}
         return elements[elements[device].get("template", device)].attrib["type"]
 
 

@@ -53,9 +53,14 @@ impl Job {
     pub(super) fn read(message: &Element) -> Result<Self, MessageError> {
         let data = message.data();
         let positive = |number: Option<i32>| number.filter(|it| *it > 0).map(i32::unsigned_abs);
+        let target: Option<String> = data.optional("st_target")?;
+        // Pacemaker's client sends a line break as `\n`, which the `echo` of a shell agent would turn back into one.
+        if target.as_ref().is_some_and(|name| name.contains('\\')) {
+            return Err(MessageError::Invalid("st_target"));
+        }
         Ok(Self {
             action: data.required::<String>("st_device_action")?.parse()?,
-            target: data.optional("st_target")?,
+            target,
             device: data.optional("st_device_id")?,
             timeout: positive(message.optional("st_timeout")?).unwrap_or(DEFAULT_TIMEOUT),
             delay: match message.optional::<i32>("st_delay")? {

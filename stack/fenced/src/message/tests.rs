@@ -27,6 +27,7 @@ fn a_request_to_fence_has_defaults_only_for_what_is_absent() {
         ("st_callopt='all'", OFF, None),
         ("", "st_target='n2'", None),
         ("", "st_target='n2' st_device_action='explode'", None),
+        ("", r"st_target='n2\naction=status' st_device_action='off'", None),
         ("", "st_target='n2&#10;action=status' st_device_action='off'", None),
     ] {
         let read = request(&format!("st_op='st_fence' {attributes}"), data);
