@@ -136,7 +136,10 @@ def judge(case: Case, request: tuple[str, str], theirs: Result, ours: Result, pa
     if same_result and option == "--unfence" and their_devices == our_devices:
         return "order of devices"
     named = [device for level in levels for device in level]
-    if len(named) > len(set(named)) and have_equal_options(theirs, ours) and is_backed(levels, option, theirs, ours):
+    # A device that unfencing requires belongs to each level.
+    is_rerun = any(len(our_devices.get(name, [])) > len(orders) for name, orders in their_devices.items())
+    is_repeated = len(named) > len(set(named)) or (option == "--unfence" and is_rerun)
+    if is_repeated and have_equal_options(theirs, ours) and is_backed(levels, option, theirs, ours):
         return "repeated device"
     return UNLISTED
 
