@@ -131,7 +131,9 @@ def judge(case: Case, request: tuple[str, str], theirs: Result, ours: Result, pa
         is_complete = ours.code == 0 or option == "--unfence" or their_devices == our_devices
         return "order of devices" if same_result and agree and is_complete else UNLISTED
     levels = case.levels[target]
-    if same_result and is_subsequence(ours.orders, theirs.orders) and not all(map(capable.issuperset, levels)):
+    # A device whose list has just failed was missing then, although `status` finds it now.
+    present = {it for it in capable if not case.has_option(it, "fails", "list")}
+    if same_result and is_subsequence(ours.orders, theirs.orders) and not all(map(present.issuperset, levels)):
         return "incomplete level"
     if same_result and option == "--unfence" and their_devices == our_devices:
         return "order of devices"

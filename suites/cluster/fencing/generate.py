@@ -78,6 +78,10 @@ class Case:
         elements = {it.get("id"): it for it in self.cib.iter() if it.tag in ("primitive", "template")}
         return elements[elements[device].get("template", device)].attrib["type"]
 
+    def has_option(self, device: str, name: str, value: str) -> bool:
+        """Returns whether a device itself has an option with a value."""
+        return self.cib.find(f".//primitive[@id='{device}']//nvpair[@name='{name}'][@value='{value}']") is not None
+
 
 class Generator:
     """Draws one case. All ids hold the seed, so that a daemon keeps nothing from the case before."""
