@@ -68,6 +68,11 @@ const HARDWARE: [(Hardware, &str); 4] = [
 ];
 
 impl Hardware {
+    /// Returns whether the agent can stop a node that runs.
+    pub(crate) fn switches(self) -> bool {
+        !matches!(self, Self::CrashWatcher | Self::Nothing)
+    }
+
     pub(crate) fn of_agent(agent: &str) -> Self {
         // Our own agent is linked under a name that begins like this.
         if agent.starts_with("fence_kdump") {

@@ -50,9 +50,7 @@ fn silent_device(subject: &Subject<'_>, plan: &NodePlan<'_>) -> Option<Finding> 
     let ids: Vec<_> = vital.iter().map(|it| it.id()).collect();
     let reason = format!("If {} does not answer, nothing can fence {}.{hint}", ids.join(" or "), plan.name);
     let is_spare = |it: &&Candidate<'_>| {
-        !it.runners.is_empty()
-            && it.hardware != Hardware::CrashWatcher
-            && plan.used().all(|used| used.unit() != it.unit())
+        !it.runners.is_empty() && it.hardware.switches() && plan.used().all(|used| used.unit() != it.unit())
     };
     let spares: Vec<_> = plan.candidates.iter().filter(is_spare).map(|it| it.id().to_owned()).collect();
     let (id, create) = new_device(subject, plan.name, other);

@@ -43,11 +43,14 @@ fn repair(edits: &str, commands: fn(&Fix) -> &Vec<String>) -> Result<usize, Stri
 }
 
 fn repair_all(commands: fn(&Fix) -> &Vec<String>) {
-    let results: Vec<_> = MISTAKES.iter().map(|(edits, _)| repair(edits, commands)).collect();
+    // A whole run takes minutes, so a part of the edits can select some mistakes.
+    let wanted = std::env::var("FENCELAB_MISTAKE").unwrap_or_default();
+    let mistakes = MISTAKES.iter().filter(|(edits, _)| edits.contains(&wanted));
+    let results: Vec<_> = mistakes.map(|(edits, _)| repair(edits, commands)).collect();
     let count: usize = results.iter().flatten().sum();
     let errors: Vec<_> = results.into_iter().filter_map(Result::err).collect();
-    println!("{count} commands were run for {} mistakes", MISTAKES.len());
-    assert!(errors.is_empty() && count > 0, "{}", errors.join("\n\n"));
+    println!("{count} commands were run");
+    assert!(errors.is_empty() && (count > 0 || !wanted.is_empty()), "{}", errors.join("\n\n"));
 }
 
 #[test]
