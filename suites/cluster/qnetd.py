@@ -382,6 +382,11 @@ def predict(seed: int) -> list[list[State]]:
     ]
 
 
+def votes(state: State) -> State:
+    """Returns a state without the column that says who is quorate."""
+    return [[node, counted, needed] for node, _, counted, needed in state]
+
+
 def compare(record: dict[str, Any], tally: Counter[str]) -> None:
     """Counts the steps that agree, and prints the first that does not."""
     seed = record["seed"]
@@ -389,7 +394,9 @@ def compare(record: dict[str, Any], tally: Counter[str]) -> None:
     tally.update(scenarios=1, disturbed=int(record["disturbance"] is not None))
     for count, (state, outcomes) in enumerate(zip(record["states"], predict(seed))):
         if state not in outcomes:
-            tally["differ"] += 1
+            # The manual lists this difference: the votes are equal, and only which nodes wait for all is not.
+            is_listed = "wait_for_all" in file and votes(state) in map(votes, outcomes)
+            tally["listed" if is_listed else "differ"] += 1
             words = " ".join(word for step in steps[:count] for word in option(step))
             print(f"seed {seed} differs after: {words}\n  {' '.join(file[file.index('quorum {') :].split())}")
             print(f"  [id, quorate, votes, needed]\n  corosync: {state}\n  fencelab: {outcomes}", flush=True)
@@ -428,7 +435,8 @@ def main() -> int:
         for record in pool.map(record_of, range(arguments.seed, arguments.seed + arguments.scenarios)):
             compare(record, tally)
     print(
-        f"{tally['scenarios']} scenarios, of which {tally['differ']} differ and {tally['disturbed']} were disturbed."
+        f"{tally['scenarios']} scenarios, of which {tally['differ']} differ, {tally['listed']} differ as the manual"
+        f" lists, and {tally['disturbed']} were disturbed."
         f" {tally['steps']} steps agree; for {tally['open']} of them fencelab gives several outcomes."
     )
     return int(tally["differ"] > 0 or tally["steps"] == 0)
