@@ -138,7 +138,7 @@ pub(crate) fn check_needs() -> Needs {
 
 /// Applies the commands that `fencelab check` prints.
 pub(crate) fn check_fixes() -> anyhow::Result<()> {
-    run("check: fixes", cargo().args(["test", "--locked", "-p", "fencelab-check", "--test=tools"]))
+    run("check: fixes", cargo().args(["run", "--locked", "-p", "fencelab-check", "--example=apply_fixes"]))
 }
 
 /// Checks the scheduler's configurations, and compares a sample with pacemaker-fenced.

@@ -1,4 +1,4 @@
-//! Checks of whole configurations. The test program `tools` applies the fixes with pcs and crmsh.
+//! Checks of whole configurations. The example `apply_fixes` applies the fixes with pcs and crmsh.
 
 #[path = "../common/mod.rs"]
 mod common;

@@ -1,6 +1,7 @@
-//! Applies the fixes of each planted mistake to a CIB file, with the real pcs and crmsh.
+//! Applies the fixes of each planted mistake to a CIB file, with the real pcs and crmsh. It takes minutes, so it is part of
+//! `cargo xtask campaign check`. An argument selects the mistakes whose edits contain it.
 
-#[path = "../common/mod.rs"]
+#[path = "../tests/common/mod.rs"]
 mod common;
 
 use std::process::Command;
@@ -42,23 +43,17 @@ fn repair(edits: &str, commands: fn(&Fix) -> &Vec<String>) -> Result<usize, Stri
     Err(format!("{edits}\nleaves {}\n{rest}", kinds(&rest)))
 }
 
-fn repair_all(commands: fn(&Fix) -> &Vec<String>) {
-    // A whole run takes minutes, so a part of the edits can select some mistakes.
-    let wanted = std::env::var("FENCELAB_MISTAKE").unwrap_or_default();
+fn repair_all(tool: &str, commands: fn(&Fix) -> &Vec<String>) {
+    let wanted = std::env::args().nth(1).unwrap_or_default();
     let mistakes = MISTAKES.iter().filter(|(edits, _)| edits.contains(&wanted));
     let results: Vec<_> = mistakes.map(|(edits, _)| repair(edits, commands)).collect();
     let count: usize = results.iter().flatten().sum();
     let errors: Vec<_> = results.into_iter().filter_map(Result::err).collect();
-    println!("{count} commands were run");
+    println!("{count} commands of {tool} were run");
     assert!(errors.is_empty() && (count > 0 || !wanted.is_empty()), "{}", errors.join("\n\n"));
 }
 
-#[test]
-fn the_commands_for_pcs_remove_all_findings() {
-    repair_all(|fix| &fix.pcs);
-}
-
-#[test]
-fn the_commands_for_crmsh_remove_the_findings_that_have_them() {
-    repair_all(|fix| &fix.crm);
+fn main() {
+    repair_all("pcs", |fix| &fix.pcs);
+    repair_all("crmsh", |fix| &fix.crm);
 }
