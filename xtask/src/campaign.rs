@@ -7,6 +7,7 @@ use clap::{Args, ValueEnum};
 
 use crate::ci::{Build, Part};
 use crate::feature::Feature;
+use crate::host::as_root;
 use crate::needs::Needs;
 use crate::step::{cargo, run, workspace_root};
 use crate::{benches, peers, stack, tools};
@@ -32,10 +33,14 @@ pub(crate) struct Campaigns {
 enum Campaign {
     /// All tests, with every action, version, state, transport and planted defect.
     Matrix,
+    /// 2,000 generated clusters with corosync, corosync-qdevice and qnetd, compared with `fencelab quorum`. It needs root.
+    Quorum,
     /// Pacemaker's own tests of its fencing daemon and of cibadmin, run against ours. It needs root.
     Cts,
     /// `fencelab check` beside pacemaker-fenced, and its fixes with pcs and crmsh. It needs root.
     Check,
+    /// 2,000 generated fencing configurations, played against Pacemaker's daemon and ours. It needs root.
+    Fencing,
     /// Long searches for faults in our agents and daemons, and all suites for ClusterLabs' agents.
     Hunts,
     /// 2,100 generated histories of a ticket, with boothd alone and with our daemon among boothds. It needs root.
@@ -70,8 +75,10 @@ impl Campaign {
     fn needs(self, benches: &[&benches::Bench]) -> Needs {
         match self {
             Self::Matrix => matrix().needs(),
+            Self::Quorum => Needs { programs: QUORUM_PEERS.to_vec(), ..Needs::default() },
             Self::Cts => stack::cts_needs(),
             Self::Check => stack::check_needs(),
+            Self::Fencing => stack::fencing_needs(),
             Self::Hunts => Needs { programs: peers::LAB.to_vec(), ..Needs::default() },
             Self::Tickets => Needs { programs: TICKET_PEERS.to_vec(), ..Needs::default() },
             Self::Docs => Needs { libraries: Part::Lint.needs().libraries, ..Needs::default() },
@@ -82,8 +89,10 @@ impl Campaign {
     fn run(self, benches: &[&benches::Bench]) -> anyhow::Result<()> {
         match self {
             Self::Matrix => all_of([quick_matrix(), matrix_with_peers()]),
+            Self::Quorum => quorum_scenarios(),
             Self::Cts => all_of([stack::cts_with_known_failure(), stack::cts_cli()]),
             Self::Check => all_of([stack::check_fixes(), stack::check_scheduler_inputs()]),
+            Self::Fencing => stack::fencing_campaign(),
             Self::Hunts => hunts(),
             Self::Tickets => ticket_histories(),
             Self::Docs => {
@@ -97,6 +106,24 @@ impl Campaign {
             }
         }
     }
+}
+
+const QUORUM_PEERS: [(&str, &str); 6] = [
+    ("corosync", "corosync"),
+    ("corosync-qdevice", "corosync-qdevice"),
+    ("corosync-qnetd", "corosync-qnetd"),
+    ("ip", "iproute2"),
+    ("nft", "nftables"),
+    ("python3", "python3"),
+];
+
+fn quorum_scenarios() -> anyhow::Result<()> {
+    build_release()?;
+    let mut script = as_root(format!("PROGRAMS={}", tools::target().join("release").display()));
+    run(
+        "quorum",
+        script.arg(workspace_root().join("suites/cluster/qnetd.py")).args(["--scenarios=2000", "--jobs=12"]),
+    )
 }
 
 fn matrix() -> Build {

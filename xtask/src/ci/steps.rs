@@ -57,11 +57,16 @@ pub(super) const ALL: Work = InOrder(&[
 /// The scripts in `suites/cluster`.
 const CLUSTERS: Work = SideBySide(&[
     Step("configuration", &[Cluster], |name, _| stack::script(name, &[""])),
+    Step("fencing", &[Cluster], |name, _| stack::script(name, &["0 20"])),
     Step("ocf", &[Cluster], |name, _| stack::script(name, &[""])),
     Step("quorum", &[Cluster], |name, _| {
         stack::script(
             name,
-            &["by_command by_http master_wins downscale", "our_arbiter their_arbiter their_lms"],
+            &[
+                "by_command by_http master_wins downscale maintenance",
+                "our_arbiter their_arbiter their_lms",
+                "generated",
+            ],
         )
     }),
     Step("resources", &[Cluster], |name, _| stack::script(name, &["bird frr dns", "samba"])),

@@ -50,9 +50,7 @@ fn silent_device(subject: &Subject<'_>, plan: &NodePlan<'_>) -> Option<Finding> 
     let ids: Vec<_> = vital.iter().map(|it| it.id()).collect();
     let reason = format!("If {} does not answer, nothing can fence {}.{hint}", ids.join(" or "), plan.name);
     let is_spare = |it: &&Candidate<'_>| {
-        !it.runners.is_empty()
-            && it.hardware != Hardware::CrashWatcher
-            && plan.used().all(|used| used.unit() != it.unit())
+        !it.runners.is_empty() && it.hardware.switches() && plan.used().all(|used| used.unit() != it.unit())
     };
     let spares: Vec<_> = plan.candidates.iter().filter(is_spare).map(|it| it.id().to_owned()).collect();
     let (id, create) = new_device(subject, plan.name, other);
@@ -96,7 +94,7 @@ pub(super) fn shared_power(subject: &Subject<'_>) -> Vec<Finding> {
     };
     let nodes: Vec<_> = plans(subject).filter(depends_on_one_pdu).map(|plan| plan.name).collect();
     let reason = format!(
-        "One PDU each powers {}. If it loses power, the BMC is silent too, and the cluster waits until you confirm that the node is off.",
+        "The power of {} comes from a single PDU. If that loses power, the BMC is silent too, and the cluster waits until you confirm that the node is off.",
         listed(&nodes)
     );
     let confirm = Change::Run("stonith_admin --confirm NODE");
