@@ -62,10 +62,13 @@ pub(crate) fn ask_to_stop(stop: Stop) -> Result<(), Failure> {
     let mut signals = runtime.block_on(async { Signals::catch() })?;
     std::thread::spawn(move || {
         runtime.block_on(signals.wait());
-        eprintln!(
-            "fencelab: interrupted; the report shows what was found so far (interrupt again to end at once)"
-        );
         stop.ask();
+        // If nobody reads standard error, this blocks, and the second signal must still end the program.
+        std::thread::spawn(|| {
+            eprintln!(
+                "fencelab: interrupted; the report shows what was found so far (interrupt again to end at once)"
+            );
+        });
         runtime.block_on(signals.wait());
         std::process::exit(INTERRUPTED);
     });

@@ -32,7 +32,8 @@ const TRUSTED: [&str; 3] = ["SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUND
 pub struct Caller {
     /// Devices and guards may be served on it, too.
     pub runtime: tokio::runtime::Runtime,
-    folder: tempfile::TempDir,
+    folder: PathBuf,
+    _owner: Option<tempfile::TempDir>,
     script: PathBuf,
     /// The certificate of the authority that has signed those of the devices, for agents that check them.
     authority: PathBuf,
@@ -75,19 +76,33 @@ impl Caller {
     /// # Errors
     /// The system refuses threads or a temporary folder.
     pub fn new(warm: bool) -> io::Result<Self> {
-        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
-        let folder = tempfile::Builder::new().prefix("fencelab-").tempdir()?;
-        let script = folder.path().join("password");
-        write_program(&script, &format!("#!/bin/sh\nprintf '%s\\n' \"${PASSWORD_VARIABLE}\"\n"))?;
-        let authority = folder.path().join("authority.pem");
-        std::fs::write(&authority, fencelab_serve::authority_certificate()?)?;
+        let owner = tempfile::Builder::new().prefix("fencelab-").tempdir()?;
+        let mut caller = Self::in_folder(owner.path())?;
+        write_program(&caller.script, &format!("#!/bin/sh\nprintf '%s\\n' \"${PASSWORD_VARIABLE}\"\n"))?;
+        std::fs::write(&caller.authority, fencelab_serve::authority_certificate()?)?;
+        caller._owner = Some(owner);
+        caller.warm = warm.then(WarmAgents::default);
+        Ok(caller)
+    }
+
+    /// Returns a caller that writes no files, which only the built-in agents can do without.
+    ///
+    /// # Errors
+    /// The system refuses threads.
+    pub fn for_builtin_agents() -> io::Result<Self> {
+        // Nothing can exist below this path.
+        Self::in_folder(Path::new("/dev/null"))
+    }
+
+    fn in_folder(folder: &Path) -> io::Result<Self> {
         Ok(Self {
-            runtime,
-            folder,
-            script,
-            authority,
+            runtime: tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?,
+            folder: folder.to_owned(),
+            _owner: None,
+            script: folder.join("password"),
+            authority: folder.join("authority.pem"),
             next_run: AtomicU32::new(0),
-            warm: warm.then(WarmAgents::default),
+            warm: None,
         })
     }
 
@@ -97,8 +112,7 @@ impl Caller {
     }
 
     pub(crate) fn call_by(&self, job: &Job<'_>, how: Start, cut: &Cut) -> Option<(AgentEnd, Instant)> {
-        let folder =
-            self.folder.path().join(format!("run-{}", self.next_run.fetch_add(1, Ordering::Relaxed)));
+        let folder = self.folder.join(format!("run-{}", self.next_run.fetch_add(1, Ordering::Relaxed)));
         // The folder may get a real key, and what the agent gave to its tools.
         let private = || std::fs::Permissions::from_mode(0o700);
         // Real power is restored by these calls, so they must work on a full disk. A built-in agent needs no files at all.
@@ -185,7 +199,7 @@ impl Caller {
 
     async fn run(&self, program: &Program, stdin: &str, bound: Duration, how: Start) -> Finished {
         if let (Start::Warm, Some(warm)) = (how, &self.warm)
-            && let Some(finished) = warm.run(program, stdin, bound, self.folder.path()).await
+            && let Some(finished) = warm.run(program, stdin, bound, &self.folder).await
         {
             return finished;
         }

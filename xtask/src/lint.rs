@@ -45,7 +45,6 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "check",
         configuration,
         "python",
-        "suites/cluster/qnetd.py",
         "suites/src/warm",
         "benches/src",
         "suites/cluster",

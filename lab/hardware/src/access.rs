@@ -64,6 +64,14 @@ impl Access {
         Ok(Arc::new(Self { caller, agents: Mutex::default() }))
     }
 
+    /// Does the same as [`new`](Self::new). On a full disk, the result can still run the built-in agents.
+    pub(crate) fn for_restoring() -> Result<Arc<Self>, Error> {
+        Self::new().or_else(|error| {
+            let caller = Caller::for_builtin_agents().map_err(|_| error)?;
+            Ok(Arc::new(Self { caller, agents: Mutex::default() }))
+        })
+    }
+
     /// Runs an agent behind a guard of its own.
     ///
     /// # Errors

@@ -62,22 +62,33 @@ impl UnfinishedRun {
     /// Returns the descriptions with which restoring is tried: that of the journal, and then today's, in which a person may have
     /// corrected an address.
     fn descriptions(&self, sources: LabSources<'_>) -> Vec<Result<Node, Error>> {
-        let today = sources.lab.iter().flat_map(|lab| &lab.nodes).find(|node| {
-            let keys = node.outlets.iter().map(|outlet| outlet.key()).collect();
-            self.keys.is_subset(&keys)
-                && !node.allow.is_empty()
-                && self.snapshot.as_ref() != Some(&node.snapshot)
+        let own_file = Lab::load(&self.lab, sources.corpus);
+        let files: Vec<&Lab> = sources.lab.into_iter().chain(&own_file).collect();
+        // A file that cannot be read may protect anything.
+        let is_unreadable = own_file.is_err() && self.lab.exists();
+        let stored =
+            self.snapshot.as_ref().map(|text| Node::from_snapshot(&self.lab, text, None, sources.corpus));
+        let names = |node: &Node| -> BTreeMap<_, _> {
+            node.outlets.iter().map(|outlet| (outlet.key(), outlet.name.clone())).collect()
+        };
+        // Under another name, the outlets may power another machine by now.
+        let is_same_machine = |node: &Node| {
+            node.name == self.node
+                && self.keys.iter().all(|key| names(node).contains_key(key))
+                && stored.iter().flatten().all(|stored| names(stored) == names(node))
+        };
+        let today = files.iter().flat_map(|lab| &lab.nodes).find(|node| {
+            is_same_machine(node) && !node.allow.is_empty() && self.snapshot.as_ref() != Some(&node.snapshot)
         });
-        let today = today.map(|node| Ok(Node { name: self.node.clone(), ..Node::clone(node) }));
-        let stored = self.snapshot.as_ref().map(|text| {
-            let mut node = Node::from_snapshot(&self.lab, text, None, sources.corpus)?;
-            // The outlet may power something else by now.
-            if sources.lab.is_some_and(|lab| node.outlets.iter().any(|outlet| lab.protects(outlet))) {
+        let today = today.map(|node| Ok(Node::clone(node)));
+        let mut descriptions: Vec<_> = stored.into_iter().chain(today).collect();
+        for node in descriptions.iter_mut().flatten() {
+            if is_unreadable || files.iter().any(|lab| node.outlets.iter().any(|outlet| lab.protects(outlet)))
+            {
                 node.allow = vec![Action::On];
             }
-            Ok(node)
-        });
-        stored.into_iter().chain(today).collect()
+        }
+        descriptions
     }
 
     /// Restores the node, and has its witnesses confirm that. A broken node is tried only with `retries_broken`.
@@ -101,7 +112,8 @@ impl UnfinishedRun {
             if let Some(why) = run.broken.as_ref().filter(|_| !retries_broken) {
                 return Err(node.broken(why));
             }
-            Session::for_restoring(interlock, &node, &Access::new()?, store, say).restore()
+            Session::for_restoring(interlock, &node, &Access::for_restoring()?, store, say)
+                .restore_within(0.0)
         };
         let mut result = Err(self.undescribed());
         for node in self.descriptions(sources) {
@@ -116,7 +128,7 @@ impl UnfinishedRun {
     fn undescribed(&self) -> Error {
         let keys = Vec::from_iter(self.keys.iter().map(String::as_str)).join(", ");
         Error::Refused(format!(
-            "{0} is not restored: its journal was written by an earlier release, and no node of {1} may switch all of its outlets \
+            "{0} is not restored: its journal was written by an earlier release, and {1} has no such node that may switch all of its outlets \
              ({keys}, as SERIAL.NUMBER). Put them back into that file, or switch them yourself and run \
              `fencelab lab restore {0} --forget`",
             self.node,

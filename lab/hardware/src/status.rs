@@ -139,6 +139,10 @@ impl Status {
             }
             states.push(plug.power);
         }
+        let meters = node.separate_meters().filter(|_| verifies);
+        status
+            .problems
+            .extend(meters.filter_map(|meter| Some(access.verify(node, meter, stop).err()?.to_string())));
         status.problems.dedup();
         status
     }

@@ -20,9 +20,6 @@ use crate::inventory::Node;
 use crate::journal::Journal;
 use crate::{Error, Session, Store, lock, reservation};
 
-/// Nobody is there to try again, and a device may need a moment to drop the session of the killed test.
-const ATTEMPTS: usize = 3;
-
 /// The first message. It has the logins, because their file may be gone when they are needed.
 #[derive(Deserialize, Serialize)]
 struct Handover {
@@ -123,5 +120,5 @@ pub fn supervise(input: impl BufRead, mut output: impl Write, corpus: &Corpus) -
     if interlock.unfinished().is_none_or(|run| run.broken.is_some()) {
         return Ok(());
     }
-    Session::for_restoring(interlock, &node, &access, &store, &|_| {}).restore_with_attempts(ATTEMPTS)
+    Session::for_restoring(interlock, &node, &access, &store, &|_| {}).restore()
 }

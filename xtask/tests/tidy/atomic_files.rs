@@ -13,6 +13,7 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("lab/build.rs", "a file of the build"),
     ("lab/hardware/src/store.rs", "renames its own files, which a group shares; locks are empty"),
     ("recorder/src/proxy/streams/ssh/fuzz.rs", "inputs of a fuzz target"),
+    ("stack/cib/src/bin/fencelab-cib/transaction.rs", "a new temporary file"),
     ("stack/fabric/src/corosync/daemon.rs", "files in a private /run"),
     ("stack/resources/src/agent.rs", "an empty lock"),
     ("stack/resources/src/dns.rs", "an empty marker"),

@@ -32,7 +32,8 @@ fn documented(limit: &str) -> u64 {
     number.replace(',', "").parse::<u64>().expect("a number") << (10 * power)
 }
 
-/// Returns the value if the line defines a constant or a match arm of this name as a number, a shift or a product.
+/// Returns the value if the line defines a constant or a match arm of this name as a number, a shift or a product, or as
+/// the capacity for connections.
 fn definition(line: &str, name: &str) -> Option<u64> {
     let (left, right) = line.split_once(" = ").or_else(|| line.split_once(" => "))?;
     if !left.contains(&format!("const {name}:"))
@@ -41,6 +42,9 @@ fn definition(line: &str, name: &str) -> Option<u64> {
         return None;
     }
     let number = |text: &str| text.replace('_', "").parse::<u64>().ok();
+    if let Some((_, fields)) = right.split_once("capacity: ") {
+        return number(fields.split(',').next()?);
+    }
     match right.trim_end_matches([';', ',']).split(' ').collect::<Vec<_>>()[..] {
         [value] => number(value),
         [value, "<<", shift] => Some(number(value)? << number(shift)?),

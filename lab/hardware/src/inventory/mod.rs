@@ -199,6 +199,15 @@ impl Node {
         self.outlets.iter().map(|outlet| (outlet.key(), outlet.to_string())).chain(values).collect()
     }
 
+    /// Returns the meters that are read through other entries than its outlets, and so have to be identified by themselves.
+    pub(crate) fn separate_meters(&self) -> impl Iterator<Item = &Outlet> {
+        self.meters
+            .iter()
+            .zip(&self.outlets)
+            .filter(|(meter, outlet)| meter.device.name != outlet.device.name)
+            .map(|(meter, _)| meter)
+    }
+
     pub(crate) fn broken(&self, why: &str) -> Error {
         Error::Refused(format!(
             "{0} is broken and stays reserved: {why}. Fix that, then run `fencelab lab restore {0}`",

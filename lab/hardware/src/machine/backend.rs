@@ -98,6 +98,10 @@ fn choose(text: &str, is_first: bool) -> String {
 impl Backend {
     /// Replaces the command that asks for the state.
     pub(super) fn ask_with(&mut self, status: &str) {
+        if self.off.is_none() {
+            tracing::warn!("`status` has no effect beside `run:`, whose processes say whether it is on");
+            return;
+        }
         (self.status, self.is_domain) = (Some(status.to_owned()), false);
     }
 

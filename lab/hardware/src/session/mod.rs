@@ -103,12 +103,11 @@ impl<'a> Session<'a> {
     /// # Errors
     /// That has failed, and the node is marked as broken and stays reserved. Or the journal cannot be written.
     pub fn restore(&self) -> Result<(), Error> {
-        self.restore_with_attempts(1)
+        self.restore_within(self.node.limits.up_within)
     }
 
-    /// Restores, and tries again while a device does not answer as it should.
-    pub(crate) fn restore_with_attempts(&self, attempts: usize) -> Result<(), Error> {
-        const PAUSE: f64 = 5.0;
+    /// Restores, and tries again for `patience` seconds while a device does not answer as it should.
+    pub(crate) fn restore_within(&self, patience: f64) -> Result<(), Error> {
         if lock(&self.interlock).unfinished().is_none() {
             return Ok(());
         }
@@ -118,11 +117,16 @@ impl<'a> Session<'a> {
         let stop = Stop::default();
         let held = lock(&self.interlock).hold_place(Purpose::Restoring);
         let mut result = held.and_then(|()| self.bring(&found, Purpose::Restoring, &stop));
-        for _ in 1..attempts {
-            if matches!(result, Err(Error::Unreachable(_))) {
-                clock::wait_until(clock::now() + PAUSE, &stop);
-                result = self.bring(&found, Purpose::Restoring, &stop);
-            }
+        let until = clock::now() + patience;
+        // The pauses grow, because some devices block a client after a burst of failed logins.
+        let mut pause = 2.0;
+        while let Err(Error::Unreachable(why)) = &result
+            && clock::now() < until
+        {
+            (self.say)(&format!("Trying again in {pause} s: {why}."));
+            clock::wait_until(clock::now() + pause, &stop);
+            pause = f64::min(pause * 2.0, 60.0);
+            result = self.bring(&found, Purpose::Restoring, &stop);
         }
         let result = result.map_err(|error| error.to_string());
         let saved = lock(&self.interlock).finish(result.as_ref().err().map(String::as_str));

@@ -36,6 +36,7 @@ impl Session<'_> {
         for (outlet, _) in node.outlets.iter().zip(&found).filter(|(_, power)| power.is_some()) {
             self.access.verify(node, outlet, stop)?;
         }
+        node.separate_meters().try_for_each(|meter| self.access.verify(node, meter, stop))?;
         self.confirm(node.power(&found), clock::now(), stop)?;
         if !node.allow.is_empty() && node.power(&found) == Power::On {
             self.check_witnesses(node.outlets[test.outlets[0]].is_feed(), stop)?;

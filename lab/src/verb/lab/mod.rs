@@ -1,5 +1,6 @@
 //! `fencelab lab`: real hardware.
 
+mod printer;
 mod restore;
 pub(super) mod suites;
 

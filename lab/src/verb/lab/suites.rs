@@ -1,6 +1,5 @@
 //! The suites on a real node: `fencelab lab plan`, and `fencelab test --lab`.
 
-use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -11,9 +10,9 @@ use fencelab_hardware::inventory::{Lab, Node};
 use fencelab_hardware::{LabSources, Session, Store, TestPlan};
 use fencelab_suites::{Finding, Plan, Report, Suite};
 
+use super::printer::Printer;
 use super::{Files, STATE, restore};
 use crate::exit::{Exit, Failure, OrExit};
-use crate::progress::Bar;
 use crate::scratch::Scratch;
 use crate::terminal::{harmless, harmless_lines};
 use crate::verb::suite_run;
@@ -151,8 +150,9 @@ pub(in crate::verb) fn test(args: &TestArgs) -> Result<Exit, Failure> {
     let _scratch = Scratch::start();
     let prepared = prepare(args)?;
     let Prepared { lab, node, store, plan, test, finding } = &prepared;
-    let (access, bar) = (Access::new()?, RefCell::new(Bar::new()));
-    let say = |words: &str| bar.borrow().say(&harmless(words));
+    let access = Access::new()?;
+    let printer = Printer::start();
+    let say = |words: &str| printer.say(words);
     signals::ask_to_stop(plan.stop.clone())?;
     let sources = LabSources { lab: Some(lab), corpus: &args.search.corpus.all()? };
     restore::resume(node, sources, store, &say)?;
@@ -163,10 +163,10 @@ pub(in crate::verb) fn test(args: &TestArgs) -> Result<Exit, Failure> {
     test.redeem(store, id)?;
     let session = Session::open(node, &access, store, restore::supervisor(), &say)?;
     let outcome = suite_run::outcome_of("test", plan);
-    let report = session.run(test, plan, &mut |progress| bar.borrow_mut().show(progress));
+    let report = session.run(test, plan, &mut |progress| printer.show(progress));
     let restored = session.restore();
     drop(session);
-    bar.borrow().end();
+    drop(printer);
     let mut report = report?;
     report.troubles.extend(restored.as_ref().err().map(ToString::to_string));
     let outcome = outcome(report);

@@ -1,14 +1,20 @@
 //! A node gets its former state back, however its test ends.
 
+use std::io::{BufRead, BufReader, Write};
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 
 use fencelab_peers::run;
 use fencelab_process::GroupId;
 use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use serde_json::Value;
 
-use crate::support::rack::{GIVES_UP, ONE_OFF, PASSWORD, Rack, crash, ends, moves, supervisor_of};
+use crate::support::rack::{
+    FENCELAB, GIVES_UP, ONE_OFF, PASSWORD, Rack, crash, emulate, ends, moves, supervisor_of,
+};
 
 /// Ends a run at each of its four orders, and gives no further command.
 fn is_restored_after(end: impl Fn(&mut Child) + Sync, check: impl Fn(&Rack) + Sync) {
@@ -113,7 +119,7 @@ fn a_command_waits_for_the_supervisor() {
     run.kill().unwrap();
     run.wait().unwrap();
     let mut restore = rack.spawn("lab restore");
-    let mut said = std::io::BufRead::lines(std::io::BufReader::new(restore.stderr.take().unwrap()));
+    let mut said = BufReader::new(restore.stderr.take().unwrap()).lines();
     assert!(said.next().unwrap().unwrap().contains("Waiting for the supervisor"));
     held.deliver();
     assert!(said.any(|line| line.unwrap().contains("was restored in the meantime")));
@@ -177,6 +183,84 @@ fn a_journal_of_an_earlier_release_restores_all_its_outlets_or_fails() {
     assert!(!rack.expect("lab restore", 7, "cannot read").contains("nothing to restore"));
 }
 
+/// Returns a rack whose node was found off, and is on after a crash.
+fn crashed_while_on() -> Rack {
+    let rack = Rack::new();
+    for outlet in [3, 11] {
+        rack.put(&format!("/devices/0/plugs/{outlet}"), r#"{"power":"off"}"#);
+    }
+    let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(ONE_OFF)));
+    crash(run);
+    held.deliver();
+    rack
+}
+
+#[test]
+fn restoring_switches_nothing_off_that_is_protected_or_belongs_to_another_machine_today() {
+    let rack = crashed_while_on();
+    let right = rack.read("lab.toml");
+    std::fs::create_dir(rack.path("elsewhere")).unwrap();
+    let protected = format!("{right}[protect]\noutlets = [{{ device = 'pdu', outlet = 3 }}]\n");
+    for text in [protected.clone(), format!("{protected}[device.unfinished]")] {
+        rack.write("lab.toml", &text);
+        let ran = run(rack.command("lab restore --state ../state").current_dir(rack.path("elsewhere")));
+        assert!(ran.code == Some(4) && ran.text().contains("does not allow off"), "{}", ran.text());
+    }
+    assert_eq!(rack.states(), "on on off on");
+    let nodes = "[node.db]\nplugs = [3, 11]\npower = '{true|false}'";
+    rack.write("db.toml", nodes);
+    let recabled = emulate(&format!("apc/rpdu --serial PDU-0001 --nodes {}", rack.path("db.toml")), 1);
+    rack.wire.replug(recabled.address());
+    for text in [right.replace("node1", "db"), right.replace("node1-", "db-")] {
+        rack.write("lab.toml", &text);
+        rack.expect("lab restore", 4, "is called \"db-a\" on the device");
+    }
+    assert!(moves(&recabled).is_empty());
+}
+
+#[test]
+fn restoring_tries_again_while_a_device_does_not_answer_as_it_should() {
+    let rack = Rack::new();
+    let other = emulate("eaton/managed-epdu", 1);
+    let (mut run, held) = rack.wire.hold(1, || rack.spawn(&rack.plan(ONE_OFF)));
+    kill(Pid::from_raw(run.id().cast_signed()), Signal::SIGINT).unwrap();
+    rack.wire.replug(other.address());
+    held.deliver();
+    let mut said = BufReader::new(run.stderr.take().unwrap()).lines();
+    assert!(said.any(|line| line.unwrap().contains("Trying again")));
+    rack.wire.replug(rack.devices.address());
+    run.wait_with_output().unwrap();
+    assert_eq!(rack.states(), "on on on on");
+}
+
+#[test]
+fn a_reader_that_has_stopped_reading_keeps_no_node_off() {
+    let rack = Rack::new();
+    let (reader, full) = UnixStream::pair().unwrap();
+    full.set_nonblocking(true).unwrap();
+    while (&full).write(b"x").is_ok() {}
+    full.set_nonblocking(false).unwrap();
+    let mut command = rack.command(&rack.plan(ONE_OFF));
+    command.stdout(Stdio::null()).stderr(OwnedFd::from(full));
+    let (mut run, held) = rack.wire.hold(3, || command.spawn().unwrap());
+    held.deliver();
+    rack.wait_for_supervisor();
+    assert_eq!(rack.states(), "on on on on");
+    drop(reader);
+    assert!(run.wait().unwrap().success());
+}
+
+#[test]
+fn the_journal_restores_on_a_full_disk() {
+    let rack = crashed();
+    let mut restore = Command::new("sh");
+    restore.args(["-c", "trap '' XFSZ; ulimit -f 0; exec \"$0\" lab restore --state state", FENCELAB]);
+    let output = restore.current_dir(rack.path("")).output().unwrap();
+    let said = String::from_utf8(output.stderr).unwrap();
+    assert!(said.contains("node1 is restored, but stays reserved"), "{said}");
+    assert_eq!(rack.states(), "on on on on");
+}
+
 #[test]
 fn restoring_switches_without_witnesses_but_claims_no_success() {
     let rack = crashed();
@@ -219,13 +303,7 @@ fn after_a_crash_before_or_after_any_order_the_journal_restores() {
 
 #[test]
 fn a_node_that_was_off_ends_off_even_if_restoring_is_killed_too() {
-    let rack = Rack::new();
-    for outlet in [3, 11] {
-        rack.put(&format!("/devices/0/plugs/{outlet}"), r#"{"power":"off"}"#);
-    }
-    let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(ONE_OFF)));
-    crash(run);
-    held.deliver();
+    let rack = crashed_while_on();
     let (mut run, held) = rack.wire.hold(0, || rack.spawn("lab restore"));
     run.kill().unwrap();
     run.wait().unwrap();

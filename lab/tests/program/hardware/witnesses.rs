@@ -39,6 +39,14 @@ fn redfish_gives_the_load_also_when_the_agent_speaks_ipmi() {
     rack.edit("lab.toml", "[device.bmc]", &format!("{twin}[device.bmc]"));
     rack.expect(&rack.plan("node1 --agent builtin:fence_ipmilan --action off --fault="), 0, "checks held");
     assert_eq!(rack.states(), "on on on on");
+    let other = emulate("generic/bmc --serial BMC-0002", 2);
+    rack.edit("lab.toml", &rack.devices.faces[2].address.to_string(), &other.faces[1].address.to_string());
+    rack.expect("lab check", 1, "reports BMC-0002");
+    rack.expect(
+        &rack.plan("node1 --agent builtin:fence_ipmilan --action off --fault="),
+        4,
+        "reports BMC-0002",
+    );
 }
 
 #[test]

@@ -1,0 +1,56 @@
+//! Shows progress from a thread of its own, so that a reader who has stopped reading cannot keep a node off.
+
+use std::sync::mpsc::{self, Sender};
+use std::thread::JoinHandle;
+
+use fencelab_suites::Progress;
+
+use crate::progress::Bar;
+use crate::terminal::harmless;
+
+enum Message {
+    Line(String),
+    Progress(Progress),
+}
+
+/// Dropping it waits until everything is shown.
+pub(super) struct Printer(Option<(Sender<Message>, JoinHandle<()>)>);
+
+impl Printer {
+    pub(super) fn start() -> Self {
+        let (sender, messages) = mpsc::channel();
+        let thread = std::thread::spawn(move || {
+            let mut bar = Bar::new();
+            for message in messages {
+                match message {
+                    Message::Line(line) => bar.say(&line),
+                    Message::Progress(progress) => bar.show(&progress),
+                }
+            }
+            bar.end();
+        });
+        Self(Some((sender, thread)))
+    }
+
+    pub(super) fn say(&self, words: &str) {
+        self.send(Message::Line(harmless(words)));
+    }
+
+    pub(super) fn show(&self, progress: &Progress) {
+        self.send(Message::Progress(progress.clone()));
+    }
+
+    fn send(&self, message: Message) {
+        // The run goes on without output if the thread has ended.
+        let _ = self.0.as_ref().map(|(sender, _)| sender.send(message));
+    }
+}
+
+impl Drop for Printer {
+    fn drop(&mut self) {
+        if let Some((sender, thread)) = self.0.take() {
+            drop(sender);
+            let _ = thread.join();
+        }
+    }
+}
