@@ -48,14 +48,20 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "suites/src/warm",
         "benches/src",
         "suites/cluster",
+        "stack/cib/agents.py",
     ]);
     run("scripts: ruff", &mut ruff)?;
-    let mut mypy = LINTERS.command("mypy");
-    mypy.current_dir(workspace_root()).args(["--config-file=python/pyproject.toml", "python/fencelab"]);
-    run(
-        "scripts: mypy",
-        mypy.args(["suites/src/warm/plan.py", "suites/src/warm/server.py", "benches/src/static_server.py"]),
-    )
+    // Scripts in different folders may have the same name, so each group is checked by itself.
+    for sources in [
+        "python/fencelab suites/src/warm/plan.py suites/src/warm/server.py benches/src/static_server.py",
+        "stack/cib/agents.py suites/cluster/check.py suites/cluster/qnetd.py suites/cluster/fencing",
+        "suites/cluster/ticket-histories",
+    ] {
+        let mut mypy = LINTERS.command("mypy");
+        mypy.current_dir(workspace_root()).arg("--config-file=python/pyproject.toml");
+        run("scripts: mypy", mypy.args(sources.split(' ')))?;
+    }
+    Ok(())
 }
 
 /// The files that git has and a shell runs.

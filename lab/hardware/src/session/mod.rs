@@ -8,7 +8,7 @@ use std::process::Command;
 use std::sync::{Arc, Mutex};
 
 use fencelab_devices::Power;
-use fencelab_suites::Stop;
+use fencelab_suites::{Action, Stop};
 
 use crate::access::Access;
 use crate::guard::Permit;
@@ -213,6 +213,12 @@ impl<'a> Session<'a> {
         }
         if now == power {
             return Ok(());
+        }
+        if power == Power::Off && !self.node.allow.contains(&Action::Off) {
+            let (outlet, file) = (&self.node.outlets[index], self.node.file.display());
+            return Err(Error::Refused(format!(
+                "{outlet} is not switched off, because {file} protects an outlet of the node or cannot be read"
+            )));
         }
         if purpose == Purpose::Testing || power == Power::On {
             self.wait_for_limits(index, power, stop)?;

@@ -204,7 +204,7 @@ fn restoring_switches_nothing_off_that_is_protected_or_belongs_to_another_machin
     for text in [protected.clone(), format!("{protected}[device.unfinished]")] {
         rack.write("lab.toml", &text);
         let ran = run(rack.command("lab restore --state ../state").current_dir(rack.path("elsewhere")));
-        assert!(ran.code == Some(4) && ran.text().contains("does not allow off"), "{}", ran.text());
+        assert!(ran.code == Some(4) && ran.text().contains("is not switched off"), "{}", ran.text());
     }
     assert_eq!(rack.states(), "on on off on");
     let nodes = "[node.db]\nplugs = [3, 11]\npower = '{true|false}'";
