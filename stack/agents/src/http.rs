@@ -50,15 +50,17 @@ impl Client {
     }
 
     /// Asks for a resource until the device gives it, or refuses it for good. What is asked for changes nothing, so it may be
-    /// asked for again. Returns the path that has answered, and its answer.
+    /// asked for again. It is only redirected to a path that `may_redirect` accepts. Returns the path that has answered, and its
+    /// answer.
     pub(crate) fn get(
         &mut self,
         context: &mut Context<'_>,
         uri: &str,
+        may_redirect: &dyn Fn(&str) -> bool,
         until: Duration,
     ) -> Result<(String, Response), Failure> {
         loop {
-            let failure = match self.ask(context, Request::new("GET", uri), &|_| true, until) {
+            let failure = match self.ask(context, Request::new("GET", uri), may_redirect, until) {
                 // Some devices answer with nothing for a moment after an order.
                 Ok((_, response)) if response.body.trim_ascii().is_empty() => {
                     Failure::passing(Step::Parse, format!("GET {uri}: the answer is empty"))

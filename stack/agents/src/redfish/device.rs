@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use serde_json::json;
 
 use super::{
-    resource::{ChassisOwnership, Resource, is_of_other_system},
+    resource::{ChassisOwnership, Resource, is_of_other_system, stays_in_service},
     settings::Settings,
 };
 use crate::{
@@ -69,8 +69,15 @@ impl Device {
             return Err(Failure::lasting(Step::Command, format!("{system} takes no orders for its power")));
         };
         let order = json!({"ResetType": kind}).to_string();
-        service.client.post(context, target, &order, &|path| !is_of_other_system(path, system), until)
+        let may_redirect = |path: &str| stays_in_service(target, path) && !is_of_other_system(path, system);
+        service.client.post(context, target, &order, &may_redirect, until)
     }
+}
+
+/// Returns the path of the list of which a resource would be a member.
+fn parent(path: &str) -> &str {
+    let list = path.trim_end_matches('/').rsplit_once('/').map(|(list, _)| list);
+    list.filter(|list| !list.is_empty()).unwrap_or("/")
 }
 
 /// Until when a question may be answered.
@@ -80,7 +87,7 @@ fn limit(context: &Context<'_>) -> Duration {
 
 impl Service {
     fn get(&mut self, context: &mut Context<'_>, path: &str, until: Duration) -> Result<Resource, Failure> {
-        let (path, response) = self.client.get(context, path, until)?;
+        let (path, response) = self.client.get(context, path, &|to| stays_in_service(path, to), until)?;
         Resource::parse(self.client.target.clone(), path, &response.body)
     }
 
@@ -119,6 +126,9 @@ impl Service {
         let resource = self.get(context, path, until)?;
         resource.check_identity()?;
         if !resource.is_list() {
+            if !uri::is_same(&resource.path, path) {
+                self.check_alias(context, path, &resource.path, until)?;
+            }
             return Ok(resource);
         }
         // A service may send an unknown member to its list, whose only system is then another one.
@@ -127,6 +137,26 @@ impl Service {
             return Err(Failure::lasting(Step::Options, seen));
         }
         self.choose(context, &resource.path, until)
+    }
+
+    /// Fails unless a path that was redirected is only an alias. A member of the list is a system of its own.
+    fn check_alias(
+        &mut self,
+        context: &mut Context<'_>,
+        named: &str,
+        found: &str,
+        until: Duration,
+    ) -> Result<(), Failure> {
+        let (step, why) = match self.members(context, parent(named), until) {
+            Ok(members) if !members.iter().any(|member| uri::is_same(member, named)) => return Ok(()),
+            Ok(_) => (Step::Options, "the service lists it as a system of its own".to_owned()),
+            Err(failure) if failure.is_passing() => return Err(failure),
+            Err(failure) => (failure.step, failure.seen),
+        };
+        let seen = format!(
+            "GET {named}: redirected to {found}, which may be another machine ({why}); if that is the one that is meant, give it as systems_uri"
+        );
+        Err(Failure::lasting(step, seen))
     }
 
     /// Returns the only machine in a list of systems, and fails if there are several.
@@ -214,8 +244,7 @@ impl Service {
             ChassisOwnership::Own => true,
             ChassisOwnership::Shared => false,
             ChassisOwnership::Unstated => {
-                let list = system.path.trim_end_matches('/').rsplit_once('/').map_or("/", |(list, _)| list);
-                !self.members(context, list, until).is_ok_and(|systems| systems.len() > 1)
+                !self.members(context, parent(&system.path), until).is_ok_and(|systems| systems.len() > 1)
             }
         })
     }

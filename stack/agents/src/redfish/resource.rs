@@ -42,17 +42,9 @@ impl Resource {
     }
 
     /// Returns the path for a reference, unless that leaves this service.
-    ///
-    /// A proxy may serve several services under prefixes such as `/node2/redfish/v1`. If it does not rewrite their links, these
-    /// lead to the machine without a prefix.
     fn follow(&self, reference: &str) -> Result<String, Failure> {
-        let prefix = |path: &str| {
-            let segments = uri::segments(path);
-            let end = segments.iter().position(|segment| segment == b"redfish").unwrap_or(0);
-            segments.into_iter().take(end).collect::<Vec<_>>()
-        };
         match uri::resolve(&self.origin, &self.path, reference) {
-            Destination::Own(path) if prefix(&path) == prefix(&self.path) => Ok(path),
+            Destination::Own(path) if prefix(&path).unwrap_or_default() == prefix(&self.path).unwrap_or_default() => Ok(path),
             _ => Err(self.failure(&format!(
                 "links to {reference:?}, which may belong to another machine; set ip, ipport and systems_uri to the address of the system that is meant"
             ))),
@@ -177,6 +169,27 @@ pub(super) enum ChassisOwnership {
     Unstated,
     /// It houses several systems, or may do so.
     Shared,
+}
+
+/// Returns the segments before the root of the service, if the path has a root. That of an early iLO is `/rest`.
+///
+/// A proxy may serve several services under prefixes such as `/node2/redfish/v1`. If it does not rewrite their links and redirects,
+/// these lead to the machine without a prefix.
+fn prefix(path: &str) -> Option<Vec<Vec<u8>>> {
+    let mut segments = uri::segments(path);
+    let position = |root: &[u8]| segments.iter().position(|segment| segment == root);
+    let end = position(b"redfish").or_else(|| position(b"rest"))?;
+    segments.truncate(end);
+    Some(segments)
+}
+
+/// Returns whether a redirect stays in the service. A path without a root may be a prefix as a whole.
+pub(super) fn stays_in_service(from: &str, to: &str) -> bool {
+    match (prefix(from), prefix(to)) {
+        (Some(own), other) => Some(own) == other,
+        (None, Some(other)) => uri::segments(from) == other,
+        (None, None) => uri::is_same(from, to),
+    }
 }
 
 /// Returns whether a path lies below another member of `Systems` than this system.

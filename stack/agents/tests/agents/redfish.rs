@@ -165,6 +165,19 @@ fn a_named_system_is_never_exchanged_for_another() {
 }
 
 #[test]
+fn a_redirect_to_another_machine_of_the_same_host_is_refused() {
+    let both = json!({"Members": [link(ONE), link(TWO)]});
+    assert_eq!(Service::new().with(LIST, both).redirect(TWO, ONE).fence(NAMES_TWO), REFUSED);
+    assert_eq!(Service::new().redirect(LIST, "/absent").redirect(TWO, ONE).fence(NAMES_TWO), REFUSED);
+    for root in ["/node2/redfish/v1", "/node2/rest/v1", "/node2"] {
+        let proxy = Service::new().redirect(&format!("{root}/"), "/redfish/v1/");
+        assert_eq!(proxy.fence(&format!("redfish_uri={root}")), REFUSED, "{root}");
+    }
+    let named = format!("/node2{ONE}");
+    assert_eq!(Service::new().redirect(&named, ONE).fence(&format!("systems_uri={named}")), REFUSED);
+}
+
+#[test]
 fn no_system_is_chosen_from_a_part_of_the_list() {
     for rest in [
         json!({"Members@odata.count": 2}),
