@@ -19,6 +19,8 @@ struct Cable {
     /// The node's place at a coordinator of labgrid.
     place: Option<String>,
     address: String,
+    /// What follows the address in a URL. A gateway may serve several devices. It may hold a token, so it is never written.
+    path: String,
     outlet: String,
     model: String,
 }
@@ -39,7 +41,7 @@ pub fn draft(path: &Path) -> Result<String, Error> {
 
 fn draft_with(path: &Path, variables: &Variables) -> Result<String, Error> {
     let text = settings::read(path)?;
-    let cables = match text.lines().position(|line| line.to_lowercase().contains("startdevice")) {
+    let cables = match text.lines().position(sonic::is_header) {
         Some(header) => sonic::cables(&text, header),
         None => labgrid::cables(path, &text, variables),
     };

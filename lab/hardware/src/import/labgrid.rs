@@ -84,13 +84,22 @@ fn cable(node: &str, place: Option<&str>, class: &str, resource: &Node) -> Resul
     };
     // Some models take a URL, which may hold a login.
     let address = address.rsplit_once('@').or(address.split_once("://")).map_or(address, |(_, rest)| rest);
-    let address =
-        address.split(['/', '?']).next().filter(|host| !host.is_empty()).ok_or_else(|| missing("host"))?;
     let index = get("index")?;
+    // Python writes this for a value that is missing.
+    if address.contains("None") || index.contains("None") {
+        return Err(format!(
+            "a power port of {node} has `None` in its address or index, probably from `env.get` of a variable that is not set; set it, or give it a default"
+        ));
+    }
+    let (address, path) = address.split_at(address.find(['/', '?']).unwrap_or(address.len()));
+    if address.is_empty() {
+        return Err(missing("host"));
+    }
     Ok(Some(Cable {
         node: node.to_owned(),
         place: place.map(str::to_owned),
         address: address.to_owned(),
+        path: path.trim_end_matches('/').to_owned(),
         outlet: index.parse::<u64>().map_or_else(|_| index.to_owned(), |number| number.to_string()),
         model: model.to_owned(),
     }))

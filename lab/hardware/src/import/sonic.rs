@@ -9,6 +9,15 @@ fn plain_spaces(text: &str) -> String {
     visible.map(|c| if c.is_whitespace() && !c.is_ascii() { ' ' } else { c }).collect()
 }
 
+/// Returns whether a line has the titles of the table, and is neither a comment nor YAML.
+pub(super) fn is_header(line: &str) -> bool {
+    let line = plain_spaces(line);
+    let mut titles = line.split([',', ';', '\t']).map(|title| title.trim().trim_matches('"').trim());
+    !line.contains('#')
+        && !line.contains(": ")
+        && titles.any(|title| title.eq_ignore_ascii_case("StartDevice"))
+}
+
 /// Returns the cables of a table whose titles are in the line at the index `header`.
 pub(super) fn cables(text: &str, header: usize) -> Result<Vec<Cable>, String> {
     let text = plain_spaces(text);
@@ -42,6 +51,7 @@ pub(super) fn cables(text: &str, header: usize) -> Result<Vec<Cable>, String> {
                 node: cell("EndDevice")?,
                 place: None,
                 address: cell("StartDevice")?,
+                path: String::new(),
                 outlet: cell("StartPort")?,
                 model: String::new(),
             });

@@ -80,6 +80,8 @@ fn what_is_not_defined_is_an_error_with_its_name() {
         (port("pdu{{ rack|upper }}"), "`rack`"),
         (port("pdu{{ rack|int }}"), "`rack`"),
         (port("pdu{{ [rack]|join }}"), "`rack`"),
+        (port("{{ env.get('RACK') }}"), "`env.get`"),
+        (port("{{ 'pdu-' ~ env.get('RACK') }}"), "`env.get`"),
         (port("''"), "has no `host`"),
         ("# for n in racks\n# endfor".to_owned(), "`racks`"),
         ("# if rack\n# endif".to_owned(), "`rack`"),
@@ -142,4 +144,21 @@ fn control_characters_are_escaped() {
     let draft = import(&port(r#""a\x7f\e\u202e\"\\b""#), "").unwrap();
     assert!(draft.is_ascii() && !draft.contains(['\x7f', '\x1b']));
     assert_eq!(feeds(&draft), ["board|a\x7f\x1b\u{202e}\"\\b|1"]);
+}
+
+#[test]
+fn yaml_may_mention_the_columns_of_sonic() {
+    for line in ["# startdevice is the name in SONiC", "## a,StartDevice,StartPort", "x: [a, StartDevice, b]"]
+    {
+        assert_eq!(feeds(&import(&format!("{line}\n{}", port("pdu")), "").unwrap()), ["board|pdu|1"]);
+    }
+}
+
+#[test]
+fn different_paths_at_one_host_are_different_devices() {
+    let node =
+        |(name, path): (&str, &str)| port(&format!("http://gw/{path}/{{index}}")).replace("board", name);
+    let draft = import(&[("a", "left"), ("b", "right"), ("c", "left")].map(node).concat(), "").unwrap();
+    assert_eq!(feeds(&draft), ["a|gw|1", "b|gw/2|1", "c|gw|1"]);
+    assert!(draft.contains("# Warning") && !draft.contains("right"), "{draft}");
 }

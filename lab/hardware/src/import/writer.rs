@@ -31,8 +31,18 @@ pub(super) fn write(cables: &[Cable]) -> String {
     let mut text = String::from(
         "# Fill in each `like`, put the logins into lab.credentials, and run `fencelab lab check`: it shows serial numbers and names.\n# No node is switched before it has `allow` and witnesses (docs/lab.md).\n",
     );
-    let devices: BTreeMap<&str, &str> = cables.iter().map(|cable| (&*cable.address, &*cable.model)).collect();
-    for (address, model) in devices {
+    let mut names: BTreeMap<&str, BTreeMap<&str, String>> = BTreeMap::new();
+    for Cable { address, path, .. } in cables {
+        let paths = names.entry(address).or_default();
+        let name = if paths.is_empty() { address.clone() } else { format!("{address}/{}", paths.len() + 1) };
+        paths.entry(path).or_insert(name);
+    }
+    let name = |cable: &Cable| names[&*cable.address][&*cable.path].as_str();
+    let devices: BTreeMap<&str, &Cable> = cables.iter().map(|cable| (name(cable), cable)).collect();
+    for (device, Cable { address, model, .. }) in devices {
+        if names[&**address].len() > 1 {
+            text += "\n# Warning: this host has URLs with different paths, which may be different devices. Give each its own address, or merge them.";
+        }
         let like = MODELS.iter().find(|(name, _)| *name == model).map_or("", |(_, like)| like);
         let note = if like.is_empty() && !model.is_empty() {
             format!("    # labgrid's model is {}", quoted(model))
@@ -41,7 +51,7 @@ pub(super) fn write(cables: &[Cable]) -> String {
         };
         text += &format!(
             "\n[device.{}]\nlike    = \"{like}\"{note}\naddress = {}\nserial  = \"\"\n",
-            key(address),
+            key(device),
             quoted(address)
         );
     }
@@ -49,7 +59,7 @@ pub(super) fn write(cables: &[Cable]) -> String {
     for cable in cables {
         nodes.entry(&cable.node).or_insert((cable.place.as_deref(), String::new())).1 += &format!(
             "  {{ device = {}, outlet = {}, name = \"\" }},\n",
-            quoted(&cable.address),
+            quoted(name(cable)),
             quoted(&cable.outlet)
         );
     }
