@@ -71,6 +71,15 @@ pub struct Screened {
     pub intent: Intent,
 }
 
+/// A name for a plug that only the description gives, such as `vm-2` for `node2`. A real device may use it for another plug.
+#[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub struct Alias {
+    /// The index of the plug in the description.
+    pub plug: usize,
+    /// The name.
+    pub text: String,
+}
+
 /// The reader of one connection, or of all datagrams to an endpoint.
 pub trait Screen: Send {
     /// Takes a datagram or the next bytes of a stream, and returns the requests that are complete now. The rest is held back.
@@ -98,6 +107,11 @@ pub trait Screen: Send {
     /// Its intent names only the plugs whose state differs from the device's last answer. That answer may be out of date, so the
     /// caller has to read each value again before it is written, and ask [`SnmpFace::plugs_moved`](crate::SnmpFace::plugs_moved).
     fn shared_values(&self, _request: &Screened) -> Vec<Binding> {
+        Vec::new()
+    }
+
+    /// Returns the aliases by which a request names plugs. Its intent is right only if the real device uses them for the same plugs.
+    fn aliases(&self, _request: &Screened) -> Vec<Alias> {
         Vec::new()
     }
 

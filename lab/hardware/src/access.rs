@@ -203,20 +203,31 @@ impl Access {
         });
         check_serial(node, device, texts)?;
         let (Some(wanted), Some(listed)) = (&outlet.name, listed) else { return Ok(()) };
-        let names = listed.end.stdout.lines().map(|line| line.split_once([',', ' ']).unwrap_or((line, "")));
-        match names.filter(|(plug, _)| plug == outlet.id()).map(|(_, name)| name.trim()).collect::<Vec<_>>()[..]
-        {
-            // Virtual machines have no number besides their name.
-            [name] if name == wanted || outlet.id() == wanted => Ok(()),
-            [name] => Err(Error::Refused(format!(
-                "{outlet} is called {name:?} on the device, and {wanted:?} in the lab's file; check the cables and both names"
-            ))),
-            _ => Err(Error::Refused(format!(
-                "{} does not list outlet {} exactly once; check `like` and `outlet`",
-                device.name,
-                outlet.id()
-            ))),
-        }
+        check_name(&listed.end.stdout, outlet.id(), wanted)
+            .map_err(|what| Error::Refused(format!("{outlet} {what}")))
+    }
+}
+
+/// Checks that an agent's list has an outlet under this name, and that an order by the name can reach no other outlet.
+fn check_name(list: &str, id: &str, wanted: &str) -> Result<(), String> {
+    let outlets = list.lines().map(|line| line.split_once([',', ' ']).unwrap_or((line, "")));
+    let (own, others): (Vec<_>, Vec<_>) =
+        outlets.map(|(plug, name)| (plug, name.trim())).partition(|(plug, _)| *plug == id);
+    let [(_, name)] = own[..] else {
+        return Err("is not in the device's list exactly once; check `like` and `outlet`".to_owned());
+    };
+    // Virtual machines have no number besides their name.
+    if name != wanted && id != wanted {
+        return Err(format!(
+            "is called {name:?} on the device, and {wanted:?} in the lab's file; check the cables and both names"
+        ));
+    }
+    let is_wanted = |text: &str| !text.is_empty() && text.to_lowercase() == wanted.to_lowercase();
+    match others.iter().find(|(plug, name)| is_wanted(plug) || is_wanted(name)) {
+        Some((other, _)) => Err(format!(
+            "shares the name {wanted:?} with outlet {other:?}, so an order could reach both; rename one of them on the device"
+        )),
+        None => Ok(()),
     }
 }
 
@@ -253,4 +264,17 @@ fn has_word(text: &str, word: &str) -> bool {
         && text
             .match_indices(&word)
             .any(|(at, _)| !text[..at].ends_with(goes_on) && !text[at + word.len()..].starts_with(goes_on))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::check_name;
+
+    #[test]
+    fn a_name_must_belong_to_one_outlet() {
+        assert_eq!(check_name("1,web-b\n2,\n3,web\n", "3", "web"), Ok(()));
+        for (list, wanted) in [("1,web\n3,web", "web"), ("3,web\n4,WEB ", "web"), ("1,a\n3,1", "1")] {
+            assert!(check_name(list, "3", wanted).unwrap_err().contains("shares the name"), "{list}");
+        }
+    }
 }

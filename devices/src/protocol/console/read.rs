@@ -129,6 +129,7 @@ pub(crate) fn face(raw: &raw::Console, plant: &PlantSpec, place: &Place<'_>) -> 
         sessions: sessions(&raw.sessions, &mut reader)?,
         words,
         columns_of: columns(raw, plant, place)?,
+        given_names: std::collections::BTreeMap::new(),
         errors,
         modes,
         states,

@@ -65,8 +65,7 @@ impl FaceSpec for HttpFace {
     }
 
     fn screen(self: Arc<Self>, plant: &PlantSpec, _login: &DeviceLogin) -> Option<Box<dyn Screen>> {
-        let plant = plant.clone();
-        Some(screen::of(move |request| screen::described(&self.console, &plant, request)))
+        Some(screen::of_described(&self.console, plant))
     }
 
     fn states(&self) -> Vec<&State> {

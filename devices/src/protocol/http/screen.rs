@@ -7,7 +7,7 @@ use fencelab_wire::http::{Request, Requests};
 use super::single_call::{is_plain_form, is_single};
 use crate::protocol::console::described::{Console, Trigger};
 use crate::protocol::console::screen::intent;
-use crate::screen::{Intent, Screen, Screened};
+use crate::screen::{Alias, Intent, Screen, Screened};
 use crate::spec::PlantSpec;
 
 /// The fields that cannot change which resource a request is for, what is done to it, or how its content is read.
@@ -20,13 +20,22 @@ const LOGIN_WORDS: [&str; 6] = ["auth", "token", "session", "csrf", "xsrf", "api
 
 /// Returns a screen that asks `intent` about each request.
 pub(crate) fn of(intent: impl Fn(&Request) -> Intent + Send + Sync + 'static) -> Box<dyn Screen> {
-    Box::new(Messages { requests: Requests::default(), intent: Arc::new(intent) })
+    Box::new(Messages { requests: Requests::default(), intent: Arc::new(intent), description: None })
+}
+
+/// Returns the screen of a device with `[face.http]`.
+pub(super) fn of_described(console: &Arc<Console>, plant: &PlantSpec) -> Box<dyn Screen> {
+    let (console, plant) = (Arc::clone(console), Arc::new(plant.clone()));
+    let description = Some((Arc::clone(&console), Arc::clone(&plant)));
+    let intent = Arc::new(move |request: &Request| described(&console, &plant, request));
+    Box::new(Messages { requests: Requests::default(), intent, description })
 }
 
 #[derive(Clone)]
 struct Messages {
     requests: Requests,
     intent: Arc<dyn Fn(&Request) -> Intent + Send + Sync>,
+    description: Option<(Arc<Console>, Arc<PlantSpec>)>,
 }
 
 impl Screen for Messages {
@@ -60,6 +69,14 @@ impl Screen for Messages {
         Box::new(self.clone())
     }
 
+    fn aliases(&self, request: &Screened) -> Vec<Alias> {
+        let Some((console, plant)) = &self.description else { return Vec::new() };
+        let mut requests = Requests::default();
+        requests.hear(&request.bytes);
+        let request = requests.take().ok().flatten();
+        request.map(|request| console.aliases(plant, &super::service::line(&request))).unwrap_or_default()
+    }
+
     fn is_http(&self) -> bool {
         true
     }
@@ -88,7 +105,7 @@ fn is_plain_target(target: &str) -> bool {
 
 /// Returns the intent of a request to a device with `[face.http]`. Every pattern that matches counts. A request with several calls
 /// is unknown, and so is an order that also matches without its plug.
-pub(super) fn described(console: &Console, plant: &PlantSpec, request: &Request) -> Intent {
+fn described(console: &Console, plant: &PlantSpec, request: &Request) -> Intent {
     let line = super::service::line(request);
     let index = |name: &str| console.index_of(name, plant.plugs.iter().map(|(name, _)| name.as_str()));
     let intents = console.modes.iter().flat_map(|mode| &mode.commands).filter_map(|command| {

@@ -3,6 +3,7 @@
 //! Towards the agent it is an emulated device whose endpoint has been replaced, so it has the same sockets, network faults and recording.
 //! Towards the real device it is a client like our agents. The device's description says what a request would do.
 
+mod aliases;
 mod http;
 mod relay;
 mod shared_value;

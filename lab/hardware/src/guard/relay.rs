@@ -7,7 +7,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use fencelab_devices::fault::Op;
-use fencelab_devices::screen::{Intent, Screen, Screened};
+use fencelab_devices::screen::{Alias, Intent, Screen, Screened};
 use fencelab_devices::{ConsoleFace, Context, Credentials, Face, Listener, Plant, Random, Replies, Reply};
 use fencelab_link::Way;
 use fencelab_serve::Shared;
@@ -17,6 +17,7 @@ use fencelab_wire::http::relay::{Output, Problem, Relay as HttpRelay};
 use fencelab_wire::snmp::Binding;
 use fencelab_wire::telnet::{Config, Telnet};
 
+use super::aliases::Evidence;
 use super::upstream::{self, Outgoing};
 use super::{Dropped, Permit, Traffic, http, shared_value, veiled};
 use crate::inventory::RealDevice;
@@ -35,6 +36,7 @@ pub(super) struct Relay {
     screen: Box<dyn Screen>,
     /// If the device speaks HTTP, each connection gets a copy of this too.
     http: Option<HttpRelay>,
+    evidence: Evidence,
     clients: BTreeMap<SocketAddr, Client>,
     threads: Vec<JoinHandle<()>>,
     due: Option<(Duration, Replies)>,
@@ -49,6 +51,10 @@ struct Client {
     telnet: Option<Telnet>,
     /// When the last request came, and what it was about.
     last: (Duration, Op),
+    /// The aliases in the last request, if that was a question.
+    asked: Vec<Alias>,
+    /// The line of the device that has not ended yet.
+    line: Vec<u8>,
 }
 
 impl Relay {
@@ -66,6 +72,7 @@ impl Relay {
                 permit,
                 screen,
                 http: None,
+                evidence: Evidence::new(real.spec.plant.plugs.iter().map(|(id, _)| id.clone()).collect()),
                 clients: BTreeMap::new(),
                 threads: Vec::new(),
                 due: None,
@@ -116,7 +123,15 @@ impl Relay {
         let screen = self.is_stream().then(|| self.screen.copy());
         self.clients.insert(
             peer,
-            Client { to_device, http: self.http.clone(), screen, telnet, last: (now, Op::Session) },
+            Client {
+                to_device,
+                http: self.http.clone(),
+                screen,
+                telnet,
+                last: (now, Op::Session),
+                asked: Vec::new(),
+                line: Vec::new(),
+            },
         );
         said(peer, opening)
     }
@@ -157,7 +172,11 @@ impl Relay {
             if !request.name.is_empty() {
                 client.last = (now, request.intent.op());
             }
-            if self.lets_pass(now, &request) {
+            let mut aliases = client.screen.as_ref().unwrap_or(&self.screen).aliases(&request);
+            aliases.dedup();
+            if self.lets_pass(now, &request, &aliases) {
+                client.asked =
+                    if matches!(request.intent, Intent::Harmless(_)) { aliases } else { Vec::new() };
                 let values = client.screen.as_ref().unwrap_or(&self.screen).shared_values(&request);
                 let last_check = (!values.is_empty()).then(|| self.last_check(now, values, &request.intent));
                 // If the thread has ended, it has hung up on the agent.
@@ -182,6 +201,7 @@ impl Relay {
         outputs.into_iter().all(|output| match output {
             Output::ToDevice { bytes, .. } => self.pass_requests(now, client, &bytes),
             Output::ToClient(bytes) => {
+                self.evidence.read_response(&bytes, &client.asked);
                 replies.push((peer, Reply::new(bytes, Duration::ZERO, client.last.1)));
                 true
             }
@@ -227,9 +247,11 @@ impl Relay {
         })
     }
 
-    fn lets_pass(&mut self, now: Duration, request: &Screened) -> bool {
+    fn lets_pass(&mut self, now: Duration, request: &Screened, aliases: &[Alias]) -> bool {
         let name = veiled(&request.name, &self.real);
-        let decision = self.decide(now, &name, &request.intent);
+        let decision = self
+            .check_aliases(&request.intent, aliases)
+            .and_then(|()| self.decide(now, &name, &request.intent));
         if !name.is_empty() {
             self.traffic.requests.push(Request {
                 exchange: u32::try_from(self.traffic.requests.len() + 1).unwrap_or(u32::MAX),
@@ -240,6 +262,19 @@ impl Relay {
             });
         }
         decision.map_err(|why| self.traffic.dropped.push(why)).is_ok()
+    }
+
+    /// Refuses an order or a choice whose plug is only a guess of the folder. That is no fault of the agent.
+    fn check_aliases(&self, intent: &Intent, aliases: &[Alias]) -> Result<(), Dropped> {
+        let may_switch =
+            matches!(intent, Intent::Orders(_) | Intent::Selects(..)) && !self.permit.plugs.is_empty();
+        match aliases.iter().find(|alias| may_switch && !self.evidence.confirms(alias)) {
+            None => Ok(()),
+            Some(Alias { plug, text }) => Err(Dropped::Forbidden(format!(
+                "the device folder takes {text:?} for plug {}, but the device's answers have not shown that; copy the folder, write the real ids into it, and name the copy in `like` (docs/guard.md)",
+                self.real.spec.plant.plugs[*plug].0
+            ))),
+        }
     }
 
     /// Returns the effect of a request that may pass.
@@ -284,6 +319,9 @@ impl Relay {
                 .extend((!stays_open).then(|| (peer, Reply::new(Vec::new(), Duration::ZERO, client.last.1))));
         } else {
             client.screen.as_mut().unwrap_or(&mut self.screen).answer(&bytes);
+            if self.is_stream() {
+                self.evidence.read_lines(&mut client.line, &bytes);
+            }
             let bytes = client.telnet.as_ref().map_or_else(|| bytes.clone(), |telnet| telnet.send(&bytes));
             replies.push((peer, Reply::new(bytes, Duration::ZERO, client.last.1)));
         }

@@ -10,6 +10,7 @@ use regex::Regex;
 
 use crate::fault::Op;
 use crate::plant::{Command as Order, Power};
+use crate::screen::Alias;
 use crate::spec::rule::longest_window;
 use crate::spec::{Carrier, Labels, PlantSpec};
 
@@ -44,6 +45,8 @@ pub struct Console {
     pub words: Words,
     /// What else may be written of each plug.
     pub columns_of: Vec<(String, Column)>,
+    /// The names that plugs were given in place of those of the folder, by index. The lab verifies them on the real device.
+    pub given_names: BTreeMap<usize, String>,
     /// Errors, in the device's words.
     pub errors: Vec<(String, Text)>,
     /// Modes; the first one is where a login leads.
@@ -311,6 +314,28 @@ impl Console {
         })
     }
 
+    /// Returns the aliases by which a line names plugs in any mode. A plug's id, its given name and an address that is built from its
+    /// id, such as `/system1/outlet3`, are no aliases.
+    pub(crate) fn aliases(&self, plant: &PlantSpec, line: &str) -> Vec<Alias> {
+        const MARK: &str = "\0";
+        let alias = |command: &Command| {
+            let Trigger::Line(pattern) = &command.on else { return None };
+            let text = pattern.captures(line)?.name("plug")?.as_str();
+            let plug = self.index_of(text, plant.plugs.iter().map(|(id, _)| id.as_str()))?;
+            let (id, count) = (&plant.plugs[plug].0, plant.plugs.len());
+            let is_address = |(key, column): &(String, Column)| {
+                key != "name"
+                    && column.of(plug, MARK, count).contains(MARK)
+                    && column.of(plug, id, count) == text
+            };
+            let is_known = text.eq_ignore_ascii_case(id)
+                || self.given_names.get(&plug).is_some_and(|name| name == text)
+                || self.columns_of.iter().any(is_address);
+            (!is_known).then(|| Alias { plug, text: text.to_owned() })
+        };
+        self.modes.iter().flat_map(|mode| &mode.commands).filter_map(alias).collect()
+    }
+
     pub(crate) fn asks_itself(&self, carrier: Carrier) -> bool {
         carrier != Carrier::Ssh || self.login.as_ref().is_none_or(|login| login.asks_over_ssh)
     }
@@ -318,6 +343,7 @@ impl Console {
     /// Returns the same console with other names of plugs, and with the serial number in its greeting.
     pub(crate) fn with_labels(&self, plant: &PlantSpec, labels: &Labels) -> Self {
         let mut console = self.clone();
+        console.given_names.extend(labels.names.clone());
         for (_, column) in console.columns_of.iter_mut().filter(|(name, _)| name == "name") {
             let name = |(index, (plug, _)): (usize, &(String, Power))| {
                 labels.names.get(&index).cloned().unwrap_or_else(|| column.of(index, plug, plant.plugs.len()))

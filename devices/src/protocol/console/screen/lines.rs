@@ -10,7 +10,7 @@ use crate::face::Listener;
 use crate::fault::Op;
 use crate::protocol::console::ConsoleFace;
 use crate::protocol::console::described::{Console, Enter, Input, Mode, Pager, Text, Trigger};
-use crate::screen::{Intent, Screen, Screened};
+use crate::screen::{Alias, Intent, Screen, Screened};
 use crate::spec::{Carrier, PlantSpec};
 
 /// Agents send these whether or not a device knows them. The first ends a session, and the second starts the shell of an iLO.
@@ -301,6 +301,11 @@ impl Screen for Lines {
 
     fn copy(&self) -> Box<dyn Screen> {
         Box::new(self.clone())
+    }
+
+    fn aliases(&self, request: &Screened) -> Vec<Alias> {
+        let line = String::from_utf8_lossy(&request.bytes);
+        self.face.console.aliases(&self.plant, line.trim_end_matches(['\r', '\n']))
     }
 
     fn listener(&self, credentials: &Credentials) -> Listener {

@@ -1,0 +1,195 @@
+//! Finds out from the answers of a real device which plug an alias of its folder stands for.
+//!
+//! A folder makes up values such as `vm-2` or a UUID, and the real device may use the same value for another machine.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fencelab_devices::screen::Alias;
+use fencelab_wire::http::coding::Codings;
+use fencelab_wire::http::{BODY_LIMIT, Responses};
+use serde_json::Value;
+
+/// How many bytes of answers are read in one call of an agent. After that, no alias counts as confirmed.
+const READ_MAX: usize = 64 << 20;
+
+/// Plugs by their index.
+type Plugs = BTreeSet<usize>;
+
+/// What a device has shown together with the ids of its plugs.
+#[derive(Default)]
+pub(super) struct Evidence {
+    ids: Vec<String>,
+    /// The values in JSON objects and XML elements that are about a single plug.
+    values: BTreeMap<String, Plugs>,
+    /// The lines of a console.
+    lines: BTreeSet<String>,
+    size: usize,
+}
+
+/// An XML element that has not ended yet.
+#[derive(Default)]
+struct Element<'a> {
+    name: &'a str,
+    /// The values of its attributes, and the texts of its children.
+    values: Vec<&'a str>,
+    /// The names of its children that have a text. If one comes twice, the element is a list and not a record.
+    fields: Vec<&'a str>,
+    /// The plugs that are named in it, at any depth.
+    plugs: Plugs,
+}
+
+impl Evidence {
+    pub(super) fn new(ids: Vec<String>) -> Self {
+        Self { ids, ..Self::default() }
+    }
+
+    /// Returns whether the device has shown an alias for its plug, and for no other.
+    pub(super) fn confirms(&self, alias: &Alias) -> bool {
+        let mut plugs = self.values.get(&alias.text).cloned().unwrap_or_default();
+        for line in self.lines.iter().filter(|_| !is_number(&alias.text)) {
+            let Some(at) = find_word(line, &alias.text) else { continue };
+            let rest = format!("{} {}", &line[..at], &line[at + alias.text.len()..]);
+            plugs.extend(only(&self.plugs(|id| find_word(&rest, id).is_some())));
+        }
+        self.size <= READ_MAX && only(&plugs) == Some(alias.plug)
+    }
+
+    /// Reads what a console has sent. `rest` holds the line that has not ended yet.
+    pub(super) fn read_lines(&mut self, rest: &mut Vec<u8>, bytes: &[u8]) {
+        if !self.has_room_for(bytes) {
+            return;
+        }
+        for byte in bytes {
+            if b"\r\n".contains(byte) {
+                self.lines.insert(String::from_utf8_lossy(&std::mem::take(rest)).into_owned());
+            } else {
+                rest.push(*byte);
+            }
+        }
+    }
+
+    /// Reads a whole answer of HTTP to a request that has named plugs by the aliases in `asked`.
+    pub(super) fn read_response(&mut self, bytes: &[u8], asked: &[Alias]) {
+        let Some(content) = content(bytes).filter(|content| self.has_room_for(content.as_bytes())) else {
+            return;
+        };
+        let plugs = match serde_json::from_str(&content) {
+            Ok(json) => self.read_json(&json),
+            Err(_) => self.read_xml(&content).unwrap_or_default(),
+        };
+        // XAPI's record of a machine does not repeat the reference by which it was asked for.
+        if let ([alias], Some(plug)) = (asked, only(&plugs))
+            && !content.contains(&alias.text)
+        {
+            self.values.entry(alias.text.clone()).or_default().insert(plug);
+        }
+    }
+
+    fn has_room_for(&mut self, bytes: &[u8]) -> bool {
+        self.size = self.size.saturating_add(bytes.len());
+        self.size <= READ_MAX
+    }
+
+    fn plugs(&self, is_named: impl Fn(&str) -> bool) -> Plugs {
+        (0..self.ids.len()).filter(|plug| is_named(&self.ids[*plug])).collect()
+    }
+
+    /// Returns the plugs whose id is this value. An HMC calls the plug `CPC1/LINUX1` by its last part.
+    fn plugs_called(&self, value: &str) -> Plugs {
+        self.plugs(|id| id == value || id.rsplit_once('/').is_some_and(|(_, last)| last == value))
+    }
+
+    /// Notes a value for a plug, and also its end if it is a link or a reference such as `OpaqueRef:vm-2`.
+    fn note(&mut self, value: &str, plug: usize) {
+        let end = value.rsplit(['/', ':']).next().unwrap_or(value);
+        for text in [value, end].into_iter().filter(|text| !is_number(text)) {
+            self.values.entry(text.to_owned()).or_default().insert(plug);
+        }
+    }
+
+    /// Notes the members of each object that is about one plug, and returns the plugs that are named at any depth.
+    fn read_json(&mut self, json: &Value) -> Plugs {
+        let members = match json {
+            Value::Object(members) => members,
+            Value::Array(items) => return items.iter().flat_map(|item| self.read_json(item)).collect(),
+            Value::String(text) => return self.plugs_called(text),
+            _ => return Plugs::new(),
+        };
+        let text =
+            |value: &Value| value.as_str().map(str::to_owned).or(value.as_u64().map(|n| n.to_string()));
+        let texts: Vec<_> = members.iter().filter_map(|(key, value)| Some((key, text(value)?))).collect();
+        if let Some(plug) = only(&texts.iter().flat_map(|(_, text)| self.plugs_called(text)).collect()) {
+            texts.iter().for_each(|(_, text)| self.note(text, plug));
+            // Any other number may be a count that only happens to be equal to an alias.
+            let mut ids =
+                texts.iter().filter(|(key, text)| key.to_lowercase().ends_with("id") && is_number(text));
+            if let (Some((_, number)), None) = (ids.next(), ids.next()) {
+                self.values.entry(number.clone()).or_default().insert(plug);
+            }
+        }
+        members.values().flat_map(|value| self.read_json(value)).collect()
+    }
+
+    /// Does the same for XML. It stops at markup that it does not understand.
+    fn read_xml(&mut self, xml: &str) -> Option<Plugs> {
+        let mut open = vec![Element::default()];
+        for part in xml.trim().strip_prefix('<')?.split('<').filter(|part| !part.starts_with('?')) {
+            let (tag, text) = part.split_once('>').filter(|_| !part.starts_with('!'))?;
+            if !tag.starts_with('/') {
+                let quote = tag.chars().find(|c| "\"'".contains(*c)).unwrap_or('"');
+                let mut element = Element {
+                    name: tag.split_whitespace().next()?,
+                    values: tag.split(quote).skip(1).step_by(2).collect(),
+                    ..Element::default()
+                };
+                element.plugs = element.values.iter().flat_map(|value| self.plugs_called(value)).collect();
+                if !tag.ends_with('/') && !text.trim().is_empty() {
+                    element.plugs.extend(self.plugs_called(text.trim()));
+                    let parent = open.last_mut()?;
+                    parent.values.push(text.trim());
+                    parent.fields.push(element.name);
+                }
+                open.push(element);
+            }
+            if tag.starts_with('/') || tag.ends_with('/') {
+                let element = open.pop()?;
+                let is_record = BTreeSet::from_iter(&element.fields).len() == element.fields.len();
+                if let Some(plug) = only(&element.plugs).filter(|_| is_record) {
+                    element.values.iter().for_each(|value| self.note(value, plug));
+                }
+                open.last_mut()?.plugs.extend(element.plugs);
+            }
+        }
+        open.pop().filter(|_| open.is_empty()).map(|document| document.plugs)
+    }
+}
+
+/// Returns the unpacked content of an answer, if that is complete and reports success.
+fn content(bytes: &[u8]) -> Option<String> {
+    let mut responses = Responses::default();
+    responses.hear(bytes);
+    let response = match responses.take("GET").ok()? {
+        Some(response) => response,
+        None => responses.take_last().filter(|(_, is_whole)| *is_whole)?.0,
+    };
+    let content = Codings::from_headers(&response.headers).ok()?.decode(&response.body, BODY_LIMIT).ok()?;
+    String::from_utf8(content).ok().filter(|_| response.status < 300)
+}
+
+fn only(plugs: &Plugs) -> Option<usize> {
+    plugs.first().copied().filter(|_| plugs.len() == 1)
+}
+
+fn is_number(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Returns where a word is in a line, unless it is only a part of longer ones.
+fn find_word(line: &str, word: &str) -> Option<usize> {
+    let goes_on = |c: char| c.is_alphanumeric() || "-_.".contains(c);
+    let mut places = line.match_indices(word).map(|(at, _)| at);
+    places.find(|at| !line[..*at].ends_with(goes_on) && !line[at + word.len()..].starts_with(goes_on))
+}
+
+#[cfg(test)]
+mod tests;
