@@ -42,17 +42,13 @@ impl OwnTape {
             provenance: Some(format!("an emulation of {}: no evidence for the device itself", spec.id)),
             ..Header::new(identity, link)
         };
-        if force && path.exists() {
-            std::fs::remove_file(path)
-                .map_err(|error| anyhow::anyhow!("cannot overwrite {}: {error}", path.display()))
-                .or_exit(Exit::System)?;
-        }
         let login = credentials::lab();
         let mut secrets = Scan::new().with("the lab's password", &login.password);
         if let Some(kg) = &login.kg {
             secrets = secrets.with("the lab's BMC key", kg);
         }
-        let tape = Tape::create(path, header, secrets).or_exit(Exit::System)?;
+        let start = if force { Tape::replace } else { Tape::create };
+        let tape = start(path, header, secrets).or_exit(Exit::System)?;
         device.with(|device, _| device.record());
         Ok(Self { tape, device: device.clone() })
     }

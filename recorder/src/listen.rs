@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::Hash;
 use std::time::Duration;
 
+use fencelab_transcript::scan::Secret;
 use fencelab_transcript::{Bytes, Event, Map, Side};
 use fencelab_wire::tap::{Direction, Seen, Tap};
 
@@ -16,24 +17,36 @@ pub struct Listeners<C> {
     of: HashMap<C, Listener>,
     numbers: Sessions,
     redacted: BTreeSet<&'static str>,
+    secrets: Vec<Secret>,
 }
+
+/// The number of secrets that are taken from datagrams. Each one is searched for in every event.
+const SECRETS_MAX: usize = 256;
 
 impl<C: Eq + Hash> Listeners<C> {
     /// Knows what listens to a link, with its credentials.
     pub fn new(link: &Datagrams) -> Self {
         let (of, numbers, redacted) = (HashMap::new(), Sessions::default(), BTreeSet::new());
-        Self { link: link.clone(), taps: link.taps(), of, numbers, redacted }
+        Self { link: link.clone(), taps: link.taps(), of, numbers, redacted, secrets: Vec::new() }
     }
 
     /// What one datagram says, as events; at least one. Any bytes may come.
     pub fn observe(&mut self, client: C, at: Duration, direction: Direction, datagram: &[u8]) -> Vec<Event> {
-        let Self { link, taps, of, numbers, redacted } = self;
+        let Self { link, taps, of, numbers, redacted, secrets } = self;
+        let secret = link.protocol().clear_secret(datagram);
+        let new = secret.filter(|secret| secrets.len() < SECRETS_MAX && !secrets.contains(secret));
+        secrets.extend(new);
         let listener = of.entry(client).or_insert_with(|| Listener::new(taps()));
         let mut recording = Recording { at, link, numbers, redacted, events: Vec::new() };
         for seen in listener.tap.observe(direction, datagram) {
             listener.event(seen, &mut recording);
         }
         recording.events
+    }
+
+    /// Returns the secrets that the datagrams have carried in the clear. The caller must mask them in all events.
+    pub fn secrets(&self) -> &[Secret] {
+        &self.secrets
     }
 
     /// Forgets a client: what it says from now on belongs to new sessions.

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use fencelab_transcript::atomic::{self, AtomicFile};
+use fencelab_transcript::joined::{JoinedLine, LineJoiner, SecretParts};
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::{Scan, Secret};
 use fencelab_transcript::{Error, Event, Header, Kind, Reader, Side, Writer};
@@ -22,12 +23,14 @@ const REREAD_BYTES: u64 = 4 << 20;
 ///
 /// Each event is masked, then checked for what secrets are left, then written and flushed. An event that still holds one is not
 /// lost: all that was said in it is masked instead. If a secret becomes known late and the file has it already, the file is
-/// replaced by one without it.
+/// replaced by one without it. The same happens at the end of a line in which a secret was typed key by key.
 pub struct Tape {
     writer: Writer<Box<dyn Write + Send>>,
     redactor: Redactor,
     last: Duration,
     events: u64,
+    /// The number of events that were removed from the file again, because they held only a part of a secret.
+    removed: u64,
     masked: u64,
     /// Whether the file exists.
     is_started: Arc<AtomicBool>,
@@ -36,6 +39,9 @@ pub struct Tape {
     searched: usize,
     /// The bytes that these searches have read.
     reread: u64,
+    joiner: LineJoiner,
+    /// Whether what has been written holds a secret that is spread over several events.
+    has_spread_secret: bool,
 }
 
 impl Tape {
@@ -49,9 +55,19 @@ impl Tape {
     pub fn create(path: &Path, header: Header, secrets: Scan) -> Result<Self, Error> {
         let file = File::options().write(true).create_new(true).open(path);
         let file = file.map_err(|source| Error::Io { doing: "create", path: PathBuf::from(path), source })?;
-        let mut tape = Self::to(Box::new(file), header, secrets)?;
+        // An empty file would keep the next attempt from using the name.
+        let mut tape =
+            Self::to(Box::new(file), header, secrets).inspect_err(|_| _ = std::fs::remove_file(path))?;
         (tape.path, tape.is_started) = (Some(path.into()), Arc::new(AtomicBool::new(true)));
         Ok(tape)
+    }
+
+    /// Starts a file in the place of one that may be there. The old one stays if the new one cannot be started.
+    ///
+    /// # Errors
+    /// The file cannot be written, or the header holds a secret.
+    pub fn replace(path: &Path, header: Header, secrets: Scan) -> Result<Self, Error> {
+        Self::late(path, true, Arc::new(AtomicBool::new(true)), header, secrets)
     }
 
     /// Starts a file as soon as the device says something. Without a word of it there is nothing to keep: no file is made, and one
@@ -67,7 +83,16 @@ impl Tape {
         } else {
             File::create_new(path).and_then(|_| std::fs::remove_file(path)).map_err(cannot)?;
         }
-        let is_answered = Arc::new(AtomicBool::new(false));
+        Self::late(path, overwrite, Arc::default(), header, secrets)
+    }
+
+    fn late(
+        path: &Path,
+        overwrite: bool,
+        is_answered: Arc<AtomicBool>,
+        header: Header,
+        secrets: Scan,
+    ) -> Result<Self, Error> {
         let late = LateFile {
             path: PathBuf::from(path),
             overwrite,
@@ -97,10 +122,13 @@ impl Tape {
             redactor: Redactor::new(secrets),
             last: Duration::ZERO,
             events: 0,
+            removed: 0,
             masked: 0,
             is_started: Arc::default(),
             path: None,
             reread: 0,
+            joiner: LineJoiner::default(),
+            has_spread_secret: false,
         })
     }
 
@@ -123,6 +151,8 @@ impl Tape {
         self.masked += u64::from(self.redactor.clean(&mut event));
         self.writer.write(&event)?;
         self.last = event.at;
+        let lines = self.joiner.push(usize::try_from(self.events).unwrap_or(usize::MAX), &event);
+        self.search(&lines);
         self.events += 1;
         tracing::trace!(events = self.events, session = event.session, masked = self.masked, "recorded");
         self.mask_earlier(false)
@@ -134,12 +164,31 @@ impl Tape {
     /// # Errors
     /// The file holds one and cannot be replaced.
     pub fn finish(&mut self) -> Result<(), Error> {
-        self.mask_earlier(true)
+        let lines = self.joiner.finish();
+        self.search(&lines);
+        self.mask_earlier(true)?;
+        if std::mem::take(&mut self.has_spread_secret) && self.is_started.load(Ordering::Relaxed) {
+            let path = self.path.clone().unwrap_or_else(|| "the transcript".into());
+            let source =
+                io::Error::other("it was typed key by key, and the output is no file; record into a file");
+            return Err(Error::Io { doing: "remove a secret from", path, source });
+        }
+        Ok(())
+    }
+
+    fn search(&mut self, lines: &[JoinedLine]) {
+        let mut parts = SecretParts::default();
+        for line in lines {
+            self.redactor.learn_line(line);
+            parts.add(line, self.redactor.scan());
+        }
+        self.has_spread_secret |= !parts.is_empty();
     }
 
     fn mask_earlier(&mut self, is_last: bool) -> Result<(), Error> {
         let known = self.redactor.scan().secrets().len();
-        let is_due = known > self.searched && self.is_started.load(Ordering::Relaxed);
+        let is_due =
+            (known > self.searched || self.has_spread_secret) && self.is_started.load(Ordering::Relaxed);
         let Some(path) = self.path.clone().filter(|path| is_due && path.is_file()) else { return Ok(()) };
         let cannot = |source| Error::Io { doing: "remove a secret from", path: path.clone(), source };
         let size = path.metadata().map_err(cannot)?.len();
@@ -147,37 +196,50 @@ impl Tape {
             return Ok(());
         }
         self.reread += size;
-        if self.holds_secret(&path)? {
+        if let Some(parts) = self.secrets_in(&path, is_last)? {
             let mut reader = Reader::open(&path)?;
             let file = AtomicFile::create(&path, atomic::SHARED).map_err(cannot)?;
             let mut writer = Writer::new(BufWriter::new(file), reader.header())?;
-            for event in reader.by_ref() {
+            let mut removed = 0;
+            for (number, event) in reader.by_ref().enumerate() {
                 let mut event = event?;
+                if !parts.mask(number, &mut event) {
+                    removed += 1;
+                    continue;
+                }
                 self.masked += u64::from(self.redactor.clean(&mut event));
                 writer.add(&event)?;
             }
             let file = writer.into_inner().into_inner().map_err(IntoInnerError::into_error);
             *self.writer.get_mut() = Box::new(file.and_then(AtomicFile::commit).map_err(cannot)?);
+            self.removed += removed;
         }
-        self.searched = known;
+        (self.searched, self.has_spread_secret) = (known, false);
         Ok(())
     }
 
-    fn holds_secret(&self, path: &Path) -> Result<bool, Error> {
-        for event in Reader::open(path)? {
+    /// Returns nothing if the file holds no secret, and else the parts of those that are spread over several events.
+    fn secrets_in(&self, path: &Path, is_last: bool) -> Result<Option<SecretParts>, Error> {
+        let (mut joiner, mut parts, mut is_found) = (LineJoiner::default(), SecretParts::default(), false);
+        for (number, event) in Reader::open(path)?.enumerate() {
             let event = event?;
-            let mut masked = event.clone();
-            self.redactor.clean(&mut masked);
-            if masked != event {
-                return Ok(true);
+            joiner.push(number, &event).iter().for_each(|line| parts.add(line, self.redactor.scan()));
+            if !is_found {
+                let mut masked = event.clone();
+                self.redactor.clean(&mut masked);
+                is_found = masked != event;
             }
         }
-        Ok(false)
+        // Before the end, a longer secret may go on in a line that has not ended.
+        if is_last {
+            joiner.finish().iter().for_each(|line| parts.add(line, self.redactor.scan()));
+        }
+        Ok((is_found || !parts.is_empty()).then_some(parts))
     }
 
     /// The number of events written, header not counted.
     pub fn events(&self) -> u64 {
-        self.events
+        self.events - self.removed
     }
 
     /// The number of events of which everything said had to be masked.
@@ -345,5 +407,51 @@ mod tests {
         );
         tape.record(say(Side::Device)).unwrap();
         assert_eq!(Transcript::load(&path).unwrap().events.len(), 2);
+    }
+
+    fn type_keys(tape: &mut Tape, text: &str) {
+        for key in text.chars() {
+            for side in [Side::Agent, Side::Device] {
+                tape.record(Event::say_text(Duration::ZERO, 1, side, key)).unwrap();
+            }
+        }
+    }
+
+    #[test]
+    fn a_secret_that_is_typed_key_by_key_is_removed_at_the_end_of_its_line() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("t.jsonl");
+        let (secret, scan) = ("Zk7mQ9vx-Zk7mQ9vy-Zk7mQ9vz", Scan::new());
+        let line = |texts: &[&str]| -> Vec<Event> {
+            let both = |text: &&str| {
+                [Side::Agent, Side::Device].map(|side| Event::say_text(Duration::ZERO, 1, side, *text))
+            };
+            texts.iter().flat_map(both).collect()
+        };
+        let mut tape = Tape::create(&path, header(), scan.clone().with("password", secret)).unwrap();
+        type_keys(&mut tape, &format!("a {secret}\r"));
+        assert_eq!(Transcript::load(&path).unwrap().events, line(&["a", " ", "********", "\r"]));
+        type_keys(&mut tape, secret);
+        tape.finish().unwrap();
+        assert_eq!(Transcript::load(&path).unwrap().events, line(&["a", " ", "********", "\r", "********"]));
+        assert_eq!(tape.events(), 10);
+
+        let mut piped =
+            Tape::to(Box::new(Shared::default()), header(), scan.with("password", secret)).unwrap();
+        type_keys(&mut piped, secret);
+        assert!(piped.finish().is_err());
+    }
+
+    #[test]
+    fn a_file_is_replaced_only_by_one_that_could_be_started() {
+        let directory = tempfile::tempdir().unwrap();
+        let (path, new) = (directory.path().join("t.jsonl"), directory.path().join("new.jsonl"));
+        std::fs::write(&path, "precious").unwrap();
+        let in_header = || Scan::new().with("password", "V");
+        assert!(Tape::replace(&path, header(), in_header()).is_err());
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), "precious");
+        assert!(Tape::create(&new, header(), in_header()).is_err() && !new.exists());
+        let _tape = Tape::replace(&path, header(), Scan::new()).unwrap();
+        assert_eq!(Transcript::load(&path).unwrap().events, []);
     }
 }

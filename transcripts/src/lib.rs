@@ -9,6 +9,7 @@
 //! * [`fmt`] is the canonical form, so that a review diff stays small.
 //! * [`lint`] says what is wrong with a file, where, and how to mend it.
 //! * [`redact`] replaces secrets by placeholders; [`scan`] refuses what still holds one; [`review`] lists both.
+//! * [`joined`] finds the secrets that are spread over several events.
 //! * [`Whole`] reads whole files, each kind up to its limit.
 //! * [`turns`] makes turns of the chunks of a stream, and hides the passwords that are typed in it.
 //!
@@ -33,6 +34,7 @@ pub mod encoding;
 mod error;
 pub mod fmt;
 mod header;
+pub mod joined;
 mod json;
 pub mod lint;
 mod model;

@@ -10,6 +10,7 @@ use fencelab_secrets::fields::Finder;
 use fencelab_secrets::http;
 use serde_json::Value;
 
+use crate::joined::{JoinedLine, LineJoiner};
 use crate::review::{self, Review};
 use crate::scan::{Scan, join, searchable};
 use crate::text::Lines;
@@ -96,6 +97,7 @@ pub fn read_reviewed(
         last: None,
         sessions: HashMap::new(),
         marks: BTreeMap::new(),
+        joiner: LineJoiner::default(),
     };
     let mut lines = Lines::new(name, text);
     let mut version = None;
@@ -116,6 +118,7 @@ pub fn read_reviewed(
         ));
     }
     lint.unended();
+    lint.joiner.finish().iter().for_each(|line| lint.spread(line));
     lint.findings.sort_by_key(|finding| finding.line);
     lint.findings
 }
@@ -135,6 +138,7 @@ struct Lint<'a> {
     sessions: HashMap<u32, Session>,
     /// Actions that have begun and not ended: (action, plug) → the lines they began on.
     marks: BTreeMap<(Option<String>, Option<String>), Vec<usize>>,
+    joiner: LineJoiner,
 }
 
 /// A line under the lint.
@@ -263,9 +267,25 @@ impl Lint<'_> {
                 "redact it: ******** for characters, xx for a byte",
             );
         }
+        self.joiner.push(number, &event).iter().for_each(|line| self.spread(line));
         self.unmasked(&at, &event);
         review::add_event(self.review, &format!("{}:{number}", self.name), &event);
         self.canonical(&at, version, &encode::event(&event));
+    }
+
+    /// Reports the secrets that are spread over several events.
+    fn spread(&mut self, line: &JoinedLine) {
+        for secret in line.leaks(&self.rules.scan) {
+            self.findings.push(Finding {
+                file: self.name.into(),
+                line: line.start(),
+                column: 1,
+                field: None,
+                what: format!("the secret `{}` is spread over the events from here on", secret.name),
+                mend: "replace its first part by ******** and remove the others".into(),
+                severity: Severity::Error,
+            });
+        }
     }
 
     /// Reports what the recorder would have masked or left out of a turn.

@@ -11,11 +11,21 @@ use fencelab_secrets::http;
 use fencelab_secrets::names::{NameKind, classify};
 use serde_json::Value;
 
+use crate::joined::{JoinedLine, LineJoiner, SecretParts};
 use crate::scan::{HEX, Scan, Secret, as_bytes, hex_element, join, searchable};
 use crate::{Body, Bytes, Event, Kind, Map};
 
 /// The field of an event that says what was left out of it, and why.
 pub const OMITTED: &str = "omitted";
+
+/// The field that holds the values of SNMP.
+const SNMP_VALUES: &str = "snmp.vars";
+
+/// Returns the finder for a text of SNMP that can name a secret, such as a command line or a URL.
+fn finder_for(field: &str, text: &str) -> Option<Finder<'static>> {
+    let can_name = field == SNMP_VALUES && (text.contains(['=', ':']) || text.contains("--"));
+    can_name.then(|| Finder::new(Syntax::Console))
+}
 
 /// Masks secrets in events: those that it knows, and the values whose names mark them as secrets.
 ///
@@ -65,13 +75,33 @@ impl Redactor {
             Kind::Say { body: Body::Hex(bytes), .. } => {
                 http::learn(&mut self.scan.masker, &searchable(bytes))
             }
+            Kind::Say { body: Body::Object { protocol, value }, .. } if protocol == "snmp" => {
+                let bindings = value.get("vars").and_then(Value::as_array).into_iter().flatten();
+                for text in bindings.filter_map(|binding| binding.get(2)?.as_str()) {
+                    if let Some(finder) = finder_for(SNMP_VALUES, text) {
+                        self.scan.masker.learn(text.as_bytes(), finder);
+                    }
+                }
+            }
             _ => {}
         }
     }
 
-    /// Masks the events of a whole transcript. A secret of a later event is masked in the earlier ones too.
-    pub fn clean_all(&mut self, events: &mut [Event]) {
+    /// Does the same for a line that was typed in several events.
+    pub fn learn_line(&mut self, line: &JoinedLine) {
+        line.teach(&mut self.scan.masker);
+    }
+
+    /// Masks the events of a whole transcript. A secret of a later event is masked in the earlier ones too. Events that
+    /// hold only a later part of a secret are removed.
+    pub fn clean_all(&mut self, events: &mut Vec<Event>) {
         events.iter().for_each(|event| self.learn(event));
+        LineJoiner::lines_of(events).iter().for_each(|line| self.learn_line(line));
+        // Whole lines come first, because the masking of one event may hide that a secret goes on in the next.
+        let mut parts = SecretParts::default();
+        LineJoiner::lines_of(events).iter().for_each(|line| parts.add(line, &self.scan));
+        let mut numbers = 0..;
+        events.retain_mut(|event| numbers.next().is_some_and(|number| parts.mask(number, event)));
         for event in events {
             self.clean(event);
         }
@@ -270,7 +300,7 @@ impl Pass<'_> {
             }
             return;
         }
-        let masked = self.redactor.scan.masker.mask(text, None);
+        let masked = self.redactor.scan.masker.mask(text, finder_for(field, text));
         if masked != *text {
             *text = masked;
             self.touch(field);

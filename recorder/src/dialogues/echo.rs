@@ -9,6 +9,7 @@ mod waiting;
 use std::collections::HashSet;
 use std::time::Duration;
 
+use fencelab_transcript::turns::Prompts;
 use fencelab_transcript::{Event, Mark, Side};
 
 use held::HeldBytes;
@@ -39,6 +40,19 @@ pub(super) struct Echo {
     typing: Option<(TypedLine, Vec<u8>)>,
     waiting: WaitingLines,
     held: HeldBytes,
+    /// Set while several lines wait that were sent before the device has echoed anything.
+    paste: Option<EarlyPaste>,
+    /// The end of what the device has sent.
+    recent: Vec<u8>,
+}
+
+/// The signs that the device echoes the lines of a paste, which may have been sent before its first prompt.
+#[derive(Debug, Default)]
+struct EarlyPaste {
+    /// The number of lines with which a line of the device has ended. One may be a coincidence.
+    echoes: usize,
+    /// Whether the device has asked for a password.
+    has_asked: bool,
 }
 
 /// What the device has sent since a line was typed while no other one was waiting.
@@ -46,6 +60,8 @@ pub(super) struct Echo {
 struct Reply {
     /// The prompt at which that line was typed.
     prompt: Vec<u8>,
+    /// The end of what the device had sent by then.
+    recent: Vec<u8>,
     /// Where that line begins in what the agent has sent.
     start: usize,
     /// The words of the device's first line, once it is complete.
@@ -54,6 +70,14 @@ struct Reply {
     line: Vec<u8>,
     /// The end of the words of its complete lines. A terminal may break an echo into several lines.
     words: String,
+}
+
+impl Reply {
+    /// Returns whether the line before the prompt may have asked for a password.
+    fn follows_question(&self) -> bool {
+        let mut lines = self.recent.rsplit(|byte| matches!(byte, b'\r' | b'\n')).skip(1);
+        lines.find(|line| !line.trim_ascii().is_empty()).is_some_and(|line| Prompts::new().asks(line))
+    }
 }
 
 /// Returns whether the device echoes anything in a dialogue.
@@ -97,7 +121,7 @@ pub(super) enum Step {
 impl Echo {
     /// Notes that the device echoes, which is known from elsewhere.
     pub(super) fn expect(&mut self) {
-        if !std::mem::replace(&mut self.is_known, true) {
+        if !std::mem::replace(&mut self.is_known, true) && self.paste.take().is_none() {
             // These lines have been passed on already.
             (self.waiting, self.typing) = (WaitingLines::default(), None);
         }
@@ -119,7 +143,7 @@ impl Echo {
             return self.settle();
         }
         let first = self.waiting.first().or(self.typing.as_ref().map(|(line, _)| line));
-        self.held.release(first.filter(|_| self.is_known).map(|line| line.start))
+        self.held.release(first.filter(|_| self.is_known || self.paste.is_some()).map(|line| line.start))
     }
 
     /// Decides about all lines, because the device has had enough time to echo them.
@@ -137,6 +161,7 @@ impl Echo {
     fn decide_all(&mut self) {
         let typing = self.typing.take().map(|(line, _)| line);
         self.waiting.drain().into_iter().chain(typing).for_each(|line| self.missed(&line));
+        self.paste = None;
     }
 
     /// Decides about a line whose echo has not come.
@@ -146,7 +171,10 @@ impl Echo {
         let is_secret = match line.text.as_str() {
             // Without an answer, nothing says whether it would have been echoed.
             _ if !self.is_known || line.answers == self.answers => false,
-            _ if is_first && self.prompts.contains(&self.reply.prompt) => false,
+            _ if line.start < self.held.released() => false,
+            _ if is_first && self.prompts.contains(&self.reply.prompt) && !self.reply.follows_question() => {
+                false
+            }
             text if is_first && is_masks(&reply) => !is_masks(text) && !text.is_empty(),
             // Its echo has begun.
             text if is_first
@@ -181,15 +209,29 @@ impl Echo {
         })
     }
 
+    /// Returns whether the device may have begun to echo a paste.
+    fn may_echo_paste(&self) -> bool {
+        let has_begun =
+            |line: &TypedLine| self.reply.first.is_none() && line.text.starts_with(&words(&self.reply.line));
+        self.paste
+            .as_ref()
+            .is_some_and(|paste| paste.echoes > 0 || self.waiting.first().is_some_and(has_begun))
+    }
+
     fn typed(&mut self, bytes: &[u8]) {
         let is_answered = self.reply.first.is_some() || !self.reply.line.is_empty();
-        if self.is_turn_over() || !self.is_known && is_answered {
+        if self.is_turn_over() || !self.is_known && is_answered && !self.may_echo_paste() {
             self.decide_all();
         }
         let mut start = self.held.typed();
         for part in bytes.split_inclusive(|byte| matches!(byte, b'\r' | b'\n')) {
             if self.typing.is_none() && self.waiting.len() == 0 {
-                self.reply = Reply { prompt: self.line.clone(), start, ..Reply::default() };
+                self.reply = Reply {
+                    prompt: self.line.clone(),
+                    recent: self.recent.clone(),
+                    start,
+                    ..Reply::default()
+                };
             }
             let new = || (TypedLine { start, answers: self.answers, text: String::new() }, Vec::new());
             let (mut line, mut typed) = self.typing.take().unwrap_or_else(new);
@@ -205,6 +247,10 @@ impl Echo {
             }
             start += part.len();
         }
+        let is_typing = self.typing.as_ref().is_some_and(|(line, _)| !line.text.is_empty());
+        if !self.is_known && self.waiting.len() + usize::from(is_typing) > 1 {
+            self.paste.get_or_insert_default();
+        }
     }
 
     fn answered(&mut self, bytes: &[u8]) {
@@ -212,9 +258,16 @@ impl Echo {
         for part in bytes.split_inclusive(|byte| *byte == b'\n') {
             if self.typing.is_some() || self.waiting.len() > 0 {
                 append(&mut self.reply.line, part);
+                if let Some(paste) = &mut self.paste {
+                    paste.has_asked |= Prompts::new().asks(&self.reply.line);
+                }
                 self.compare(part.ends_with(b"\n"));
+                if self.paste.as_ref().is_some_and(|paste| paste.echoes + usize::from(paste.has_asked) > 1) {
+                    self.expect();
+                }
             }
         }
+        append(&mut self.recent, &bytes[bytes.len().saturating_sub(LINE_MAX)..]);
         let end = bytes.iter().rposition(|byte| matches!(byte, b'\r' | b'\n'));
         if end.is_some() {
             self.line.clear();
@@ -249,8 +302,12 @@ impl Echo {
         } else if is_complete && !shown.is_empty() {
             self.reply.words.push_str(&shown);
             keep_end(&mut self.reply.words);
+            let waiting = self.waiting.len();
             if let Some(line) = self.waiting.echoed(&self.reply.words) {
                 self.missed(&line);
+            }
+            if let Some(paste) = &mut self.paste {
+                paste.echoes += usize::from(self.waiting.len() < waiting);
             }
         } else if !is_complete && self.waiting.len() == 0 {
             self.typing
@@ -410,5 +467,37 @@ mod tests {
         let said = told(true, &[(Agent, &lines), (Device, "\r\nBusy\r\n")]);
         assert_eq!([said.matches("<word").count(), said.matches("#********\r").count()], [64, 36]);
         assert!(!said.contains("word64"));
+    }
+
+    #[test]
+    fn the_password_of_a_pasted_login_is_a_secret() {
+        let (prompt, typed) = ("User Name : ", "lab\rZk7mQ9vx\roff 3\r");
+        let shown = "lab\r\nPassword : \r\nWelcome\r\n> off 3\r\nOK\r\n> ";
+        let pieces = |side, text: &'static str, size| {
+            text.as_bytes().chunks(size).map(move |piece| (side, std::str::from_utf8(piece).unwrap()))
+        };
+        for size in [1, 2, 5, 99] {
+            for mut said in [
+                vec![(Device, prompt), (Agent, typed)],
+                vec![(Agent, typed), (Device, prompt)],
+                vec![(Device, prompt), (Agent, &typed[..4]), (Agent, &typed[4..])],
+            ] {
+                said.extend(pieces(Device, shown, size));
+                said.extend([(Agent, "status\r"), (Device, "status\r\nOK\r\n> ")]);
+                let told = told(false, &said);
+                assert!(told.matches('<').count() == 1 && told.contains("<Zk7"), "{said:?}: {told:?}");
+            }
+        }
+        let silent = [(Agent, "status\roff 3\ron 3\r"), (Device, "Wrong status\r\nOK\r\nOK\r\n")];
+        assert!(!told(false, &silent).contains('<'));
+    }
+
+    #[test]
+    fn after_a_line_about_a_password_the_echo_decides() {
+        let asked =
+            [(Device, "> "), (Agent, "pw\r"), (Device, "pw\r\nEnter the password\r\n> "), (Agent, "off 3\r")];
+        for (answer, is_secret) in [("\r\nOK\r\n> ", true), ("off 3\r\nOK\r\n> ", false)] {
+            assert_eq!(told(false, &[&asked[..], &[(Device, answer)]].concat()).contains('<'), is_secret);
+        }
     }
 }

@@ -195,7 +195,15 @@ pub fn survey(name: &str, source: impl Read, options: &Options) -> Result<Import
     for (device, heard) in picker.dialogues() {
         let header = header(name, device, &heard, options);
         let (datagrams, link) = (datagrams.clone(), options.link.clone());
-        let mut spooled = Spooled { device, header, heard, spool: Rc::clone(&spool), datagrams, link };
+        let mut spooled = Spooled {
+            device,
+            header,
+            heard,
+            spool: Rc::clone(&spool),
+            datagrams,
+            link,
+            learnt: RefCell::default(),
+        };
         let unread = spooled.inspect()?;
         needs_login |= !unread.is_empty() && !options.link.knows_credentials();
         warnings.extend(unread);
@@ -230,6 +238,8 @@ pub struct Spooled {
     spool: Rc<RefCell<Spool>>,
     datagrams: Datagrams,
     link: Link,
+    /// The secrets that the first pass has found, so that later passes mask them from the first event on.
+    learnt: RefCell<Vec<fencelab_transcript::scan::Secret>>,
 }
 
 impl Spooled {
@@ -243,7 +253,8 @@ impl Spooled {
     ) -> Result<BTreeSet<String>, E> {
         let start = self.heard.first().map_or(0, |first| first.micros);
         let secrets = self.link.secrets();
-        let redactor = Redactor::new(secrets.clone());
+        let mut redactor = Redactor::new(secrets.clone());
+        redactor.extend(&self.learnt.borrow());
         let (mut listeners, mut redacted) = (Listeners::new(&self.datagrams), BTreeSet::new());
         let mut last = HashMap::new();
         for (index, heard) in self.heard.iter().enumerate() {
@@ -261,6 +272,7 @@ impl Spooled {
                 listeners.forget(&heard.flow);
             }
         }
+        self.learnt.replace(listeners.secrets().to_vec());
         redacted.extend(listeners.redacted().map(String::from));
         Ok(redacted)
     }

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use fencelab_transcript::encoding::to_utf8;
 use fencelab_transcript::redact::Redactor;
+use fencelab_transcript::scan::Secret;
 use fencelab_transcript::{Body, DeviceIdentity, Event, Header, Kind, Map, Mark, Side, Transcript, Whole};
 use fencelab_wire::snmp::body;
 use fencelab_wire::snmp::walk::{self, Entry, Walk};
@@ -16,7 +17,8 @@ use fencelab_wire::snmp::{Oid, Pdu, PduKind, Value};
 
 use crate::Link;
 use crate::link::Protocol as _;
-use crate::link::snmp::{BODY, Snmp};
+use crate::link::snmp::{BODY, Snmp, heard_community};
+use crate::walk::LeftOut;
 
 /// Objects in a turn.
 pub const OBJECTS: usize = 25;
@@ -26,6 +28,9 @@ const TURN_BYTES: usize = 2 << 20;
 
 /// Warnings about single lines that are given in full; of more only the number is told.
 const WARNINGS_MAX: usize = 200;
+
+/// snmpCommunityName of SNMP-COMMUNITY-MIB.
+const COMMUNITY_NAME: [u32; 11] = [1, 3, 6, 1, 6, 3, 18, 1, 1, 1, 2];
 
 /// What is said of lines with names of MIBs that are not known.
 const UNKNOWN: &str = "have names of a MIB that is not known here, and are skipped; walk with `snmpwalk -On`, so that the objects \
@@ -149,7 +154,7 @@ pub fn import(name: &str, bytes: &[u8], options: &Options) -> Result<Imported, I
 
 fn import_named(name: &str, short: &str, bytes: &[u8], options: &Options) -> Result<Imported, ImportError> {
     let bytes = &*to_utf8(bytes);
-    let Walk { entries, mut skipped, unsorted, guessed, unknown, writable } = match options.format {
+    let Walk { mut entries, mut skipped, unsorted, guessed, unknown, mut writable } = match options.format {
         None => walk::read(bytes),
         Some(Format::Snmprec) => walk::snmprec(bytes),
         Some(Format::Snmpwalk) => walk::snmpwalk(bytes),
@@ -174,6 +179,9 @@ fn import_named(name: &str, short: &str, bytes: &[u8], options: &Options) -> Res
                 .push(format!("{name}:{first}: {} lines, of which this is the first, {what}", lines.len()));
         }
     }
+    let communities = communities(&entries);
+    let notes = leave_out_private(&mut entries, &mut writable);
+    warnings.extend(notes.iter().map(|note| format!("{name}: {note}")));
     if entries.is_empty() {
         return Err(ImportError::Nothing { file: name.into(), warnings });
     }
@@ -182,7 +190,35 @@ fn import_named(name: &str, short: &str, bytes: &[u8], options: &Options) -> Res
         return Err(ImportError::TooLong { file: name.into(), object, size });
     }
     let objects = entries.len();
-    Ok(Imported { transcript: transcript(short, entries, &writable, options), objects, warnings })
+    let mut transcript = transcript(short, entries, &writable, &communities, options);
+    let note = |text| Event::mark(Duration::ZERO, 0, Mark::new(Mark::NOTE)).with("text", text);
+    let end = transcript.events.pop();
+    transcript.events.extend(notes.into_iter().map(note).chain(end));
+    Ok(Imported { transcript, objects, warnings })
+}
+
+/// Returns the communities that the device lists, because its own tables may hold them too.
+fn communities(entries: &[Entry]) -> Vec<Secret> {
+    let names = entries.iter().filter(|entry| entry.object.as_arcs().starts_with(&COMMUNITY_NAME));
+    let secret = |entry: &Entry| match &entry.value {
+        Value::OctetString(community) => heard_community(community),
+        _ => None,
+    };
+    names.filter_map(secret).collect()
+}
+
+/// Removes the subtrees that a live walk leaves out, and returns a note for each one that was there.
+fn leave_out_private(entries: &mut Vec<Entry>, writable: &mut BTreeSet<Oid>) -> Vec<String> {
+    let mut notes = Vec::new();
+    for LeftOut { root, what } in LeftOut::of(&Oid::from([1, 3])) {
+        let count = entries.len();
+        entries.retain(|entry| !entry.object.starts_with(&root));
+        writable.retain(|object| !object.starts_with(&root));
+        if entries.len() < count {
+            notes.push(format!("{root} ({what}) is left out, because it may hold passwords"));
+        }
+    }
+    notes
 }
 
 /// The length of a value, where it has any.
@@ -193,9 +229,16 @@ fn size(entry: &Entry) -> usize {
     }
 }
 
-fn transcript(file: &str, entries: Vec<Entry>, writable: &BTreeSet<Oid>, options: &Options) -> Transcript {
+fn transcript(
+    file: &str,
+    entries: Vec<Entry>,
+    writable: &BTreeSet<Oid>,
+    communities: &[Secret],
+    options: &Options,
+) -> Transcript {
     let (secrets, start, session) = (options.link.secrets(), Duration::ZERO, 1);
-    let redactor = Redactor::new(secrets.clone());
+    let mut redactor = Redactor::new(secrets.clone());
+    redactor.extend(communities);
     let mut details = Map::new();
     details.insert("unheard".into(), "imported from a walk: how it was asked for is not known".into());
     if !writable.is_empty() {
@@ -215,12 +258,15 @@ fn transcript(file: &str, entries: Vec<Entry>, writable: &BTreeSet<Oid>, options
         }
         let mut value = body::to_json(&Pdu::new(PduKind::Response, 0, bindings).into(), b"");
         redacted |= !options.link.clean(&mut value).is_empty();
-        let mut event = Event::say_object(start, session, Side::Device, BODY, value);
-        if !secrets.event(&event).is_empty() {
-            redacted = true;
-            redactor.clean(&mut event);
-        }
+        let event = Event::say_object(start, session, Side::Device, BODY, value);
+        redactor.learn(&event);
         events.push(event);
+    }
+    for event in events.iter_mut().filter(|event| matches!(event.kind, Kind::Say { .. })) {
+        if !redactor.redact(event).is_empty() || !redactor.scan().event(event).is_empty() {
+            redacted = true;
+            redactor.clean(event);
+        }
     }
     events.push(Event::mark(start, 0, Mark::end("walk", None, None)));
     let identity = options.device.clone().unwrap_or_else(|| DeviceIdentity::new("unknown", "unknown"));
@@ -232,4 +278,31 @@ fn transcript(file: &str, entries: Vec<Entry>, writable: &BTreeSet<Oid>, options
         ..Header::new(identity, options.link.info(None))
     };
     Transcript { header, events }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn private_subtrees_are_left_out_and_named_secrets_are_masked() {
+        let walk = r#".1.3.6.1.2.1.1.1.0 = STRING: "PDU (MN: AP7953 SN: 5A1)"
+.1.3.6.1.2.1.1.4.0 = STRING: "ftp://bob:Ur1passw@files/x"
+.1.3.6.1.2.1.1.5.0 = STRING: "Wr1teComm"
+.1.3.6.1.2.1.1.6.0 = STRING: "backup --password=Opt1onPw"
+.1.3.6.1.2.1.25.4.2.1.5.77 = STRING: "-u root -pPr0cessPw"
+.1.3.6.1.6.3.18.1.1.1.2.1.97 = STRING: "Wr1teComm"
+"#;
+        let imported =
+            import("w", walk.as_bytes(), &Options::new(crate::link::snmp::link(Vec::new()))).unwrap();
+        let text = imported.transcript.canonical();
+        for secret in ["Ur1passw", "Wr1teComm", "Opt1onPw", "Pr0cessPw"] {
+            assert!(!text.contains(secret), "{text}");
+        }
+        assert!(text.contains("PDU (MN: AP7953 SN: 5A1)"), "{text}");
+        assert_eq!(
+            (imported.objects, imported.warnings.len(), text.matches("is left out").count()),
+            (4, 2, 2)
+        );
+    }
 }

@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use fencelab_transcript::Map;
+use fencelab_transcript::scan::Secret;
 use fencelab_wire::tap::{Direction, Tap};
 use serde_json::Value;
 
@@ -28,6 +29,12 @@ pub trait DatagramProtocol: Protocol {
     fn secrets(&self, datagram: &[u8]) -> Vec<(Range<usize>, &'static str)> {
         let _ = datagram;
         Vec::new()
+    }
+
+    /// Returns a secret that a datagram carries in the clear, and that must be masked wherever else it occurs.
+    fn clear_secret(&self, datagram: &[u8]) -> Option<Secret> {
+        let _ = datagram;
+        None
     }
 
     /// The datagram that says a message of a transcript in the clear; what was masked is zero.

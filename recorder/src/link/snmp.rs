@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use fencelab_transcript::Map;
-use fencelab_transcript::scan::Scan;
+use fencelab_transcript::scan::{self, SHORTEST, Scan};
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::tap::{Credential, Tap};
 use fencelab_wire::snmp::{
@@ -23,6 +23,8 @@ pub const BODY: &str = "snmp";
 
 /// What `redacted` calls a community.
 const COMMUNITY: &str = "snmp.community";
+/// The length of the longest community that is searched for without having been given.
+const COMMUNITY_BYTES_MAX: usize = 255;
 /// What `redacted` calls a passphrase of SNMPv3.
 const PASSPHRASE: &str = "password";
 /// What `redacted` calls the authentication parameters of SNMPv3, from which a passphrase can be searched for at leisure.
@@ -58,6 +60,13 @@ pub fn datagrams(credentials: Vec<Credential>) -> Datagrams {
     Datagrams::new(&Snmp, taps).cleaned_by(clean)
 }
 
+/// Returns a community that nobody gave as a secret to search for. Short ones and the two defaults would match ordinary text.
+pub(crate) fn heard_community(community: &[u8]) -> Option<scan::Secret> {
+    let is_default = [&b"public"[..], b"private"].iter().any(|word| community.eq_ignore_ascii_case(word));
+    (!is_default && (SHORTEST..=COMMUNITY_BYTES_MAX).contains(&community.len()))
+        .then(|| scan::Secret { name: COMMUNITY.to_owned(), value: community.to_vec() })
+}
+
 /// The secrets of these credentials.
 fn named(credentials: &[Credential]) -> Vec<Named> {
     let of = |credential: &Credential| -> Vec<Named> {
@@ -89,6 +98,11 @@ impl fencelab_wire::tap::Tap for Ear {
                     if let (Some(access), Some(number)) = (details.get_mut("access"), self.number(datagram)) {
                         *access = number.into();
                     }
+                }
+                Seen::Say { value, .. } => {
+                    let community = Snmp.clear_secret(datagram);
+                    let arcs = community.and_then(|community| Arcs::new(COMMUNITY, &community.value));
+                    arcs::mask(arcs.as_slice(), value);
                 }
                 Seen::Opaque { why, .. } => {
                     if let (Err(_), Err(both)) = (Message::parse(datagram), decode(datagram)) {
@@ -183,6 +197,11 @@ impl DatagramProtocol for Snmp {
         let found = if version == 3 { authentication(rest) } else { community(rest) };
         let name = if version == 3 { AUTHENTICATION } else { COMMUNITY };
         found.map(|range| (at + range.start..at + range.end, name)).into_iter().collect()
+    }
+
+    fn clear_secret(&self, datagram: &[u8]) -> Option<scan::Secret> {
+        let Start { rest, .. } = start(datagram).filter(|_| self.is_spoken(datagram))?;
+        heard_community(rest.get(community(rest)?)?)
     }
 
     /// In the version of its session, else as v2c, with a placeholder as community; what is said in v3 without authentication
@@ -401,5 +420,30 @@ mod tests {
         assert_eq!(Message::parse(&datagram).unwrap().version(), Version::V1);
         assert!(Snmp.is_unasked(BODY, &value));
         assert!(Snmp.datagram(&Session::default(), "ipmi", &value).is_err());
+    }
+
+    #[test]
+    fn a_community_that_was_not_given_is_masked_in_values_unless_it_is_a_default() {
+        use fencelab_transcript::redact::Redactor;
+
+        for (community, is_kept) in [("Zk7m", false), ("public", true), ("private", true)] {
+            let object = Oid::from([1, 3, 90, 107, 55, 109]);
+            let bindings = vec![Binding { object, value: Value::text(community) }];
+            let body = Body::Pdu(Pdu::new(PduKind::Response, 7, bindings));
+            let answer =
+                Message::Community { version: Version::V2c, community: Secret::from(community), body };
+            let mut listeners = crate::listen::Listeners::new(&datagrams(Vec::new()));
+            let mut events =
+                listeners.observe(1, std::time::Duration::ZERO, Direction::FromDevice, &answer.emit());
+            let mut redactor = Redactor::default();
+            redactor.extend(listeners.secrets());
+            redactor.clean_all(&mut events);
+            let written = format!("{events:?}");
+            assert_eq!(
+                [written.contains(community), written.contains("90.107.55.109")],
+                [is_kept; 2],
+                "{written}"
+            );
+        }
     }
 }

@@ -96,7 +96,10 @@ impl Scribe {
                     Direction::FromDevice => self.summary.from_device += 1,
                 }
                 let at = at.duration_since(self.started);
-                for event in listeners.observe(client, at, direction, &bytes) {
+                let known = listeners.secrets().len();
+                let events = listeners.observe(client, at, direction, &bytes);
+                self.tape.know(&listeners.secrets()[known..]);
+                for event in events {
                     self.record(event);
                 }
             }

@@ -30,7 +30,7 @@ pub struct LeftOut {
 
 impl LeftOut {
     /// What a walk of `root` leaves out: nothing that was asked for by itself.
-    pub(super) fn of(root: &Oid) -> Vec<Self> {
+    pub(crate) fn of(root: &Oid) -> Vec<Self> {
         let subtrees = SUBTREES.map(|(arcs, what)| Self { root: Oid::from(arcs), what });
         subtrees.into_iter().filter(|left_out| !root.starts_with(&left_out.root)).collect()
     }

@@ -159,7 +159,7 @@ fn a_known_community_in_a_walk_is_masked_in_every_form() {
     let link = communities(&["Zebra-9x"]);
     let text = "1.3.6.1.4.1.318.2.4.1.2.1|4|Zebra-9x\n1.3.6.1.4.1.318.2.4.1.2.2|4x|005a656272612d3978ff\n";
     let index = "90.101.98.114.97.45.57.120";
-    let text = format!("{text}1.3.6.1.6.3.18.1.1.1.8.{index}|2|1\n");
+    let text = format!("{text}1.3.6.1.6.3.16.1.2.1.5.{index}|2|1\n");
     let imported = import("walk", text.as_bytes(), &Options::new(link.clone())).unwrap();
     assert!(!imported.transcript.canonical().contains(index), "{}", imported.transcript);
     assert_clean("walk", &imported.transcript, &link);

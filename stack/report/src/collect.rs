@@ -1,8 +1,6 @@
 //! Asks all nodes at the same time, and writes the archive.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
@@ -10,6 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use fencelab_host::command;
 use fencelab_quorum::conf::Section;
+use fencelab_transcript::atomic::{self, AtomicFile};
 use nix::sys::signal::{SigSet, Signal};
 
 use crate::node::{self, PROBLEMS};
@@ -62,12 +61,8 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<String> {
         "--to must be after --from, which is 12 hours ago by default"
     );
     let cannot_write = || format!("cannot write {}", options.archive.display());
-    let out = File::options()
-        .write(true)
-        .create_new(true)
-        .mode(0o600)
-        .open(&options.archive)
-        .with_context(cannot_write)?;
+    // What would fail at the end fails before the nodes are asked.
+    drop(new_file(&options.archive).with_context(cannot_write)?);
     // The rest is for logging in, masking and sending.
     let limit = Duration::from_secs(options.node.limit * 2 + 20);
     eprintln!("Asking {} for at most {limit:?}. Ctrl-C keeps what has arrived.", names.join(", "));
@@ -91,12 +86,17 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<String> {
         files.into_iter().map(move |(path, text)| (format!("{node}/{path}"), text))
     });
     let own = [("summary.txt".to_owned(), summary.clone()), ("timeline.txt".to_owned(), timeline)];
-    if is_empty {
-        std::fs::remove_file(&options.archive)?;
-        bail!("no node has answered, so no archive was written\n{summary}");
-    }
-    archive::write(out, "report/", &files.chain(own).collect()).with_context(cannot_write)?;
+    ensure!(!is_empty, "no node has answered, so no archive was written\n{summary}");
+    let mut out = new_file(&options.archive).with_context(cannot_write)?;
+    archive::write(&mut out, "report/", &files.chain(own).collect()).with_context(cannot_write)?;
+    out.commit().with_context(cannot_write)?;
     Ok(summary)
+}
+
+/// Starts a file that gets its name only when it is complete.
+fn new_file(path: &Path) -> anyhow::Result<AtomicFile> {
+    ensure!(path.symlink_metadata().is_err(), "it exists already; choose another name");
+    Ok(AtomicFile::create(path, atomic::PRIVATE)?)
 }
 
 fn ask(

@@ -126,7 +126,7 @@ impl Turns {
         match from {
             Side::Device => self.line.lose(),
             Side::Agent => {
-                let line = self.line.take();
+                let line = self.line.take(b"");
                 if self.asks(&line) {
                     self.expect_secret();
                 }
@@ -199,7 +199,7 @@ impl Turns {
 
     fn agent(&mut self, at: Duration, bytes: &[u8], events: &mut Vec<Event>) {
         self.settle_echo(events);
-        let line = self.line.take();
+        let line = self.line.take(bytes);
         let is_typing = self.entry.as_ref().is_some_and(|entry| !entry.is_complete);
         if !is_typing && (std::mem::take(&mut self.is_secret_due) || self.asks(&line)) {
             self.entry = Some(Entry::default());

@@ -12,6 +12,8 @@ const COLONS: [char; 3] = [':', '\u{ff1a}', '\u{17d6}'];
 const BREAKS: [&str; 6] = [". ", "! ", "? ", ", ", "; ", " - "];
 /// The last line of a device is looked at from here on, counted in bytes from its end.
 const LINE_BYTES_MAX: usize = 256;
+/// The number of prompts for commands that are remembered.
+const ECHOING_MAX: usize = 16;
 
 /// Knows a prompt for a password by the last line of what a device said, without regard to case, trailing blanks, `:`, `>`
 /// and `?`.
@@ -110,6 +112,10 @@ pub(super) struct LastLine {
     line: Heard,
     /// The last one before it that said something: a prompt may end its line.
     before: Heard,
+    /// The bare prompts, such as `>`, at which the device has echoed what was typed.
+    echoing: Vec<String>,
+    /// The bare prompt at which the agent has just typed, and the part of the echo that is still to come.
+    awaited: Option<(String, Vec<u8>)>,
 }
 
 /// A line as far as it was heard.
@@ -122,6 +128,7 @@ pub(super) struct Heard {
 
 impl LastLine {
     pub(super) fn extend(&mut self, bytes: &[u8]) {
+        self.hear_echo(bytes);
         for part in bytes.split_inclusive(|byte| matches!(byte, b'\r' | b'\n')) {
             let text = part.strip_suffix(b"\r").or_else(|| part.strip_suffix(b"\n"));
             let line = &mut self.line.text;
@@ -137,19 +144,49 @@ impl LastLine {
         }
     }
 
+    fn hear_echo(&mut self, bytes: &[u8]) {
+        let Some((prompt, due)) = self.awaited.take() else { return };
+        if bytes.starts_with(&due) {
+            self.echoing.push(prompt);
+        } else if let Some(rest) = due.strip_prefix(bytes) {
+            self.awaited = Some((prompt, rest.to_vec()));
+        }
+    }
+
     /// The device said something here that is not known.
     pub(super) fn lose(&mut self) {
         self.line.is_lost = true;
     }
 
-    /// What it is; afterwards there is none.
-    pub(super) fn take(&mut self) -> Heard {
-        std::mem::take(self).peek().clone()
+    /// Returns the line that the agent answers with these bytes. Afterwards there is none.
+    pub(super) fn take(&mut self, typed: &[u8]) -> Heard {
+        let answered = self.peek().clone();
+        let prompt = plain(&self.line.text).trim().to_owned();
+        let typed: Vec<u8> =
+            typed.iter().copied().take_while(|byte| !byte.is_ascii_control()).take(LINE_BYTES_MAX).collect();
+        let is_new = self.echoing.len() < ECHOING_MAX && !self.echoing.contains(&prompt);
+        if is_new && !prompt.is_empty() && !typed.is_empty() && is_bare(&self.line.text) {
+            self.awaited = Some((prompt, typed));
+        }
+        (self.line, self.before) = Default::default();
+        answered
+    }
+
+    /// Returns whether the device is at a prompt for commands. The line before such a prompt is the end of an answer, unless it
+    /// ends like a question: menus use one prompt for everything.
+    fn awaits_command(&self) -> bool {
+        self.echoing.iter().any(|prompt| prompt == plain(&self.line.text).trim())
+            && !self.before.is_lost
+            && !plain(&self.before.text).trim_end().ends_with(ENDS)
     }
 
     /// Returns the same line, and keeps it.
     pub(super) fn peek(&self) -> &Heard {
-        if !self.line.is_lost && is_bare(&self.line.text) { &self.before } else { &self.line }
+        if !self.line.is_lost && is_bare(&self.line.text) && !self.awaits_command() {
+            &self.before
+        } else {
+            &self.line
+        }
     }
 }
 
@@ -218,7 +255,7 @@ mod tests {
             let mut line = LastLine::default();
             line.extend(&said[..cut]);
             line.extend(&said[cut..]);
-            assert_eq!(line.take().text, b"Password: ");
+            assert_eq!(line.take(b"").text, b"Password: ");
         }
     }
 
@@ -227,9 +264,24 @@ mod tests {
         for said in ["Password:\r\n", "Password:\r\n\r\n> ", "Password:\r\n\u{1b}[0m"] {
             let mut line = LastLine::default();
             line.extend(said.as_bytes());
-            assert_eq!(line.take().text, b"Password:", "{said:?}");
+            assert_eq!(line.take(b"").text, b"Password:", "{said:?}");
             line.extend(b"\r\n");
-            assert_eq!(line.take().text, b"", "it was answered");
+            assert_eq!(line.take(b"").text, b"", "it was answered");
+        }
+    }
+
+    #[test]
+    fn an_answer_before_a_prompt_that_has_echoed_asks_for_nothing() {
+        for (answer, asks) in [
+            ("help\r\npasswd   change the password\r\n> ", false),
+            ("help\r\nNew password:\r\n> ", true),
+            ("\r\nEnter the password\r\n> ", true),
+        ] {
+            let mut line = LastLine::default();
+            line.extend(b"> ");
+            line.take(b"help\r");
+            answer.as_bytes().chunks(3).for_each(|piece| line.extend(piece));
+            assert_eq!(Prompts::new().asks(&line.take(b"off 3\r").text), asks, "{answer:?}");
         }
     }
 }

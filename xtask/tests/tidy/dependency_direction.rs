@@ -23,7 +23,14 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("fencelab-resources", &["fencelab-blackbox", "fencelab-host"]),
     (
         "fencelab-report",
-        &["fencelab-secrets", "fencelab-blackbox", "fencelab-cib", "fencelab-host", "fencelab-quorum"],
+        &[
+            "fencelab-secrets",
+            "fencelab-blackbox",
+            "fencelab-cib",
+            "fencelab-host",
+            "fencelab-quorum",
+            "fencelab-transcript",
+        ],
     ),
     ("fencelab-splits", &["fencelab-process", "fencelab-quorum", "fencelab-ticket"]),
     ("fencelab-ocf", &["fencelab-cib", "fencelab-host"]),

@@ -38,6 +38,10 @@ impl HeldBytes {
         self.typed
     }
 
+    pub(super) fn released(&self) -> usize {
+        self.released
+    }
+
     pub(super) fn push(&mut self, at: Duration, side: Side, bytes: &[u8]) {
         self.size += bytes.len();
         self.typed += if side == Side::Agent { bytes.len() } else { 0 };

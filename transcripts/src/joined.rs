@@ -1,0 +1,276 @@
+//! Finds secrets that are spread over several events, such as a password that is typed key by key, and its echo.
+//!
+//! What each side of a session says is joined into lines, and the lines are searched.
+
+use std::collections::{BTreeMap, HashMap};
+
+use fencelab_secrets::fields::{Finder, Syntax};
+use fencelab_secrets::{Masker, PLACEHOLDER, Secret, apply, audit, http};
+
+use crate::scan::{Scan, searchable};
+use crate::{Body, Event, Kind, Side};
+
+/// The number of bytes that are searched on each side of the border between two events.
+const REACH: usize = 1024;
+
+/// A byte, and where it is in the transcript.
+#[derive(Clone, Copy)]
+struct PlacedByte {
+    byte: u8,
+    event: usize,
+    offset: usize,
+}
+
+/// A line that one side said in more than one event.
+pub struct JoinedLine {
+    from: Side,
+    bytes: Vec<PlacedByte>,
+}
+
+/// Joins what each side of each session says into lines.
+#[derive(Default)]
+pub struct LineJoiner {
+    unfinished: BTreeMap<(u32, bool), JoinedLine>,
+}
+
+impl LineJoiner {
+    /// Takes the next event under a number of the caller's choice. Returns the lines that it completes.
+    pub fn push(&mut self, number: usize, event: &Event) -> Vec<JoinedLine> {
+        let key = |from: Side| (event.session, from == Side::Device);
+        let hex;
+        let (from, said) = match &event.kind {
+            Kind::Say { from, body: Body::Text(text) } => (*from, text.as_bytes()),
+            Kind::Say { from, body: Body::Hex(bytes) } => {
+                hex = searchable(bytes);
+                (*from, hex.as_slice())
+            }
+            Kind::Close(_) => {
+                let lines = [Side::Agent, Side::Device].map(|from| self.unfinished.remove(&key(from)));
+                return lines.into_iter().flatten().filter(JoinedLine::is_spread).collect();
+            }
+            _ => return Vec::new(),
+        };
+        let mut line = self.unfinished.remove(&key(from)).unwrap_or(JoinedLine { from, bytes: Vec::new() });
+        // A message of HTTP is whole, and has a length that must stay right.
+        if !http::starts_message(said) {
+            let placed = |offset: usize| PlacedByte { byte: said[offset], event: number, offset };
+            let is_end = |byte: &u8| matches!(byte, b'\r' | b'\n');
+            let first_end = said.iter().position(is_end).map_or(said.len(), |end| end + 1);
+            line.bytes.extend((0..first_end.min(REACH)).map(placed));
+            let last_start = said.iter().rposition(is_end).map_or(0, |end| end + 1);
+            let rest = if last_start > 0 || said.len() > REACH {
+                (last_start.max(said.len().saturating_sub(REACH))..said.len()).map(placed).collect()
+            } else if line.bytes.len() > 4 * REACH {
+                line.bytes[line.bytes.len() - REACH..].to_vec()
+            } else {
+                self.unfinished.insert(key(from), line);
+                return Vec::new();
+            };
+            self.unfinished.insert(key(from), JoinedLine { from, bytes: rest });
+        }
+        Some(line).into_iter().filter(JoinedLine::is_spread).collect()
+    }
+
+    /// Returns the lines that have not ended.
+    pub fn finish(&mut self) -> Vec<JoinedLine> {
+        std::mem::take(&mut self.unfinished).into_values().filter(JoinedLine::is_spread).collect()
+    }
+
+    /// Returns the lines of all events, which are numbered from 0.
+    pub(crate) fn lines_of(events: &[Event]) -> Vec<JoinedLine> {
+        let mut joiner = Self::default();
+        let mut lines: Vec<JoinedLine> =
+            events.iter().enumerate().flat_map(|(number, event)| joiner.push(number, event)).collect();
+        lines.extend(joiner.finish());
+        lines
+    }
+}
+
+impl JoinedLine {
+    fn is_spread(&self) -> bool {
+        self.bytes.first().map(|first| first.event) != self.bytes.last().map(|last| last.event)
+    }
+
+    /// Returns the number of the event in which the line begins.
+    pub(crate) fn start(&self) -> usize {
+        self.bytes.first().map_or(0, |first| first.event)
+    }
+
+    /// Returns the positions of the bytes that a terminal shows: without control sequences, and without what was erased.
+    fn shown(&self) -> Vec<usize> {
+        let mut shown = Vec::new();
+        let mut bytes = self.bytes.iter().map(|placed| placed.byte).enumerate().peekable();
+        while let Some((at, byte)) = bytes.next() {
+            match byte {
+                0x08 | 0x7f => _ = shown.pop(),
+                0x1b if bytes.next_if(|(_, next)| *next == b'[').is_some() => {
+                    bytes.find(|(_, last)| !matches!(last, b' '..=b'?'));
+                }
+                _ => shown.push(at),
+            }
+        }
+        shown
+    }
+
+    fn text(&self, positions: &[usize]) -> Vec<u8> {
+        positions.iter().map(|at| self.bytes[*at].byte).collect()
+    }
+
+    /// Returns the positions of the line as it was sent and, if they differ, as it was shown.
+    fn readings(&self) -> Vec<Vec<usize>> {
+        let mut readings = vec![(0..self.bytes.len()).collect(), self.shown()];
+        readings.dedup();
+        readings
+    }
+
+    /// Remembers the secrets that a typed line names.
+    pub(crate) fn teach(&self, masker: &mut Masker) {
+        if self.from == Side::Agent {
+            masker.learn(&self.text(&self.shown()), Finder::new(Syntax::Console));
+        }
+    }
+
+    /// Returns the secrets that are in the line, and in none of its parts alone.
+    pub(crate) fn leaks<'a>(&self, scan: &'a Scan) -> Vec<&'a Secret> {
+        let mut leaks = Vec::new();
+        for reading in self.readings() {
+            for secret in audit::leaks(&self.text(&reading), scan.secrets()) {
+                let holds = |part: &[PlacedByte]| {
+                    let part: Vec<u8> = part.iter().map(|placed| placed.byte).collect();
+                    !audit::leaks(&part, std::slice::from_ref(secret)).is_empty()
+                };
+                if !leaks.contains(&secret) && !self.bytes.chunk_by(|a, b| a.event == b.event).any(holds) {
+                    leaks.push(secret);
+                }
+            }
+        }
+        leaks
+    }
+}
+
+/// The bytes to remove from events, because they belong to a secret that is spread over several of them.
+#[derive(Default)]
+pub struct SecretParts {
+    /// By event and offset: whether a secret begins at this byte.
+    bytes: HashMap<usize, BTreeMap<usize, bool>>,
+}
+
+impl SecretParts {
+    /// Adds the secrets of a line. If the second search still finds one, all of the line is masked.
+    pub fn add(&mut self, line: &JoinedLine, scan: &Scan) {
+        for reading in line.readings() {
+            let text = line.text(&reading);
+            let edits = scan.masker.edits(&text, None);
+            if !audit::leaks(&apply(&text, &edits, PLACEHOLDER), scan.secrets()).is_empty() {
+                let has_end = matches!(text.last(), Some(b'\r' | b'\n'));
+                return self.insert(&line.bytes[..line.bytes.len() - usize::from(has_end)]);
+            }
+            for edit in edits {
+                if let Some(part @ [first, ..]) = reading.get(edit.range) {
+                    self.insert(&line.bytes[*first..=part[part.len() - 1]]);
+                }
+            }
+        }
+    }
+
+    fn insert(&mut self, secret: &[PlacedByte]) {
+        for (at, placed) in secret.iter().enumerate() {
+            *self.bytes.entry(placed.event).or_default().entry(placed.offset).or_default() |= at == 0;
+        }
+    }
+
+    /// Returns whether there is nothing to remove.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.bytes.is_empty()
+    }
+
+    /// Masks the event with this number, and returns whether anything is left of it. A secret becomes one placeholder in its
+    /// first event, so that its length does not show.
+    pub fn mask(&self, number: usize, event: &mut Event) -> bool {
+        match (self.bytes.get(&number), &mut event.kind) {
+            (Some(parts), Kind::Say { body: Body::Text(text), .. }) => {
+                let mut masked = String::new();
+                for (at, letter) in text.char_indices() {
+                    match parts.range(at..at + letter.len_utf8()).map(|(_, is_first)| *is_first).max() {
+                        Some(true) => masked.push_str(PLACEHOLDER),
+                        Some(false) => {}
+                        None => masked.push(letter),
+                    }
+                }
+                *text = masked;
+                !text.is_empty()
+            }
+            (Some(parts), Kind::Say { body: Body::Hex(bytes), .. }) => {
+                parts.keys().for_each(|at| _ = bytes.mask(*at..at + 1));
+                true
+            }
+            _ => true,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::lint::{Rules, lint};
+    use crate::redact::Redactor;
+    use crate::{DeviceIdentity, Header, LinkInfo, Transcript};
+
+    /// Returns the events of a text that is typed and echoed in pieces of this size.
+    fn typed(text: &str, size: usize) -> Vec<Event> {
+        let say = |piece: &[u8], from| {
+            let body = crate::redact::body_of(piece.to_vec());
+            Event::new(Duration::ZERO, 0, Kind::Say { from, body })
+        };
+        text.as_bytes()
+            .chunks(size)
+            .flat_map(|piece| [say(piece, Side::Agent), say(piece, Side::Device)])
+            .collect()
+    }
+
+    fn said(events: &[Event], side: Side) -> String {
+        let text = |event: &Event| match &event.kind {
+            Kind::Say { from, body: Body::Text(text) } if *from == side => text.clone(),
+            Kind::Say { from, body: Body::Hex(bytes) } if *from == side => format!("<{bytes}>"),
+            _ => String::new(),
+        };
+        events.iter().map(text).collect()
+    }
+
+    #[test]
+    fn a_secret_is_masked_on_both_sides_however_it_is_typed() {
+        let long = "x ".repeat(2046);
+        for (secret, text, masked) in [
+            ("Zk7mQ9vx", "add Zk7mQ9vx now\rls\r", "add ******** now\rls\r"),
+            ("Zk7mQ9vx", "add Zk7mQ9vx", "add ********"),
+            ("Zk7mQ9vx", "add Zk7n\x08\x1b[KmQ9vx\r", "add ********\r"),
+            ("Zk7mQ9vx", &format!("{long}Zk7mQ9vx\r"), &format!("{long}********\r")),
+            ("", "user --password Zk7mQ9vx\r", "user --password ********\r"),
+        ] {
+            for size in [1, 2, 3] {
+                let mut events = typed(text, size);
+                Redactor::new(Scan::new().with("password", secret)).clean_all(&mut events);
+                assert_eq!([said(&events, Side::Agent), said(&events, Side::Device)], [masked; 2], "{size}");
+            }
+        }
+        let mut events = typed("add Zk\u{e4}7\r", 1);
+        Redactor::new(Scan::new().with("password", "Zk\u{e4}7")).clean_all(&mut events);
+        assert_eq!(said(&events, Side::Agent), "add ********<xx><xx>\r");
+    }
+
+    #[test]
+    fn the_scan_and_the_lint_find_a_secret_that_was_typed_key_by_key() {
+        let header = Header::new(DeviceIdentity::new("V", "M"), LinkInfo::new("telnet", "tcp", 23));
+        let rules = Rules { scan: Scan::new().with("password", "Zk7mQ9vx"), scratch: true };
+        for text in ["Zk7mQ9vx\r", "Zk7mQ9vx"] {
+            let transcript = Transcript { header: header.clone(), events: typed(text, 1) };
+            let leaks = rules.scan.transcript(&transcript);
+            assert_eq!(leaks.iter().map(|leak| leak.line).collect::<Vec<_>>(), [2, 3]);
+            let findings = lint("t", &transcript.canonical(), &rules);
+            assert_eq!(findings.iter().map(|finding| finding.line).collect::<Vec<_>>(), [2, 3]);
+        }
+    }
+}
