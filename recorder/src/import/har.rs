@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use data_encoding::BASE64;
+use fencelab_secrets::Secret;
 use fencelab_secrets::fields::{Field, Finder, Syntax};
 use fencelab_transcript::encoding::to_utf8;
 use fencelab_transcript::redact::Redactor;
@@ -63,6 +64,13 @@ pub fn import(name: &str, bytes: &[u8], options: &Options) -> Result<Imported, S
             "{name}: {empty} answers are without their content; save the archive with contents"
         ));
     }
+    let frames = entries.iter().filter_map(|entry| entry.get("_webSocketMessages")?.as_array());
+    let frames: usize = frames.map(Vec::len).sum();
+    if frames > 0 {
+        warnings.push(format!(
+            "{name}: {frames} messages of WebSocket are left out, because they cannot be replayed"
+        ));
+    }
     let Some(start) = read.iter().map(|entry| entry.at).min() else {
         return Err(format!("{name}: nothing is said in it"));
     };
@@ -82,6 +90,7 @@ pub fn import(name: &str, bytes: &[u8], options: &Options) -> Result<Imported, S
     let mut dialogues: BTreeMap<String, Transcript> = dialogues.collect();
     // One server may get a token from another.
     dialogues.values_mut().for_each(|transcript| redactor.clean_all(&mut transcript.events));
+    warnings.extend(options.secrets.secrets().iter().filter_map(Secret::warning));
     Ok(Imported { dialogues, warnings })
 }
 
@@ -200,8 +209,10 @@ fn headers(message: &Value) -> Headers {
         if let (Some(name), Some(value)) = (part("name"), part("value")) {
             // HTTP/2 writes method and target as fields, too.
             let is_kept = !name.starts_with(':') && !OF_THE_WAY.contains(&name.to_ascii_lowercase().as_str());
-            if is_kept && !value.contains(['\r', '\n']) {
-                headers.push(name, value);
+            if is_kept {
+                // Browsers join the values of a repeated field, such as `Set-Cookie`, with line ends.
+                let lines = value.split(['\r', '\n']).filter(|line| !line.is_empty() || value.is_empty());
+                lines.for_each(|line| headers.push(name, line));
             }
         }
     }
@@ -319,6 +330,17 @@ mod tests {
         let (pdu, other) = (read.dialogues["pdu"].canonical(), read.dialogues["other"].canonical());
         assert!(pdu.contains(r"Content-Length: 20\r\n\r\npw=********&outlet=3"), "{pdu}");
         assert!(other.contains("GET /******** ") && other.contains(r"15\r\n\r\n<b>********</b>"), "{other}");
+    }
+
+    #[test]
+    fn joined_fields_are_split_and_websocket_gets_a_warning() {
+        let mut entry = entry("GET", "http://pdu/", 0, &json!({"text": "ok"}));
+        entry["response"]["headers"] = json!([{"name": "Set-Cookie", "value": "a=Abc123xyz\nb=Def456uvw"}]);
+        entry["_webSocketMessages"] = json!([{"type": "send", "data": "off 3"}]);
+        let read = imported(&[entry]).unwrap();
+        let text = read.dialogues["pdu"].canonical();
+        assert!(text.contains(r"Set-Cookie: a=********\r\nSet-Cookie: b=********\r\n"), "{text}");
+        assert!(matches!(&read.warnings[..], [warning] if warning.contains("1 messages of WebSocket")));
     }
 
     #[test]

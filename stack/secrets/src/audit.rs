@@ -11,15 +11,22 @@ use crate::{SHORTEST, Secret};
 const DEPTH: usize = 3;
 
 /// Returns the secrets that a text contains in any encoding.
+///
+/// A [common word](Secret::is_common_word) counts only if it is all that was typed, or the password of a login in base64.
 #[must_use]
 pub fn leaks<'a>(text: &[u8], secrets: &'a [Secret]) -> Vec<&'a Secret> {
     if secrets.is_empty() {
         return Vec::new();
     }
     let text = widen(text);
+    let is_word: Vec<bool> = secrets.iter().map(Secret::is_common_word).collect();
     let mut is_found: Vec<bool> = secrets
         .iter()
-        .map(|secret| {
+        .zip(&is_word)
+        .map(|(secret, is_word)| {
+            if *is_word && secret.value.len() >= SHORTEST {
+                return has_word_as_password(&text, &widen(&secret.value));
+            }
             secret.value.len() < SHORTEST
                 && widen(&secret.value).eq_ignore_ascii_case(text.trim_end_matches('\0'))
         })
@@ -27,8 +34,8 @@ pub fn leaks<'a>(text: &[u8], secrets: &'a [Secret]) -> Vec<&'a Secret> {
     let mut search = |form: &str| {
         let haystack = comparable(form);
         let pairs = PairSet::new(&haystack);
-        for (secret, is_found) in secrets.iter().zip(&mut is_found) {
-            if !*is_found && secret.value.len() >= SHORTEST && pairs.may_contain(&secret.value) {
+        for ((secret, is_word), is_found) in secrets.iter().zip(&is_word).zip(&mut is_found) {
+            if !*is_found && !is_word && secret.value.len() >= SHORTEST && pairs.may_contain(&secret.value) {
                 // The second form is the secret in Latin-1.
                 let forms = [Some(widen(&secret.value)), String::from_utf8(secret.value.clone()).ok()];
                 *is_found = forms.iter().flatten().any(|form| haystack.contains(&comparable(form)));
@@ -50,6 +57,15 @@ pub fn leaks<'a>(text: &[u8], secrets: &'a [Secret]) -> Vec<&'a Secret> {
         forms = next;
     }
     secrets.iter().zip(is_found).filter_map(|(secret, is_found)| is_found.then_some(secret)).collect()
+}
+
+fn has_word_as_password(text: &str, word: &str) -> bool {
+    let is_end = |rest: &str| !rest.is_empty() && rest.chars().all(|letter| "\r\n\0".contains(letter));
+    let is_login = |rest: &str| {
+        let digits = rest.split(char::is_whitespace).next().unwrap_or_default();
+        from_digits(digits).contains(&format!(":{word}\u{100}"))
+    };
+    text.strip_prefix(word).is_some_and(is_end) || text.split("Basic ").skip(1).any(is_login)
 }
 
 /// The pairs of neighbouring letters and digits in a text. It saves most searches when there are many secrets.

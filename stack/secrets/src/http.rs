@@ -6,6 +6,7 @@
 use std::ops::Range;
 
 use crate::fields::{Finder, Syntax};
+use crate::websocket::is_frames;
 use crate::{Edit, Masker, PLACEHOLDER, apply, position, tail};
 
 /// Longer content is left out, so that a message fits into one line of a transcript.
@@ -42,9 +43,13 @@ enum Framing {
     Rest,
 }
 
-/// Returns whether some bytes start with a request line or a status line.
+/// Returns whether some bytes start with a request line or a status line, or are messages of WebSocket.
 #[must_use]
 pub fn starts_message(bytes: &[u8]) -> bool {
+    has_start_line(bytes) || is_frames(bytes)
+}
+
+fn has_start_line(bytes: &[u8]) -> bool {
     let bytes = &bytes[first_line(bytes)..];
     let method = bytes.iter().take(20).take_while(|byte| byte.is_ascii_uppercase() || **byte == b'-').count();
     if method < 3 || bytes.get(method) != Some(&b' ') {
@@ -68,7 +73,7 @@ fn syntax_of_rest(bytes: &[u8]) -> Syntax {
 #[must_use]
 pub fn split(mut bytes: &[u8]) -> (Vec<Message<'_>>, &[u8]) {
     let mut messages = Vec::new();
-    while starts_message(bytes) {
+    while has_start_line(bytes) {
         let message = Message::read(bytes);
         bytes = &bytes[message.bytes.len()..];
         messages.push(message);
@@ -104,6 +109,9 @@ pub fn texts(bytes: &[u8]) -> Vec<(Vec<u8>, Syntax)> {
 /// Returns what one side said without its secrets, and a note for each content that had to be left out.
 #[must_use]
 pub fn mask(masker: &Masker, bytes: &[u8]) -> (Vec<u8>, Vec<String>) {
+    if is_frames(bytes) {
+        return (PLACEHOLDER.into(), vec![format!("{} bytes: {WEBSOCKET}", bytes.len())]);
+    }
     let (messages, rest) = split(bytes);
     let (mut masked, mut notes) = (Vec::with_capacity(bytes.len()), Vec::new());
     for message in &messages {
@@ -121,7 +129,7 @@ pub fn mask(masker: &Masker, bytes: &[u8]) -> (Vec<u8>, Vec<String>) {
     }
     if messages.is_empty() {
         masked = apply(rest, &masker.edits(rest, Some(Finder::new(syntax_of_rest(rest)))), PLACEHOLDER);
-    } else if is_binary(rest) {
+    } else if is_binary(rest) || is_frames(rest) {
         notes.push(format!("{} bytes after the message: {NOT_TEXT}", rest.len()));
     } else {
         masked.extend(mask_data(masker, rest));
@@ -130,6 +138,7 @@ pub fn mask(masker: &Masker, bytes: &[u8]) -> (Vec<u8>, Vec<String>) {
 }
 
 const TOO_LONG: &str = "it is longer than 7 MiB";
+const WEBSOCKET: &str = "frames of WebSocket cannot be searched";
 const NOT_TEXT: &str = "it is not text";
 
 fn mask_data(masker: &Masker, text: &[u8]) -> Vec<u8> {
@@ -184,7 +193,7 @@ impl<'a> Message<'a> {
             end = end.min(start.saturating_add(length));
             message.pieces.push(Piece { line: start, data: start..end, missing: length - (end - start) });
             (message.framing, message.is_complete) = (Framing::Length, end - start == length);
-        } else if !is_answer && (start == end || starts_message(&bytes[start..])) {
+        } else if !is_answer && (start == end || has_start_line(&bytes[start..])) {
             (end, message.is_complete) = (start, true);
         } else {
             message.pieces.push(Piece { line: start, data: start..end, missing: 0 });
@@ -278,6 +287,8 @@ impl<'a> Message<'a> {
             Some(TOO_LONG)
         } else if !content.is_empty() && !self.codings().is_empty() {
             Some("it is still packed")
+        } else if is_frames(content) {
+            Some(WEBSOCKET)
         } else {
             (is_binary(content) || is_binary(self.trailer())).then_some(NOT_TEXT)
         }

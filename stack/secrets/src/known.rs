@@ -5,6 +5,7 @@ use std::fmt;
 use std::ops::Range;
 
 use crate::escapes::each_decoding;
+use crate::ordinary::{is_common_word, is_used_as_password};
 
 /// The least length, in bytes, of a secret that is searched for inside longer values. A shorter one would match everywhere.
 pub const SHORTEST: usize = 4;
@@ -18,6 +19,26 @@ pub struct Secret {
     pub value: Vec<u8>,
 }
 
+impl Secret {
+    /// Returns whether it is a word such as `password` or `system`, which is masked only where it is used as a password.
+    #[must_use]
+    pub fn is_common_word(&self) -> bool {
+        is_common_word(&self.value)
+    }
+
+    /// Returns what the user must be told if this secret cannot be masked everywhere.
+    #[must_use]
+    pub fn warning(&self) -> Option<String> {
+        (self.is_common_word() || self.value.len() < SHORTEST).then(|| {
+            format!(
+                "the secret `{}` is very short or a common word, so it is masked only where it is named or typed; \
+                 read the file before you share it",
+                self.name
+            )
+        })
+    }
+}
+
 impl fmt::Debug for Secret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.name.fmt(f)
@@ -27,7 +48,7 @@ impl fmt::Debug for Secret {
 /// A set of secrets that can be searched for at once.
 ///
 /// A secret is found in either case, in UTF-8, Latin-1 and UTF-16, as hex and as base64, and under up to three nested layers of
-/// the escapes of URLs, JSON and XML.
+/// the escapes of URLs, JSON and XML. A [common word](Secret::is_common_word) is not found in prompts, keys, paths and sentences.
 #[derive(Clone, Default)]
 pub struct KnownSecrets {
     secrets: Vec<Secret>,
@@ -41,7 +62,17 @@ pub struct KnownSecrets {
 #[derive(Clone)]
 struct Needle {
     bytes: Vec<u8>,
-    is_base64: bool,
+    form: Form,
+}
+
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum Form {
+    /// Matches anywhere, in either case.
+    Text,
+    /// Matches anywhere, in its own case.
+    Base64,
+    /// Matches where it is used as a password, in its own case.
+    Word,
 }
 
 impl fmt::Debug for KnownSecrets {
@@ -69,7 +100,7 @@ impl KnownSecrets {
             // Without its last zero, this matches both byte orders.
             let mut wide: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
             wide.pop_if(|byte| *byte == 0);
-            self.index(wide, false);
+            self.index(wide, Form::Text);
         } else {
             forms.push(value.iter().copied().map(char::from).collect::<String>().into_bytes());
         }
@@ -77,11 +108,11 @@ impl KnownSecrets {
             for before in 0..3 {
                 let digits = base64_inside(&form, before);
                 if digits.contains(['+', '/']) {
-                    self.index(digits.replace('+', "-").replace('/', "_").into_bytes(), true);
+                    self.index(digits.replace('+', "-").replace('/', "_").into_bytes(), Form::Base64);
                 }
-                self.index(digits.into_bytes(), true);
+                self.index(digits.into_bytes(), Form::Base64);
             }
-            self.index(form, false);
+            self.index(form, if is_common_word(value) { Form::Word } else { Form::Text });
         }
         true
     }
@@ -106,7 +137,7 @@ impl KnownSecrets {
         if !self.needles.is_empty() {
             each_decoding(text, &mut |decoded, _, to_source| {
                 for at in 0..decoded.len() {
-                    let lengths = [self.plain_at(&decoded[at..]), self.hex_at(&decoded[at..])];
+                    let lengths = [self.plain_at(decoded, at), self.hex_at(&decoded[at..])];
                     found.extend(lengths.into_iter().flatten().map(|length| to_source(at..at + length)));
                 }
             });
@@ -114,10 +145,10 @@ impl KnownSecrets {
         found
     }
 
-    fn index(&mut self, bytes: Vec<u8>, is_base64: bool) {
+    fn index(&mut self, bytes: Vec<u8>, form: Form) {
         let Some(key) = bytes.first_chunk().map(|start| start.map(fold)) else { return };
         self.filter[hash(key) / 64] |= 1 << (hash(key) % 64);
-        self.needles.entry(key).or_default().push(Needle { bytes, is_base64 });
+        self.needles.entry(key).or_default().push(Needle { bytes, form });
     }
 
     fn candidates(&self, start: [u8; SHORTEST]) -> Option<&Vec<Needle>> {
@@ -125,10 +156,14 @@ impl KnownSecrets {
         (self.filter[hash(key) / 64] >> (hash(key) % 64) & 1 == 1).then(|| self.needles.get(&key))?
     }
 
-    /// Returns the length of the longest secret that a text starts with.
-    fn plain_at(&self, text: &[u8]) -> Option<usize> {
+    /// Returns the length of the longest secret at a position.
+    fn plain_at(&self, text: &[u8], at: usize) -> Option<usize> {
+        let (before, text) = text.split_at(at);
         let matches = |needle: &&Needle| match text.get(..needle.bytes.len()) {
-            Some(start) if needle.is_base64 => start == needle.bytes,
+            Some(start) if needle.form == Form::Base64 => start == needle.bytes,
+            Some(start) if needle.form == Form::Word => {
+                start == needle.bytes && is_used_as_password(before, &text[start.len()..])
+            }
             Some(start) => start.iter().zip(&needle.bytes).all(|(a, b)| fold(*a) == fold(*b)),
             None => false,
         };
@@ -149,7 +184,7 @@ impl KnownSecrets {
             let mut at = 0;
             needle.bytes.iter().all(|byte| next(&mut at).map(fold) == Some(fold(*byte))).then_some(at)
         };
-        self.candidates(start)?.iter().filter(|needle| !needle.is_base64).filter_map(length).max()
+        self.candidates(start)?.iter().filter(|needle| needle.form != Form::Base64).filter_map(length).max()
     }
 }
 

@@ -15,7 +15,9 @@ pub mod http;
 mod known;
 mod mask;
 pub mod names;
+mod ordinary;
 mod review;
+mod websocket;
 
 pub use known::{KnownSecrets, SHORTEST, Secret};
 pub use mask::{Edit, Masker, PLACEHOLDER, apply};

@@ -3,7 +3,8 @@
 use std::ops::Range;
 
 use crate::KnownSecrets;
-use crate::fields::Finder;
+use crate::fields::{Field, Finder, SEPARATORS};
+use crate::names::NameKind;
 
 /// What replaces a secret. Its width is fixed, so that the length of the secret does not show.
 pub const PLACEHOLDER: &str = "********";
@@ -30,6 +31,9 @@ impl Masker {
     /// Remembers the named secrets of a text.
     pub fn learn(&mut self, text: &[u8], finder: Finder<'_>) {
         for field in finder.find(text) {
+            if self.known_start(text, &field).is_some() {
+                continue;
+            }
             for secret in field.secrets() {
                 self.known.add(&field.name, &secret);
             }
@@ -41,7 +45,10 @@ impl Masker {
     pub fn edits(&self, text: &[u8], finder: Option<Finder<'_>>) -> Vec<Edit> {
         let fields = finder.map(|finder| finder.find(text)).unwrap_or_default();
         let named = fields.into_iter().filter(|field| field.is_secret() && !field.is_masked());
-        let named = named.map(|field| Edit { range: field.range, needs_quotes: field.is_number });
+        let named = named.map(|field| Edit {
+            range: self.known_start(text, &field).unwrap_or(field.range),
+            needs_quotes: field.is_number,
+        });
         let known = self.known.find(text).into_iter().map(|range| Edit { range, needs_quotes: false });
         let mut found: Vec<Edit> = named.chain(known).collect();
         found.sort_by_key(|edit| edit.range.start);
@@ -60,6 +67,18 @@ impl Masker {
             }
         }
         edits
+    }
+
+    /// Returns the known password at the start of a field whose value goes on after it, as in `pass=calvin,off,3`.
+    fn known_start(&self, text: &[u8], field: &Field) -> Option<Range<usize>> {
+        let value = &text[field.range.clone()];
+        let is_separator = |byte: &u8| SEPARATORS.contains(byte);
+        if field.kind != NameKind::Password || !field.is_unquoted || !value.iter().any(is_separator) {
+            return None;
+        }
+        let end =
+            self.known.find(value).iter().filter(|found| found.start == 0).map(|found| found.end).max()?;
+        value.get(end).is_some_and(is_separator).then(|| field.range.start..field.range.start + end)
     }
 
     /// Returns a text without its secrets. Use [`http::mask`](crate::http::mask) for messages with a length.

@@ -45,7 +45,7 @@ const NEUTRAL_WORDS: &str = "again b base bytes code confirm content current dat
 const DESCRIPTIVE_WORDS: &str = "action age algorithm allowed attempts btn button changed complexity count date days description \
     dir disabled duration enable enabled error expiration expired expires expiry file format hint history index interval label \
     len length level lifetime limit link max message method min mode msg name number path pattern placeholder policy port prompt \
-    prot protocol required resolution set severity size source state status supported target time timeout title type types uri \
+    prot protocol required resolution role set severity size source state status supported target time timeout title type types uri \
     url version";
 const COMMAND_WORDS: &str = "cmd command script";
 /// These are compared with the whole name.
@@ -123,6 +123,16 @@ pub(crate) fn inherited(parent: NameKind, member: &str) -> Option<NameKind> {
 pub(crate) fn is_keyword(text: &str) -> bool {
     let text = text.to_ascii_lowercase();
     [PASSWORD_STEMS, PASSWORD_ENDINGS, TOKEN_ENDINGS].iter().any(|list| is_in(list, &text))
+}
+
+/// Returns whether the main word of a name is a word such as "password", unlike that of `PasswordRequireSymbols`.
+pub(crate) fn ends_with_password(name: &str) -> bool {
+    words(name).iter().rfind(|word| !is_in(NEUTRAL_WORDS, word)).is_some_and(|word| is_password_word(word))
+}
+
+/// Returns whether only the word "pin" marks a name as that of a secret. It may also be a contact of a relay board.
+pub(crate) fn is_pin(name: &str) -> bool {
+    words(name).iter().filter(|word| is_password_word(word)).eq(["pin"])
 }
 
 fn is_password_word(word: &str) -> bool {

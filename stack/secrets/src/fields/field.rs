@@ -6,9 +6,13 @@ use std::ops::Range;
 use crate::SHORTEST;
 use crate::escapes::{Escape, base64_text};
 use crate::names::{self, NameKind};
+use crate::ordinary::{is_common_word, is_path, looks_random};
 
 /// Values that are settings under any name.
 pub(super) const SETTINGS: &str = "false nil none null true undefined";
+
+/// What may separate a password without quotes from the rest of a request.
+pub(crate) const SEPARATORS: &[u8] = b"+;,|/\\";
 
 /// A value whose name marks it as a secret or a user. `Debug` does not show the value.
 #[derive(Clone)]
@@ -23,6 +27,10 @@ pub struct Field {
     pub(super) values: Vec<Vec<u8>>,
     /// Whether the syntax leaves no doubt that this is a value, unlike `password: wrong` in a log.
     pub(super) is_certain: bool,
+    /// Whether it is only a cookie or a member of a secret, and has no such name of its own. Many of those are settings.
+    pub(super) is_unnamed: bool,
+    /// Whether nothing but the next separator shows where it ends.
+    pub(crate) is_unquoted: bool,
     /// Whether it is a number of JSON, whose mask needs quotes.
     pub(crate) is_number: bool,
 }
@@ -46,6 +54,16 @@ impl Field {
         self.values.iter().any(|value| value.iter().all(|byte| *byte == b'*'))
     }
 
+    /// Returns whether the value is this password, or starts with it and goes on with the rest of a request. `text` is where the
+    /// field was found.
+    #[must_use]
+    pub fn shows(&self, text: &[u8], password: &[u8]) -> bool {
+        let is_end = |byte: &u8| SEPARATORS.contains(byte) || *byte == b'&' || byte.is_ascii_whitespace();
+        let rest = crate::tail(text, self.range.start).strip_prefix(password).filter(|_| self.is_unquoted);
+        rest.is_some_and(|rest| rest.first().is_none_or(is_end))
+            || self.readings().iter().any(|value| value == password)
+    }
+
     /// Returns what the value may mean: itself, and the result of each way to unescape it.
     #[must_use]
     pub fn readings(&self) -> Vec<Vec<u8>> {
@@ -67,6 +85,7 @@ impl Field {
         let is_password = self.kind == NameKind::Password && self.is_certain;
         let mut secrets = if self.is_secret() { self.readings() } else { Vec::new() };
         secrets.retain(|value| if is_password { is_searchable(value) } else { is_distinctive(value) });
+        secrets.retain(|value| !self.is_unnamed || looks_random(value));
         if self.name.to_ascii_lowercase().ends_with("authorization")
             && let Some(login) = self.values.iter().find_map(|value| base64_text(value))
             && let Some(password) = login.splitn(2, |byte| *byte == b':').nth(1)
@@ -84,7 +103,8 @@ fn is_searchable(value: &[u8]) -> bool {
         && text.bytes().any(|byte| Some(&byte) != text.as_bytes().first())
         && !text.contains("****")
         && !names::is_in(SETTINGS, &text)
-        && !names::is_keyword(&text)
+        && !is_common_word(text.as_bytes())
+        && !is_path(value)
 }
 
 /// Returns whether a value is unlikely to be a word or a small number that also has another meaning.

@@ -8,14 +8,17 @@ use super::pairs::{Pair, Shape};
 use super::{markup, pairs};
 use crate::escapes::each_decoding;
 use crate::names::{self, NameKind};
+use crate::ordinary::SWITCHES;
 use crate::{SHORTEST, find, position};
 
 /// Names whose value is the name of another value, as in `{"name": "password", "value": …}`.
-const LABELS: &str = "attribute attributename field id key name param parameter type";
+const LABELS: &str = "attr-name attribute attributename field id key name param parameter set-parameter type";
 /// The names of that other value.
-const VALUES: &str = "content currentvalue defaultvalue val value";
+const VALUES: &str = "attr-value content currentvalue defaultvalue parameter-value update val value";
 /// Values of names such as `auth` and `key` that choose a method.
 const METHODS: &str = "basic bearer default digest disabled enabled kerberos ldap local login logout md2 md5 password radius session sha1 sha256";
+/// Names whose value is a list of cookies.
+const COOKIE_LISTS: &str = "cookie cookie2 set-cookie set-cookie2";
 /// Parts of a cookie that describe it (RFC 6265, 5.2). Some clients send them back.
 const COOKIE_ATTRIBUTES: &str = "discard domain expires max-age path path_spec port samesite version";
 
@@ -113,13 +116,13 @@ impl Reader<'_> {
     fn read(&mut self) {
         let finder = self.finder;
         let is_wanted = |name: &str| {
-            let lower = name.to_ascii_lowercase();
+            let lower = plain_name(name);
             [LABELS, VALUES, "method methodname params"].iter().any(|list| names::is_in(list, &lower))
                 || finder.classify(name).is_some()
         };
         let pairs = pairs::read(self.text, finder.syntax, &is_wanted);
         for (index, pair) in pairs.iter().enumerate() {
-            let lower = pair.name.to_ascii_lowercase();
+            let lower = plain_name(&pair.name);
             let labelled = names::is_in(LABELS, &lower).then(|| self.labelled(&pairs, index)).flatten();
             if let Some(value) = labelled {
                 let label = self.word(pair);
@@ -133,6 +136,8 @@ impl Reader<'_> {
                 }
             } else if let Some(kind) = finder.classify(&pair.name) {
                 self.take(kind, &pair.name, pair);
+            } else if matches!(lower.as_str(), "id" | "name") {
+                self.take_text(pair, &lower);
             }
         }
         for (name, range) in markup::multipart(self.text) {
@@ -154,7 +159,7 @@ impl Reader<'_> {
     /// Returns the pair called `value` that is in the same object or tag as a label.
     fn labelled<'p>(&self, pairs: &'p [Pair], index: usize) -> Option<&'p Pair> {
         let label = &pairs[index];
-        let is_value = |pair: &&Pair| names::is_in(VALUES, &pair.name.to_ascii_lowercase());
+        let is_value = |pair: &&Pair| names::is_in(VALUES, &plain_name(&pair.name));
         if label.shape == Shape::Element {
             return pairs.get(index + 1).filter(is_value);
         }
@@ -204,9 +209,22 @@ impl Reader<'_> {
             return;
         }
         for (member, range, shape) in self.members(pair) {
-            if let Some(kind) = member.map_or(Some(kind), |member| names::inherited(kind, &member)) {
-                self.push(kind, name, range, shape);
+            if let Some(own_kind) = member.map_or(Some(kind), |member| names::inherited(kind, &member)) {
+                let count = self.fields.len();
+                self.push(own_kind, name, range, shape);
+                self.fields[count..].iter_mut().for_each(|field| field.is_unnamed |= own_kind != kind);
             }
+        }
+    }
+
+    /// Takes the text of an element whose attribute names a secret.
+    fn take_text(&mut self, label: &Pair, attribute: &str) {
+        let name = self.word(label);
+        if let Some(kind) =
+            self.finder.classify(&name).filter(|kind| *kind != NameKind::User && is_name(&name))
+            && let Some(range) = markup::named_text(self.text, label.start, attribute)
+        {
+            self.push(kind, &name, range, Shape::Quoted);
         }
     }
 
@@ -237,7 +255,8 @@ impl Reader<'_> {
     }
 
     fn push(&mut self, kind: NameKind, name: &str, range: Range<usize>, shape: Shape) {
-        if self.is_harmless(kind, &self.text[range.clone()], shape) {
+        let value = &self.text[range.clone()];
+        if self.is_harmless(kind, value, shape) || kind == NameKind::Password && is_setting(name, value) {
             return;
         }
         for range in self.secret_parts(kind, name, range).into_iter().filter(|range| !range.is_empty()) {
@@ -245,6 +264,8 @@ impl Reader<'_> {
                 kind,
                 name: name.chars().filter(|letter| letter.is_ascii_graphic() || *letter == ' ').collect(),
                 values: vec![self.text[range.clone()].to_vec()],
+                is_unnamed: is_unnamed_cookie(name, &self.text[..range.start]),
+                is_unquoted: matches!(shape, Shape::Bare | Shape::Loose),
                 range,
                 is_certain: shape != Shape::Loose && self.finder.syntax != Syntax::Code,
                 is_number: shape == Shape::Number,
@@ -282,7 +303,7 @@ impl Reader<'_> {
             let start = position(text, blank, |byte| byte != b' ');
             return std::iter::once(start..range.end).collect();
         }
-        let is_list = matches!(name.as_str(), "cookie" | "cookie2" | "set-cookie" | "set-cookie2");
+        let is_list = names::is_in(COOKIE_LISTS, &name);
         // The sign at the end of base64 does not follow a name.
         let is_named = find(text, range.start, b"=")
             .is_some_and(|sign| text.get(sign + 1).is_some_and(|next| *next != b'='));
@@ -304,6 +325,34 @@ impl Reader<'_> {
             start = end + 1;
         }
         parts
+    }
+}
+
+/// Returns a name in lower case, without the dashes of an option.
+fn plain_name(name: &str) -> String {
+    name.trim_start_matches('-').to_ascii_lowercase()
+}
+
+/// Returns whether a value shows that its name only looks like that of a password.
+fn is_setting(name: &str, value: &[u8]) -> bool {
+    let is_switch = SWITCHES.split(' ').any(|word| word.as_bytes().eq_ignore_ascii_case(value));
+    let is_small_number = value.len() < SHORTEST && value.iter().all(u8::is_ascii_digit);
+    // sudo logs the working directory.
+    matches!(name, "PWD" | "OLDPWD") && value.starts_with(b"/")
+        || (is_switch || is_small_number) && names::is_pin(name)
+        || is_switch && !names::ends_with_password(name)
+}
+
+/// Returns whether the value after a text is a cookie whose own name does not mark a secret.
+fn is_unnamed_cookie(name: &str, before: &[u8]) -> bool {
+    let name = name.to_ascii_lowercase();
+    (names::is_in(COOKIE_LISTS, &name) || name == "cookies") && {
+        let near = String::from_utf8_lossy(&before[before.len().saturating_sub(pairs::NAME_MAX)..]);
+        let cookie = near
+            .trim_end_matches('"')
+            .strip_suffix('=')
+            .and_then(|start| start.rsplit([' ', ';', ':', '"']).next());
+        !cookie.is_some_and(names::is_secret)
     }
 }
 

@@ -61,6 +61,42 @@ pub(super) fn element(text: &[u8], start: usize, is_wanted: &dyn Fn(&str) -> boo
     Some(Pair { name, start, value: end..text_end, shape: Shape::Element })
 }
 
+/// Returns where the tag starts that a position is in.
+fn enclosing_tag(text: &[u8], at: usize) -> Option<usize> {
+    (at.saturating_sub(1024)..at)
+        .rfind(|at| text[*at] == b'<')
+        .filter(|start| tag_name(text, *start).is_some())
+}
+
+/// Returns the value after the `=` of an attribute that has no quotes, not even escaped ones.
+pub(super) fn unquoted_attribute(text: &[u8], sign: usize) -> Option<Range<usize>> {
+    enclosing_tag(text, sign)?;
+    text.get(sign + 1).filter(|first| !first.is_ascii_whitespace() && !b"\"'\\&=>".contains(first))?;
+    let end = position(text, sign + 1, |byte| byte.is_ascii_whitespace() || byte == b'>');
+    Some(sign + 1..end - usize::from(text[end - 1..].starts_with(b"/>")))
+}
+
+/// Returns the text of the element that has an attribute at a position, as in `<textarea name="password">`.
+pub(super) fn named_text(text: &[u8], at: usize, attribute: &str) -> Option<Range<usize>> {
+    let Tag { name, end, is_empty, .. } = tag(text, enclosing_tag(text, at)?)?;
+    let name = name.to_ascii_lowercase();
+    let is_area = name == "textarea";
+    // The text of these is a caption, and so is that of most elements with an `id`.
+    let is_caption =
+        matches!(name.as_str(), "a" | "button" | "input" | "label") || attribute != "name" && !is_area;
+    if is_empty || end <= at || is_caption {
+        return None;
+    }
+    let is_area_tag =
+        |rest: &[u8]| rest.get(..name.len()).is_some_and(|tag| tag.eq_ignore_ascii_case(name.as_bytes()));
+    let is_end = |at: &usize| {
+        text[*at] == b'<' && (!is_area || (1..=3).any(|skipped| is_area_tag(tail(text, at + skipped))))
+    };
+    let stop = (end..text.len()).find(is_end).unwrap_or(text.len());
+    let start = position(&text[..stop], end, |byte| !byte.is_ascii_whitespace());
+    Some(start..start + text[start..stop].trim_ascii_end().len())
+}
+
 /// Reads the attributes and texts in the element at a position.
 pub(super) fn members(text: &[u8], start: usize) -> Members {
     let (mut members, mut open, mut at) = (Vec::new(), Vec::<String>::new(), start);

@@ -9,4 +9,5 @@ mod markup;
 mod pairs;
 
 pub use field::Field;
+pub(crate) use field::SEPARATORS;
 pub use finder::{Finder, Syntax};

@@ -2,10 +2,11 @@
 
 use std::ops::Range;
 
+use super::field::SEPARATORS;
 use super::finder::Syntax;
 use super::markup;
 use crate::escapes::Escape;
-use crate::{find, position, tail};
+use crate::{find, names, position, tail};
 
 /// No name is longer.
 pub(super) const NAME_MAX: usize = 128;
@@ -51,7 +52,9 @@ pub(super) fn read(text: &[u8], syntax: Syntax, is_wanted: &dyn Fn(&str) -> bool
             None => return pairs,
             Some(_) if enclosing.len() > 3 => None,
             Some(b'<') => markup::element(text, at, is_wanted),
-            Some(b'-') => option(text, at).filter(|pair| syntax != Syntax::Code && is_wanted(&pair.name)),
+            Some(b'-') => {
+                option(text, at, syntax).filter(|pair| syntax != Syntax::Code && is_wanted(&pair.name))
+            }
             Some(_) => assignment(text, at, syntax, is_wanted),
         };
         enclosing.extend(pair.as_ref().map(|pair| pair.value.end));
@@ -78,8 +81,15 @@ fn run_start(text: &[u8], end: usize, matches: impl Fn(u8) -> bool) -> usize {
 }
 
 /// Reads `--name value`.
-fn option(text: &[u8], at: usize) -> Option<Pair> {
-    let is_start = tail(text, at).starts_with(b"--") && text[..at].last().is_none_or(|byte| is_blank(*byte));
+fn option(text: &[u8], at: usize, syntax: Syntax) -> Option<Pair> {
+    // `crm_resource` and `crm_attribute` take the name and the value of a parameter in these short options.
+    let long_name = match tail(text, at) {
+        [b'-', b'n' | b'p', b' ', ..] if syntax == Syntax::Log => Some("name"),
+        [b'-', b'v', b' ', ..] if syntax == Syntax::Log => Some("value"),
+        _ => None,
+    };
+    let is_start = (long_name.is_some() || tail(text, at).starts_with(b"--"))
+        && text[..at].last().is_none_or(|byte| is_blank(*byte));
     let end = is_start.then(|| position(text, at, |byte| !is_in_name(byte)))?;
     let start = position(text, end, |byte| !is_blank(byte));
     if start == end || end - at > NAME_MAX || text.get(start) == Some(&b'-') {
@@ -87,9 +97,10 @@ fn option(text: &[u8], at: usize) -> Option<Pair> {
     }
     let (value, shape) = match quoted(text, start, true) {
         Some((value, _)) => (value, Shape::Quoted),
-        None => (start..word_end(text, start, b""), Shape::Loose),
+        None => (start..word_end(text, start, b"", false), Shape::Loose),
     };
-    Some(Pair { name: String::from_utf8_lossy(&text[at + 2..end]).into_owned(), start: at, value, shape })
+    let name = long_name.map_or_else(|| String::from_utf8_lossy(&text[at + 2..end]), Into::into).into_owned();
+    Some(Pair { name, start: at, value, shape })
 }
 
 /// Reads the pair around a `=` or a `:`.
@@ -121,6 +132,13 @@ fn assignment(text: &[u8], sign: usize, syntax: Syntax, is_wanted: &dyn Fn(&str)
             return pair(value, Shape::Quoted);
         }
     }
+    // HTML needs no quotes around an attribute. In other texts, a `>` may be part of a password.
+    if is_attribute
+        && (syntax == Syntax::Code || !names::is_secret(&name))
+        && let Some(value) = markup::unquoted_attribute(text, sign)
+    {
+        return pair(value, Shape::Quoted);
+    }
     if is_quoted && is_colon {
         let end = || position(text, next, |byte| byte.is_ascii_whitespace() || b",]}".contains(&byte));
         return match text.get(next)? {
@@ -145,24 +163,27 @@ fn assignment(text: &[u8], sign: usize, syntax: Syntax, is_wanted: &dyn Fn(&str)
     }
     let is_setting = syntax != Syntax::Console && is_first;
     if is_header {
-        let end = line_end(text, next, b"", syntax == Syntax::Log);
+        let end = line_end(text, next, syntax == Syntax::Log);
         let is_sentence = name.contains(' ') || text[next..end].contains(&b' ');
         pair(next..end, if is_sentence { Shape::Loose } else { Shape::Bare })
     } else if is_colon {
-        (syntax == Syntax::Log).then(|| pair(next..word_end(text, next, b""), Shape::Loose))?
+        (syntax == Syntax::Log).then(|| pair(next..word_end(text, next, b"", false), Shape::Loose))?
     } else if is_spaced && !is_blank(text[sign - 1]) && !is_setting && !is_in_form(text, start) {
         // This is an empty value and the next word.
         None
     } else if syntax == Syntax::Data && is_in_form(text, start) {
-        pair(next..line_end(text, next, b"&", is_first), Shape::Bare)
+        let ends =
+            |at: &usize| text[*at] == b'&' || is_line_end(text[*at]) || starts_next_pair(text, next, *at);
+        let end = (next..text.len()).find(ends).unwrap_or(text.len());
+        pair(next..line_end(&text[..end], next, is_first), Shape::Bare)
     } else if is_setting {
-        pair(next..line_end(text, next, b"", true), Shape::Bare)
+        pair(next..line_end(text, next, true), Shape::Bare)
     } else if is_in_query {
-        pair(next..word_end(text, next, b"&"), Shape::Bare)
+        pair(next..word_end(text, next, b"&", true), Shape::Bare)
     } else {
         let separator: &[u8] = if syntax == Syntax::Data { b"&" } else { b"" };
         pair(
-            next..word_end(text, next, separator),
+            next..word_end(text, next, separator, true),
             if syntax == Syntax::Data { Shape::Bare } else { Shape::Loose },
         )
     }
@@ -239,8 +260,8 @@ pub(super) fn quoted(text: &[u8], at: usize, has_escapes: bool) -> Option<(Range
 }
 
 /// Returns the end of a value that may contain blanks. With `stops_at_pair`, a blank and another `name=` end it.
-fn line_end(text: &[u8], start: usize, separators: &[u8], stops_at_pair: bool) -> usize {
-    let mut end = position(text, start, |byte| is_line_end(byte) || separators.contains(&byte));
+fn line_end(text: &[u8], start: usize, stops_at_pair: bool) -> usize {
+    let mut end = position(text, start, is_line_end);
     let mut at = start;
     while let Some(blank) = find(&text[..end], at, b" ").filter(|_| stops_at_pair) {
         at = position(&text[..end], blank + 1, |byte| !is_in_name(byte));
@@ -251,8 +272,37 @@ fn line_end(text: &[u8], start: usize, separators: &[u8], stops_at_pair: bool) -
     start + text[start..end].trim_ascii_end().len()
 }
 
+/// Returns whether the value that begins at `start` ends at a position, as before `+cmd=off` and `;cmd=off`.
+fn starts_next_pair(text: &[u8], start: usize, at: usize) -> bool {
+    if !SEPARATORS.contains(&text[at]) || at == start {
+        return false;
+    }
+    let value = &text[start.max(at.saturating_sub(NAME_MAX))..at];
+    // Only a known password at the start of the value was masked, and the rest must stay when it is masked again.
+    let is_mask = value.len() >= 4 && value.iter().all(|byte| *byte == b'*');
+    // A value that has a sign already is a list of cookies.
+    is_mask || matches!(text[at], b'+' | b';') && starts_with_pair(&text[at + 1..]) && !value.contains(&b'=')
+}
+
+/// Returns whether a text starts with `name=value`. The signs at the end of base64 have no value after them.
+fn starts_with_pair(text: &[u8]) -> bool {
+    let sign = text.iter().take(NAME_MAX).take_while(|byte| is_in_name(**byte)).count();
+    text.first().is_some_and(u8::is_ascii_alphabetic)
+        && matches!(tail(text, sign), [b'=', next, ..] if !b"=&\"' \t\r\n".contains(next))
+}
+
+/// Returns whether the backslash at a position starts the escape of a line end, and is not part of a password.
+fn is_escaped_line_end(text: &[u8], at: usize) -> bool {
+    // Each further layer of quotes doubles the backslashes.
+    let count = text[at..].iter().take(4).take_while(|byte| **byte == b'\\').count();
+    let line = text[at.saturating_sub(1024)..at].iter().rev().take_while(|byte| !is_line_end(**byte));
+    matches!(text.get(at + count), Some(b'n' | b'r'))
+        && (starts_with_pair(tail(text, at + count + 1))
+            || count == 1 && line.copied().any(|byte| matches!(byte, b'"' | b'\'')))
+}
+
 /// Returns the end of a value without blanks. It may be the last part of a string or an element.
-fn word_end(text: &[u8], start: usize, separators: &[u8]) -> usize {
+fn word_end(text: &[u8], start: usize, separators: &[u8], stops_at_pair: bool) -> usize {
     let mut at = start;
     while let Some(byte) = text.get(at) {
         let rest = &text[at + 1..];
@@ -262,6 +312,8 @@ fn word_end(text: &[u8], start: usize, separators: &[u8]) -> usize {
             b'<' if rest.starts_with(b"/") || rest.starts_with(b"\\/") => break,
             b'\\' if rest.starts_with(b"u0026") && separators.contains(&b'&') => break,
             b']' if rest.starts_with(b"]>") => break,
+            b'\\' if is_escaped_line_end(text, at) => break,
+            _ if stops_at_pair && starts_next_pair(text, start, at) => break,
             b'\\' if rest.first().is_some_and(u8::is_ascii_punctuation) => at += 1,
             _ if byte.is_ascii_whitespace() || separators.contains(byte) => break,
             _ => {}

@@ -1,5 +1,6 @@
 //! A known secret is found in every encoding, by the masking and by the audit.
 
+use fencelab_secrets::fields::{Finder, Syntax};
 use fencelab_secrets::{Masker, audit};
 
 fn knowing(secret: &str) -> Masker {
@@ -54,4 +55,51 @@ fn a_part_of_a_secret_is_not_a_secret() {
 fn the_audit_joins_chunks() {
     let said = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\ncal\r\n3;x\r\nvin\r\n0\r\n\r\n";
     assert_eq!(audit::leaks(said, knowing("calvin").known.as_slice()).len(), 1);
+}
+
+#[test]
+fn a_known_password_decides_where_its_value_ends() {
+    let finder = Finder::new(Syntax::Data);
+    for (password, text, expected) in [
+        ("Zk7mQ9vx", "/?pass=Zk7mQ9vx,off,3", "/?pass=********,off,3"),
+        ("Zk7mQ9vx", "/?pass=Zk7mQ9vx2024", "/?pass=********"),
+        ("Zk7mQ9vx", r#"{"pass":"Zk7mQ9vx,2024"}"#, r#"{"pass":"********"}"#),
+        ("ab+cd=e;f=g", "/?pass=ab+cd=e;f=g+cmd=off", "/?pass=********+cmd=off"),
+    ] {
+        let mut masker = knowing(password);
+        masker.learn(text.as_bytes(), finder);
+        assert_eq!(masker.mask(text, Some(finder)), expected);
+        assert_eq!(masker.mask(expected, Some(finder)), expected);
+    }
+}
+
+#[test]
+fn a_common_word_is_masked_only_where_it_is_a_password() {
+    for (word, case) in [
+        ("password", "User Name : lab\r\nPassword  : "),
+        ("password", "lab's password: "),
+        ("password", "password"),
+        ("password", "«password»\r"),
+        ("password", r#"{"Password":"«password»","password":"«password»"}"#),
+        ("system", r#"{"@odata.id":"/redfish/v1/Systems/system","Id":"system","x":"the system is on"}"#),
+        ("system", "Authorization: Basic «bGFiOnN5c3RlbQ==»\r\n"),
+        ("admin", "ipmitool -U Administrator -P «admin» chassis"),
+        ("admin", "login lab «admin»\r\nset password «admin»\r\n> Password : «admin»\r\n"),
+        ("admin", "\x02«admin»\0\0"),
+    ] {
+        let (masker, text) = (knowing(word), case.replace(['«', '»'], ""));
+        let masked = masker.mask(&text, Some(Finder::new(Syntax::Data)));
+        let parts = case.split(['«', '»']).enumerate();
+        assert_eq!(
+            masked,
+            parts.map(|(at, part)| if at % 2 == 1 { "********" } else { part }).collect::<String>()
+        );
+        assert!(audit::leaks(masked.as_bytes(), masker.known.as_slice()).is_empty(), "{masked}");
+    }
+    let masker = knowing("system");
+    for text in ["system\r\n", "Authorization: Basic bGFiOnN5c3RlbQ==\r\n"] {
+        assert_eq!(audit::leaks(text.as_bytes(), masker.known.as_slice()).len(), 1, "{text}");
+    }
+    assert!(masker.known.as_slice()[0].warning().is_some_and(|warning| !warning.contains("system")));
+    assert_eq!(knowing("calvin").known.as_slice()[0].warning(), None);
 }

@@ -47,3 +47,25 @@ fn content_that_cannot_be_read_is_left_out_with_a_note() {
         );
     }
 }
+
+#[test]
+fn frames_of_websocket_are_left_out_with_a_note() {
+    // The first two are "Hello" from RFC 6455, 5.7, and the third is from RFC 7692, 7.2.3.1.
+    let frames: [&[u8]; 3] = [
+        b"\x81\x85\x37\xfa\x21\x3d\x7f\x9f\x4d\x51\x58",
+        b"\x81\x05Hello",
+        b"\xc1\x07\xf2\x48\xcd\xc9\xc9\x07\x00",
+    ];
+    let head = b"HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\n\r\n";
+    for frame in frames {
+        for said in [frame.to_vec(), frame.repeat(2), [frame, &frame[..4]].concat(), [head, frame].concat()] {
+            assert!(http::starts_message(&said));
+            let (masked, notes) = http::mask(&Masker::default(), &said);
+            assert!(masked.is_ascii(), "{said:?}");
+            assert!(matches!(&notes[..], [note] if note.contains("WebSocket")), "{notes:?}");
+        }
+    }
+    for other in [&b"\xff\xfb\x01"[..], b"\x81\x85 noise", format!("°{}", "C".repeat(52)).as_bytes()] {
+        assert!(!http::starts_message(other));
+    }
+}

@@ -113,6 +113,69 @@ fn scripts_and_consoles_keep_their_words() {
 }
 
 #[test]
+fn the_order_after_a_password_stays() {
+    check(
+        Syntax::Data,
+        &[
+            "GET /set.cmd?user=admin+pass=«Zk7mQ9vx»+cmd=setpower+p61=0 HTTP/1.1\r\n",
+            "pass=«Zk7mQ9vx»;cmd=off",
+            "pw=«ab+cd==»&token=«ab+cd=»&pass=«a+b;c»&secret=«a+b%3Dc»",
+            r#"stdin: "action=off\npassword=«Zk7mQ9vx»\nplug=3\n" 'pw=«a»\r\nDone'"#,
+            r#""\"password=«Zk7mQ9vx»\\nplug=3\"""#,
+            r"set password=«ab\ncd» now",
+            "pin=3&pin4=on&gpio_pin=17&pin=«4711»&pin_password=«1»",
+        ],
+    );
+}
+
+#[test]
+fn settings_are_not_masked_elsewhere() {
+    check(
+        Syntax::Data,
+        &[
+            r#"{"Security.1.PasswordRequireSymbols":"Enabled","State":"Enabled","Password":"«Enabled»"}"#,
+            r#"{"CredentialBootstrapping":{"RoleId":"Administrator","Site":"«Datacenter-West»"},"x":"/Datacenter-West"}"#,
+            r#"{"credentials":{"bmc":"«Zk7mQ9vx»"},"x":"«Zk7mQ9vx»"}"#,
+            "Set-Cookie: start=«outlets.htm»\r\nCookie: a=«rack-12»; b=«7f3c9a51»\r\nLocation: /outlets.htm/rack-12/«7f3c9a51»\r\n",
+            "Cookie: sid=«walnut-7»\r\nLocation: /«walnut-7»\r\n",
+        ],
+    );
+    check(
+        Syntax::Log,
+        &["sudo: PWD=/var/lib/pacemaker ; PWD=«Walnut77» ; secret=«/var/lib» in /var/lib/pacemaker"],
+    );
+}
+
+#[test]
+fn html_forms() {
+    for syntax in [Syntax::Code, Syntax::Data] {
+        check(
+            syntax,
+            &[
+                "<input type=password name=pwd value=«Hq4»><input name=outlet value=3>",
+                r#"<input type="text" name="community" value=«a&b»/><INPUT VALUE=«c» NAME=PW>"#,
+                "<textarea rows=1 name=\"password\">\n«a<b>c»\n</textarea><textarea name=note>d</textarea>",
+                r#"<param name="password">«a»</param><a name="password">Help</a><td id="password">Password</td>"#,
+                "<input name=password> Remember me",
+            ],
+        );
+    }
+}
+
+#[test]
+fn commands_that_take_the_name_as_an_argument() {
+    check(
+        Syntax::Log,
+        &[
+            "x: crm_resource -r f --set-parameter passwd --parameter-value «Old3rSecret» --force",
+            "x: crm_resource -r f --parameter-value=«a» --set-parameter=passwd",
+            "x: crm_resource -r f -p passwd -v '«a b»'\nx: crm_resource -r f -p ip -v host",
+            "x: crm_attribute --name password --update «a»",
+        ],
+    );
+}
+
+#[test]
 fn the_review_names_no_value() {
     let mut review = Review::default();
     review.add_text("line 2", b"pw=********&x=********&y=7f3c9a51e2d84b06a1c5d7e9", Syntax::Data);

@@ -183,7 +183,7 @@ fn is_let_in(request: &Request, content: &[u8], recorded: &[u8], lab: &Credentia
     let mut accepted: Vec<Vec<u8>> = passwords(recorded).flat_map(|field| field.readings()).collect();
     accepted.push(lab.password.clone().into_bytes());
     let is_accepted =
-        |field: Field| field.is_masked() || field.readings().iter().any(|value| accepted.contains(value));
+        |field: Field| field.is_masked() || accepted.iter().any(|password| field.shows(content, password));
     basic.is_none_or(|shown| shown.trim() == login) && passwords(content).all(is_accepted)
 }
 
@@ -204,6 +204,8 @@ mod tests {
                 && says(r#"{"Password":"a+b"}"#)
                 && says("<x cookie=\"********\"/>")
         );
+        assert!(says("pin=3&state=0") && says("pass=a+b+cmd=off") && says("pass=a+b,off"));
+        assert!(!says("pin=4711&state=0") && !says("pass=a+bc+cmd=off"));
         assert!(!says("user=x&password=a%2Bc") && !says(r#"{"Password":"a"}"#));
     }
 }

@@ -155,6 +155,20 @@ pub(super) fn content(request: &Request) -> Vec<u8> {
     unpacked.unwrap_or_else(|_| request.body.clone())
 }
 
+/// Returns multipart content without the text of its boundary, which the client chooses at random (RFC 2046, 5.1.1).
+fn without_boundary(content: &[u8]) -> Vec<u8> {
+    let last = content.trim_ascii_end().rsplit(|byte| *byte == b'\n').next().unwrap_or_default();
+    let Some(boundary) = last.strip_suffix(b"--").filter(|boundary| boundary.starts_with(b"--")) else {
+        return content.to_vec();
+    };
+    let lines = content.split_inclusive(|byte| *byte == b'\n');
+    lines
+        .flat_map(|line| line.strip_prefix(boundary).map_or([line, b""], |rest| [b"--boundary", rest]))
+        .flatten()
+        .copied()
+        .collect()
+}
+
 impl Exchange {
     /// The first words: method and target.
     pub(super) fn words(&self) -> (&str, &str) {
@@ -214,11 +228,56 @@ impl Exchange {
         let (method, target) = self.words();
         method == request.method
             && is_same(target.as_bytes(), request.target.as_bytes())
-            && (self.is_omitted || is_same(&self.content(), content))
+            && (self.is_omitted || is_same(&without_boundary(&self.content()), &without_boundary(content)))
     }
 
     /// Whether the device refused the login.
     pub(super) fn is_refused(&self) -> bool {
         [b"HTTP/1.1 401", b"HTTP/1.0 401"].iter().any(|start| self.answer.starts_with(&start[..]))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn is_same(recorded: &str, asked: &str) -> bool {
+        let exchange = Exchange {
+            line: 2,
+            at: Duration::ZERO,
+            asked: format!("POST / HTTP/1.1\r\nContent-Length: {}\r\n\r\n{recorded}", recorded.len())
+                .into_bytes(),
+            is_omitted: false,
+            answer: Vec::new(),
+            delay: Duration::ZERO,
+            hangs_up: false,
+            moves: None,
+        };
+        let mut masker = Masker::default();
+        masker.known.add("password", b"fencelab");
+        exchange.is_asked_by(&Request::new("POST", "/"), asked.as_bytes(), &masker)
+    }
+
+    #[test]
+    fn the_order_after_a_password_is_compared() {
+        for order in ["+cmd=setpower+p61=", ";p61=", ",p61,"] {
+            let recorded = format!("user=admin+pass=********{order}0");
+            assert!(is_same(&recorded, &format!("user=lab+pass=fencelab{order}0")), "{order}");
+            assert!(!is_same(&recorded, &format!("user=lab+pass=fencelab{order}1")), "{order}");
+        }
+        assert!(!is_same("pin=3&state=0", "pin=4&state=0"));
+    }
+
+    #[test]
+    fn the_boundary_of_a_form_is_not_compared() {
+        let form = |boundary: &str, password: &str, plug: &str| {
+            let part = |name: &str, value: &str| {
+                format!("--{boundary}\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n")
+            };
+            format!("{}{}--{boundary}--\r\n", part("pw", password), part("plug", plug))
+        };
+        let recorded = form("----a1", PLACEHOLDER, "3");
+        assert!(is_same(&recorded, &form("----b22", "fencelab", "3")));
+        assert!(!is_same(&recorded, &form("----b22", "fencelab", "4")));
     }
 }
