@@ -48,6 +48,7 @@ impl OwnTape {
             secrets = secrets.with("the lab's BMC key", kg);
         }
         let start = if force { Tape::replace } else { Tape::create };
+        secrets.warnings().for_each(crate::terminal::tell);
         let tape = start(path, header, secrets).or_exit(Exit::System)?;
         device.with(|device, _| device.record());
         Ok(Self { tape, device: device.clone() })

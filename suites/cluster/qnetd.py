@@ -66,7 +66,8 @@ class Plan:
         name, groups = step
         named = {node for group in groups for node in group}
         if name == "up":
-            groups = [sorted(named.union(min(self.rings, key=lambda ring: (-len(ring), ring), default=[])))]
+            largest = sorted(self.rings, key=lambda ring: (-len(ring), ring))[:1]
+            groups = [sorted(named.union(*largest))]
         if name in ("split", "up", "down", "leave"):
             moved = {node for group in groups for node in group}
             rest = [[node for node in ring if node not in moved] for ring in self.rings]
@@ -362,7 +363,8 @@ def play_in_namespaces(seed: int) -> dict[str, Any]:
     """Plays a seed in a new process with its own namespaces."""
     unshare = ["unshare", "--mount", "--net", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc"]
     command = [*unshare, sys.executable, __file__, "--inside", "--seed", str(seed)]
-    return json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True, timeout=900).stdout)
+    played: dict[str, Any] = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True, timeout=900).stdout)
+    return played
 
 
 def predict(seed: int) -> list[list[State]]:

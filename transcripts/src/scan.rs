@@ -61,6 +61,11 @@ impl Scan {
         self.secrets().is_empty()
     }
 
+    /// Returns what the user must be told about secrets that cannot be masked everywhere.
+    pub fn warnings(&self) -> impl Iterator<Item = String> {
+        self.secrets().iter().filter_map(Secret::warning)
+    }
+
     /// Returns the secrets in the order in which they were added.
     pub fn secrets(&self) -> &[Secret] {
         self.masker.known.as_slice()

@@ -55,7 +55,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
     for sources in [
         "python/fencelab suites/src/warm/plan.py suites/src/warm/server.py benches/src/static_server.py",
         "stack/cib/agents.py suites/cluster/check.py suites/cluster/qnetd.py suites/cluster/fencing",
-        "suites/cluster/ticket-histories",
+        "--python-version=3.11 suites/cluster/ticket-histories",
     ] {
         let mut mypy = LINTERS.command("mypy");
         mypy.current_dir(workspace_root()).arg("--config-file=python/pyproject.toml");

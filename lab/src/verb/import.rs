@@ -43,6 +43,7 @@ pub(crate) fn run(mut args: ImportArgs) -> Result<Exit, Failure> {
     args.source.force = args.output.force;
     args.output.check()?;
     let Some(imported) = formats::import(&args.source)? else { return Ok(Exit::Success) };
+    imported.iter().take(1).flat_map(|one| one.secrets.warnings()).for_each(tell);
     let Some(output) = &args.output.output else {
         return print(&args, imported);
     };

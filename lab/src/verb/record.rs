@@ -177,6 +177,7 @@ fn start(path: &Path, force: bool, header: Header, link: &Link) -> Result<Tape, 
         );
         return Err(Failure::new(Exit::Refused, words));
     }
+    secrets.warnings().for_each(crate::terminal::tell);
     Tape::once_answered(path, force, header, secrets.clone()).or_exit(Exit::System)
 }
 

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use data_encoding::BASE64;
-use fencelab_secrets::Secret;
 use fencelab_secrets::fields::{Field, Finder, Syntax};
 use fencelab_transcript::encoding::to_utf8;
 use fencelab_transcript::redact::Redactor;
@@ -90,7 +89,6 @@ pub fn import(name: &str, bytes: &[u8], options: &Options) -> Result<Imported, S
     let mut dialogues: BTreeMap<String, Transcript> = dialogues.collect();
     // One server may get a token from another.
     dialogues.values_mut().for_each(|transcript| redactor.clean_all(&mut transcript.events));
-    warnings.extend(options.secrets.secrets().iter().filter_map(Secret::warning));
     Ok(Imported { dialogues, warnings })
 }
 

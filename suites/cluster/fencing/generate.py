@@ -13,7 +13,7 @@ T = TypeVar("T")
 NODES = ["n1", "n2", "n3"]
 SCORES = ["-INFINITY", "-INFINITY", "-10", "0", "5", "20", "INFINITY"]
 # Each has an attribute, the values to compare it with, and the types that they can have.
-COMPARISONS = [
+COMPARISONS: list[tuple[str, list[str], list[str | None]]] = [
     ("#uname", ["n1", "N1", "n2"], [None, "string"]),
     ("#id", ["1", "2"], [None, "integer"]),
     ("#kind", ["cluster", "remote"], [None]),

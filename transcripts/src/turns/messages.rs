@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use fencelab_secrets::http::{CONTENT_MAX, split, starts_message};
 
-use crate::redact::{OMITTED, body_of};
+use crate::redact::{OMITTED, PLACEHOLDER, body_of};
 use crate::{Event, Kind, Side};
 
 /// No more of a turn is kept. Masking leaves out such long content anyway.
@@ -22,6 +22,8 @@ pub(super) struct MessageTurns {
     open: VecDeque<Turn>,
     /// Whether the open turns have waited long, so that other sessions should not wait for them.
     is_paused: bool,
+    /// Whether the device has switched to another protocol, such as WebSocket, whose frames cannot be searched.
+    is_upgraded: bool,
 }
 
 #[derive(Debug)]
@@ -36,7 +38,7 @@ struct Turn {
 
 impl MessageTurns {
     pub(super) fn new(unpack: Unpack) -> Self {
-        Self { unpack, open: VecDeque::new(), is_paused: false }
+        Self { unpack, open: VecDeque::new(), is_paused: false, is_upgraded: false }
     }
 
     /// Returns when the first open turn began.
@@ -93,7 +95,17 @@ impl MessageTurns {
 
     fn take(&mut self, session: u32, count: usize) -> Vec<Event> {
         let unpack = self.unpack;
-        let event = |Turn { at, from, said, dropped, .. }| {
+        let is_upgraded = &mut self.is_upgraded;
+        let event = |Turn { at, from, mut said, dropped, .. }| {
+            let end_of_http = if *is_upgraded { Some(0) } else { end_of_upgrade(from, &said) };
+            *is_upgraded = end_of_http.is_some();
+            if let Some(end) = end_of_http.filter(|end| *end < said.len()) {
+                let note =
+                    format!("{} bytes: frames of WebSocket cannot be searched", said.len() - end + dropped);
+                said.truncate(end);
+                said.extend(if end == 0 { PLACEHOLDER.as_bytes() } else { &[] });
+                return Event::new(at, session, Kind::Say { from, body: body_of(said) }).with(OMITTED, note);
+            }
             let event = Event::new(at, session, Kind::Say { from, body: body_of(unpack(&said)) });
             if dropped == 0 {
                 event
@@ -103,6 +115,12 @@ impl MessageTurns {
         };
         self.open.drain(..count).map(event).collect()
     }
+}
+
+/// Returns where the answer `101 Switching Protocols` ends, if a turn begins with it.
+fn end_of_upgrade(from: Side, said: &[u8]) -> Option<usize> {
+    let is_upgrade = from == Side::Device && said.starts_with(b"HTTP/1.1 101");
+    is_upgrade.then(|| said.windows(4).position(|end| end == b"\r\n\r\n").map_or(said.len(), |at| at + 4))
 }
 
 impl Turn {

@@ -60,6 +60,21 @@ fn a_turn_is_all_that_a_side_says_and_begins_with_its_first_byte() {
 }
 
 #[test]
+fn all_that_follows_an_upgrade_is_left_out() {
+    const UPGRADE: &str = "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\n\r\n";
+    let request = "GET /ws HTTP/1.1\r\nHost: pdu\r\n\r\n";
+    let answer = format!("{UPGRADE}half of a frame");
+    let chunks =
+        [(Agent, request.as_bytes()), (Device, answer.as_bytes()), (Agent, b"key"), (Device, b"its rest")];
+    let events = turns_of(Turns::new(1, Redactor::default()).with_messages(<[u8]>::to_vec), &chunks);
+    assert!(format!("{:?}", events[1]).contains("23 bytes: frames of WebSocket"), "{events:?}");
+    assert_eq!(
+        events.into_iter().map(said).collect::<Vec<_>>(),
+        expected(&[(Agent, request), (Device, UPGRADE), (Agent, PLACEHOLDER)])
+    );
+}
+
+#[test]
 fn a_session_ends_with_its_last_turn() {
     let mut turns = Turns::new(1, Redactor::default());
     assert_eq!(turns.say(at(1), Device, b"bye"), []);

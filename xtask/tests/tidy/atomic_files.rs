@@ -30,7 +30,7 @@ const EXCEPTIONS: &[(&str, &str)] = &[
 fn files_are_replaced_by_one_mechanism() {
     let mut found = Vec::new();
     for file in files("", ".rs") {
-        let is_test = file.contains("/tests/") || file.ends_with("tests.rs");
+        let is_test = file.contains("/tests/") || file.contains("/examples/") || file.ends_with("tests.rs");
         if is_test || EXCEPTIONS.iter().any(|(start, _)| file.starts_with(start)) {
             continue;
         }
