@@ -10,8 +10,9 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use crate::clock::{self, HOUR};
-use crate::inventory::{Lab, Node};
+use crate::inventory::{Lab, Node, Outlet};
 use crate::journal::Journal;
+use crate::witness::BMC_SILENCE;
 use crate::witness::evidence::SILENCE;
 use crate::{Error, Store, access, protocol};
 
@@ -109,15 +110,14 @@ impl TestPlan {
             options.extend(plan.options.clone());
             options
         };
-        let can_see_reboot =
-            !node.meters.iter().any(|meter| meter.device.turn.is_some() && meter.device.name == device.name);
-        if !can_see_reboot && plan.action == Some(Action::Reboot) {
+        let blindness = why_no_reboot_is_seen(node, &node.outlets[first]);
+        if let Some(why) = blindness.filter(|_| plan.action == Some(Action::Reboot)) {
             return Err(Error::Refused(format!(
-                "no witness could judge a reboot, because the load cannot be read at the console of {} while the agent uses it; \
-                 add an entry with the same `serial` for its SNMP",
+                "no witness could judge a reboot through {}: {why}",
                 device.name
             )));
         }
+        let can_see_reboot = blindness.is_none();
         let allowed = Allowed {
             actions: node
                 .allow
@@ -254,6 +254,17 @@ impl TestPlan {
     }
 }
 
+/// Returns why no witness would see the node without power in the middle of an agent's call.
+fn why_no_reboot_is_seen(node: &Node, tested: &Outlet) -> Option<&'static str> {
+    if tested.is_feed() && node.load.is_none() {
+        return Some("that needs the witness `load`");
+    }
+    let takes_turns = |meter: &Outlet| meter.device.turn.is_some() && meter.device.name == tested.device.name;
+    node.meters.iter().any(takes_turns).then_some(
+        "the load cannot be read at its console while the agent uses it; add an entry with the same `serial` for its SNMP",
+    )
+}
+
 /// Refuses a plan in which no witness could ever prove the node off. `tested` is an outlet of the device under test.
 fn check_witnesses(node: &Node, tested: usize) -> Result<(), Error> {
     let tested = &node.outlets[tested];
@@ -263,10 +274,10 @@ fn check_witnesses(node: &Node, tested: usize) -> Result<(), Error> {
             format!("`off-within` must be longer than the {SILENCE} s for which beats must be silent")
         }
         _ if node.reader.is_some() && !tested.is_feed() => return Ok(()),
-        None => format!(
-            "its BMC loses power with its feeds, so a test through {} needs the witness `load`",
-            tested.device.name
-        ),
+        None if patience <= BMC_SILENCE => {
+            "`off-within` is too short to notice that its BMC is silent".to_owned()
+        }
+        None => return Ok(()),
         Some(load) if load.off_below.0 <= 0.0 => "no load is below an `off-below` of 0 W".to_owned(),
         Some(load) if load.lag.0 >= patience => {
             "`off-within` must be longer than the `lag` of the load".to_owned()

@@ -145,9 +145,10 @@ impl<'a> Session<'a> {
         let plugs: Vec<usize> = outlets.iter().map(|outlet| self.node.outlets[*outlet].index).collect();
         let outlet_of: std::collections::BTreeMap<usize, usize> =
             plugs.iter().copied().zip(outlets.iter().copied()).collect();
-        let interlock = Arc::clone(&self.interlock);
+        let (interlock, seen) = (Arc::clone(&self.interlock), Arc::clone(&self.watch.seen));
         let decide = move |orders: &[(usize, _)]| {
             let orders: Vec<_> = orders.iter().map(|(plug, command)| (outlet_of[plug], *command)).collect();
+            lock(&seen).are_feeds_off = false;
             lock(&interlock).permit(&orders, purpose)
         };
         Permit { plugs, decide: Box::new(decide) }
@@ -187,7 +188,11 @@ impl<'a> Session<'a> {
         while power.is_err() && clock::now() < until && clock::wait_until(clock::now() + 2.0, stop) {
             power = self.access.status(outlet, stop);
         }
-        lock(&self.status).plugs[index].power = power.clone().ok();
+        let mut status = lock(&self.status);
+        status.plugs[index].power = power.clone().ok();
+        let states: States = status.plugs.iter().map(|plug| plug.power).collect();
+        drop(status);
+        lock(&self.watch.seen).are_feeds_off = !self.node.is_fed(&states);
         power.inspect(|power| lock(&self.interlock).saw(index, *power))
     }
 
@@ -280,6 +285,10 @@ impl<'a> Session<'a> {
                 _ if seen.evidence.has_twins => {
                     format!("the state of {name} is unknown, because two machines send beats under this name")
                 }
+                _ if seen.evidence.has_outlived_silence => format!(
+                    "{name} has lived on while its feeds were off and its BMC was silent, so no result of this test counts; \
+                     these outlets may power its network instead"
+                ),
                 _ if is_proven => return Ok(()),
                 _ if stop.is_asked() => "interrupted".to_owned(),
                 (Power::Off, Some(Power::On)) => format!(

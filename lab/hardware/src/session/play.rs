@@ -74,7 +74,7 @@ impl Session<'_> {
         let load = |seen: &Seen| seen.evidence.last_load().filter(|_| !seen.has_unread_meter());
         let works = |seen: &Seen| match load(seen) {
             Some(power) => power != Some(Power::Off),
-            None => !by_feeds && seen.evidence.last_bmc() == Some(Power::On),
+            None => (!by_feeds || node.load.is_none()) && seen.evidence.last_bmc() == Some(Power::On),
         };
         // A meter may lag behind a node that has just started.
         if self.watch.wait(node.limits.off_within, stop, works) {

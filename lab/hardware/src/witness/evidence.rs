@@ -19,6 +19,8 @@ pub(crate) enum Sign {
     Load(Option<Power>),
     /// The second login.
     Bmc(Power),
+    /// The BMC has stopped answering, and all feeds are reported off.
+    SilentBmc,
 }
 
 impl Sign {
@@ -49,6 +51,8 @@ pub(crate) struct Evidence {
     boots: Vec<u64>,
     /// Two boot ids alternate: two machines answer to one name.
     pub(crate) has_twins: bool,
+    /// The node has come back from a silence of its BMC without a new boot, so that silence was no loss of power.
+    pub(crate) has_outlived_silence: bool,
 }
 
 impl Evidence {
@@ -57,6 +61,13 @@ impl Evidence {
     }
 
     pub(crate) fn add(&mut self, at: f64, sign: Sign) {
+        if let Sign::Beat(boot) = sign
+            && self.boots.last() == Some(&boot)
+        {
+            let mut since_last_beat =
+                self.signs.iter().rev().take_while(|(_, sign)| !matches!(sign, Sign::Beat(_)));
+            self.has_outlived_silence |= since_last_beat.any(|(_, sign)| *sign == Sign::SilentBmc);
+        }
         if let Sign::Beat(boot) = sign
             && self.boots.last() != Some(&boot)
             && !self.has_twins
@@ -114,6 +125,10 @@ impl Evidence {
 
     /// Returns the outage between two proofs of life, if the signs there prove one.
     fn outage(&self, gap: &[(f64, Sign)], last_life: f64, back: Option<f64>) -> Option<Outage> {
+        let as_off = |(at, sign): &(f64, Sign)| {
+            (*at, if *sign == Sign::SilentBmc { Sign::Bmc(Power::Off) } else { *sign })
+        };
+        let gap: &[_] = &gap.iter().map(as_off).collect::<Vec<_>>();
         let times = |wanted: Sign| gap.iter().filter(move |(_, sign)| *sign == wanted).map(|(at, _)| *at);
         let (low, off) = (Sign::Load(Some(Power::Off)), Sign::Bmc(Power::Off));
         let bmc = || gap.iter().filter(|(_, sign)| matches!(sign, Sign::Bmc(_)));
@@ -160,6 +175,7 @@ impl Evidence {
             }),
             lane("load", valid, &|_, sign| if let Sign::Load(power) = sign { Some(power) } else { None }),
             lane("BMC", valid, &|_, sign| if let Sign::Bmc(power) = sign { Some(Some(power)) } else { None }),
+            lane("silent BMC", valid, &|_, sign| (sign == Sign::SilentBmc).then_some(Some(Power::Off))),
             lane("together", valid, &|at, sign| {
                 sign.proves_life().then_some(Power::On).or(is_off(at).then_some(Power::Off)).map(Some)
             }),
@@ -173,7 +189,7 @@ pub(crate) mod tests {
     use super::*;
 
     /// Each character is one sign, half a second after the last. Digits are beats with their boot id, `H`, `m` and `l` a high, middle and
-    /// low load, and `+` and `-` the BMC.
+    /// low load, `+` and `-` the BMC, and `s` its silence.
     pub(crate) fn evidence(signs: &str) -> Evidence {
         let mut evidence = Evidence::since(0.0);
         for (step, letter) in (0..).zip(signs.bytes()) {
@@ -183,6 +199,7 @@ pub(crate) mod tests {
                 b'l' => Sign::Load(Some(Power::Off)),
                 b'+' => Sign::Bmc(Power::On),
                 b'-' => Sign::Bmc(Power::Off),
+                b's' => Sign::SilentBmc,
                 b' ' => continue,
                 digit => Sign::Beat(digit.into()),
             };
@@ -221,6 +238,13 @@ pub(crate) mod tests {
         );
         assert_eq!(evidence("11lll1").outages(), []);
         assert_eq!(evidence("11HHH2").outages(), []);
+    }
+
+    #[test]
+    fn a_silent_bmc_counts_as_off_unless_the_node_outlives_it() {
+        assert_eq!(evidence("1+ss").after(0.1), Some(Power::Off));
+        assert!(!evidence("1+ss22").has_outlived_silence);
+        assert!(evidence("1+ss1").has_outlived_silence);
     }
 
     #[test]

@@ -19,6 +19,8 @@ use evidence::{Evidence, Sign};
 
 /// The seconds between two questions to a device during a run.
 pub(crate) const BRISK: f64 = 0.25;
+/// The seconds without an answer after which a BMC counts as silent.
+pub(crate) const BMC_SILENCE: f64 = 3.0;
 /// The number of nonces, of senders, and of bytes of a line that are remembered.
 const KEPT: usize = 256;
 
@@ -30,6 +32,9 @@ pub(crate) struct Seen {
     pub(crate) watts: Vec<Option<f64>>,
     /// Why a witness has not answered, by its name.
     pub(crate) errors: BTreeMap<&'static str, String>,
+    /// Whether the lab has last read all feeds as off.
+    pub(crate) are_feeds_off: bool,
+    bmc_answered_at: Option<f64>,
 }
 
 /// The witnesses of a node. They end with this value.
@@ -96,9 +101,21 @@ impl Watch {
             watch.repeat(period, move |seen, stop| {
                 let (asked, power) = (clock::now(), access.status(&bmc, stop));
                 let has_failed = power.is_err();
+                if !has_failed {
+                    lock(seen).bmc_answered_at = Some(clock::now());
+                }
                 lock(seen).note("BMC", asked, power.map(Sign::Bmc).map_err(|error| error.to_string()));
                 // Some BMCs block a client after a burst of failed logins.
                 clock::wait_until(if has_failed { asked + 5.0 } else { asked }, stop);
+            });
+        }
+        if node.reader.is_some() && node.load.is_none() {
+            // The thread above may wait for an answer for a long time.
+            watch.repeat(period, |seen, _| {
+                let (mut seen, now) = (lock(seen), clock::now());
+                if seen.are_feeds_off && seen.bmc_answered_at.is_some_and(|at| now > at + BMC_SILENCE) {
+                    seen.evidence.add(now, Sign::SilentBmc);
+                }
             });
         }
         Ok(watch)

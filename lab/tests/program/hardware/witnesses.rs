@@ -8,7 +8,6 @@ fn a_plan_that_no_witness_could_judge_is_refused() {
     rack.edit("lab.toml", "feeds =", "bmc = 'bmc'\nfeeds =");
     let right = rack.read("lab.toml");
     for (from, to, words) in [
-        ("load =", "bmc = 'reader'\n# load =", "its BMC loses power with its feeds"),
         ("\"25W\"", "\"0W\"", "no load is below"),
         ("lag = \"100ms\"", "lag = \"2m\"", "longer than the `lag`"),
         ("off-within = \"120s\"", "off-within = \"1s\"", "beats must be silent"),
@@ -16,6 +15,20 @@ fn a_plan_that_no_witness_could_judge_is_refused() {
         rack.write("lab.toml", &right.replace(from, to));
         rack.expect(&format!("lab plan {ONE_OFF}"), 4, words);
     }
+}
+
+#[test]
+fn a_bmc_that_falls_silent_with_the_feeds_judges_off_but_no_reboot() {
+    let rack = Rack::new();
+    rack.edit("lab.toml", "feeds =", "bmc = 'bmc'\nfeeds =");
+    rack.edit("lab.toml", "load =", "bmc = 'reader'\n# load =");
+    rack.expect(
+        &format!("lab plan {}", ONE_OFF.replace("off", "reboot")),
+        4,
+        "no witness could judge a reboot",
+    );
+    rack.expect(&rack.plan(ONE_OFF), 0, "checks held");
+    assert_eq!(rack.states(), "on on on on");
 }
 
 #[test]
