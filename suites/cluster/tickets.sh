@@ -102,6 +102,7 @@ attr_prereq_fail() { attr_prereq stale && sleep $((3 * expire)) && stop 3 && awa
 # The following are not among booth's scenarios. booth can fail the first two.
 reconnection() { external_prog_failed && rm ill-* && cut 2 && await holds 1 && sleep 2 && heal && stays; }
 daemon_killed() { grant && stop 1 && await holds 2 && sleep 1; }
+revoke_notgranted() { start 1 2 3 && ask 1 revoke t 2>>client.log && give 2; }
 # The timer that the first daemon has left cannot find out that the second one has renewed the lease.
 unreadable_cib() {
   grant && touch cib1.unreadable && stop 1 && start 1 && await grep -q 'cannot read whether' 1.log && agree 1 &&

@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use fencelab_ticket::config::Config;
-use fencelab_ticket::lease::{Effect, Event, Lease, Stored};
-use fencelab_ticket::wire::{Codec, Command, Message};
+use fencelab_ticket::lease::{Effect, Event, Lease, State, Stored};
+use fencelab_ticket::wire::{Codec, Command, Message, Status};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
@@ -47,6 +47,41 @@ fn a_site_that_has_missed_a_revocation_does_not_take_the_ticket() {
             }
         }
         assert_eq!(members.map(|member| member.state().is_granted), [false, !revokes, false]);
+    }
+}
+
+/// Site 0 held the ticket in term 1, and site 1 in term 2. All members have stopped, and both CIBs are lost.
+#[test]
+fn a_site_with_an_outdated_term_reports_a_revocation_only_if_it_lasts() {
+    const REVOKED_AT: u64 = 1000;
+    let config = config();
+    // When each member becomes reachable, the last answer to the administrator, and whether the ticket returns.
+    for (starts, expected, returns) in
+        [([0, 2000, 2000], Status::NoMajority, true), ([0, 2000, REVOKED_AT + 1], Status::Ok, false)]
+    {
+        let mut members = [(0, 0, 1), (1, 1, 2), (2, 1, 2)].map(|(own, holder, term)| {
+            let stored = Stored::InFile(State { holder: Some(holder), term, ..State::default() });
+            Lease::new(&config.members, &config.tickets[0], own, stored, 1)
+        });
+        let mut answer = None;
+        for second in 0..4000 {
+            let mut events: VecDeque<_> = (0..3).map(|own| (own, Event::Tick)).collect();
+            events.extend((second == REVOKED_AT).then_some((0, Event::Revoke)));
+            while let Some((own, event)) = events.pop_front() {
+                for effect in members[own].handle(Duration::from_secs(second), event) {
+                    match effect {
+                        Effect::Send(to, message) if second >= starts[own].max(starts[to]) => {
+                            events.push_back((to, Event::Message(own, message)));
+                        }
+                        Effect::Check => events.push_back((own, Event::Checked(true))),
+                        Effect::Answer(status) if own == 0 => answer = Some(status),
+                        _ => {}
+                    }
+                }
+            }
+        }
+        assert_eq!(answer, Some(expected));
+        assert_eq!(members.iter().any(|member| member.state().is_granted), returns);
     }
 }
 

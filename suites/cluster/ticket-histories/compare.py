@@ -40,9 +40,10 @@ def first_revival(steps: list[Step], run: Run) -> int | None:
     for at, step in enumerate(steps):
         if step.action is Action.GRANT:
             is_revoked = False
-        # boothd ignores a revocation while no site holds the ticket.
-        elif step.action is Action.REVOKE and (any(run.holders[:at][-1:]) or run.mix[step.member - 1] == "o"):
-            is_revoked = True
+        elif step.action is Action.REVOKE:
+            # While no site holds the ticket, boothd ignores a revocation, and our daemon reports whether it counts.
+            is_confirmed = run.mix[step.member - 1] == "o" and at not in run.failures
+            is_revoked |= is_confirmed or any(run.holders[:at][-1:])
         if is_revoked and run.holders[at]:
             return at
     return None

@@ -29,6 +29,8 @@ class Run:
     holders: list[tuple[int, ...]] = field(default_factory=list)
     # The positions of the steps during which both sites had it.
     overlaps: set[int] = field(default_factory=set)
+    # The positions of the grants and revocations that reported a failure.
+    failures: set[int] = field(default_factory=set)
     has_stalled: bool = False
 
 
@@ -72,6 +74,8 @@ class Members:
             client = self.spawn(member, ["fencelab-ticket", action.value, "t"])
             while client.poll() is None:
                 await self.watch(0.2)
+            if client.returncode != 0:
+                self.run.failures.add(len(self.run.holders))
             return
         if action is not Action.START:
             await self.kill(member)

@@ -78,6 +78,7 @@ const CLUSTERS: Work = SideBySide(&[
                 "bob failover",
                 "obo their_client",
                 "ooo reconnection",
+                "obb revoke_notgranted",
                 "ooo manual",
                 "ooo unreadable_cib",
                 "ooo daemon_basics",

@@ -10,6 +10,7 @@ impl Lease<'_> {
         self.highest_term = self.highest_term.max(message.term);
         match message.command {
             Command::AskState => self.report_state(from, message),
+            Command::State if self.is_revoking => self.learn_while_revoking(from, message),
             Command::State => {
                 self.learn(message);
                 self.count_witness(from, message);
@@ -81,8 +82,7 @@ impl Lease<'_> {
 
     /// Takes over what another member knows, if that is newer and breaks no promise.
     pub(super) fn learn(&mut self, message: &Message) {
-        let knows_nothing = self.holder.is_none() && self.term == 0 && !self.is_over;
-        let is_newer = message.term > self.term || knows_nothing && !message.valid_for.is_zero();
+        let is_newer = message.term > self.term || self.knows_nothing() && !message.valid_for.is_zero();
         if is_newer && message.leader.is_some() && self.leader().is_none() && self.request_ends.is_none() {
             self.follow(message.leader, message.term);
             if message.leader == Some(self.own) {
@@ -170,7 +170,7 @@ impl Lease<'_> {
         if !is_known || request.command == Command::Update {
             self.store();
         }
-        self.answer(Status::AlreadyGranted);
+        self.answer(if self.is_revoking { Status::Elsewhere } else { Status::AlreadyGranted });
         self.reply(from, request, self.message(Command::Ack));
     }
 }

@@ -7,7 +7,7 @@ use crate::config::GrantKind;
 use crate::wire::{Command, Message, Reason, Refusal, Status};
 
 impl Lease<'_> {
-    fn round_time(&self) -> Duration {
+    pub(super) fn round_time(&self) -> Duration {
         self.ticket.timeout * (self.ticket.retries + 1)
     }
 
@@ -32,36 +32,12 @@ impl Lease<'_> {
             self.grant_after =
                 if is_forced { self.now } else { self.now + self.ticket.expire + self.ticket.acquire_after };
             (self.is_grant_requested, self.next_try, self.round) = (true, self.now, None);
-            self.request_ends = Some(self.grant_after + self.ticket.expire);
+            (self.is_revoking, self.request_ends) = (false, Some(self.grant_after + self.ticket.expire));
             Status::InProgress
         } else {
             Status::PrerequisiteFailed
         };
         self.effects.push(Effect::Answer(result));
-    }
-
-    pub(super) fn revoke(&mut self) {
-        let result = if self.is_bound_to_other_than(self.own) {
-            Status::Elsewhere
-        } else if self.is_leading() {
-            self.announce_revocation();
-            self.request_ends = Some(self.now + self.ticket.expire);
-            Status::InProgress
-        } else {
-            self.answer(Status::Revoked);
-            self.round.take_if(|round| round.message.command == Command::AskVote);
-            // No site holds the ticket now, but one would take it as soon as a majority is back.
-            if self.holder.is_some() {
-                self.announce_revocation();
-            }
-            Status::NotGranted
-        };
-        self.effects.push(Effect::Answer(result));
-    }
-
-    fn announce_revocation(&mut self) {
-        self.note_revocation(self.term);
-        self.start(Message { reason: Reason::Administrator, ..self.message(Command::Revocation) });
     }
 
     pub(super) fn release(&mut self, why: &str) {
@@ -84,6 +60,7 @@ impl Lease<'_> {
             agreed: [self.own].into(),
             updated: [self.own].into(),
             asked_again: [].into(),
+            without_holder: [].into(),
         });
         self.broadcast(message);
     }
@@ -128,12 +105,13 @@ impl Lease<'_> {
     pub(super) fn tick(&mut self) {
         if self.request_ends.is_some_and(|end| self.now > end) {
             self.round.take_if(|round| round.message.command == Command::AskVote);
-            self.answer(Status::Failed);
+            self.answer(if self.is_revoking { Status::NoMajority } else { Status::Failed });
         }
         self.finish_election();
         self.continue_round();
         if (self.leader().is_none() || self.witnesses.is_some()) && self.now >= self.next_question {
-            let pause = if self.witnesses.is_some() { self.ticket.timeout } else { self.round_time() };
+            let is_urgent = self.witnesses.is_some() || self.is_revoking;
+            let pause = if is_urgent { self.ticket.timeout } else { self.round_time() };
             self.next_question = self.now + pause;
             self.broadcast(self.message(Command::AskState));
         }
@@ -226,10 +204,11 @@ impl Lease<'_> {
         let has_all_sites =
             self.members.iter().enumerate().all(|(at, member)| !member.is_site || round.agreed.contains(&at));
         match command {
+            Command::Revocation => self.finish_revocation(),
             _ if agreed < majority => {}
             Command::AskVote => self.finish_election(),
             Command::Heartbeat => self.backed(term, started, has_all_sites, agreed == majority),
-            _ => self.answer(Status::Ok),
+            _ => {}
         }
     }
 

@@ -10,6 +10,7 @@
 mod follower;
 mod leader;
 mod manual;
+mod revocation;
 #[cfg(test)]
 mod tests;
 
@@ -83,6 +84,8 @@ struct Round {
     updated: BTreeSet<usize>,
     /// The boothds that were asked with another reason since the last repetition.
     asked_again: BTreeSet<usize>,
+    /// The boothds that have said during a revocation that they know of no holder.
+    without_holder: BTreeSet<usize>,
 }
 
 /// One member's part in one ticket. Its time counts from its start.
@@ -118,6 +121,8 @@ pub struct Lease<'a> {
     next_question: Duration,
     /// Whether an administrator wants the ticket here.
     is_grant_requested: bool,
+    /// Whether an administrator waits for a revocation.
+    is_revoking: bool,
     is_checking: bool,
     /// When the administrator's request counts as failed.
     request_ends: Option<Duration>,
@@ -157,6 +162,7 @@ impl<'a> Lease<'a> {
             next_try: zero,
             next_question: zero,
             is_grant_requested: false,
+            is_revoking: false,
             is_checking: false,
             request_ends: None,
         };
@@ -211,6 +217,10 @@ impl<'a> Lease<'a> {
         self.holder.is_none() && self.is_over
     }
 
+    fn knows_nothing(&self) -> bool {
+        self.holder.is_none() && self.term == 0 && !self.is_over
+    }
+
     fn majority(&self) -> usize {
         self.members.len() / 2 + 1
     }
@@ -225,7 +235,7 @@ impl<'a> Lease<'a> {
 
     fn answer(&mut self, result: Status) {
         if self.request_ends.take().is_some() {
-            self.is_grant_requested = false;
+            (self.is_grant_requested, self.is_revoking) = (false, false);
             self.effects.push(Effect::Answer(result));
         }
     }

@@ -256,14 +256,63 @@ fn a_revocation_is_noted_unless_another_site_has_a_lease() {
     for (stored, second, status, is_revoked) in [
         (Stored::InCib(granted), 0, Status::InProgress, true),
         (Stored::InCib(state(Some(1), 5)), 0, Status::Elsewhere, false),
-        (Stored::InCib(state(Some(1), 5)), LATER, Status::NotGranted, true),
-        (Stored::InFile(state(Some(0), 5)), 0, Status::NotGranted, true),
-        (Stored::Nothing, 0, Status::NotGranted, false),
+        (Stored::InCib(state(Some(1), 5)), LATER, Status::InProgress, true),
+        (Stored::InFile(state(Some(0), 5)), 0, Status::InProgress, true),
+        (Stored::Nothing, 0, Status::InProgress, false),
     ] {
         let mut member = Member::new(stored);
         assert_eq!(member.at(second, Event::Revoke).answer, Some(status), "{stored:?}");
-        assert_eq!([member.lease.is_revoked(), member.last(Command::Revocation).is_some()], [is_revoked; 2]);
+        assert_eq!(member.lease.is_revoked(), is_revoked);
+        assert_eq!(member.last(Command::Revocation).is_some(), status == Status::InProgress);
     }
+}
+
+#[test]
+fn a_revocation_succeeds_only_with_a_majority() {
+    for stored in [Stored::Nothing, Stored::InFile(state(Some(0), 1)), Stored::InFile(state(None, 1))] {
+        let mut member = Member::new(stored);
+        assert_eq!(member.at(0, Event::Revoke).at(5, Event::Tick).answer, Some(Status::NoMajority));
+        let request = member.at(6, Event::Revoke).last(Command::Revocation).unwrap();
+        assert_eq!(member.agree(6, 2, request).answer, Some(Status::Ok), "{stored:?}");
+    }
+}
+
+#[test]
+fn a_boothd_without_a_holder_does_not_speak_for_a_silent_site() {
+    for (from, expected) in [(1, Some(Status::Ok)), (2, None)] {
+        let mut member = Member::new(Stored::Nothing);
+        assert!(member.at(0, Event::Revoke).at(0, Event::Tick).last(Command::AskState).is_some());
+        let reply = Event::Message(from, message(Command::State, BOOTHD, None, 0));
+        assert_eq!(member.at(0, reply).answer, expected);
+    }
+}
+
+#[test]
+fn a_revocation_moves_to_a_newer_term_or_to_its_holder() {
+    for (leader, seconds, answer, term) in [
+        (Some(1), 9, Some(Status::Elsewhere), None),
+        (Some(1), 0, None, Some(2)),
+        (Some(0), 9, None, Some(2)),
+        (None, 0, None, Some(2)),
+    ] {
+        let mut member = Member::new(Stored::InFile(state(Some(0), 1)));
+        let outdated = member.at(0, Event::Revoke).last(Command::Revocation).unwrap();
+        let newer =
+            Message { valid_for: Duration::from_secs(seconds), ..message(Command::State, OURS, leader, 2) };
+        member.at(0, Event::Message(2, newer));
+        assert_eq!((member.answer, member.last(Command::Revocation).map(|it| it.term)), (answer, term));
+        assert_eq!(member.lease.leader(), answer.and(leader));
+        assert_eq!(member.agree(0, 1, outdated).answer, None);
+    }
+}
+
+#[test]
+fn a_revocation_replaces_a_grant_that_waits() {
+    let mut member = Member::new(Stored::Nothing);
+    member.at(0, Event::Grant { is_forced: false }).at(0, Event::Tick);
+    let request = member.at(0, Event::Revoke).last(Command::Revocation).unwrap();
+    assert_eq!(member.agree(0, 2, request).answer, Some(Status::Ok));
+    assert_eq!(member.at(LATER, Event::Tick).at(2 * LATER, Event::Tick).last(Command::AskVote), None);
 }
 
 #[test]

@@ -88,6 +88,7 @@ codes! {
         InProgress = b"More", "the daemon is asking the other members";
         Pending = b"Pend", "a site does not answer, so the grant waits until any lease there has ended";
         Failed = b"Fail", "the request has failed; check `peers` and the log of the daemon";
+        NoMajority = b"NMaj", "no majority has confirmed the revocation, so the ticket may return; check `peers` and revoke it again";
         Busy = b"Busy", "the daemon is busy; try again";
         UnknownTicket = b"IArg", "the daemon has no such ticket";
         UnknownAttribute = b"NAtr", "the ticket has no such attribute";

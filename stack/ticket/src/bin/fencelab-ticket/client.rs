@@ -76,6 +76,10 @@ impl Verb {
         let mut reply = ask(site.own)?;
         if let (Status::Elsewhere, Some(holder)) = (reply.status, reply.leader) {
             reply = ask(holder)?;
+            // A boothd says this without asking anybody, while the first member still expects to replace it.
+            if reply.status == Status::NotGranted && !is_for_manual_ticket(site, &request) {
+                reply.status = Status::NoMajority;
+            }
         }
         let _ = write!(std::io::stdout(), "{}", harmless_lines(&reply.text.replace('\t', "  ")));
         match reply.status {
@@ -83,6 +87,11 @@ impl Verb {
             status => bail!("{status}"),
         }
     }
+}
+
+fn is_for_manual_ticket(site: &Site, request: &Request) -> bool {
+    let Request::Ticket(name, _) = request else { return false };
+    site.config().tickets.iter().any(|ticket| ticket.name == *name && ticket.is_manual)
 }
 
 /// Sends a request, reports its progress, and returns the final reply.
