@@ -9,7 +9,7 @@ use crate::{ConfigError, Element, Problem};
 /// Which nodes a level is for. If several targets match a node, the first in this order counts.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub enum Target {
-    /// The node of this name, in lower case.
+    /// The node of this name, in any case. As in Pacemaker, each spelling has its own levels.
     Name(String),
     /// The nodes whose names match.
     Pattern(Pattern),
@@ -21,7 +21,7 @@ impl Target {
     fn read(level: &Element) -> Result<Self, ConfigError> {
         match ["target", "target-pattern", "target-attribute"].map(|name| level.attribute(name)) {
             [Some(""), ..] | [None, None, None] => Err(Problem::Missing("a target").at(level)),
-            [Some(name), ..] => Ok(Self::Name(name.to_lowercase())),
+            [Some(name), ..] => Ok(Self::Name(name.to_owned())),
             [None, Some(pattern), _] => {
                 Pattern::new(pattern).map(Self::Pattern).map_err(|error| Problem::from(error).at(level))
             }
@@ -128,7 +128,7 @@ impl Topology {
     #[must_use]
     pub fn matches(&self, target: &Target, node: &str) -> bool {
         match target {
-            Target::Name(name) => *name == node.to_lowercase(),
+            Target::Name(name) => name.to_lowercase() == node.to_lowercase(),
             Target::Pattern(pattern) => pattern.is_match(node),
             Target::Attribute(name, value) => {
                 self.attributes.contains(&[node.to_lowercase(), name.clone(), value.clone()])
@@ -139,9 +139,17 @@ impl Topology {
     /// Returns the levels of a node in their order. Without levels, any one device fences it.
     ///
     /// # Errors
-    /// A level that may be for the node could not be read.
+    /// A level that may be for the node could not be read, or its name has several spellings and none is exact.
     pub fn levels(&self, node: &str) -> Result<Vec<Level>, ConfigError> {
-        let chosen = self.levels.keys().map(|key| &key.target).find(|target| self.matches(target, node));
+        let targets = self.levels.keys().map(|key| &key.target);
+        let mut matching: Vec<_> = targets.filter(|target| self.matches(target, node)).collect();
+        matching.dedup();
+        let exact = matching.iter().find(|target| matches!(target, Target::Name(name) if name == node));
+        if exact.is_none() && matching.iter().filter(|target| matches!(target, Target::Name(_))).count() > 1 {
+            let problem = Problem::invalid("target", "spelled in the same way in all levels of a node");
+            return Err(ConfigError { element: "fencing-level".to_owned(), id: node.to_owned(), problem });
+        }
+        let chosen = exact.or(matching.first()).copied();
         let is_chosen_by_name = matches!(chosen, Some(Target::Name(_)));
         let may_count = |target: &Option<Target>| match target {
             Some(target @ Target::Name(_)) => self.matches(target, node),
@@ -161,7 +169,7 @@ mod tests {
 
     #[test]
     fn a_node_gets_the_levels_of_one_target_or_an_error() {
-        const BY_NAME: &str = "target='N1' index='2' devices='a,b'";
+        const BY_NAME: &str = "target='n1' index='2' devices='a,b'";
         const BY_PATTERN: &str = "target-pattern='^n' index='1' devices='c'";
         const BY_ATTRIBUTE: &str = "target-attribute='rack' target-value='7' index='1' devices='d'";
         const BAD_PATTERN: &str = "target-pattern='(' index='1' devices='e'";
@@ -170,6 +178,8 @@ mod tests {
             (&[BY_NAME, "target='n1' index='1' devices='c'"], Some("c a,b")),
             (&[BY_NAME, "target='n1' index='2' devices='b,c'"], Some("a,b,c")),
             (&[BY_ATTRIBUTE, BY_PATTERN, BY_NAME], Some("a,b")),
+            (&[BY_NAME, "target='N1' index='1' devices='c'"], Some("a,b")),
+            (&[BY_PATTERN, "target='N1' index='1' devices='d'"], Some("d")),
             (&[BY_ATTRIBUTE, BY_PATTERN], Some("c")),
             (&[BY_ATTRIBUTE], Some("d")),
             (&["target-attribute='rack' target-value='8' index='1' devices='d'"], Some("")),
@@ -191,5 +201,16 @@ mod tests {
             };
             assert_eq!(topology.levels("n1").ok().map(text).as_deref(), expected, "{levels:?}");
         }
+    }
+
+    #[test]
+    fn several_spellings_are_refused_unless_one_is_exact() {
+        let mut topology = Topology::default();
+        for name in ["Db", "DB"] {
+            let key = LevelKey { target: Target::Name(name.to_owned()), index: 1 };
+            topology.add(Level { key, devices: vec![name.to_owned()] });
+        }
+        assert_eq!(topology.levels("Db").unwrap()[0].devices, ["Db"]);
+        assert!(topology.levels("db").is_err());
     }
 }

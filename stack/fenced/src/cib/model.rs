@@ -158,12 +158,10 @@ fn topology(document: &Document<'_>) -> Topology {
         topology.add_element(level);
     }
     for node in document.entries("nodes", "node") {
-        let sets = node.named("instance_attributes").flat_map(|set| document.resolve(set));
-        for pair in sets.flat_map(|set| set.named("nvpair")) {
-            let of_pair =
-                |name| pair.attribute(name).or_else(|| document.resolve(pair).ok()?.attribute(name));
+        // Pacemaker follows no `id-ref` when it matches a level.
+        for pair in node.named("instance_attributes").flat_map(|set| set.named("nvpair")) {
             if let [Some(node), Some(name), Some(value)] =
-                [node.attribute("uname"), of_pair("name"), of_pair("value")]
+                [node.attribute("uname"), pair.attribute("name"), pair.attribute("value")]
             {
                 topology.add_attribute(node, name, value);
             }

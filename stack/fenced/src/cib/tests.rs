@@ -335,3 +335,16 @@ fn resources_define_remote_nodes_and_guests() {
     assert_eq!(cib.nodes[1].attributes.get("#site-name"), Ok(Some("west")));
     assert!(cib.devices.is_empty());
 }
+
+#[test]
+fn a_level_matches_no_attribute_through_a_reference() {
+    let text = "<configuration><nodes>
+        <node id='1' uname='n1'><instance_attributes id='s'><nvpair id='p' name='rack' value='1'/></instance_attributes></node>
+        <node id='2' uname='n2'><instance_attributes id-ref='s'/></node>
+        <node id='3' uname='n3'><instance_attributes id='t'><nvpair id-ref='p'/></instance_attributes></node>
+        </nodes><fencing-topology>
+        <fencing-level id='l' index='1' target-attribute='rack' target-value='1' devices='d'/>
+        </fencing-topology></configuration>";
+    let cib = Cib::read(&Element::parse(text).unwrap(), &now()).unwrap();
+    assert_eq!(["n1", "n2", "n3"].map(|node| cib.topology.levels(node).unwrap().len()), [1, 0, 0]);
+}

@@ -34,7 +34,7 @@ fn convert(file: File) -> Result<Configuration> {
             if let Some(id) = devices.iter().find(|id| !configuration.devices.contains_key(*id)) {
                 bail!("level {index} of {node} names the device {id:?}, which the file lacks");
             }
-            let key = LevelKey { target: Target::Name(node.to_lowercase()), index };
+            let key = LevelKey { target: Target::Name(node.clone()), index };
             configuration.topology.add(Level { key, devices });
         }
     }
