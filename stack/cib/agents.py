@@ -8,7 +8,9 @@ from xml.etree import ElementTree
 HEADER = """\
 # The actions and parameters of ClusterLabs' fence-agents 4.12.1, written by agents.py.
 # An action is NAME, then + if it is automatic, and @ if it runs on its target.
-# A parameter is NAME, then ! if it is required, <OLD if it replaces a name, and =DEFAULT."""
+# A parameter is NAME, then ! if it is required, <OLD if it replaces a name, :TYPE, and =DEFAULT.
+# A type is # for a whole number, or the choices with | between them.
+# Other types, and choices with spaces, are left out."""
 
 
 def action(element: ElementTree.Element) -> str:
@@ -24,6 +26,10 @@ def parameter(element: ElementTree.Element) -> str:
         text += "!"
     if old := element.get("obsoletes"):
         text += f"<{old}"
+    if any(content.get("type") in ("integer", "second") for content in element.iterfind("content")):
+        text += ":#"
+    elif choices := [option.attrib["value"] for option in element.iterfind("content/option")]:
+        text += "" if " " in "".join(choices) else ":" + "|".join(choices)
     for content in element.iterfind("content[@default]"):
         # Paths and prompts differ between systems, and nothing needs them.
         if content.attrib["default"].replace(".", "").isalnum():

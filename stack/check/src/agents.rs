@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use fencelab_cib::agent::AgentMetadata;
+pub(crate) use fencelab_cib::hardware::Hardware;
 use fencelab_cib::load;
 
 /// Where metadata is from.
@@ -38,51 +39,6 @@ pub fn installed_or_known(name: &str) -> Option<Agent> {
         .or_else(|| known_agent(name))
 }
 
-/// What an agent switches.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Hardware {
-    /// A management controller, which is powered by its server.
-    Bmc,
-    /// Outlets. A node runs until all of its feeds are off.
-    Pdu,
-    /// Ports of a switch. A node writes until all of its paths are cut.
-    Fabric,
-    /// The agent only waits for a node to report its own crash.
-    CrashWatcher,
-    /// The agent succeeds without switching anything.
-    Nothing,
-    Other,
-}
-
-const HARDWARE: [(Hardware, &str); 4] = [
-    (
-        Hardware::Bmc,
-        "alom amt drac drac5 idrac ilo ilo2 ilo3 ilo3_ssh ilo4 ilo4_ssh ilo5 ilo5_ssh ilo_mp ilo_ssh imm ipmilan ipmilanplus redfish rsa rsb",
-    ),
-    (
-        Hardware::Pdu,
-        "apc apc_snmp cdu cyberpower_ssh eaton_snmp eaton_ssh emerson eps ipdu lindypdu netio raritan raritan_px3 tripplite_snmp wti",
-    ),
-    (Hardware::Fabric, "brocade cisco_mds ifmib sanbox2"),
-    (Hardware::Nothing, "dummy heuristics_ping"),
-];
-
-impl Hardware {
-    /// Returns whether the agent can stop a node that runs.
-    pub(crate) fn switches(self) -> bool {
-        !matches!(self, Self::CrashWatcher | Self::Nothing)
-    }
-
-    pub(crate) fn of_agent(agent: &str) -> Self {
-        // Our own agent is linked under a name that begins like this.
-        if agent.starts_with("fence_kdump") {
-            return Self::CrashWatcher;
-        }
-        let has_agent = |names: &str| names.split(' ').any(|name| Some(name) == agent.strip_prefix("fence_"));
-        HARDWARE.iter().find(|(_, names)| has_agent(names)).map_or(Self::Other, |(hardware, _)| *hardware)
-    }
-}
-
 /// The options of a device, as its agent understands them.
 #[derive(Clone, Copy)]
 pub(crate) struct AgentOptions<'a> {
@@ -110,9 +66,11 @@ impl<'a> AgentOptions<'a> {
         self.get(name).is_some_and(fencelab_cib::is_true)
     }
 
-    /// Returns the time in an option. It is 0 if the agent has no such option, or if it is no time.
+    /// Returns the time in an option. It is 0 if the agent has no such option. A value that the agent refuses is a finding of its own.
     pub(crate) fn seconds(self, name: &str) -> u32 {
         let value = self.get(name).filter(|_| self.metadata.is_none() || self.takes(name));
+        let value =
+            value.filter(|value| self.metadata.is_none_or(|it| it.expectation(name, value).is_none()));
         value.and_then(fencelab_fenced::device::seconds).unwrap_or(0)
     }
 

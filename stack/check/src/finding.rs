@@ -77,6 +77,8 @@ kinds! {
     UnusableDevice "unusable-device" Error,
     /// An agent lacks an option that it needs.
     MissingOption "missing-option" Error,
+    /// An agent refuses the value of an option, or an action.
+    InvalidValue "invalid-value" Error,
     /// With these options an agent is known to lie.
     LyingOption "lying-option" Error,
     /// A node can count as fenced by an agent that switches nothing.

@@ -90,7 +90,12 @@ impl<'a> NodePlan<'a> {
     pub(crate) fn set_levels(&self, routes: Vec<Vec<String>>) -> Vec<Change> {
         let mut obsolete: Vec<_> =
             self.levels.iter().filter(|level| matches!(level.key.target, Target::Name(_))).collect();
-        let (target, mut index, mut added) = (self.name.to_owned(), 0, Vec::new());
+        // Levels under another spelling of the name would not join those that are kept.
+        let target = match self.levels.first().map(|level| &level.key.target) {
+            Some(Target::Name(name)) => name.clone(),
+            _ => self.name.to_owned(),
+        };
+        let (mut index, mut added) = (0, Vec::new());
         for devices in routes {
             if let Some(at) =
                 obsolete.iter().position(|level| level.key.index > index && level.devices == devices)

@@ -1,7 +1,9 @@
 //! The configuration of a cluster, seen from the nodes that are to be fenced.
 
 use std::collections::BTreeMap;
+use std::net::Ipv6Addr;
 
+use fencelab_fenced::Action;
 use fencelab_fenced::cib::{Cib, FenceResource, NodeKind, Placement};
 use fencelab_fenced::device::{AgentMetadata, Device, HostCheck};
 
@@ -62,6 +64,8 @@ pub(crate) struct Candidate<'a> {
     pub(crate) runs_on_target: bool,
     pub(crate) address: Option<&'a str>,
     pub(crate) plug: Option<&'a str>,
+    /// The name and value of the parameter that Pacemaker passes, if the device has a fixed plug besides it.
+    argument: Option<(&'a str, &'a str)>,
 }
 
 /// One piece of hardware. Several resources can use the same one. It may hold any value, so it must not be printed.
@@ -147,6 +151,19 @@ impl Setup {
         } else if options.metadata.is_some() && !options.takes("plug") && !options.takes("port") {
             plug = options.takes("nodename").then(|| options.explicit("nodename").unwrap_or(node));
         }
+        let is_other_argument = |(name, _): &(&str, &str)| {
+            !["ip", "ipaddr", "plug", "port"].contains(name)
+                && !fencelab_cib::is_secret(name)
+                && (options.metadata.is_none() || options.takes(name))
+        };
+        let mut argument = passed.filter(is_other_argument);
+        if ["fence_mpath", "fence_scsi"].contains(&device.agent.as_str()) {
+            // A reservation key overrides the plug.
+            plug = value(&["key"]).or(plug);
+        }
+        if value(&["plug", "port"]).is_none() {
+            plug = argument.take().map(|(_, value)| value).or(plug);
+        }
         let claim = match device.check(metadata.as_ref()) {
             HostCheck::StaticList => Claim::Named,
             HostCheck::None => Claim::AnyNode,
@@ -168,6 +185,7 @@ impl Setup {
             runs_on_target: !own.is_empty(),
             address: address.map(host_of),
             plug: plug.map(without_secret),
+            argument,
         })
     }
 }
@@ -179,11 +197,24 @@ fn without_secret(plug: &str) -> &str {
     before.unwrap_or(plug)
 }
 
-/// Returns the host of an address. A URL may have a password before it or after it.
+/// Returns the start of a text, as far as it can be the name of a host.
+pub(crate) fn host_name(text: &str) -> &str {
+    text.split(|c: char| !c.is_alphanumeric() && !"-._".contains(c)).next().unwrap_or_default()
+}
+
+/// Returns the host and port of an address. A URL or a typing error may put a password before it or after it.
 fn host_of(address: &str) -> &str {
-    let rest = address.split_once("://").map_or(address, |(_, rest)| rest);
-    let rest = rest.split_whitespace().next().unwrap_or_default().rsplit('@').next().unwrap_or_default();
-    rest.split(['/', '?', '#', ';']).next().unwrap_or_default()
+    let rest = without_secret(address).split_whitespace().next().unwrap_or_default();
+    let rest = rest.split_once("://").map_or(rest, |(_, rest)| rest).rsplit('@').next().unwrap_or_default();
+    let host =
+        rest.split(|c: char| !c.is_alphanumeric() && !"-._:[]%".contains(c)).next().unwrap_or_default();
+    let is_ipv6 = host
+        .trim_start_matches('[')
+        .split([']', '%'])
+        .next()
+        .is_some_and(|it| it.parse::<Ipv6Addr>().is_ok());
+    let has_port = host.split_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
+    if is_ipv6 || has_port { host } else { host_name(host) }
 }
 
 impl<'a> Candidate<'a> {
@@ -197,9 +228,18 @@ impl<'a> Candidate<'a> {
         let default_port =
             self.options.metadata.and_then(|it| it.parameters.get("ipport")?.default.as_deref());
         let selector = |name| {
-            self.options.explicit(name).filter(|value| name != "ipport" || Some(*value) != default_port)
+            let passed = self.argument.filter(|(passed, _)| *passed == name).map(|(_, value)| value);
+            let is_implied = |value| {
+                name == "ipport" && Some(value) == default_port || name == "key" && Some(value) == self.plug
+            };
+            passed.or(self.options.explicit(name)).filter(|value| !is_implied(*value))
         };
         Unit { place, selectors: SELECTORS.map(selector) }
+    }
+
+    /// Returns what the agent is told for `off`, which is also the first half of a reboot by several devices.
+    pub(crate) fn off_command(&self) -> String {
+        self.device.command(Action::Off).to_lowercase()
     }
 
     /// Returns the plugs of one call.

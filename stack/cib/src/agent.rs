@@ -7,6 +7,40 @@ use crate::{Element, Kind, Result};
 /// The metadata of ClusterLabs' agents, for machines that do not have them. Its first lines explain the format.
 const KNOWN: &str = include_str!("../agents.tsv");
 
+/// The values that a parameter takes.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub enum ValueType {
+    /// Any text.
+    #[default]
+    Text,
+    /// A whole number, which may be a number of seconds.
+    Integer,
+    /// One of these words, in any case.
+    Choice(Vec<String>),
+}
+
+impl ValueType {
+    fn from_xml(content: &Element) -> Self {
+        let choices: Vec<_> = content.named("option").map(|it| it.get("value").to_owned()).collect();
+        match content.get("type") {
+            "integer" | "second" => Self::Integer,
+            _ if choices.is_empty() => Self::Text,
+            _ => Self::Choice(choices),
+        }
+    }
+
+    fn to_xml(&self) -> Element {
+        let content = Element::new("content");
+        match self {
+            Self::Text => content.with("type", "string"),
+            Self::Integer => content.with("type", "integer"),
+            Self::Choice(choices) => content
+                .with("type", "select")
+                .holding(choices.iter().map(|choice| Element::new("option").with("value", choice))),
+        }
+    }
+}
+
 /// One parameter of an agent.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Parameter {
@@ -16,6 +50,8 @@ pub struct Parameter {
     pub obsoletes: Option<String>,
     /// The value that the agent uses if none is given.
     pub default: Option<String>,
+    /// The values that it takes.
+    pub value_type: ValueType,
 }
 
 /// One action of an agent.
@@ -49,6 +85,7 @@ impl AgentMetadata {
             is_required: it.is("required"),
             obsoletes: it.attribute("obsoletes").map(str::to_owned),
             default: it.named("content").find_map(|content| content.attribute("default")).map(str::to_owned),
+            value_type: it.named("content").next().map(ValueType::from_xml).unwrap_or_default(),
         };
         let metadata = Self {
             actions: root.all("action").into_iter().map(|it| (name(it), action(it))).collect(),
@@ -68,7 +105,10 @@ impl AgentMetadata {
                 .with("name", name)
                 .with("required", u8::from(parameter.is_required))
                 .with("obsoletes", parameter.obsoletes.as_deref().unwrap_or_default())
-                .holding(parameter.default.iter().map(|value| Element::new("content").with("default", value)))
+                .holding([parameter
+                    .value_type
+                    .to_xml()
+                    .with("default", parameter.default.as_deref().unwrap_or_default())])
         });
         let actions = self.actions.iter().map(|(name, action)| {
             Element::new("action")
@@ -93,8 +133,14 @@ impl AgentMetadata {
         };
         let parameter = |word| {
             let (word, default) = split_off(word, '=');
+            let (word, value_type) = split_off(word, ':');
+            let value_type = match value_type.as_deref() {
+                None => ValueType::Text,
+                Some("#") => ValueType::Integer,
+                Some(choices) => ValueType::Choice(choices.split('|').map(str::to_owned).collect()),
+            };
             let (word, obsoletes) = split_off(word, '<');
-            let parameter = Parameter { is_required: word.ends_with('!'), obsoletes, default };
+            let parameter = Parameter { is_required: word.ends_with('!'), obsoletes, default, value_type };
             (word.trim_end_matches('!').to_owned(), parameter)
         };
         Some(Self {
@@ -117,11 +163,49 @@ impl AgentMetadata {
         newer.map_or(name, |(newer, _)| newer)
     }
 
-    /// Returns the required parameters that are given under neither of their names. Pacemaker adds the action and the plug.
+    /// Returns what a parameter must be, if the agent refuses this value.
     #[must_use]
-    pub fn missing<'a>(&self, given: impl IntoIterator<Item = &'a str>) -> Vec<&str> {
-        let given: Vec<&str> = given.into_iter().chain(["action", "plug", "port", "nodename"]).collect();
-        let required = self.parameters.iter().filter(|(_, it)| it.is_required && it.default.is_none());
+    pub fn expectation(&self, name: &str, value: &str) -> Option<String> {
+        // Agents remove quotes, and only warn about a wrong `verbose_level`.
+        let value = value.trim().trim_matches('"');
+        match &self.parameters.get(name).filter(|_| name != "verbose_level")?.value_type {
+            ValueType::Integer if value.parse::<i64>().is_err() => {
+                Some("a whole number without a unit".to_owned())
+            }
+            ValueType::Choice(choices) if !choices.iter().any(|it| it.eq_ignore_ascii_case(value)) => {
+                Some(format!("one of {}", choices.join(", ")))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns whether the agent accepts an action.
+    #[must_use]
+    pub fn has_action(&self, action: &str) -> bool {
+        let is_fabric = !self.actions.contains_key("reboot");
+        let action = action.to_lowercase();
+        self.actions.contains_key(match action.as_str() {
+            "meta-data" => "metadata",
+            "enable" if is_fabric => "on",
+            "disable" if is_fabric => "off",
+            other => other,
+        })
+    }
+
+    /// Returns the parameters that the agent needs, and that have a value under neither of their names. The action and the plug
+    /// are left to the caller, since Pacemaker can add them.
+    #[must_use]
+    pub fn missing<'a>(&self, options: impl IntoIterator<Item = (&'a str, &'a str)>) -> Vec<&str> {
+        let options: Vec<_> = options.into_iter().filter(|(_, value)| !value.trim().is_empty()).collect();
+        let given: Vec<&str> =
+            options.iter().map(|(name, _)| *name).chain(["action", "plug", "port", "nodename"]).collect();
+        // The metadata of such an agent cannot say that it needs either the address or `port_as_ip`.
+        let needs_address = self.takes("port_as_ip")
+            && !options.iter().any(|(name, value)| *name == "port_as_ip" && crate::is_true(value));
+        let required = self
+            .parameters
+            .iter()
+            .filter(|(name, it)| (it.is_required || needs_address && *name == "ip") && it.default.is_none());
         required
             .map(|(name, _)| name.as_str())
             .filter(|name| self.current_name(name) == *name)
@@ -156,7 +240,7 @@ mod tests {
             (&["ip", "login"], &[]),
             (&["ipaddr", "username"], &[]),
         ] {
-            assert_eq!(agent.missing(given.iter().copied()), missing, "{given:?}");
+            assert_eq!(agent.missing(given.iter().map(|name| (*name, "x"))), missing, "{given:?}");
         }
     }
 

@@ -8,6 +8,7 @@ pub mod edit;
 mod element;
 mod encoding;
 mod error;
+pub mod hardware;
 mod index;
 pub mod ldap;
 pub mod load;

@@ -8,6 +8,7 @@ use super::Subject;
 use crate::finding::{Finding, FindingKind, listed};
 use crate::fix::Change;
 use crate::plan::NodePlan;
+use crate::setup::host_name;
 
 /// Writes one entry of a host map.
 pub(super) fn map_entry(node: &str, value: &str) -> String {
@@ -79,10 +80,17 @@ fn in_option(
     entries: &[Entry<'_>],
 ) -> Option<Finding> {
     let (mut wrong, mut meant, mut corrected) = (Vec::new(), Vec::<&str>::new(), Vec::new());
+    let mut follows_secret = false;
     for (name, value) in entries {
         let mut entry = (*name, value.as_deref());
         if !subject.setup.is_node(name) {
-            wrong.push(name.split_once('=').map_or((*name).to_owned(), |(name, _)| format!("{name}=…")));
+            // A password may contain separators, so any later word may be a part of it.
+            if follows_secret {
+                continue;
+            }
+            follows_secret = name.split('=').any(fencelab_cib::is_secret);
+            let shown = host_name(name);
+            wrong.push(if shown == *name { shown.to_owned() } else { format!("{shown}…") });
             let is_free = |plan: &&NodePlan<'_>| {
                 !meant.contains(&plan.name)
                     && entries.iter().all(|(name, _)| !name.eq_ignore_ascii_case(plan.name))
@@ -119,7 +127,10 @@ fn in_option(
 pub(super) fn in_levels(subject: &Subject<'_>) -> Vec<Finding> {
     let (topology, mut findings) = (&subject.setup.cib.topology, Vec::new());
     for level in topology.all().filter(|_| !subject.plans.is_empty()) {
-        if subject.plans.iter().any(|plan| topology.matches(&level.key.target, plan.name)) {
+        let matching: Vec<_> =
+            subject.plans.iter().filter(|plan| topology.matches(&level.key.target, plan.name)).collect();
+        let is_name = matches!(level.key.target, Target::Name(_));
+        if matching.iter().any(|plan| !is_name || plan.levels.contains(&level) || plan.levels.is_empty()) {
             continue;
         }
         let (index, mut meant) = (level.key.index, None);
@@ -127,16 +138,17 @@ pub(super) fn in_levels(subject: &Subject<'_>) -> Vec<Finding> {
             Target::Name(name) => {
                 let is_free = |plan: &&NodePlan<'_>| plan.levels.iter().all(|own| own.key.index != index);
                 meant = intended(name, None, subject.plans.iter().filter(is_free));
-                // The daemon keeps the name in lower case, but pcs needs it as it is written.
-                let written = subject.root.all("fencing-level").into_iter().map(|it| it.get("target"));
-                written.into_iter().find(|it| it.to_lowercase() == *name).unwrap_or(name).to_owned()
+                name.clone()
             }
             Target::Pattern(pattern) => format!("regexp%{}", pattern.as_str()),
             Target::Attribute(name, value) => format!("attrib%{name}={value}"),
         };
-        let reason = format!(
-            "Level {index} for {target} is never used, because no node of the cluster fits that target."
-        );
+        let cause = if matching.is_empty() {
+            "no node of the cluster fits that target"
+        } else {
+            "other levels have the exact spelling of the node"
+        };
+        let reason = format!("Level {index} for {target} is never used, because {cause}.");
         let added = meant.map(|node| Change::AddLevel {
             index,
             target: node.to_owned(),

@@ -11,6 +11,7 @@ use fencelab_fenced::device::{Device, HostArgument};
 use super::Subject;
 use super::coverage::{new_device, sound_routes};
 use super::names::map_entry;
+use super::plugs::follows_power_cut;
 use crate::agents::Hardware;
 use crate::finding::{Finding, FindingKind, listed};
 use crate::fix::Change;
@@ -20,6 +21,21 @@ use crate::setup::Candidate;
 
 /// Pacemaker takes these for any device, besides those in the metadata of its fencer.
 const OLD_OPTIONS: [&str; 4] = ["action", "priority", "provides", "stonith-timeout"];
+/// These actions leave a node running.
+const HARMLESS_ACTIONS: [&str; 12] = [
+    "on",
+    "enable",
+    "status",
+    "monitor",
+    "list",
+    "list-status",
+    "metadata",
+    "meta-data",
+    "manpage",
+    "validate-all",
+    "diag",
+    "null",
+];
 /// `fence-agents` has none of these agents.
 const WITHOUT_REPLACEMENT: [&str; 8] =
     ["cisco_ucs", "ibmz", "pve", "rhevm", "skalar", "vmware_rest", "vmware_soap", "vmware_vcloud"];
@@ -46,6 +62,7 @@ pub(super) fn against_metadata(subject: &Subject<'_>) -> Vec<Finding> {
         findings.extend(unknown_options(resource, &agent.metadata, &given, &of_pacemaker));
         for device in placed {
             findings.extend(missing_options(subject, resource, device, &agent.metadata));
+            findings.extend(invalid_values(resource, device, &agent.metadata));
         }
     }
     findings
@@ -92,21 +109,14 @@ fn missing_options(
     let passed = if let HostArgument::Named(name) = &device.host_argument { Some(name) } else { None };
     let given: Vec<_> =
         device.parameters.keys().chain(passed).map(|name| metadata.current_name(name)).collect();
-    let mut missing = metadata.missing(given.iter().copied());
-    // The metadata of such an agent cannot say that it needs one of the two.
-    if options.takes("port_as_ip")
-        && !options.is_set("port_as_ip")
-        && !given.contains(&"ip")
-        && !missing.contains(&"ip")
-    {
-        missing.push("ip");
-    }
+    let values = device.parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    let mut missing = metadata.missing(values.chain(passed.map(|name| (name.as_str(), "PLUG"))));
     let needs_plug =
         metadata.parameters.get("plug").is_some_and(|plug| plug.is_required) && !options.takes("nodename");
     let is_node_name = ["fence_scsi", "fence_sbd"].contains(&device.agent.as_str());
     if needs_plug
         && !is_node_name
-        && device.host_argument == HostArgument::None
+        && (device.host_argument == HostArgument::None || passed.is_some_and(|name| !options.takes(name)))
         && !given.contains(&"plug")
         && !given.contains(&"domain")
     {
@@ -118,6 +128,41 @@ fn missing_options(
     (!missing.is_empty()).then(|| finding.fixed_by([Change::Options { device: resource.id.clone(), values }]))
 }
 
+/// Finds the values and actions that the metadata rules out.
+fn invalid_values(resource: &FenceResource, device: &Device, metadata: &AgentMetadata) -> Vec<Finding> {
+    let (id, agent, mut found) = (&resource.id, &device.agent, Vec::new());
+    // Pacemaker replaces these two values before the agent gets them.
+    for (name, value) in
+        device.parameters.iter().filter(|(_, value)| !["lrm://", "dynamic"].contains(&value.as_str()))
+    {
+        if let Some(expected) = metadata.expectation(name, value) {
+            let reason = format!("The {name} of {id} must be {expected}, or else {agent} will fail.");
+            found.push((reason, Change::option(id, name, "VALUE")));
+        }
+    }
+    for action in Action::CONFIGURABLE {
+        let command = device.command(action);
+        if command != action.name() && !metadata.has_action(command) {
+            let reason = format!(
+                "{id} replaces {action} by an action that {agent} lacks, so it will fail. The agent has {}.",
+                listed(metadata.actions.keys())
+            );
+            found.push((reason, default_command(resource, action)));
+        }
+    }
+    let finding =
+        |(reason, change)| Finding::new(FindingKind::InvalidValue, reason).devices([id]).fixed_by([change]);
+    found.into_iter().map(finding).collect()
+}
+
+/// Returns the change after which the agent gets an action under its own name.
+pub(super) fn default_command(resource: &FenceResource, action: Action) -> Change {
+    let names =
+        [format!("pcmk_{action}_action")].into_iter().chain(action.is_fencing().then(|| "action".to_owned()));
+    let given = names.filter(|name| resource.options.names().any(|it| it == name));
+    Change::Options { device: resource.id.clone(), values: given.map(|name| (name, String::new())).collect() }
+}
+
 /// Finds settings with which an agent does something else than to fence.
 pub(super) fn wrong_orders(subject: &Subject<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
@@ -125,21 +170,22 @@ pub(super) fn wrong_orders(subject: &Subject<'_>) -> Vec<Finding> {
         for call in plan.best.calls.iter().chain(&plan.worst.calls).filter(|call| call.action.is_fencing()) {
             let Some(candidate) = plan.candidate(&call.device) else { continue };
             let (id, device, action) = (candidate.id(), candidate.device, call.action);
-            let is_harmless = call.command.parse().is_ok_and(|command: Action| !command.is_fencing());
-            if is_harmless && candidate.hardware != Hardware::CrashWatcher {
+            let command = call.command.to_lowercase();
+            let is_fine = ["off", "reboot", "disable"].contains(&command.as_str())
+                || candidate.hardware == Hardware::CrashWatcher
+                || command == "on" && candidate.hardware == Hardware::Pdu && follows_power_cut(plan, id);
+            if !is_fine && HARMLESS_ACTIONS.contains(&command.as_str()) {
                 let reason = format!(
-                    "{id} runs the action {} in place of {action}, so it reports success while the node keeps running.",
-                    call.command
+                    "{id} runs the action {command} in place of {action}, so it reports success while the node keeps running."
                 );
-                let names = [format!("pcmk_{action}_action"), "action".to_owned()];
-                let given =
-                    names.into_iter().filter(|name| candidate.resource.options.names().any(|it| it == name));
-                let change = Change::Options {
-                    device: id.to_owned(),
-                    values: given.map(|name| (name, String::new())).collect(),
-                };
+                let change = default_command(candidate.resource, action);
                 findings
                     .push(Finding::new(FindingKind::LyingOption, reason).devices([id]).fixed_by([change]));
+            } else if !is_fine && candidate.options.metadata.is_some_and(|it| it.has_action(&command)) {
+                let reason = format!(
+                    "{id} runs the action {command} in place of {action}. Whether that stops a node is not known."
+                );
+                findings.push(Finding::new(FindingKind::NotEvaluated, reason).devices([id]));
             }
             let has_domain = ["fence_virt", "fence_xvm"].contains(&device.agent.as_str())
                 && device.parameters.contains_key("domain");
@@ -245,7 +291,7 @@ fn lying_option(
         ),
         Condition::SeveralPlugs if candidate.plugs().len() > 1 => (
             format!("has several plugs for {}", plan.name),
-            one_device_for_each_plug(subject, plan, candidate),
+            one_device_for_each_plug(subject, plan, candidate, &candidate.plugs()),
         ),
         _ => return None,
     };
@@ -258,21 +304,24 @@ fn lying_option(
 }
 
 /// Leaves the first plug to the device, and puts a copy for each further plug into the same levels.
-fn one_device_for_each_plug(
+pub(super) fn one_device_for_each_plug(
     subject: &Subject<'_>,
     plan: &NodePlan<'_>,
     candidate: &Candidate<'_>,
+    plugs: &[&str],
 ) -> Vec<Change> {
-    let (id, device, plugs) = (candidate.id(), candidate.device, candidate.plugs());
+    let (id, device) = (candidate.id(), candidate.device);
     let fixed = ["plug", "port"].into_iter().find(|name| device.parameters.contains_key(*name));
     let entries =
         device.host_map.iter().flat_map(|map| map.entries()).filter(|(node, _)| subject.setup.is_node(node));
     let entry = |(node, plug): &(String, String)| {
         map_entry(node, if node.eq_ignore_ascii_case(plan.name) { plugs[0] } else { plug })
     };
+    let mut entries: Vec<_> = entries.map(entry).collect();
+    entries.dedup();
     let mut changes = vec![match fixed {
         Some(name) => Change::option(id, name, plugs[0]),
-        None => Change::option(id, "pcmk_host_map", entries.map(entry).collect::<Vec<_>>().join(";")),
+        None => Change::option(id, "pcmk_host_map", entries.join(";")),
     }];
     let mut ids = vec![id.to_owned()];
     for plug in &plugs[1..] {

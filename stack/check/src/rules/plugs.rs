@@ -2,9 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fencelab_fenced::Action;
+
 use super::Subject;
 use super::coverage::sound_routes;
 use super::names::map_entry;
+use super::options::{default_command, one_device_for_each_plug};
 use crate::agents::Hardware;
 use crate::finding::{Finding, FindingKind, listed};
 use crate::fix::Change;
@@ -45,9 +48,10 @@ fn shared_plug(
         listed(&devices)
     );
     let reason = if nodes.len() == 2 { reason.replacen(" are all ", " are both ", 1) } else { reason };
-    let given =
-        |names: [&'static str; 2]| names.into_iter().find(|name| last.device.parameters.contains_key(*name));
-    let change = match (&last.device.host_map, given(["plug", "port"]).filter(|_| plug.is_some())) {
+    let given = |names: &[&'static str]| {
+        names.iter().copied().find(|name| last.device.parameters.contains_key(*name))
+    };
+    let change = match (&last.device.host_map, given(&["key", "plug", "port"]).filter(|_| plug.is_some())) {
         (Some(map), None) if plug.is_some() || last.options.is_set("port_as_ip") => {
             let entries = map.entries().iter().filter(|(name, _)| subject.setup.is_node(name));
             let entry = |(name, plug): &(String, String)| {
@@ -62,7 +66,7 @@ fn shared_plug(
             Change::option(id, "pcmk_host_list", owner.unwrap_or(&"NODE"))
         }
         (_, Some(name)) => Change::option(id, name, "PLUG"),
-        (_, None) => Change::option(id, given(["ip", "ipaddr"]).unwrap_or("ip"), "ADDRESS"),
+        (_, None) => Change::option(id, given(&["ip", "ipaddr"]).unwrap_or("ip"), "ADDRESS"),
     };
     Some(Finding::new(FindingKind::SharedPlug, reason).nodes(nodes).devices(devices).fixed_by([change]))
 }
@@ -107,4 +111,72 @@ fn split_feed(plan: &NodePlan<'_>, hardware: Hardware) -> Option<Finding> {
             .devices(feeds)
             .fixed_by(plan.set_levels(routes)),
     )
+}
+
+/// Returns the position of the device at which all outlets of a level are off together, if they ever are.
+fn all_off_at(plan: &NodePlan<'_>, ids: &[String]) -> Option<usize> {
+    let feed = |id: &String| plan.candidate(id).filter(|it| it.hardware == Hardware::Pdu);
+    let all: BTreeSet<_> = ids.iter().filter_map(feed).flat_map(Candidate::outlets).collect();
+    let mut off = BTreeSet::new();
+    for (at, candidate) in ids.iter().enumerate().filter_map(|(at, id)| Some((at, feed(id)?))) {
+        let (command, outlets) = (candidate.off_command(), candidate.outlets());
+        if ["off", "reboot"].contains(&command.as_str()) {
+            off.extend(outlets.iter().cloned());
+            if off == all {
+                return Some(at);
+            }
+        }
+        if ["on", "reboot"].contains(&command.as_str()) {
+            off.retain(|outlet| !outlets.contains(outlet));
+        }
+    }
+    None
+}
+
+/// Returns whether a device runs only after all feeds were off. Old levels have such devices to switch the feeds on again.
+pub(super) fn follows_power_cut(plan: &NodePlan<'_>, id: &str) -> bool {
+    plan.routes.iter().all(|ids| {
+        ids.iter().position(|it| it == id).is_none_or(|at| all_off_at(plan, ids).is_some_and(|off| off < at))
+    })
+}
+
+/// Finds levels that switch one feed on again before the last one is off.
+pub(super) fn cycled_feeds(subject: &Subject<'_>) -> Vec<Finding> {
+    let of_route = |plan: &NodePlan<'_>, ids: &[String]| {
+        let feeds = ids.iter().filter_map(|id| plan.candidate(id)).filter(|it| it.hardware == Hardware::Pdu);
+        let cycling: Vec<_> = feeds.filter(|it| it.off_command() == "reboot").collect();
+        if cycling.is_empty() || all_off_at(plan, ids).is_some() {
+            return None;
+        }
+        let ids: Vec<_> = cycling.iter().map(|it| it.id()).collect();
+        let reason = format!(
+            "The feeds of {} are never off together, because reboot is run in place of off by {}. Pacemaker reports success while the node keeps running.",
+            plan.name,
+            listed(&ids)
+        );
+        let changes = cycling.iter().map(|it| default_command(it.resource, Action::Off));
+        Some(Finding::new(FindingKind::SplitFeeds, reason).nodes([plan.name]).devices(ids).fixed_by(changes))
+    };
+    let routes = subject.plans.iter().flat_map(|plan| plan.routes.iter().map(move |ids| (plan, ids)));
+    routes.filter_map(|(plan, ids)| of_route(plan, ids)).collect()
+}
+
+/// Finds nodes that have several entries in a host map, of which only the last counts.
+pub(super) fn repeated_nodes(subject: &Subject<'_>) -> Vec<Finding> {
+    let of_candidate = |plan: &NodePlan<'_>, candidate: &Candidate<'_>| {
+        let entries = candidate.device.host_map.as_ref()?.entries().iter();
+        let own = entries.filter(|(node, _)| node.eq_ignore_ascii_case(plan.name));
+        let plugs = Vec::from_iter(own.map(|(_, plug)| plug.as_str()).collect::<BTreeSet<_>>());
+        if plugs.len() < 2 {
+            return None;
+        }
+        let (id, node) = (candidate.id(), plan.name);
+        let reason = format!(
+            "The pcmk_host_map of {id} has several entries for {node}, and only the last plug is switched. Pacemaker reports success while the others stay on."
+        );
+        let changes = one_device_for_each_plug(subject, plan, candidate, &plugs);
+        Some(Finding::new(FindingKind::SplitFeeds, reason).nodes([node]).devices([id]).fixed_by(changes))
+    };
+    let used = subject.plans.iter().flat_map(|plan| plan.used().map(move |it| (plan, it)));
+    used.filter_map(|(plan, candidate)| of_candidate(plan, candidate)).collect()
 }

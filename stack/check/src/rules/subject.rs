@@ -21,7 +21,7 @@ pub(crate) struct Subject<'a> {
     pub(crate) quorum_error: Option<String>,
 }
 
-const RULES: [fn(&Subject<'_>) -> Vec<Finding>; 19] = [
+const RULES: [fn(&Subject<'_>) -> Vec<Finding>; 21] = [
     coverage::disabled_fencing,
     coverage::unfenceable_nodes,
     coverage::misplaced_devices,
@@ -30,6 +30,8 @@ const RULES: [fn(&Subject<'_>) -> Vec<Finding>; 19] = [
     names::in_levels,
     plugs::shared_plugs,
     plugs::split_feeds,
+    plugs::cycled_feeds,
+    plugs::repeated_nodes,
     redundancy::single_failures,
     redundancy::shared_power,
     race::two_nodes,

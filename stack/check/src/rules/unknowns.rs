@@ -27,6 +27,8 @@ pub(super) fn unreadable_parts(subject: &Subject<'_>) -> Vec<Finding> {
     ];
     let mut findings: Vec<_> =
         of_cluster.iter().flatten().chain(cib.topology.errors()).map(not_evaluated).collect();
+    let of_levels = cib.nodes.iter().filter_map(|node| cib.topology.levels(&node.name).err());
+    findings.extend(of_levels.map(|error| not_evaluated(&error)));
     for resource in &cib.devices {
         let of_nodes = resource.placements.values().filter_map(|placement| match placement {
             Placement::Unreadable(device) => Some(&device.error),

@@ -165,6 +165,90 @@ fn a_converted_cluster_conf_has_no_findings() {
 }
 
 #[test]
+fn values_keys_and_spellings_are_read_as_agents_and_pacemaker_read_them() {
+    let option = |name, value| format!("pdu-a-options + <nvpair id='o' name='{name}' value='{value}'/>");
+    let mpath = |map| {
+        format!(
+            "pdu-a type=fence_mpath | pdu-a-ip name=devices | pdu-a-username - | pdu-a-password - | pdu-a-hosts value={map} | {}",
+            option("pcmk_host_argument", "key")
+        )
+    };
+    for (edits, expected) in [
+        (option("delay", "15s"), "invalid-value"),
+        (option("power_wait", "5s"), "invalid-value"),
+        (option("power_wait", "5"), ""),
+        (option("pcmk_monitor_action", "look"), "invalid-value"),
+        (option("pcmk_off_action", "OFF"), ""),
+        (option("snmp_version", "2") + " | pdu-a type=fence_apc_snmp", "invalid-value"),
+        (option("snmp_version", "2C") + " | pdu-a type=fence_apc_snmp", ""),
+        (mpath("n1:1;n2:1"), "shared-plug"),
+        (mpath("n1:1;n2:2"), ""),
+        ("n2-1 target=N2 | n2-2 target=N2".to_owned(), ""),
+        ("n2-2 target=N2".to_owned(), "unknown-node single-failure"),
+    ] {
+        let report = checked(edited(&edits), None);
+        assert_eq!(kinds(&report), expected, "{edits}\n{report}");
+    }
+}
+
+#[test]
+fn a_level_may_switch_feeds_on_after_all_were_off() {
+    let device = |id, ip, map| {
+        let pairs = [("ip", ip), ("username", "u"), ("pcmk_host_map", map), ("action", "on")];
+        let pairs =
+            pairs.map(|(name, value)| format!("<nvpair id='{id}-{name}' name='{name}' value='{value}'/>"));
+        format!(
+            "resources + <primitive id='{id}' class='stonith' type='fence_apc'>\
+             <instance_attributes id='{id}-options'>{}</instance_attributes></primitive>",
+            pairs.concat()
+        )
+    };
+    let devices = [device("a-on", "192.0.2.110", "n1:1"), device("b-on", "192.0.2.111", "n1:5")].join(" | ");
+    for (level, expected) in [("pdu-a,pdu-b,a-on,b-on", ""), ("pdu-a,a-on,pdu-b,b-on", "lying-option")] {
+        let report = checked(edited(&format!("{devices} | n1-2 devices={level}")), None);
+        assert_eq!(kinds(&report), expected, "{level}\n{report}");
+    }
+}
+
+/// The known lies of ClusterLabs' agents are left out, since they were the same before the conversion.
+#[test]
+fn a_device_that_converts_without_loss_has_no_error() {
+    let table = include_str!("../../../cib/agents.tsv");
+    let mut lossless = 0;
+    for (agent, _) in table.lines().filter_map(|line| line.split_once('\t')) {
+        for options in [
+            "",
+            "port='#'",
+            "login='u'",
+            "ipaddr='h#' login='u'",
+            "ipaddr='h' login='u' port='#'",
+            "ipaddr='h#' delay='5s'",
+        ] {
+            let metadata = AgentMetadata::known(agent).unwrap();
+            let is_for_one_machine = metadata.takes("port_as_ip");
+            let options =
+                if is_for_one_machine { options.replace("'h'", "'h#'") } else { options.to_owned() };
+            let node = format!(
+                "<clusternode name='n#' nodeid='#'><fence><method><device name='d' {options}/></method></fence></clusternode>"
+            );
+            let source = format!(
+                "<cluster name='c'><clusternodes>{}</clusternodes><fencedevices><fencedevice name='d' agent='{agent}'/></fencedevices></cluster>",
+                ["1", "2", "3"].map(|number| node.replace('#', number)).concat()
+            );
+            let converted =
+                cman::convert(&Element::parse(&source).unwrap(), false, &AgentMetadata::known).unwrap();
+            if converted.fates.iter().all(|fate| fate.losses.is_empty()) {
+                lossless += 1;
+                let report = checked(converted.cib, None);
+                let mut errors = report.findings.iter().filter(|it| it.severity == Severity::Error);
+                assert!(errors.all(|it| it.kind == FindingKind::LyingOption), "{agent} {options}\n{report}");
+            }
+        }
+    }
+    assert!(lossless > 50, "{lossless}");
+}
+
+#[test]
 fn no_password_is_in_a_report() {
     let slips = [
         "bmc2-password name=pasword",
@@ -173,6 +257,12 @@ fn no_password_is_in_a_report() {
         "pdu-a-hosts value=n1:1 password=example-password",
         "bmc2-ip value=https://lab:example-password@bmc/?password=example-password",
         "bmc2-ip value=bmc password=example-password",
+        "bmc2-ip value=192.0.2.1,password=example-password",
+        "bmc2-ip value=192.0.2.1,password=a@example-password",
+        "bmc2-ip value=lab:example-password",
+        "bmc2-hosts value=n2 password=ab;example-password",
+        "bmc2-hosts value=n2 password example-password",
+        "pdu-a-hosts value=n1:1 password=ab;example-password:1",
     ];
     for edits in MISTAKES.iter().map(|(edits, _)| *edits).chain(slips) {
         let report = checked(edited(edits), None);

@@ -38,6 +38,11 @@ pub(crate) const MISTAKES: &[(&str, &str)] = &[
         "split-feeds",
     ),
     ("n2-1 - | n2-2 -", "split-feeds"),
+    ("pdu-a-options + <nvpair id='a' name='pcmk_off_action' value='reboot'/>", "split-feeds"),
+    ("pdu-a-hosts value=n1:1;n1:5;n2:2", "split-feeds"),
+    ("bmc2-options + <nvpair id='a' name='pcmk_reboot_action' value='poweroff'/>", "invalid-value"),
+    ("bmc2-options + <nvpair id='a' name='pcmk_reboot_action' value='Validate-All'/>", "lying-option"),
+    ("pdu-b-options + <nvpair id='a' name='pcmk_off_action' value='on'/>", "lying-option"),
     ("bmc2-not-on-n2 node=n1", "victim-only single-failure"),
     ("bmc2-not-on-n2 node=n1 | n2-2 -", "unfenceable-node victim-only"),
     (

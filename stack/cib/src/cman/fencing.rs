@@ -6,6 +6,7 @@ use super::fence_options::FenceOptions;
 use super::{Definitions, MetadataSource, Output, Source, monitor};
 use crate::Result;
 use crate::agent::AgentMetadata;
+use crate::hardware::Hardware;
 
 /// Pacemaker has no higher level.
 const LEVELS_MAX: usize = 9;
@@ -18,6 +19,9 @@ const NO_DEVICES: [(&str, &str); 3] = [
     ("fence_ack_manual", "manual fencing (use stonith_admin --confirm)"),
     ("fence_pcmk", "fence_pcmk, which only handed over to Pacemaker (copy the devices from the old CIB)"),
 ];
+
+/// These agents can do with the name of the node, which Pacemaker passes if there is no plug.
+const TAKE_NODE_NAMES: [&str; 4] = ["fence_sbd", "fence_scsi", "fence_virt", "fence_xvm"];
 
 #[derive(Clone, Copy, Eq, PartialEq)]
 enum Action {
@@ -40,6 +44,29 @@ struct DeviceUse<'a> {
 impl DeviceUse<'_> {
     fn is_undone_by(&self, on: &Self) -> bool {
         std::ptr::eq(self.device, on.device) && self.options.plug() == on.options.plug()
+    }
+
+    /// Reports the options with which the agent would fail.
+    fn check_options(&self, metadata: &AgentMetadata) {
+        let value = |name| self.options.pairs().find(|(it, _)| *it == name).map(|(_, value)| value);
+        let needs_plug = metadata.parameters.get("plug").is_some_and(|plug| plug.is_required)
+            || value("port_as_ip").is_some_and(crate::is_true)
+            || self.agent == "fence_mpath" && value("key").is_none();
+        let lacks_plug = match self.options.plug()[0] {
+            Some(plug) => plug.trim().is_empty(),
+            None => !TAKE_NODE_NAMES.contains(&self.agent),
+        };
+        if needs_plug && lacks_plug {
+            self.source.loses(format!("fencing, until you set plug, which {} needs", self.agent));
+        }
+        for name in metadata.missing(self.options.pairs()) {
+            self.device.loses(format!("fencing, until you set {name}, which {} needs", self.agent));
+        }
+        for (name, value) in self.options.pairs() {
+            if let Some(expected) = metadata.expectation(name, value) {
+                self.source.loses(format!("fencing, until {name} is {expected}"));
+            }
+        }
     }
 
     /// Reports it if this use cannot become a device.
@@ -115,7 +142,7 @@ impl<'a> FenceConverter<'a, '_> {
     fn add_levels(&mut self, node: &'a Source<'a>, needs_delay: bool) -> Result<usize> {
         let (name, unfencing, mut index) =
             (node.require("name")?, self.uses(node.below("unfence/device"))?, 0);
-        let mut converted = Vec::new();
+        let (mut converted, mut needs_crash) = (Vec::new(), true);
         for method in node.below("fence/method") {
             method.take("name");
             let (on, off): (Vec<_>, Vec<_>) =
@@ -127,6 +154,9 @@ impl<'a> FenceConverter<'a, '_> {
                     "the method, which is empty, has a device that cannot fence, or is beyond the ninth",
                 );
                 continue;
+            }
+            if off.iter().all(|it| Hardware::of_agent(it.agent) == Hardware::Nothing) {
+                method.loses("fencing, because the method reports success without switching anything");
             }
             index += 1;
             let ids = off.iter().enumerate().map(|(at, it)| {
@@ -140,7 +170,13 @@ impl<'a> FenceConverter<'a, '_> {
                 level.with("target", name).with("index", index).with("devices", ids),
             );
             method.becomes(format!("fencing level {index} of {name}"));
+            needs_crash &= off.iter().any(|it| Hardware::of_agent(it.agent) == Hardware::CrashWatcher);
             converted.extend(off);
+        }
+        if index > 0 && needs_crash {
+            node.loses(
+                "fencing, until you add a method without fence_kdump, which succeeds only after a crash",
+            );
         }
         note_unpaired(&unfencing, &converted);
         Ok(index)
@@ -157,11 +193,7 @@ impl<'a> FenceConverter<'a, '_> {
     ) -> String {
         let mut parameters: Vec<_> = it.options.pairs().chain([("pcmk_host_list", node)]).collect();
         match self.metadata.get(it.agent).and_then(Option::as_ref) {
-            Some(metadata) => {
-                for name in metadata.missing(parameters.iter().map(|(name, _)| *name)) {
-                    it.device.loses(format!("fencing, until you set {name}, which {} needs", it.agent));
-                }
-            }
+            Some(metadata) => it.check_options(metadata),
             None => it.device.loses(format!(
                 "fencing, unless you install {}, which is no known agent (its options are copied unchecked)",
                 it.agent

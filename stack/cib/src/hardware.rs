@@ -1,0 +1,50 @@
+//! The kinds of hardware that fence agents switch.
+
+/// What an agent switches.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Hardware {
+    /// A management controller, which is powered by its server.
+    Bmc,
+    /// Outlets. A node runs until all of its feeds are off.
+    Pdu,
+    /// Ports of a switch. A node writes until all of its paths are cut.
+    Fabric,
+    /// The agent only waits for a node to report its own crash.
+    CrashWatcher,
+    /// The agent succeeds without switching anything.
+    Nothing,
+    /// Anything else, such as a hypervisor, or an agent that is not known.
+    Other,
+}
+
+const HARDWARE: [(Hardware, &str); 4] = [
+    (
+        Hardware::Bmc,
+        "alom amt drac drac5 idrac ilo ilo2 ilo3 ilo3_ssh ilo4 ilo4_ssh ilo5 ilo5_ssh ilo_mp ilo_ssh imm ipmilan ipmilanplus redfish rsa rsb",
+    ),
+    (
+        Hardware::Pdu,
+        "apc apc_snmp cdu cyberpower_ssh eaton_snmp eaton_ssh emerson eps ipdu lindypdu netio raritan raritan_px3 tripplite_snmp wti",
+    ),
+    (Hardware::Fabric, "brocade cisco_mds ifmib sanbox2"),
+    (Hardware::Nothing, "dummy heuristics_ping"),
+];
+
+impl Hardware {
+    /// Returns whether the agent can stop a node that runs.
+    #[must_use]
+    pub fn switches(self) -> bool {
+        !matches!(self, Self::CrashWatcher | Self::Nothing)
+    }
+
+    /// Returns what the agent of this name switches.
+    #[must_use]
+    pub fn of_agent(agent: &str) -> Self {
+        // Our own agent is linked under a name that begins like this.
+        if agent.starts_with("fence_kdump") {
+            return Self::CrashWatcher;
+        }
+        let has_agent = |names: &str| names.split(' ').any(|name| Some(name) == agent.strip_prefix("fence_"));
+        HARDWARE.iter().find(|(_, names)| has_agent(names)).map_or(Self::Other, |(hardware, _)| *hardware)
+    }
+}
