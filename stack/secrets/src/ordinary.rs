@@ -33,6 +33,13 @@ pub(crate) fn is_path(value: &[u8]) -> bool {
         && !looks_random(value)
 }
 
+/// Returns whether a value names an object in a tree, such as `org-root/ls-node1/power`. No form of base64 has both `/` and `-`.
+pub(crate) fn is_object_name(value: &[u8]) -> bool {
+    value.contains(&b'/')
+        && value.contains(&b'-')
+        && value.iter().all(|byte| byte.is_ascii_alphanumeric() || b"/._-".contains(byte))
+}
+
 /// Returns whether a value has a run of letters and digits that a program, and not a person, would choose.
 pub(crate) fn looks_random(value: &[u8]) -> bool {
     let is_border = |pair: &&[u8]| {

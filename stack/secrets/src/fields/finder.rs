@@ -288,6 +288,7 @@ impl Reader<'_> {
                     value.len() < SHORTEST
                         || is_setting
                         || is_link
+                        || crate::ordinary::is_object_name(value)
                         || is_log_number
                         || names::is_in(METHODS, &lower)
                 }

@@ -51,6 +51,7 @@ fn json() {
             r#"{"method":"login","params":["lab","«a»"],"id":1}"#,
             r#"{'password': '«a»', pw: "«b»", "pass\u0077ord": "«c»"}"#,
             r#"{"Password": null, "PasswordExpired": false, "MinPasswordLength": 8, "key": "outlet3", "value": "off"}"#,
+            r#"{"key":"org-root/ls-node001/power","other":{"key":"«Zm9v/YmFy+7Qx»"}}"#,
             r##"{"#Bios.ChangePassword":{"target":"/x"},"Session":{"@odata.id":"/redfish/v1/S"},"auth":"basic"}"##,
         ],
     );
