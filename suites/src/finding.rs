@@ -267,7 +267,9 @@ fn states(truth: &Truth, at: Duration) -> fencelab_transcript::Map {
 
 /// A text without the secret.
 fn veil(text: &str, secret: &str) -> String {
-    Scan::new().with("password", secret).mask(text)
+    let text = Scan::new().with("password", secret).mask(text);
+    // A recording keeps a password that is a common word where it is not used as one. This text is never replayed.
+    if secret.is_empty() { text } else { text.replace(secret, "********") }
 }
 
 fn tail(text: &str) -> String {
