@@ -40,6 +40,14 @@ impl Stat {
     }
 }
 
+/// Returns the ids of a process in each PID namespace, from that of `/proc` inwards. `process` is an id or `self`.
+pub(crate) fn namespace_ids(process: &str) -> Option<Vec<u32>> {
+    let status = fs::read(format!("/proc/{process}/status")).ok()?;
+    let status = String::from_utf8_lossy(&status);
+    let line = |name: &str| status.lines().find_map(|line| line.strip_prefix(name));
+    line("NSpid:").or_else(|| line("Pid:"))?.split_whitespace().map(|id| id.parse().ok()).collect()
+}
+
 /// Returns how long a process has run, and how long it has waited for a processor.
 pub(crate) fn scheduled(pid: u32) -> Option<(Duration, Duration)> {
     let text = fs::read_to_string(format!("/proc/{pid}/schedstat")).ok()?;

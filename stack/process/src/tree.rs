@@ -21,17 +21,20 @@ use crate::procfs::{self, Stat};
 /// # Errors
 /// The command cannot be started, or its descendants could not be found.
 pub fn keep(mut command: Command) -> io::Result<()> {
-    procfs::pids().ok_or_else(|| io::Error::other("/proc is not mounted"))?;
+    // After `unshare --pid` without a new mount, /proc has other ids than those that we can signal.
+    let own_ids = procfs::namespace_ids("self").unwrap_or_default();
+    let root = *own_ids.first().ok_or_else(|| io::Error::other("/proc is not mounted"))?;
+    let depth = own_ids.len() - 1;
     crate::adopt_orphans()?;
     // In a group of its own, the command cannot end this process by `kill 0`.
     command.process_group(0).spawn()?;
-    std::thread::spawn(|| {
+    std::thread::spawn(move || {
         for _ in io::stdin().lock().lines().map_while(Result::ok) {
-            signal_descendants(Signal::SIGTERM);
+            signal_descendants(root, depth, Signal::SIGTERM);
         }
         // A process may fork before the signal arrives.
         for pause in 1.. {
-            signal_descendants(Signal::SIGKILL);
+            signal_descendants(root, depth, Signal::SIGKILL);
             std::thread::sleep(Duration::from_millis(pause.min(1000)));
         }
     });
@@ -39,16 +42,21 @@ pub fn keep(mut command: Command) -> io::Result<()> {
     Ok(())
 }
 
-fn signal_descendants(signal: Signal) {
+/// `root` is our id in `/proc`, and `depth` the number of PID namespaces between that one and ours.
+fn signal_descendants(root: u32, depth: usize, signal: Signal) {
     let mut children = BTreeMap::<u32, Vec<u32>>::new();
     for pid in procfs::pids().unwrap_or_default() {
         Stat::read(pid).into_iter().for_each(|stat| children.entry(stat.parent).or_default().push(pid));
     }
-    let mut parents = vec![std::process::id()];
+    let mut parents = vec![root];
     while let Some(parent) = parents.pop() {
         for child in children.remove(&parent).unwrap_or_default() {
-            // A process that may not be killed lives on, and so does the caller of `keep`.
-            let _ = kill(Pid::from_raw(child.cast_signed()), signal);
+            if let Some(id) =
+                procfs::namespace_ids(&child.to_string()).and_then(|ids| ids.get(depth).copied())
+            {
+                // A process that may not be killed lives on, and so does the caller of `keep`.
+                let _ = kill(Pid::from_raw(id.cast_signed()), signal);
+            }
             parents.push(child);
         }
     }
