@@ -146,8 +146,11 @@ impl<'a> Session<'a> {
         let outlet_of: std::collections::BTreeMap<usize, usize> =
             plugs.iter().copied().zip(outlets.iter().copied()).collect();
         let (interlock, seen) = (Arc::clone(&self.interlock), Arc::clone(&self.watch.seen));
+        let status = Arc::clone(&self.status);
         let decide = move |orders: &[(usize, _)]| {
             let orders: Vec<_> = orders.iter().map(|(plug, command)| (outlet_of[plug], *command)).collect();
+            // What was read of these outlets no longer holds, also when another feed is read next.
+            orders.iter().for_each(|(outlet, _): &(usize, _)| lock(&status).plugs[*outlet].power = None);
             lock(&seen).are_feeds_off = false;
             lock(&interlock).permit(&orders, purpose)
         };
