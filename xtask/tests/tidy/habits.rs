@@ -62,3 +62,13 @@ fn only_the_process_runner_signals_process_groups() {
     let users: Vec<String> = files("", ".rs").into_iter().filter(|file| read(file).contains(&word)).collect();
     assert_eq!(users, ["stack/process/src/group.rs"], "use the types of fencelab-process");
 }
+
+#[test]
+fn a_module_is_in_a_file_of_its_name() {
+    // Cargo takes each file in `tests` for a test program, so code that several of them share needs a `mod.rs`.
+    let shared = ["/common/mod.rs", "/support/mod.rs", "/fixture/mod.rs"];
+    for file in files("", ".rs").iter().filter(|file| file.ends_with("/mod.rs")) {
+        let is_shared = file.contains("/tests/") && shared.iter().any(|ending| file.ends_with(ending));
+        assert!(is_shared, "move {file} to {}.rs", file.trim_end_matches("/mod.rs"));
+    }
+}

@@ -4,7 +4,9 @@ use crate::workspace::{files, read};
 
 #[test]
 fn the_documented_limits_are_those_of_the_code() {
-    let (page, mut count) = (read("docs/limits.md"), 0);
+    let page = read("docs/limits.md");
+    let all = files("", ".rs");
+    let mut count = 0;
     for row in page.lines() {
         let [_, _, limit, _, source, _] = row.split('|').map(str::trim).collect::<Vec<_>>()[..] else {
             continue;
@@ -15,7 +17,10 @@ fn the_documented_limits_are_those_of_the_code() {
         let [_, folder, _, name, _] = source.split('`').collect::<Vec<_>>()[..] else {
             panic!("name the folder and the constant: {row}");
         };
-        let sources: String = files(folder, ".rs").iter().map(|file| read(file)).collect();
+        let in_module = all
+            .iter()
+            .filter(|file| file.strip_prefix(folder).is_some_and(|rest| rest.starts_with(['/', '.'])));
+        let sources: String = in_module.map(|file| read(file)).collect();
         let scale = if name.starts_with("MIB_") { 1 << 20 } else { 1 };
         let values: Vec<u64> =
             sources.lines().filter_map(|line| definition(line, name)).map(|value| value * scale).collect();

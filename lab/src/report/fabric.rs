@@ -223,7 +223,7 @@ mod tests {
 
     /// A report that version 1.4 of the format stored.
     pub(super) fn stored_report() -> Report {
-        serde_json::from_str(include_str!("../../../../stack/fabric/tests/data/report-1.4.json")).unwrap()
+        serde_json::from_str(include_str!("../../../stack/fabric/tests/data/report-1.4.json")).unwrap()
     }
 
     #[test]

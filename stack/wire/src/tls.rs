@@ -1,7 +1,7 @@
 //! TLS 1.2 and 1.3, as far as both ends must know it: the lab's certificates, and clients that take any. The protocol itself is
 //! `rustls`'. Each run of the program has an authority of its own, which signs the certificates of its devices.
 
-#[cfg_attr(not(feature = "old-tls"), path = "no_old.rs")]
+#[cfg_attr(not(feature = "old-tls"), path = "tls/no_old.rs")]
 pub mod old;
 mod session;
 

@@ -45,7 +45,7 @@ use crate::process::{self, Attended, Finished, Program};
 use crate::run::Exit;
 
 /// The Python side: what may be shared, and the serving of runs.
-const SERVER: &str = concat!(include_str!("plan.py"), "\n\n", include_str!("server.py"));
+const SERVER: &str = concat!(include_str!("warm/plan.py"), "\n\n", include_str!("warm/server.py"));
 /// Runs it in a name space of its own, so that `__main__` stays the script's.
 const BOOT: &str = "import sys; exec(sys.argv[1], {'__name__': 'fencelab_warm'})";
 /// How long an interpreter may import libraries, twice.
