@@ -39,7 +39,8 @@ impl Ours {
 
 /// What an SNMP agent is told: the status of this plug of our emulated device, by this version of SNMP.
 pub fn snmp_options(device: SocketAddr, version: &str, plug: &str) -> String {
-    let (ip, port) = (device.ip(), device.port());
+    let ip = device.ip();
+    let port = device.port();
     let login = if version == "3" {
         format!(
             "username={USER}\npassword={PASSWORD}\nsnmp_auth_prot=SHA\nsnmp_sec_level=authPriv\nsnmp_priv_prot=AES\nsnmp_priv_passwd={PASSWORD}\n"
@@ -53,7 +54,8 @@ pub fn snmp_options(device: SocketAddr, version: &str, plug: &str) -> String {
 /// What a console agent is told: the status of this plug of our emulated device, by telnet or SSH. Of SSH's host keys the lab
 /// knows none.
 pub fn console_options(device: SocketAddr, link: &str, plug: &str) -> String {
-    let (ip, port) = (device.ip(), device.port());
+    let ip = device.ip();
+    let port = device.port();
     let plug = if plug.is_empty() { String::new() } else { format!("plug={plug}\n") };
     let secure = if link == "ssh" {
         "ssh=1\nssh_options=-o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no\n"
@@ -65,13 +67,15 @@ pub fn console_options(device: SocketAddr, link: &str, plug: &str) -> String {
 
 /// What `fence_redfish` is told: the status of our emulated service, whatever its certificate.
 pub fn web_options(service: SocketAddr) -> String {
-    let (ip, port) = (service.ip(), service.port());
+    let ip = service.ip();
+    let port = service.port();
     format!("action=status\nip={ip}\nipport={port}\nssl_insecure=1\nusername={USER}\npassword={PASSWORD}\n")
 }
 
 /// What `fence_ipmilan` is told: the status of our emulated BMC, over lanplus with this suite.
 pub fn options(bmc: SocketAddr, suite: u8) -> String {
-    let (ip, port) = (bmc.ip(), bmc.port());
+    let ip = bmc.ip();
+    let port = bmc.port();
     format!(
         "action=status\nip={ip}\nipport={port}\nlanplus=1\ncipher={suite}\nusername={USER}\npassword={PASSWORD}\n"
     )

@@ -69,7 +69,8 @@ impl Caller {
     /// The agent is silent.
     pub fn walk(&mut self) -> Result<Vec<Entry>> {
         let up_time: Oid = "1.3.6.1.2.1.1.3.0".parse()?;
-        let (mut last, mut entries): (Oid, Vec<Entry>) = ("1.3.6.1".parse()?, Vec::new());
+        let mut last: Oid = "1.3.6.1".parse()?;
+        let mut entries: Vec<Entry> = Vec::new();
         loop {
             let pdu = self.exchange(PduKind::GetBulk, &last)?;
             ensure!(!pdu.bindings.is_empty(), "an empty answer to a GETBULK");

@@ -63,7 +63,8 @@ impl Table {
         if write {
             let readme = Path::new(env!("CARGO_MANIFEST_DIR")).join("README.md");
             let old = fs::read_to_string(&readme).context("failed to read benches/README.md")?;
-            let (begin, end) = (format!("<!-- {} -->\n", self.name), format!("<!-- /{} -->", self.name));
+            let begin = format!("<!-- {} -->\n", self.name);
+            let end = format!("<!-- /{} -->", self.name);
             let (before, rest) =
                 old.split_once(&begin).with_context(|| format!("no {begin:?} in benches/README.md"))?;
             let (_, after) =

@@ -46,7 +46,8 @@ impl Caller {
             .with("Authorization", format!("Basic {login}"));
         let mut stream = self.stream.take().map_or_else(|| self.connect(), Ok)?;
         stream.write_all(&request.bytes()).context("failed to ask")?;
-        let (mut responses, mut buffer) = (Responses::default(), [0; 16384]);
+        let mut responses = Responses::default();
+        let mut buffer = [0; 16384];
         let response = loop {
             if let Some(response) = responses.take("GET").map_err(|refused| anyhow::anyhow!("{refused:?}"))? {
                 break response;

@@ -40,7 +40,8 @@ pub(crate) struct End {
 fn played(spec: &Arc<DeviceSpec>, face: usize, dialogue: &[(Direction, Vec<u8>)]) -> End {
     let peer = SocketAddr::from(([127, 0, 0, 1], 40_000));
     let mut device = Device::new(Arc::clone(spec), &Credentials::default(), 1);
-    let (mut now, mut end) = (Duration::ZERO, End::default());
+    let mut now = Duration::ZERO;
+    let mut end = End::default();
     let mut hear = |device: &mut Device, now| {
         for output in device.take_output(now) {
             end.heard.extend(output.bytes);

@@ -26,7 +26,8 @@ static SPECS: LazyLock<Vec<Arc<DeviceSpec>>> = LazyLock::new(|| {
 
 /// Everything that is answered within an hour.
 fn heard(spec: &Arc<DeviceSpec>, said: &[u8], piece: usize) -> Vec<u8> {
-    let (peer, start) = (SocketAddr::from(([127, 0, 0, 1], 40_000)), Duration::ZERO);
+    let peer = SocketAddr::from(([127, 0, 0, 1], 40_000));
+    let start = Duration::ZERO;
     let mut device = Device::new(Arc::clone(spec), &Credentials::default(), 1);
     device.connect(start, 0, peer, None);
     for piece in said.chunks(piece) {

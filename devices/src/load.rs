@@ -152,7 +152,8 @@ fn read_with(file: &Path, text: &str, quirk: Option<&Quirk>) -> Result<raw::File
     let wrong = |error: toml::de::Error| from_toml(file, text, error.message(), error.span());
     let table = DeTable::parse(text).map_err(wrong)?;
     let whole = table.span();
-    let (mut common, mut face) = (DeTable::new(), None);
+    let mut common = DeTable::new();
+    let mut face = None;
     for (key, value) in table.into_inner() {
         if key.get_ref() == "face" {
             face = Some(value);

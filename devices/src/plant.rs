@@ -259,7 +259,8 @@ impl Plant {
                 driver: None,
             })
             .collect();
-        let (now, quiet_until) = (Duration::ZERO, Duration::ZERO);
+        let now = Duration::ZERO;
+        let quiet_until = Duration::ZERO;
         Self { plugs, timing, timeline: Vec::new(), pulses: Vec::new(), now, quiet_until }
     }
 

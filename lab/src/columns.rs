@@ -114,7 +114,8 @@ impl TextTable {
             unwrapped.iter_mut().for_each(|column| column.width = column.width.min(self.padding_limit));
             return (unwrapped, Vec::new());
         };
-        let (mut columns, mut dropped) = (self.measure(&[' ', '\n']), Vec::new());
+        let mut columns = self.measure(&[' ', '\n']);
+        let mut dropped = Vec::new();
         for &index in &self.droppable {
             if total(&columns) > width && columns.len() > 1 {
                 columns.retain(|column| column.index != index);

@@ -34,7 +34,8 @@ pub(crate) fn lines(events: &[Event]) -> Vec<Line> {
 
 /// Returns a function that makes a line of each event in turn. It remembers the power state, so that changes stand out.
 pub(crate) fn describer() -> impl FnMut(&Event) -> Line {
-    let (mut known, mut before) = (None, Map::new());
+    let mut known = None;
+    let mut before = Map::new();
     move |event| {
         let (side, text) = tell(event, &before);
         if let Kind::Mark(mark) = &event.kind

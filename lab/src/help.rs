@@ -50,7 +50,8 @@ fn lay_out(command: Command, body: &str, width: u16) -> Command {
 
 /// Lists the verbs below their headings.
 fn groups(root: &Command, width: u16) -> String {
-    let (heading, literal) = (root.get_styles().get_header(), root.get_styles().get_literal());
+    let heading = root.get_styles().get_header();
+    let literal = root.get_styles().get_literal();
     let longest = GROUPS.iter().flat_map(|(_, names)| *names).map(|name| name.len()).max().unwrap_or(0);
     let mut text = String::new();
     for (title, names) in GROUPS {
@@ -123,7 +124,8 @@ fn notes(text: &str, width: u16) -> String {
 fn continued(command: &str, indent: usize, width: usize) -> String {
     const BREAK: &str = " \\";
     let pieces = pieces(command);
-    let (mut text, mut used) = (String::new(), indent);
+    let mut text = String::new();
+    let mut used = indent;
     for (index, piece) in pieces.iter().enumerate() {
         let length = piece.chars().count();
         let reserved = if index + 1 < pieces.len() { BREAK.len() } else { 0 };
@@ -193,7 +195,8 @@ mod tests {
     fn every_example_of_every_verb_is_whole_at_80_columns() {
         let mut root = command(80);
         root.build();
-        let (mut commands, mut checked) = (vec![root], 0);
+        let mut commands = vec![root];
+        let mut checked = 0;
         while let Some(mut command) = commands.pop() {
             commands.extend(command.get_subcommands().cloned());
             let name = command.get_name().to_owned();

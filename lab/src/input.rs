@@ -32,7 +32,8 @@ pub(crate) fn events(path: &Path) -> Result<Reader<Box<dyn BufRead>>, Failure> {
 
 /// Reads a whole transcript, if it fits into the memory.
 pub(crate) fn transcript(path: &Path) -> Result<Transcript, Failure> {
-    let (reader, mut room) = (events(path)?, Room::one_of(2));
+    let reader = events(path)?;
+    let mut room = Room::one_of(2);
     let mut transcript = Transcript { header: reader.header().clone(), events: Vec::new() };
     for event in reader {
         transcript.events.push(event.or_exit(Exit::Input)?);

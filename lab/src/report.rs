@@ -207,7 +207,8 @@ impl Outcome {
 
     /// Returns the result in a few words. It says that all holds only if everything that applies was observed.
     pub(crate) fn headline(&self) -> (Standing, String) {
-        let (report, known) = (&self.report, self.known());
+        let report = &self.report;
+        let known = self.known();
         let also_known = if known > 0 { format!(", {known} expected") } else { String::new() };
         match self.found() {
             0 if report.holds_in_full() => (Standing::Good, "all holds".to_owned()),
@@ -225,7 +226,8 @@ impl Outcome {
     pub(crate) fn coverage(&self) -> Option<String> {
         let all = &self.report.coverage;
         let sum = |of: fn(&Coverage) -> u64| all.iter().map(of).fold(0, u64::saturating_add);
-        let (played, planned) = (sum(|it| it.played), sum(|it| it.planned));
+        let played = sum(|it| it.played);
+        let planned = sum(|it| it.planned);
         if planned == 0 {
             return None;
         }

@@ -39,7 +39,8 @@ use snmp_parser::{
 /// # Errors
 /// Why it is not taken: who reads what in it.
 pub fn decode(datagram: &[u8]) -> Result<Message, String> {
-    let (ours, theirs) = (Message::parse(datagram), parse_snmp_generic_message(datagram));
+    let ours = Message::parse(datagram);
+    let theirs = parse_snmp_generic_message(datagram);
     match (ours, theirs) {
         (Ok(ours), Ok((_, theirs))) => match message(&theirs, &ours) {
             Ok(()) => Ok(ours),
@@ -390,7 +391,8 @@ fn oid(what: &str, theirs: &asn1_rs::Oid<'_>, ours: &Oid) -> Same {
 
 /// The numbers in an object identifier's content, seven bits a byte; a last one that is cut off is not counted.
 fn arcs(content: &[u8]) -> Vec<u64> {
-    let (mut arcs, mut arc) = (Vec::new(), 0_u64);
+    let mut arcs = Vec::new();
+    let mut arc = 0_u64;
     for byte in content {
         arc = arc.wrapping_shl(7) | u64::from(byte & 0x7f);
         if byte & 0x80 == 0 {

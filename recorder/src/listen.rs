@@ -26,7 +26,9 @@ const SECRETS_MAX: usize = 256;
 impl<C: Eq + Hash> Listeners<C> {
     /// Knows what listens to a link, with its credentials.
     pub fn new(link: &Datagrams) -> Self {
-        let (of, numbers, redacted) = (HashMap::new(), Sessions::default(), BTreeSet::new());
+        let of = HashMap::new();
+        let numbers = Sessions::default();
+        let redacted = BTreeSet::new();
         Self { link: link.clone(), taps: link.taps(), of, numbers, redacted, secrets: Vec::new() }
     }
 

@@ -220,7 +220,9 @@ impl Tape {
 
     /// Returns nothing if the file holds no secret, and else the parts of those that are spread over several events.
     fn secrets_in(&self, path: &Path, is_last: bool) -> Result<Option<SecretParts>, Error> {
-        let (mut joiner, mut parts, mut is_found) = (LineJoiner::default(), SecretParts::default(), false);
+        let mut joiner = LineJoiner::default();
+        let mut parts = SecretParts::default();
+        let mut is_found = false;
         for (number, event) in Reader::open(path)?.enumerate() {
             let event = event?;
             joiner.push(number, &event).iter().for_each(|line| parts.add(line, self.redactor.scan()));
@@ -421,7 +423,8 @@ mod tests {
     fn a_secret_that_is_typed_key_by_key_is_removed_at_the_end_of_its_line() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("t.jsonl");
-        let (secret, scan) = ("Zk7mQ9vx-Zk7mQ9vy-Zk7mQ9vz", Scan::new());
+        let secret = "Zk7mQ9vx-Zk7mQ9vy-Zk7mQ9vz";
+        let scan = Scan::new();
         let line = |texts: &[&str]| -> Vec<Event> {
             let both = |text: &&str| {
                 [Side::Agent, Side::Device].map(|side| Event::say_text(Duration::ZERO, 1, side, *text))
@@ -445,7 +448,8 @@ mod tests {
     #[test]
     fn a_file_is_replaced_only_by_one_that_could_be_started() {
         let directory = tempfile::tempdir().unwrap();
-        let (path, new) = (directory.path().join("t.jsonl"), directory.path().join("new.jsonl"));
+        let path = directory.path().join("t.jsonl");
+        let new = directory.path().join("new.jsonl");
         std::fs::write(&path, "precious").unwrap();
         let in_header = || Scan::new().with("password", "V");
         assert!(Tape::replace(&path, header(), in_header()).is_err());

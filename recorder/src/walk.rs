@@ -42,7 +42,8 @@ pub struct Walk {
 impl Walk {
     /// 25 objects at a time, 2 s and 3 retries for each answer, a million objects.
     pub fn new(login: manager::Config, roots: Vec<Oid>) -> Self {
-        let (timeout, retries) = (Duration::from_secs(2), 3);
+        let timeout = Duration::from_secs(2);
+        let retries = 3;
         Self { login, roots, timeout, retries, repetitions: 25, objects_max: 1_000_000, any_order: false }
     }
 
@@ -163,7 +164,8 @@ impl Dialogue<'_> {
         if self.walk.any_order {
             course = course.in_any_order();
         }
-        let (mut goes_on, mut has_answered) = (true, false);
+        let mut goes_on = true;
+        let mut has_answered = false;
         while goes_on {
             let datagram = self.ask(&course.question());
             self.to_leave_out = course.to_leave_out().to_vec();
@@ -189,7 +191,8 @@ impl Dialogue<'_> {
     /// In v3 this asks for the engine first, if it is not known.
     fn ask(&mut self, question: &Question) -> Vec<u8> {
         let bindings = vec![Binding::ask(question.object.clone())];
-        let (now, world) = (self.world.now(), &mut *self.world);
+        let now = self.world.now();
+        let world = &mut *self.world;
         let random = &mut |bytes: &mut [u8]| world.random(bytes);
         match question.kind {
             PduKind::GetBulk => self.manager.bulk(now, 0, question.repetitions, bindings, random),
@@ -210,7 +213,8 @@ impl Dialogue<'_> {
             self.say(&datagram)?;
             let until = self.world.now().saturating_add(self.walk.timeout);
             while let Some(answer) = self.receive(until)? {
-                let (now, world) = (self.world.now(), &mut *self.world);
+                let now = self.world.now();
+                let world = &mut *self.world;
                 match self.manager.receive(now, &answer, &mut |bytes| world.random(bytes)) {
                     Ok(Progress::Send(again)) => self.say(&again)?,
                     Ok(Progress::Ignored(_)) => {}

@@ -41,15 +41,16 @@ impl Arena {
     fn address(&self) -> Ipv4Addr {
         let pair = self.next_address.fetch_add(1, Ordering::Relaxed) % (1 << 20);
         // Never ends in .255: the neighbour's address must differ in the last number only, as an operator would mistype it.
-        let (high, low) = (pair / 120, 2 + 2 * (pair % 120));
+        let high = pair / 120;
+        let low = 2 + 2 * (pair % 120);
         Ipv4Addr::from(0x7f40_0000 + (high << 8) + low)
     }
 
     /// A face of both devices on neighbouring addresses and the same port, which the kernel chooses.
     fn serve(&self, face: usize, target: Device, neighbour: Device) -> io::Result<(Served, Served)> {
         let _inside = self.caller.runtime.enter();
-        let (target, neighbour) =
-            (fencelab_serve::Shared::new(target), fencelab_serve::Shared::new(neighbour));
+        let target = fencelab_serve::Shared::new(target);
+        let neighbour = fencelab_serve::Shared::new(neighbour);
         let mut attempt = 0;
         loop {
             attempt += 1;

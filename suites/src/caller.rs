@@ -141,7 +141,8 @@ impl Caller {
         let Job { subject, spec, .. } = *job;
         let case = stage::named(spec, job.case);
         // Agents run the password script in a shell, and TMPDIR may contain a blank.
-        let (link, script) = (link::of(spec), crate::quoted(&self.script.display().to_string()));
+        let link = link::of(spec);
+        let script = crate::quoted(&self.script.display().to_string());
         let mut call = Words::new(&case, &subject.advert, &*link, &job.place, &job.account, &script);
         let secret = job.account.as_told(case.login).password;
         let mut hidden = vec![secret.as_str(), &script];
@@ -161,7 +162,8 @@ impl Caller {
                 let stdin = call.args.is_empty().then_some(call.stdin);
                 let invocation = Invocation { program: name.clone(), args: call.args, stdin, env };
                 let outcome = (subject.run)(&invocation, &mut world::Live::new(&secret, bound, cut));
-                let (stdout, stderr) = (outcome.stdout, outcome.stderr);
+                let stdout = outcome.stdout;
+                let stderr = outcome.stderr;
                 // A built-in agent starts no programs.
                 let finished =
                     Finished { exit: Exit::Code(outcome.exit), stdout, stderr, children: Some(Vec::new()) };

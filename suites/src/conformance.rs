@@ -70,8 +70,12 @@ pub(crate) fn attempt(stage: &dyn Stage, task: &Task) -> Option<Tried> {
     let key = CaseKey::new(Suite::Conformance, case, &unusual, task.needs);
     let judgements = judgements.into_iter().map(|(check, judgement, run)| {
         let finding = judgement.clone().breach().map(|breach| {
-            let (spec, agent, unusual) = (stage.spec(), &stage.subject().agent, unusual.clone());
-            let (suite, check, cases) = (Suite::Conformance, Some(check), vec![key]);
+            let spec = stage.spec();
+            let agent = &stage.subject().agent;
+            let unusual = unusual.clone();
+            let suite = Suite::Conformance;
+            let check = Some(check);
+            let cases = vec![key];
             Facts { suite, check, spec, stood: spec, agent, case, run, breach, rate: (1, 1), unusual, cases }
                 .finding()
         });
@@ -130,7 +134,8 @@ fn unusual(stage: &dyn Stage, case: &Case) -> BTreeMap<String, String> {
 impl Results {
     /// Returns the results before anything was tried.
     pub(crate) fn new(stage: &dyn Stage) -> Self {
-        let (label, device) = (stage.subject().agent.to_string(), &stage.spec().id);
+        let label = stage.subject().agent.to_string();
+        let device = &stage.spec().id;
         let cells = CHECKS.iter().map(|check| Cell::new(&label, device, Suite::Conformance, check)).collect();
         Results { cells, coverage: Coverage::new(&label, device) }
     }

@@ -58,7 +58,9 @@ fn fault(kinds: Vec<&'static Entry>, protocol: String, states: Vec<String>) -> i
     );
     (select(kinds), 0..=1000_u16, time, select(states), select(Phase::ALL.to_vec()), scope).prop_map(
         move |(entry, drawn, (time, long), state, phase, (direction, on, when))| {
-            let (mut number, mut span, mut word) = (0, Duration::ZERO, state.as_str());
+            let mut number = 0;
+            let mut span = Duration::ZERO;
+            let mut word = state.as_str();
             match entry.argument {
                 Argument::Bytes { min, max } | Argument::Number { min, max } => {
                     number = (min + drawn % (max - min + 1)).into();
@@ -226,7 +228,8 @@ mod tests {
 
     #[test]
     fn times_stay_in_their_range() {
-        let (min, max) = (Duration::from_millis(1), Duration::from_secs(60));
+        let min = Duration::from_millis(1);
+        let max = Duration::from_secs(60);
         assert_eq!(spread(min, max, 0, true), min);
         assert!(spread(min, max, 1000, true) <= max);
         assert!(spread(min, max, 1000, false) <= max / 10 + min);

@@ -374,7 +374,8 @@ mod tests {
         let files = "[files]\nfence_ilo4 = '529927c04ce6f9240f12518d5e8520ad190577a24191e749b7fcb6502bb61c7a'\n\
                      'common.py' = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855'\n";
         let pinned = expected(&format!("{files}{ONE}")).unwrap();
-        let (agent, plan) = (Agent::External(path.clone()), Plan::new(Vec::new()));
+        let agent = Agent::External(path.clone());
+        let plan = Plan::new(Vec::new());
         assert!(pinned.applies_to(&agent, &plan));
         assert!(!pinned.applies_to(&agent, &Plan { agents: vec![AgentChoice::Path(path)], ..plan.clone() }));
         let mut with_variable = plan.clone();

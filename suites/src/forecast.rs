@@ -28,7 +28,8 @@ impl Forecast {
     /// Of a plan whose agents have not been met yet.
     pub(crate) fn of_choices(plan: &Plan) -> Self {
         let mut seen = BTreeSet::new();
-        let (mut builtin, mut external) = (0, 0);
+        let mut builtin = 0;
+        let mut external = 0;
         for spec in &plan.devices {
             for agent in agents_for(spec, &plan.agents).unwrap_or_default() {
                 match agent {

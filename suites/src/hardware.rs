@@ -187,7 +187,8 @@ impl Schedule {
             results.cells.clear();
         }
         for (number, (suite, task)) in self.steps.iter().enumerate() {
-            let ((cases, findings), done) = (totals(&results.cells), number as f64 / self.steps.len() as f64);
+            let (cases, findings) = totals(&results.cells);
+            let done = number as f64 / self.steps.len() as f64;
             progress(&Progress {
                 planned: None,
                 suite: *suite,
@@ -225,7 +226,9 @@ impl Schedule {
     /// Writes the judgements of a case under a fault into the cells.
     fn book(&self, plan: &Plan, planned: &Case, played: &Played, results: &mut conformance::Results) {
         let Pair { spec, subject, .. } = &self.pair;
-        let (suite, case, cells) = (Suite::Properties, &*played.actual(planned), &mut results.cells);
+        let suite = Suite::Properties;
+        let case = &*played.actual(planned);
+        let cells = &mut results.cells;
         let mut judgements = played.judge_named(planned, subject);
         let key = CaseKey::new(suite, planned, &plan.options, Needs::One);
         results.coverage.made_contact |= played.run.made_contact;
@@ -261,7 +264,10 @@ impl Schedule {
             cell.cases += u64::from(index == 0);
             cell.record(&judgement);
             let Some(breach) = judgement.breach() else { continue };
-            let (agent, run, unusual, cases) = (&subject.agent, &played.run, plan.options.clone(), vec![key]);
+            let agent = &subject.agent;
+            let run = &played.run;
+            let unusual = plan.options.clone();
+            let cases = vec![key];
             let facts = Facts {
                 suite,
                 check: None,
@@ -303,7 +309,8 @@ pub fn afterwards(case: &Case) -> Power {
 
 /// Returns whether the agent could only be called by arguments that hold the password.
 fn shows_password(spec: &DeviceSpec, subject: &Subject, case: &Case) -> bool {
-    let (account, place) = (Account::of_seed(1), Place { host: String::new(), port: 0 });
+    let account = Account::of_seed(1);
+    let place = Place { host: String::new(), port: 0 };
     let words = Words::new(&stage::by_argv(case), &subject.advert, &*link::of(spec), &place, &account, "");
     !Words::can_be_argued(case, &subject.advert)
         || words.args.iter().any(|word| word.contains(&account.password))
@@ -332,7 +339,8 @@ fn faults(plan: &Plan, spec: &DeviceSpec) -> Vec<(Action, Vec<Fault>)> {
 /// Orders the cases so that each starts in the state that the last one left, where that is possible. Wrong logins come last, because a
 /// device may block the client after them.
 fn with_few_cycles(mut open: Vec<(Suite, Task)>) -> Vec<(Suite, Task)> {
-    let (mut power, mut steps) = (Power::On, Vec::new());
+    let mut power = Power::On;
+    let mut steps = Vec::new();
     while let Some(next) = (0..open.len()).min_by_key(|at| {
         let (suite, Task { case, .. }) = &open[*at];
         (case.login != Login::Right, *suite, case.power != power, afterwards(case) != power)

@@ -411,7 +411,8 @@ fn play(
 fn examine(hunt: &Hunt<'_>, field: &Field, stages: Stages<'_>, task: &Task, first: Broken) {
     let base = field.base().unwrap_or_else(|| first.case.clone());
     let base = crate::case::Case { action: first.case.action, power: first.case.power, ..base };
-    let (case, breach) = (first.case.clone(), first.breach.clone());
+    let case = first.case.clone();
+    let breach = first.breach.clone();
     let Some(reduced) = shrink::shrink(stages, &base, first, effort(hunt, task, stages.required)) else {
         field.take_back(task, &case, &breach, &Judgement::not_exercised("a failure did not show again"));
         return;

@@ -43,7 +43,8 @@ pub(crate) fn share_out<T: Send>(
     tell: &mut dyn FnMut(f64),
 ) {
     let all = (ours.len() + theirs.len()).max(1);
-    let (ours, theirs) = (Mutex::new(VecDeque::from(ours)), Mutex::new(VecDeque::from(theirs)));
+    let ours = Mutex::new(VecDeque::from(ours));
+    let theirs = Mutex::new(VecDeque::from(theirs));
     let drain = |queue: &Mutex<VecDeque<T>>| {
         while !stop.is_asked() {
             let next = lock(queue).pop_front();

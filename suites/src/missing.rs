@@ -21,7 +21,8 @@ pub(crate) fn observations(plan: &Plan, report: &Report, pairs: &[Pair]) -> Vec<
     }
     let mut missing = Vec::new();
     for pair in pairs {
-        let (agent, device) = (pair.subject.agent.to_string(), pair.spec.id.as_str());
+        let agent = pair.subject.agent.to_string();
+        let device = pair.spec.id.as_str();
         // The other pairs belong to other shards.
         let Some(cells) = cells.get(&(agent.as_str(), device)) else { continue };
         let reason = of_contact(plan, report, cells)

@@ -307,7 +307,8 @@ mod tests {
 
     #[test]
     fn passwords_differ_by_seed_and_fit_ipmi_15() {
-        let (one, two) = (Account::of_seed(1), Account::of_seed(2));
+        let one = Account::of_seed(1);
+        let two = Account::of_seed(2);
         assert_ne!(one.password, two.password);
         assert!(
             (8..=16).contains(&one.password.len())

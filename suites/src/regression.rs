@@ -93,7 +93,8 @@ pub(crate) fn run(
     troubles: &mut Vec<String>,
 ) -> (Vec<Cell>, Vec<Coverage>) {
     let mut books: Vec<Mutex<(Cell, Coverage)>> = Vec::new();
-    let (mut ours, mut theirs) = (Vec::new(), Vec::new());
+    let mut ours = Vec::new();
+    let mut theirs = Vec::new();
     for (at, pair) in pairs.iter().enumerate() {
         let mut cell =
             Cell::new(&pair.subject.agent.to_string(), &pair.spec.id, Suite::Regression, REGRESSION);
@@ -346,7 +347,8 @@ fn finding(
     breach: Breach,
     key: CaseKey,
 ) -> Finding {
-    let (suite, check) = (Suite::Regression, Some(REGRESSION));
+    let suite = Suite::Regression;
+    let check = Some(REGRESSION);
     Facts {
         suite,
         check,

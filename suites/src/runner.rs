@@ -100,7 +100,8 @@ fn parts(plan: &Plan) -> Vec<Plan> {
     let count = |choices: &[AgentChoice]| {
         plan.devices.iter().filter_map(|spec| agents_for(spec, choices).ok()).map(|agents| agents.len()).sum()
     };
-    let (builtin, external): (usize, usize) = (count(&ours), count(&theirs));
+    let builtin: usize = count(&ours);
+    let external: usize = count(&theirs);
     if is_search || !plan.subjects.is_empty() || builtin == 0 || external == 0 {
         return vec![plan.clone()];
     }
@@ -245,7 +246,8 @@ impl<'a> Work<'a> {
 
     /// Marks the expected findings, draws the verdicts, and notes the expected findings that are gone.
     fn apply_expected(&self, report: &mut Report) {
-        let (plan, expected) = (self.plan, &self.plan.expected);
+        let plan = self.plan;
+        let expected = &self.plan.expected;
         let agents: BTreeSet<_> = self.pairs.iter().map(|pair| &pair.subject.agent).collect();
         let excused: BTreeSet<String> = agents
             .into_iter()
@@ -281,7 +283,8 @@ fn conform(
     done: (u64, u64),
 ) -> (Vec<Cell>, Vec<Coverage>) {
     let mut books: Vec<Mutex<conformance::Results>> = Vec::new();
-    let (mut ours, mut theirs) = (Vec::new(), Vec::new());
+    let mut ours = Vec::new();
+    let mut theirs = Vec::new();
     for (at, pair) in pairs.iter().enumerate() {
         let stage =
             MemoryStage::new(Arc::clone(&pair.subject), Arc::new(StandIns::of(Arc::clone(&pair.spec))));
@@ -318,7 +321,8 @@ fn conform(
             left: None,
         });
     });
-    let (mut cells, mut coverage) = (Vec::new(), Vec::new());
+    let mut cells = Vec::new();
+    let mut coverage = Vec::new();
     for (pair, book) in pairs.iter().zip(books) {
         let mut results = book.into_inner().unwrap_or_else(PoisonError::into_inner);
         results.explain(&pair.extent, plan.stop.is_asked());

@@ -141,7 +141,8 @@ impl Reduction {
         candidates: &dyn Fn(&Case) -> Vec<Case>,
         may_play: &mut dyn FnMut() -> bool,
     ) -> bool {
-        let (property, class) = (self.least.breach.property, self.least.breach.class);
+        let property = self.least.breach.property;
+        let class = self.least.breach.class;
         while let Some(case) = candidates(&self.least.case).into_iter().find(|case| !self.fine.contains(case))
         {
             if !may_play() {
@@ -166,8 +167,8 @@ fn rate(stages: Stages<'_>, least: &Broken, effort: Effort, is_timed: bool) -> (
         if rate.1 >= enough || (effort.is_over() && !is_required) {
             return rate;
         }
-        let (stage, property) =
-            (if is_required { stages.required } else { stages.optional }, least.breach.property);
+        let stage = if is_required { stages.required } else { stages.optional };
+        let property = least.breach.property;
         let Some(played) = stage.play_for_certain(&least.case, Needs::of(property, &least.case)) else {
             return rate;
         };
@@ -194,7 +195,9 @@ impl Reduced {
         let suite = Suite::Properties;
         let mut cases = vec![CaseKey::new(suite, &case, &unusual, Needs::of(breach.property, &case)), origin];
         cases.dedup();
-        let (spec, stood, agent) = (stage.spec(), &played.spec, &stage.subject().agent);
+        let spec = stage.spec();
+        let stood = &played.spec;
+        let agent = &stage.subject().agent;
         let facts = Facts {
             suite,
             check: None,

@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 pub(crate) fn sources(path: &Path) -> BTreeSet<PathBuf> {
     let own = path.canonicalize().unwrap_or_else(|_| path.to_owned());
     let mut folders: Vec<PathBuf> = own.parent().map(Path::to_owned).into_iter().collect();
-    let (mut sources, mut open) = (BTreeSet::from([own.clone()]), vec![own]);
+    let mut sources = BTreeSet::from([own.clone()]);
+    let mut open = vec![own];
     while let Some(file) = open.pop() {
         let text = String::from_utf8_lossy(&std::fs::read(file).unwrap_or_default()).into_owned();
         let quoted = |line: &str| line.split(['"', '\'']).nth(1).map(PathBuf::from);

@@ -88,7 +88,8 @@ impl Played {
 
     /// Everything that can be said of a played case.
     pub(crate) fn judge(&self, planned: &Case, subject: &Subject) -> Vec<(Property, Judgement)> {
-        let (spec, case) = (&self.spec, &*self.actual(planned));
+        let spec = &self.spec;
+        let case = &*self.actual(planned);
         let timing = Timing::of(case, &subject.advert.defaults(), link::of(spec).effort(spec, case.by_name));
         let mut judgements = properties::judge_run(case, &timing, &self.run).to_vec();
         let claims_a_list = is_open(case, spec) && self.run.exit.is_success();

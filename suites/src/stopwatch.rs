@@ -61,7 +61,8 @@ pub fn lap(
     let account = Account::of_seed(case.seed);
     let (mut device, _) = stage::devices(spec, &case, &account, false);
     device.take_tally();
-    let (initial, bind) = (stage::powers(&device), SocketAddr::from((Ipv4Addr::LOCALHOST, 0)));
+    let initial = stage::powers(&device);
+    let bind = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     let served =
         caller.runtime.block_on(async { Served::start(device, link.face(spec, &case.options), bind) });
     let served = served.map_err(|error| format!("cannot serve the device: {error}"))?;
@@ -69,9 +70,12 @@ pub fn lap(
     let job =
         Job { subject, spec, case: &case, place, account, secret_options: Vec::new(), watches_tools: false };
     let whose = if subject.agent.is_builtin() { UsageWho::RUSAGE_THREAD } else { UsageWho::RUSAGE_CHILDREN };
-    let (used, started, begun) = (processor(whose), served.now(), Instant::now());
+    let used = processor(whose);
+    let started = served.now();
+    let begun = Instant::now();
     let (end, ended) = caller.call(&job, stop).ok_or("interrupted")?;
-    let (used, said) = (processor(whose) - used, (ended - begun).as_secs_f64());
+    let used = processor(whose) - used;
+    let said = (ended - begun).as_secs_f64();
     if !end.exit.is_success() {
         return Err(format!("{action} failed after {said:.1} s ({})", end.exit));
     }

@@ -174,7 +174,8 @@ impl Warm {
             reading: Mutex::new(reading),
             runs: Arc::clone(&runs),
         };
-        let (socket, ledger) = (Arc::clone(&control), Arc::clone(&runs));
+        let socket = Arc::clone(&control);
+        let ledger = Arc::clone(&runs);
         std::thread::Builder::new()
             .name("warm-write".to_owned())
             .spawn(move || write(&socket, &queue, &ledger))?;

@@ -338,7 +338,8 @@ impl Pass<'_> {
         match value {
             Value::String(text) => self.text(field, text),
             Value::Array(list) => {
-                let (hex, longer) = (hex_element(list), join(field, HEX));
+                let hex = hex_element(list);
+                let longer = join(field, HEX);
                 for (place, item) in list.iter_mut().enumerate() {
                     let is_hex = hex == Some(place);
                     self.value(if is_hex { &longer } else { field }, item);

@@ -49,7 +49,8 @@ impl Scan {
     /// The same scan with one more secret, under a name that may be shown. An empty one is nothing.
     #[must_use]
     pub fn with(mut self, name: impl Into<String>, secret: impl AsRef<[u8]>) -> Self {
-        let (name, raw) = (name.into(), secret.as_ref());
+        let name = name.into();
+        let raw = secret.as_ref();
         for length in [raw.len()].into_iter().chain(CUTS) {
             self.masker.known.add(&name, raw.get(..length).unwrap_or_default());
         }
@@ -204,7 +205,8 @@ impl<'a> Found<'a> {
         match value {
             Value::String(text) => self.text(field, text),
             Value::Array(list) => {
-                let (hex, longer) = (hex_element(list), join(field, HEX));
+                let hex = hex_element(list);
+                let longer = join(field, HEX);
                 for (place, item) in list.iter().enumerate() {
                     let is_hex = hex == Some(place);
                     self.value(if is_hex { &longer } else { field }, item);

@@ -41,7 +41,8 @@ fn server_config() -> Arc<server::Config> {
 
 /// A session with one request; every datagram of it.
 fn session(config: &Arc<server::Config>, cipher: u8) -> Vec<(Direction, Vec<u8>)> {
-    let (mut for_agent, mut for_bmc) = (counting(), counting());
+    let mut for_agent = counting();
+    let mut for_bmc = counting();
     let mut bmc = Server::new(Arc::clone(config));
     let interface = Interface::LanPlus { cipher: Some(cipher) };
     let mut agent = Client::new(client::Config::new(USER, PASSWORD, interface));

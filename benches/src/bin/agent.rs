@@ -84,13 +84,16 @@ fn row(
     (agent, link, input): (&str, &str, &str),
     least: f64,
 ) -> Result<()> {
-    let (ours, other) = (Ours::install(agent)?, arguments.others.join(agent));
-    let (mut theirs, mut own) = (Vec::new(), Vec::new());
+    let ours = Ours::install(agent)?;
+    let other = arguments.others.join(agent);
+    let mut theirs = Vec::new();
+    let mut own = Vec::new();
     for _ in 0..arguments.rounds {
         theirs.push(status(&other, input)?.as_secs_f64());
         own.push(status(ours.path(), input)?.as_secs_f64());
     }
-    let (theirs, own) = (median(theirs) * 1e3, median(own) * 1e3);
+    let theirs = median(theirs) * 1e3;
+    let own = median(own) * 1e3;
     let target = table.target(&format!("≥ {least} × faster"), theirs >= least * own);
     table.row([
         agent.into(),

@@ -39,9 +39,11 @@ fn main() -> Result<()> {
     plan.suites = vec![Suite::Properties];
     plan.seed = options.seed;
     plan.budget = Some(Duration::from_secs_f64(options.seconds));
-    let (wall, cpu) = (Instant::now(), cpu_time()?);
+    let wall = Instant::now();
+    let cpu = cpu_time()?;
     let report = run_plan(&plan, &mut |_| {});
-    let (wall, cpu) = (wall.elapsed(), cpu_time()? - cpu);
+    let wall = wall.elapsed();
+    let cpu = cpu_time()? - cpu;
     let cases: u64 = report.cells.iter().map(|cell| cell.cases).sum();
     let findings: usize = report.cells.iter().map(|cell| cell.findings.len()).sum();
     for finding in report.cells.iter().flat_map(|cell| &cell.findings) {

@@ -47,7 +47,8 @@ fn main() -> Result<()> {
     let time = Duration::from_secs_f64(options.seconds);
     let object: Oid = OBJECT.parse()?;
     let ours = peer::emulate_folders(&["pdu", "slow-pdu"], 1)?;
-    let (quick, slow) = (ours.address(), ours.faces.get(1).map_or(ours.address(), |face| face.address));
+    let quick = ours.address();
+    let slow = ours.faces.get(1).map_or(ours.address(), |face| face.address);
     let snmpd = Snmpd::start(&SnmpdSetup::new().community(PASSWORD, false));
     let table = snmp::table(quick, PASSWORD)?;
     let waiting = format!("{OBJECT}|4:delay|value=slow,wait=200\n");
@@ -75,7 +76,8 @@ fn rates(options: &Options, time: Duration, object: &Oid, addresses: [SocketAddr
     let [snmpsim, snmpd, _] = &arms;
     for arm in &arms {
         for (place, clients) in CLIENTS.into_iter().enumerate() {
-            let (to_snmpsim, to_snmpd) = (ratio(arm, snmpsim, place), ratio(arm, snmpd, place));
+            let to_snmpsim = ratio(arm, snmpsim, place);
+            let to_snmpd = ratio(arm, snmpd, place);
             let target = if arm.name == "fencelab" {
                 table.target("≥ 10 × snmpsim, ≥ 1 × snmpd", to_snmpsim >= 10.0 && to_snmpd >= 1.0)
             } else {

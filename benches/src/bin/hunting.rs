@@ -122,10 +122,12 @@ fn hunt(kind: &Kind, budget: Duration, jobs: Option<usize>) -> Result<Took> {
     if let Some(jobs) = jobs {
         (plan.concurrency, plan.warm) = (jobs, false);
     }
-    let (done, most) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
+    let done = Arc::new(AtomicBool::new(false));
+    let most = Arc::new(AtomicU64::new(0));
     let before = used_memory()?;
     let sampler = {
-        let (done, most) = (Arc::clone(&done), Arc::clone(&most));
+        let done = Arc::clone(&done);
+        let most = Arc::clone(&most);
         std::thread::spawn(move || {
             while !done.load(Ordering::Relaxed) {
                 let now = used_memory().unwrap_or(before);
@@ -134,9 +136,11 @@ fn hunt(kind: &Kind, budget: Duration, jobs: Option<usize>) -> Result<Took> {
             }
         })
     };
-    let (begun, idle) = (Instant::now(), ticks()?);
+    let begun = Instant::now();
+    let idle = ticks()?;
     let report = run_plan(&plan, &mut |_| {});
-    let (took, now) = (begun.elapsed(), ticks()?);
+    let took = begun.elapsed();
+    let now = ticks()?;
     done.store(true, Ordering::Relaxed);
     sampler.join().ok();
     ensure!(report.troubles.is_empty(), "{:?}", report.troubles);
@@ -165,7 +169,8 @@ fn used_memory() -> Result<u64> {
         let line = text.lines().find_map(|line| line.strip_prefix(name))?;
         line.split_whitespace().next()?.parse::<u64>().ok()
     };
-    let (all, free) = (field("MemTotal:"), field("MemAvailable:"));
+    let all = field("MemTotal:");
+    let free = field("MemAvailable:");
     let (all, free) = all.zip(free).context("/proc/meminfo has no MemAvailable")?;
     Ok(all.saturating_sub(free))
 }

@@ -171,7 +171,8 @@ fn show(table: &mut Table, row: &Row<'_>, place: usize, tool: &str) {
     let latency = pairs(&|figures| if has_medians { figures.median } else { figures.mean });
     let rate = pairs(&|figures| figures.rate);
     let ratio = |pairs: &[(f64, f64)]| median(pairs.iter().map(|(one, other)| one / other).collect());
-    let (slower, faster) = (ratio(&latency), ratio(&rate));
+    let slower = ratio(&latency);
+    let faster = ratio(&rate);
     let met = slower <= WITHIN && !latency.is_empty() && (rate.is_empty() || faster >= 1.0 / WITHIN);
     let target = table.target(if rate.is_empty() { "≤ 1.1" } else { "≤ 1.1, ≥ 1 / 1.1" }, met);
     let middle = |pairs: &[(f64, f64)], of: &dyn Fn(&(f64, f64)) -> f64, digits: usize| match pairs {

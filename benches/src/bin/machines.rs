@@ -31,7 +31,8 @@ const SERVERS: [(&str, u16); 2] = [
 
 fn main() -> Result<()> {
     let options = Options::parse();
-    let (mut starts, mut sizes) = ([0.0; 2], [0.0; 2]);
+    let mut starts = [0.0; 2];
+    let mut sizes = [0.0; 2];
     for (at, (line, port)) in SERVERS.into_iter().enumerate() {
         let begun = Instant::now();
         let process = Command::new("env").args(line.split(' ')).stdout(Stdio::null()).spawn()?.id();
@@ -89,7 +90,8 @@ fn switch(caller: &mut Caller, is_on: bool) -> Result<()> {
 fn rate(port: u16, order: Option<Control>) -> Result<f64> {
     let mut caller = own_guest(port)?;
     switch(&mut caller, true)?;
-    let (begun, mut sessions) = (Instant::now(), 0.0);
+    let begun = Instant::now();
+    let mut sessions = 0.0;
     while begun.elapsed() < Duration::from_secs(1) {
         ensure!(caller.session(order)?, "a running guest is reported as off");
         sessions += 1.0;
@@ -99,7 +101,8 @@ fn rate(port: u16, order: Option<Control>) -> Result<f64> {
 }
 
 fn cycle(port: u16) -> Result<f64> {
-    let (mut caller, begun) = (own_guest(port)?, Instant::now());
+    let mut caller = own_guest(port)?;
+    let begun = Instant::now();
     switch(&mut caller, true)?;
     switch(&mut caller, false)?;
     Ok(begun.elapsed().as_secs_f64())

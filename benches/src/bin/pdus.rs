@@ -31,7 +31,8 @@ const STATE: &str = "1.3.6.1.4.1.318.1.1.12.3.5.1.1.4.24";
 
 fn main() -> Result<()> {
     let options = Options::parse();
-    let (count, state): (usize, Oid) = (options.count, STATE.parse()?);
+    let count: usize = options.count;
+    let state: Oid = STATE.parse()?;
     let start = Instant::now();
     let swarm = peer::emulate_folders(&["pdu"], count)?;
     let addresses: Vec<_> = swarm.faces.iter().map(|face| face.address).collect();

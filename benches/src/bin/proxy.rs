@@ -37,7 +37,9 @@ type Times = [Vec<f64>; 3];
 fn main() -> Result<()> {
     let arguments = Options::parse();
     let start = |power| IpmiSim::start(Setup { power, ..Setup::default() });
-    let (script, fixed, ours) = (start(Power::Script), start(Power::Fixed), peer::emulate(1)?);
+    let script = start(Power::Script);
+    let fixed = start(Power::Fixed);
+    let ours = peer::emulate(1)?;
     let mut table =
         Table::new("proxy", ["what", "direct", "bare relay", "recording proxy", "ratio", "target"]);
 
@@ -131,7 +133,9 @@ fn bare_relay(bmc: SocketAddr) -> Result<SocketAddr> {
     up.connect(bmc).context("failed to aim at the BMC")?;
     let address = down.local_addr().context("no address")?;
     let client = Arc::new(Mutex::new(None));
-    let (from, to, who) = (Arc::clone(&down), Arc::clone(&up), Arc::clone(&client));
+    let from = Arc::clone(&down);
+    let to = Arc::clone(&up);
+    let who = Arc::clone(&client);
     std::thread::spawn(move || {
         let mut buffer = [0; 1024];
         while let Ok((length, sender)) = from.recv_from(&mut buffer) {

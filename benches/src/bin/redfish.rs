@@ -54,7 +54,8 @@ fn main() -> Result<()> {
     let mut table = Table::new("redfish", ["beside", "clients", "their GETs/s", "ours", "ratio", "target"]);
     for (name, address, path, least) in peers {
         for clients in CLIENTS {
-            let (mut theirs, mut own) = (Vec::new(), Vec::new());
+            let mut theirs = Vec::new();
+            let mut own = Vec::new();
             for round in 1..=options.rounds {
                 eprintln!("round {round}: {name}, {clients} clients");
                 theirs.push(gets(address, &path, clients, time)?);
@@ -79,7 +80,8 @@ fn overheads(options: &Options, service: SocketAddr) -> Result<()> {
         format!("record --link redfish --device {service} --listen 127.0.0.1:{{port}} -o tape.jsonl");
     let recorder = Server::start(&peer::program("fencelab")?, &recorder);
     let arms = [(service, 0), (service, 100), (mitmproxy.address, 0), (recorder.address, 0)];
-    let (target, mut times) = (system(service)?, arms.map(|_| Vec::new()));
+    let target = system(service)?;
+    let mut times = arms.map(|_| Vec::new());
     for _ in 0..options.rounds {
         for ((address, idle), times) in arms.into_iter().zip(&mut times) {
             let _idle: Vec<TcpStream> =

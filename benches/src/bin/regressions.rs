@@ -17,7 +17,9 @@ struct Options {
 }
 
 fn main() -> Result<()> {
-    let (options, folder, program) = (Options::parse(), tempfile::tempdir()?, peer::program("fencelab")?);
+    let options = Options::parse();
+    let folder = tempfile::tempdir()?;
+    let program = peer::program("fencelab")?;
     let agent = folder.path().join("fence_ipmilan");
     symlink(peer::program("fence-agents")?, &agent)?;
     for (name, seconds) in [("same", 0.5), ("slower", 0.55)] {
@@ -38,7 +40,8 @@ fn main() -> Result<()> {
     };
     let mut table = Table::new("regressions", ["agent", "the interval contains 1", "exit 1", "target"]);
     for name in ["same", "slower"] {
-        let (mut equal, mut failed) = (0, 0);
+        let mut equal = 0;
+        let mut failed = 0;
         for _ in 0..2 {
             for child in [name; 10].map(start) {
                 let output = child?.wait_with_output()?;

@@ -43,7 +43,8 @@ fn main() -> Result<()> {
     let options = Options::parse();
     let time = Duration::from_secs_f64(options.seconds);
     let start = |power| IpmiSim::start(Setup { power, ..Setup::default() });
-    let (script, fixed) = (start(Power::Script), start(Power::Fixed));
+    let script = start(Power::Script);
+    let fixed = start(Power::Fixed);
     let ours = peer::emulate(1)?;
     let arm = |name, address, login, suite, change| Arm {
         name,
@@ -76,7 +77,8 @@ fn main() -> Result<()> {
     let [script, fixed, ..] = &arms;
     for arm in &arms {
         for (place, clients) in CLIENTS.into_iter().enumerate() {
-            let (to_script, to_fixed) = (ratio(arm, script, place), ratio(arm, fixed, place));
+            let to_script = ratio(arm, script, place);
+            let to_fixed = ratio(arm, fixed, place);
             let target = if arm.name == "fencelab" {
                 table.target("≥ 10 × script, ≥ 1 × no script", to_script >= 10.0 && to_fixed >= 1.0)
             } else {

@@ -18,7 +18,8 @@ impl<'a> Ours<'a> {
     /// # Errors
     /// One cannot be started.
     pub fn with_nodes(program: &str, machines: &'a dyn Machines) -> Result<Self> {
-        let (mut nodes, mut servers) = (Vec::new(), Vec::new());
+        let mut nodes = Vec::new();
+        let mut servers = Vec::new();
         for machine in 0..2 {
             let port = machines.port()?;
             let address = format!("{}:{port}", machines.address(machine));

@@ -16,9 +16,11 @@ impl Tool for Qperf {
         let port = machines.port()?;
         let listen = port.to_string();
         let _server = machines.serve(1, &["qperf", "-lp", &listen], Some(port))?;
-        let (there, size) = (machines.address(1), subject.bytes.to_string());
+        let there = machines.address(1);
+        let size = subject.bytes.to_string();
         let polled = if subject.waiting == "polled" { "1" } else { "0" };
-        let (latency, rate) = (format!("{}_lat", subject.transport), format!("{}_bw", subject.transport));
+        let latency = format!("{}_lat", subject.transport);
+        let rate = format!("{}_bw", subject.transport);
         let mut client = vec!["qperf", "-lp", &listen, "-e", "6", "-t", "1", "-m", &size];
         if subject.transport == "rc" {
             // Over RoCE it needs the connection manager.

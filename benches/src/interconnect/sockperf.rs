@@ -14,7 +14,8 @@ impl Tool for Sockperf {
 
     fn measure(&self, machines: &dyn Machines, subject: Subject) -> Result<Figures> {
         let port = machines.port()?;
-        let (there, size) = (machines.address(1), subject.bytes.to_string());
+        let there = machines.address(1);
+        let size = subject.bytes.to_string();
         let is_tcp = subject.transport == "tcp";
         let port_text = port.to_string();
         let mut common = vec!["-i", &there, "-p", &port_text];

@@ -158,7 +158,8 @@ fn login(read: &Read, notes: &mut Vec<Note>) -> Option<Login> {
             "the device did not ask for a login"
         };
         notes.push(Note::new(Certainty::Unknown, "login", text));
-        let (greeting, user) = (String::new(), Some("login: ".to_owned()));
+        let greeting = String::new();
+        let user = Some("login: ".to_owned());
         let password = "Password: ".to_owned();
         return over_ssh.then(|| Login { greeting, user, password, mask: String::new(), names: Vec::new() });
     };

@@ -56,7 +56,8 @@ pub(crate) fn device(
         let header = &named.transcript.header;
         let day = header.captured.as_deref().and_then(|at| at.get(..10)).map(|day| format!("captured {day}"));
         let facts: Vec<String> = [day, header.provenance.clone()].into_iter().flatten().collect();
-        let (facts, name) = (facts.join(", "), evidence_name(&named.name));
+        let facts = facts.join(", ");
+        let name = evidence_name(&named.name);
         match sources.iter_mut().find(|(known, _)| *known == facts) {
             Some((_, names)) => names.push(name),
             None => sources.push((facts, vec![name])),

@@ -77,7 +77,8 @@ mod tests {
 
     fn difference(recorded: &str, learnt: &str) -> String {
         let place = Place { file: "off.jsonl".into(), line: 12 };
-        let (recorded, learnt) = (recorded.to_owned(), learnt.to_owned());
+        let recorded = recorded.to_owned();
+        let learnt = learnt.to_owned();
         Difference { place, request: "1".to_owned(), recorded, learnt, power: false }.to_string()
     }
 

@@ -252,7 +252,8 @@ pub(crate) fn delay<K: Clone + Ord>(
     status: &dyn Fn(&str, &K) -> bool,
     reads: &dyn Fn(&str) -> Option<Power>,
 ) -> (Delay, OnTheWay) {
-    let (mut delay, mut on_the_way) = (Delay::default(), Vec::new());
+    let mut delay = Delay::default();
+    let mut on_the_way = Vec::new();
     for recording in story {
         for (act, own) in recording.acts.iter().zip(recording.of_acts()) {
             let Some(plug) = act.plug.as_deref().filter(|_| act.done()) else { continue };

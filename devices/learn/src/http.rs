@@ -75,7 +75,8 @@ pub(super) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Pro
     let words = &face.console.words;
     let states =
         |text: &str| -> Vec<Power> { plugs::tokens(text).filter_map(|token| words.meaning(token)).collect() };
-    let (mut proof, mut left_out) = (Proof::default(), 0);
+    let mut proof = Proof::default();
+    let mut left_out = 0;
     for marked in transcripts.iter().map(Marked::of) {
         left_out += marked.recording.missing;
         let mut device = Device::new(Arc::clone(spec), &Credentials::default(), 1);
@@ -105,8 +106,8 @@ pub(super) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Pro
             let shown = |answer: &fencelab_wire::http::Response| {
                 format!("status {}\n{}", answer.status, String::from_utf8_lossy(&answer.body))
             };
-            let (recorded, learnt) =
-                (shown(&heard.response), learnt.as_ref().map_or_else(|| "no answer".to_owned(), shown));
+            let recorded = shown(&heard.response);
+            let learnt = learnt.as_ref().map_or_else(|| "no answer".to_owned(), shown);
             proof.asked += 1;
             if recorded == learnt {
                 proof.agreed += 1;

@@ -154,7 +154,8 @@ impl Lines {
         let ends = acts.iter().enumerate().map(|(index, act)| (act.end + 1, index, false));
         let mut changes: Vec<(usize, usize, bool)> = begins.chain(ends).collect();
         changes.sort_unstable();
-        let (mut open, mut lines) = (BTreeSet::new(), Vec::new());
+        let mut open = BTreeSet::new();
+        let mut lines = Vec::new();
         for (line, index, begins) in changes {
             if begins {
                 open.insert(index);

@@ -25,10 +25,12 @@ pub(super) fn listen(
     socket.join_multicast_v4(&how.group, &interface)?;
     socket.set_nonblocking(true)?;
     let address = SocketAddr::new(bind.ip(), socket.local_addr()?.port());
-    let (socket, pump) = (UdpSocket::from_std(socket)?, Pump::new(device, face));
+    let socket = UdpSocket::from_std(socket)?;
+    let pump = Pump::new(device, face);
     let task = tokio::spawn(async move {
         let receive = async {
-            let (mut connections, mut buffer) = (JoinSet::new(), vec![0; 1500]);
+            let mut connections = JoinSet::new();
+            let mut buffer = vec![0; 1500];
             while let Ok((length, sender)) = socket.recv_from(&mut buffer).await {
                 // The socket also gets what other programs have joined on other interfaces. And nobody may make the device connect to a
                 // third host.

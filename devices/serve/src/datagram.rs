@@ -56,7 +56,8 @@ impl Datagrams {
 
     pub(super) async fn run(self: Arc<Self>) {
         let number = NEXT_FACE.fetch_add(1, Ordering::Relaxed);
-        let (look, first) = (look(), self.router.first());
+        let look = look();
+        let first = self.router.first();
         loop {
             // Made before the look, so that no change between it and the wait is missed.
             let changed = first.changed.notified();
@@ -103,7 +104,8 @@ impl Datagrams {
     /// tasks have to fit.
     fn answer(&self, mut left: usize, look: Duration) -> bool {
         let _reading = self.reading.lock().unwrap_or_else(PoisonError::into_inner);
-        let (socket, face) = (self.socket.get_ref(), self.face);
+        let socket = self.socket.get_ref();
+        let face = self.face;
         let mut buffer = [0; DATAGRAM_LIMIT];
         let mut last = Instant::now();
         while left > 0 {

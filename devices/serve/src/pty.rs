@@ -58,7 +58,8 @@ impl Drop for Pty {
 
 /// Serves whoever opens the terminal, for ever.
 async fn serve(terminal: fencelab_pty::Pty, line: Line, pump: Arc<Pump>) {
-    let (mut output, mut rest): (Option<mpsc::UnboundedReceiver<Vec<u8>>>, Vec<u8>) = (None, Vec::new());
+    let mut output: Option<mpsc::UnboundedReceiver<Vec<u8>>> = None;
+    let mut rest: Vec<u8> = Vec::new();
     loop {
         let events = tokio::select! {
             events = terminal.next(true) => events,

@@ -43,8 +43,10 @@ impl Rack {
     /// No device, two of one name, or the socket cannot be bound.
     pub fn start(devices: Vec<(String, Device)>, by: By, face: usize, bind: SocketAddr) -> io::Result<Self> {
         let engine_id = devices.first().and_then(|(_, device)| device.engine_id(face)).unwrap_or_default();
-        let (start, changed) = (Instant::now(), Arc::new(Notify::new()));
-        let (mut all, mut names) = (Vec::new(), HashMap::new());
+        let start = Instant::now();
+        let changed = Arc::new(Notify::new());
+        let mut all = Vec::new();
+        let mut names = HashMap::new();
         for (name, mut device) in devices {
             device.answer_only_to(&match by {
                 By::Community => Address::Community(name.clone()),

@@ -51,7 +51,8 @@ pub(super) fn listen(
 /// One connection.
 async fn converse(mut stream: TcpStream, peer: SocketAddr, pump: Arc<Pump>, mut tls: Box<dyn Session>) {
     let _ = stream.set_nodelay(true);
-    let (mut buffer, mut plain) = (vec![0; PIECE], Vec::new());
+    let mut buffer = vec![0; PIECE];
+    let mut plain = Vec::new();
     let mut is_open = true;
     let handshake = async {
         while is_open && tls.is_handshaking() {

@@ -44,7 +44,8 @@ impl Wire {
     /// The line of a face, if it has one.
     pub(super) fn of(face: &Arc<dyn FaceSpec>) -> Option<Self> {
         let face = face.of::<ConsoleFace>()?;
-        let (carrier, line) = (face.carrier, face.console.line);
+        let carrier = face.carrier;
+        let line = face.console.line;
         carrier.is_line().then_some(Self { carrier, line, client: None, attached: None, server: None })
     }
 

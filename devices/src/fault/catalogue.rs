@@ -330,7 +330,9 @@ impl Entry {
     /// where a state is wanted.
     #[must_use]
     pub fn example(&self, protocol: &str, state: &str) -> FaultKind {
-        let (mut number, mut time, mut word) = (0, Duration::ZERO, state);
+        let mut number = 0;
+        let mut time = Duration::ZERO;
+        let mut word = state;
         match self.argument {
             Argument::Bytes { min, max } | Argument::Number { min, max } => number = min.midpoint(max).into(),
             Argument::Time { min, max } | Argument::PhaseAndTime { min, max } => time = (min + max) / 2,
@@ -441,7 +443,8 @@ mod tests {
             {
                 let words = entry.words(protocol);
                 assert!(words.contains(&own) && !words.contains(&other), "{} in {protocol}", entry.name);
-                let (mine, theirs) = (entry.example(protocol, ""), FaultKind::Error(other.to_owned()));
+                let mine = entry.example(protocol, "");
+                let theirs = FaultKind::Error(other.to_owned());
                 assert!(mine.is_for(protocol) && !theirs.is_for(protocol), "{mine}");
             }
             assert!(entry.words("telnet").contains(&"busy"));

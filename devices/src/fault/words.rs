@@ -52,7 +52,8 @@ pub(super) const SNMP_STATUSES: &[&str] = SNMP_ERRORS.split_at(13).0;
 
 /// Completion codes of IPMI that any command may be answered with (IPMI 2.0, table 5-2).
 pub(super) const IPMI_ERRORS: [&str; Completion::NAMED.len()] = {
-    let (mut names, mut at) = ([""; Completion::NAMED.len()], 0);
+    let mut names = [""; Completion::NAMED.len()];
+    let mut at = 0;
     while at < names.len() {
         names[at] = Completion::NAMED[at].0;
         at += 1;

@@ -243,7 +243,8 @@ impl Script {
             });
             text += &format!("{word}\"\n     />\n");
         } else if result.is_ok() && tag.name == "GET_FW_VERSION" {
-            let (firmware, processor) = (&self.firmware, self.ilo.processor.as_deref().unwrap_or("iLO2"));
+            let firmware = &self.firmware;
+            let processor = self.ilo.processor.as_deref().unwrap_or("iLO2");
             text += &format!(
                 "<GET_FW_VERSION\n    FIRMWARE_VERSION = \"{firmware}\"\n    MANAGEMENT_PROCESSOR = \"{processor}\"\n     />\n"
             );

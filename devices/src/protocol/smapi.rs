@@ -118,7 +118,8 @@ fn carry_out(request: &Request, turn: &mut Turn<'_, '_>) -> ((u32, u32), Option<
     };
     // In a damaged request, any field may hold the password.
     let name = if is_known { format!("{} {}", request.function, request.target) } else { "login".to_owned() };
-    let (op, all) = (op(request).unwrap_or(Op::Other), 0..turn.plant().plugs().len());
+    let op = op(request).unwrap_or(Op::Other);
+    let all = 0..turn.plant().plugs().len();
     match turn.request(&name, op, checked) {
         Err(Refusal::Denied) => (if is_known { NOT_AUTHORIZED } else { WRONG_PASSWORD }, None),
         Err(Refusal::Busy) => (INTERNAL_ERROR, None),

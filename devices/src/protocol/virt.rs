@@ -151,7 +151,8 @@ fn uuid(plug: usize) -> String {
 }
 
 fn carry_out(request: &Request, turn: &mut Turn<'_, '_>) -> Vec<u8> {
-    let (op, all) = (op(request), 0..turn.plant().plugs().len());
+    let op = op(request);
+    let all = 0..turn.plant().plugs().len();
     let plug = turn
         .plant()
         .index(&request.machine)

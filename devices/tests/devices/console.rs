@@ -444,7 +444,8 @@ proptest! {
         heard += &whole.says(TYPED);
         let mut cut = open(TELNET);
         let mut pieces = cut.connect(None);
-        let (mut rest, mut cuts) = (TYPED, cuts.iter().cycle());
+        let mut rest = TYPED;
+        let mut cuts = cuts.iter().cycle();
         while !rest.is_empty() {
             let length = (*cuts.next().unwrap()).min(rest.len());
             pieces += &cut.says(&rest[..length]);

@@ -103,7 +103,8 @@ fn a_plug_that_was_never_switched_can_be_switched() {
     let learned = learned(&whole());
     let mut device = device(&learned);
     assert_eq!(device.plant().plugs().len(), 8);
-    let (status, control) = (format!("{STATUS}.8"), format!("{CONTROL}.8"));
+    let status = format!("{STATUS}.8");
+    let control = format!("{CONTROL}.8");
     assert_eq!(get(&mut device, 0, &status), Value::Integer(1));
     let answer = ask(&mut device, 10, PduKind::Set, &control, Value::Integer(2));
     assert!(answer.error.is_ok());
@@ -216,7 +217,8 @@ fn one_text_for_all_plugs() {
 fn a_value_on_the_way_is_neither_on_nor_off() {
     let mut tape = Tape::new(&[]);
     for plug in [1, 2] {
-        let (status, name) = (format!("{STATUS}.{plug}"), plug.to_string());
+        let status = format!("{STATUS}.{plug}");
+        let name = plug.to_string();
         tape.put(&status, 1);
         for (action, code) in [("off", 2), ("on", 1)] {
             tape.begin(action, &name);
@@ -380,7 +382,8 @@ fn an_off_alone_presumes_what_it_found() {
 /// Its recordings say that off and on are the other way round, and nothing in either proves the contrary.
 #[test]
 fn a_command_that_does_not_wait_is_doubted() {
-    let (status, control) = (format!("{STATUS}.3"), format!("{CONTROL}.3"));
+    let status = format!("{STATUS}.3");
+    let control = format!("{CONTROL}.3");
     let mut tape = Pdu8::new().tape;
     let recordings = [("off", 2), ("on", 1)].map(|(action, code)| {
         tape.begin(action, "3");
@@ -551,7 +554,8 @@ fn a_plug_number_that_is_written_as_a_value_is_no_order_that_can_be_described() 
     let mut tape = Tape::new(&[]);
     for plug in [3, 5] {
         for (action, code) in [("off", 2), ("on", 1)] {
-            let (status, name) = (format!("{STATUS}.{plug}"), plug.to_string());
+            let status = format!("{STATUS}.{plug}");
+            let name = plug.to_string();
             tape.put(&status, 3 - code);
             tape.begin(action, &name);
             tape.get(&status);

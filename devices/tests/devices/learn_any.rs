@@ -95,7 +95,8 @@ fn recordings() -> Vec<Named> {
         pdu.switch("on", plug);
     }
     let mut tape = Tape::new(&[]);
-    let (object, mut state) = ("1.3.6.1.4.1.99.2.13.0", ["1"; 6]);
+    let object = "1.3.6.1.4.1.99.2.13.0";
+    let mut state = ["1"; 6];
     for (action, code) in [("off", "0"), ("on", "1")] {
         tape.text(object, &state.join(","));
         tape.begin(action, "2");

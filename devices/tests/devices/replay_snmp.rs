@@ -97,7 +97,8 @@ impl Partner {
         };
         let mut datagram = match kind {
             PduKind::GetBulk => {
-                let (first, most) = (u16::try_from(error).unwrap(), u16::try_from(index).unwrap());
+                let first = u16::try_from(error).unwrap();
+                let most = u16::try_from(index).unwrap();
                 self.manager.bulk(self.now, first, most, bindings, &mut random)
             }
             _ => self.manager.request(self.now, kind, bindings, &mut random),
@@ -208,7 +209,8 @@ fn a_request_that_is_sent_again_is_answered_again_and_moves_nothing() {
     assert_eq!(partner.get(3), Ok(Value::Integer(1)));
     assert_eq!(partner.get(3), Ok(Value::Integer(1)));
     assert_eq!(partner.set(3, 2), Ok(Value::Integer(2)));
-    let (plant, now) = (partner.device.plant_mut(), partner.now);
+    let plant = partner.device.plant_mut();
+    let now = partner.now;
     assert!(plant.set(now, "3", Power::On));
     assert_eq!(partner.set(3, 2), Ok(Value::Integer(2)));
     assert_eq!(partner.truth("3"), Some(Power::On), "the retransmission moved the plug");
@@ -300,7 +302,8 @@ struct Turn {
 }
 
 fn turns(transcript: &Transcript) -> Vec<Turn> {
-    let (mut versions, mut turns) = (Vec::new(), Vec::<Turn>::new());
+    let mut versions = Vec::new();
+    let mut turns = Vec::<Turn>::new();
     for (index, event) in transcript.events.iter().enumerate() {
         match &event.kind {
             Kind::Open(details) => {

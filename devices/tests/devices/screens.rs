@@ -246,8 +246,10 @@ fn http_dialogue(guarded: &mut Guarded, dice: &mut Dice, order: &str, plugs: [&s
     for _ in 0..200 {
         let mut requests = String::new();
         for _ in 0..dice.pick(&[1, 1, 2]) {
-            let (plug, other) = (dice.pick(&plugs), dice.pick(&plugs));
-            let (mut line, mut field) = (order.replace("PLUG", plug), "");
+            let plug = dice.pick(&plugs);
+            let other = dice.pick(&plugs);
+            let mut line = order.replace("PLUG", plug);
+            let mut field = "";
             for _ in 0..dice.below(3) {
                 let second = order.replace("PLUG", other);
                 line = match dice.below(10) {
@@ -305,7 +307,8 @@ fn a_web_request_with_anything_unexplained_is_unknown() {
     let shelly = |rest: &str| {
         format!(r#"POST /rpc {{"id":1,"method":"Switch.Set","params":{{"id":0,"on":true{rest}}}}}"#)
     };
-    let (read, root) = ("<RetrievePropertiesEx></RetrievePropertiesEx>", "GET /redfish/v1/".to_owned());
+    let read = "<RetrievePropertiesEx></RetrievePropertiesEx>";
+    let root = "GET /redfish/v1/".to_owned();
     let session = "DELETE /redfish/v1/SessionService/Sessions/1".to_owned();
     for (device, known, unknown) in [
         (

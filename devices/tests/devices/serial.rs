@@ -178,7 +178,8 @@ struct Client {
 
 impl Client {
     fn connect() -> Self {
-        let (offers, asks_for) = (vec![Opt::BINARY, Opt::COM_PORT], vec![Opt::BINARY, Opt::SGA]);
+        let offers = vec![Opt::BINARY, Opt::COM_PORT];
+        let asks_for = vec![Opt::BINARY, Opt::SGA];
         let mut telnet = Telnet::new(Config { offers, asks_for, ..Config::client() });
         let mut terminal = open(PORT_SERVER);
         terminal.device.connect(terminal.now, PORT_SERVER, terminal.peer, None);

@@ -29,7 +29,8 @@ fn snmp(spec: &DeviceSpec) -> Option<&SnmpFace> {
 fn walk(spec: &Arc<DeviceSpec>) -> Vec<(Oid, Option<Value>)> {
     let mut bench = Asker::of(Device::new(Arc::clone(spec), &Credentials::default(), 1));
     let table = &snmp(spec).expect("an SNMP device").table;
-    let (mut from, mut all) = (oid("0.0"), Vec::new());
+    let mut from = oid("0.0");
+    let mut all = Vec::new();
     loop {
         let answer =
             bench.send(Pdu::get_bulk(0, 0, 30, vec![Binding::ask(from.clone())])).expect("an answer");
@@ -96,7 +97,8 @@ fn counts_follow_the_number_of_plugs() {
     }
     // Banks that are lists: the last one grows, and one that has no plug left is gone.
     let banks = |shape: &str| values(&shaped("apc/rpdu", shape).unwrap(), "1.3.6.1.4.1.318.1.1.12.3.5.1.1.6");
-    let (one, two) = (|count| vec![Value::Integer(1); count], |count| vec![Value::Integer(2); count]);
+    let one = |count| vec![Value::Integer(1); count];
+    let two = |count| vec![Value::Integer(2); count];
     assert_eq!(banks("plugs=16"), [one(12), two(4)].concat());
     assert_eq!(banks("plugs=100"), [one(12), two(88)].concat());
     assert_eq!(banks("plugs=9"), one(9));
@@ -135,7 +137,8 @@ fn names_are_told_where_names_stand() {
     // Where a plug is called by a word that the device tells, it is called otherwise now; its numbers stay where they were.
     let spec = shaped("generic/if-mib", "names=nested").unwrap();
     assert_eq!(spec.plant.plugs[1].0, "node111");
-    let (described, alias) = ("1.3.6.1.2.1.2.2.1.2", "1.3.6.1.2.1.31.1.1.1.18");
+    let described = "1.3.6.1.2.1.2.2.1.2";
+    let alias = "1.3.6.1.2.1.31.1.1.1.18";
     assert_eq!(values(&spec, described)[..3], ["Vlan1", "node11", "node111"].map(text));
     assert_eq!(values(&spec, &format!("{alias}.10102")), [text("node111")]);
     let mut bench = Asker::new(spec);
@@ -184,7 +187,8 @@ fn refusals_say_why() {
 
 #[test]
 fn the_empty_shape_is_the_device_as_described() {
-    let (plain, shaped) = (DeviceSpec::load(&folder("apc/rpdu")).unwrap(), shaped("apc/rpdu", "").unwrap());
+    let plain = DeviceSpec::load(&folder("apc/rpdu")).unwrap();
+    let shaped = shaped("apc/rpdu", "").unwrap();
     assert_eq!(format!("{plain:?}"), format!("{shaped:?}"));
     let catalogue = Shape::catalogue(&folder("apc/rpdu")).unwrap();
     let written: Vec<String> = catalogue.iter().map(Shape::to_string).collect();

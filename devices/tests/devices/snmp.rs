@@ -349,7 +349,8 @@ source = "this test"
         claims.map(|claim| (claim.plug, claim.power)).collect::<Vec<_>>()
     };
     let claim = |plug: &str, power| (plug.to_owned(), power);
-    let (on, off) = (Some(Power::On), Some(Power::Off));
+    let on = Some(Power::On);
+    let off = Some(Power::Off);
     let ask = |objects: Vec<Oid>| {
         move |bench: &mut Asker| {
             bench.ask(PduKind::Get, &objects);

@@ -228,7 +228,8 @@ fn of_answers_that_end_early_or_go_on() {
         answer.bindings.into_iter().map(|binding| (binding.object, binding.value)).collect::<Vec<_>>()
     };
     let asked = [at(NAMES, 1), at(STATUS, 1), at(STATUS, 2)];
-    let (name, one) = (|text| (at(NAMES, 1), Value::text(text)), Value::Integer(1));
+    let name = |text| (at(NAMES, 1), Value::text(text));
+    let one = Value::Integer(1);
     assert_eq!(bindings("short(0)", &asked), []);
     assert_eq!(bindings("short(2)", &asked), [name("Ou"), (at(STATUS, 1), one.clone())]);
     assert_eq!(bindings("short(9)", &asked).len(), 3);
@@ -286,7 +287,8 @@ fn of_claims() {
         let all = claimed(string_device("{ count = 3 }", fault), "1.3.6.1.4.1.17420.1.2.9.1.13.0");
         all.into_iter().map(|(_, power)| power).collect::<Vec<_>>()
     };
-    let (on, off) = (Some(Power::On), Some(Power::Off));
+    let on = Some(Power::On);
+    let off = Some(Power::Off);
     assert_eq!(powers("value(0)"), [off, off, off]);
     assert_eq!(powers("value(10)"), [None, None, None]);
     assert_eq!(powers("longer(1)"), [on, on, None]);
@@ -346,7 +348,8 @@ impl Asker3 {
         let mut device = Device::new(pdu("", STATES), &Credentials::default(), 1);
         device.set_faults(Fault::parse_all(fault).unwrap());
         let secret = || Secret::from("fencelab");
-        let (auth, privacy) = ((AuthProtocol::Sha1, secret()), (PrivProtocol::Aes128, secret()));
+        let auth = (AuthProtocol::Sha1, secret());
+        let privacy = (PrivProtocol::Aes128, secret());
         let user = Some(User::new("lab", Some(auth), Some(privacy)));
         let config = Config {
             version: Version::V3,

@@ -152,8 +152,9 @@ fn a_slow_device_slows_no_other() {
         Served::start(device, 0, SocketAddr::from((LOOPBACK, 0))).unwrap()
     };
     // If the others had to wait for the stalled one, they would run into the guard against hangs.
-    let (stalled, slow, quick) =
-        (start("delay(3600s)@from-device"), start("delay(1s)@from-device"), start(""));
+    let stalled = start("delay(3600s)@from-device");
+    let slow = start("delay(1s)@from-device");
+    let quick = start("");
 
     let socket = UdpSocket::bind(SocketAddr::from((LOOPBACK, 0))).unwrap();
     socket.send_to(&request(1, PduKind::Get, SYS_OBJECT_ID), stalled.address).unwrap();

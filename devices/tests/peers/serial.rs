@@ -54,7 +54,8 @@ fn leave(mut session: PtySession) {
 
 #[test]
 fn a_person_at_picocom_leaves_and_comes_back() {
-    let (runtime, device) = (runtime(), device());
+    let runtime = runtime();
+    let device = device();
     let _inside = runtime.enter();
     let pty = Pty::share(&device, SERIAL).unwrap();
     let mut first = picocom(&pty, "9600");
@@ -93,7 +94,8 @@ fn a_person_at_picocom_leaves_and_comes_back() {
 
 #[test]
 fn socat_writes_and_reads() {
-    let (runtime, device) = (runtime(), device());
+    let runtime = runtime();
+    let device = device();
     let _inside = runtime.enter();
     let pty = Pty::share(&device, SERIAL).unwrap();
     let mut socat = Command::new("socat")
@@ -105,7 +107,8 @@ fn socat_writes_and_reads() {
         .expect("Debian's package socat has it");
     socat.stdin.as_mut().unwrap().write_all(b"\rlab\rfencelab\roff 1\rstatus 1\r").unwrap();
     // The input stays open until the answer is there, because socat ends soon after its input.
-    let (mut heard, mut byte) = (Vec::new(), [0]);
+    let mut heard = Vec::new();
+    let mut byte = [0];
     while !heard.ends_with(b"off 1\r\nok\r\n> status 1\r\n1 is OFF\r\n> ") {
         let read = socat.stdout.as_mut().unwrap().read_exact(&mut byte);
         read.unwrap_or_else(|error| panic!("{error} after {}", heard.escape_ascii()));
@@ -149,7 +152,8 @@ const SAID: &str = "b'off 4\\r\\nok\\r\\n> '\nb'quit\\r\\nbye\\r\\nACME\\r\\nlog
 
 #[test]
 fn pyserial_at_a_port() {
-    let (runtime, device) = (runtime(), device());
+    let runtime = runtime();
+    let device = device();
     let _inside = runtime.enter();
     let pty = Pty::share(&device, SERIAL).unwrap();
     for _ in 0..2 {
@@ -160,7 +164,8 @@ fn pyserial_at_a_port() {
 
 #[test]
 fn pyserial_at_a_port_server() {
-    let (runtime, device) = (runtime(), device());
+    let runtime = runtime();
+    let device = device();
     let _inside = runtime.enter();
     let served = Served::share(&device, PORT_SERVER, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     let place = format!("rfc2217://{}", served.address);

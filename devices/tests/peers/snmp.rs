@@ -218,7 +218,8 @@ END
 #[test]
 fn refusals_are_in_the_usual_words() {
     let bench = Bench::new();
-    let (state, command) = (format!("{STATUS}.4"), format!("{COMMAND}.4"));
+    let state = format!("{STATUS}.4");
+    let command = format!("{COMMAND}.4");
     fails(bench.run("snmpget", &["-v", "1", "-c", "wrong"], &["-t1", "-r0", &state]), "Timeout");
     fails(bench.run("snmpget", V1, &[&format!("{STATUS}.99")]), "noSuchName");
     says(bench.run("snmpget", V2, &[&format!("{STATUS}.99")]), "No Such Instance");

@@ -70,7 +70,8 @@ pub fn run(to: &str, node: &str) -> io::Result<()> {
             std::thread::spawn(move || io::stdin().lines().for_each(|line| hear(&line.unwrap_or_default())))
         }
         Some((socket, _)) => {
-            let (socket, mut buffer) = (socket.try_clone()?, [0; 64]);
+            let socket = socket.try_clone()?;
+            let mut buffer = [0; 64];
             std::thread::spawn(move || {
                 loop {
                     let length = socket.recv(&mut buffer).unwrap_or_default();

@@ -92,7 +92,8 @@ impl Access {
             if case.login == Login::WrongPassword { "Zq-not-the-one".to_owned() } else { login.password };
         let account = Account { user: login.user, password };
         // The guard has to read what the agent sends, also with a wrong login.
-        let (mut known, given) = (device.clone(), account.as_told(case.login));
+        let mut known = device.clone();
+        let given = account.as_told(case.login);
         for (key, value) in
             [("user", &given.user), ("password", &given.password), ("community", &given.password)]
         {
@@ -153,7 +154,8 @@ impl Access {
         permit: Permit,
         stop: &Stop,
     ) -> Result<Called, Error> {
-        let (device, subject) = (&outlet.device, self.own_agent(&outlet.device)?);
+        let device = &outlet.device;
+        let subject = self.own_agent(&outlet.device)?;
         let mut options = options(device, &subject);
         // The agent asks until the plug has moved, so it need not wait first.
         options.entry("power_wait".to_owned()).or_insert("0".to_owned());
@@ -241,7 +243,8 @@ fn check_name(list: &str, id: &str, wanted: &str) -> Result<(), String> {
 
 fn check_serial(node: &Node, device: &RealDevice, mut texts: Vec<String>) -> Result<(), Error> {
     let reports = |serial: &&String| texts.iter().any(|text| has_word(text, serial));
-    let (name, target) = (&device.name, &device.target);
+    let name = &device.name;
+    let target = &device.target;
     if let Some(serial) = node.protected_serials.iter().filter(|_| !node.allow.is_empty()).find(reports) {
         return Err(Error::Refused(format!(
             "{name} at {target} reports the protected serial number {serial}; check its address"
@@ -266,7 +269,8 @@ fn check_serial(node: &Node, device: &RealDevice, mut texts: Vec<String>) -> Res
 
 /// Returns whether a word is in a text, and not only as a part of a longer one.
 fn has_word(text: &str, word: &str) -> bool {
-    let (text, word) = (text.to_uppercase(), word.trim().to_uppercase());
+    let text = text.to_uppercase();
+    let word = word.trim().to_uppercase();
     let goes_on = |c: char| c.is_alphanumeric() || "-_".contains(c);
     !word.is_empty()
         && text

@@ -41,7 +41,8 @@ impl Interlock {
         for outlet in &node.outlets {
             let journal = Journal::read(store, &outlet.key())?;
             if let Some(other) = journal.unfinished.as_ref().filter(|other| other.node != node.name) {
-                let (name, file) = (&other.node, other.lab.display());
+                let name = &other.node;
+                let file = other.lab.display();
                 return Err(Error::Refused(format!(
                     "{outlet} is still reserved for {name}; run `fencelab lab restore {name} --lab {file}`"
                 )));
@@ -90,7 +91,8 @@ impl Interlock {
 
     /// Returns when the limits allow an order for an outlet.
     pub(crate) fn allowed_at(&self, outlet: usize, power: Power) -> f64 {
-        let (journal, limits) = (&self.journals[outlet], self.node.limits);
+        let journal = &self.journals[outlet];
+        let limits = self.node.limits;
         match (power, journal.off_since) {
             (Power::On, since) => since.map_or(0.0, |since| since + limits.off_at_least),
             (Power::Off, None) => journal.next_cycle(limits.cycles_per_hour),

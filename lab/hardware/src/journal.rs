@@ -70,7 +70,9 @@ impl Journal {
         command: Command,
         is_restoring: bool,
     ) -> Result<(), String> {
-        let (now, limits, timing) = (clock::now(), node.limits, outlet.device.spec.plant.timing);
+        let now = clock::now();
+        let limits = node.limits;
+        let timing = outlet.device.spec.plant.timing;
         let needs = match command {
             Command::On | Command::Cancel => Action::On,
             Command::Off | Command::SoftOff => Action::Off,

@@ -80,8 +80,8 @@ impl Machine {
         machines: &mut [Self],
         devices: &[Arc<DeviceSpec>],
     ) -> Result<BTreeMap<usize, BTreeMap<usize, String>>, Error> {
-        let (mut names, mut taken) =
-            (BTreeMap::<_, BTreeMap<_, _>>::new(), std::collections::BTreeSet::new());
+        let mut names = BTreeMap::<_, BTreeMap<_, _>>::new();
+        let mut taken = std::collections::BTreeSet::new();
         for machine in machines {
             let title = machine.title();
             let wrong = |what: String| Error::Input(format!("{title}: {what}"));

@@ -214,7 +214,9 @@ impl TestPlan {
         if !others.is_empty() {
             let _ = writeln!(text, "       the lab switches {} off until the end", names(&others));
         }
-        let (mut power, mut cycles, mut runs) = (Power::On, 0, 0);
+        let mut power = Power::On;
+        let mut cycles = 0;
+        let mut runs = 0;
         for case in self.schedule.runs() {
             if case.power != power && !node.allow.is_empty() {
                 let _ = writeln!(text, "       the lab switches the node {}", case.power);
@@ -232,7 +234,8 @@ impl TestPlan {
         let end = node.afterwards.map_or("restores the state that it found".to_owned(), |power| {
             format!("leaves the node {power}")
         });
-        let (limits, used) = (node.limits, Journal::read(store, &first.key())?.recent_cycles());
+        let limits = node.limits;
+        let used = Journal::read(store, &first.key())?.recent_cycles();
         let minutes =
             (cycles as f64 * (limits.off_at_least + 2.0 * limits.rest + 3.0) + f64::from(runs) * 3.0) / 60.0;
         let _ = writeln!(

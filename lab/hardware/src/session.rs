@@ -145,7 +145,8 @@ impl<'a> Session<'a> {
         let plugs: Vec<usize> = outlets.iter().map(|outlet| self.node.outlets[*outlet].index).collect();
         let outlet_of: std::collections::BTreeMap<usize, usize> =
             plugs.iter().copied().zip(outlets.iter().copied()).collect();
-        let (interlock, seen) = (Arc::clone(&self.interlock), Arc::clone(&self.watch.seen));
+        let interlock = Arc::clone(&self.interlock);
+        let seen = Arc::clone(&self.watch.seen);
         let status = Arc::clone(&self.status);
         let decide = move |orders: &[(usize, _)]| {
             let orders: Vec<_> = orders.iter().map(|(plug, command)| (outlet_of[plug], *command)).collect();
@@ -223,7 +224,8 @@ impl<'a> Session<'a> {
             return Ok(());
         }
         if power == Power::Off && !self.node.allow.contains(&Action::Off) {
-            let (outlet, file) = (&self.node.outlets[index], self.node.file.display());
+            let outlet = &self.node.outlets[index];
+            let file = self.node.file.display();
             return Err(Error::Refused(format!(
                 "{outlet} is not switched off, because {file} protects an outlet of the node or cannot be read"
             )));
@@ -263,14 +265,16 @@ impl<'a> Session<'a> {
                 )));
             }
         }
-        let (power, since) = (self.node.power(&states), clock::now());
+        let power = self.node.power(&states);
+        let since = clock::now();
         self.confirm(power, since, stop).map(|()| (power, since))
     }
 
     /// Waits until the witnesses prove a state for some time after `since`. A node that is on must also send beats.
     fn confirm(&self, power: Power, since: f64, stop: &Stop) -> Result<(), Error> {
         self.watch.failure.clone().map_or(Ok(()), Err)?;
-        let (name, limits) = (&self.node.name, self.node.limits);
+        let name = &self.node.name;
+        let limits = self.node.limits;
         let patience = if power == Power::On { limits.up_within } else { limits.off_within };
         let is_proven = self.watch.wait(patience, stop, |seen| {
             let is_up = seen.evidence.beats().next_back().is_some_and(|(at, _)| at > since);

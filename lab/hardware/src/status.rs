@@ -115,8 +115,10 @@ impl Status {
     /// Writes the status twice a second, for as long as the node is watched. Returns it, for the caller to keep up to date.
     pub(crate) fn publish(self, node: &Node, watch: &mut Watch, store: &Store) -> Arc<Mutex<Self>> {
         let status = Arc::new(Mutex::new(self));
-        let (own, store, name, valid) =
-            (Arc::clone(&status), store.clone(), format!("{}.status", node.key()), watch.valid);
+        let own = Arc::clone(&status);
+        let store = store.clone();
+        let name = format!("{}.status", node.key());
+        let valid = watch.valid;
         watch.repeat(0.5, move |seen, _| {
             let status = lock(&own).clone();
             let status = status.with_witnesses(&lock(seen), valid);
@@ -128,7 +130,8 @@ impl Status {
 
     /// Asks the devices about the outlets, and with `verifies` about their identities.
     fn ask(node: &Node, access: &Access, verifies: bool, stop: &Stop) -> Self {
-        let (mut status, mut states) = (Self::new(node), Vec::new());
+        let mut status = Self::new(node);
+        let mut states = Vec::new();
         for (outlet, plug) in node.outlets.iter().zip(&mut status.plugs) {
             if outlet.is_feed() || node.is_fed(&states) {
                 let verified = if verifies { access.verify(node, outlet, stop) } else { Ok(()) };
@@ -156,7 +159,9 @@ pub fn check(node: &Arc<Node>, access: &Arc<Access>, store: &Store) -> Result<St
     let Some(_wanted) = store.try_lock(&format!("{}.wanted", node.key()))? else {
         return Ok(Status::read(node, store));
     };
-    let (watch, stop, start) = (Watch::start(node, access, store, BRISK)?, Stop::default(), clock::now());
+    let watch = Watch::start(node, access, store, BRISK)?;
+    let stop = Stop::default();
+    let start = clock::now();
     let status = Status::ask(node, access, true, &stop);
     let states: Vec<_> = status.plugs.iter().map(|plug| plug.power).collect();
     let expected = node.power(&states);
@@ -214,7 +219,8 @@ pub fn keep_watching(
         } else if watching.is_none() {
             let watch = watching.insert(Watch::start(node, access, store, IDLE)?);
             let status = Status::new(node).publish(node, watch, store);
-            let (node, access) = (Arc::clone(node), Arc::clone(access));
+            let node = Arc::clone(node);
+            let access = Arc::clone(access);
             watch.repeat(IDLE, move |_, stop| {
                 let asked = Status::ask(&node, &access, false, stop);
                 *lock(&status) = asked;

@@ -99,7 +99,8 @@ impl Watch {
         if let Some(bmc) = node.reader.clone() {
             let access = Arc::clone(access);
             watch.repeat(period, move |seen, stop| {
-                let (asked, power) = (clock::now(), access.status(&bmc, stop));
+                let asked = clock::now();
+                let power = access.status(&bmc, stop);
                 let has_failed = power.is_err();
                 if !has_failed {
                     lock(seen).bmc_answered_at = Some(clock::now());
@@ -112,7 +113,8 @@ impl Watch {
         if node.reader.is_some() && node.load.is_none() {
             // The thread above may wait for an answer for a long time.
             watch.repeat(period, |seen, _| {
-                let (mut seen, now) = (lock(seen), clock::now());
+                let mut seen = lock(seen);
+                let now = clock::now();
                 if seen.are_feeds_off && seen.bmc_answered_at.is_some_and(|at| now > at + BMC_SILENCE) {
                     seen.evidence.add(now, Sign::SilentBmc);
                 }
@@ -123,7 +125,8 @@ impl Watch {
 
     /// Runs `work` in a thread, with pauses of `period` seconds, until the watch ends.
     pub(crate) fn repeat(&mut self, period: f64, mut work: impl FnMut(&Mutex<Seen>, &Stop) + Send + 'static) {
-        let (seen, stop) = (Arc::clone(&self.seen), self.stop.clone());
+        let seen = Arc::clone(&self.seen);
+        let stop = self.stop.clone();
         self.threads.push(std::thread::spawn(move || {
             while !stop.is_asked() {
                 work(&seen, &stop);

@@ -19,7 +19,8 @@ pub(super) fn is_excused(finding: &Finding) -> bool {
 pub(crate) fn excuse_what_is_not_worse(baseline: &Outcome, outcome: &mut Outcome) -> bool {
     let key = |finding: &Finding| (finding.id.clone(), finding.replay.clone());
     let comparer = Comparer::new(baseline, outcome);
-    let (mut known, mut open) = (BTreeSet::new(), 0);
+    let mut known = BTreeSet::new();
+    let mut open = 0;
     let mut is_worse =
         outcome.report.cells.iter().any(|cell| cell.verdict == Verdict::Fail && cell.findings.is_empty());
     for finding in outcome.report.findings().into_iter().filter(|finding| finding.expected.is_none()) {

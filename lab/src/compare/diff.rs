@@ -276,7 +276,8 @@ pub(crate) fn compare<'a>(old: &'a Outcome, new: &'a Outcome) -> Comparison<'a> 
     let mut entries: Vec<Entry<'a>> = of_new.chain(of_old).collect();
     entries.sort_by_key(|entry| (entry.status, entry.finding.class));
 
-    let (old, new) = (&old.report, &new.report);
+    let old = &old.report;
+    let new = &new.report;
     let known: BTreeSet<String> =
         old.troubles.iter().chain(&old.not_observed).map(|it| essence(it)).collect();
     let is_new =

@@ -54,7 +54,8 @@ pub(crate) fn read(path: &Path, shape: &Shape) -> Result<Vec<Lines>, Failure> {
             continue;
         }
         let (key, value) = line.split_once('=').ok_or_else(|| wrong(index + 1, "there is no `=`"))?;
-        let (key, value) = (key.trim_end().to_lowercase(), unquoted(value.trim_start()));
+        let key = key.trim_end().to_lowercase();
+        let value = unquoted(value.trim_start());
         let key = key.as_str();
         if !shape.keys.contains(&key) {
             return Err(wrong(index + 1, "this key is not known"));

@@ -38,7 +38,8 @@ fn login(
     identity: Option<String>,
     prompt: Option<String>,
 ) -> Option<Login> {
-    let (password, identity) = (password.map(Secret::from), identity.map(PathBuf::from));
+    let password = password.map(Secret::from);
+    let identity = identity.map(PathBuf::from);
     let is_some = password.is_some() || identity.is_some() || prompt.is_some();
     is_some.then_some(Login { user, password, identity, prompt })
 }

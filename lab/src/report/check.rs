@@ -58,7 +58,8 @@ pub(crate) fn html(source: &str, report: &Report) -> String {
 }
 
 fn card(finding: &Finding) -> Markup {
-    let (look, fix) = (look(finding.severity), &finding.fix);
+    let look = look(finding.severity);
+    let fix = &finding.fix;
     html! {
         details.card.(look) open {
             summary { span.pill.(look) { (finding.severity.name()) } h3 { (finding.kind.name()) } }
@@ -79,7 +80,8 @@ fn route_height(devices: usize) -> usize {
 fn drawing(report: &Report) -> Markup {
     let routes = report.nodes.iter().map(|node| node.routes.len()).max().unwrap_or(0);
     let longest = report.nodes.iter().filter_map(|node| node.worst_seconds).max().unwrap_or(0).max(1);
-    let (mut rows, mut top) = (Vec::new(), 0);
+    let mut rows = Vec::new();
+    let mut top = 0;
     for node in &report.nodes {
         rows.push((node, top));
         let devices = node.routes.iter().map(|route| route.devices.len()).max().unwrap_or(1);

@@ -119,7 +119,8 @@ mod tests {
 
     #[test]
     fn what_was_taken_for_off_is_named() {
-        let (error, silence) = (blind("where the device answers with an error"), blind(SILENCE));
+        let error = blind("where the device answers with an error");
+        let silence = blind(SILENCE);
         assert_eq!(
             sentence(&[&error, &silence]).unwrap(),
             "2 findings, all of them: fence_mine takes no answer or an error for \"off\""
@@ -132,8 +133,8 @@ mod tests {
 
     #[test]
     fn no_more_is_said_than_each_finding_shows() {
-        let (error, healthy) =
-            (blind("where the device answers with an error"), blind("on a healthy device"));
+        let error = blind("where the device answers with an error");
+        let healthy = blind("on a healthy device");
         assert_eq!(
             sentence(&[&error, &healthy]).unwrap(),
             "2 findings, all of them: fence_mine reports \"off\" although the device never said it, for example after an error"
@@ -142,7 +143,8 @@ mod tests {
 
     #[test]
     fn where_the_device_said_off_the_agent_took_nothing_for_it() {
-        let (one, other) = (sample::finding(8), sample::finding(8));
+        let one = sample::finding(8);
+        let other = sample::finding(8);
         assert_eq!(
             sentence(&[&one, &other]).unwrap(),
             "2 findings, all of them lies of `off` where the device tells what is not so"

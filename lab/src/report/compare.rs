@@ -39,7 +39,9 @@ fn changes(comparison: &Comparison, width: Option<u16>, pen: Pen) -> String {
     let mut table = TextTable::new(["", "agent", "device", "action", "property", "class", "condition"])
         .may_drop(&["class", "device", "agent"]);
     for Entry { status, finding, .. } in &shown {
-        let (agent, action, class) = (name(&finding.agent), finding.action.name(), finding.class.name());
+        let agent = name(&finding.agent);
+        let action = finding.action.name();
+        let class = finding.class.name();
         table.add_row(
             [status.word(), &agent, &finding.device, action, &finding.check, class, &finding.condition]
                 .map(harmless),

@@ -122,7 +122,9 @@ pub(crate) fn parse(bytes: &[u8], name: &str) -> anyhow::Result<Outcome> {
         );
     }
     let file = file.map_err(|error| {
-        let (line, column, words) = (error.line(), error.column(), error.to_string());
+        let line = error.line();
+        let column = error.column();
+        let words = error.to_string();
         let words = words.split(" at line ").next().unwrap_or_default();
         anyhow!(
             "{name}:{line}:{column}: {words}; give a report that `--json` of `test` or `hunt` has written"

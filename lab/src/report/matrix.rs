@@ -79,7 +79,8 @@ impl<'a> Anchors<'a> {
 
 /// Renders the table with its legend. With more than one row, it has a filter and a summary.
 pub(super) fn render(outcome: &Outcome, anchors: &Anchors<'_>) -> Markup {
-    let (columns, rows) = (outcome.columns(), outcome.rows());
+    let columns = outcome.columns();
+    let rows = outcome.rows();
     html! {
         h2 { "Properties by agent and device" }
         @if rows.len() > 1 {

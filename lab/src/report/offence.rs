@@ -29,7 +29,8 @@ impl Bytes {
     pub(crate) fn new(of: &'static str, bytes: &[u8], marked: Range<usize>) -> Self {
         let hex: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
         // Three characters for each byte but the last.
-        let (from, to) = (marked.start.min(bytes.len()), marked.end.min(bytes.len()));
+        let from = marked.start.min(bytes.len());
+        let to = marked.end.min(bytes.len());
         let mark = if from < to { from * 3..to * 3 - 1 } else { 0..0 };
         Self { of, hex: hex.join(" "), mark }
     }

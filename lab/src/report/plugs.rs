@@ -11,7 +11,8 @@ use super::marked::is_untrue;
 
 /// Numbers in names count as numbers: 1, 2, 10.
 pub(crate) fn natural(a: &str, b: &str) -> Ordering {
-    let (mut left, mut right) = (parts(a), parts(b));
+    let mut left = parts(a);
+    let mut right = parts(b);
     loop {
         let order = match (left.next(), right.next()) {
             (None, None) => return a.cmp(b),

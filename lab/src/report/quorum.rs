@@ -57,7 +57,8 @@ struct Row {
 }
 
 fn rows(rules: &Rules, cluster: &Cluster<'_>) -> Vec<Row> {
-    let (mut rows, has_split_brain) = (Vec::new(), cluster.has_split_brain());
+    let mut rows = Vec::new();
+    let has_split_brain = cluster.has_split_brain();
     for ring in cluster.rings() {
         for (nodes, decision) in cluster.decisions(&ring) {
             let (verdict, colour) = match decision.is_quorate() {
@@ -120,7 +121,9 @@ pub(crate) fn picture(rules: &Rules, stages: &[Stage<'_>]) -> String {
     let column = CELL.max(16 + 9 * rules.votes.keys().last().map_or(0, |id| id.to_string().len()));
     let x =
         |id: Option<&u32>| column * (1 + rules.votes.keys().take_while(|other| Some(*other) != id).count());
-    let (mut drawn, mut y, width) = (Vec::new(), 0, x(None) + 640);
+    let mut drawn = Vec::new();
+    let mut y = 0;
+    let width = x(None) + 640;
     for (step, cluster) in stages.iter().flat_map(Stage::alternatives) {
         y += CELL;
         drawn.push(html! {

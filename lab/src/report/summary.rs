@@ -130,7 +130,8 @@ mod tests {
         let check = Property::NoFalseOff.name();
         report.cells = vec![sample::cell(Suite::Properties, check, findings.collect())];
         groups::name(&mut report);
-        let (started, command) = (String::from("2026-12-19T00:00:00Z"), String::from("fencelab hunt"));
+        let started = String::from("2026-12-19T00:00:00Z");
+        let command = String::from("fencelab hunt");
         Outcome {
             verb: "hunt",
             by: String::new(),

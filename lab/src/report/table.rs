@@ -15,7 +15,8 @@ const TOGETHER: char = '\u{a0}';
 
 /// A row for each agent on each device that has findings, if the run had several; with `verbose`, all rows.
 pub(crate) fn render(outcome: &Outcome, verbose: bool, width: Option<u16>, pen: Pen) -> String {
-    let (columns, mut rows) = (outcome.columns(), outcome.rows());
+    let columns = outcome.columns();
+    let mut rows = outcome.rows();
     let are_several = rows.len() > 1;
     rows.retain(|row| verbose || (are_several && row.squares.iter().any(|square| square.found > 0)));
     let mut table = TextTable::new(["device", "agent", "findings", "held"]).may_drop(&["held"]);

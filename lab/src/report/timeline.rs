@@ -43,7 +43,8 @@ impl Scale {
 
 /// The drawing for one finding.
 pub(super) fn render(finding: &Finding) -> Markup {
-    let (started, ended) = (finding.truth.started.as_secs_f64(), finding.truth.ended.as_secs_f64());
+    let started = finding.truth.started.as_secs_f64();
+    let ended = finding.truth.ended.as_secs_f64();
     let last = finding.truth.changes.iter().map(|change| change.at.as_secs_f64()).fold(ended, f64::max);
     let witnesses = finding.truth.witnessed.as_ref().map_or(&[][..], |witnessed| &witnessed.witnesses);
     let last = witnesses.iter().flat_map(testified).map(|(at, _)| at).fold(last, f64::max);
@@ -100,7 +101,8 @@ fn label_x(x: f64) -> f64 {
 
 /// The drawing of the last seconds, for the live page.
 pub(super) fn recent(lanes: &[Testimony], span: f64) -> Markup {
-    let (scale, bottom) = (Scale { end: span }, CLOSE * lanes.len() as f64);
+    let scale = Scale { end: span };
+    let bottom = CLOSE * lanes.len() as f64;
     let words: Vec<String> = lanes.iter().map(ToString::to_string).collect();
     html! {
         @if !lanes.is_empty() {
@@ -120,7 +122,8 @@ fn band(name: &str, states: &[(f64, Option<Power>)], y: f64, scale: &Scale) -> M
     html! {
         text.name x="4" y=(middle) { (name) }
         @for ((from, power), to) in states.iter().zip(ends).filter(|((from, _), to)| to > from) {
-            @let (x, word) = (scale.x(*from), state(*power));
+            @let x = scale.x(*from);
+            @let word = state(*power);
             @let width = (scale.x(to) - x).max(1.0);
             @let edge = if *power == Some(Power::Off) { 0.75 } else { 0.0 };
             rect.(word) x=(number(x + edge)) y=(number(y + edge)) width=(number((width - 2.0 * edge).max(0.5))) height=(LANE - 2.0 * edge) rx="3" {}

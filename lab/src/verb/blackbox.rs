@@ -59,7 +59,8 @@ pub(crate) fn run(args: &BlackboxArgs) -> Result<Exit, Failure> {
             "no flight recorder was found; a program removes its ring when it ends well",
         ));
     }
-    let (mut records, mut exit) = (Vec::new(), Exit::Success);
+    let mut records = Vec::new();
+    let mut exit = Exit::Success;
     for file in &files {
         let dump = fencelab_blackbox::read(file).unwrap_or_else(|error| {
             tell(format!("{}: {error}", file.display()));
@@ -82,9 +83,12 @@ pub(crate) fn run(args: &BlackboxArgs) -> Result<Exit, Failure> {
     records.retain(|(_, record)| {
         Some(record.at) >= since && PRIORITIES[record.priority..].contains(&args.level.as_str())
     });
-    let (mut out, zone) = (output::stdout(), TimeZone::system());
+    let mut out = output::stdout();
+    let zone = TimeZone::system();
     let printed = records.into_iter().try_for_each(|(file, Record { at, priority, function, line, tags, message })| {
-        let (at, priority, file) = (Timestamp::try_from(UNIX_EPOCH + at).unwrap_or_default(), PRIORITIES[priority], file.to_string());
+        let at = Timestamp::try_from(UNIX_EPOCH + at).unwrap_or_default();
+        let priority = PRIORITIES[priority];
+        let file = file.to_string();
         if args.json {
             return writeln!(out, "{}", serde_json::json!({"file": file, "at": at, "priority": priority, "function": function, "line": line, "tags": tags, "message": message}));
         }

@@ -245,7 +245,8 @@ fn start(args: &EmulateArgs, specs: &[Arc<DeviceSpec>]) -> Result<(Sockets, Vec<
         devices.push(device);
     }
 
-    let (mut sockets, mut emulated) = (Sockets::default(), Vec::new());
+    let mut sockets = Sockets::default();
+    let mut emulated = Vec::new();
     let (shared, in_rack) = match args.share_port {
         Some(what) => {
             let face = shared_face(specs, what)?;

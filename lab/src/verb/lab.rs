@@ -155,7 +155,8 @@ pub(crate) fn run(args: LabArgs) -> Result<Exit, Failure> {
 }
 
 fn check(args: &NodeArgs) -> Result<Exit, Failure> {
-    let ((nodes, store), access) = (args.open()?, Access::new()?);
+    let (nodes, store) = args.open()?;
+    let access = Access::new()?;
     let mut exit = Exit::Success;
     for node in &nodes {
         let status = fencelab_hardware::check(node, &access, &store)?;
@@ -186,7 +187,8 @@ fn lines(status: &Status) -> Vec<String> {
 }
 
 fn serve(args: &NodeArgs, address: control::Address) -> Result<Exit, Failure> {
-    let ((nodes, store), access) = (args.open()?, Access::new()?);
+    let (nodes, store) = args.open()?;
+    let access = Access::new()?;
     let stop = Stop::default();
     // The runtime of `access` must not end inside another runtime, so `access` outlives this one.
     signals::runtime()?.block_on(async {
@@ -196,7 +198,9 @@ fn serve(args: &NodeArgs, address: control::Address) -> Result<Exit, Failure> {
         output::line(serde_json::json!({"control": format!("http://{bound}")}))?;
         let mut watchers = tokio::task::JoinSet::new();
         for node in nodes {
-            let (access, store, stop) = (Arc::clone(&access), store.clone(), stop.clone());
+            let access = Arc::clone(&access);
+            let store = store.clone();
+            let stop = stop.clone();
             watchers.spawn_blocking(move || fencelab_hardware::keep_watching(&node, &access, &store, &stop));
         }
         let ended = tokio::select! {

@@ -59,7 +59,9 @@ pub(crate) fn run(args: LearnArgs) -> Result<Exit, Failure> {
     for hint in sort(&mut named) {
         tell(hint);
     }
-    let (vendor, model, firmware) = (args.vendor.clone(), args.model.clone(), args.firmware.clone());
+    let vendor = args.vendor.clone();
+    let model = args.model.clone();
+    let firmware = args.firmware.clone();
     let learned = learn::learn(&named, &Options { vendor, model, firmware })
         .map_err(|error| Failure::new(Exit::Input, with_commands(&error, &named)))?;
     learned

@@ -73,7 +73,8 @@ fn write_pages(command: &Command, dir: &Path) -> io::Result<()> {
 /// A line such as `Examples:` starts a section. Indented lines keep their form, and others are filled.
 fn sections(text: &str) -> Roff {
     let mut roff = Roff::new();
-    let (mut has_section, mut is_indented) = (false, false);
+    let mut has_section = false;
+    let mut is_indented = false;
     for line in text.lines() {
         if let Some(title) = line.strip_suffix(':').filter(|_| !line.starts_with(' ')) {
             if std::mem::take(&mut is_indented) {

@@ -129,7 +129,9 @@ pub(crate) fn run(args: &OcfArgs) -> Result<Exit, Failure> {
             Exit::Findings
         });
     }
-    let (stop, bar, jobs) = (Stop::default(), ProgressBar::new_spinner(), usize::from(args.jobs));
+    let stop = Stop::default();
+    let bar = ProgressBar::new_spinner();
+    let jobs = usize::from(args.jobs);
     signals::ask_to_stop(stop.clone())?;
     let progress = || {
         bar.inc(1);

@@ -61,7 +61,8 @@ pub(crate) fn run(args: &QuorumArgs) -> Result<Exit, Failure> {
         }
         Ok(outcomes.clone())
     };
-    let (reached, stop) = (take(args.steps.read(&setup.rules).or_exit(Exit::Usage)?)?, Stop::default());
+    let reached = take(args.steps.read(&setup.rules).or_exit(Exit::Usage)?)?;
+    let stop = Stop::default();
     if args.search {
         signals::ask_to_stop(stop.clone())?;
         let count = sequences(&setup);

@@ -64,7 +64,8 @@ pub(crate) fn run(args: ShowArgs) -> Result<Exit, Failure> {
     }
     let reader =
         input::events(&args.file).map_err(|failure| explain_report(&args.file).unwrap_or(failure))?;
-    let (mut text, mut describe) = (header(pen, reader.header()), dialogue::describer());
+    let mut text = header(pen, reader.header());
+    let mut describe = dialogue::describer();
     for event in reader {
         text += &one(pen, &describe(&event.or_exit(Exit::Input)?));
         if text.len() > PORTION {

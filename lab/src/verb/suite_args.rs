@@ -141,7 +141,8 @@ impl SearchArgs {
         std::fs::create_dir(&trial)
             .and_then(|()| std::fs::remove_dir(&trial))
             .map_err(|error| {
-                let (folder, parent) = (folder.display(), parent.display());
+                let folder = folder.display();
+                let parent = parent.display();
                 anyhow!(
                     "cannot save findings in {folder}: {parent}: {error}; name another folder by --findings"
                 )

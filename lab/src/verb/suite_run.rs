@@ -42,7 +42,8 @@ pub(crate) fn play(
     let mut outcome = outcome(report);
     let mut is_undecided = false;
     let comparison = baseline.map(|baseline| {
-        let (width, pen) = (terminal::width(), Pen::stdout(reports.color));
+        let width = terminal::width();
+        let pen = Pen::stdout(reports.color);
         let text = report::compare::with_baseline(&compare(&baseline, &outcome), width, pen);
         is_undecided = excuse_what_is_not_worse(&baseline, &mut outcome);
         text
@@ -147,7 +148,8 @@ impl Watcher for Screen {
         };
         let cases = cases.map(|cases| format!("; the search has {}", report::counted_cases(cases)));
         let takes = takes.map(|takes| format!("; takes up to about {}", spelled(takes)));
-        let (cases, takes) = (cases.unwrap_or_default(), takes.unwrap_or_default());
+        let cases = cases.unwrap_or_default();
+        let takes = takes.unwrap_or_default();
         self.bar.say(&format!("Testing {what}{cases}{takes}. Ctrl-C ends it and reports what was found."));
     }
 

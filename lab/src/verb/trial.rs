@@ -72,7 +72,8 @@ fn spoken(lines: &[Line], pen: Pen) -> String {
 
 /// Returns a line for each property that held or was broken, with its evidence, and one for those that were not observed.
 fn verdicts(trial: &Trial) -> Vec<(&'static str, String)> {
-    let (mut lines, mut not_exercised) = (Vec::new(), Vec::new());
+    let mut lines = Vec::new();
+    let mut not_exercised = Vec::new();
     for (property, judgement) in &trial.verdicts {
         match judgement {
             Judgement::Held(evidence) => lines.push(("held", format!("{property}: {evidence}"))),

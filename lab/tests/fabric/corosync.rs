@@ -37,7 +37,8 @@ fn what_it_measures_is_what_cpgbench_measures() {
     for kind in kinds {
         let report = measure(&format!("--transport {kind} {options} --cpgbench {}", cpgbench().display()));
         let tested = of(&report, *kind);
-        let (own, theirs) = (case(tested, Load::Ring, Some("flood-one")), case(tested, Load::Cpgbench, None));
+        let own = case(tested, Load::Ring, Some("flood-one"));
+        let theirs = case(tested, Load::Cpgbench, None);
         assert_eq!((own.runs.len(), theirs.runs.len()), (3, 3));
         for figures in own.runs.iter().chain(&theirs.runs).map(|run| &run.figures) {
             assert_eq!(figures["bytes_per_write"], 64.0, "{kind}: {figures:?}");

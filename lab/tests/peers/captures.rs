@@ -20,7 +20,8 @@ fn dissected(file: &Path, port: &str) -> Vec<String> {
 #[test]
 fn a_capture_becomes_a_transcript_and_a_capture_again() {
     let folder = tempfile::tempdir().unwrap();
-    let (transcript, again) = (folder.path().join("c3.jsonl"), folder.path().join("c3.pcapng"));
+    let transcript = folder.path().join("c3.jsonl");
+    let again = folder.path().join("c3.pcapng");
     let capture = captures::own("ipmi/ipmisim-ipmitool-C3-poweroff.pcap");
     let mut import = fencelab();
     import.args(["import", "--from", "pcap"]).arg(&capture).arg("-o").arg(&transcript);

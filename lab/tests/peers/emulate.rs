@@ -122,7 +122,8 @@ fn a_wrong_plug_moves_the_next_device_of_the_line() {
         "127.0.0.1:0",
     ];
     let mut serving = Serving::start(fencelab().args(words));
-    let (first, _second) = (serving.ready(), serving.ready());
+    let first = serving.ready();
+    let _second = serving.ready();
     succeed(&mut ipmitool(&first, &["chassis", "power", "off"]));
     let changes = |n: usize| {
         ask(&first["control"], "GET", &format!("/devices/{n}/timeline"), "", "").1["changes"].clone()
@@ -207,7 +208,8 @@ fn devices_share_a_port_by_community() {
 fn devices_share_a_port_by_context() {
     shares_a_port("context", |face| {
         let text = |key: &str| face[key].as_str().unwrap();
-        let (user, password) = (text("user"), text("password"));
+        let user = text("user");
+        let password = text("password");
         let words = ["-v", "3", "-l", "authPriv", "-u", user, "-n", text("context")];
         let keys = ["-a", "SHA", "-A", password, "-x", "AES", "-X", password];
         words.into_iter().chain(keys).map(str::to_owned).collect()

@@ -28,7 +28,8 @@ fn every_command_shows_its_finding() {
         }
     }
     assert!(all.len() > 60, "{all:?}");
-    let (open, wrong) = (Mutex::new(all), Mutex::new(Vec::new()));
+    let open = Mutex::new(all);
+    let wrong = Mutex::new(Vec::new());
     let next = || open.lock().unwrap().pop();
     // Agents mostly wait.
     std::thread::scope(|scope| {

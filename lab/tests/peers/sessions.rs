@@ -87,7 +87,8 @@ fn words(events: &[Value], side: &str) -> String {
 /// Asserts that the agent said what the device heard, to the letter. The last line, by which it takes leave, need not have
 /// arrived before it hangs up.
 fn assert_sent(imported: &[Value], own: &[Value]) {
-    let (ours, theirs) = (words(imported, "agent"), words(own, "agent"));
+    let ours = words(imported, "agent");
+    let theirs = words(own, "agent");
     let last = imported.iter().rfind(|event| event["from"] == "agent").unwrap();
     let leave = words(std::slice::from_ref(last), "agent");
     assert!(ours == theirs || ours == format!("{theirs}{leave}"), "{ours}, but the device heard {theirs}");
@@ -98,9 +99,11 @@ fn assert_sent(imported: &[Value], own: &[Value]) {
 fn the_log_of_an_agent_over_telnet() {
     let log =
         Logged::of("apc/masterswitch-menu", "fence_apc", "telnet", &["--plug=3", "--action=off"], PASSWORD);
-    let (imported, own) = (log.imported(&[PASSWORD]), events(&log.path("own.jsonl")));
+    let imported = log.imported(&[PASSWORD]);
+    let own = events(&log.path("own.jsonl"));
     assert_sent(&imported, &own);
-    let (ours, theirs) = (words(&imported, "device"), words(&own, "device"));
+    let ours = words(&imported, "device");
+    let theirs = words(&own, "device");
     assert!(ours.contains("3-Outlet3OFF") || ours.contains("3-Outlet3ON"), "{ours}");
     assert!(ours.len() * 10 > theirs.len() * 8, "{} of {}", ours.len(), theirs.len());
     let header = &imported[0];
@@ -117,7 +120,8 @@ fn the_log_of_an_agent_over_telnet() {
 #[test]
 fn the_log_of_an_agent_over_ssh() {
     let log = Logged::of("apc/rpdu-cli", "fence_apc", "ssh", &["--plug=3", "--action=status"], PASSWORD);
-    let (imported, own) = (log.imported(&[PASSWORD]), events(&log.path("own.jsonl")));
+    let imported = log.imported(&[PASSWORD]);
+    let own = events(&log.path("own.jsonl"));
     assert_eq!(imported[0]["link"]["protocol"], "ssh");
     assert_sent(&imported, &own);
     let first = imported.iter().find(|event| event["from"] == "device").unwrap().to_string();
@@ -149,7 +153,8 @@ fn other_agents_with_logins_of_their_own() {
         ("raritan/dominion-px-clp", "fence_raritan", &["--plug=1", "--action=status"]),
     ] {
         let log = Logged::of(device, agent, "telnet", args, PASSWORD);
-        let (imported, own) = (log.imported(&[PASSWORD]), events(&log.path("own.jsonl")));
+        let imported = log.imported(&[PASSWORD]);
+        let own = events(&log.path("own.jsonl"));
         assert_sent(&imported, &own);
     }
 }

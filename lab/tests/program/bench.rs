@@ -70,7 +70,8 @@ fn a_bench_measures_pairs_and_rings_over_every_transport_of_the_machine() {
         for case in of(Load::PingPong) {
             assert!(case.median("latency_p50_us").unwrap() > 0.5, "{kind}: {case:?}");
             // Each round trip is measured or lost. The 20 of the warm-up count only if they are lost.
-            let (answered, lost) = (samples(case, "latency"), case.median("lost").unwrap() as u64);
+            let answered = samples(case, "latency");
+            let lost = case.median("lost").unwrap() as u64;
             assert!(answered <= 200 && (200..=220).contains(&(answered + lost)), "{kind}: {case:?}");
             assert!(answered > lost, "{kind}: {case:?}");
         }
@@ -204,7 +205,8 @@ fn before(node: SocketAddr, fails: fn(usize) -> bool, is_gone_then: bool) -> Soc
         loop {
             let (mut bench, _) = listener.accept().unwrap();
             let mut node = TcpStream::connect(node).unwrap();
-            let (answers, mut to) = (BufReader::new(node.try_clone().unwrap()), bench.try_clone().unwrap());
+            let answers = BufReader::new(node.try_clone().unwrap());
+            let mut to = bench.try_clone().unwrap();
             std::thread::spawn(move || {
                 for line in answers.lines().map_while(Result::ok) {
                     let _ = writeln!(to, "{line}");
@@ -237,7 +239,8 @@ fn before(node: SocketAddr, fails: fn(usize) -> bool, is_gone_then: bool) -> Soc
 /// A bench of rings, udp and tcp in turn, three times, with a node that fails at some.
 fn rings_that_fail(fails: fn(usize) -> bool, is_gone_then: bool) -> (Output, Report, String) {
     let folder = tempfile::tempdir().unwrap();
-    let (json, page) = (folder.path().join("report.json"), folder.path().join("report.html"));
+    let json = folder.path().join("report.json");
+    let page = folder.path().join("report.html");
     let mut nodes: Vec<Serving> =
         (0..2).map(|_| Serving::start(fencelab().args(["bench", "node"]))).collect();
     let mut addresses: Vec<SocketAddr> =
@@ -447,7 +450,8 @@ fn an_interrupted_bench_keeps_what_was_measured() {
 #[test]
 fn a_signal_ends_a_bench_with_a_report() {
     let folder = tempfile::tempdir().unwrap();
-    let (json, page) = (folder.path().join("now.json"), folder.path().join("now.html"));
+    let json = folder.path().join("now.json");
+    let page = folder.path().join("now.html");
     let mut command = fencelab();
     command.args(["bench", "fabric", "--transport", "udp", "--json"]).arg(&json).arg("--html").arg(&page);
     let mut bench = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();

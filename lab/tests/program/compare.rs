@@ -37,7 +37,8 @@ fn report(folder: &Path, name: &str, agents: &[&str], findings: &[Value]) -> Str
 fn reports_that_do_not_list_their_cases_show_nothing_as_new_or_fixed() {
     let folder = tempfile::tempdir().unwrap();
     let at = |name: &str| folder.path().join(name);
-    let (one, two) = ("/old/fence_one", "/old/fence_two");
+    let one = "/old/fence_one";
+    let two = "/old/fence_two";
     let old = report(
         folder.path(),
         "old.json",
@@ -49,7 +50,8 @@ fn reports_that_do_not_list_their_cases_show_nothing_as_new_or_fixed() {
             finding(two, "no-false-off", "on a healthy device", 2),
         ],
     );
-    let (one, two) = ("/new/fence_one", "/new/fence_two");
+    let one = "/new/fence_one";
+    let two = "/new/fence_two";
     let new = report(
         folder.path(),
         "new.json",
@@ -154,7 +156,9 @@ fn a_missing_part_is_named() {
         std::fs::write(&path, whole.to_string()).unwrap();
         path
     };
-    let (one, two, three) = (part(1), part(2), part(3));
+    let one = part(1);
+    let two = part(2);
+    let three = part(3);
     let output = run(fencelab().args(["merge", &one, &three]));
     assert!(!output.status.success(), "{}", told(&output));
     assert!(told(&output).contains("2 of 3 parts are here; part 2 is missing"), "{}", told(&output));

@@ -92,7 +92,8 @@ fn cut_ring() -> Vec<u8> {
     const HEADER: usize = 24;
     const RECORD: usize = 16;
     let whole = std::fs::read(captures::own(RING)).unwrap();
-    let (mut cut, mut rest) = (Vec::new(), &whole[HEADER..]);
+    let mut cut = Vec::new();
+    let mut rest = &whole[HEADER..];
     while !rest.is_empty() {
         let captured = u32::from_le_bytes(rest[8..12].try_into().unwrap());
         let (record, behind) = rest.split_at(RECORD + captured as usize);

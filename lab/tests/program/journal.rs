@@ -70,7 +70,8 @@ fn old_journals_of_built_in_agents_are_converted_and_go_on() {
         ("v1-older-device.jsonl", "builtin:fence_apc_snmp", "apc/rpdu"),
     ] {
         let stored = Stored::new(name);
-        let (before, after) = (stored.cases(), stored.cases() + 20);
+        let before = stored.cases();
+        let after = stored.cases() + 20;
         let hunted = stored.resume(agent, &format!("--device {device} --cases {after}"));
         assert_eq!(hunted.code, Some(0), "{name}: {}", hunted.text);
         assert!(hunted.report["cases"].as_u64().unwrap() >= after as u64, "{name}: {}", hunted.text);

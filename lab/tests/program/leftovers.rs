@@ -15,7 +15,8 @@ use crate::sample_agent::{PDU, Workshop};
 /// Sends a signal to a hunt whose output nobody reads, while a child of its agent runs in another process group. Returns when that
 /// child has ended, which closes its end of a named pipe.
 fn end_hunt(shop: &Workshop, signal: Signal) -> ExitStatus {
-    let (pipe, scratch) = (shop.path().join("pipe"), shop.path().join("tmp"));
+    let pipe = shop.path().join("pipe");
+    let scratch = shop.path().join("tmp");
     mkfifo(&pipe, Mode::S_IRWXU).unwrap();
     std::fs::create_dir(&scratch).unwrap();
     let hang = format!("\ntimeout 9000 sh -c 'echo; exec sleep 9000' >'{}'\n", pipe.display());

@@ -10,8 +10,8 @@ fn without_a_word_of_the_device_the_reason_is_printed_and_no_file_is_written() {
     // A socket that is bound but does not listen refuses connections, and keeps other tests away from its port.
     let closed = tokio::net::TcpSocket::new_v4().unwrap();
     closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
-    let (silent, closed) =
-        (silent.local_addr().unwrap().to_string(), closed.local_addr().unwrap().to_string());
+    let silent = silent.local_addr().unwrap().to_string();
+    let closed = closed.local_addr().unwrap().to_string();
     let listen = "read -t 0.1 line </dev/tcp/{host}/{port}";
     for (device, command, exit, reason) in [
         (&silent, &["/no/such/program"][..], 6, "cannot run /no/such/program"),

@@ -17,7 +17,8 @@ fn ours_does_every_action() {
 #[test]
 fn ours_checks_who_the_device_is() {
     let folder = tempfile::tempdir().unwrap();
-    let (program, ca) = (our_agent(folder.path(), "fence_redfish"), folder.path().join("ca.pem"));
+    let program = our_agent(folder.path(), "fence_redfish");
+    let ca = folder.path().join("ca.pem");
     let fencelab = Path::new(env!("CARGO_BIN_EXE_fencelab"));
     let args = ["emulate", "generic/redfish", "--ca", ca.to_str().unwrap()];
     let emulator = Emulator::start_with(fencelab, args, 1, &[("FENCELAB_PASSWORD", PASSWORD)]);

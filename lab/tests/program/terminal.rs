@@ -4,7 +4,8 @@ use crate::process::fencelab;
 
 #[test]
 fn a_test_shows_its_progress_and_then_the_verdict() {
-    let (folder, mut command) = (tempfile::tempdir().unwrap(), fencelab());
+    let folder = tempfile::tempdir().unwrap();
+    let mut command = fencelab();
     command.current_dir(&folder).args([
         "test",
         "generic/ipmi-2.0",

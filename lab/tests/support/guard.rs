@@ -32,7 +32,8 @@ pub(crate) struct Standing {
 
 impl Standing {
     pub(crate) fn new(runtime: &Runtime, spec: &DeviceSpec, face: usize) -> Self {
-        let (_inside, mut spec) = (runtime.enter(), spec.clone());
+        let _inside = runtime.enter();
+        let mut spec = spec.clone();
         spec.plant.timing = fencelab_devices::Timing::default();
         spec.plant.plugs.iter_mut().for_each(|(_, power)| *power = Power::On);
         let secret = if spec.faces[face].protocol() == "snmp" { "community" } else { "password" };
@@ -116,7 +117,8 @@ fn try_one(runtime: &Runtime, access: &Access, spec: &DeviceSpec, agent: Agent) 
     let face = if subject.agent.name() == "fence_xvm" { 1 } else { hardware::face(spec, &subject) };
     let own = 2.min(spec.plant.plugs.len() - 1);
     let off = |permit, timeout, stop: &Stop| {
-        let (standing, plug) = (Standing::new(runtime, spec, face), spec.plant.plugs[own].0.clone());
+        let standing = Standing::new(runtime, spec, face);
+        let plug = spec.plant.plugs[own].0.clone();
         let dropped = standing.off(access, &subject, &[plug], permit, timeout, stop);
         (standing.moved(), dropped)
     };
@@ -149,8 +151,10 @@ fn refusing<T>(plug: usize, call: impl FnOnce(Permit, &Stop) -> T) -> (bool, T) 
         Refusal,
         End,
     }
-    let (stop, (sender, events)) = (Stop::default(), mpsc::channel());
-    let (stopper, refusals) = (stop.clone(), sender.clone());
+    let stop = Stop::default();
+    let (sender, events) = mpsc::channel();
+    let stopper = stop.clone();
+    let refusals = sender.clone();
     let refuse = move |_: &[_]| {
         // Nobody listens after the second one.
         let _ = refusals.send(Event::Refusal);
@@ -170,7 +174,9 @@ fn refusing<T>(plug: usize, call: impl FnOnce(Permit, &Stop) -> T) -> (bool, T) 
 }
 
 pub(crate) fn try_all(tasks: Vec<(Arc<DeviceSpec>, Agent)>) {
-    let (runtime, access, open) = (Runtime::new().unwrap(), Access::new().unwrap(), Mutex::new(tasks));
+    let runtime = Runtime::new().unwrap();
+    let access = Access::new().unwrap();
+    let open = Mutex::new(tasks);
     let work = || -> Vec<String> {
         let tasks = std::iter::from_fn(|| open.lock().unwrap().pop());
         tasks.filter_map(|(spec, agent)| try_one(&runtime, &access, &spec, agent).err()).collect()

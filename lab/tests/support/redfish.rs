@@ -9,7 +9,8 @@ use crate::support::pdu::{PASSWORD, Pdu};
 use crate::support::programs::LONG_TIMEOUTS;
 
 pub(crate) fn agent(program: &Path, service: &Pdu, action: &str) -> Ran {
-    let (host, port) = (service.host(), service.port());
+    let host = service.host();
+    let port = service.port();
     run(Command::new(program).args(LONG_TIMEOUTS).args([
         &format!("--ip={host}"),
         &format!("--ipport={port}"),

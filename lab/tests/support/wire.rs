@@ -36,10 +36,12 @@ impl Wire {
             address: front.local_addr().unwrap(),
             state: Arc::new(Mutex::new(State { device, trap: None, passed: Vec::new() })),
         };
-        let (state, mut buffer) = (Arc::clone(&wire.state), vec![0; 65536]);
+        let state = Arc::clone(&wire.state);
+        let mut buffer = vec![0; 65536];
         std::thread::spawn(move || {
             while let Ok((length, client)) = front.recv_from(&mut buffer) {
-                let (request, device) = (&buffer[..length], state.lock().unwrap().device);
+                let request = &buffer[..length];
+                let device = state.lock().unwrap().device;
                 // The type of the request follows the community. A device would ignore any other community.
                 let Some(at) = request.windows(PASSWORD.len()).position(|part| part == PASSWORD.as_bytes())
                 else {

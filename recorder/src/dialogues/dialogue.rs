@@ -39,7 +39,8 @@ impl Dialogue {
         let is_web = matches!(carrier, Carrier::Http | Carrier::Https);
         let turns = if is_web { turns.with_messages(http::unpacked) } else { turns };
         let open = Some((at, details));
-        let (in_line, echo) = (InLine::default(), Echo::default());
+        let in_line = InLine::default();
+        let echo = Echo::default();
         Self { turns, telnet, is_web, in_line, echo, unechoed: 0, was_echo_on: None, open, heard: at }
     }
 

@@ -423,7 +423,10 @@ mod tests {
             "sesame" => "\r\n> ".to_owned(),
             line => format!("{line}\r\n{answer}> "),
         };
-        let (mut said, mut sent, mut due, mut next) = (vec![(Device, "> ".to_owned())], 0, String::new(), 0);
+        let mut said = vec![(Device, "> ".to_owned())];
+        let mut sent = 0;
+        let mut due = String::new();
+        let mut next = 0;
         let ends: Vec<usize> = typed.match_indices('\n').map(|(at, _)| at).collect();
         while sent < typed.len() || !due.is_empty() {
             let end = typed.len().min(sent + sizes[0]);
@@ -471,7 +474,8 @@ mod tests {
 
     #[test]
     fn the_password_of_a_pasted_login_is_a_secret() {
-        let (prompt, typed) = ("User Name : ", "lab\rZk7mQ9vx\roff 3\r");
+        let prompt = "User Name : ";
+        let typed = "lab\rZk7mQ9vx\roff 3\r";
         let shown = "lab\r\nPassword : \r\nWelcome\r\n> off 3\r\nOK\r\n> ";
         let pieces = |side, text: &'static str, size| {
             text.as_bytes().chunks(size).map(move |piece| (side, std::str::from_utf8(piece).unwrap()))

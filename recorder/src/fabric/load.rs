@@ -87,7 +87,8 @@ mod tests {
     proptest! {
         #[test]
         fn numbers_are_a_set(all in prop::collection::vec(prop_oneof![0..40_u64, u64::MAX - 3..=u64::MAX], 0..60)) {
-            let (mut numbers, mut set) = (Numbers::default(), BTreeSet::new());
+            let mut numbers = Numbers::default();
+            let mut set = BTreeSet::new();
             for number in all {
                 prop_assert_eq!(numbers.insert(number), set.insert(number));
             }

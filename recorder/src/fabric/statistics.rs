@@ -218,7 +218,9 @@ impl Display for Statistics {
             writeln!(f, "messages: {count} of {bytes} bytes, {per_second:.1} a second")?;
         }
         if self.kinds.keys().any(|kind| kind.starts_with("totem ")) {
-            let (messages, tokens, asked) = (self.retransmitted, self.tokens_again, self.asked_again);
+            let messages = self.retransmitted;
+            let tokens = self.tokens_again;
+            let asked = self.asked_again;
             writeln!(
                 f,
                 "sent again: {messages} messages, {tokens} tokens; missed messages in tokens: {asked}"

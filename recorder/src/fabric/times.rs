@@ -30,7 +30,8 @@ impl Measured {
         let (max, _) = self.0.last_key_value()?;
         let count: usize = self.0.values().sum();
         let rank = |percent: usize| {
-            let (rank, mut passed) = ((count * percent).div_ceil(100), 0);
+            let rank = (count * percent).div_ceil(100);
+            let mut passed = 0;
             let mut times = self.0.iter();
             times.find(|(_, often)| {
                 passed += **often;

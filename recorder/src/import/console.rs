@@ -192,7 +192,8 @@ pub fn import_file(files: &Files, options: &Options) -> Result<Imported, ImportE
     fn source((name, bytes): &(String, Vec<u8>)) -> Source<'_> {
         Source { name, bytes }
     }
-    let (timing, input) = (timing.as_ref().map(source), input.as_ref().map(source));
+    let timing = timing.as_ref().map(source);
+    let input = input.as_ref().map(source);
     import(&Sources { file: source(&file), timing, input }, options)
 }
 

@@ -165,7 +165,8 @@ mod tests {
     }
 
     fn devices(port: Option<u16>, datagrams: Vec<(Duration, Udp<'_>)>) -> Vec<(String, usize)> {
-        let (mut picker, mut spool) = (Picker::new(&Ipmi, port), Spool::new());
+        let mut picker = Picker::new(&Ipmi, port);
+        let mut spool = Spool::new();
         for (time, datagram) in datagrams {
             picker.offer(time, &datagram, &mut spool).unwrap();
         }
@@ -174,7 +175,8 @@ mod tests {
 
     #[test]
     fn the_bmc_is_who_has_the_port_else_who_is_asked_else_who_did_not_speak_first() {
-        let (client, bmc) = ("10.0.0.1:4000", "10.0.0.2:623");
+        let client = "10.0.0.1:4000";
+        let bmc = "10.0.0.2:623";
         assert_eq!(devices(None, vec![datagram(bmc, client, &CHASSIS_STATUS, 0)]), [(bmc.into(), 1)]);
         let bmc = "10.0.0.2:6230";
         assert_eq!(devices(None, vec![datagram(client, bmc, &PING, 0)]), [(bmc.into(), 1)]);
@@ -192,7 +194,8 @@ mod tests {
 
     #[test]
     fn what_is_not_ipmi_is_left_out_but_all_of_a_known_flow_is_kept() {
-        let (client, bmc) = ("10.0.0.1:4000", "10.0.0.2:6230");
+        let client = "10.0.0.1:4000";
+        let bmc = "10.0.0.2:6230";
         let dns = || datagram("10.0.0.1:53", "10.0.0.2:53", b"dns", 0);
         let junk = || datagram(bmc, client, b"junk", 2);
         assert_eq!(devices(None, vec![dns(), datagram(client, bmc, &PING, 1), junk()]), [(bmc.into(), 2)]);

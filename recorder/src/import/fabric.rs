@@ -109,8 +109,11 @@ pub fn import(name: &str, mut source: impl Read, options: &Options) -> Result<Im
 }
 
 fn whole(capture: Capture<impl Read + Seek>) -> Result<Imported, ImportError> {
-    let (file, header) = (capture.name.clone(), capture.header.clone());
-    let (mut events, mut warnings, mut room) = (Vec::new(), Vec::new(), Room::one_of(2));
+    let file = capture.name.clone();
+    let header = capture.header.clone();
+    let mut events = Vec::new();
+    let mut warnings = Vec::new();
+    let mut room = Room::one_of(2);
     capture.tell(|heard| {
         match heard {
             Heard::Event(_) if !room.take() => {
@@ -162,7 +165,8 @@ impl<R: Read + Seek> Capture<R> {
         let Some(link) = link else {
             let mut warnings = packets.warnings;
             warnings.extend(left_out.warnings());
-            let (spelling, packets) = (options.fabric.spelling(), packets.count.unwrap_or_default());
+            let spelling = options.fabric.spelling();
+            let packets = packets.count.unwrap_or_default();
             return Err(ImportError::Nothing { file: name.into(), spelling, packets, warnings });
         };
         let identity = options.device.clone().unwrap_or_else(|| DeviceIdentity::new("unknown", "unknown"));
@@ -186,7 +190,8 @@ impl<R: Read + Seek> Capture<R> {
     pub fn tell<E>(self, mut each: impl FnMut(Heard) -> Result<(), E>) -> Result<(), E> {
         let Self { name, mut packets, known, left_out, .. } = self;
         let mut warnings = std::mem::take(&mut packets.warnings);
-        let (mut speaker, mut told) = (known.speaker(), Ok(()));
+        let mut speaker = known.speaker();
+        let mut told = Ok(());
         let read = packets.read_while(|packet| {
             speaker.hear(packet, &mut warnings);
             told = warnings

@@ -126,7 +126,8 @@ struct Entry {
 
 impl Entry {
     fn of(entry: &Value) -> Option<Self> {
-        let (asked, answered) = (entry.get("request")?, entry.get("response"));
+        let asked = entry.get("request")?;
+        let answered = entry.get("response");
         let (server, target) = address(asked.get("url")?.as_str()?)?;
         let mut request = Request::new(asked.get("method")?.as_str()?, target);
         request.headers = headers(asked);
@@ -325,7 +326,8 @@ mod tests {
         login["request"]["cookies"] = json!([{"name": "id", "value": "7f3c9a51e2"}]);
         let echo = entry("GET", "http://other/7f3c9a51e2", 0, &json!({"text": "<b>Wal&amp;nut 77</b>"}));
         let read = imported(&[echo, login]).unwrap();
-        let (pdu, other) = (read.dialogues["pdu"].canonical(), read.dialogues["other"].canonical());
+        let pdu = read.dialogues["pdu"].canonical();
+        let other = read.dialogues["other"].canonical();
         assert!(pdu.contains(r"Content-Length: 20\r\n\r\npw=********&outlet=3"), "{pdu}");
         assert!(other.contains("GET /******** ") && other.contains(r"15\r\n\r\n<b>********</b>"), "{other}");
     }

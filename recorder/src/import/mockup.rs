@@ -102,7 +102,9 @@ fn kind(value: &Value) -> Option<&str> {
 
 /// Masks the secrets of all resources, and checks the result.
 fn mask(resources: &mut BTreeMap<String, Value>, secrets: &Scan) -> Result<Review, MockupError> {
-    let (finder, mut masker, mut review) = (Finder::new(Syntax::Data), Masker::default(), Review::default());
+    let finder = Finder::new(Syntax::Data);
+    let mut masker = Masker::default();
+    let mut review = Review::default();
     for secret in secrets.secrets() {
         masker.known.add(&secret.name, &secret.value);
     }

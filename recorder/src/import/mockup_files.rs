@@ -21,11 +21,14 @@ pub(super) fn read(path: &Path, add: &mut dyn FnMut(&str, &[u8])) -> Result<(), 
 }
 
 fn read_folder(root: &Path, add: &mut dyn FnMut(&str, &[u8])) -> Result<(), MockupError> {
-    let (mut folders, mut files, mut announced) = (vec![root.to_owned()], Vec::new(), Usage::default());
+    let mut folders = vec![root.to_owned()];
+    let mut files = Vec::new();
+    let mut announced = Usage::default();
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(folder)? {
             let entry = entry?;
-            let (path, kind) = (entry.path(), entry.file_type()?);
+            let path = entry.path();
+            let kind = entry.file_type()?;
             let name = path.strip_prefix(root).unwrap_or(&path).to_string_lossy().into_owned();
             if kind.is_dir() {
                 folders.push(path);
@@ -47,7 +50,8 @@ fn read_archive(path: &Path, add: &mut dyn FnMut(&str, &[u8])) -> Result<(), Moc
     let mut archive = zip::ZipArchive::new(File::open(path)?)?;
     check_count(archive.len())?;
     // The announced sizes allow a refusal before any work. They may be false, so the bytes are counted as well.
-    let (mut files, mut announced) = (Vec::new(), Usage::default());
+    let mut files = Vec::new();
+    let mut announced = Usage::default();
     for index in 0..archive.len() {
         let file = archive.by_index_raw(index)?;
         let name = file.name()?.replace('\\', "/");

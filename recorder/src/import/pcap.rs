@@ -167,7 +167,9 @@ pub fn survey(name: &str, source: impl Read, options: &Options) -> Result<Import
     };
     let mut warnings = Vec::new();
     let mut picker = Picker::new(datagrams.protocol(), options.port);
-    let (mut passed, mut room, mut spool) = (Passed::default(), Room::one_of(3), Spool::new());
+    let mut passed = Passed::default();
+    let mut room = Room::one_of(3);
+    let mut spool = Spool::new();
     let mut failure = None;
     let read = frames::read(source, &mut warnings, |packet| {
         match udp::udp(packet.link, packet.data) {
@@ -191,10 +193,12 @@ pub fn survey(name: &str, source: impl Read, options: &Options) -> Result<Import
     let packets = passed.packets();
     warnings.extend(passed.warnings());
     let spool = Rc::new(RefCell::new(spool));
-    let (mut dialogues, mut needs_login) = (Vec::new(), false);
+    let mut dialogues = Vec::new();
+    let mut needs_login = false;
     for (device, heard) in picker.dialogues() {
         let header = header(name, device, &heard, options);
-        let (datagrams, link) = (datagrams.clone(), options.link.clone());
+        let datagrams = datagrams.clone();
+        let link = options.link.clone();
         let mut spooled = Spooled {
             device,
             header,
@@ -255,7 +259,8 @@ impl Spooled {
         let secrets = self.link.secrets();
         let mut redactor = Redactor::new(secrets.clone());
         redactor.extend(&self.learnt.borrow());
-        let (mut listeners, mut redacted) = (Listeners::new(&self.datagrams), BTreeSet::new());
+        let mut listeners = Listeners::new(&self.datagrams);
+        let mut redacted = BTreeSet::new();
         let mut last = HashMap::new();
         for (index, heard) in self.heard.iter().enumerate() {
             last.insert(heard.flow, index);

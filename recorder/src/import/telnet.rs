@@ -41,7 +41,8 @@ pub fn import_file(path: &Path, options: &Options) -> Result<Imported, ImportErr
 /// As [`import_file`].
 pub fn import(name: &str, source: impl Read, options: &Options) -> Result<Imported, ImportError> {
     let mut warnings = Vec::new();
-    let (mut connections, mut passed) = (Connections::default(), Passed::default());
+    let mut connections = Connections::default();
+    let mut passed = Passed::default();
     // The bytes of a connection are copied into sessions, turns and events.
     let mut room = Room::one_of(6);
     let read = frames::read(source, &mut warnings, |packet| {

@@ -186,7 +186,8 @@ fn import_named(name: &str, short: &str, bytes: &[u8], options: &Options) -> Res
         return Err(ImportError::Nothing { file: name.into(), warnings });
     }
     if let Some(entry) = entries.iter().find(|entry| size(entry) > TURN_BYTES) {
-        let (object, size) = (entry.object.clone(), size(entry));
+        let object = entry.object.clone();
+        let size = size(entry);
         return Err(ImportError::TooLong { file: name.into(), object, size });
     }
     let objects = entries.len();
@@ -236,7 +237,9 @@ fn transcript(
     communities: &[Secret],
     options: &Options,
 ) -> Transcript {
-    let (secrets, start, session) = (options.link.secrets(), Duration::ZERO, 1);
+    let secrets = options.link.secrets();
+    let start = Duration::ZERO;
+    let session = 1;
     let mut redactor = Redactor::new(secrets.clone());
     redactor.extend(communities);
     let mut details = Map::new();
@@ -249,7 +252,8 @@ fn transcript(
     let mut redacted = false;
     let mut entries = entries.into_iter().peekable();
     while entries.peek().is_some() {
-        let (mut bindings, mut room) = (Vec::new(), TURN_BYTES);
+        let mut bindings = Vec::new();
+        let mut room = TURN_BYTES;
         while bindings.len() < OBJECTS
             && let Some(entry) = entries.next_if(|entry| size(entry) <= room)
         {

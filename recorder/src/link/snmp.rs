@@ -51,7 +51,8 @@ pub fn datagrams(credentials: Vec<Credential>) -> Datagrams {
         named.iter().filter_map(|(name, secret)| Arcs::new(name, secret.expose())).collect();
     let clean = (!arcs.is_empty()).then(|| -> Arc<Clean> { Arc::new(move |body| arcs::mask(&arcs, body)) });
     let taps = move || -> Taps {
-        let (credentials, heard) = (credentials.clone(), Arc::default());
+        let credentials = credentials.clone();
+        let heard = Arc::default();
         Box::new(move || {
             let tap = Tap::with_decoder(credentials.clone(), decode);
             Box::new(Ear { tap, heard: Arc::clone(&heard) })
@@ -301,7 +302,8 @@ struct Tlv {
 }
 
 fn tlv(bytes: &[u8]) -> Option<Tlv> {
-    let (tag, length) = (*bytes.first()?, *bytes.get(1)?);
+    let tag = *bytes.first()?;
+    let length = *bytes.get(1)?;
     let (start, length) = match length {
         0..0x80 => (2, usize::from(length)),
         // The indefinite form: until the bytes end.
@@ -395,7 +397,8 @@ mod tests {
 
     #[test]
     fn a_message_of_a_transcript_becomes_a_datagram() {
-        let (body, context) = (Body::Pdu(Pdu::new(PduKind::GetNext, 9, Vec::new())), b"bank 1".to_vec());
+        let body = Body::Pdu(Pdu::new(PduKind::GetNext, 9, Vec::new()));
+        let context = b"bank 1".to_vec();
         let value = body::to_json(&body, &context);
         let mut details = Map::new();
         details.insert("version".into(), "3".into());

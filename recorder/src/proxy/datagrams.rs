@@ -66,7 +66,8 @@ impl Relay {
         socket.set_nonblocking(true)?;
         let alone = std::thread::available_parallelism().map_or(1, usize::from) < 2;
         let look = if alone { Duration::ZERO } else { LOOK };
-        let (clients, buffer) = (Vec::new(), vec![0; DATAGRAM_BYTES_MAX]);
+        let clients = Vec::new();
+        let buffer = vec![0; DATAGRAM_BYTES_MAX];
         Ok(Self { socket, device, limits, notes, stopped, clients, clients_seen: 0, buffer, look })
     }
 
@@ -121,7 +122,8 @@ impl Relay {
             let _ = self.notes.send(unreachable(&error));
         }
         client.heard = at;
-        let (client, direction) = (client.number, Direction::ToDevice);
+        let client = client.number;
+        let direction = Direction::ToDevice;
         // The scribe lives as long as the proxy.
         let _ = self.notes.send(Note::Datagram { at, client, direction, bytes: datagram.to_vec() });
         Passed::Something
@@ -158,7 +160,8 @@ impl Relay {
 
     fn forget_the_silent(&mut self) {
         let now = Instant::now();
-        let (idle, notes) = (self.limits.idle, &self.notes);
+        let idle = self.limits.idle;
+        let notes = &self.notes;
         self.clients.retain(|client| {
             let keep = now.saturating_duration_since(client.heard) < idle;
             if !keep {
@@ -212,7 +215,8 @@ fn pass_to_client(
         tracing::debug!("to {}: {error}", client.address);
     }
     client.heard = at;
-    let (client, direction) = (client.number, Direction::FromDevice);
+    let client = client.number;
+    let direction = Direction::FromDevice;
     // The scribe lives as long as the proxy.
     let _ = notes.send(Note::Datagram { at, client, direction, bytes: datagram.to_vec() });
     Passed::Something

@@ -43,7 +43,8 @@ pub(super) fn start(port: &Path, line: serial::Line, exchange: Exchange) -> io::
         (Pty::open(line.speed)?, watched(real)?)
     };
     let path = pty.path().to_owned();
-    let (to_port, to_client) = (Vec::new(), Vec::new());
+    let to_port = Vec::new();
+    let to_client = Vec::new();
     let relay = Relay { pty, port, line, exchange, present: false, session: None, to_port, to_client };
     runtime.spawn(relay.run());
     Ok((path, runtime))
@@ -135,7 +136,8 @@ impl Relay {
 
     /// The session, which begins if there is none.
     fn session(&mut self, of_client: bool) -> &Session {
-        let (line, exchange) = (&self.line, &self.exchange);
+        let line = &self.line;
+        let exchange = &self.exchange;
         self.session.get_or_insert_with(|| {
             let details = [("line".to_owned(), line.to_string().into())].into_iter().collect();
             Session { line: exchange.open(details), of_client, _client: exchange.welcome() }

@@ -242,8 +242,9 @@ mod tests {
 
     #[test]
     fn processes_are_left_out_unless_they_are_asked_for() {
-        let (before, process, after) =
-            ("1.3.6.1.2.1.25.4.1.0", "1.3.6.1.2.1.25.4.2.1.5.77", "1.3.6.1.2.1.25.5.1.1.1.1");
+        let before = "1.3.6.1.2.1.25.4.1.0";
+        let process = "1.3.6.1.2.1.25.4.2.1.5.77";
+        let after = "1.3.6.1.2.1.25.5.1.1.1.1";
         let mut course = course(&["1.3.6.1", "1.3.6.1.2.1.25.4.2.1.5"], 10);
         assert!(course.hear(&answer(&[before, process])));
         assert_eq!(course.question().object, oid("1.3.6.1.2.1.25.4.3"));

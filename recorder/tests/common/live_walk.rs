@@ -18,7 +18,8 @@ pub(crate) fn oid(text: &str) -> Oid {
 }
 
 pub(crate) fn community(version: Version) -> Config {
-    let (community, context) = (Some(Secret::from(COMMUNITY)), String::new());
+    let community = Some(Secret::from(COMMUNITY));
+    let context = String::new();
     Config { version, community, user: None, level: Level::NoAuthNoPriv, context }
 }
 

@@ -93,7 +93,8 @@ impl Tcp {
     fn next_packet(&mut self, to_device: bool, payload: &[u8]) -> Packet {
         let [client, device] = &mut self.next;
         let (own, other) = if to_device { (client, device) } else { (device, client) };
-        let (seq, ack) = (*own, Some(*other));
+        let seq = *own;
+        let ack = Some(*other);
         *own = own.wrapping_add(u32::try_from(payload.len()).unwrap());
         Packet { to_device, seq, ack, flags: "", payload: payload.to_vec(), cut: 0 }
     }

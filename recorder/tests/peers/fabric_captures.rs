@@ -252,7 +252,8 @@ fn assert_dissected(imported: &Imported, body: &str, theirs: &[Vec<String>]) {
         let named = |names: &[(u64, &str)], text: &str| {
             names.iter().find(|(it, _)| *it == hex(text)).unwrap().1.to_owned()
         };
-        let (class, number) = (named(&names, class), attribute);
+        let class = named(&names, class);
+        let number = attribute;
         if class == "CM" {
             assert_eq!((protocol, value["message"].as_str()), ("cm", Some(&*named(&messages, number))));
             for theirs in [request, reply].into_iter().filter(|theirs| !theirs.is_empty()) {

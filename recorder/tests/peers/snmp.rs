@@ -57,7 +57,8 @@ fn credentials() -> Vec<Credential> {
 
 impl Recording {
     fn start(setup: &SnmpdSetup, link: Link) -> Self {
-        let (snmpd, folder) = (Snmpd::start(setup), tempfile::tempdir().unwrap());
+        let snmpd = Snmpd::start(setup);
+        let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("t.jsonl");
         let tape = Tape::create(&path, header(&link), link.secrets().clone()).unwrap();
         let proxy = Proxy::start("127.0.0.1:0".parse().unwrap(), snmpd.address, link.clone(), tape).unwrap();
@@ -222,7 +223,8 @@ fn fence_apc_snmp_switches_through_the_proxy_and_is_marked() {
     // The emulated outlet stays as it is: off stays off, and on is never reached.
     assert_eq!(agent(&recording, &format!("fence_apc_snmp {login} -o off")), Some(0));
     assert_eq!(agent(&recording, &format!("fence_apc_snmp {login} -o status")), Some(2));
-    let (path, snmpd) = (recording.path(), recording.snmpd.address);
+    let path = recording.path();
+    let snmpd = recording.snmpd.address;
     assert_ne!(recording.proxy.place().address().unwrap(), snmpd);
     let transcript = recording.finish();
     let marks: Vec<_> = transcript
@@ -252,7 +254,8 @@ fn agents_whose_switch_is_what_they_read_really_switch_through_the_proxy() {
     let v3 = format!("-d 3 -E authPriv -l aes -b SHA -p {AUTH} -B AES -P {PRIVACY}");
     let v2c = format!("-d 2c -c {COMMUNITY}");
     // ifAdminStatus of interface 7, and Lindy's outlets 1 and 2 in one string.
-    let (interface, outlets) = ("1.3.6.1.2.1.2.2.1.7.7", "1.3.6.1.4.1.17420.1.2.9.1.13.0");
+    let interface = "1.3.6.1.2.1.2.2.1.7.7";
+    let outlets = "1.3.6.1.4.1.17420.1.2.9.1.13.0";
     for (agent, login, object, kind, on, off, plug) in [
         ("fence_ifmib", &v2c, interface, "integer", Value::Integer(1), Value::Integer(2), "7"),
         ("fence_ifmib", &v3, interface, "integer", Value::Integer(1), Value::Integer(2), "7"),

@@ -28,7 +28,8 @@ type Datagrams = Vec<(SocketAddr, SocketAddr, Vec<u8>)>;
 
 /// Runs one of net-snmp's tools against a device and keeps what was said.
 fn overheard(device: SocketAddr, line: &str) -> (String, Datagrams) {
-    let (front, back) = (UdpSocket::bind("127.0.0.1:0").unwrap(), UdpSocket::bind("127.0.0.1:0").unwrap());
+    let front = UdpSocket::bind("127.0.0.1:0").unwrap();
+    let back = UdpSocket::bind("127.0.0.1:0").unwrap();
     let peer = format!("udp:{}", front.local_addr().unwrap());
     back.connect(device).unwrap();
     front.set_read_timeout(Some(HANG_LIMIT)).unwrap();
@@ -36,8 +37,10 @@ fn overheard(device: SocketAddr, line: &str) -> (String, Datagrams) {
     let (done, is_done) = channel::<()>();
     let end = front.try_clone().unwrap();
     let relay = std::thread::spawn(move || {
-        let (client, device) = (CLIENT.parse().unwrap(), DEVICE.parse().unwrap());
-        let (mut heard, mut buffer) = (Datagrams::new(), vec![0; 65_536]);
+        let client = CLIENT.parse().unwrap();
+        let device = DEVICE.parse().unwrap();
+        let mut heard = Datagrams::new();
+        let mut buffer = vec![0; 65_536];
         loop {
             let (length, from) = front.recv_from(&mut buffer).unwrap();
             if is_done.try_recv().is_ok() {

@@ -82,7 +82,8 @@ fn scrambled(texts: &[(bool, String)], order: &[usize]) -> Tcp {
     }
     let mut said = tcp.packets.split_off(3);
     // Nothing is acknowledged before it was captured: tshark would take it for lost.
-    let (client, device) = (tcp.packets[2].ack, tcp.packets[1].ack);
+    let client = tcp.packets[2].ack;
+    let device = tcp.packets[1].ack;
     said.iter_mut().for_each(|packet| packet.ack = if packet.to_device { client } else { device });
     for &index in order {
         tcp.packets.push(said[index % said.len()].clone());

@@ -14,7 +14,8 @@ fn import_of_an_export_keeps_every_payload_byte() {
     {
         let (_, transcript, _) = load(&path, credentials);
         let (_, again, _) = load(&exported(&transcript, directory.path()), Vec::new());
-        let (before, after) = (payloads(&transcript), payloads(&again));
+        let before = payloads(&transcript);
+        let after = payloads(&again);
         assert_eq!(before.len(), after.len(), "{}", path.display());
         for (before, after) in before.iter().zip(&after) {
             assert_eq!(before, after, "{}", path.display());

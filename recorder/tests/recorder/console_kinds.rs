@@ -119,7 +119,8 @@ fn an_agent_s_log_is_known_wherever_it_stands() {
             &Sources { file, timing: None, input: None },
             &Options::default(),
         );
-        let (theirs, ours) = (whole(&direct), imported.unwrap());
+        let theirs = whole(&direct);
+        let ours = imported.unwrap();
         let (protocol, text) = whole(&ours);
         let plain = |text: &str| text.replace(['\r', '\n'], "");
         assert_eq!((protocol, plain(&text)), (theirs.0, plain(&theirs.1)));

@@ -156,7 +156,8 @@ fn where_they_disagree_nothing_is_taken_and_the_reason_names_both_and_no_secret(
 fn a_datagram_that_both_read_but_not_alike_is_refused() {
     // snmp-parser takes whatever has the number of NULL's tag for NULL, and a string that is put together of parts for one.
     for value in ["6500", "2403 040161"] {
-        let (datagram, what) = (response(&[7], &bytes(value)), "the value of 1.3.6.1.2.1");
+        let datagram = response(&[7], &bytes(value));
+        let what = "the value of 1.3.6.1.2.1";
         assert!(Message::parse(&datagram).is_ok(), "{value}");
         assert!(parse_snmp_generic_message(&datagram).is_ok(), "{value}");
         let why = decode(&datagram).unwrap_err();

@@ -48,14 +48,20 @@ fn message(node: u32, body: Said) -> Vec<u8> {
 
 fn token(node: u32, token_seq: u32, missed: &[u32]) -> Vec<u8> {
     let missed = missed.iter().map(|seq| Missed { ring: RING, seq: *seq }).collect();
-    let (seq, aru, aru_addr, backlog, fcc, retrans_flag) = (7, 5, 0, 0, 0, 0);
+    let seq = 7;
+    let aru = 5;
+    let aru_addr = 0;
+    let backlog = 0;
+    let fcc = 0;
+    let retrans_flag = 0;
     let token =
         Token { seq, token_seq, aru, aru_addr, ring: RING, backlog, fcc, retrans_flag, missed, rest: vec![] };
     message(node, Said::Token(token))
 }
 
 fn mcast(node: u32, seq: u32, contents: &[u8]) -> Vec<u8> {
-    let (own_seq, guarantee) = (seq, 0);
+    let own_seq = seq;
+    let guarantee = 0;
     let mcast = Mcast { from: node, seq, own_seq, ring: RING, node: 0, guarantee, contents: contents.into() };
     message(node, Said::Mcast(mcast))
 }
@@ -215,7 +221,8 @@ fn every_datagram_cut_at_every_byte_is_told() {
             for (time, data, _) in &some {
                 let ip = packets::ip(data);
                 for length in 0..ip.len() - 28 {
-                    let (from, to) = (ip[12..16].try_into().unwrap(), ip[16..20].try_into().unwrap());
+                    let from = ip[12..16].try_into().unwrap();
+                    let to = ip[16..20].try_into().unwrap();
                     let cut = if short_on_wire {
                         udp(from, to, 5405, &ip[28..28 + length])
                     } else {

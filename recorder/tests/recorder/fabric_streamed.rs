@@ -22,7 +22,8 @@ fn a_file_that_is_written_event_by_event_is_the_transcript() {
         for path in captures::all(kind) {
             let options = Options::new(fabric);
             let imported = import_file(&path, &options).unwrap();
-            let (name, source) = (path.display().to_string(), std::fs::File::open(&path).unwrap());
+            let name = path.display().to_string();
+            let source = std::fs::File::open(&path).unwrap();
             let capture = Capture::new(&name, source, &options).unwrap();
             let saved = folder.path().join("saved.jsonl");
             let mut saver = Saver::new(&saved, &capture.header, Scan::new()).unwrap();
@@ -84,7 +85,8 @@ fn fragments() -> (Packet, Packet, Packet) {
 fn told(packets: &[Packet]) -> Transcript {
     let bytes = packets::write(link::ETHERNET, packets);
     let capture = Capture::new("made.pcap", Cursor::new(bytes), &Options::new(Fabric::Corosync)).unwrap();
-    let (header, mut events) = (capture.header.clone(), Vec::new());
+    let header = capture.header.clone();
+    let mut events = Vec::new();
     capture
         .tell(|heard| {
             if let Heard::Event(event) = heard {
@@ -129,7 +131,8 @@ fn a_message_waits_for_its_fragments_and_not_for_ever() {
 fn events_are_told_while_the_capture_is_read() {
     let (_, _, ping) = fragments();
     let bytes = packets::write(link::ETHERNET, &vec![ping; 20_000]);
-    let (length, at) = (bytes.len() as u64, Rc::new(Cell::new(0)));
+    let length = bytes.len() as u64;
+    let at = Rc::new(Cell::new(0));
     let source = Followed(Cursor::new(bytes), at.clone());
     let capture = Capture::new("made.pcap", source, &Options::new(Fabric::Corosync)).unwrap();
     let mut first = None;

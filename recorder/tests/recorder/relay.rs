@@ -98,7 +98,8 @@ fn a_silent_client_is_forgotten() {
     let device = socket();
     let idle = Duration::from_millis(20);
     let (_, proxy) = start(&device, Limits { idle, ..Limits::default() });
-    let (silent, other) = (socket(), socket());
+    let silent = socket();
+    let other = socket();
     // Nothing is sent back, because on a busy machine the client could be forgotten before the answer comes.
     let source = |client: &UdpSocket| {
         client.send_to(b"a", proxy.place().address().unwrap()).unwrap();

@@ -65,7 +65,8 @@ fn a_trap_belongs_to_the_device_that_is_asked_at_its_address() {
             (dialogue.device.to_string(), sides.collect::<Vec<_>>())
         })
         .collect();
-    let (agent, device) = (Side::Agent, Side::Device);
+    let agent = Side::Agent;
+    let device = Side::Device;
     assert_eq!(
         devices,
         [
@@ -111,7 +112,8 @@ fn what_the_decoders_do_not_read_alike_is_kept_as_it_was_with_both_readings() {
     assert_eq!((events.len(), imported.warnings.len()), (2, 2), "{:?}", imported.warnings);
     for event in events {
         let Kind::Say { body: Body::Hex(bytes), .. } = &event.kind else { panic!("{event:?}") };
-        let (text, why) = (bytes.to_string(), event.extra["why"].as_str().unwrap());
+        let text = bytes.to_string();
+        let why = event.extra["why"].as_str().unwrap();
         assert!(why.contains("snmp-parser reads it") && why.contains("our own refuses it"), "{why}");
         assert!(text.contains(&"xx".repeat("c0mmunity".len())), "{text}");
         assert!(!text.contains("63306d6d756e697479"), "{text}");
@@ -120,7 +122,8 @@ fn what_the_decoders_do_not_read_alike_is_kept_as_it_was_with_both_readings() {
 
 #[test]
 fn a_device_with_a_port_of_its_own_is_known_by_what_is_said_or_by_its_port() {
-    let (client, device) = (address("10.0.0.9:4000"), address("10.0.0.4:1161"));
+    let client = address("10.0.0.9:4000");
+    let device = address("10.0.0.4:1161");
     let other = address("10.0.0.5:161");
     // The capture began late: the answer is all there is of one, and speaks first in it.
     let capture = common::capture(&[

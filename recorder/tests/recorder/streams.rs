@@ -137,7 +137,8 @@ fn every_byte_is_passed_on_and_telnets_own_are_no_text() {
 /// Asks for user and password, and echoes what is typed, the password in asterisks.
 fn console(mut client: TcpStream) {
     let line = |client: &mut TcpStream, echo: fn(u8) -> u8| {
-        let (mut line, mut byte) = (Vec::new(), [0]);
+        let mut line = Vec::new();
+        let mut byte = [0];
         loop {
             client.read_exact(&mut byte).unwrap();
             if byte == *b"\r" {
@@ -214,7 +215,8 @@ fn two_hundred_clients_at_once_each_have_their_own_session() {
         let all_are_there = Barrier::new(CLIENTS);
         thread::scope(|scope| {
             for number in 0..CLIENTS {
-                let (proxy, all_are_there) = (&proxy, &all_are_there);
+                let proxy = &proxy;
+                let all_are_there = &all_are_there;
                 scope.spawn(move || {
                     let mut client = connect(proxy);
                     expect(&mut client, b"name? ");

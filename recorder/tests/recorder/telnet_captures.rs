@@ -204,8 +204,8 @@ fn on_a_port_of_its_own_telnet_is_recognised_and_a_bare_console_must_be_named() 
 #[test]
 fn a_long_session_is_kept_whole_and_what_is_no_telnet_beside_it_is_not() {
     let device = "10.0.0.5:2001";
-    let (mut telnet, mut other) =
-        (Tcp::new(CLIENT, device).open().device(b"\xff\xfd\x18> "), Tcp::new(CLIENT, "10.0.0.6:7789").open());
+    let mut telnet = Tcp::new(CLIENT, device).open().device(b"\xff\xfd\x18> ");
+    let mut other = Tcp::new(CLIENT, "10.0.0.6:7789").open();
     for _ in 0..200 {
         (telnet, other) = (telnet.agent(b"st\r").device(b"st\r\n> "), other.agent(b"a block of a disk"));
     }
@@ -230,7 +230,8 @@ proptest! {
     fn a_capture_cut_off_anywhere_or_damaged_gives_what_can_be_read(cut in any::<u16>(), at in any::<u16>(), byte in any::<u8>()) {
         let said = Tcp::new(CLIENT, DEVICE).open().device(b"\xff\xfb\x01login: ").agent(b"lab\r\n").device(b"> ").end(false, "F");
         let mut bytes = pcap(&[said]);
-        let (cut, at) = (usize::from(cut) % (bytes.len() + 1), usize::from(at) % bytes.len());
+        let cut = usize::from(cut) % (bytes.len() + 1);
+        let at = usize::from(at) % bytes.len();
         for damage in [false, true] {
             if damage {
                 bytes[at] ^= byte;

@@ -102,7 +102,8 @@ impl Driver<'_, '_> {
 
     /// On or off as an action of its own.
     fn bring(&mut self, wanted: Wanted) -> Result<Done, Failure> {
-        let (mut others, mut was_there) = (Vec::new(), true);
+        let mut others = Vec::new();
+        let mut was_there = true;
         let is_doubted = wanted == Wanted::Off && self.fence.doubts_off();
         for plug in &self.job.plugs {
             let state = self.look(plug)?;
@@ -260,7 +261,8 @@ impl Driver<'_, '_> {
         let started = self.context.now();
         let until = limit.map(|limit| started.saturating_add(limit));
         loop {
-            let (mut seen, mut missing) = (Vec::new(), Vec::new());
+            let mut seen = Vec::new();
+            let mut missing = Vec::new();
             for plug in &self.job.plugs {
                 let state = self.look_until(plug, until.unwrap_or(Duration::MAX));
                 let what = match state {

@@ -90,7 +90,8 @@ pub(crate) fn segments(path: &str) -> Vec<Vec<u8>> {
 }
 
 fn unescape(segment: &str) -> Vec<u8> {
-    let (mut rest, mut bytes) = (segment.as_bytes(), Vec::new());
+    let mut rest = segment.as_bytes();
+    let mut bytes = Vec::new();
     while let [first, after @ ..] = rest {
         let digits = after.get(..2).filter(|_| *first == b'%');
         let escaped = digits.and_then(|digits| data_encoding::HEXLOWER_PERMISSIVE.decode(digits).ok());

@@ -86,8 +86,8 @@ impl Draft {
             self.make_start(event.metadata());
         }
         // The exact clock would cost a third of an event.
-        let (now, length) =
-            (clock_gettime(ClockId::RealtimeCoarse), (self.record.len() - self.format.start) as u32);
+        let now = clock_gettime(ClockId::RealtimeCoarse);
+        let length = (self.record.len() - self.format.start) as u32;
         let stamp = &mut self.record[self.format.start - 20..][..20];
         stamp[..8].copy_from_slice(&now.tv_sec.to_le_bytes());
         stamp[8..12].copy_from_slice(&(now.tv_nsec as u32).to_le_bytes());

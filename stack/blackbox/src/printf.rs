@@ -18,7 +18,8 @@ fn text<'a>(bytes: &mut &'a [u8]) -> &'a [u8] {
 }
 
 pub(crate) fn expand(mut arguments: &[u8]) -> String {
-    let (mut format, mut message) = (text(&mut arguments), String::new());
+    let mut format = text(&mut arguments);
+    let mut message = String::new();
     while message.len() < 8 * WIDTH_MAX {
         message += &String::from_utf8_lossy(take_while(&mut format, |byte| *byte != b'%'));
         if format.split_off_first().is_none() {
@@ -45,7 +46,8 @@ fn convert(format: &mut &[u8], arguments: &mut &[u8]) -> Option<String> {
     let has_precision = !take_while(format, |byte| *byte == b'.').is_empty();
     let precision = if has_precision { usize::try_from(count(format, arguments)?).ok() } else { None };
     let is_long = take_while(format, |byte| b"hlztj".contains(byte)).iter().any(|byte| *byte != b'h');
-    let (kind, has) = (*format.split_off_first()?, |flag| flags.contains(&flag));
+    let kind = *format.split_off_first()?;
+    let has = |flag| flags.contains(&flag);
     let sign = |is_negative| {
         [("-", is_negative), ("+", has(b'+')), (" ", has(b' '))]
             .into_iter()
@@ -80,8 +82,8 @@ fn convert(format: &mut &[u8], arguments: &mut &[u8]) -> Option<String> {
             } else {
                 i32::from_le_bytes(take(arguments)?).into()
             };
-            let (value, digits) =
-                (if is_long { signed as u64 } else { u64::from(signed as u32) }, precision.unwrap_or(0));
+            let value = if is_long { signed as u64 } else { u64::from(signed as u32) };
+            let digits = precision.unwrap_or(0);
             let marked = |prefix| if has(b'#') && value != 0 { prefix } else { "" };
             match kind {
                 b'o' => (marked("0"), format!("{value:0digits$o}")),

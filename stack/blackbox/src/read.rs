@@ -94,7 +94,9 @@ fn ring(data: &[u8], positions: Option<(u32, u32)>) -> Dump {
         (4 * read, (data.len() + 4 * write - 4 * read) % data.len())
     });
     // A record may go on at the start of the ring.
-    let (twice, end, mut dump) = (data.repeat(2), at + length, Dump::default());
+    let twice = data.repeat(2);
+    let end = at + length;
+    let mut dump = Dump::default();
     while at < end {
         let mut rest = &twice[at..];
         let chunk = words(&mut rest)
@@ -118,7 +120,9 @@ fn ring(data: &[u8], positions: Option<(u32, u32)>) -> Dump {
 
 /// Version 1 has no nanoseconds. A ring does not say its version, but only one of the two makes the sizes fit.
 fn record(mut bytes: &[u8], has_nanoseconds: bool) -> Option<Record> {
-    let ([line, tags], [priority], [length]) = (words(&mut bytes)?, take(&mut bytes)?, words(&mut bytes)?);
+    let [line, tags] = words(&mut bytes)?;
+    let [priority] = take(&mut bytes)?;
+    let [length] = words(&mut bytes)?;
     let function = bytes.split_off(..length as usize)?.strip_suffix(&[0])?;
     let seconds = u64::from_le_bytes(take(&mut bytes)?);
     let nanoseconds = if has_nanoseconds { u64::from_le_bytes(take(&mut bytes)?) } else { 0 };

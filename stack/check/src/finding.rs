@@ -126,7 +126,8 @@ pub struct Finding {
 
 impl Finding {
     pub(crate) fn new(kind: FindingKind, reason: impl Into<String>) -> Self {
-        let (nodes, devices) = (Vec::new(), Vec::new());
+        let nodes = Vec::new();
+        let devices = Vec::new();
         Self { kind, severity: kind.severity(), nodes, devices, reason: reason.into(), fix: Fix::default() }
     }
 

@@ -77,7 +77,8 @@ impl Input {
     /// # Errors
     /// There is no CIB that can be read.
     pub fn read(stream: impl Read) -> Result<Self, InputError> {
-        let (mut stream, mut head) = (unpacked(stream)?.take(ARCHIVE_MAX), Vec::new());
+        let mut stream = unpacked(stream)?.take(ARCHIVE_MAX);
+        let mut head = Vec::new();
         stream.by_ref().take(512).read_to_end(&mut head)?;
         let is_tar = head.get(257..262) == Some(b"ustar");
         let stream = Cursor::new(head).chain(stream);
@@ -151,7 +152,8 @@ impl ReportFiles {
     fn add_folder(&mut self, top: &Path, below: &Path) -> Result<(), InputError> {
         for entry in top.join(below).read_dir()? {
             let entry = entry?;
-            let (path, kind) = (below.join(entry.file_name()), entry.file_type()?);
+            let path = below.join(entry.file_name());
+            let kind = entry.file_type()?;
             if kind.is_file() {
                 self.add(&path, || File::open(entry.path()))?;
             } else if kind.is_dir() && path.components().count() < DEPTH_MAX {
@@ -165,7 +167,8 @@ impl ReportFiles {
     fn newest(&self) -> Result<Input, InputError> {
         let named = |name| self.contents.iter().filter(move |(path, _)| path.ends_with(name));
         let version = |cib: &Element| COUNTERS.map(|name| cib.number::<u64>(name));
-        let (mut newest, mut errors) = (None::<(&Path, Element)>, Vec::new());
+        let mut newest = None::<(&Path, Element)>;
+        let mut errors = Vec::new();
         for (path, bytes) in named(CIB) {
             match whole_cib(&bytes[..]) {
                 Ok(cib) if newest.as_ref().is_some_and(|(_, other)| version(other) >= version(&cib)) => {}

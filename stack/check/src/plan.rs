@@ -95,7 +95,8 @@ impl<'a> NodePlan<'a> {
             Some(Target::Name(name)) => name.clone(),
             _ => self.name.to_owned(),
         };
-        let (mut index, mut added) = (0, Vec::new());
+        let mut index = 0;
+        let mut added = Vec::new();
         for devices in routes {
             if let Some(at) =
                 obsolete.iter().position(|level| level.key.index > index && level.devices == devices)

@@ -137,14 +137,15 @@ impl Setup {
         let (own, others): (Vec<_>, Vec<_>) = placed.partition(|(runner, _)| *runner == node);
         let device = others.iter().chain(&own).map(|(_, device)| *device).next();
         let device = device.or(resource.device.as_ref().ok().filter(may_fence))?;
-        let (metadata, options) =
-            (AgentMetadata::read(self.metadata_text(&device.agent)), self.options(device));
+        let metadata = AgentMetadata::read(self.metadata_text(&device.agent));
+        let options = self.options(device);
         let passed = device.plug_parameter(metadata.as_ref()).map(|name| (name, device.plug(node)));
         let value = |names: &[&str]| {
             let given = names.iter().find_map(|name| device.parameters.get(*name).map(String::as_str));
             passed.filter(|(name, _)| names.contains(name)).map(|(_, plug)| plug).or(given)
         };
-        let (mut address, mut plug) = (value(&["ip", "ipaddr"]), value(&["plug", "port"]));
+        let mut address = value(&["ip", "ipaddr"]);
+        let mut plug = value(&["plug", "port"]);
         if options.takes("port_as_ip") {
             // Such an agent is for one machine, and takes the plug only as its address.
             address = plug.take().filter(|_| options.is_set("port_as_ip")).or(address);

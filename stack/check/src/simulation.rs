@@ -130,7 +130,8 @@ impl AgentModel for ModelledAgents<'_> {
         let Some(candidate) = run.device.as_ref().and_then(|id| self.plan.candidate(id)) else {
             return hangs;
         };
-        let (id, options) = (candidate.id(), candidate.options);
+        let id = candidate.id();
+        let options = candidate.options;
         match self.scenario {
             Scenario::Silent(ids) if ids.contains(&id) => hangs,
             _ if !run.action.is_order() => ends(0, 0, candidate.device.plug(self.plan.name)),

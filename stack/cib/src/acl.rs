@@ -165,11 +165,13 @@ impl Marked<'_> {
 }
 
 fn check(old: &Marked<'_>, old_place: &[usize], new: &Marked<'_>, new_place: &[usize]) -> Check {
-    let (before, after) = (old.root.at(old_place), new.root.at(new_place));
+    let before = old.root.at(old_place);
+    let after = new.root.at(new_place);
     if before.attributes != after.attributes {
         old.may_write(old_place)?;
     }
-    let (mut unmatched, mut last_in_place) = (HashMap::<_, VecDeque<usize>>::new(), 0);
+    let mut unmatched = HashMap::<_, VecDeque<usize>>::new();
+    let mut last_in_place = 0;
     before
         .children
         .iter()
@@ -216,7 +218,8 @@ mod tests {
             ("<acl_permission kind='write' object-type='primitive' attribute='b'/>", Some(Deny)),
             ("<write xpath='/cib'/><deny xpath='id(1)'/>", None),
         ] {
-            let (old, mut new) = (cib(rules), cib(rules));
+            let old = cib(rules);
+            let mut new = cib(rules);
             new.at_mut(&[1, 0]).set("a", 2);
             let acl = Acl::of(&old, "ann", |_| false).unwrap();
             assert_eq!(acl.mark(&old).ok().map(|marked| marked.access(&[1, 0])), expected, "{rules}");

@@ -36,10 +36,9 @@ pub fn convert(root: &Element, with_dummies: bool, metadata: MetadataSource<'_>)
         return Err(Kind::Invalid
             .because(format!("the root is <{}>, but that of a cluster.conf is <cluster>", root.name)));
     }
-    let (source, mut output) = (
-        Source::new(root),
-        Output { cib: edit::empty("pacemaker-3.0"), ids: HashSet::new(), numbers: HashMap::new() },
-    );
+    let source = Source::new(root);
+    let mut output =
+        Output { cib: edit::empty("pacemaker-3.0"), ids: HashSet::new(), numbers: HashMap::new() };
     let corosync = corosync::convert(&source, &mut output)?;
     let definitions = Definitions::new(&source);
     services::convert(&source, &definitions, &mut output, with_dummies)?;
@@ -75,7 +74,8 @@ impl Output {
         if !crate::is_name(&id) {
             id.insert(0, '_');
         }
-        let (number, mut unique) = (self.numbers.entry(id.clone()).or_insert(1), id.clone());
+        let number = self.numbers.entry(id.clone()).or_insert(1);
+        let mut unique = id.clone();
         while !self.ids.insert(unique.clone()) {
             *number += 1;
             unique = format!("{id}-{number}");

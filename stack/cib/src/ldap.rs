@@ -70,7 +70,8 @@ fn write(
     taken: &mut HashSet<String>,
     entries: &mut Vec<Entry>,
 ) {
-    let (tag, is_root) = (element.name.as_str(), entries.is_empty());
+    let tag = element.name.as_str();
+    let is_root = entries.is_empty();
     let class = CLASSES
         .iter()
         .find(|class| class.0 == tag && pairs(class.2).all(|(xml, ldap)| fits(ldap, element.get(xml))));
@@ -135,7 +136,8 @@ pub fn import(text: &str) -> Result<Element> {
     require(roots.len() == 1, || {
         format!("there are {} entries cn=cluster; search below one of them", roots.len())
     })?;
-    let (mut tree, top) = (Tree::default(), roots[0].name());
+    let mut tree = Tree::default();
+    let top = roots[0].name();
     for entry in &entries {
         let name = entry.name();
         require(name.len() < DEPTH_MAX, || format!("entries are nested deeper than {DEPTH_MAX}"))?;
@@ -180,8 +182,8 @@ impl Tree<'_> {
     fn read(&mut self, entry: &Entry, group: &str) -> Result<Vec<(usize, Element)>> {
         self.count += 1;
         let name = entry.name();
-        let (below, noted) =
-            (self.children.remove(&name).unwrap_or_default(), notes(entry, "element").next());
+        let below = self.children.remove(&name).unwrap_or_default();
+        let noted = notes(entry, "element").next();
         let (position, tag) = noted.unwrap_or((usize::MAX, name[0].strip_prefix("cn=").unwrap_or(group)));
         let mut children: Vec<_> = below
             .iter()
@@ -198,7 +200,8 @@ impl Tree<'_> {
         }
         children.sort_by_key(|(position, _)| *position);
         let mut element = Element::new(tag).holding(children.into_iter().map(|(_, child)| child));
-        let (mut attributes, mut used): (Vec<_>, _) = (notes(entry, "attribute").collect(), Vec::new());
+        let mut attributes: Vec<_> = notes(entry, "attribute").collect();
+        let mut used = Vec::new();
         attributes.sort_unstable();
         for (_, note) in attributes {
             if let Some((name, value)) = note.split_once('=') {

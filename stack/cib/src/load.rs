@@ -20,7 +20,8 @@ const METADATA_LIMIT: Duration = Duration::from_secs(30);
 /// # Errors
 /// It cannot be read, is compressed in another way, or holds more than 64 MiB.
 pub fn bytes(stream: impl Read) -> Result<Vec<u8>> {
-    let (mut stream, mut bytes) = (BufReader::new(stream), Vec::new());
+    let mut stream = BufReader::new(stream);
+    let mut bytes = Vec::new();
     let plain: Box<dyn Read> = match stream.fill_buf().map_err(|error| Kind::Invalid.because(error))? {
         [b'B', b'Z', b'h', ..] => Box::new(bzip2::read::MultiBzDecoder::new(stream)),
         [0x1f, 0x8b, ..] | [0xfd, b'7', b'z', ..] | [0x28, 0xb5, 0x2f, 0xfd, ..] | [b'P', b'K', 3, 4, ..] => {

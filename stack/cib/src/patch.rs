@@ -27,7 +27,8 @@ pub fn diff(old: &Element, new: &Element) -> Option<Element> {
 
 /// Returns whether a path could not tell some of the children apart.
 fn is_ambiguous(parent: &Element) -> bool {
-    let (mut names, mut keys) = (HashSet::new(), HashSet::new());
+    let mut names = HashSet::new();
+    let mut keys = HashSet::new();
     let mut children = parent.children.iter().filter(|child| !child.is_comment());
     children.any(|child| {
         let is_first = names.insert(&child.name);
@@ -105,7 +106,8 @@ pub(crate) fn check_version(cib: &Element, patch: &Element) -> Result<()> {
             .find(|it| it.attribute("epoch").is_some())
             .map(version)
     };
-    let (own, source) = (version(cib), named("source", "diff-removed").unwrap_or(version(cib)));
+    let own = version(cib);
+    let source = named("source", "diff-removed").unwrap_or(version(cib));
     let kind = match own.cmp(&source) {
         Ordering::Equal if named("target", "diff-added").is_none_or(|target| target > own) => return Ok(()),
         Ordering::Equal => return Err(Kind::Old.because("the patch does not raise the version; raise the epoch of the new file, or use `diff --no-version`")),

@@ -64,9 +64,12 @@ fn start(tag: &BytesStart<'_>, line: usize, is_strict: bool) -> quick_xml::Resul
 }
 
 fn read(text: &str, is_document: bool) -> Result<Element> {
-    let (mut reader, mut open, mut root) = (quick_xml::Reader::from_str(text), Vec::<Element>::new(), None);
+    let mut reader = quick_xml::Reader::from_str(text);
+    let mut open = Vec::<Element>::new();
+    let mut root = None;
     reader.config_mut().expand_empty_elements = true;
-    let (mut line, mut counted) = (1, 0);
+    let mut line = 1;
+    let mut counted = 0;
     loop {
         let position = reader.buffer_position() as usize;
         line += text

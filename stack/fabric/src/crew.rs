@@ -128,7 +128,8 @@ impl Crew {
                     let connect = || -> std::io::Result<TcpStream> {
                         let stream = TcpStream::connect_timeout(address, QUICK)?;
                         stream.set_nodelay(true)?;
-                        let (lines, sender) = (BufReader::new(stream.try_clone()?), sender.clone());
+                        let lines = BufReader::new(stream.try_clone()?);
+                        let sender = sender.clone();
                         std::thread::spawn(move || {
                             for line in lines.lines().map_while(Result::ok) {
                                 if sender.send((node, line)).is_err() {
@@ -308,9 +309,12 @@ impl Crew {
         // What was said of the transport before is nobody's affair any more.
         self.kept.clear();
         let nodes = self.count();
-        let (mut addresses, mut environments, mut work) = (Vec::new(), Vec::new(), Vec::new());
+        let mut addresses = Vec::new();
+        let mut environments = Vec::new();
+        let mut work = Vec::new();
         for node in 0..nodes {
-            let (ip, device) = (self.ip, device.map(str::to_owned));
+            let ip = self.ip;
+            let device = device.map(str::to_owned);
             self.order(node, &Order::Open { kind, ip, nodes, message, waiting, device })?;
             let opened = self.answer(node, QUICK, |answer| match answer {
                 Answer::Opened { address, environment, work } => Some((address, *environment, work)),

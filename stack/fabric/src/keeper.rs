@@ -58,7 +58,8 @@ fn spawn(words: &[OsString], tell: &Tell) -> std::io::Result<(ProcessGroup, Chil
     let mut command = command(words);
     command.stdin(Stdio::piped()).stdout(Stdio::piped());
     let mut processes = ProcessGroup::spawn(command)?;
-    let (input, output) = (processes.take_stdin()?, processes.take_stdout()?);
+    let input = processes.take_stdin()?;
+    let output = processes.take_stdout()?;
     let tell = Arc::clone(tell);
     std::thread::spawn(move || {
         BufReader::new(output).lines().map_while(Result::ok).for_each(|line| tell(line));

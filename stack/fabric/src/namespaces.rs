@@ -142,7 +142,8 @@ impl Holder {
     }
 
     fn spawn(mut command: Command) -> io::Result<Self> {
-        let ((output, stdout), (errors, stderr)) = (output_stream()?, output_stream()?);
+        let (output, stdout) = output_stream()?;
+        let (errors, stderr) = output_stream()?;
         command.stdin(Stdio::piped()).stdout(stdout).stderr(stderr);
         let mut processes = ProcessGroup::spawn(command)?;
         let input = processes.take_stdin()?;

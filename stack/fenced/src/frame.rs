@@ -70,8 +70,9 @@ impl Ipc {
     /// Returns the frames of a message, in the form that the other end uses.
     #[must_use]
     pub fn write(&self, id: u32, wants_response: bool, message: &Element) -> Vec<Vec<u8>> {
-        let (text, flags, room) =
-            (message.to_string(), if wants_response { WANTS_RESPONSE } else { 0 }, BUFFER - IPC_HEADER - 1);
+        let text = message.to_string();
+        let flags = if wants_response { WANTS_RESPONSE } else { 0 };
+        let room = BUFFER - IPC_HEADER - 1;
         if self.has_parts {
             let count = text.len().div_ceil(room);
             let frame = |(number, part): (usize, &[u8])| {
@@ -91,7 +92,8 @@ impl Ipc {
             };
             return text.as_bytes().chunks(room).enumerate().map(frame).collect();
         }
-        let (plain, mut packed) = ((text + "\0").into_bytes(), Vec::new());
+        let plain = (text + "\0").into_bytes();
+        let mut packed = Vec::new();
         let is_packed = plain.len() > room
             && bzip2::read::BzEncoder::new(&plain[..], bzip2::Compression::fast())
                 .read_to_end(&mut packed)
@@ -166,8 +168,8 @@ mod tests {
     fn both_headers_are_recognised_and_carry_long_messages() {
         for (has_parts, repeats) in [(false, 1), (false, 20_000), (true, 1), (true, 20_000)] {
             let message = Element::new("a").with("b", "ä\"<\n".repeat(repeats));
-            let (frames, mut other) =
-                (Ipc { has_parts, parts: Vec::new() }.write(7, true, &message), Ipc::default());
+            let frames = Ipc { has_parts, parts: Vec::new() }.write(7, true, &message);
+            let mut other = Ipc::default();
             assert!(frames.iter().all(|frame| frame.len() <= BUFFER));
             assert_eq!(
                 frames.iter().filter_map(|frame| other.read(frame)).collect::<Vec<_>>(),

@@ -80,7 +80,8 @@ mod tests {
     use crate::message::{Completion, Subject};
 
     fn record(id: u64, action: Action, code: Option<i32>) -> Record {
-        let (target, origin) = ("n2".to_owned(), "n1".to_owned());
+        let target = "n2".to_owned();
+        let origin = "n1".to_owned();
         let subject =
             Subject { id: id.to_string(), target, action, origin, client_id: None, client_name: None };
         let date = Duration::from_secs(id);

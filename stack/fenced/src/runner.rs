@@ -129,7 +129,8 @@ mod tests {
     use super::*;
 
     fn call(id: u64, device: &str, action: Action, target: &str, limit: Option<usize>) -> Call {
-        let (device, target) = (Some(device.to_owned()), Some(target.to_owned()));
+        let device = Some(device.to_owned());
+        let target = Some(target.to_owned());
         let timeout = Duration::from_secs(10);
         let run = Run { id, device, agent: "fence_x".to_owned(), action, target, input: [].into(), timeout };
         Call::new(run, Duration::ZERO, limit, 2)

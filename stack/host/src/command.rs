@@ -39,7 +39,8 @@ pub struct Ended {
 pub fn start(command: &mut Command, input: &[u8]) -> anyhow::Result<Running> {
     let mut spawn = || -> io::Result<Running> {
         let file = || memfd_create("command", MFdFlags::MFD_CLOEXEC).map(File::from);
-        let (stdin, outputs) = (file()?, [file()?, file()?]);
+        let stdin = file()?;
+        let outputs = [file()?, file()?];
         stdin.write_all_at(input, 0)?;
         command.stdin(stdin).stdout(outputs[0].try_clone()?).stderr(outputs[1].try_clone()?);
         Ok(Running { child: ProcessGroup::spawn(&mut *command)?, started: Instant::now(), outputs })
@@ -52,7 +53,8 @@ pub fn start(command: &mut Command, input: &[u8]) -> anyhow::Result<Running> {
 /// # Errors
 /// It fails, or does not end in time.
 pub fn output(command: &mut Command, input: &[u8], limit: Duration) -> anyhow::Result<String> {
-    let (ended, name) = (start(command, input)?.end(limit), command.get_program().display());
+    let ended = start(command, input)?.end(limit);
+    let name = command.get_program().display();
     match ended.code {
         Some(0) => Ok(String::from_utf8_lossy(&ended.output).into_owned()),
         Some(code) => bail!("{name} has failed with exit code {code}: {}", ended.errors.trim()),

@@ -139,10 +139,12 @@ pub fn serve<S: Socket>(
     limits: ConnectionLimits,
     handle: impl Fn(Connection<'_, S>) + Sync,
 ) {
-    let (set, started) = (Mutex::new(ConnectionSet::<S>::new(limits)), Instant::now());
+    let set = Mutex::new(ConnectionSet::<S>::new(limits));
+    let started = Instant::now();
     let close = |entry: Option<(u64, S)>| entry.into_iter().for_each(|(_, old)| old.close(Shutdown::Both));
     thread::scope(|scope| {
-        let (set, handle) = (&set, &handle);
+        let set = &set;
+        let handle = &handle;
         let admit = |socket: S| -> io::Result<()> {
             let Ok(admission) = lock(set).insert(started.elapsed(), socket.duplicate()?) else {
                 tracing::debug!("Refusing a client, because all {} connections are busy", limits.capacity);

@@ -74,7 +74,9 @@ mod tests {
 
     #[test]
     fn a_limit_is_reached_but_not_exceeded() {
-        let (limit, all_places_taken, running) = (Limit::new(3), Barrier::new(3), AtomicUsize::new(0));
+        let limit = Limit::new(3);
+        let all_places_taken = Barrier::new(3);
+        let running = AtomicUsize::new(0);
         let seen = side_by_side(300, 0..300, |_| {
             limit.run(|| {
                 let seen = running.fetch_add(1, SeqCst) + 1;

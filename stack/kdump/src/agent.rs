@@ -54,7 +54,8 @@ pub(crate) fn argument(line: &str) -> Option<String> {
 
 fn metadata() -> String {
     let parameter = |option: &clap::Arg| {
-        let (name, help) = (option.get_id(), option.get_help().cloned().unwrap_or_default());
+        let name = option.get_id();
+        let help = option.get_help().cloned().unwrap_or_default();
         let default = option
             .get_default_values()
             .first()
@@ -96,7 +97,8 @@ fn off(Options { nodename, plug, port, patience, verbose, .. }: &Options) -> Res
     let node: Vec<IpAddr> = port.resolve(&names)?.iter().map(SocketAddr::ip).collect();
     let listen_here =
         |why| port.bind().map(Receiver::start).with_context(|| format!("no listener answers ({why})"));
-    let (own, begun) = (listen::ask(*port, &node).err().map(listen_here).transpose()?, Instant::now());
+    let own = listen::ask(*port, &node).err().map(listen_here).transpose()?;
+    let begun = Instant::now();
     if verbose != "0" {
         println!("Waiting for a message from {node:?}.");
     }

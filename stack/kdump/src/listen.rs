@@ -33,7 +33,8 @@ pub(crate) struct Receiver(Arc<Mutex<Memory>>, Instant);
 impl Receiver {
     pub(crate) fn start(socket: UdpSocket) -> Self {
         let receiver = Self(Arc::default(), Instant::now());
-        let (own, mut buffer) = (receiver.clone(), [0; 32]);
+        let own = receiver.clone();
+        let mut buffer = [0; 32];
         std::thread::spawn(move || {
             for (message, sender) in std::iter::repeat_with(|| {
                 socket
@@ -58,7 +59,8 @@ impl Receiver {
 
 pub(crate) fn run(Options { port, user }: &Options) -> Result<()> {
     // The port is ours, so a socket at the path is that of a listener which has ended.
-    let (socket, path) = (port.bind()?, port.path());
+    let socket = port.bind()?;
+    let path = port.path();
     let _ = std::fs::remove_file(&path);
     let listener = UnixListener::bind(&path)
         .with_context(|| format!("cannot make {}, which needs root", path.display()))?;

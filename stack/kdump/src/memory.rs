@@ -88,11 +88,9 @@ mod tests {
 
     /// Returns when an agent that starts at second 20 ends, and whether it succeeds.
     fn end(hold: u32, sent: impl Fn(u32) -> Option<Message>) -> (u32, bool) {
-        let (mut memory, node, patience) = (
-            Memory::default(),
-            IpAddr::from([192, 0, 2, 1]),
-            Patience { timeout: 60, remember: 10, hold, stall: 30 },
-        );
+        let mut memory = Memory::default();
+        let node = IpAddr::from([192, 0, 2, 1]);
+        let patience = Patience { timeout: 60, remember: 10, hold, stall: 30 };
         let step = |second: u32| {
             memory.hear(second.into(), [192, 0, 2, 2].into(), Message::Crashed);
             sent(second).into_iter().for_each(|message| {

@@ -41,10 +41,9 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let (sender, ended) = mpsc::channel();
     let nodes = options.port.resolve(&options.nodes);
     let nodes = if let [program, arguments @ ..] = &options.command[..] {
-        let (mut dump, sender) = (
-            Command::new(program).args(arguments).spawn().with_context(|| format!("cannot run {program}"))?,
-            sender.clone(),
-        );
+        let mut dump =
+            Command::new(program).args(arguments).spawn().with_context(|| format!("cannot run {program}"))?;
+        let sender = sender.clone();
         std::thread::spawn(move || sender.send(dump.wait()));
         // The dump must be written even if nobody can be told.
         nodes.inspect_err(|error| eprintln!("{error}")).unwrap_or_default()

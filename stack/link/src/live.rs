@@ -240,7 +240,8 @@ mod tests {
 
     #[test]
     fn random_is_random() {
-        let (mut a, mut b) = ([0; 16], [0; 16]);
+        let mut a = [0; 16];
+        let mut b = [0; 16];
         let mut world = LiveWorld::quiet();
         world.random(&mut a);
         world.random(&mut b);

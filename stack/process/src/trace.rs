@@ -81,7 +81,8 @@ fn start(mut command: Command) -> io::Result<(Traced, Tracer)> {
         [io::pipe()?, io::pipe()?, io::pipe()?];
     command.stdin(Stdio::from(their_stdin)).stdout(their_stdout).stderr(their_stderr);
     let id = command.process_group(0).spawn()?.id();
-    let (group, leader) = (KillOnDrop::new(Some(id)), Pid::from_raw(id.cast_signed()));
+    let group = KillOnDrop::new(Some(id));
+    let leader = Pid::from_raw(id.cast_signed());
     let options = Options::PTRACE_O_TRACEEXEC
         | Options::PTRACE_O_TRACEFORK
         | Options::PTRACE_O_TRACEVFORK
@@ -114,7 +115,8 @@ impl Tracer {
                 }
                 continue;
             }
-            let (event, signal) = (status >> 16, libc::WSTOPSIG(status));
+            let event = status >> 16;
+            let signal = libc::WSTOPSIG(status);
             match event {
                 0 => raw::resume(pid, Resume::WithSignal(signal)),
                 libc::PTRACE_EVENT_STOP if signal != libc::SIGTRAP => raw::resume(pid, Resume::WhenContinued),

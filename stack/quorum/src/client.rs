@@ -286,7 +286,8 @@ pub(crate) mod tests {
             (4, Vote::Yes, 8, 0, Ok(None)),
             (4, Vote::Yes, 4, 7201, Err(ClientError::Silent)),
         ] {
-            let (mut client, configured) = (admitted(), &ring(0).members);
+            let mut client = admitted();
+            let configured = &ring(0).members;
             client
                 .tick(Duration::ZERO, NodeState { configured, ring: &ring(4), passes: Some(true) })
                 .unwrap();
@@ -298,7 +299,9 @@ pub(crate) mod tests {
 
     #[test]
     fn each_change_is_reported_once() {
-        let (mut client, three, two) = (admitted(), Nodes::from([1, 2, 3]), Nodes::from([1, 2]));
+        let mut client = admitted();
+        let three = Nodes::from([1, 2, 3]);
+        let two = Nodes::from([1, 2]);
         for (configured, sequence, passes, expected) in [
             (&three, 4, None, Some(Body::NodeList(NodeList::FirstConfigured(three.clone())))),
             (

@@ -27,7 +27,8 @@ impl<'a> Cluster<'a> {
     /// Returns a cluster whose nodes all run together, with the vote of the device if there is one.
     #[must_use]
     pub fn whole(rules: &'a Rules) -> Self {
-        let (mut cluster, all) = (Self::cold(rules), rules.votes.keys().copied().collect());
+        let mut cluster = Self::cold(rules);
+        let all = rules.votes.keys().copied().collect();
         cluster.form(&all);
         all.iter().for_each(|id| cluster.vote(*id, rules.device_votes > 0));
         cluster
@@ -102,7 +103,8 @@ impl<'a> Cluster<'a> {
     /// Has a node send its status to its ring, as it does when its device registers or changes its vote.
     pub(crate) fn announce(&mut self, id: u32) {
         let Some(voter) = self.voters.get(&id) else { return };
-        let (ring, event) = (voter.ring().clone(), Event::Status(voter.status()));
+        let ring = voter.ring().clone();
+        let event = Event::Status(voter.status());
         let members = self.voters.values_mut().filter(|voter| *voter.ring() == ring);
         members.for_each(|voter| voter.handle(event.clone()));
     }
@@ -143,7 +145,8 @@ impl<'a> Cluster<'a> {
             Step::Up(nodes) if !nodes.is_disjoint(&running) => return Err(StepError::Up(nodes & &running)),
             Step::Vote(_) if self.rules.device_votes == 0 => return Err(StepError::NoDevice),
             Step::Split(parts) => {
-                let (named, rings): (Nodes, _) = (parts.iter().flatten().copied().collect(), self.rings());
+                let named: Nodes = parts.iter().flatten().copied().collect();
+                let rings = self.rings();
                 if named.len() < parts.iter().map(Nodes::len).sum() {
                     return Err(StepError::Overlap);
                 }
@@ -163,7 +166,8 @@ impl<'a> Cluster<'a> {
             Step::Wait => self.deliver(&running, &Event::WindowPassed),
             Step::Expect(votes, id) => {
                 let voter = self.voters.get(id).ok_or_else(|| StepError::Down([*id].into()))?;
-                let (ring, now) = (voter.ring().clone(), voter.decision());
+                let ring = voter.ring().clone();
+                let now = voter.decision();
                 if *votes < now.votes.max(1)
                     || now.is_quorate() && votes / 2 >= now.votes && !self.rules.two_node
                 {

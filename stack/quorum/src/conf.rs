@@ -109,7 +109,8 @@ impl Section {
     /// # Errors
     /// corosync would refuse its syntax.
     pub fn parse(text: &str) -> Result<Self, ConfigError> {
-        let (mut current, mut outer) = (Self::default(), Vec::new());
+        let mut current = Self::default();
+        let mut outer = Vec::new();
         for (line, text) in (1..).zip(text.lines().map(str::trim)) {
             if text.is_empty() || text.starts_with('#') {
                 continue;

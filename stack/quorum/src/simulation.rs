@@ -32,7 +32,8 @@ impl Setup {
     /// # Errors
     /// corosync or its device would not start with it, or it has a value whose effect is not known.
     pub fn of(file: &Section) -> Result<Self, ConfigError> {
-        let (mut rules, device) = (Rules::of(file)?, Device::of(file)?);
+        let mut rules = Rules::of(file)?;
+        let device = Device::of(file)?;
         let nodes: Nodes = rules.votes.keys().copied().collect();
         let mut warnings = rules.warnings.clone();
         warnings.extend(device.iter().flat_map(|device| device.warnings.clone()));
@@ -149,7 +150,8 @@ impl<'a> Outcome<'a> {
 
     /// Returns at least one outcome.
     fn take(mut self, step: &Step, orders: Orders) -> Result<Vec<Self>, StepError> {
-        let (model, mode) = (self.setup.model(), self.setup.heuristics_mode());
+        let model = self.setup.model();
+        let mode = self.setup.heuristics_mode();
         match step {
             Step::LoseArbiter(_) | Step::ReachArbiter(_) if !matches!(model, Some(Model::Net(_))) => {
                 return Err(StepError::NoArbiter);
@@ -246,7 +248,8 @@ impl<'a> Outcome<'a> {
         step: &Step,
         orders: Orders,
     ) -> Result<Vec<Self>, StepError> {
-        let (were_running, were_quorate) = (self.cluster.running(), self.quorate());
+        let were_running = self.cluster.running();
+        let were_quorate = self.quorate();
         match step {
             Step::Vote(nodes) => {
                 self.cluster.take(step)?;
@@ -304,7 +307,8 @@ impl<'a> Outcome<'a> {
     /// Returns the orders of reports that can make a difference: one node of each kind is first or last, and so is its ring.
     fn orders(&self, net: &NetOptions, reporters: &[u32]) -> Vec<Vec<u32>> {
         let ring = |id: &u32| self.cluster.voters.get(id).map(|voter| voter.ring());
-        let (mut orders, mut kinds) = (vec![reporters.to_vec()], Vec::new());
+        let mut orders = vec![reporters.to_vec()];
+        let mut kinds = Vec::new();
         for last in reporters {
             let kind = (ring(last), self.heuristics(*last), self.qnetd.traits(net, *last));
             if !kinds.contains(&kind) {

@@ -259,7 +259,8 @@ impl<'a> Voter<'a> {
         for id in self.ring.difference(&ring) {
             self.others.remove(*id);
         }
-        let (size, needed) = (ring.len() as u64, self.decision.needed);
+        let size = ring.len() as u64;
+        let needed = self.decision.needed;
         let survives = size >= needed && !self.ring.is_subset(&ring);
         let may_win_tie = size <= needed && self.rules.tie_breaker.is_some() && self.counts_lowest();
         self.is_window_open |= self.rules.last_man_standing && (survives || may_win_tie);
@@ -313,7 +314,8 @@ impl<'a> Voter<'a> {
         let reason = if self.is_waiting && votes != self.own.expected {
             Reason::Waiting
         } else if votes >= needed {
-            let (own, mut ids) = (self.own.id, self.others.statuses.keys().copied());
+            let own = self.own.id;
+            let mut ids = self.others.statuses.keys().copied();
             let lowest = ids.clone().next().map_or(own, |id| id.min(own));
             self.last_majority = Some((lowest, ids.next_back().map_or(own, |id| id.max(own))));
             if is_pair { Reason::TwoNode } else { Reason::Enough }

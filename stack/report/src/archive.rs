@@ -49,9 +49,12 @@ pub(crate) fn unpacked<'a>(stream: impl Read + 'a) -> anyhow::Result<Box<dyn Rea
 
 /// Adds the files of an archive until it ends or breaks off, and returns the time of the newest.
 pub(crate) fn read(stream: impl Read, files: &mut Files) -> anyhow::Result<Timestamp> {
-    let (mut newest, mut size, mut links) = (0, 0_u64, Vec::new());
+    let mut newest = 0;
+    let mut size = 0_u64;
+    let mut links = Vec::new();
     for entry in tar::Archive::new(unpacked(stream)?.take(2 * SIZE_MAX)).entries()? {
-        let (mut entry, mut bytes) = (entry.ok().context("it is no tar file, or it is damaged")?, Vec::new());
+        let mut entry = entry.ok().context("it is no tar file, or it is damaged")?;
+        let mut bytes = Vec::new();
         size = size.saturating_add(entry.size());
         ensure!(size <= SIZE_MAX, "it holds more than the limit of 1 GiB");
         newest = newest.max(entry.header().mtime().unwrap_or(0));
@@ -79,7 +82,8 @@ pub(crate) fn read(stream: impl Read, files: &mut Files) -> anyhow::Result<Times
 }
 
 fn normal(path: &Path) -> String {
-    let (text, mut parts) = (path.to_string_lossy(), Vec::new());
+    let text = path.to_string_lossy();
+    let mut parts = Vec::new();
     for part in text.split('/') {
         match part {
             "" | "." => {}
@@ -92,7 +96,8 @@ fn normal(path: &Path) -> String {
 
 /// Returns the files of each node in a report.
 pub(crate) fn open(path: &Path) -> anyhow::Result<BTreeMap<String, Files>> {
-    let (mut files, mut nodes) = (Files::new(), BTreeMap::<String, Files>::new());
+    let mut files = Files::new();
+    let mut nodes = BTreeMap::<String, Files>::new();
     let written = read(std::fs::File::open(path)?, &mut files)?.to_zoned(TimeZone::system());
     for (path, text) in files {
         if let [_, node, name] = path.splitn(3, '/').collect::<Vec<_>>()[..] {

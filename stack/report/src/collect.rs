@@ -80,8 +80,8 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<String> {
         (name, files)
     }));
     let timeline = timeline::merge(&nodes);
-    let (summary, is_empty) =
-        (summary::write(&nodes, &timeline), nodes.values().all(|files| files.len() == 1));
+    let summary = summary::write(&nodes, &timeline);
+    let is_empty = nodes.values().all(|files| files.len() == 1);
     let files = nodes.into_iter().flat_map(|(node, files)| {
         files.into_iter().map(move |(path, text)| (format!("{node}/{path}"), text))
     });

@@ -16,7 +16,8 @@ const BLOCK_BYTES: usize = 1 << 18;
 ///
 /// Returns the number of lines that were left out, because the check afterwards still found a secret in them.
 pub(crate) fn all(mut texts: Vec<&mut String>, further_words: &[String]) -> usize {
-    let (finder, mut masker) = (Finder::new(Syntax::Log).with_words(further_words), Masker::default());
+    let finder = Finder::new(Syntax::Log).with_words(further_words);
+    let mut masker = Masker::default();
     let changes = ChangeLog::new(&texts, finder);
     for text in &mut texts {
         let values = changes.secret_values(text);
@@ -77,7 +78,8 @@ struct ChangeLog<'a> {
 impl<'a> ChangeLog<'a> {
     fn new(texts: &[&mut String], finder: Finder<'a>) -> Self {
         let regex = |pattern: &str| Regex::new(pattern).expect("the patterns below are valid");
-        let (pair, attribute) = (regex(r"<nvpair\s[^<]*"), regex(r#"\s(id|name)\s*=\s*["']([^"']*)"#));
+        let pair = regex(r"<nvpair\s[^<]*");
+        let attribute = regex(r#"\s(id|name)\s*=\s*["']([^"']*)"#);
         let line =
             regex(r"(transient_attributes.*)?nvpair\[@id='([^']*)'\]:(?:.*@name=([^,\s]*))?.*?@value=(.*)");
         let mut log = Self { finder, line, is_secret: BTreeMap::new() };

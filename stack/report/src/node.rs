@@ -76,7 +76,9 @@ struct Collector {
 }
 
 pub(crate) fn collect(options: &Options) -> Files {
-    let ((news, inbox), limit, now) = (channel(), Duration::from_secs(options.limit), Zoned::now());
+    let (news, inbox) = channel();
+    let limit = Duration::from_secs(options.limit);
+    let now = Zoned::now();
     let collector =
         Collector { news, from: options.from, to: options.to.unwrap_or(now.timestamp() + limit), limit };
     let deadline = Instant::now() + limit + Duration::from_secs(1);
@@ -87,7 +89,9 @@ pub(crate) fn collect(options: &Options) -> Files {
             .for_each(|folder| collector.spawn(folder, move |it| it.folder(folder.as_ref(), pattern, kind)));
     }
     drop(collector);
-    let (mut files, mut open, mut problems) = (Files::new(), BTreeSet::new(), BTreeSet::new());
+    let mut files = Files::new();
+    let mut open = BTreeSet::new();
+    let mut problems = BTreeSet::new();
     while let Ok(news) = inbox.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
         match news {
             News::Started(item) => open.extend([item]),
@@ -111,7 +115,8 @@ pub(crate) fn collect(options: &Options) -> Files {
 
 impl Collector {
     fn spawn(&self, item: &str, work: impl FnOnce(&Self) -> anyhow::Result<()> + Send + 'static) {
-        let (own, item) = (self.clone(), item.to_owned());
+        let own = self.clone();
+        let item = item.to_owned();
         let _ = self.news.send(News::Started(item.clone()));
         let _ = std::thread::Builder::new().spawn(move || drop(own.news.send(News::Ended(item, work(&own)))));
     }
@@ -139,7 +144,8 @@ impl Collector {
     }
 
     fn folder(&self, folder: &Path, pattern: &str, kind: Kind) -> anyhow::Result<()> {
-        let (pattern, mut paths) = (Regex::new(pattern)?, Vec::<(i64, PathBuf)>::new());
+        let pattern = Regex::new(pattern)?;
+        let mut paths = Vec::<(i64, PathBuf)>::new();
         for entry in
             folder.try_exists()?.then(|| folder.read_dir()).transpose()?.into_iter().flatten().flatten()
         {
@@ -168,14 +174,16 @@ impl Collector {
     }
 
     fn file(&self, path: &Path, kind: Kind) -> anyhow::Result<()> {
-        let (metadata, mut name, mut is_cut) = (path.metadata()?, path.display().to_string(), false);
+        let metadata = path.metadata()?;
+        let mut name = path.display().to_string();
+        let mut is_cut = false;
         ensure!(metadata.is_file(), "it is not a regular file, so it was not opened");
         let mut text = if kind == Kind::Blackbox {
             name += ".txt";
             blackbox(&fencelab_blackbox::read(path)?)
         } else {
-            let (mut file, mut bytes) =
-                (File::options().read(true).custom_flags(nix::libc::O_NONBLOCK).open(path)?, Vec::new());
+            let mut file = File::options().read(true).custom_flags(nix::libc::O_NONBLOCK).open(path)?;
+            let mut bytes = Vec::new();
             match [".gz", ".bz2", ".xz"].iter().find_map(|end| name.strip_suffix(end)) {
                 Some(plain) => name = plain.to_owned(),
                 None => _ = file.seek(SeekFrom::Start(metadata.len().saturating_sub(FILE_MAX)))?,

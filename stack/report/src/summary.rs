@@ -11,7 +11,9 @@ use crate::node::{CLOCK, PROBLEMS};
 const ERRORS_SHOWN: usize = 20;
 
 pub(crate) fn write(nodes: &BTreeMap<String, Files>, timeline: &str) -> String {
-    let (mut lines, mut configurations, mut corosyncs) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+    let mut lines = Vec::new();
+    let mut configurations = BTreeSet::new();
+    let mut corosyncs = BTreeSet::new();
     for (node, files) in nodes {
         lines.push(files.get(CLOCK).map_or_else(
             || format!("{node}: NOT REACHED"),

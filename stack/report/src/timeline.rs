@@ -31,7 +31,8 @@ fn time<'a>(line: &'a str, now: &Zoned) -> Option<(Timestamp, &'a str)> {
     let date = if let Some((month, _)) = (1..).zip(MONTHS).find(|(_, name)| *name == first) {
         let day;
         (day, rest) = rest.trim_start().split_once(' ')?;
-        let (day, latest) = (day.parse().ok()?, now.date().tomorrow().ok()?);
+        let day = day.parse().ok()?;
+        let latest = now.date().tomorrow().ok()?;
         civil::Date::new(latest.year() - i16::from((month, day) > (latest.month(), latest.day())), month, day)
             .ok()?
     } else if let Ok(at) = first.parse() {

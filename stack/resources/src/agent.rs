@@ -185,7 +185,8 @@ impl Agent {
             )
         };
         let parameters = self.parameters.iter().map(|(name, default, about)| {
-            let (required, default) = (u8::from(default.is_none()), default.unwrap_or_default());
+            let required = u8::from(default.is_none());
+            let default = default.unwrap_or_default();
             format!("<parameter name=\"{name}\" required=\"{required}\">{}<content type=\"string\" default=\"{default}\"/></parameter>\n", describe(about))
         });
         format!(

@@ -67,7 +67,8 @@ fn open(call: Call) -> anyhow::Result<Box<dyn Service>> {
         );
         Ok(text)
     };
-    let (name, ip): (_, IpAddr) = (word(call.get("hostname")?)?, call.get("ip")?);
+    let name = word(call.get("hostname")?)?;
+    let ip: IpAddr = call.get("ip")?;
     let node = word(
         call.get("CRM_meta_on_node")
             .or_else(|_| fs::read_to_string("/proc/sys/kernel/hostname"))?
@@ -105,7 +106,8 @@ impl Record {
     }
 
     fn values(&self, Set(name, kind): &Set) -> anyhow::Result<Vec<String>> {
-        let (server, port) = (format!("@{}", self.server), self.port.to_string());
+        let server = format!("@{}", self.server);
+        let port = self.port.to_string();
         let answer = self.run(
             &[
                 "dig",

@@ -43,7 +43,8 @@ struct Address {
 }
 
 fn open(call: Call, protocol: &'static str) -> anyhow::Result<Box<dyn Service>> {
-    let (ip, socket): (IpAddr, String) = (call.get("ip")?, call.get("socket")?);
+    let ip: IpAddr = call.get("ip")?;
+    let socket: String = call.get("socket")?;
     let (program, option) = match call.get::<String>("daemon")?.as_str() {
         "bird" => ("birdc", "-s"),
         "frr" if protocol == "OSPF" && ip.is_ipv6() => bail!("OSPF for IPv6 is only supported with bird"),

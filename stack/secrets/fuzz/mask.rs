@@ -12,7 +12,8 @@ pub(crate) fn take(input: &[u8]) {
     let mut masker = Masker::default();
     masker.known.add("password", PASSWORD.as_bytes());
     let (masked, _) = http::mask(&masker, input);
-    let (before, after) = (http::split(input).0, http::split(&masked).0);
+    let before = http::split(input).0;
+    let after = http::split(&masked).0;
     for message in &after {
         assert!(is_clean(&message.content(), &masker));
     }

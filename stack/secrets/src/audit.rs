@@ -100,7 +100,8 @@ fn comparable(text: &str) -> String {
 fn without_chunk_sizes(text: &str) -> Option<String> {
     let (head, content) = text.split_once("\r\n\r\n")?;
     head.to_ascii_lowercase().contains("chunked").then_some(())?;
-    let (mut joined, mut rest) = (String::new(), content);
+    let mut joined = String::new();
+    let mut rest = content;
     while let Some((line, after)) = rest.split_once("\r\n") {
         let Ok(size) = usize::from_str_radix(line.split(';').next()?.trim(), 16) else { break };
         let end = after.char_indices().nth(size).map_or(after.len(), |(at, _)| at);
@@ -112,7 +113,9 @@ fn without_chunk_sizes(text: &str) -> Option<String> {
 
 /// Decodes the escapes that start with a sign. Returns `None` if there are none.
 fn unescape(text: &str, sign: char) -> Option<String> {
-    let (mut plain, mut rest, mut is_changed) = (String::new(), text, false);
+    let mut plain = String::new();
+    let mut rest = text;
+    let mut is_changed = false;
     while let Some((before, after)) = rest.split_once(sign) {
         plain += before;
         let escape = match sign {
@@ -171,7 +174,8 @@ fn reference(text: &str) -> Option<(String, usize)> {
 fn from_digits(text: &str) -> String {
     let mut bytes = String::new();
     let mut decode = |digits: &[u32], width: u32| {
-        let (mut bits, mut count) = (0_u32, 0);
+        let mut bits = 0_u32;
+        let mut count = 0;
         for digit in digits {
             (bits, count) = (bits << width | digit, count + width);
             if count >= 8 {

@@ -78,7 +78,8 @@ impl Escape {
             return None;
         }
         let is_start = |byte: u8| byte == first || self == Self::Percent && byte == b'+';
-        let (mut decoded, mut at) = (Decoded::default(), position(text, 0, is_start));
+        let mut decoded = Decoded::default();
+        let mut at = position(text, 0, is_start);
         while at < text.len() {
             let length = match read(&text[at..]) {
                 Some((Unit::Byte(byte), length)) => decoded.push(text, at..at + length, &[byte]),
@@ -98,7 +99,8 @@ impl Decoded {
     fn push(&mut self, text: &[u8], source: Range<usize>, bytes: &[u8]) -> usize {
         let done = self.escapes.last().map_or(0, |(_, last)| last.end);
         self.bytes.extend_from_slice(&text[done..source.start]);
-        let (start, length) = (self.bytes.len(), source.len());
+        let start = self.bytes.len();
+        let length = source.len();
         self.bytes.extend_from_slice(bytes);
         self.escapes.push((start..self.bytes.len(), source));
         length
@@ -206,7 +208,9 @@ fn base64_digit(byte: u8) -> Option<u8> {
 
 /// Decodes base64 of either alphabet, if it stands for text.
 pub(crate) fn base64_text(digits: &[u8]) -> Option<Vec<u8>> {
-    let (mut bytes, mut bits, mut count) = (Vec::new(), 0_u16, 0);
+    let mut bytes = Vec::new();
+    let mut bits = 0_u16;
+    let mut count = 0;
     for digit in digits.iter().take_while(|digit| **digit != b'=') {
         (bits, count) = (bits << 6 | u16::from(base64_digit(*digit)?), count + 6);
         if count >= 8 {
@@ -222,7 +226,8 @@ pub(crate) fn base64_text(digits: &[u8]) -> Option<Vec<u8>> {
 }
 
 fn base64_runs(text: &[u8]) -> Option<Decoded> {
-    let (mut decoded, mut end) = (Decoded::default(), 0);
+    let mut decoded = Decoded::default();
+    let mut end = 0;
     while end < text.len() {
         let start = position(text, end, |byte| base64_digit(byte).is_some());
         end = position(text, start, |byte| base64_digit(byte).is_none());

@@ -113,7 +113,8 @@ pub fn mask(masker: &Masker, bytes: &[u8]) -> (Vec<u8>, Vec<String>) {
         return (PLACEHOLDER.into(), vec![format!("{} bytes: {WEBSOCKET}", bytes.len())]);
     }
     let (messages, rest) = split(bytes);
-    let (mut masked, mut notes) = (Vec::with_capacity(bytes.len()), Vec::new());
+    let mut masked = Vec::with_capacity(bytes.len());
+    let mut notes = Vec::new();
     for message in &messages {
         let content = message.content();
         let whole = match message.why_unreadable(&content) {
@@ -172,7 +173,8 @@ fn after_empty_line(bytes: &[u8], from: usize) -> Option<usize> {
 
 impl<'a> Message<'a> {
     fn read(bytes: &'a [u8]) -> Self {
-        let (line, head) = (&bytes[first_line(bytes)..], after_empty_line(bytes, first_line(bytes)));
+        let line = &bytes[first_line(bytes)..];
+        let head = after_empty_line(bytes, first_line(bytes));
         let start = head.unwrap_or(bytes.len());
         let mut message =
             Self { bytes, head: start, pieces: Vec::new(), framing: Framing::Rest, is_complete: false };
@@ -204,7 +206,8 @@ impl<'a> Message<'a> {
 
     /// Reads chunks as far as they are valid, and returns the end of the message.
     fn read_chunks(&mut self) -> usize {
-        let (bytes, mut line) = (self.bytes, self.head);
+        let bytes = self.bytes;
+        let mut line = self.head;
         self.framing = Framing::Chunks;
         loop {
             let start = position(bytes, line, |byte| byte == b'\n') + 1;
@@ -314,9 +317,13 @@ impl<'a> Message<'a> {
 
     /// Cuts masked content into chunks at the recorded borders. A border inside a secret is dropped.
     fn chunks(&self, masker: &Masker, masked: &[u8], edits: &[Edit]) -> Vec<u8> {
-        let (mut body, mut edits) = (Vec::new(), edits.iter().peekable());
+        let mut body = Vec::new();
+        let mut edits = edits.iter().peekable();
         // The end of the current chunk before masking, the bytes that masks have removed and added, and what is written.
-        let (mut border, mut removed, mut added, mut written) = (0, 0, 0, 0);
+        let mut border = 0;
+        let mut removed = 0;
+        let mut added = 0;
+        let mut written = 0;
         for piece in &self.pieces {
             border += piece.data.len();
             while let Some(edit) = edits.next_if(|edit| edit.range.end <= border) {

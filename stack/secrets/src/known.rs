@@ -201,7 +201,8 @@ fn hash(key: [u8; SHORTEST]) -> usize {
 fn base64_inside(raw: &[u8], before: usize) -> String {
     const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     let bit = |at: usize| raw.get(at / 8).is_some_and(|byte| byte >> (7 - at % 8) & 1 == 1);
-    let (first, last) = ((before * 8).div_ceil(6), (before + raw.len()) * 8 / 6);
+    let first = (before * 8).div_ceil(6);
+    let last = (before + raw.len()) * 8 / 6;
     let digit = |place: usize| {
         (0..6).fold(0_usize, |digit, n| digit << 1 | usize::from(bit(place * 6 + n - before * 8)))
     };

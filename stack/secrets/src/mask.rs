@@ -92,7 +92,8 @@ impl Masker {
 /// Returns a text with a placeholder for each of the edits that [`Masker::edits`] returned for it.
 #[must_use]
 pub fn apply(text: &[u8], edits: &[Edit], placeholder: &str) -> Vec<u8> {
-    let (mut masked, mut done) = (Vec::with_capacity(text.len()), 0);
+    let mut masked = Vec::with_capacity(text.len());
+    let mut done = 0;
     for edit in edits {
         let quote = if edit.needs_quotes { "\"" } else { "" };
         masked.extend_from_slice(text.get(done..edit.range.start).unwrap_or_default());

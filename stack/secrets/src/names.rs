@@ -72,7 +72,8 @@ pub fn classify(name: &str) -> Option<NameKind> {
 fn classify_words(name: &str) -> Option<NameKind> {
     let words = words(name);
     let main = words.iter().rposition(|word| !is_in(NEUTRAL_WORDS, word))?;
-    let (last, before) = (words[main].as_str(), main.checked_sub(1).map(|at| words[at].as_str()));
+    let last = words[main].as_str();
+    let before = main.checked_sub(1).map(|at| words[at].as_str());
     if words.iter().any(|word| is_password_word(word)) {
         // Names in one case, such as `passwordfile`, are one word.
         let ends_with = |list: &str| {
@@ -150,7 +151,8 @@ pub(crate) fn is_in(list: &str, word: &str) -> bool {
 pub(crate) fn words(name: &str) -> Vec<String> {
     let mut words = Vec::new();
     for run in name.split(|letter: char| !letter.is_ascii_alphabetic()).filter(|run| !run.is_empty()) {
-        let (bytes, mut start) = (run.as_bytes(), 0);
+        let bytes = run.as_bytes();
+        let mut start = 0;
         for at in 1..bytes.len() {
             let ends_acronym = bytes.get(at + 1).is_some_and(u8::is_ascii_lowercase);
             if bytes[at].is_ascii_uppercase() && (bytes[at - 1].is_ascii_lowercase() || ends_acronym) {

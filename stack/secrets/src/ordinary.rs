@@ -84,7 +84,8 @@ pub(crate) fn is_used_as_password(before: &[u8], after: &[u8]) -> bool {
         .rev()
         .map(|word| word.trim_matches(['"', '\'', ',', ':']))
         .filter(|word| !word.is_empty());
-    let (last, second) = (words.next().unwrap_or_default(), words.next());
+    let last = words.next().unwrap_or_default();
+    let second = words.next();
     matches!(last.as_bytes(), [b'-', letter] if letter.is_ascii_alphabetic())
         || names::is_keyword(last)
         || second == Some("login") && after.first().is_none_or(is_line_end)

@@ -27,7 +27,8 @@ impl Review {
         let syntax = if syntax == Syntax::Console { Syntax::Log } else { syntax };
         let fields: Vec<Field> =
             Finder::new(syntax).find(text).into_iter().filter(Field::is_secret).collect();
-        let (mut masks, mut at) = (0_usize, 0);
+        let mut masks = 0_usize;
+        let mut at = 0;
         while let Some(start) = find(text, at, PLACEHOLDER.as_bytes()) {
             at = crate::position(text, start, |byte| byte != b'*');
             masks += usize::from(at - start == PLACEHOLDER.len());

@@ -132,7 +132,8 @@ impl<'a> Lease<'a> {
     /// Starts member `own` with what it has stored. `seed` must differ from that of its last start.
     #[must_use]
     pub fn new(members: &'a [Member], ticket: &'a Ticket, own: usize, stored: Stored, seed: u32) -> Self {
-        let (is_known, is_in_file) = (stored != Stored::Nothing, matches!(stored, Stored::InFile(_)));
+        let is_known = stored != Stored::Nothing;
+        let is_in_file = matches!(stored, Stored::InFile(_));
         let stored = match stored {
             Stored::Nothing => State::default(),
             Stored::InCib(state) | Stored::InFile(state) => state,

@@ -53,7 +53,8 @@ pub(crate) fn agent(interface: Interface) -> Client {
 /// Hands the input to everything that reads bytes from outside; it must not panic, nor lose a byte.
 pub(crate) fn take(input: &[u8]) {
     let peer = SocketAddr::from((Ipv4Addr::LOCALHOST, 623));
-    let (mut bmc, mut for_bmc) = (bmc(), counting());
+    let mut bmc = bmc();
+    let mut for_bmc = counting();
     let mut agents = INTERFACES.map(|interface| (agent(interface), counting()));
     for (agent, random) in &mut agents {
         agent.start(random);

@@ -63,7 +63,8 @@ pub(crate) fn bindings() -> Vec<Binding> {
 /// Hands the input to everything that reads bytes from outside; it must not panic, nor lose a byte.
 pub(crate) fn take(input: &[u8]) {
     texts(input);
-    let (mut device, mut for_device) = (device(), counting());
+    let mut device = device();
+    let mut for_device = counting();
     let mut managers: Vec<_> = logins()
         .into_iter()
         .filter_map(|login| Manager::new(login).ok())

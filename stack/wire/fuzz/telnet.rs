@@ -22,7 +22,8 @@ fn serve(pieces: &[&[u8]]) {
     let whole = |pieces: &[&[u8]]| {
         let mut server = PortServer::new(Line::default(), "lab");
         server.open();
-        let (mut all, mut length) = (FromClient::default(), 0);
+        let mut all = FromClient::default();
+        let mut length = 0;
         for piece in pieces {
             let FromClient { data, reply } = server.receive(piece);
             length += piece.len();
@@ -70,7 +71,8 @@ impl End {
 
 /// Hands the input to everything that reads bytes from outside; it must not panic, nor lose a byte.
 pub(crate) fn take(input: &[u8]) {
-    let (mut device, mut client) = (End::new(self::device()), End::new(Config::client()));
+    let mut device = End::new(self::device());
+    let mut client = End::new(Config::client());
     for (direction, bytes) in dialogue(input) {
         match direction {
             Direction::ToDevice => device.receive(bytes),

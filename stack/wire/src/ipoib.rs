@@ -44,7 +44,8 @@ impl Ipoib {
     /// The four bytes.
     #[must_use]
     pub fn emit(self) -> [u8; HEADER] {
-        let ([a, b], [c, d]) = (self.ether_type.to_be_bytes(), self.reserved.to_be_bytes());
+        let [a, b] = self.ether_type.to_be_bytes();
+        let [c, d] = self.reserved.to_be_bytes();
         [a, b, c, d]
     }
 }

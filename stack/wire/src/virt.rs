@@ -169,7 +169,8 @@ impl Machine {
     /// Reads an entry, or returns `None` for the one that ends the list.
     #[must_use]
     pub fn parse(bytes: &[u8; Self::SIZE]) -> Option<Self> {
-        let (name, uuid) = (text(&bytes[..FIELD]), text(&bytes[FIELD..2 * FIELD]));
+        let name = text(&bytes[..FIELD]);
+        let uuid = text(&bytes[FIELD..2 * FIELD]);
         (!name.is_empty() || !uuid.is_empty()).then(|| Self { name, uuid, state: bytes[2 * FIELD] })
     }
 }

@@ -60,8 +60,8 @@ pub(crate) struct Process {
 
 pub(crate) fn processes() -> Vec<Process> {
     let read = |entry: fs::DirEntry| {
-        let (id, status) =
-            (entry.file_name().to_str()?.parse().ok()?, fs::read_to_string(entry.path().join("stat")).ok()?);
+        let id = entry.file_name().to_str()?.parse().ok()?;
+        let status = fs::read_to_string(entry.path().join("stat")).ok()?;
         let (name, rest) = status.split_once('(')?.1.rsplit_once(") ")?;
         (!rest.starts_with('Z')).then(|| Process {
             id,

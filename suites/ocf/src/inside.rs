@@ -111,7 +111,8 @@ impl Player {
     }
 
     fn start(&self, action: Action) -> Result<Running, PlayError> {
-        let (recipe, mut command) = (&self.case.recipe, Command::new(&self.case.recipe.path));
+        let recipe = &self.case.recipe;
+        let mut command = Command::new(&self.case.recipe.path);
         command.arg(action.argument(recipe.lsb));
         command.env("OCF_RESKEY_CRM_meta_interval", if action == Action::Monitor { "10000" } else { "0" });
         command.env("OCF_RESKEY_CRM_meta_timeout", self.case.timeout.as_millis().to_string());
@@ -133,7 +134,9 @@ impl Player {
     }
 
     fn play(&mut self, step: &Step) -> Result<Observation, PlayError> {
-        let (mut seen, mut claim, first_id) = (Observation::default(), None, last_id());
+        let mut seen = Observation::default();
+        let mut claim = None;
+        let first_id = last_id();
         match step {
             Step::Call(actions) => {
                 let running =
@@ -189,7 +192,8 @@ impl Player {
             self.signal(Signal::SIGKILL);
             facts::destroy(&self.case.service);
         }
-        let (started, last) = (Instant::now(), last_id());
+        let started = Instant::now();
+        let last = last_id();
         while started.elapsed() < GRACE * 5
             && victims.iter().any(|it| kill(Pid::from_raw(it.id), None).is_ok())
         {
@@ -210,13 +214,15 @@ impl Player {
     }
 
     fn look(&mut self, mut seen: Observation, claim: Option<State>) -> Observation {
-        let (service, started) = (&self.case.service, Instant::now());
+        let service = &self.case.service;
+        let started = Instant::now();
         if service.is_empty() && claim == Some(State::Running) {
             // This shows a service that comes late, and leaves out helpers that end soon.
             thread::sleep(GRACE * 3);
         }
         loop {
-            let (is_last, processes) = (service.is_empty() || started.elapsed() > GRACE, self.processes());
+            let is_last = service.is_empty() || started.elapsed() > GRACE;
+            let processes = self.processes();
             seen.facts = facts::observe(&self.case.recipe, service, &processes);
             let daemons = processes
                 .iter()

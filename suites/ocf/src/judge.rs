@@ -89,7 +89,8 @@ struct Past {
 
 /// Judges the steps up to the first one after which the service is no longer what a cluster would believe.
 pub(crate) fn judge(case: &Case, metadata: &Metadata, seen: &[Observation]) -> CaseResult {
-    let (mut past, mut result) = (Past::default(), CaseResult::default());
+    let mut past = Past::default();
+    let mut result = CaseResult::default();
     for ((steps, step), [earlier, later]) in (1..).zip(&case.steps).zip(seen.array_windows()) {
         let [before, after] = [earlier, later].map(|seen| State::of(&case.service, &seen.facts));
         let only_monitors = step.calls().iter().all(|action| action.is_monitor());
@@ -133,7 +134,8 @@ type Check = (Property, Option<Fault>);
 impl Call {
     /// Compares the exit code with the true state.
     fn check_claim(&self) -> Option<Check> {
-        let (code, after) = (self.code?, self.after);
+        let code = self.code?;
+        let after = self.after;
         let (property, fault, is_lie) = match (self.action, code, self.before) {
             // To stop a service that is not there shows nothing.
             (Action::Stop, ExitCode::Success, before) if [before, after] != [Stopped; 2] => {

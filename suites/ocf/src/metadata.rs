@@ -23,7 +23,9 @@ impl Metadata {
             Ok(root) => root,
             Err(error) => return Self { faults: vec![format!("it is not XML: {error}")], ..Self::default() },
         };
-        let (mut read, actions, parameters) = (Self::default(), root.all("action"), root.all("parameter"));
+        let mut read = Self::default();
+        let actions = root.all("action");
+        let parameters = root.all("parameter");
         read.actions = actions.iter().filter_map(|action| Action::from_name(action.get("name"))).collect();
         let mut faults = Vec::new();
         let mut require = |holds: bool, fault: String| faults.extend((!holds).then_some(fault));

@@ -163,7 +163,8 @@ impl Search<'_> {
             Metadata::read(&seen[1].metadata)
         };
         if !metadata.faults.is_empty() {
-            let (condition, steps) = ("none".to_owned(), "meta-data".to_owned());
+            let condition = "none".to_owned();
+            let steps = "meta-data".to_owned();
             outcome.findings.push(Finding {
                 property: Property::Metadata,
                 condition,
@@ -175,7 +176,8 @@ impl Search<'_> {
         }
         self.learn(&mut base, &metadata)?;
         outcome.service.clone_from(&base.service);
-        let (mut known, mut result) = (Vec::<(Cause, BTreeSet<Condition>)>::new(), Ok(()));
+        let mut known = Vec::<(Cause, BTreeSet<Condition>)>::new();
+        let mut result = Ok(());
         let cases = self.cases(&base, &metadata).into_iter();
         for played in side_by_side(self.jobs.most(), cases, |steps| self.play(&base, steps)) {
             let Ok((case, seen)) = played.map_err(|error| result = Err(error.into())) else { continue };
@@ -267,7 +269,8 @@ impl Search<'_> {
         seen: &[Observation],
         violation: &Violation,
     ) -> (Finding, BTreeSet<Condition>) {
-        let (mut steps, mut best) = (case.steps[..violation.steps].to_vec(), finding(case, seen, violation));
+        let mut steps = case.steps[..violation.steps].to_vec();
+        let mut best = finding(case, seen, violation);
         let mut tries = |steps: &mut Vec<Step>, fewer: Vec<Step>| {
             let Some(Ok((case, seen))) =
                 (self.steps.is_empty() && fewer.len() < steps.len()).then(|| self.play(case, fewer))

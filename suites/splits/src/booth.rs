@@ -168,8 +168,8 @@ impl<'a> Booth<'a> {
     }
 
     fn receive(&mut self, from: usize, message: &Message) {
-        let (has_other, is_old) =
-            (self.leader.is_some_and(|leader| leader != from), message.term < self.term);
+        let has_other = self.leader.is_some_and(|leader| leader != from);
+        let is_old = message.term < self.term;
         let is_valid = has_other && !self.left().is_zero();
         match message.command {
             // A request that names a release as its reason overrides a valid lease.

@@ -67,7 +67,8 @@ pub(crate) fn run(scenario: &Scenario) -> Result<usize, Finding> {
         forming: BTreeMap::new(),
         rings: 0,
     };
-    let (mut quorate, mut gains) = (BTreeSet::new(), 0);
+    let mut quorate = BTreeSet::new();
+    let mut gains = 0;
     while let Some(changed) = world.network.tick() {
         changed.into_iter().for_each(|id| world.reset(id));
         world.form_rings();

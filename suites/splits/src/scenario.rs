@@ -84,8 +84,10 @@ impl Scenario {
     pub(crate) fn draw(seed: u64) -> Self {
         let mut dice = Dice::new(seed);
         let size = dice.pick(&[3, 3, 3, 4, 4, 5, 6, 7, 8, 9]);
-        let (nodes, with_arbiter): (Nodes, Nodes) = ((1..=size).collect(), (0..=size).collect());
-        let (mut troubles, mut at) = (Vec::new(), Duration::from_secs(5));
+        let nodes: Nodes = (1..=size).collect();
+        let with_arbiter: Nodes = (0..=size).collect();
+        let mut troubles = Vec::new();
+        let mut at = Duration::from_secs(5);
         for _ in 0..3 + dice.below(12) {
             let trouble = match dice.below(15) {
                 0..3 => Trouble::Split(dice.some(&nodes)),

@@ -32,7 +32,9 @@ pub fn sequences(setup: &Setup) -> u64 {
 /// A device whose vote cannot be predicted votes for one partition only.
 #[must_use]
 pub fn split_brain(setup: &Setup, start: &Outcome<'_>, seed: u64) -> Option<Vec<Step>> {
-    let (mut dice, mut outcome, mut steps) = (Dice::new(seed), start.clone(), Vec::new());
+    let mut dice = Dice::new(seed);
+    let mut outcome = start.clone();
+    let mut steps = Vec::new();
     for _ in 0..12 {
         let step = draw_step(setup, &outcome, &mut dice);
         let Some(next) = after(outcome.clone(), &step) else { continue };

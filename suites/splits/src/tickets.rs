@@ -14,9 +14,11 @@ use crate::scenario::Scenario;
 type Daemon<'a> = Box<dyn FnMut(Duration, Event) -> Vec<Effect> + 'a>;
 
 pub(crate) fn run(scenario: &Scenario, is_booth: bool) -> Result<usize, Finding> {
-    let (mut network, size) = (Network::new(scenario), scenario.size);
+    let mut network = Network::new(scenario);
+    let size = scenario.size;
     // Every majority includes a site.
-    let (sites, acquire_after) = (size - network.dice.below(size / 2 + 1), network.dice.pick(&[0, 0, 3]));
+    let sites = size - network.dice.below(size / 2 + 1);
+    let acquire_after = network.dice.pick(&[0, 0, 3]);
     let members: String = (1..=size)
         .map(|node| format!("{} = 192.0.2.{node}\n", if node <= sites { "site" } else { "arbitrator" }))
         .collect();
@@ -24,7 +26,8 @@ pub(crate) fn run(scenario: &Scenario, is_booth: bool) -> Result<usize, Finding>
         "{members}ticket = t\nexpire = 10\ntimeout = 1\nretries = 3\nacquire-after = {acquire_after}"
     );
     let config = Config::parse(&text, |_| None).expect("the text above is valid");
-    let (members, ticket) = (&config.members, &config.tickets[0]);
+    let members = &config.members;
+    let ticket = &config.tickets[0];
     let title = format!(
         "{size} members, of which 1 to {sites} are sites, with expire = 10 and acquire-after = {acquire_after}"
     );
@@ -45,8 +48,10 @@ pub(crate) fn run(scenario: &Scenario, is_booth: bool) -> Result<usize, Finding>
     let mut daemons: Vec<_> =
         (0..members.len()).map(|own| start(own, State::default(), own as u32)).collect();
     let mut stored = vec![(State::default(), Duration::ZERO); members.len()];
-    let (mut events, mut holders) = (VecDeque::from([(1, Event::Grant { is_forced: false })]), Vec::new());
-    let (mut token, mut last_held) = (0, Duration::ZERO);
+    let mut events = VecDeque::from([(1, Event::Grant { is_forced: false })]);
+    let mut holders = Vec::new();
+    let mut token = 0;
+    let mut last_held = Duration::ZERO;
     let time_to_recover =
         ticket.expire * 2 + ticket.acquire_after + ticket.timeout * (2 * ticket.retries + sites);
     while let Some(changed) = network.tick() {

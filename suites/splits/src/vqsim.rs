@@ -43,7 +43,8 @@ enum Change {
 }
 
 fn draw_file(dice: &mut Dice, with_timers: bool) -> (Vec<u32>, String) {
-    let (size, most_votes) = (2 + dice.below(8), dice.pick(&[1, 1, 1, 1, 1, 1, 1, 3, 3, 200]));
+    let size = 2 + dice.below(8);
+    let most_votes = dice.pick(&[1, 1, 1, 1, 1, 1, 1, 3, 3, 200]);
     let votes: Vec<u32> = (0..size).map(|_| 1 + dice.below(most_votes)).collect();
     let breaker = dice.pick(&["lowest", "highest", "2", "3 1 2"]);
     let device_votes = dice.pick(&["", "votes: 1\n", "votes: 2\n"]);
@@ -168,7 +169,8 @@ pub fn compare(seed: u64, with_timers: bool) -> anyhow::Result<Comparison> {
     all.iter().try_for_each(|id| run.start(*id))?;
     run.shift(&if dice.below(5) == 0 { dice.some(&all) } else { all.clone() }, 0)?;
     for _ in 0..8 {
-        let (id, running) = (1 + dice.below(all.len() as u32), run.places.keys().copied().collect());
+        let id = 1 + dice.below(all.len() as u32);
+        let running = run.places.keys().copied().collect();
         match (run.places.get(&id).map(|partition| run.nodes(*partition)), dice.below(8)) {
             (None, _) => run.start(id)?,
             (_, 0) => run.stop(id)?,
@@ -243,7 +245,8 @@ fn form_by_chance(cluster: &mut Cluster<'_>, ring: &Nodes, dice: &mut Dice) {
     let mut voters: Vec<_> =
         cluster.voters.iter_mut().filter(|(id, _)| ring.contains(id)).map(|(_, voter)| (voter, 0)).collect();
     voters.sort_by_cached_key(|_| dice.below(1000));
-    let (mut sent, haste) = (Vec::new(), dice.below(5));
+    let mut sent = Vec::new();
+    let haste = dice.below(5);
     for (voter, heard) in &mut voters {
         let any = dice.below(sent.len() as u32 + 1) as usize;
         *heard = if dice.below(4) < haste { 0 } else { dice.pick(&[any, sent.len()]) };

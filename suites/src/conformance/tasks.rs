@@ -59,7 +59,8 @@ struct Asker<'a> {
 
 impl<'a> Asker<'a> {
     fn new(plan: &'a Plan, stage: &'a dyn Stage) -> Self {
-        let (spec, subject) = (stage.spec(), stage.subject());
+        let spec = stage.spec();
+        let subject = stage.subject();
         let plugs: Vec<&String> = spec.plant.plugs.iter().map(|(name, _)| name).collect();
         let usual = plan.plugs.first().or(middle(&plugs).copied()).cloned().unwrap_or_default();
         let link = link::of(spec);

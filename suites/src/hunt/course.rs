@@ -149,7 +149,8 @@ impl Pairs {
             let troubles = space.troubles.iter().filter(|(soon, _)| all || *soon == 0);
             troubles.map(|(_, fault)| fault.clone()).collect()
         };
-        let (troubles, plain) = (of(matches!(pairing, Pairing::All)), of(false));
+        let troubles = of(matches!(pairing, Pairing::All));
+        let plain = of(false);
         let mut sizes = vec![space.starts.len()];
         // Who is refused at the door, or has another device before him, sees nothing of anything else.
         let hides = |change: &Change| matches!(change, Change::Login(..) | Change::Impostor(_));

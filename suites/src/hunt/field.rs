@@ -94,8 +94,10 @@ impl Field {
         limit: Option<u64>,
         others: &mut Others,
     ) -> Self {
-        let (spec, subject) = (&pair.spec, &pair.subject);
-        let (label, is_builtin) = (subject.agent.to_string(), subject.agent.is_builtin());
+        let spec = &pair.spec;
+        let subject = &pair.subject;
+        let label = subject.agent.to_string();
+        let is_builtin = subject.agent.is_builtin();
         let space = match pair.extent.alias_of() {
             Some(other) => Err(format!("the same program as {other}, which is tested")),
             None => Space::of(spec, subject, plan, others).map_err(str::to_owned),
@@ -251,7 +253,8 @@ impl Field {
         journal: Option<&Journal>,
     ) -> Vec<Breach> {
         let planned = &task.planned;
-        let (options, mark) = (self.unusual(&planned.case), mark(&played.run));
+        let options = self.unusual(&planned.case);
+        let mark = mark(&played.run);
         let state = &mut *lock(&self.state);
         let (mut result, breaches) = state.scores.add(planned, judgements, took);
         // A case whose fault never acted has not taken place, and cannot show that a finding is gone or new.
@@ -310,8 +313,8 @@ impl Field {
 
     /// Takes back a breach that was not confirmed, or that is another property's. `gap` says why.
     pub(crate) fn take_back(&self, task: &Task, case: &Case, breach: &Breach, gap: &Judgement) {
-        let (wrong, key) =
-            (Wrong::of(self, case, breach.property, breach.class), self.key(task, breach.property));
+        let wrong = Wrong::of(self, case, breach.property, breach.class);
+        let key = self.key(task, breach.property);
         let mut state = lock(&self.state);
         state.known.retain(|known| *known != wrong);
         state.scores.coverage.forget(key);

@@ -84,7 +84,8 @@ pub(super) fn ways(space: &Space, spec: &DeviceSpec) -> Vec<Piecewise> {
     let has = |shape: &Shape| description.shaped(shape).is_ok();
     let named = |length| Shape { names: Some(Names::Length(length)), ..Shape::default() };
     let greeted = |length| Shape { banner: Some(Banner::Length(length)), ..Shape::default() };
-    let (has_names, has_banner) = (has(&named(1)), has(&greeted(1)));
+    let has_names = has(&named(1));
+    let has_banner = has(&greeted(1));
     for length in spread() {
         let shapes = [has_names.then(|| named(length)), has_banner.then(|| greeted(length))];
         ways.extend(

@@ -44,7 +44,8 @@ impl Scoreboard {
         took: Duration,
     ) -> (CaseResult, Vec<Breach>) {
         self.count(planned, took);
-        let (mut result, mut breaches) = (CaseResult::default(), Vec::new());
+        let mut result = CaseResult::default();
+        let mut breaches = Vec::new();
         for (property, judgement) in judgements {
             let Some(cell) = self.cells.get_mut(property) else { continue };
             cell.record(judgement);

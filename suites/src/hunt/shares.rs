@@ -34,7 +34,8 @@ pub(super) fn in_shard<'a>(plan: &Plan, pairs: &'a [Pair]) -> impl Iterator<Item
         pair.extent.alias_of().is_none() && space::starts(&pair.spec, &pair.subject, plan).is_ok()
     };
     let parts = pairs.iter().filter(|pair| plays(pair)).count();
-    let (mut number, mut part) = (0, 0);
+    let mut number = 0;
+    let mut part = 0;
     pairs.iter().filter_map(move |pair| {
         number += u32::from(pair.extent.alias_of().is_none());
         let plays = plays(pair);
@@ -81,7 +82,8 @@ mod tests {
 
     #[test]
     fn each_pair_is_in_one_shard_and_has_its_time() {
-        let (pairs, mut plan) = (pairs(), Plan::new(Vec::new()));
+        let pairs = pairs();
+        let mut plan = Plan::new(Vec::new());
         let mut seen = 0;
         for shard in 1..=3 {
             plan.shard = (shard, 3);
@@ -95,7 +97,8 @@ mod tests {
 
     #[test]
     fn the_shards_together_have_the_cases_of_the_whole() {
-        let (pairs, mut plan) = (pairs(), Plan::new(Vec::new()));
+        let pairs = pairs();
+        let mut plan = Plan::new(Vec::new());
         plan.cases = Some(100);
         let shares =
             |plan: &Plan| in_shard(plan, &pairs).map(|(_, cases)| cases.unwrap()).collect::<Vec<_>>();

@@ -94,7 +94,8 @@ fn values(entry: &Entry, protocol: &str, states: &[String], timing: &Timing) -> 
         Argument::PhaseAndTime { min, max } => {
             let times = times(entry.group, min, max, timing);
             // A restart that is over soon and one that outlasts every patience, in each phase.
-            let (soon, late) = (times.get(1).or(times.first()), times.last());
+            let soon = times.get(1).or(times.first());
+            let late = times.last();
             let times = soon.into_iter().chain(late);
             times.flat_map(|time| Phase::ALL.map(|phase| entry.with(0, *time, "", phase))).collect()
         }

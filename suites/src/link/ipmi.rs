@@ -158,7 +158,9 @@ fn essence(transcript: &Transcript) -> Transcript {
     let sessions = || transcript.events.iter().filter(|event| matches!(event.kind, Kind::Open(_)));
     let Some(session) = sessions().map(|event| event.session).next() else { return transcript.clone() };
     let closes = || transcript.events.iter().filter(|event| matches!(event.kind, Kind::Close(_))).count();
-    let (mut opened, mut closed, all) = (false, 0, closes());
+    let mut opened = false;
+    let mut closed = 0;
+    let all = closes();
     let mut events = transcript.events.clone();
     events.retain_mut(|event| {
         let keep = match &event.kind {

@@ -55,7 +55,8 @@ fn first_difference(is_stream: bool, argv: &Run, stdin: &Run) -> Option<String> 
         names.retain(|name| seen.insert(name.clone()));
         names
     };
-    let (left, right) = (names(argv), names(stdin));
+    let left = names(argv);
+    let right = names(stdin);
     let is_last_word = |run: &Run| run.requests.last().is_some_and(|last| last.effect.is_none());
     let is_all_but_it = |less: &[String], more: &[String], run: &Run| {
         is_stream && is_last_word(run) && more.split_last().is_some_and(|(_, rest)| rest == less)
@@ -118,7 +119,8 @@ mod tests {
 
     #[test]
     fn a_different_question_is_seen_and_one_more_poll_is_not() {
-        let (mut argv, mut stdin) = (run(0), run(0));
+        let mut argv = run(0);
+        let mut stdin = run(0);
         asked(&mut argv, &["status", "off", "status"]);
         asked(&mut stdin, &["status", "off", "status", "status"]);
         assert!(check(&case(), false, &argv, &stdin).is_held());
@@ -128,7 +130,8 @@ mod tests {
 
     #[test]
     fn the_last_word_to_a_console_may_not_be_heard() {
-        let (mut argv, mut stdin) = (run(0), run(0));
+        let mut argv = run(0);
+        let mut stdin = run(0);
         asked(&mut argv, &["status", "off", "quit"]);
         asked(&mut stdin, &["status", "off"]);
         assert!(check(&case(), true, &argv, &stdin).is_held());

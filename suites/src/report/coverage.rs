@@ -21,7 +21,9 @@ impl CaseKey {
     /// `options` are those that a replay must give. The others follow from the agent's metadata, and may change with it.
     pub(crate) fn new(suite: Suite, case: &Case, options: &BTreeMap<String, String>, needs: Needs) -> Self {
         let flag = |is_set: bool, name: &'static str| if is_set { name } else { "" };
-        let (power, fault, seed) = (case.power.to_string(), case.fault_expression(), case.seed.to_string());
+        let power = case.power.to_string();
+        let fault = case.fault_expression();
+        let seed = case.seed.to_string();
         let words = [
             suite.name(),
             case.action.name(),

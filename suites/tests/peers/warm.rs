@@ -192,7 +192,8 @@ fn children_end_with_the_run() {
 fn runs_go_on_side_by_side() {
     let bench = Bench::new(SCRIPT);
     let warm = Arc::new(bench.warm.unwrap());
-    let (folder, path) = (bench.folder.path().to_owned(), bench.path);
+    let folder = bench.folder.path().to_owned();
+    let path = bench.path;
     bench.runtime.block_on(async {
         let mut runs = tokio::task::JoinSet::new();
         for number in 0..64 {
@@ -230,15 +231,13 @@ fn the_interpreter_and_its_runs_end_together() {
     drop(bench);
 
     let bench = Bench::new(SCRIPT);
-    let (warm, program) = (
-        bench.warm.unwrap(),
-        Program {
-            path: bench.path,
-            args: vec!["hang".to_owned()],
-            env: BTreeMap::new(),
-            folder: bench.folder.path().to_owned(),
-        },
-    );
+    let warm = bench.warm.unwrap();
+    let program = Program {
+        path: bench.path,
+        args: vec!["hang".to_owned()],
+        env: BTreeMap::new(),
+        folder: bench.folder.path().to_owned(),
+    };
     bench.runtime.block_on(async {
         // A run that nobody waits for any more, in the middle of things or before it.
         for wait in [Duration::ZERO, Duration::from_millis(200)] {

@@ -115,7 +115,8 @@ fn each_agent_on_each_device_gets_its_share() {
     let mut plan = search(101);
     plan.devices.retain(|device| device.id.starts_with("generic/ipmi"));
     let cases = cases(&run_plan(&plan, &mut |_| {}));
-    let (least, most) = (cases.values().min().unwrap(), cases.values().max().unwrap());
+    let least = cases.values().min().unwrap();
+    let most = cases.values().max().unwrap();
     assert!(cases.len() > 1 && most - least <= 1, "{cases:?}");
     assert_eq!(cases.values().sum::<u64>(), 101);
 }
@@ -152,7 +153,8 @@ fn the_seed_decides_the_cases_and_a_larger_number_only_adds_others() {
         plan.agents = vec![AgentChoice::BuiltinNamed("fence_ipmilan".to_owned())];
         played(&plan)
     };
-    let (short, long) = (played(5, 60), played(5, 150));
+    let short = played(5, 60);
+    let long = played(5, 150);
     assert!(short.len() == 60 && short.iter().all(|case| long.contains(case)));
     let faults = |lines: &[String]| -> std::collections::BTreeSet<String> {
         let fault = |line: &String| {

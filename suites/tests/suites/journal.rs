@@ -102,7 +102,8 @@ impl Session {
 
 #[test]
 fn a_resumed_hunt_ends_like_one_that_was_never_interrupted() {
-    let (whole, parts) = (Hunt::new(), Hunt::new());
+    let whole = Hunt::new();
+    let parts = Hunt::new();
     let expected = whole.run(60);
     assert!(expected.resumed.is_empty() && expected.findings().len() > 1);
     parts.run(30);
@@ -130,7 +131,8 @@ fn a_resumed_hunt_ends_like_one_that_was_never_interrupted() {
 #[test]
 fn a_comment_is_no_change_of_a_device() {
     let hunt = Hunt::new();
-    let (first, journal) = (hunt.run(30), hunt.text());
+    let first = hunt.run(30);
+    let journal = hunt.text();
     hunt.edit_device(|text| format!("# A comment.\n{text}"));
     let second = hunt.run(30);
     assert_eq!(second.findings(), first.findings());

@@ -107,7 +107,8 @@ impl Bench {
         header.provenance = Some("recorded from an emulation, to learn it again".to_owned());
         let mut events = Vec::new();
         for (action, plug) in actions {
-            let (begin, name) = (self.now, plug.map(str::to_owned));
+            let begin = self.now;
+            let name = plug.map(str::to_owned);
             let (seen, said) = self.run(action, *plug);
             assert!([0, 2].contains(&seen.exit), "{} {action} {plug:?}: {}", self.agent, seen.exit);
             let end = said.last().map_or(begin, |event| event.at);
@@ -174,8 +175,8 @@ fn compare(spec: &Arc<DeviceSpec>, learned: &Learned, agent: &str, version: &'st
         }
     }
     // To look for a name, agents walk more than any recorded action did; only the verdict is the same.
-    let (wanted, found) =
-        (original.run("status", Some("no-such-plug")).0, copy.run("status", Some("no-such-plug")).0);
+    let wanted = original.run("status", Some("no-such-plug")).0;
+    let found = copy.run("status", Some("no-such-plug")).0;
     assert_eq!((wanted.exit, wanted.stdout), (found.exit, found.stdout), "{}", spec.id);
 }
 
@@ -248,7 +249,8 @@ fn compare_one(spec: &Arc<DeviceSpec>, learned: &Learned, agent: &str, plug: &st
     let mut original = Bench::new(spec, agent, "2c");
     let mut copy = Bench::new(&learned.spec, agent, "2c");
     for action in ["status", "off", "off", "status", "on", "status"] {
-        let (wanted, found) = (original.run(action, Some(plug)).0, copy.run(action, Some(plug)).0);
+        let wanted = original.run(action, Some(plug)).0;
+        let found = copy.run(action, Some(plug)).0;
         assert_eq!(wanted, found, "{} {action} {plug}\n{}", spec.id, learned.toml);
     }
 }
@@ -344,7 +346,9 @@ fn through_the_proxy(runtime: &tokio::runtime::Runtime, spec: &Arc<DeviceSpec>, 
     let tape = Tape::to(Box::new(memory.clone()), header, link.secrets().clone()).unwrap();
     let proxy = Proxy::start(anywhere, served.address, link, tape).unwrap();
     let address = proxy.place().address().unwrap();
-    let (host, port, seconds) = (address.ip(), address.port(), HANG_LIMIT.as_secs());
+    let host = address.ip();
+    let port = address.port();
+    let seconds = HANG_LIMIT.as_secs();
     let run = |action: &str, plug: Option<&str>| {
         let mut stdin = format!(
             "action={action}\nip={host}\nipport={port}\nsnmp_version=2c\ncommunity=fencelab\npower_wait=0\n\
@@ -393,7 +397,8 @@ fn what_the_proxy_recorded_teaches_every_dialect() {
         let mut original = Bench::new(spec, agent, "2c");
         let mut copy = Bench::new(&learned.spec, agent, "2c");
         let mut both = |action: &str, plug: Option<&str>| {
-            let (wanted, found) = (original.run(action, plug).0, copy.run(action, plug).0);
+            let wanted = original.run(action, plug).0;
+            let found = copy.run(action, plug).0;
             assert_eq!((wanted.exit, wanted.stdout), (found.exit, found.stdout), "{action} {plug:?}");
             assert_eq!(plug.map(|plug| original.power(plug)), plug.map(|plug| copy.power(plug)));
         };

@@ -107,7 +107,8 @@ impl Writing {
     }
 
     fn message(&self, first_line: &str, content: &str) -> Vec<u8> {
-        let (mut head, mut content) = (format!("{first_line}\r\nHost: pdu\r\n"), content.as_bytes().to_vec());
+        let mut head = format!("{first_line}\r\nHost: pdu\r\n");
+        let mut content = content.as_bytes().to_vec();
         if let Some(coding) = self.coding {
             head += if coding == Coding::Gzip {
                 "Content-Encoding: gzip\r\n"
@@ -173,12 +174,13 @@ fn password() -> impl Strategy<Value = String> {
 
 /// Records turns as the recorder does, each pair over its own connection if `reconnects` is set.
 fn record(link: &Link, turns: &[(Side, Vec<u8>)], read: usize, reconnects: bool) -> Transcript {
-    let (folder, at) = (tempfile::tempdir().unwrap(), Duration::ZERO);
+    let folder = tempfile::tempdir().unwrap();
+    let at = Duration::ZERO;
     let path = folder.path().join("t.jsonl");
     let Carries::Streams(streams) = link.carries() else { panic!("{link:?}") };
     let header = Header::new(DeviceIdentity::new("V", "M"), link.info(Some(80)));
-    let (mut tape, mut dialogues) =
-        (Tape::create(&path, header, Scan::new()).unwrap(), Dialogues::new(streams, &Scan::new()));
+    let mut tape = Tape::create(&path, header, Scan::new()).unwrap();
+    let mut dialogues = Dialogues::new(streams, &Scan::new());
     let mut write = |dialogues: &mut Dialogues, stream: u64, said: Said| {
         dialogues.hear(at, stream, said);
         let events = dialogues.ready(at);
@@ -211,7 +213,8 @@ fn said(events: &[Event]) -> Vec<(Side, Vec<u8>)> {
 /// Returns the content of each turn. It fails unless the turn is exactly one valid message.
 fn contents(events: &[Event]) -> Vec<String> {
     let content = |(side, bytes): (Side, Vec<u8>)| {
-        let (mut requests, mut responses) = (Requests::default(), Responses::default());
+        let mut requests = Requests::default();
+        let mut responses = Responses::default();
         requests.hear(&[&bytes[..], b"GET /next HTTP/1.1\r\nHost: pdu\r\n\r\n"].concat());
         responses.hear(&bytes);
         let body = match side {
@@ -231,7 +234,8 @@ fn contents(events: &[Event]) -> Vec<String> {
 fn replay(transcript: Transcript, writing: &Writing, password: &str) -> Vec<Event> {
     let credentials = Credentials { password: password.to_owned(), ..Credentials::default() };
     let mut device = Device::new(DeviceSpec::from_transcript(transcript).unwrap(), &credentials, 1);
-    let (at, peer) = (Duration::ZERO, SocketAddr::from(([127, 0, 0, 1], 40_000)));
+    let at = Duration::ZERO;
+    let peer = SocketAddr::from(([127, 0, 0, 1], 40_000));
     device.record();
     device.connect(at, 0, peer, None);
     for (_, request) in writing.dialogue(password).iter().filter(|(side, _)| *side == Side::Agent) {

@@ -29,7 +29,8 @@ fn an_unfinished_file_changes_nothing() {
 #[test]
 fn links_and_modes_are_kept() {
     let folder = tempfile::tempdir().unwrap();
-    let (file, link) = (folder.path().join("file"), folder.path().join("link"));
+    let file = folder.path().join("file");
+    let link = folder.path().join("link");
     symlink("file", &link).unwrap();
     write(&link, b"old").unwrap();
     fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).unwrap();

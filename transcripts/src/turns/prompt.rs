@@ -50,7 +50,8 @@ impl Prompts {
 /// Whether the line ends in these words, but for what may follow them.
 fn ends_in(line: &str, words: &str) -> bool {
     line.match_indices(words).any(|(at, _)| {
-        let (before, behind) = (line.get(..at), line.get(at + words.len()..));
+        let before = line.get(..at);
+        let behind = line.get(at + words.len()..);
         let begins = before.is_some_and(|before| !before.ends_with(char::is_alphanumeric));
         let is_last = |rest: &str| rest.is_empty() || ADDITIONS.iter().any(|more| rest.starts_with(more));
         begins && behind.is_some_and(is_last)

@@ -280,7 +280,8 @@ proptest! {
             _ => vec![b' '; typed.len()],
         };
         // What is typed, and how much of it the device has not echoed yet.
-        let (mut left, mut due) = (SECRET.as_bytes(), SECRET.as_bytes());
+        let mut left = SECRET.as_bytes();
+        let mut due = SECRET.as_bytes();
         for (size, is_quick) in keys {
             let (typed, rest) = left.split_at(size.min(left.len()));
             left = rest;

@@ -65,7 +65,9 @@ pub(crate) fn read(file: &[u8]) -> Option<Dynamic> {
 }
 
 fn segments(file: &[u8]) -> Option<Vec<Segment>> {
-    let (table, size, count) = (number_64(file, 32)?, number_16(file, 54)?, number_16(file, 56)?);
+    let table = number_64(file, 32)?;
+    let size = number_16(file, 54)?;
+    let count = number_16(file, 56)?;
     (0..count)
         .map(|number| {
             let at = table.checked_add(number * size)?;

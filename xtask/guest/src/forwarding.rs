@@ -177,7 +177,8 @@ mod tests {
 
     #[test]
     fn a_frame_goes_everywhere_until_its_owner_is_known() {
-        let (mut switch, now) = (Forwarding::new(3, Cable::default(), 0), Instant::now());
+        let mut switch = Forwarding::new(3, Cable::default(), 0);
+        let now = Instant::now();
         switch.arrive(now, 0, &frame(4, 2));
         assert_eq!(ports_due(&mut switch, now), [1, 2]);
         switch.arrive(now, 1, &frame(2, 4));
@@ -190,7 +191,8 @@ mod tests {
 
     #[test]
     fn both_cables_delay_and_order_is_kept() {
-        let (mut switch, now) = (Forwarding::new(2, Cable::default(), 0), Instant::now());
+        let mut switch = Forwarding::new(2, Cable::default(), 0);
+        let now = Instant::now();
         let millis = Duration::from_millis;
         switch.cable(0).delay = millis(2);
         switch.cable(1).delay = millis(3);
@@ -205,7 +207,8 @@ mod tests {
 
     #[test]
     fn a_cut_cable_takes_what_was_under_way_and_comes_back() {
-        let (mut switch, now) = (Forwarding::new(2, Cable::default(), 0), Instant::now());
+        let mut switch = Forwarding::new(2, Cable::default(), 0);
+        let now = Instant::now();
         switch.arrive(now, 0, &frame(4, 2));
         switch.cable(1).cut = true;
         assert!(ports_due(&mut switch, now).is_empty());
@@ -220,7 +223,8 @@ mod tests {
     #[test]
     fn loss_is_as_probable_as_asked_and_the_seed_repeats_it() {
         let lost = |seed| {
-            let (mut switch, now) = (Forwarding::new(2, Cable::default(), seed), Instant::now());
+            let mut switch = Forwarding::new(2, Cable::default(), seed);
+            let now = Instant::now();
             switch.cable(0).loss = 0.1;
             let all: Vec<bool> = (0..10_000).map(|_| switch.arrive(now, 0, &frame(4, 2))).collect();
             let lost = switch.counts(0).lost;
@@ -237,7 +241,8 @@ mod tests {
     #[test]
     fn no_loss_loses_nothing_and_full_loss_everything() {
         for (loss, passed) in [(0.0, 1000), (1.0, 0)] {
-            let (mut switch, now) = (Forwarding::new(2, Cable::default(), 1), Instant::now());
+            let mut switch = Forwarding::new(2, Cable::default(), 1);
+            let now = Instant::now();
             switch.cable(1).loss = loss;
             for _ in 0..1000 {
                 switch.arrive(now, 0, &frame(4, 2));
@@ -248,7 +253,8 @@ mod tests {
 
     #[test]
     fn a_frame_without_addresses_is_dropped() {
-        let (mut switch, now) = (Forwarding::new(2, Cable::default(), 0), Instant::now());
+        let mut switch = Forwarding::new(2, Cable::default(), 0);
+        let now = Instant::now();
         for length in 0..12 {
             assert!(switch.arrive(now, 0, &vec![0; length]));
         }

@@ -88,7 +88,8 @@ pub fn read(line: &mut impl Read) -> io::Result<Option<(u32, Frame)>> {
     }
     line.read_exact(&mut head[1..])?;
     let number = |at: usize| u32::from_le_bytes([head[at], head[at + 1], head[at + 2], head[at + 3]]);
-    let (length, process) = (number(0) as usize, number(4));
+    let length = number(0) as usize;
+    let process = number(4);
     // Only a command line may be longer than a piece of output.
     if length > 32 * MAX_PAYLOAD {
         return Err(invalid(format!("a frame of {length} bytes")));

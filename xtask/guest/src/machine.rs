@@ -89,7 +89,9 @@ impl Machine {
         let shared = Arc::<Shared>::default();
         let (started, start) = mpsc::channel();
         let keeper = {
-            let (spawn, shared, agent) = (Spawn::new(parts), Arc::clone(&shared), parts.agent.to_owned());
+            let spawn = Spawn::new(parts);
+            let shared = Arc::clone(&shared);
+            let agent = parts.agent.to_owned();
             thread::spawn(move || keep(spawn, &shared, &agent, &started))
         };
         let (program, package) = match parts.kind {

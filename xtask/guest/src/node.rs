@@ -206,7 +206,8 @@ impl Node {
         if ran.is_success() {
             return Ok(());
         }
-        let (command, problem) = (format!("{what} {path}"), ran.text());
+        let command = format!("{what} {path}");
+        let problem = ran.text();
         Err(GuestError::CannotRun { node: self.number, command, problem })
     }
 }

@@ -139,7 +139,8 @@ fn lacking(missing: &[&(&str, &str)]) -> Option<GuestError> {
 
 /// Builds the source of `root` and writes the kernel without its symbols.
 fn build(root: &Path, work: &Path, to: &Path) -> Result<(), GuestError> {
-    let (config, out) = (work.join("wanted.config"), work.join("build"));
+    let config = work.join("wanted.config");
+    let out = work.join("build");
     image::write(&config, CONFIG.as_bytes())?;
     change(&root.join(LINES.0), |driver| without(driver, LINES.1))?;
     for (file, from, to) in CHANGES {
@@ -186,7 +187,8 @@ fn compile(mut command: Command, log: &Path) -> Result<(), GuestError> {
         GuestError::Program { program: "make by setpriv".to_owned(), package: "make", source }
     })?;
     let started = Instant::now();
-    let (mut shown, mut files) = (started, 0);
+    let mut shown = started;
+    let mut files = 0;
     let said = BufReader::new(child.stdout.take().expect("its output was asked for"));
     for line in said.lines().map_while(Result::ok) {
         // "  CC      net/ipv4/tcp.o"

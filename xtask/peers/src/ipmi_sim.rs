@@ -183,7 +183,8 @@ fn configuration(address: SocketAddr, setup: Setup<'_>, script: &Path, state: &P
         );
     }
     if setup.power == Power::Script {
-        let (script, state) = (script.display(), state.display());
+        let script = script.display();
+        let state = state.display();
         text +=
             &format!("set_working_mc {}\n  chassis_control \"sh {script} {state}.node\"\n", IpmiSim::NODE);
     }

@@ -151,7 +151,8 @@ fn loopback_port(process: u32) -> Option<u16> {
     // proc(5): local address is the second column, as hex ADDRESS:PORT; the inode is the tenth.
     fs::read_to_string("/proc/net/udp").ok()?.lines().skip(1).find_map(|line| {
         let columns: Vec<&str> = line.split_whitespace().collect();
-        let (address, inode) = (columns.get(1)?, columns.get(9)?);
+        let address = columns.get(1)?;
+        let inode = columns.get(9)?;
         let (ip, port) = address.split_once(':')?;
         let ours = ip == "0100007F" && sockets.iter().any(|socket| socket == inode);
         u16::from_str_radix(port, 16).ok().filter(|port| ours && *port != 0)

@@ -36,7 +36,8 @@ impl Snmpsim {
         ping: &[u8],
     ) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let (data, cache) = (folder.path().join("data"), folder.path().join("cache"));
+        let data = folder.path().join("data");
+        let cache = folder.path().join("cache");
         for path in [&data, &cache] {
             fs::create_dir(path).expect("a folder in it");
         }

@@ -17,7 +17,8 @@ use crate::step::{run, workspace_root};
 /// # Errors
 /// When one of dpkg's tools fails.
 pub(super) fn build(build: &Build, entry: &Entry) -> anyhow::Result<PathBuf> {
-    let (own, name) = (workspace_root().join("packaging/deb"), &entry.name);
+    let own = workspace_root().join("packaging/deb");
+    let name = &entry.name;
     let tree = Tree::fill(
         build.output.join("deb").join(name),
         build,

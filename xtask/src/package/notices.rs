@@ -38,7 +38,8 @@ pub(super) fn collect() -> anyhow::Result<String> {
     let metadata = output(cargo().args(["metadata", "--locked", "--format-version=1", super::FEATURES]))?;
     let metadata: Value = serde_json::from_slice(&metadata)?;
     let packages = metadata["packages"].as_array().context("cargo metadata lists no packages")?;
-    let (mut list, mut texts) = (String::new(), BTreeMap::<String, Vec<String>>::new());
+    let mut list = String::new();
+    let mut texts = BTreeMap::<String, Vec<String>>::new();
     for package in packages {
         let field = |name: &str| package[name].as_str().unwrap_or_default();
         if !used.contains(&(field("name"), field("version"))) {

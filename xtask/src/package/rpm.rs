@@ -17,7 +17,8 @@ use crate::step::{run, workspace_root};
 /// # Errors
 /// When rpmbuild fails.
 pub(super) fn build(build: &Build, entry: &Entry) -> anyhow::Result<PathBuf> {
-    let (name, work) = (&entry.name, build.output.join("rpm").join(&entry.name));
+    let name = &entry.name;
+    let work = build.output.join("rpm").join(&entry.name);
     let tree = Tree::fill(work.join("tree"), build, entry, "usr/share/zsh/site-functions/_fencelab")?;
     let root = workspace_root();
     // A folder with our name belongs to the package as a whole.

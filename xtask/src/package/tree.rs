@@ -24,7 +24,9 @@ impl Tree {
     /// # Errors
     /// When a file can't be written, or the program fails.
     pub(super) fn fill(root: PathBuf, build: &Build, entry: &Entry, zsh: &str) -> anyhow::Result<Self> {
-        let (tree, packaging, name) = (Self::new(root), workspace_root().join("packaging"), &entry.name);
+        let tree = Self::new(root);
+        let packaging = workspace_root().join("packaging");
+        let name = &entry.name;
         for program in entry.programs() {
             tree.put_program(&format!("usr/bin/{program}"), &build.programs.join(program))?;
             if program == "fencelab" {

@@ -28,13 +28,15 @@ fn each(begun: Instant) -> f64 {
 }
 
 fn through(layer: impl Layer<Registry> + Send + Sync) -> f64 {
-    let (_subscriber, begun) = (tracing_subscriber::registry().with(layer).set_default(), Instant::now());
+    let _subscriber = tracing_subscriber::registry().with(layer).set_default();
+    let begun = Instant::now();
     (0..EVENTS).for_each(|number| tracing::debug!(number, node = "node1", "ordered"));
     each(begun)
 }
 
 fn main() -> Result<()> {
-    let (options, folder) = (Options::parse(), tempfile::tempdir()?);
+    let options = Options::parse();
+    let folder = tempfile::tempdir()?;
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/src/libqb_events.c");
     ensure!(
         Command::new("cc").args(["-O2", source, "-lqb"]).current_dir(&folder).status()?.success(),
@@ -58,7 +60,8 @@ fn main() -> Result<()> {
         let target = if name == "ours" { table.target("< 100 ns", time < 100.0) } else { String::new() };
         table.row([format!("an event in {name}"), format!("{time:.0} ns"), target]);
     }
-    let (program, object) = (peer::program("fencelab")?, "1.3.6.1.2.1.1.5.0".parse()?);
+    let program = peer::program("fencelab")?;
+    let object = "1.3.6.1.2.1.1.5.0".parse()?;
     let [on, off] = ["", "off"].map(|value| {
         Emulator::start_with(
             &program,

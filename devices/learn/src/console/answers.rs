@@ -309,7 +309,8 @@ pub(super) fn told(shown: &str, on: &str, off: &str) -> String {
 
 /// Two texts that tell the power, without the blanks around them.
 fn word(on: &str, off: &str) -> Option<(String, String)> {
-    let (on, off) = (on.trim(), off.trim());
+    let on = on.trim();
+    let off = off.trim();
     (!on.is_empty() && !off.is_empty() && on != off).then(|| (on.to_owned(), off.to_owned()))
 }
 

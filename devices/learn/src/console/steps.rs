@@ -224,7 +224,8 @@ fn orders(read: &Read, steps: &mut Steps<'_>) -> Result<(), LearnError> {
                 continue;
             }
         };
-        let (file, act) = (typed.file, typed.step.act);
+        let file = typed.file;
+        let act = typed.step.act;
         let goes_on = |at: usize| {
             steps.typed.get(at).is_some_and(|typed| {
                 let key = (typed.at, typed.pattern.clone());

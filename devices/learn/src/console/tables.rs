@@ -79,7 +79,8 @@ impl Anchor {
         let end = word.get(inside + plug.len()..).and_then(|rest| rest.chars().next());
         let shows = [on, off].into_iter().find(|shows| text.get(at..at + shows.len()) == Some(*shows))?;
         let behind = words_of(text.get(at + shows.len()..)?).len();
-        let (on, off) = (on.to_owned(), off.to_owned());
+        let on = on.to_owned();
+        let off = off.to_owned();
         Some(Self { line, name: (name, before, end), behind, on, off })
     }
 
@@ -103,7 +104,8 @@ impl Anchor {
                 let is_edge = |byte: Option<&u8>| byte.is_none_or(|byte| !byte.is_ascii_alphanumeric());
                 let bytes = line.as_bytes();
                 let fits = |at: &usize| {
-                    let (from, to) = (*at, *at + shows.len());
+                    let from = *at;
+                    let to = *at + shows.len();
                     is_edge(bytes.get(to))
                         && is_edge(from.checked_sub(1).and_then(|at| bytes.get(at)))
                         && words_of(line.get(to..).unwrap_or_default()).len() == self.behind

@@ -114,7 +114,8 @@ impl Asker {
         }
         self.device.connect(heard.at, self.index, peer, None);
         self.device.handle(heard.at, self.index, peer, &request.bytes());
-        let (mut now, mut responses) = (heard.at, Responses::default());
+        let mut now = heard.at;
+        let mut responses = Responses::default();
         loop {
             for output in self.device.take_output_of(now, self.index) {
                 responses.hear(&output.bytes);

@@ -156,7 +156,8 @@ fn pattern(line: &str, mut plug: Option<&str>) -> String {
         };
         tokens(text).map(group).collect::<String>().replace(&regex::escape(PLACEHOLDER), ".*?")
     };
-    let (mut pattern, mut end) = (String::new(), 0);
+    let mut pattern = String::new();
+    let mut end = 0;
     for (named, range) in values(line.as_bytes()) {
         pattern += &escape(line.get(end..range.start).unwrap_or_default());
         let group = if named == Named::User { "(?<user>.*?)" } else { "(?<password>.*?)" };

@@ -86,7 +86,8 @@ impl Access {
     /// The firmware, if the minor revision is the decimal number that it should be.
     pub(super) fn firmware(&self) -> Option<String> {
         let id = self.device_id.as_ref()?;
-        let (high, low) = (id.firmware_minor >> 4, id.firmware_minor & 0x0f);
+        let high = id.firmware_minor >> 4;
+        let low = id.firmware_minor & 0x0f;
         (high < 10 && low < 10).then(|| format!("{}.{high}{low}", id.firmware_major & 0x7f))
     }
 

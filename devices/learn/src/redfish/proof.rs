@@ -20,7 +20,8 @@ pub(super) fn prove(spec: &Arc<DeviceSpec>, recordings: &[Recording]) -> Proof {
     let mut proof = Proof::default();
     let Some((index, face)) = spec.endpoint::<RedfishFace>() else { return proof };
     let varied = varied(recordings);
-    let (mut logins, mut missing) = (0, 0);
+    let mut logins = 0;
+    let mut missing = 0;
     for recording in recordings {
         missing += recording.missing;
         let mut device = Device::new(Arc::clone(spec), &Credentials::default(), 1);
@@ -114,7 +115,8 @@ fn compared(
     if power(&was) != power(&is) && !is_turning {
         return differs(power(&was), power(&is), true);
     }
-    let (was, is) = (without_power(was), without_power(is));
+    let was = without_power(was);
+    let is = without_power(is);
     if was == is || varied.contains(heard.address()) {
         return None;
     }

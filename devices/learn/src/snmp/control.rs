@@ -135,7 +135,8 @@ fn transplant(status: &Template, arcs: &[u32], numbers: &[u32]) -> Option<(Templ
     const FEW: i64 = 2;
     let shift = i64::try_from(arcs.len()).ok()? - i64::try_from(status.arcs.len()).ok()?;
     let mut template = Template { arcs: arcs.iter().copied().map(Arc::Fixed).collect() };
-    let (mut moved, mut exact) = (false, true);
+    let mut moved = false;
+    let mut exact = true;
     for (at, arc) in status.arcs.iter().enumerate() {
         let Arc::Number { k, offset } = *arc else { continue };
         let at = usize::try_from(i64::try_from(at).ok()? + shift).ok()?;

@@ -46,7 +46,9 @@ pub(crate) struct Name {
 impl Name {
     /// Takes a name apart as the placeholders of `device.toml` do: every run of digits is a number.
     pub(crate) fn of(name: &str) -> Self {
-        let (mut numbers, mut around, mut widths) = (Vec::new(), vec![String::new()], Vec::new());
+        let mut numbers = Vec::new();
+        let mut around = vec![String::new()];
+        let mut widths = Vec::new();
         let mut digits = String::new();
         for c in name.chars().map(Some).chain([None]) {
             if let Some(digit) = c.filter(char::is_ascii_digit) {

@@ -127,7 +127,8 @@ fn mirror(read: &Read, naming: &Naming, shown: &ShownByPlug, plugs: &[Plug], spo
         let follows = values
             .follows()
             .filter(|follows| follows.told && follows.on.len() == 1 && follows.off.len() == 1)?;
-        let ((on, a), (off, b)) = (follows.on.first_key_value()?, follows.off.first_key_value()?);
+        let (on, a) = follows.on.first_key_value()?;
+        let (off, b) = follows.off.first_key_value()?;
         if codes.as_ref().is_some_and(|codes| *codes != (on.clone(), off.clone())) {
             return None;
         }

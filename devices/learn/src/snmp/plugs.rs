@@ -42,7 +42,8 @@ pub(crate) fn plugs(
     let shape = shape(known().map(|(plug, _)| naming.canonical(plug)));
     let mut numbers: BTreeMap<Vec<u32>, String> = BTreeMap::new();
     for (plug, fields) in known() {
-        let (name, own) = (naming.canonical(plug), naming.numbers(plug));
+        let name = naming.canonical(plug);
+        let own = naming.numbers(plug);
         // Another object than its own was asked for: it is no plug of this kind, or none at all.
         let asked: Vec<&Field> =
             fields.iter().filter(|(_, values)| values.asked).map(|(field, _)| field).collect();

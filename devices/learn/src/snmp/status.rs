@@ -161,7 +161,8 @@ fn describe(
             .for_each(|code| *counts.entry(code).or_default() += 1);
         counts.into_iter().max_by_key(|(_, count)| *count).map(|(code, _)| code.clone()).unwrap_or_default()
     };
-    let (on, off) = (most(|follows| &follows.on), most(|follows| &follows.off));
+    let on = most(|follows| &follows.on);
+    let off = most(|follows| &follows.off);
     let mut also: Vec<(String, Power, crate::story::Place)> = Vec::new();
     let mut places = Vec::new();
     for follower in of_pairs() {

@@ -25,7 +25,10 @@ const SEPARATORS: [(&str, Option<bool>); 4] =
 
 /// Splits a line at the separators that are not quoted.
 pub(super) fn parse(line: &str) -> Vec<Item> {
-    let (mut items, mut start, mut if_success, mut quote) = (Vec::new(), 0, None, None);
+    let mut items = Vec::new();
+    let mut start = 0;
+    let mut if_success = None;
+    let mut quote = None;
     let mut letters = line.char_indices();
     while let Some((at, letter)) = letters.next() {
         match (quote, letter) {
@@ -52,7 +55,8 @@ pub(super) fn parse(line: &str) -> Vec<Item> {
 
 impl Item {
     fn new(if_success: Option<bool>, text: &str) -> Option<Self> {
-        let (mut command, mut redirections) = (text.trim(), Vec::new());
+        let mut command = text.trim();
+        let mut redirections = Vec::new();
         while let Some((before, target)) = command.rsplit_once('>')
             && let target @ ("/dev/null" | "&1" | "&2") = target.trim()
         {
@@ -60,7 +64,8 @@ impl Item {
             command = before[..before.len() - source.len()].trim();
             redirections.push((source, target));
         }
-        let (mut output, mut errors) = (Stream::Output, Stream::Errors);
+        let mut output = Stream::Output;
+        let mut errors = Stream::Errors;
         for (source, target) in redirections.into_iter().rev() {
             let stream = match target {
                 "&1" => output,

@@ -136,7 +136,8 @@ impl<'t, 'c> Turn<'t, 'c> {
     }
 
     fn carry_out(&mut self, op: Op, plug: Option<usize>, effect: &mut Vec<String>) -> Result<(), Refusal> {
-        let (now, behaviour) = (self.now, Arc::clone(&self.controller.behaviour));
+        let now = self.now;
+        let behaviour = Arc::clone(&self.controller.behaviour);
         self.current.faults = control::answer_faults(behaviour.protocol, now, op, self.context, effect);
         self.current.lies = control::lies(now, op, self.context, effect);
         let is_absent = self.current.lies.iter().any(|lie| matches!(lie, Lie::Absent));

@@ -322,7 +322,8 @@ impl Console {
             let Trigger::Line(pattern) = &command.on else { return None };
             let text = pattern.captures(line)?.name("plug")?.as_str();
             let plug = self.index_of(text, plant.plugs.iter().map(|(id, _)| id.as_str()))?;
-            let (id, count) = (&plant.plugs[plug].0, plant.plugs.len());
+            let id = &plant.plugs[plug].0;
+            let count = plant.plugs.len();
             let is_address = |(key, column): &(String, Column)| {
                 key != "name"
                     && column.of(plug, MARK, count).contains(MARK)

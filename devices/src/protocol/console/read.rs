@@ -166,7 +166,8 @@ fn enter(text: Option<&Written>, place: &Place<'_>) -> Result<Enter, Error> {
 }
 
 fn words(raw: &raw::Words, place: &Place<'_>) -> Result<Words, Error> {
-    let (on, off) = (raw.on.get_ref().clone(), raw.off.get_ref().clone());
+    let on = raw.on.get_ref().clone();
+    let off = raw.off.get_ref().clone();
     if on == off {
         return Err(place.error(&raw.off, "on and off look alike", None));
     }

@@ -25,7 +25,8 @@ pub(crate) fn of(intent: impl Fn(&Request) -> Intent + Send + Sync + 'static) ->
 
 /// Returns the screen of a device with `[face.http]`.
 pub(super) fn of_described(console: &Arc<Console>, plant: &PlantSpec) -> Box<dyn Screen> {
-    let (console, plant) = (Arc::clone(console), Arc::new(plant.clone()));
+    let console = Arc::clone(console);
+    let plant = Arc::new(plant.clone());
     let description = Some((Arc::clone(&console), Arc::clone(&plant)));
     let intent = Arc::new(move |request: &Request| described(&console, &plant, request));
     Box::new(Messages { requests: Requests::default(), intent, description })

@@ -48,7 +48,9 @@ fn elements(content: &[u8]) -> Option<Vec<Element>> {
     if content.windows(2).any(|pair| pair == b"<!") {
         return None;
     }
-    let (mut all, mut open, mut at) = (Vec::<Element>::new(), Vec::new(), 0);
+    let mut all = Vec::<Element>::new();
+    let mut open = Vec::new();
+    let mut at = 0;
     while let Some((tag, length)) = Tag::parse(&content[at..]) {
         let start_tag = at + content[at..].iter().position(|byte| *byte == b'<')?..at + length;
         let name = tag.name.rsplit([':', '/']).next()?.to_owned();

@@ -188,7 +188,8 @@ impl Bmc {
                     vec![(ticket, self.command(now, &spec, op, &request, asker, context))]
                 };
                 let mut replies = Vec::new();
-                let (mut answers, mut effect) = (Vec::new(), Vec::new());
+                let mut answers = Vec::new();
+                let mut effect = Vec::new();
                 for (ticket, outcome) in &said {
                     effect.extend_from_slice(&outcome.effect);
                     let Some(response) = &outcome.response else { continue };

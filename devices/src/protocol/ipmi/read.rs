@@ -31,7 +31,8 @@ pub(crate) fn face(
     plant: &PlantSpec,
     place: &Place<'_>,
 ) -> Result<IpmiFace, Error> {
-    let (mut v15, mut v20) = (raw.versions.is_none(), raw.versions.is_none());
+    let mut v15 = raw.versions.is_none();
+    let mut v20 = raw.versions.is_none();
     for version in raw.versions.iter().flatten() {
         if word(version, &[("1.5", false), ("2.0", true)], place)? {
             v20 = true;
@@ -146,7 +147,8 @@ fn users(raw: &[raw::User], place: &Place<'_>) -> Result<Vec<User>, Error> {
 fn nodes(raw: &[raw::Node], plant: &PlantSpec, place: &Place<'_>) -> Result<Vec<Node>, Error> {
     let mut nodes: Vec<Node> = Vec::new();
     for node in raw {
-        let (address, name) = (*node.address.get_ref(), node.plug.get_ref());
+        let address = *node.address.get_ref();
+        let name = node.plug.get_ref();
         if address % 2 != 0 || address == 0 || address == LanMessage::BMC {
             let mend = "write an even number such as 0x82; 0x20 is the BMC itself".to_owned();
             return Err(place.error(&node.address, format!("no node can be at {address:#04x}"), Some(mend)));

@@ -355,7 +355,8 @@ impl Service {
     fn write(&mut self, now: Duration, request: &Request, user: &User) -> Response {
         let path = path(&request.target);
         let below = |collection: &str| Some(path.strip_prefix(collection)?.strip_prefix('/')?.to_owned());
-        let (session, account) = (below(SESSIONS), below(ACCOUNTS));
+        let session = below(SESSIONS);
+        let account = below(ACCOUNTS);
         let is_account = account.is_some() || path == ACCOUNTS;
         if is_account && !user.may("ConfigureUsers") {
             return answer::error(403, "InsufficientPrivilege");

@@ -135,7 +135,8 @@ impl Player {
             Received::Reply(bytes) => return vec![Reply::new(bytes, Duration::ZERO, Op::Session)],
             Received::Request(request) => request,
         };
-        let (op, asked) = (op(&request.pdu), request.pdu.clone());
+        let op = op(&request.pdu);
+        let asked = request.pdu.clone();
         let answer = self.answer(now, &asked, context);
         context.log.push(RequestLog {
             exchange: context.faults.exchange(),

@@ -59,7 +59,8 @@ impl<'a> Client<'a> {
     /// Returns one of the ways to name a plug.
     fn name(&mut self, spec: &DeviceSpec, index: usize) -> String {
         let console = &spec.faces.iter().find_map(|face| face.of::<ConsoleFace>()).unwrap().console;
-        let (id, count) = (&spec.plant.plugs[index].0, spec.plant.plugs.len());
+        let id = &spec.plant.plugs[index].0;
+        let count = spec.plant.plugs.len();
         let aliases = console.columns_of.iter().map(|(_, column)| column.of(index, id, count));
         let names: Vec<String> = aliases.chain([id.clone(), id.clone(), id.clone()]).collect();
         self.pick(&names).clone()
@@ -67,7 +68,8 @@ impl<'a> Client<'a> {
 
     fn plugs(&mut self, spec: &DeviceSpec, own: usize) -> String {
         let other = self.below(spec.plant.plugs.len());
-        let (own, other) = (self.name(spec, own), self.name(spec, other));
+        let own = self.name(spec, own);
+        let other = self.name(spec, other);
         match self.below(10) {
             0..=4 => own,
             5..=7 => other,
@@ -110,7 +112,8 @@ impl<'a> Client<'a> {
 
     /// Walks through the menus. What the guard drops is left out, so that the dialogue goes on. Returns what has passed.
     fn talk(&mut self, guarded: &mut Guarded, spec: &DeviceSpec, own: usize, waits: bool) -> Vec<String> {
-        let (folder, mut passed) = (self.folder, Vec::new());
+        let folder = self.folder;
+        let mut passed = Vec::new();
         let mut mode: &'a Value = &folder.modes()[0];
         for _ in 0..40 {
             let from = if self.below(10) == 0 { self.pick(folder.modes()) } else { mode };
@@ -152,7 +155,8 @@ impl<'a> Client<'a> {
     fn try_once(&mut self, described: &DeviceSpec, real: &Arc<DeviceSpec>, shape: &Shape) -> bool {
         let is_console = |face: &usize| described.faces[*face].carrier().is_some();
         let faces: Vec<usize> = (0..described.faces.len()).filter(is_console).collect();
-        let (face, own) = (*self.pick(&faces), self.below(described.plant.plugs.len().min(14)));
+        let face = *self.pick(&faces);
+        let own = self.below(described.plant.plugs.len().min(14));
         let mut guarded = Guarded::new(described, real, face, own);
         // The guard learns of a refusal from the answer, so the client of a device that refuses waits for each.
         let refuses = self.below(4) == 0;
@@ -162,7 +166,8 @@ impl<'a> Client<'a> {
         }
         let passed = self.talk(&mut guarded, described, own, refuses);
         guarded.wait();
-        let (moved, id) = (guarded.moved(), self.folder.path.display());
+        let moved = guarded.moved();
+        let id = self.folder.path.display();
         let place =
             format!("{id}, shape `{shape}`, endpoint {face}, plug {own} reserved, refuses: {refuses}");
         assert!(moved.iter().all(|plug| *plug == own), "{place}: {moved:?} moved after {passed:?}");

@@ -158,7 +158,8 @@ impl Pdu8 {
     /// As a fence agent switches: look, order, look until it is so.
     pub(crate) fn switch(&mut self, action: &str, plug: u32) {
         let name = plug.to_string();
-        let (status, control) = (format!("{}.{plug}", self.status), format!("{}.{plug}", self.control));
+        let status = format!("{}.{plug}", self.status);
+        let control = format!("{}.{plug}", self.control);
         let code = if action == "on" { 1 } else { 2 };
         self.tape.begin(action, &name);
         self.tape.get(&status);

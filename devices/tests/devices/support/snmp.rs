@@ -210,7 +210,8 @@ impl Asker {
 
     /// A walk by GetNext, to the end of the view.
     pub(crate) fn walk(&mut self, from: &str) -> Vec<(Oid, Value)> {
-        let (mut name, mut all) = (oid(from), Vec::new());
+        let mut name = oid(from);
+        let mut all = Vec::new();
         loop {
             let answer = self.ask(PduKind::GetNext, &[name.clone()]);
             let binding = answer.bindings[0].clone();

@@ -11,7 +11,8 @@ use crate::inventory::RealDevice;
 /// Returns the state in which each connection to the guard at `own` begins.
 pub(super) fn new_relay(device: &RealDevice, own: SocketAddr) -> Relay {
     let is_tls = device.spec.faces[0].transport() == Transport::Tls;
-    let (host, port) = (device.target.host.as_str(), device.target.port);
+    let host = device.target.host.as_str();
+    let port = device.target.port;
     // Without its addresses, links to them count as links to another host, which is safe too.
     let addresses = (host, port).to_socket_addrs().into_iter().flatten().map(|address| address.ip());
     Relay::new(Site::new(is_tls, host, port).with_addresses(addresses), Site::at(is_tls, own), Mode::Confine)

@@ -113,7 +113,9 @@ impl Relay {
             self.clients.remove(&oldest);
         }
         let (to_device, requests) = mpsc::channel();
-        let (real, device, this) = (self.real.clone(), self.device.clone(), Endpoint(self.this.clone()));
+        let real = self.real.clone();
+        let device = self.device.clone();
+        let this = Endpoint(self.this.clone());
         // `Shared::with` also wakes the sockets, which then fetch the answer.
         let answer = move |bytes| device.with(|_, now| this.with(|relay| relay.answer(now, peer, bytes)));
         self.threads.retain(|thread| !thread.is_finished());
@@ -230,8 +232,9 @@ impl Relay {
         intent: &Intent,
     ) -> Box<dyn FnOnce() -> bool + Send> {
         let orders = if let Intent::Orders(orders) = intent { orders.clone() } else { Vec::new() };
-        let (real, this, number) =
-            (self.real.clone(), Endpoint(self.this.clone()), self.traffic.requests.len());
+        let real = self.real.clone();
+        let this = Endpoint(self.this.clone());
+        let number = self.traffic.requests.len();
         Box::new(move || {
             let ordered: Vec<usize> = orders.iter().map(|(plug, _)| *plug).collect();
             let Err(why) = shared_value::check(&real, &values, &ordered) else { return true };
@@ -311,7 +314,8 @@ impl Relay {
             self.traffic.answers.extend(&bytes);
         }
         let Some(mut client) = self.clients.remove(&peer) else { return };
-        let (mut replies, mut stays_open) = (Vec::new(), !bytes.is_empty());
+        let mut replies = Vec::new();
+        let mut stays_open = !bytes.is_empty();
         if let Some(http) = &mut client.http {
             let outputs = if stays_open { http.device_sent(&bytes) } else { http.device_ended() };
             stays_open &= self.pass_messages(now, peer, &mut client, outputs, &mut replies);

@@ -59,7 +59,8 @@ pub(super) fn run(device: &RealDevice, requests: &Receiver<Outgoing>, answer: &d
 }
 
 fn open(device: &RealDevice, requests: &Receiver<Outgoing>) -> Result<Box<dyn Stream>, LinkError> {
-    let (face, mut world) = (&device.spec.faces[0], LiveWorld::quiet());
+    let face = &device.spec.faces[0];
+    let mut world = LiveWorld::quiet();
     if !face.transport().is_stream() {
         return Ok(Box::new(Unconnected(world.datagrams(&device.target)?)));
     }

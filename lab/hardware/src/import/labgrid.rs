@@ -31,7 +31,8 @@ fn exporter(documents: &[Node]) -> Result<Vec<Cable>, String> {
 }
 
 fn environment(documents: &[Node]) -> Result<Vec<Cable>, String> {
-    let (mut cables, mut has_places) = (Vec::new(), false);
+    let mut cables = Vec::new();
+    let mut has_places = false;
     for (target, parts) in
         documents.iter().filter_map(|document| document.get("targets")).flat_map(Node::entries)
     {

@@ -95,7 +95,8 @@ fn has_huge_field(format: &str) -> bool {
 
 /// Replaces `$NAME`, `${NAME}` and `$$`.
 pub(super) fn substitute(template: &str, variables: &Variables) -> Result<String, String> {
-    let (mut text, mut rest) = (String::new(), template);
+    let mut text = String::new();
+    let mut rest = template;
     while let Some((before, after)) = rest.split_once('$') {
         text += before;
         if let Some(after) = after.strip_prefix('$') {

@@ -37,7 +37,9 @@ const KEYWORDS: [&str; 12] =
 /// Returns the source for the engine. `name` is that of the file, for messages.
 pub(super) fn translate(name: &str, text: &str) -> Result<String, String> {
     let mut scanner = Scanner { rest: text, tokens: 0 };
-    let (mut source, mut is_line_start, mut has_comments) = (String::new(), true, false);
+    let mut source = String::new();
+    let mut is_line_start = true;
+    let mut has_comments = false;
     while let Some(c) = scanner.rest.chars().next() {
         let start = scanner.rest;
         let after_blanks = if is_line_start { start.trim_start_matches([' ', '\t']) } else { start };
@@ -180,8 +182,13 @@ impl<'a> Scanner<'a> {
 
     /// Takes an expression, and returns it with each `%` replaced.
     fn expression(&mut self, end: End, depth: usize) -> Option<String> {
-        let (mut text, mut product, mut previous) = (String::new(), Product::default(), String::new());
-        let (mut has_operand, mut own, mut inner, mut longest) = (false, 0, 0, 0);
+        let mut text = String::new();
+        let mut product = Product::default();
+        let mut previous = String::new();
+        let mut has_operand = false;
+        let mut own = 0;
+        let mut inner = 0;
+        let mut longest = 0;
         while !self.is_at(end) {
             self.tokens = 0;
             let token = self.token(depth)?;

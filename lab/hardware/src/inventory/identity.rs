@@ -49,7 +49,8 @@ impl RealDevice {
 impl Outlet {
     /// Returns whether the two may be one outlet. This decides about `[protect]`, so a doubt counts as yes.
     pub(super) fn may_be(&self, other: &Self) -> bool {
-        let (device, other_device) = (&self.device, &other.device);
+        let device = &self.device;
+        let other_device = &other.device;
         let lacks_serial = device.serial.is_empty() || other_device.serial.is_empty();
         (self.index == other.index || self.id() == other.id())
             && (device.has_same_serial(other_device)

@@ -13,7 +13,8 @@ pub(crate) type Logins = BTreeMap<String, DeviceLogin>;
 /// Reads the logins. Errors never quote the file.
 pub(super) fn read(path: &Path) -> Result<Logins, Error> {
     let keys = [&DeviceLogin::OTHER_KEYS[..], &DeviceLogin::SECRET_KEYS].concat();
-    let (mut logins, mut section) = (Logins::new(), None);
+    let mut logins = Logins::new();
+    let mut section = None;
     for (number, line) in (1..).zip(settings::read(path)?.lines().map(str::trim)) {
         if line.is_empty() || line.starts_with('#') {
             continue;

@@ -201,7 +201,8 @@ impl Reader<'_> {
         let plant = &device.spec.plant;
         let index = plug.map_or((plant.plugs.len() == 1).then_some(0), |plug| plant.index(plug)).ok_or_else(
             || {
-                let (first, last) = (&plant.plugs[0].0, &plant.plugs[plant.plugs.len() - 1].0);
+                let first = &plant.plugs[0].0;
+                let last = &plant.plugs[plant.plugs.len() - 1].0;
                 let what = plug.map_or("name one by `bmc-plug`".to_owned(), |plug| {
                     format!("`{plug}` is not among them")
                 });

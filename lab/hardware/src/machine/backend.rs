@@ -178,7 +178,8 @@ impl Backend {
     }
 
     fn run(&self, command: &str) -> Result<i32, String> {
-        let (mut child, start) = (spawn(command, &self.name)?, Instant::now());
+        let mut child = spawn(command, &self.name)?;
+        let start = Instant::now();
         while start.elapsed() < PATIENCE {
             if let Some(status) = child.try_wait().map_err(|error| error.to_string())? {
                 return status.code().ok_or_else(|| format!("its command ended with {status}"));

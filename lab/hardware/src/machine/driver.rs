@@ -121,7 +121,8 @@ struct Driver {
 
 impl Driver {
     fn run(mut self) {
-        let (mut polled, mut last_error) = (Instant::now(), None);
+        let mut polled = Instant::now();
+        let mut last_error = None;
         loop {
             let mut result = (0..self.cords.len()).try_for_each(|cord| self.obey(cord));
             if self.boots_at.take_if(|at| *at <= Instant::now()).is_some() {
@@ -234,7 +235,8 @@ impl Driver {
         } else {
             self.machine.standby.map_or(10.0, |load| load.0)
         };
-        let (feeds, is_fed) = (self.feeds().filter(|feed| feed.power() == Power::On).count(), self.is_fed());
+        let feeds = self.feeds().filter(|feed| feed.power() == Power::On).count();
+        let is_fed = self.is_fed();
         for cord in &self.cords {
             let share = if cord.is_switch { watts } else { watts / feeds.max(1) as f64 };
             cord.with(|plant| plant.set_watts(cord.index, share as u32));

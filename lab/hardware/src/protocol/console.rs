@@ -59,7 +59,8 @@ pub(super) fn converse(device: &RealDevice, texts: &[String], pause: Duration) -
     /// How long the device may take to begin an answer.
     const FIRST_PAUSE: Duration = Duration::from_secs(1);
     let _turn = device.take_turn();
-    let (mut world, login) = (LiveWorld::quiet(), device.login.credentials());
+    let mut world = LiveWorld::quiet();
+    let login = device.login.credentials();
     let mut stream = world.stream(&device.target, &guard::way(device), PATIENCE)?;
     let mut said = Vec::new();
     for text in std::iter::once(&String::new()).chain(texts) {

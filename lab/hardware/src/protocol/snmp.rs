@@ -27,7 +27,8 @@ impl Protocol for Snmp {
     }
 
     fn options(&self, device: &RealDevice) -> Answer<Options> {
-        let (config, login) = (face(device)?.manager(&device.login)?, &device.login);
+        let config = face(device)?.manager(&device.login)?;
+        let login = &device.login;
         let mut options = vec![("snmp_version", config.version.to_string())];
         if config.user.is_some() {
             options.extend([

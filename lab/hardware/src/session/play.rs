@@ -31,7 +31,8 @@ impl Session<'_> {
         plan: &Plan,
         progress: &mut dyn FnMut(&Progress),
     ) -> Result<Report, Error> {
-        let (node, stop) = (&self.node, &plan.stop);
+        let node = &self.node;
+        let stop = &plan.stop;
         let found = self.read_all(stop)?;
         for (outlet, _) in node.outlets.iter().zip(&found).filter(|(_, power)| power.is_some()) {
             self.access.verify(node, outlet, stop)?;
@@ -122,7 +123,8 @@ impl Player<'_> {
 
     /// Prepares the node for a case, and returns a time after which it was in the state of the case.
     fn prepare(&self, case: &Case) -> Result<f64, Error> {
-        let (session, stop) = (self.session, self.stop);
+        let session = self.session;
+        let stop = self.stop;
         let (power, since) = session.bring(&self.wanted(case.power), Purpose::Testing, stop)?;
         if power != case.power {
             return Err(Error::Refused(format!(

@@ -18,7 +18,9 @@ pub(super) struct Course {
 impl Course {
     /// Returns the changes of the node's power, or why they are unknown.
     pub(super) fn changes(&self, evidence: &Evidence) -> Result<Vec<(f64, Power, Mover)>, &'static str> {
-        let (mut changes, mut power, mut off_at) = (Vec::new(), self.before, f64::MIN);
+        let mut changes = Vec::new();
+        let mut power = self.before;
+        let mut off_at = f64::MIN;
         let limit = self.ended + HOLD;
         let start = match self.before {
             Power::On => evidence.beats().find(|(at, _)| *at > self.since).map_or(self.since, |(at, _)| at),

@@ -130,7 +130,8 @@ impl Evidence {
         };
         let gap: &[_] = &gap.iter().map(as_off).collect::<Vec<_>>();
         let times = |wanted: Sign| gap.iter().filter(move |(_, sign)| *sign == wanted).map(|(at, _)| *at);
-        let (low, off) = (Sign::Load(Some(Power::Off)), Sign::Bmc(Power::Off));
+        let low = Sign::Load(Some(Power::Off));
+        let off = Sign::Bmc(Power::Off);
         let bmc = || gap.iter().filter(|(_, sign)| matches!(sign, Sign::Bmc(_)));
         let (first, until, doubt) = match times(low).next() {
             Some(first) => (first, times(low).next_back()?, Sign::Load(None)),
@@ -140,8 +141,8 @@ impl Evidence {
                 Sign::Bmc(Power::On),
             ),
         };
-        let (before, after) =
-            (self.beats().rfind(|(at, _)| *at <= first), self.beats().find(|(at, _)| *at >= until));
+        let before = self.beats().rfind(|(at, _)| *at <= first);
+        let after = self.beats().find(|(at, _)| *at >= until);
         let silence = after.map_or(until, |(at, _)| at) - before.map_or(self.since, |(at, _)| at);
         // A node whose heartbeat goes on afterwards was never off, whatever the others say.
         let has_survived = before.zip(after).is_some_and(|(before, after)| before.1 == after.1);
@@ -210,7 +211,8 @@ pub(crate) mod tests {
 
     #[test]
     fn the_rule() {
-        let (on, off) = (Some(Power::On), Some(Power::Off));
+        let on = Some(Power::On);
+        let off = Some(Power::Off);
         for (signs, state, why) in [
             ("111", on, "a beat proves life"),
             ("1 H", on, "a load proves life"),

@@ -32,8 +32,9 @@ fn assert_compares(old: &Outcome, new: &Outcome, statuses: &[Status], exit: Exit
 
 #[test]
 fn new_and_fixed_need_that_the_other_run_played_the_case() {
-    let (found, passed, shorter) =
-        (run(vec![lie(&[1, 2])], &[]), run(Vec::new(), &[2]), run(Vec::new(), &[9]));
+    let found = run(vec![lie(&[1, 2])], &[]);
+    let passed = run(Vec::new(), &[2]);
+    let shorter = run(Vec::new(), &[9]);
     assert_compares(&passed, &found, &[Status::New], Exit::Findings);
     assert_compares(&found, &passed, &[Status::Fixed], Exit::Success);
     assert_compares(&shorter, &found, &[Status::NotComparable], Exit::Untested);
@@ -59,15 +60,16 @@ fn an_old_finding_hides_neither_another_action_nor_a_case_that_passed() {
 
 #[test]
 fn one_pass_says_nothing_about_a_finding_that_shows_only_sometimes() {
-    let (found, passed) = (run(vec![Finding { rate: (3, 20), ..lie(&[1]) }], &[]), run(Vec::new(), &[1]));
+    let found = run(vec![Finding { rate: (3, 20), ..lie(&[1]) }], &[]);
+    let passed = run(Vec::new(), &[1]);
     assert_compares(&passed, &found, &[Status::NotComparable], Exit::Untested);
     assert_compares(&found, &passed, &[Status::NotTested], Exit::Success);
 }
 
 #[test]
 fn a_graver_class_is_a_change_for_the_worse() {
-    let (refusal, lie) =
-        (run(vec![Finding { class: Class::Refusal, ..lie(&[1]) }], &[]), run(vec![lie(&[1])], &[]));
+    let refusal = run(vec![Finding { class: Class::Refusal, ..lie(&[1]) }], &[]);
+    let lie = run(vec![lie(&[1])], &[]);
     assert_compares(&refusal, &lie, &[Status::Changed], Exit::Findings);
     assert_compares(&lie, &refusal, &[Status::Changed], Exit::Success);
 }
@@ -125,6 +127,7 @@ fn tens_of_thousands_of_findings_are_compared() {
     let plain = Finding { transcript: None, ..lie(&[]) };
     let finding =
         |case: &u64| Finding { condition: case.to_string(), cases: vec![key(*case)], ..plain.clone() };
-    let (old, new) = (run(Vec::new(), &cases), run(cases.iter().map(finding).collect(), &[]));
+    let old = run(Vec::new(), &cases);
+    let new = run(cases.iter().map(finding).collect(), &[]);
     assert_eq!(compare(&old, &new).count(Status::New), 30_000);
 }

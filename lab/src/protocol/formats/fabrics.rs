@@ -31,7 +31,8 @@ pub(super) fn fabric(args: &Source, capture: &Capture, fabric: Fabric) -> Result
         // The progress would be mixed with the transcript.
         shown.hide();
     }
-    let (of, header) = (fabric.spelling().to_owned(), capture.header.clone());
+    let of = fabric.spelling().to_owned();
+    let header = capture.header.clone();
     Ok(Imported {
         of,
         header,

@@ -43,7 +43,8 @@ impl Imported {
 }
 
 fn write_all(events: Events, write: Sink<'_>) -> Result<(usize, Review), Failure> {
-    let (mut count, mut review) = (0, Review::default());
+    let mut count = 0;
+    let mut review = Review::default();
     events(&mut |event| {
         count += 1;
         // The header is line 1.

@@ -19,7 +19,8 @@ pub(super) fn packets(args: &Source) -> Result<Vec<Imported>, Failure> {
     }
     let links = args.link.map_or_else(|| ALL.to_vec(), |link| vec![link]);
     let capture = Capture::open(&args.file).or_exit(Exit::Input)?;
-    let (mut read, mut nothing) = (Vec::new(), Vec::new());
+    let mut read = Vec::new();
+    let mut nothing = Vec::new();
     for link in links {
         let found = match link.means() {
             Means::Fabric(fabric) => fabrics::fabric(args, &capture, fabric).map(|cluster| vec![cluster]),
@@ -43,7 +44,9 @@ pub(super) fn packets(args: &Source) -> Result<Vec<Imported>, Failure> {
 fn found_nothing(errors: Vec<pcap::ImportError>) -> Failure {
     let mut looked_for = Vec::new();
     // What all of them met is about the file; that one link left out another is no news.
-    let (mut of, mut read, mut met) = (String::new(), 0, BTreeMap::<&String, usize>::new());
+    let mut of = String::new();
+    let mut read = 0;
+    let mut met = BTreeMap::<&String, usize>::new();
     for error in &errors {
         if let pcap::ImportError::Nothing { file, spelling, packets, warnings } = error {
             looked_for.push(*spelling);

@@ -101,7 +101,8 @@ impl WalkArgs {
 
 /// As whom the walk is made: a user if there is one, unless another version is wanted.
 fn login(logins: Vec<Credential>, version: Option<Version>) -> Result<Config, Failure> {
-    let (mut community, mut user) = (None, None);
+    let mut community = None;
+    let mut user = None;
     for login in logins {
         match login {
             Credential::Community(name) => community = community.or(Some(name)),

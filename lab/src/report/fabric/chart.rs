@@ -51,7 +51,8 @@ pub(super) struct Bar {
 impl Bar {
     /// A bar for the median of some runs, with a whisker from the lowest to the highest.
     pub(super) fn of_runs(label: String, look: Look, runs: Vec<f64>) -> Option<Self> {
-        let (low, high) = (runs.iter().copied().reduce(f64::min)?, runs.iter().copied().reduce(f64::max)?);
+        let low = runs.iter().copied().reduce(f64::min)?;
+        let high = runs.iter().copied().reduce(f64::max)?;
         let interval = (runs.len() > 1).then_some((low, high));
         Some(Self { label, look, value: median(runs)?, interval })
     }
@@ -87,7 +88,8 @@ impl Log {
             let exponent = value.log10() * 2.0;
             (if up { exponent.ceil() } else { exponent.floor() }) / 2.0
         };
-        let (from, mut to) = (half(least, false), half(greatest, true));
+        let from = half(least, false);
+        let mut to = half(greatest, true);
         if to - from < 0.5 {
             to = from + 0.5;
         }
@@ -147,7 +149,9 @@ pub(super) fn bars(bars: &[Bar], unit: &str) -> Markup {
     }
     let wide = |value: f64| (WIDTH - LEFT - RIGHT) * value / greatest;
     let whisker = |(low, high): (f64, f64), y: f64| {
-        let (left, right, top) = (LEFT + wide(low), LEFT + wide(high), y - 6.0);
+        let left = LEFT + wide(low);
+        let right = LEFT + wide(high);
+        let top = y - 6.0;
         format!("M{left:.1} {top}v12M{left:.1} {y}H{right:.1}M{right:.1} {top}v12")
     };
     html! {

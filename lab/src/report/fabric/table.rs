@@ -304,7 +304,8 @@ fn detections(measured: &[&Tested]) -> Option<Shown> {
     for tested in measured {
         for detection in &tested.detection {
             let runs = || detection.runs_ms.iter().copied();
-            let (shortest, longest) = (runs().fold(f64::INFINITY, f64::min), runs().fold(0.0, f64::max));
+            let shortest = runs().fold(f64::INFINITY, f64::min);
+            let longest = runs().fold(0.0, f64::max);
             shown.add_row(vec![
                 Cell::new(name(tested)),
                 Cell::new(detection.how.name()),

@@ -147,7 +147,8 @@ impl Bench<'_> {
     fn all(&self, tasks: &[Task]) -> Vec<Row> {
         let bar = indicatif::ProgressBar::new(tasks.len() as u64 * u64::from(self.rounds));
         eprintln!("Measuring {} in real time. Ctrl-C ends it and shows what was measured.", self.args.action);
-        let (next, (sender, measured)) = (AtomicUsize::new(0), mpsc::channel());
+        let next = AtomicUsize::new(0);
+        let (sender, measured) = mpsc::channel();
         let work = || {
             while let Some(task) =
                 tasks.get(next.fetch_add(1, Ordering::Relaxed)).filter(|_| !self.stop.is_asked())
@@ -163,8 +164,8 @@ impl Bench<'_> {
     }
 
     fn row(&self, (spec, agents): &Task, bar: &indicatif::ProgressBar) -> Row {
-        let (environment, options) =
-            (self.args.given.environment(), self.args.given.option.iter().cloned().collect());
+        let environment = self.args.given.environment();
+        let options = self.args.given.option.iter().cloned().collect();
         let meet = |agent: &Agent| {
             let subject = Subject::meet(agent.clone(), &environment).map_err(|error| error.to_string())?;
             let action = self.args.action;

@@ -70,7 +70,8 @@ fn prepare(args: &TestArgs) -> Result<Prepared, Failure> {
         return Err(Failure::new(Exit::Usage, "a test on hardware needs one node and one --agent"));
     };
     let (lab, store): (Lab, Store) = files.open(&args.search.corpus)?;
-    let (node, mut plan) = (Arc::clone(lab.node(name)?), test::plan(args)?);
+    let node = Arc::clone(lab.node(name)?);
+    let mut plan = test::plan(args)?;
     if !plan.shape.is_empty()
         || plan.impostor.is_some()
         || plan.by_name

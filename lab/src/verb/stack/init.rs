@@ -57,7 +57,8 @@ pub(super) fn run(args: &InitArgs) -> Result<Exit, Failure> {
         126 | 127 => return Err(Failure::new(Exit::Input, format!("cannot run {}", script.display()))),
         _ => {}
     }
-    let (mut exit, mut status) = (Exit::Success, 3);
+    let mut exit = Exit::Success;
+    let mut status = 3;
     for (action, before, right, after) in WALK {
         let code = match &args.pidfile {
             _ if action != KILL => call(action)?,
@@ -97,8 +98,8 @@ fn run_script(script: &Path, action: &str) -> std::io::Result<i32> {
 
 /// Kills the daemon, and waits until it is gone.
 fn end(pidfile: &Path) -> Option<()> {
-    let (id, begun) =
-        (std::fs::read_to_string(pidfile).ok()?.trim().parse().ok().filter(|id| *id > 1)?, Instant::now());
+    let id = std::fs::read_to_string(pidfile).ok()?.trim().parse().ok().filter(|id| *id > 1)?;
+    let begun = Instant::now();
     kill(Pid::from_raw(id), Signal::SIGKILL).ok()?;
     while kill(Pid::from_raw(id), None).is_ok() && begun.elapsed() < KILL_LIMIT {
         std::thread::sleep(Duration::from_millis(10));

@@ -58,8 +58,12 @@ impl Seeds {
 }
 
 pub(super) fn run(args: &SearchArgs) -> Result<Exit, Failure> {
-    let (stop, mut tally, mut gains, mut broken) = (Stop::default(), Tally::default(), 0, BTreeSet::new());
-    let ((seeds, bar), name) = (args.seeds.start(&stop)?, format!("{:?}", args.part).to_lowercase());
+    let stop = Stop::default();
+    let mut tally = Tally::default();
+    let mut gains = 0;
+    let mut broken = BTreeSet::new();
+    let (seeds, bar) = args.seeds.start(&stop)?;
+    let name = format!("{:?}", args.part).to_lowercase();
     // The daemons warn of the trouble that the scenarios make.
     let _quiet = std::env::var_os("FENCELAB_LOG")
         .is_none()

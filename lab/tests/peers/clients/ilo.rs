@@ -32,7 +32,8 @@ fn under(verb: &mut Command, agent: &[&str], password: &str, action: &str) -> Ra
 }
 
 fn record(ilo: &Pdu, tape: &Path, agent: &[&str], action: &str) {
-    let (mut record, device) = (Command::new(FENCELAB), format!("{}:{}", ilo.host(), ilo.port()));
+    let mut record = Command::new(FENCELAB);
+    let device = format!("{}:{}", ilo.host(), ilo.port());
     record.args(["record", "--link", "ribcl", "--device", &device, "--force", "-o"]).arg(tape);
     let ran = under(&mut record, agent, PASSWORD, action);
     assert_eq!(ran.code, Some(0), "{action} of {agent:?}: {ran:?}");
@@ -41,7 +42,8 @@ fn record(ilo: &Pdu, tape: &Path, agent: &[&str], action: &str) {
 #[test]
 fn what_is_recorded_replays_with_another_password() {
     let folder = tempfile::tempdir().unwrap();
-    let (ilo, tape) = (start(folder.path(), ""), folder.path().join("tape.jsonl"));
+    let ilo = start(folder.path(), "");
+    let tape = folder.path().join("tape.jsonl");
     for (agent, action) in [(&[THEIRS][..], "off"), (&[our_agents().to_str().unwrap(), "fence_ilo2"], "on")] {
         record(&ilo, &tape, agent, action);
         let text = std::fs::read_to_string(&tape).unwrap();
@@ -57,7 +59,8 @@ fn what_is_recorded_replays_with_another_password() {
 fn an_old_device_is_emulated_recorded_and_fenced() {
     let folder = tempfile::tempdir().unwrap();
     let ilo = start(folder.path(), "tls = { version = '1.0', rsa-bits = 1024 }");
-    let (host, port) = (ilo.host(), ilo.port());
+    let host = ilo.host();
+    let port = ilo.port();
     let gnutls = |priority: &str| {
         run(Command::new("gnutls-cli").args(["--insecure", "--priority", priority, "-p", &port, &host]))
     };

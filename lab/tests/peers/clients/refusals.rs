@@ -94,7 +94,8 @@ fn a_full_table_reads_as_that_of_ipmi_sim() {
             password: LOGIN.1,
         },
     ];
-    let (real, ours) = (IpmiSim::start(Setup::default()), Bmc::start());
+    let real = IpmiSim::start(Setup::default());
+    let ours = Bmc::start();
     let _kept_by_real: Vec<UdpSocket> = (0..63).map(|_| held_session(real.address)).collect();
     let _kept_by_ours: Vec<UdpSocket> = (0..4).map(|_| held_session(ours.emulator.address())).collect();
     for attempt in attempts {

@@ -9,7 +9,8 @@ const FENCELAB: &str = env!("CARGO_BIN_EXE_fencelab");
 
 /// Runs `virt.sh` in a network of its own, because fence_xvm sends on every interface.
 fn both_agents_work(daemon: &str) {
-    let (folder, programs) = (tempfile::tempdir().unwrap(), Path::new(FENCELAB).parent().unwrap());
+    let folder = tempfile::tempdir().unwrap();
+    let programs = Path::new(FENCELAB).parent().unwrap();
     let real = std::env::var_os("FENCELAB_FENCE_VIRTD")
         .map_or_else(|| programs.join("../tools/fence-virtd"), PathBuf::from);
     assert!(real.exists(), "`cargo xtask peers lab` unpacks fence_virtd");

@@ -17,11 +17,13 @@ fn is_learnt(id: &str, agent: &str, plugs: [&str; 2]) {
         let login = ["--username=lab".to_owned(), format!("--password-script=printf %s {PASSWORD}")];
         options.split(' ').chain(LONG_TIMEOUTS).map(str::to_owned).chain(login).collect::<Vec<_>>()
     };
-    let (real, agent) = (Pdu::start(id), format!("/usr/sbin/{agent}"));
+    let real = Pdu::start(id);
+    let agent = format!("/usr/sbin/{agent}");
     let mut learn = fencelab();
     learn.args(["learn", "-o", "my/device"]).current_dir(&folder);
     for (plug, action) in plugs.into_iter().flat_map(|plug| [(plug, "off"), (plug, "on")]) {
-        let (tape, device) = (format!("{plug}-{action}.jsonl"), format!("{}:{}", real.host(), real.port()));
+        let tape = format!("{plug}-{action}.jsonl");
+        let device = format!("{}:{}", real.host(), real.port());
         let mut record = fencelab();
         record.args(["record", "--link", "https", "--device", &device, "-o", &tape, "--", &agent]);
         let ran = run(record.args(args("{host}", "{port}", plug, action)).current_dir(&folder));

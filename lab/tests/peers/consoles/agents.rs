@@ -57,7 +57,8 @@ impl Trial {
         let recorded = Console::start(self.device, self.carrier);
         let recording = Recording::start(recorded.served.address, link(self.carrier, logins));
         let script = |password| script(recording.folder.path(), password).display().to_string();
-        let (right, wrong) = (script(PASSWORD), script(WRONG));
+        let right = script(PASSWORD);
+        let wrong = script(WRONG);
         let mut exits = Vec::new();
         for (action, script) in [
             ("status", &right),

@@ -126,7 +126,8 @@ fn a_device_of_any_age_finds_common_ground_with_a_client_of_any_age() {
         let link = console::ssh(&[Login { identity, ..Login::default() }]).unwrap();
         let recording = Recording::start(sshd.address, link);
         for cipher in ["aes128-cbc", "aes256-gcm@openssh.com"] {
-            let (key, ciphers) = (sshd.identity().display().to_string(), format!("Ciphers={cipher}"));
+            let key = sshd.identity().display().to_string();
+            let ciphers = format!("Ciphers={cipher}");
             let options = ["-i", &key, "-o", &ciphers, "-o", "BatchMode=yes"];
             let ran = ssh(&recording, &Sshd::user(), &options, &["cat; echo no >&2; exit 7"])
                 .stdin(std::process::Stdio::piped())

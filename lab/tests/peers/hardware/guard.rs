@@ -14,7 +14,8 @@ use crate::support::rack::PASSWORD;
 
 #[test]
 fn the_agents_of_the_field_switch_only_what_is_reserved() {
-    let (mut tasks, mut seen) = (pairs(&AgentChoice::Found), BTreeSet::new());
+    let mut tasks = pairs(&AgentChoice::Found);
+    let mut seen = BTreeSet::new();
     // fence_eps crashes before it gives any order.
     tasks.retain(|(_, agent)| agent.name() != "fence_eps" && seen.insert(agent.clone()));
     assert!(tasks.len() > 40);
@@ -35,10 +36,11 @@ fn multicast_is_guarded_too() {
 
 #[test]
 fn an_agent_that_forgets_to_count_from_zero_is_stopped() {
-    let (runtime, spec) = (Runtime::new().unwrap(), find("eaton/managed-epdu"));
+    let runtime = Runtime::new().unwrap();
+    let spec = find("eaton/managed-epdu");
     let agent = agents_for(&spec, &[AgentChoice::Found]).unwrap().remove(0);
-    let (standing, subject) =
-        (Standing::new(&runtime, &spec, 0), Subject::meet(agent, &Environment::default()).unwrap());
+    let standing = Standing::new(&runtime, &spec, 0);
+    let subject = Subject::meet(agent, &Environment::default()).unwrap();
     let dropped = standing.off(
         &Access::new().unwrap(),
         &subject,

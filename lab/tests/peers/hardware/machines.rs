@@ -59,7 +59,8 @@ fn a_domain_is_found_by_its_name_and_is_on_while_it_has_a_saved_state() {
         )
     });
     desk.write("host.xml", &format!("<node>{}</node>", domains.collect::<String>()));
-    let (calls, host) = (desk.path("calls"), desk.path("host.xml"));
+    let calls = desk.path("calls");
+    let host = desk.path("host.xml");
     desk.write(
         "virsh",
         &format!("#!/bin/sh\necho \"$*\" >>{calls}\nexec /usr/bin/virsh -c test://{host} \"$@\"\n"),

@@ -17,10 +17,8 @@ fn a_draft_from_labgrid_leads_to_the_serial_number() {
 
 #[test]
 fn the_links_of_sonic_give_the_same_draft_however_they_were_saved() {
-    let (desk, links) = (
-        Desk::new(),
-        "StartDevice,StartPort,EndDevice,EndPort,EndFeed\npdu-1,3,sw1,PSU1,A\npdu-2,11,sw1,PSU2,B\n",
-    );
+    let desk = Desk::new();
+    let links = "StartDevice,StartPort,EndDevice,EndPort,EndFeed\npdu-1,3,sw1,PSU1,A\npdu-2,11,sw1,PSU2,B\n";
     desk.write("links.csv", links);
     let draft = desk.expect(
         "lab import links.csv",

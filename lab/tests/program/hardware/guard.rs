@@ -33,7 +33,8 @@ struct GuardedServer {
 
 impl GuardedServer {
     fn start() -> Self {
-        let (runtime, server) = (Runtime::new().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
+        let runtime = Runtime::new().unwrap();
+        let server = TcpListener::bind("127.0.0.1:0").unwrap();
         let target = Target::new("localhost", server.local_addr().unwrap().port());
         let real = RealDevice::new(&find("epowerswitch/8m"), 0, target, DeviceLogin::default());
         let guard = runtime.block_on(async { Guard::start(&real, Permit::questions(), Vec::new()) }).unwrap();
@@ -50,7 +51,8 @@ impl GuardedServer {
 
     /// Returns what the agent gets for an answer that ends with the connection.
     fn relay(&self, answer: &str) -> String {
-        let (agent, (mut device, _)) = (self.ask("/hidden.htm"), self.server.accept().unwrap());
+        let agent = self.ask("/hidden.htm");
+        let (mut device, _) = self.server.accept().unwrap();
         let wanted = format!(
             "GET /hidden.htm HTTP/1.1\r\nHost: localhost:{}\r\n\r\n",
             device.local_addr().unwrap().port()
@@ -89,7 +91,8 @@ fn an_answer_that_cannot_be_read_stops_the_guard() {
 
 #[test]
 fn a_string_for_all_outlets_does_not_undo_what_somebody_else_has_switched() {
-    let (runtime, mut spec) = (Runtime::new().unwrap(), (*find("lindy/ipower-classic-8")).clone());
+    let runtime = Runtime::new().unwrap();
+    let mut spec = (*find("lindy/ipower-classic-8")).clone();
     let _inside = runtime.enter();
     spec.plant.timing = Timing::default();
     let login = DeviceLogin([("community".to_owned(), "private".to_owned())].into());

@@ -30,7 +30,8 @@ fn ctrl_c_restores_and_nobody_else_gets_the_outlets_meanwhile() {
 
 #[test]
 fn outlets_that_one_value_switches_are_reserved_together() {
-    let (rack, device) = (Rack::new(), std::net::UdpSocket::bind("127.0.0.1:0").unwrap());
+    let rack = Rack::new();
+    let device = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
     rack.edit("lab.toml", "apc/rpdu", "lindy/ipower-classic-8");
     rack.edit("lab.toml", &rack.wire.address.to_string(), &device.local_addr().unwrap().to_string());
     rack.edit("lab.toml", "load =", "bmc = 'reader'\n# load =");
@@ -145,7 +146,8 @@ fn a_plan_ends_when_a_file_of_the_device_folder_changes() {
 
 #[test]
 fn a_device_that_takes_over_the_address_during_a_run_is_not_switched() {
-    let (rack, stranger) = (Rack::new(), emulate("apc/rpdu --plug 11=off --serial PDU-0002", 1));
+    let rack = Rack::new();
+    let stranger = emulate("apc/rpdu --plug 11=off --serial PDU-0002", 1);
     let before = moves(&stranger);
     let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(ONE_OFF)));
     rack.wire.replug(stranger.address());

@@ -6,11 +6,9 @@ use crate::support::rack::Desk;
 
 #[test]
 fn counts_are_compared_with_a_baseline() {
-    let (desk, bench) = (
-        Desk::new(),
-        "bench agent builtin:fence_ipmilan --device generic/bmc --option power_wait=0 --rounds 1 \
-         --option login_timeout=120 --option shell_timeout=120 --option power_timeout=120",
-    );
+    let desk = Desk::new();
+    let bench = "bench agent builtin:fence_ipmilan --device generic/bmc --option power_wait=0 --rounds 1 \
+         --option login_timeout=120 --option shell_timeout=120 --option power_timeout=120";
     desk.expect(&format!("{bench} --json before.json"), 0, "truly off");
     let sheet: Value = serde_json::from_str(&desk.read("before.json")).unwrap();
     let times = ["truly-off", "said", "node-back", "processor"]

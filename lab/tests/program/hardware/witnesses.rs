@@ -64,7 +64,8 @@ fn redfish_gives_the_load_also_when_the_agent_speaks_ipmi() {
 
 #[test]
 fn a_console_that_takes_one_session_gives_the_load_between_the_calls_of_the_agent() {
-    let (desk, beats) = (Desk::new(), unused_address());
+    let desk = Desk::new();
+    let beats = unused_address();
     desk.write(
         "nodes.toml",
         &format!("[node.node1]\nplugs = [3]\npower = 'run:{FENCELAB} beat --to {beats} --node node1'"),

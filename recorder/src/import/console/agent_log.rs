@@ -25,7 +25,9 @@ pub(super) fn is_agent_log(bytes: &[u8]) -> bool {
     let unwrapped = unwrap(bytes);
     let bytes = unwrapped.as_deref().unwrap_or(bytes);
     let records = records(bytes);
-    let (mut run, mut sent, mut received) = (false, false, false);
+    let mut run = false;
+    let mut sent = false;
+    let mut received = false;
     for record in &records {
         match record.says(bytes) {
             Says::Run(_) => run = true,
@@ -59,7 +61,8 @@ fn without_added_returns(bytes: &[u8]) -> Option<Vec<u8>> {
     let records = records(bytes);
     let run = records.iter().find(|record| matches!(record.says(bytes), Says::Run(_)))?;
     lines(&bytes[run.at..]).next().filter(|(_, line)| line.ends_with(b"\r"))?;
-    let (mut text, mut from) = (Vec::with_capacity(bytes.len()), 0);
+    let mut text = Vec::with_capacity(bytes.len());
+    let mut from = 0;
     for to in records.iter().map(|record| record.at).chain([bytes.len()]) {
         text.extend(&bytes[std::mem::replace(&mut from, to)..to]);
         if text.ends_with(b"\r\n") {
@@ -85,7 +88,8 @@ pub(super) fn read(source: Source<'_>, prompts: &Prompts, warnings: &mut Vec<Str
         warnings.push(format!("{}: this record was cut off; the beginning is kept", source.place(last.at)));
     }
     let start = records.first().map(|first| first.time);
-    let (mut sessions, mut now) = (Vec::new(), Duration::ZERO);
+    let mut sessions = Vec::new();
+    let mut now = Duration::ZERO;
     let mut reader: Option<Reader<'_>> = None;
     for record in &records {
         // The clock is the wall's, and local: it may be set, or go back in autumn.

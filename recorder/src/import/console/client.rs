@@ -156,7 +156,9 @@ fn drop_device(session: &mut Session, count: usize) {
 
 /// ssh asks for a password, or about a key, as often as it likes; the device speaks only afterwards.
 fn ssh(session: &mut Session, prompts: &Prompts) -> bool {
-    let (mut line, mut answering, mut typed): (Vec<u8>, _, Vec<u8>) = (Vec::new(), false, Vec::new());
+    let mut line: Vec<u8> = Vec::new();
+    let mut answering = false;
+    let mut typed: Vec<u8> = Vec::new();
     // Behind which event, and how many bytes of it, the login is over.
     let mut over: Option<(usize, usize)> = None;
     let mut secrets = Vec::new();

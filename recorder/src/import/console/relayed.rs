@@ -21,7 +21,9 @@ pub(super) fn is_recording(bytes: &[u8]) -> bool {
 /// Reads a recording. What is wrong goes to `warnings`, with its place.
 pub(super) fn read(source: Source<'_>, warnings: &mut Vec<String>) -> Session {
     let mut session = Session { hears_agent: true, ..Session::default() };
-    let (mut now, mut telnet, mut is_telnet) = (Duration::ZERO, Listener::default(), false);
+    let mut now = Duration::ZERO;
+    let mut telnet = Listener::default();
+    let mut is_telnet = false;
     for (at, line) in lines(source.bytes).filter(|(_, line)| !line.trim_ascii().is_empty()) {
         let Some((time, side, bytes)) = said(line) else {
             warnings.push(format!(

@@ -45,7 +45,8 @@ fn find(shown: &[u8]) -> Vec<Found> {
     let mut running: Option<String> = None;
     let mut at = 0;
     for line in shown.split_inclusive(|byte| *byte == b'\n') {
-        let (begin, text) = (at, plain(line));
+        let begin = at;
+        let text = plain(line);
         at += line.len();
         if let Some(prompt) = &running {
             // The device's prompt may look the same if it is short.

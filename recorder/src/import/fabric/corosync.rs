@@ -55,9 +55,11 @@ impl super::Known for Known {
 pub(super) fn survey(packets: &mut Packets<impl Read + Seek>, port: Option<u16>) -> Result<Survey, String> {
     let mut flows = Flows::new(port);
     packets.read(|packet| flows.learn(packet))?;
-    let (mut left_out, mut start) = (LeftOut::default(), None);
-    let (mut nodes, mut signature, mut transport) =
-        (Nodes::default(), Signature::default(), Transport::default());
+    let mut left_out = LeftOut::default();
+    let mut start = None;
+    let mut nodes = Nodes::default();
+    let mut signature = Signature::default();
+    let mut transport = Transport::default();
     packets.read(|packet| match flows.read(packet) {
         Ok((datagram, said)) => {
             start.get_or_insert(datagram.time);

@@ -37,7 +37,9 @@ impl super::Known for Known {
 /// It is no capture: the reason.
 pub(super) fn survey(packets: &mut Packets<impl Read + Seek>, port: Option<u16>) -> Result<Survey, String> {
     let port = port.unwrap_or(roce::PORT);
-    let (mut left_out, mut first, mut gids) = (LeftOut::default(), None, Gids::new());
+    let mut left_out = LeftOut::default();
+    let mut first = None;
+    let mut gids = Gids::new();
     packets.read(|packet| match frame::find(packet, port) {
         Ok(frame) => {
             first.get_or_insert((packet.time, frame.carrier));

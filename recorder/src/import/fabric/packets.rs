@@ -36,7 +36,9 @@ impl<R: Read + Seek> Packets<R> {
         mut each: impl FnMut(&Packet<'_>) -> ControlFlow<()>,
     ) -> Result<(), String> {
         self.source.rewind().map_err(|error| error.to_string())?;
-        let (mut warnings, mut read, mut goes_on) = (Vec::new(), 0, ControlFlow::Continue(()));
+        let mut warnings = Vec::new();
+        let mut read = 0;
+        let mut goes_on = ControlFlow::Continue(());
         frames::read(&mut self.source, &mut warnings, |packet| {
             if self.count.is_some_and(|count| packet.number > count) {
                 return ControlFlow::Break(());

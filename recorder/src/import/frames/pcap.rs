@@ -31,7 +31,8 @@ pub(super) fn read(
     let link = order.word(&header, 20).ok_or("it ends within its header")?;
     // The upper half says how many bytes of checksum stand behind each frame. A packet knows its own length.
     let link = link & 0xffff;
-    let (mut number, mut data) = (0, Vec::new());
+    let mut number = 0;
+    let mut data = Vec::new();
     loop {
         let offset = source.offset;
         match record(&mut source, order, &mut data) {

@@ -63,7 +63,8 @@ pub(super) fn read(
     each: &mut impl FnMut(Packet<'_>) -> ControlFlow<()>,
 ) -> Result<(), String> {
     let mut reader = Reader { source, order: Order::Little, interfaces: Vec::new(), block: Vec::new() };
-    let (mut number, mut last) = (0, Duration::ZERO);
+    let mut number = 0;
+    let mut last = Duration::ZERO;
     loop {
         let offset = reader.source.offset;
         let kind = match reader.next() {
@@ -110,7 +111,8 @@ impl<R: Read> Reader<R> {
             self.interfaces.clear();
         }
         let word = |at| self.order.word(&head, at).ok_or("it ends within the header of a block");
-        let (kind, length) = (word(0)?, word(4)?);
+        let kind = word(0)?;
+        let length = word(4)?;
         if length < before + 4 || !length.is_multiple_of(4) {
             return Err(format!("a block of {length} bytes cannot be"));
         }

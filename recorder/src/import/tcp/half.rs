@@ -184,8 +184,8 @@ impl Half {
         // Nothing stands before the beginning.
         let early = self.begin.and_then(|begin| gap(start, begin)).unwrap_or_default();
         let early = usize::try_from(early).unwrap_or(usize::MAX).min(bytes.len());
-        let (mut next, mut rest) =
-            (start.saturating_add(length(early)), bytes.get(early..).unwrap_or_default());
+        let mut next = start.saturating_add(length(early));
+        let mut rest = bytes.get(early..).unwrap_or_default();
         while !rest.is_empty() {
             let before =
                 self.parts.range(..=next).next_back().filter(|(offset, part)| part.end(**offset) > next);
@@ -328,7 +328,8 @@ mod tests {
             let mut half = Half::default();
             half.sent((Duration::ZERO, 0), &Segment { seq: isn, syn: true, ..Segment::default() });
             for (time, (at, end)) in (0..).zip(segments) {
-                let (at, end) = (at.min(stream.len()), end.min(stream.len()));
+                let at = at.min(stream.len());
+                let end = end.min(stream.len());
                 let seq = isn.wrapping_add(1).wrapping_add(at as u32);
                 half.sent((seconds(time), time), &Segment { seq, payload: &stream[at..end], ..Segment::default() });
             }
@@ -350,7 +351,9 @@ mod tests {
         )) {
             let mut half = Half::default();
             for (number, (seq, [syn, fin, rst], payload, missing, ack)) in (0..).zip(&segments) {
-                let (seq, payload, missing) = (*seq, payload.as_slice(), *missing);
+                let seq = *seq;
+                let payload = payload.as_slice();
+                let missing = *missing;
                 half.sent((seconds(number), number), &Segment { seq, syn: *syn, fin: *fin, rst: *rst, payload, missing, ack: None });
                 half.acknowledged(*ack);
             }

@@ -16,7 +16,8 @@ use super::half::Placed;
 pub(in super::super) fn in_order(ends: &Ends<'_>) -> Vec<(Duration, Side, Piece)> {
     let mut device = VecDeque::from(ends.from_device.placed());
     let mut client = VecDeque::from(ends.from_client.placed());
-    let (mut order, mut now) = (Vec::new(), Duration::ZERO);
+    let mut order = Vec::new();
+    let mut now = Duration::ZERO;
     loop {
         let until = device.front().into_iter().chain(client.front()).filter_map(|placed| placed.until).min();
         let side = match (device.front(), client.front()) {

@@ -38,14 +38,16 @@ pub(super) async fn relay(
 ) {
     let mut client = End { socket: client, transport: Transport::new(Role::Server) };
     let mut device = End { socket: device, transport: Transport::new(Role::Client) };
-    let (mut login, mut channels) = (Login::new(identity), Channels::new(exchange.clone()));
+    let mut login = Login::new(identity);
+    let mut channels = Channels::new(exchange.clone());
     let (by, error) = 'relaying: loop {
         let (side, moved) = tokio::select! {
             moved = client.move_bytes() => (Side::Agent, moved),
             moved = device.move_bytes() => (Side::Device, moved),
         };
         for sender in [Side::Device, Side::Agent] {
-            let (client, device) = (&mut client.transport, &mut device.transport);
+            let client = &mut client.transport;
+            let device = &mut device.transport;
             let (from, to) = match sender {
                 Side::Device => (device, client),
                 // A login with a key needs the session id of the device, so the client waits for that.

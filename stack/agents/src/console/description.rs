@@ -15,7 +15,8 @@ use crate::{
 
 /// So many names are there.
 const COUNT: usize = {
-    let (mut count, mut family) = (0, 0);
+    let mut count = 0;
+    let mut family = 0;
     while family < FAMILIES.len() {
         count += FAMILIES[family].names.len();
         family += 1;
@@ -26,7 +27,8 @@ const COUNT: usize = {
 /// Every name.
 pub(crate) const NAMES: &[AgentName] = &{
     let mut names = [FAMILIES[0].names[0]; COUNT];
-    let (mut at, mut family) = (0, 0);
+    let mut at = 0;
+    let mut family = 0;
     while family < FAMILIES.len() {
         let mut own = 0;
         while own < FAMILIES[family].names.len() {

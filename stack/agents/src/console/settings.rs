@@ -44,7 +44,8 @@ pub(crate) struct Settings {
 impl Settings {
     /// What is wrong with the options, and what is worth a note. A secret may still have to come from a script.
     pub(crate) fn check(kind: &Kind, values: &Values) -> (Vec<String>, Vec<String>) {
-        let (mut wrong, mut notes) = (Vec::new(), Vec::new());
+        let mut wrong = Vec::new();
+        let mut notes = Vec::new();
         if let Err(failure) = Self::new(kind, values) {
             wrong.push(failure.seen);
         }

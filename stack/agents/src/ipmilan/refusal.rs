@@ -48,7 +48,8 @@ const BUS_TROUBLE: [Completion; 2] = [Completion(0x81), Completion(0x82)];
 
 /// The failure when a BMC does not pass a request on to the controller behind it. A BMC that is only busy is asked again.
 pub(crate) fn not_passed_on(target: Option<u8>, response: &Response) -> Option<Failure> {
-    let (target, completion) = (target?, response.completion);
+    let target = target?;
+    let completion = response.completion;
     if (response.netfn, response.command) != (NetFn::APP.response(), SEND_MESSAGE) || is_busy(completion) {
         return None;
     }

@@ -199,7 +199,9 @@ impl Service {
         list: &str,
         until: Duration,
     ) -> Result<Vec<String>, Failure> {
-        let (mut members, mut count, mut path) = (Vec::new(), 0, list.to_owned());
+        let mut members = Vec::new();
+        let mut count = 0;
+        let mut path = list.to_owned();
         for _ in 0..PAGES_MAX {
             let page = self.get(context, &path, until)?;
             members.extend(page.members()?);

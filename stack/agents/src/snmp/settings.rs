@@ -71,7 +71,8 @@ impl Settings {
     /// The settings that the options make, once the scripts have given their secrets.
     pub(crate) fn new(values: &Values) -> Self {
         let given = |name: &str| values.filled(name).map(Secret::from);
-        let (password, privacy) = (given("password"), given("snmp_priv_passwd"));
+        let password = given("password");
+        let privacy = given("snmp_priv_passwd");
         let version = version(values, password.is_some(), privacy.is_some());
         let level = level(values, password.is_some(), privacy.is_some());
         let auth = password.filter(|_| level != Level::NoAuthNoPriv).map(|secret| (auth(values), secret));

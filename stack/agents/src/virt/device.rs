@@ -32,7 +32,8 @@ impl Device {
     pub(super) fn new(values: &Values) -> Self {
         let [hash, auth] =
             ["hash", "auth"].map(|name| values.text(name).and_then(Hash::named).unwrap_or(Hash::Sha256));
-        let (mut target, mut period) = (target(values), None);
+        let mut target = target(values);
+        let mut period = None;
         if let Some(group) = values.text("multicast_address") {
             group.clone_into(&mut target.host);
             period = Some(Duration::from_millis(100) * values.number("retrans").max(1));
@@ -58,7 +59,8 @@ impl Device {
     ) -> Result<Connection, Failure> {
         let key = self.key.take().map_or_else(|| context.world.read_key(&self.key_file), Ok);
         let key = &*self.key.insert(key.map_err(|error| unreachable(&error))?);
-        let (mut nonce, mut challenge) = ([0; 10], [0; FIELD]);
+        let mut nonce = [0; 10];
+        let mut challenge = [0; FIELD];
         context.random(&mut nonce);
         context.random(&mut challenge);
         let request =
@@ -106,7 +108,8 @@ impl Fence for Device {
     }
 
     fn list(&mut self, context: &mut Context<'_>, _: bool) -> Result<Option<Vec<Outlet>>, Failure> {
-        let (mut connection, mut outlets) = (self.ask(context, verb::LIST, "", result::LIST)?, Vec::new());
+        let mut connection = self.ask(context, verb::LIST, "", result::LIST)?;
+        let mut outlets = Vec::new();
         let printable = |text: String| text.replace(char::is_control, "?");
         while let Some(Machine { name, uuid, state }) = Machine::parse(&connection.read()?) {
             let state = match state {

@@ -283,7 +283,8 @@ fn the_delay_is_before_off_and_reboot_only() {
 
 #[test]
 fn several_addresses_by_port_as_ip() {
-    let (a, b) = (healthy(), healthy());
+    let a = healthy();
+    let b = healthy();
     let mut world = MemoryWorld::new(1);
     world.route("a", 623, a.clone());
     world.route("b", 623, b.clone());

@@ -28,7 +28,8 @@ fn stderr(output: &Output) -> String {
 #[test]
 fn a_link_or_a_copy_is_the_agent_of_its_name() {
     let folder = TempDir::new().unwrap();
-    let (link, copy) = (folder.path().join("fence_ilo4"), folder.path().join("fence_ilo3"));
+    let link = folder.path().join("fence_ilo4");
+    let copy = folder.path().join("fence_ilo3");
     symlink(PROGRAM, &link).unwrap();
     // By another process: if this one wrote it, a child that another test starts at that moment would hold it open for writing,
     // and what is open for writing cannot be run.

@@ -69,7 +69,8 @@ impl Service {
 
     /// Runs `off`, and returns the exit code and the systems that are off afterwards.
     fn fence(self, options: &str) -> (i32, Vec<&'static str>) {
-        let (service, mut world) = (Rc::new(RefCell::new(self)), MemoryWorld::new(0));
+        let service = Rc::new(RefCell::new(self));
+        let mut world = MemoryWorld::new(0);
         world.route("bmc", 443, service.clone());
         let stdin = Some(format!("action=off\nip=bmc\nusername=u\npassword=secret\n{options}"));
         let outcome =

@@ -54,8 +54,8 @@ fn agent(sim: &IpmiSim, name: &str, by: By, options: &[(&str, &str)]) -> (i32, S
             child.wait_with_output().expect("ends")
         }
     };
-    let (stdout, stderr) =
-        (String::from_utf8(output.stdout).expect("UTF-8"), String::from_utf8(output.stderr).expect("UTF-8"));
+    let stdout = String::from_utf8(output.stdout).expect("UTF-8");
+    let stderr = String::from_utf8(output.stderr).expect("UTF-8");
     assert!(!stdout.contains(PASSWORD) && !stderr.contains(PASSWORD), "{stdout}{stderr}");
     (output.status.code().expect("an exit status"), stdout, stderr)
 }

@@ -45,7 +45,8 @@ fn attributes(element: &quick_xml::events::BytesStart<'_>) -> BTreeMap<String, S
 
 pub(crate) fn parse(xml: &str) -> (BTreeMap<String, Parameter>, Vec<String>) {
     let mut reader = Reader::from_str(xml);
-    let (mut parameters, mut actions) = (BTreeMap::new(), Vec::new());
+    let mut parameters = BTreeMap::new();
+    let mut actions = Vec::new();
     let mut current = String::new();
     loop {
         let event = reader.read_event().expect("well-formed");

@@ -172,7 +172,8 @@ fn agent(snmpd: &Snmpd, name: &str, args: &[&str]) -> (i32, String, String) {
         .output()
         .expect("runs");
     let text = |bytes| String::from_utf8(bytes).expect("UTF-8");
-    let (stdout, stderr) = (text(output.stdout), text(output.stderr));
+    let stdout = text(output.stdout);
+    let stderr = text(output.stderr);
     for secret in [COMMUNITY, AUTH, PRIVACY] {
         assert!(!stdout.contains(secret) && !stderr.contains(secret), "{stdout}{stderr}");
     }
@@ -190,7 +191,8 @@ const LOGINS: [&[&str]; 4] = [
 /// Status and orders; whether the state follows an order depends on the objects being one.
 fn play(device: &Device) {
     let snmpd = device.start();
-    let (status, control) = (device.status, device.control);
+    let status = device.status;
+    let control = device.control;
     let follows = |on: bool| {
         let codes = if on { (status.1, control.1) } else { (status.2, control.2) };
         status.0 == control.0 && codes.0 == codes.1

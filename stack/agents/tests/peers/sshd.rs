@@ -86,7 +86,8 @@ impl Host {
         child.stdin.take().expect("piped").write_all(stdin.as_bytes()).expect("read");
         let output = child.wait_with_output().expect("ends");
         let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("UTF-8");
-        let (stdout, stderr) = (text(output.stdout), text(output.stderr));
+        let stdout = text(output.stdout);
+        let stderr = text(output.stderr);
         assert!(!stdout.contains(PASSPHRASE) && !stderr.contains(PASSPHRASE), "{stdout}{stderr}");
         (output.status.code().expect("an exit status"), stdout, stderr)
     }

@@ -80,7 +80,8 @@ impl Adapter {
             .output()
             .expect("runs");
         let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("UTF-8");
-        let (stdout, stderr) = (text(output.stdout), text(output.stderr));
+        let stdout = text(output.stdout);
+        let stderr = text(output.stderr);
         assert!(!stdout.contains(password) && !stderr.contains(password), "{stdout}{stderr}");
         (output.status.code(), stdout, stderr)
     }

@@ -32,22 +32,24 @@ fn messages(path: &Path) -> Vec<String> {
 fn qb_blackbox_reads_our_ring_as_we_do() {
     let folder = tempfile::tempdir().unwrap();
     wrapped_ring(&folder.path().join("ring"));
-    let (ours, theirs) = (messages(&folder.path().join("ring")), run(folder.path(), "qb-blackbox ring"));
+    let ours = messages(&folder.path().join("ring"));
+    let theirs = run(folder.path(), "qb-blackbox ring");
     assert_eq!(ours.last().unwrap(), "999% done number=999 below=-1 part=0.25 text=100%s ");
     assert_eq!(theirs.lines().filter_map(|line| Some(line.split_once("):0: ")?.1)).collect::<Vec<_>>(), ours);
 }
 
 #[test]
 fn the_dump_of_libqb_and_the_ring_of_a_killed_process_give_the_text_of_printf() {
-    let (folder, source) =
-        (tempfile::tempdir().unwrap(), concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/writer.c"));
+    let folder = tempfile::tempdir().unwrap();
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/writer.c");
     let script = format!(
         "cc '{source}' -lqb && ./a.out; for part in header data; do cp /dev/shm/qb-*-$part blackbox-$part; done"
     );
     let printed = run(folder.path(), &script);
     assert!(messages(&folder.path().join("long"))[0].contains("too long"));
     for name in ["dump", "blackbox-header", "blackbox-data"] {
-        let (read, lines) = (messages(&folder.path().join(name)), printed.lines().collect::<Vec<_>>());
+        let read = messages(&folder.path().join(name));
+        let lines = printed.lines().collect::<Vec<_>>();
         assert!(read.len() > 300);
         assert_eq!(read, lines[lines.len() - read.len()..]);
     }

@@ -102,7 +102,9 @@ pub(super) fn allow_elsewhere(
     resource: &FenceResource,
     target: Option<&str>,
 ) -> Vec<Change> {
-    let (device, mut changes, mut bans) = (resource.id.clone(), Vec::new(), BTreeSet::new());
+    let device = resource.id.clone();
+    let mut changes = Vec::new();
+    let mut bans = BTreeSet::new();
     for (node, placement) in resource.placements.iter().filter(|(node, _)| Some(node.as_str()) != target) {
         match placement {
             Placement::Disabled => return vec![Change::EnableDevice { device }],
@@ -124,7 +126,9 @@ pub(super) fn misplaced_devices(subject: &Subject<'_>) -> Vec<Finding> {
     let has_peers = subject.setup.members().count() > 1;
     for plan in subject.plans {
         for candidate in plan.used().filter(|it| it.runners.is_empty()) {
-            let (id, node, placements) = (candidate.id(), plan.name, &candidate.resource.placements);
+            let id = candidate.id();
+            let node = plan.name;
+            let placements = &candidate.resource.placements;
             if placements.is_empty() || placements.values().any(|it| matches!(it, Placement::Unreadable(_))) {
                 continue;
             }

@@ -79,7 +79,9 @@ fn in_option(
     option: &str,
     entries: &[Entry<'_>],
 ) -> Option<Finding> {
-    let (mut wrong, mut meant, mut corrected) = (Vec::new(), Vec::<&str>::new(), Vec::new());
+    let mut wrong = Vec::new();
+    let mut meant = Vec::<&str>::new();
+    let mut corrected = Vec::new();
     let mut follows_secret = false;
     for (name, value) in entries {
         let mut entry = (*name, value.as_deref());
@@ -125,7 +127,8 @@ fn in_option(
 }
 
 pub(super) fn in_levels(subject: &Subject<'_>) -> Vec<Finding> {
-    let (topology, mut findings) = (&subject.setup.cib.topology, Vec::new());
+    let topology = &subject.setup.cib.topology;
+    let mut findings = Vec::new();
     for level in topology.all().filter(|_| !subject.plans.is_empty()) {
         let matching: Vec<_> =
             subject.plans.iter().filter(|plan| topology.matches(&level.key.target, plan.name)).collect();
@@ -133,7 +136,8 @@ pub(super) fn in_levels(subject: &Subject<'_>) -> Vec<Finding> {
         if matching.iter().any(|plan| !is_name || plan.levels.contains(&level) || plan.levels.is_empty()) {
             continue;
         }
-        let (index, mut meant) = (level.key.index, None);
+        let index = level.key.index;
+        let mut meant = None;
         let target = match &level.key.target {
             Target::Name(name) => {
                 let is_free = |plan: &&NodePlan<'_>| plan.levels.iter().all(|own| own.key.index != index);

@@ -79,7 +79,8 @@ fn unknown_options(
     of_pacemaker: &[&str],
 ) -> Option<Finding> {
     let known = || metadata.parameters.keys().map(String::as_str).chain(of_pacemaker.iter().copied());
-    let (mut names, mut values) = (Vec::new(), Vec::new());
+    let mut names = Vec::new();
+    let mut values = Vec::new();
     for name in given.iter().filter(|name| known().all(|known| known != **name)) {
         let similar =
             known().map(|known| (strsim::damerau_levenshtein(&name.to_lowercase(), known), known)).min();
@@ -130,7 +131,9 @@ fn missing_options(
 
 /// Finds the values and actions that the metadata rules out.
 fn invalid_values(resource: &FenceResource, device: &Device, metadata: &AgentMetadata) -> Vec<Finding> {
-    let (id, agent, mut found) = (&resource.id, &device.agent, Vec::new());
+    let id = &resource.id;
+    let agent = &device.agent;
+    let mut found = Vec::new();
     // Pacemaker replaces these two values before the agent gets them.
     for (name, value) in
         device.parameters.iter().filter(|(_, value)| !["lrm://", "dynamic"].contains(&value.as_str()))
@@ -169,7 +172,9 @@ pub(super) fn wrong_orders(subject: &Subject<'_>) -> Vec<Finding> {
     for plan in subject.plans {
         for call in plan.best.calls.iter().chain(&plan.worst.calls).filter(|call| call.action.is_fencing()) {
             let Some(candidate) = plan.candidate(&call.device) else { continue };
-            let (id, device, action) = (candidate.id(), candidate.device, call.action);
+            let id = candidate.id();
+            let device = candidate.device;
+            let action = call.action;
             let command = call.command.to_lowercase();
             let is_fine = ["off", "reboot", "disable"].contains(&command.as_str())
                 || candidate.hardware == Hardware::CrashWatcher
@@ -231,7 +236,8 @@ pub(super) fn short_timeouts(subject: &Subject<'_>) -> Vec<Finding> {
     for plan in subject.plans {
         for call in plan.best.calls.iter().chain(&plan.worst.calls).filter(|call| call.action.is_fencing()) {
             let Some(candidate) = plan.candidate(&call.device) else { continue };
-            let (waits, id) = (candidate.options.waits(), candidate.id());
+            let waits = candidate.options.waits();
+            let id = candidate.id();
             let needed: u64 = waits.iter().map(|(_, time)| u64::from(*time)).sum();
             let limit = candidate.device.timeout(call.action).unwrap_or(subject.simulation.timeout);
             if needed <= limit.into() {
@@ -252,7 +258,8 @@ pub(super) fn short_timeouts(subject: &Subject<'_>) -> Vec<Finding> {
 }
 
 pub(super) fn known_lies(subject: &Subject<'_>) -> Vec<Finding> {
-    let (mut findings, mut liars) = (Vec::new(), BTreeMap::<&str, BTreeSet<&str>>::new());
+    let mut findings = Vec::new();
+    let mut liars = BTreeMap::<&str, BTreeSet<&str>>::new();
     for (plan, candidate) in subject.plans.iter().flat_map(|plan| plan.used().map(move |it| (plan, it))) {
         for lie in lies::of_agent(&candidate.device.agent) {
             if lie.condition == Condition::Always {
@@ -280,7 +287,8 @@ fn lying_option(
     candidate: &Candidate<'_>,
     lie: &Lie,
 ) -> Option<Finding> {
-    let (id, options) = (candidate.id(), candidate.options);
+    let id = candidate.id();
+    let options = candidate.options;
     let (setting, changes) = match lie.condition {
         Condition::Cycle if options.get("method").is_some_and(|it| it.eq_ignore_ascii_case("cycle")) => {
             ("uses method=cycle".to_owned(), vec![Change::option(id, "method", "onoff")])
@@ -310,7 +318,8 @@ pub(super) fn one_device_for_each_plug(
     candidate: &Candidate<'_>,
     plugs: &[&str],
 ) -> Vec<Change> {
-    let (id, device) = (candidate.id(), candidate.device);
+    let id = candidate.id();
+    let device = candidate.device;
     let fixed = ["plug", "port"].into_iter().find(|name| device.parameters.contains_key(*name));
     let entries =
         device.host_map.iter().flat_map(|map| map.entries()).filter(|(node, _)| subject.setup.is_node(node));

@@ -34,7 +34,8 @@ fn shared_plug(
     let (nodes, devices): (BTreeSet<_>, BTreeSet<_>) =
         users.iter().map(|(node, it)| (*node, it.id())).unzip();
     let (node, last) = users.last().filter(|_| nodes.len() > 1)?;
-    let (id, has_many) = (last.id(), users.iter().filter(|(_, it)| it.id() == last.id()).count() > 1);
+    let id = last.id();
+    let has_many = users.iter().filter(|(_, it)| it.id() == last.id()).count() > 1;
     let place = last.address.map_or(id.to_owned(), str::to_owned);
     let what = plug.map_or(format!("the machine at {place}"), |plug| format!("plug {plug} of {place}"));
     let cause = if last.claim == Claim::Named {
@@ -80,7 +81,8 @@ fn split_feed(plan: &NodePlan<'_>, hardware: Hardware) -> Option<Finding> {
     let is_meant =
         |it: &&Candidate<'_>| it.claim == Claim::Named || plan.used().any(|used| used.id() == it.id());
     // One device for each outlet is enough, since a PDU may be configured once for each of its protocols.
-    let (mut outlets, mut feeds) = (BTreeSet::new(), Vec::new());
+    let mut outlets = BTreeSet::new();
+    let mut feeds = Vec::new();
     for candidate in plan.candidates.iter().filter(|it| it.hardware == hardware).filter(is_meant) {
         let count = outlets.len();
         outlets.extend(candidate.outlets());
@@ -119,7 +121,8 @@ fn all_off_at(plan: &NodePlan<'_>, ids: &[String]) -> Option<usize> {
     let all: BTreeSet<_> = ids.iter().filter_map(feed).flat_map(Candidate::outlets).collect();
     let mut off = BTreeSet::new();
     for (at, candidate) in ids.iter().enumerate().filter_map(|(at, id)| Some((at, feed(id)?))) {
-        let (command, outlets) = (candidate.off_command(), candidate.outlets());
+        let command = candidate.off_command();
+        let outlets = candidate.outlets();
         if ["off", "reboot"].contains(&command.as_str()) {
             off.extend(outlets.iter().cloned());
             if off == all {
@@ -170,7 +173,8 @@ pub(super) fn repeated_nodes(subject: &Subject<'_>) -> Vec<Finding> {
         if plugs.len() < 2 {
             return None;
         }
-        let (id, node) = (candidate.id(), plan.name);
+        let id = candidate.id();
+        let node = plan.name;
         let reason = format!(
             "The pcmk_host_map of {id} has several entries for {node}, and only the last plug is switched. Pacemaker reports success while the others stay on."
         );

@@ -18,7 +18,8 @@ fn not_evaluated(error: &ConfigError) -> Finding {
 }
 
 pub(super) fn unreadable_parts(subject: &Subject<'_>) -> Vec<Finding> {
-    let (cib, options) = (&subject.setup.cib, &subject.setup.cib.options);
+    let cib = &subject.setup.cib;
+    let options = &subject.setup.cib.options;
     let of_cluster = [
         options.is_fencing_enabled().err(),
         options.fencing_action().err(),

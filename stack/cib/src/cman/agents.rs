@@ -57,10 +57,8 @@ pub(super) fn translate<'a>(
             resource.loses("the detection of the type (set the parameter fstype)")
         }
         "netfs" => {
-            let (host, export) = (
-                resource.require("host")?,
-                resource.take("exportpath").map_or_else(|| resource.require("export"), Ok)?,
-            );
+            let host = resource.require("host")?;
+            let export = resource.take("exportpath").map_or_else(|| resource.require("export"), Ok)?;
             let kind = resource.take("fstype").unwrap_or("nfs");
             add("fstype", kind);
             add(

@@ -165,7 +165,9 @@ fn node_list(cluster: &Source<'_>, output: &mut Output) -> Result<String> {
     }
     let has_second_link =
         nodes.iter().all(|node| node.below("altname").iter().any(|it| !it.element.get("name").is_empty()));
-    let (mut text, mut ids, mut names) = (String::new(), HashSet::new(), HashSet::new());
+    let mut text = String::new();
+    let mut ids = HashSet::new();
+    let mut names = HashSet::new();
     for (position, node) in (1_usize..).zip(nodes) {
         let name = node.require("name")?;
         let id = node.take("nodeid").map_or(u16::try_from(position).ok(), |id| id.parse().ok());

@@ -98,7 +98,8 @@ pub(super) fn convert<'a>(
 ) -> Result<bool> {
     let mut converter =
         FenceConverter { definitions, source_of_metadata: metadata, metadata: HashMap::new(), output };
-    let (nodes, mut unfenced) = (cluster.below("clusternodes/clusternode"), Vec::new());
+    let nodes = cluster.below("clusternodes/clusternode");
+    let mut unfenced = Vec::new();
     let has_delay = ["device", "fencedevice"]
         .iter()
         .flat_map(|tag| cluster.element.all(tag))
@@ -140,9 +141,11 @@ impl<'a> FenceConverter<'a, '_> {
 
     /// Returns the number of levels.
     fn add_levels(&mut self, node: &'a Source<'a>, needs_delay: bool) -> Result<usize> {
-        let (name, unfencing, mut index) =
-            (node.require("name")?, self.uses(node.below("unfence/device"))?, 0);
-        let (mut converted, mut needs_crash) = (Vec::new(), true);
+        let name = node.require("name")?;
+        let unfencing = self.uses(node.below("unfence/device"))?;
+        let mut index = 0;
+        let mut converted = Vec::new();
+        let mut needs_crash = true;
         for method in node.below("fence/method") {
             method.take("name");
             let (on, off): (Vec<_>, Vec<_>) =

@@ -26,7 +26,8 @@ pub(super) fn convert<'a>(
     output: &mut Output,
     with_dummies: bool,
 ) -> Result<()> {
-    let (mut groups, mut instances) = (Vec::new(), HashMap::new());
+    let mut groups = Vec::new();
+    let mut instances = HashMap::new();
     for service in [cluster.below("rm/service"), cluster.below("rm/vm")].concat() {
         let on_fail = if service.take("recovery") == Some("disable") { "stop" } else { "" };
         let mut group = Group {
@@ -43,7 +44,8 @@ pub(super) fn convert<'a>(
         } else {
             group.add_children(service, &[])?
         }
-        let (element, id) = (group.element.clone(), group.element.get("id").to_owned());
+        let element = group.element.clone();
+        let id = group.element.get("id").to_owned();
         if element.children.is_empty() {
             service.loses("the service, because none of its resources is converted");
             continue;
@@ -136,8 +138,8 @@ impl<'a> Group<'a, '_> {
         let resource = source.take("ref").map_or(Ok(source), |name| {
             self.definitions.lookup(&format!("rm/resources/{tag}"), name, source)
         })?;
-        let (name, both) =
-            (resource.take("name").or(resource.take("address")).unwrap_or_default(), [source, resource]);
+        let name = resource.take("name").or(resource.take("address")).unwrap_or_default();
+        let both = [source, resource];
         if let Some((mut agent, mut parameters)) = translate(resource, parents)? {
             let instance = (agent.clone(), parameters.clone());
             if self.with_dummies {
@@ -194,8 +196,10 @@ impl<'a> Group<'a, '_> {
 
     /// Adds the constraints of a failover domain, and returns whether the group stays where it is when a better node returns.
     fn place(&mut self, domain: &Source<'_>) -> Result<bool> {
-        let (id, members) = (self.element.get("id"), domain.below("failoverdomainnode"));
-        let (is_ordered, is_restricted) = (domain.is("ordered"), domain.is("restricted"));
+        let id = self.element.get("id");
+        let members = domain.below("failoverdomainnode");
+        let is_ordered = domain.is("ordered");
+        let is_restricted = domain.is("restricted");
         let priority = |member: &Source<'_>| {
             member.take("priority").and_then(|it| it.parse::<u32>().ok()).filter(|_| is_ordered)
         };

@@ -118,8 +118,9 @@ impl<'a> Source<'a> {
                 .find(|advice| advice.0 == name)
                 .map_or(what.to_owned(), |advice| format!("{what} ({})", advice.1))
         };
-        let (mut results, mut losses, unused) =
-            (distinct(self.results.take()), distinct(self.losses.take()), self.unused.take());
+        let mut results = distinct(self.results.take());
+        let mut losses = distinct(self.losses.take());
+        let unused = self.unused.take();
         let below: Vec<_> = self.children.iter().flat_map(Self::fates).collect();
         if self.element.is_comment() {
             results.push("nothing, because it is a comment".to_owned());

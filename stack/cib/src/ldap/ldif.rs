@@ -48,7 +48,8 @@ impl fmt::Display for Entry {
 }
 
 pub(super) fn parse(text: &str) -> Result<Vec<Entry>> {
-    let (mut entries, mut lines) = (Vec::<Entry>::new(), (1..).zip(text.lines()).peekable());
+    let mut entries = Vec::<Entry>::new();
+    let mut lines = (1..).zip(text.lines()).peekable();
     while let Some((number, first)) = lines.next() {
         let wrong = |reason: &str| Kind::Invalid.because(format!("line {number}: {reason}"));
         let mut line = first.to_owned();

@@ -110,7 +110,8 @@ impl<'a> Patcher<'a> {
     }
 
     fn locate(&mut self, path: &str) -> Option<Place> {
-        let (mut place, mut rest) = (Place::new(), path);
+        let mut place = Place::new();
+        let mut rest = path;
         while !rest.is_empty() {
             let (at, tail) = self.children(&place).follow(rest)?;
             place.push(at);

@@ -20,7 +20,8 @@ fn a_cluster_conf_keeps_its_meaning() {
 
 #[test]
 fn no_attribute_is_lost_silently() {
-    let (source, before) = (xml(CLUSTER_CONF), example());
+    let source = xml(CLUSTER_CONF);
+    let before = example();
     for place in xpath::select(&source, "//*").unwrap() {
         let mut changed = source.clone();
         changed.at_mut(&place).set("unheard_of", "secret");

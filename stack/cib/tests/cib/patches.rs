@@ -11,7 +11,8 @@ proptest! {
 
     #[test]
     fn comments_and_equal_siblings_survive(first: [[usize; 3]; 9], second: [[usize; 3]; 9]) {
-        let (old, new) = (edited(&example(), &first, 9), edited(&example(), &second, 9));
+        let old = edited(&example(), &first, 9);
+        let new = edited(&example(), &second, 9);
         prop_assert_eq!(&patch::apply(&old, &xml(&patch::diff(&old, &new).unwrap().to_string())).unwrap(), &new);
         prop_assert_eq!(ldap::import(&ldap::export(&new, "dc=a")).unwrap(), new);
     }

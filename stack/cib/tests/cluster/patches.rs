@@ -23,8 +23,9 @@ fn patches_of_each_side_apply_on_the_other() {
     let mut all: Vec<_> =
         (0..15).map(|number| (number.to_string(), example().to_string())).chain(further).collect();
     all.sort();
-    let (folder, mut runner, mut faulty) =
-        (tempfile::tempdir().unwrap(), TestRunner::deterministic(), [0, 0]);
+    let folder = tempfile::tempdir().unwrap();
+    let mut runner = TestRunner::deterministic();
+    let mut faulty = [0, 0];
     let save =
         |name: &str, text: &dyn ToString| fs::write(folder.path().join(name), text.to_string()).unwrap();
     let tool = |name: &str, options: &str| {

@@ -19,7 +19,8 @@ pub(crate) fn edited(old: &Element, edits: &[[usize; 3]], kinds: usize) -> Eleme
     for (number, [place, kind, at]) in edits.iter().enumerate() {
         let places = xpath::select(&cib, if kind % kinds < 2 { "//*" } else { "/* | //*[*]" }).unwrap();
         let element = cib.at_mut(&places[place % places.len()]);
-        let (size, end) = (element.children.len(), at % (element.children.len() + 1));
+        let size = element.children.len();
+        let end = at % (element.children.len() + 1);
         match kind % kinds {
             0 => element.set(["value", "note"][at % 2], format!("<{at}> & 'more'")),
             1 => element.children.push(Element::new("new").with("id", format!("a/{number}"))),

@@ -79,7 +79,8 @@ pub fn compare(before: &Report, now: &Report) -> Result<Vec<Comparison>, String>
                 ));
             }
             for figure in FIGURES {
-                let (then, today) = (old.values(figure.name), case.values(figure.name));
+                let then = old.values(figure.name);
+                let today = case.values(figure.name);
                 let (Some(before), Some(now)) = (median(then.clone()), median(today.clone())) else {
                     continue;
                 };

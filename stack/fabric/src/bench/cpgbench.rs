@@ -68,7 +68,8 @@ fn run(crew: &Crew, program: &Path, wanted: &[usize]) -> Result<Told, Error> {
     // It is killed on return, together with the process that has entered the namespaces for it.
     let _processes = ProcessGroup::spawn(command).map_err(Error::system(what()))?;
     let mut left: BTreeSet<usize> = wanted.iter().copied().filter(|bytes| is_size(*bytes)).collect();
-    let (mut found, mut last) = (Vec::new(), String::new());
+    let mut found = Vec::new();
+    let mut last = String::new();
     for line in BufReader::new(output).lines() {
         let line = line.map_err(explain_timeout).map_err(Error::system(what()))?;
         if let Some((bytes, run)) = read(&line) {

@@ -171,7 +171,8 @@ fn run(results: &[RingResult], offer: &Offer) -> Run {
     let sum = |of: &dyn Fn(&RingResult) -> f64| results.iter().map(of).sum::<f64>();
     let count = results.len() as f64;
     let mut run = Run::default();
-    let (rotation, holding) = (together(|result| &result.rotation), together(|result| &result.holding));
+    let rotation = together(|result| &result.rotation);
+    let holding = together(|result| &result.holding);
     // In a rotation each node holds the token once; what is left of it is the wire's, with the kernels' and devices' work for it.
     if let (Some(rotation), Some(holding)) = (&rotation, &holding) {
         run.put("wire_share", (1.0 - holding.mean * count / rotation.mean).max(0.0));

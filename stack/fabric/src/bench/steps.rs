@@ -43,7 +43,8 @@ struct Budgets {
 impl Budgets {
     fn of(plan: &Plan) -> Self {
         let settings = &plan.settings;
-        let (repeat, parts) = (count(settings.repeat), plan.parts);
+        let repeat = count(settings.repeat);
+        let parts = plan.parts;
         let trial = LINKING + rings::WARM_UP + settings.seconds;
         let mut all = Vec::new();
         let mut add = |of, steps: f64, step: f64| {

@@ -161,7 +161,8 @@ impl Search<'_> {
     /// In how many runs the timeout fails; after `enough` of them it is known.
     fn failures(&mut self, timeout: Duration, enough: usize) -> Result<usize, Error> {
         let milliseconds = timeout.as_secs_f64() * 1e3;
-        let (mut failed, mut runs) = (0, 0);
+        let mut failed = 0;
+        let mut runs = 0;
         while runs < self.effort.runs && failed < enough {
             failed +=
                 usize::from((self.run)(timeout, &format!("token timeout of {milliseconds:.1} ms"))?.failed);
@@ -194,7 +195,8 @@ mod tests {
 
     /// A search on a ring whose token stays away for these times in turn, again and again; it is interrupted after so many runs.
     fn search(effort: Effort, gaps_ms: &[u64], runs: usize) -> Option<SafeTimeout> {
-        let (mut found, mut count) = (None, 0);
+        let mut found = None;
+        let mut count = 0;
         let mut run = |token, _: &str| {
             if count == runs {
                 return Err(Error::Stopped);

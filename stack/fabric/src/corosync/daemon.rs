@@ -143,7 +143,8 @@ impl Drop for Daemon {
 fn kernel_share(stat: &str) -> f64 {
     let after = stat.rsplit_once(')').map_or("", |(_, after)| after);
     let mut fields = after.split_whitespace().skip(11).map_while(|field| field.parse::<f64>().ok());
-    let (user, system) = (fields.next().unwrap_or_default(), fields.next().unwrap_or_default());
+    let user = fields.next().unwrap_or_default();
+    let system = fields.next().unwrap_or_default();
     if user + system > 0.0 { system / (user + system) } else { 0.0 }
 }
 

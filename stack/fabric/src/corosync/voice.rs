@@ -80,7 +80,8 @@ impl Voice {
             return;
         }
         let Place::Here(mut speaker) = std::mem::replace(&mut self.place, Place::Nowhere) else { return };
-        let (group, is_over) = (Arc::clone(group), Arc::clone(&self.is_over));
+        let group = Arc::clone(group);
+        let is_over = Arc::clone(&self.is_over);
         self.place = Place::Apart(std::thread::spawn(move || {
             while !is_over.load(Ordering::Relaxed) {
                 speaker.say(&group)?;

@@ -74,7 +74,8 @@ fn ask(transport: &mut dyn Transport, load: &PingPong, wishes: &Wishes) -> Resul
     let mut message = vec![0; load.bytes];
     // A byte more, so that a longer message is told from one that fits.
     let mut buffer = vec![0; load.bytes + 1];
-    let (mut start, mut usage) = (Instant::now(), Usage::now());
+    let mut start = Instant::now();
+    let mut usage = Usage::now();
     for round in 0..load.warm_up + load.iterations {
         if wishes.is_stopped() {
             break;

@@ -493,7 +493,8 @@ mod tests {
 
     #[test]
     fn the_measurement_of_a_single_node_under_a_flood_ends() {
-        let (wishes, mut is_measured) = (Wishes::default(), false);
+        let wishes = Wishes::default();
+        let mut is_measured = false;
         let mut stop_when_measured = |event| {
             if matches!(event, RingEvent::Measured(_)) {
                 is_measured = true;
@@ -509,7 +510,9 @@ mod tests {
 
     #[test]
     fn a_single_node_under_a_flood_delivers_and_still_reads_its_transport() {
-        let (wishes, has_ring, mut reads) = (Wishes::default(), Cell::new(false), 0);
+        let wishes = Wishes::default();
+        let has_ring = Cell::new(false);
+        let mut reads = 0;
         let mut transport = Silence(|| {
             reads += usize::from(has_ring.get());
             if reads == 10 {

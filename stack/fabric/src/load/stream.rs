@@ -69,7 +69,8 @@ pub(crate) fn stream(
 fn send(transport: &mut dyn Transport, load: &Stream, wishes: &Wishes) -> Result<StreamResult, Error> {
     let message = vec![0x5A; load.bytes];
     let burst = vec![message.as_slice(); (BURST_BYTES / load.bytes.max(1)).clamp(1, BURST)];
-    let (start, usage) = (Instant::now(), Usage::now());
+    let start = Instant::now();
+    let usage = Usage::now();
     let mut result = StreamResult::default();
     let end = Duration::try_from_secs_f64(load.seconds).unwrap_or_default();
     while start.elapsed() < end && !wishes.is_stopped() {

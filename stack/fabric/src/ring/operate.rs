@@ -48,14 +48,16 @@ impl Node {
         self.last_sent = again + sent;
         token.sent = others.saturating_add(self.last_sent);
         token.hop = token.hop.saturating_add(1);
-        let (next, seq) = (self.behind(self.members.iter().copied()), token.seq);
+        let next = self.behind(self.members.iter().copied());
+        let seq = token.seq;
         self.pass(now, next, &Packet::Token(token), seq);
     }
 
     /// Sends again what others are missing, but not more than `most`. Answers how much.
     fn serve(&mut self, token: &mut Token, most: u32) -> u32 {
         let mut again = 0;
-        let (history, out) = (&self.history, &mut self.out);
+        let history = &self.history;
+        let out = &mut self.out;
         token.wanted.retain(|wanted| match history.get(wanted.seq).filter(|_| again < most) {
             Some(data) => {
                 out.push(Output::Send(To::Others, Packet::Data(data.clone()).emit()));

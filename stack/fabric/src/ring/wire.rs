@@ -192,9 +192,14 @@ impl Packet {
                 payload: reader.rest(),
             }),
             2 => {
-                let (ring, hop, seq, aru) = (reader.ring()?, reader.long()?, reader.long()?, reader.long()?);
+                let ring = reader.ring()?;
+                let hop = reader.long()?;
+                let seq = reader.long()?;
+                let aru = reader.long()?;
                 let aru_by = Some(reader.short()?).filter(|node| *node != NOBODY).map(usize::from);
-                let (sent, is_recovery, complete) = (reader.word()?, reader.flag()?, reader.word()?);
+                let sent = reader.word()?;
+                let is_recovery = reader.flag()?;
+                let complete = reader.word()?;
                 let complete = is_recovery.then_some(complete);
                 let wanted =
                     reader.list(|reader| Ok(Wanted { ring: reader.ring()?, seq: reader.long()? }))?;
@@ -317,7 +322,9 @@ impl Reader<'_> {
     }
 
     fn entry(&mut self) -> Result<Entry, Malformed> {
-        let (node, ring, aru) = (self.node()?, self.ring()?, self.long()?);
+        let node = self.node()?;
+        let ring = self.ring()?;
+        let aru = self.long()?;
         let mut held = [0; HELD];
         for word in &mut held {
             *word = self.long()?;

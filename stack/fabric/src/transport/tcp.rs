@@ -62,7 +62,8 @@ struct Tcp {
 fn sent_again() -> u64 {
     let table = std::fs::read_to_string("/proc/net/snmp").unwrap_or_default();
     let mut lines = table.lines().filter_map(|line| line.strip_prefix("Tcp: "));
-    let (names, values) = (lines.next().unwrap_or_default(), lines.next().unwrap_or_default());
+    let names = lines.next().unwrap_or_default();
+    let values = lines.next().unwrap_or_default();
     let place = names.split(' ').position(|name| name == "RetransSegs");
     let value = place.and_then(|place| values.split(' ').nth(place));
     value.and_then(|value| value.parse().ok()).unwrap_or_default()
@@ -206,7 +207,8 @@ impl Transport for Tcp {
 
     fn counters(&self) -> Counters {
         let retransmits = sent_again().saturating_sub(self.sent_again);
-        let (refused, reconnects) = (self.refused, self.reconnects);
+        let refused = self.refused;
+        let reconnects = self.reconnects;
         Counters { refused, retransmits, reconnects, ..Counters::default() }
     }
 }

@@ -176,7 +176,8 @@ impl Socket {
             Some(address) => MMsgHdr::new_with_addr(address, part, control),
             None => MMsgHdr::new(part, control),
         });
-        let (mut headers, mut done): (Vec<_>, _) = (headers.collect(), 0);
+        let mut headers: Vec<_> = headers.collect();
+        let mut done = 0;
         while let Some(rest @ [_, ..]) = headers.get_mut(done..) {
             // An error is always about the first datagram (sendmmsg(2)).
             let sent = rustix::net::sendmmsg(&self.socket, rest, SendFlags::empty());

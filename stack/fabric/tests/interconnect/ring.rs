@@ -307,12 +307,13 @@ fn assert_same_order(net: &Net) {
                     let here = seen.messages.iter().filter(|(at, _)| at == ring);
                     here.map(|(_, message)| message.payload.clone()).collect()
                 };
-                let (mut mine, mut others) = (of(seen), of(theirs));
+                let mut mine = of(seen);
+                let mut others = of(theirs);
                 let next = |seen: &Seen, at: usize| seen.rings.get(at + 1).map(|ring| ring.1);
                 let go_on_together = next(seen, at).is_some() && next(seen, at) == next(theirs, place);
                 if !go_on_together {
-                    let (my_set, their_set): (HashSet<_>, HashSet<_>) =
-                        (mine.iter().cloned().collect(), others.iter().cloned().collect());
+                    let my_set: HashSet<_> = mine.iter().cloned().collect();
+                    let their_set: HashSet<_> = others.iter().cloned().collect();
                     mine.retain(|message| their_set.contains(message));
                     others.retain(|message| my_set.contains(message));
                 }

@@ -36,7 +36,8 @@ fn nodes_for(message: usize, kind: Kind, waiting: Waiting, count: usize, act: Ac
     for own in 0..count {
         let (tell, hear) = channel::<Vec<String>>();
         told.push(tell);
-        let (opened, all_linked) = (opened.clone(), Arc::clone(&all_linked));
+        let opened = opened.clone();
+        let all_linked = Arc::clone(&all_linked);
         threads.push(thread::spawn(move || {
             let unlinked = kind.open(&Place { message, ..place(count, waiting) }).unwrap();
             opened.send((own, unlinked.address().to_owned())).unwrap();

@@ -12,7 +12,8 @@ pub(super) fn holds(expression: &Element, now: &Zoned) -> Result<bool, ConfigErr
     };
     let missing = |what| Problem::Missing(what).at(expression);
     let second = |time: &Zoned| time.timestamp().as_second();
-    let (start, end) = (bound("start")?, bound("end")?);
+    let start = bound("start")?;
+    let end = bound("end")?;
     match expression.attribute("operation") {
         Some("gt") => Ok(second(now) > second(&start.ok_or_else(|| missing("start"))?)),
         Some("lt") => Ok(second(now) < second(&end.ok_or_else(|| missing("end"))?)),

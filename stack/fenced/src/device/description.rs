@@ -53,10 +53,9 @@ pub fn metadata() -> String {
             &format!("Advanced use only: the number of attempts at {action}"),
         ])
     };
-    let (about, parameters) = (
-        words("Options of all fence devices"),
-        OPTIONS.map(parameter).concat() + &Action::CONFIGURABLE.map(Action::name).map(of_action).concat(),
-    );
+    let about = words("Options of all fence devices");
+    let parameters =
+        OPTIONS.map(parameter).concat() + &Action::CONFIGURABLE.map(Action::name).map(of_action).concat();
     format!(
         "<?xml version=\"1.0\"?>\n<resource-agent name=\"pacemaker-fenced\"><version>1.1</version>{about}\n<parameters>\n{parameters}</parameters></resource-agent>"
     )

@@ -137,7 +137,8 @@ impl Fencer {
             Ok(levels) => operation.levels = levels,
             Err(error) => return self.end(operation, Outcome::failed(Status::Invalid, error)),
         }
-        let (header, job) = (operation.header.clone(), operation.job.clone());
+        let header = operation.header.clone();
+        let job = operation.job.clone();
         let is_own_end = operation.subject.target.eq_ignore_ascii_case(&self.name)
             && job.action.is_fencing()
             && operation.asker.is_some();

@@ -117,8 +117,8 @@ fn a_failed_list_falls_back_to_the_last_one_or_to_status() {
         ("a:off_list", true, "status a, off a, ok"),
         ("a:off_list pcmk_host_check=dynamic-list", true, "list a, list a, NoDevice"),
     ] {
-        let (mut cluster, request) =
-            (Cluster::new(members(&[device], &[])), Request::new("n1", Action::Off, "n3"));
+        let mut cluster = Cluster::new(members(&[device], &[]));
+        let request = Request::new("n1", Action::Off, "n3");
         let first = cluster.play(&request, &mut Agents { is_list_broken: is_first_broken });
         assert_eq!(first.outcome.is_ok(), !is_first_broken);
         assert_eq!(

@@ -66,8 +66,8 @@ pub(super) fn name(node: usize) -> String {
 }
 
 pub(super) fn run(scenario: &Scenario, tampering: Tampering) -> Observed {
-    let (now, fencers) =
-        (Duration::ZERO, (0..scenario.peers).map(|peer| Fencer::new(&name(peer), 0)).collect());
+    let now = Duration::ZERO;
+    let fencers = (0..scenario.peers).map(|peer| Fencer::new(&name(peer), 0)).collect();
     let mut cluster = Cluster {
         scenario,
         tampering,
@@ -241,7 +241,8 @@ impl Cluster<'_> {
         } else {
             Outcome::exited(code, "Success".to_owned())
         };
-        let (until, is_ok) = (self.now + takes.min(run.timeout), takes <= run.timeout && code == 0);
+        let until = self.now + takes.min(run.timeout);
+        let is_ok = takes <= run.timeout && code == 0;
         self.schedule(until, peer, Input::Ended(run.id, outcome));
         self.seen.orders.push(Order { peer, device, run, from: self.now, until, is_ok, is_lie });
     }

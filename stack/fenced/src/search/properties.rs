@@ -95,7 +95,8 @@ fn is_backed(scenario: &Scenario, seen: &Observed, asked: &Asked, counts: impl F
 }
 
 fn story(seen: &Observed, until: Duration) -> Vec<(Duration, String)> {
-    let (mut story, word) = (Vec::new(), |is_ok| if is_ok { "succeeded" } else { "failed" });
+    let mut story = Vec::new();
+    let word = |is_ok| if is_ok { "succeeded" } else { "failed" };
     for Asked { request: Request { peer, action, target, .. }, at, answers, .. } in &seen.asked {
         story.push((*at, format!("n{peer} is asked for {action} of n{target}")));
         story.extend(answers.iter().map(|(at, is_ok)| {

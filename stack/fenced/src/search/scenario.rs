@@ -61,9 +61,12 @@ pub(super) struct Scenario {
 impl Scenario {
     pub(super) fn draw(seed: u64) -> Self {
         let mut dice = Dice::new(seed);
-        let (peers, kinds, mut at) = (dice.pick(&[3, 5]), dice.pick(&[4, 8]), Duration::from_secs(1));
+        let peers = dice.pick(&[3, 5]);
+        let kinds = dice.pick(&[4, 8]);
+        let mut at = Duration::from_secs(1);
         let event = |_| {
-            let (peer, gap) = (dice.below(peers as u64) as usize, dice.pick(&[5, 3000, 40_000]));
+            let peer = dice.below(peers as u64) as usize;
+            let gap = dice.pick(&[5, 3000, 40_000]);
             at += Duration::from_millis(dice.below(gap));
             let event = match dice.below(kinds) {
                 0..4 => Event::Ask(Request {

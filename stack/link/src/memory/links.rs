@@ -38,7 +38,8 @@ pub(super) struct MemoryStream {
 impl MemoryStream {
     /// Connects. Whoever refuses an SSH login where something listens does not like the user.
     pub(super) fn open(line: Line, way: &Way) -> Result<Self, LinkError> {
-        let (now, target) = (line.now(), line.target.clone());
+        let now = line.now();
+        let target = line.target.clone();
         if line.peer.borrow().refuses(now) {
             return Err(LinkError::Refused { target });
         }

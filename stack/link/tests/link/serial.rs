@@ -13,7 +13,8 @@ use crate::support::{Pair, open, receive};
 
 #[test]
 fn bytes_go_and_come_as_they_are_until_the_end() {
-    let (mut pair, mut world) = (Pair::new(), LiveWorld::quiet());
+    let mut pair = Pair::new();
+    let mut world = LiveWorld::quiet();
     let mut link = open(&mut world, pair.path.to_str().unwrap(), "115200,7E2,xonxoff").unwrap();
     let settings = tcgetattr(&pair.device).unwrap();
     assert_eq!((settings.output_speed(), settings.input_speed()), (115_200, 115_200));
@@ -35,7 +36,8 @@ fn bytes_go_and_come_as_they_are_until_the_end() {
 
 #[test]
 fn a_port_is_one_programs_at_a_time() {
-    let (pair, mut world) = (Pair::new(), LiveWorld::quiet());
+    let pair = Pair::new();
+    let mut world = LiveWorld::quiet();
     let path = pair.path.to_str().unwrap();
     let link = open(&mut world, path, "9600").unwrap();
     let busy = open(&mut world, path, "9600").err().unwrap();
@@ -46,7 +48,8 @@ fn a_port_is_one_programs_at_a_time() {
 
 #[test]
 fn what_an_earlier_program_did_not_hear_is_gone() {
-    let (mut pair, mut world) = (Pair::new(), LiveWorld::quiet());
+    let mut pair = Pair::new();
+    let mut world = LiveWorld::quiet();
     let path = pair.path.to_str().unwrap().to_owned();
     // Somebody keeps it open, so that it does not end in between.
     let _other = File::open(&pair.path).unwrap();

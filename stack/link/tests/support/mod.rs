@@ -37,7 +37,8 @@ pub(crate) fn open(world: &mut LiveWorld, path: &str, line: &str) -> Result<Box<
 }
 
 pub(crate) fn receive(stream: &mut dyn Stream, wanted: &[u8]) {
-    let (until, mut heard) = (stream.now() + HANG_LIMIT, Vec::new());
+    let until = stream.now() + HANG_LIMIT;
+    let mut heard = Vec::new();
     while heard.len() < wanted.len() {
         match stream.receive(until) {
             Ok(Heard::Bytes(bytes)) => heard.extend(bytes),

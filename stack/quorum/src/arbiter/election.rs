@@ -172,7 +172,8 @@ impl Election {
 
     /// Ranks the partition of a node, unless it cannot get the vote.
     fn rank(&self, node: &Node) -> Option<Rank> {
-        let (members, is_lms) = (&node.ring.members, self.algorithm == Algorithm::Lms);
+        let members = &node.ring.members;
+        let is_lms = self.algorithm == Algorithm::Lms;
         if node.configured.is_empty() || !is_lms && members.len() * 2 < node.configured.len() {
             return None;
         }

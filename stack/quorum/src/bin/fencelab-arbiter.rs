@@ -114,7 +114,9 @@ async fn serve(options: &Options) -> anyhow::Result<()> {
     let (events, mut inbox) = channel(QUEUE_SIZE);
     let mut server =
         Server { arbiter: Arbiter::new(tls), peers: ConnectionSet::new(LIMITS), credentials, events };
-    let (started, mut ticks, mut can_accept) = (Instant::now(), tokio::time::interval(TICK), true);
+    let started = Instant::now();
+    let mut ticks = tokio::time::interval(TICK);
+    let mut can_accept = true;
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
@@ -149,7 +151,8 @@ impl Server {
         match self.peers.insert(now, Peer { address, queue }) {
             Ok(admission) => {
                 self.drop_idle(admission.pushed_out);
-                let (credentials, events) = (self.credentials.clone(), self.events.clone());
+                let credentials = self.credentials.clone();
+                let events = self.events.clone();
                 let relay =
                     Relay { id: admission.id, stream, channel: Channel::default(), credentials, events };
                 tokio::spawn(relay.run(queued));
@@ -227,7 +230,8 @@ impl Relay {
     /// Returns without an error when the node closes the connection.
     async fn carry(&mut self, queued: &mut Receiver<Message>) -> anyhow::Result<()> {
         self.stream.set_nodelay(true)?;
-        let (mut bytes, mut is_understood) = ([0; 4096], true);
+        let mut bytes = [0; 4096];
+        let mut is_understood = true;
         loop {
             tokio::select! {
                 biased;

@@ -458,12 +458,14 @@ mod tests {
     #[test]
     fn each_message_survives_encoding() {
         let ring = RingId { representative: 1, sequence: 1 << 40 };
-        let (verdict, nodes) = (Verdict { ring, vote: Vote::Wait }, Nodes::from([1, u32::MAX]));
+        let verdict = Verdict { ring, vote: Vote::Wait };
+        let nodes = Nodes::from([1, u32::MAX]);
         let options = Options { heartbeat: Some(Duration::from_secs(8)), keeps_active: Some(false) };
         let membership =
             |result| Body::NodeList(NodeList::Membership(Ring { id: ring, members: nodes.clone() }, result));
-        let (algorithm, tie_breaker, heartbeat) =
-            (Algorithm::Lms, TieBreaker::Node(9), Duration::from_secs(1));
+        let algorithm = Algorithm::Lms;
+        let tie_breaker = TieBreaker::Node(9);
+        let heartbeat = Duration::from_secs(1);
         let bodies = [
             Body::Preinit("lab".to_owned()),
             Body::PreinitReply(TlsMode::Required, true),

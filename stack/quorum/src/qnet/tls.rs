@@ -119,7 +119,8 @@ fn provider() -> Arc<CryptoProvider> {
 fn read_bundle(pem: &[u8], name: &str) -> Result<(Arc<SingleCertAndKey>, RootCertStore), CredentialsError> {
     let key = PrivateKeyDer::from_pem_slice(pem).map_err(|_| CredentialsError::NoKey)?;
     let key = provider().key_provider.load_private_key(key)?;
-    let (mut identity, mut authorities) = (None, RootCertStore::empty());
+    let mut identity = None;
+    let mut authorities = RootCertStore::empty();
     for certificate in CertificateDer::pem_slice_iter(pem) {
         let certificate = certificate.map_err(|_| CredentialsError::BadCertificate)?;
         let pair = CertifiedKey::new(vec![certificate.clone()], key.clone());
@@ -148,7 +149,8 @@ fn der_values(mut bytes: &[u8]) -> impl Iterator<Item = (u8, &[u8])> {
             [_, size @ 0..=0x7f, rest @ ..] => (usize::from(*size), rest),
             _ => return None,
         };
-        let (tag, content) = (bytes[0], rest.get(..size)?);
+        let tag = bytes[0];
+        let content = rest.get(..size)?;
         bytes = &rest[size..];
         Some((tag, content))
     })
@@ -253,7 +255,8 @@ mod tests {
 
     impl Authority {
         fn new() -> Self {
-            let (mut parameters, key) = (named("QNet CA"), KeyPair::generate().unwrap());
+            let mut parameters = named("QNet CA");
+            let key = KeyPair::generate().unwrap();
             parameters.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
             let certificate = pem("CERTIFICATE", parameters.self_signed(&key).unwrap().der());
             Self { issuer: Issuer::new(parameters, key), certificate }
@@ -274,7 +277,8 @@ mod tests {
     /// Sends one message from a node to an arbiter, and returns the name under which it arrives.
     fn exchange(node: &Credentials, arbiter: &Credentials) -> Result<Option<String>, ChannelError> {
         let message = |body| Message { sequence: Some(1), body };
-        let (mut client, mut server) = (Channel::default(), Channel::default());
+        let mut client = Channel::default();
+        let mut server = Channel::default();
         client.send(&message(Body::StartTls))?;
         client.start_tls(node.connection()?)?;
         client.send(&message(Body::Echo))?;
@@ -290,8 +294,11 @@ mod tests {
 
     #[test]
     fn both_sides_need_a_valid_certificate_of_the_authority() {
-        let (ours, other) = (Authority::new(), Authority::new());
-        let (lab, server, mut expired) = (named("lab"), named(ARBITER_NAME), named("lab"));
+        let ours = Authority::new();
+        let other = Authority::new();
+        let lab = named("lab");
+        let server = named(ARBITER_NAME);
+        let mut expired = named("lab");
         expired.not_after = rcgen::date_time_ymd(2000, 1, 1);
         for (node_signer, node, arbiter_signer, expected) in [
             (&ours, &lab, &ours, Ok("lab")),
@@ -339,7 +346,8 @@ mod tests {
     #[test]
     fn an_incomplete_file_is_refused_at_once() {
         let authority = Authority::new();
-        let ([key, own], [_, foreign]) = (authority.sign(&named("lab")), authority.sign(&named("lab")));
+        let [key, own] = authority.sign(&named("lab"));
+        let [_, foreign] = authority.sign(&named("lab"));
         for (parts, cluster, words) in [
             (&[&own, &authority.certificate][..], "lab", "no private key"),
             (&[&key, &foreign, &authority.certificate], "lab", "no certificate for its private key"),

@@ -52,8 +52,9 @@ impl Arbiter {
             ask(&stream, Body::Preinit("lab".to_owned())),
             Some(Body::PreinitReply(TlsMode::Off, false))
         );
-        let (algorithm, tie_breaker, heartbeat) =
-            (Algorithm::Lms, TieBreaker::Lowest, Duration::from_secs(120));
+        let algorithm = Algorithm::Lms;
+        let tie_breaker = TieBreaker::Lowest;
+        let heartbeat = Duration::from_secs(120);
         let init = Init { node, ring: RingId::default(), algorithm, tie_breaker, heartbeat };
         assert_eq!(ask(&stream, Body::Init(init)), Some(Body::InitReply(Ok(()))));
         stream
@@ -68,7 +69,8 @@ impl Drop for Arbiter {
 
 /// Returns the next message, unless the connection ends first.
 fn answer(mut stream: &TcpStream) -> Option<Body> {
-    let (mut received, mut byte) = (Vec::new(), [0]);
+    let mut received = Vec::new();
+    let mut byte = [0];
     loop {
         stream.read_exact(&mut byte).ok()?;
         received.extend(byte);

@@ -232,7 +232,8 @@ impl Reader<'_> {
     fn call(&mut self, method: &str, parameters: &Pair) {
         let words = names::words(method);
         let has = |list: &str| words.iter().any(|word| names::is_in(list, word));
-        let (is_login, is_logout) = (has("authenticate login logon"), has("logoff logout"));
+        let is_login = has("authenticate login logon");
+        let is_logout = has("logoff logout");
         let is_change = self.finder.classify(method) == Some(NameKind::Password);
         if !(is_login || is_logout || is_change)
             || !matches!(parameters.shape, Shape::Container | Shape::Element)
@@ -298,7 +299,8 @@ impl Reader<'_> {
 
     /// Leaves out the scheme of `Authorization`, the names of cookies and the program of a command.
     fn secret_parts(&self, kind: NameKind, name: &str, range: Range<usize>) -> Vec<Range<usize>> {
-        let (text, name) = (&self.text[..range.end], name.to_ascii_lowercase());
+        let text = &self.text[..range.end];
+        let name = name.to_ascii_lowercase();
         let blank = position(text, range.start, |byte| byte == b' ');
         if kind == NameKind::Command || name.ends_with("authorization") && blank < range.end {
             let start = position(text, blank, |byte| byte != b' ');
@@ -311,7 +313,8 @@ impl Reader<'_> {
         if !is_list || !is_named && !name.starts_with("set-") {
             return vec![range];
         }
-        let (mut parts, mut start) = (Vec::new(), range.start);
+        let mut parts = Vec::new();
+        let mut start = range.start;
         while start < range.end {
             let end = position(text, start, |byte| byte == b';');
             let sign = position(&text[..end], start, |byte| byte == b'=');

@@ -33,7 +33,9 @@ fn tag_name(text: &[u8], start: usize) -> Option<(String, usize)> {
 /// Reads the start tag at a position.
 fn tag(text: &[u8], start: usize) -> Option<Tag> {
     let (name, mut at) = tag_name(text, start)?;
-    let (near, mut attributes, mut word) = (&text[..text.len().min(start + TAG_MAX)], Vec::new(), at..at);
+    let near = &text[..text.len().min(start + TAG_MAX)];
+    let mut attributes = Vec::new();
+    let mut word = at..at;
     loop {
         match *near.get(at)? {
             b'>' => return Some(Tag { name, attributes, end: at + 1, is_empty: text[at - 1] == b'/' }),
@@ -99,7 +101,9 @@ pub(super) fn named_text(text: &[u8], at: usize, attribute: &str) -> Option<Rang
 
 /// Reads the attributes and texts in the element at a position.
 pub(super) fn members(text: &[u8], start: usize) -> Members {
-    let (mut members, mut open, mut at) = (Vec::new(), Vec::<String>::new(), start);
+    let mut members = Vec::new();
+    let mut open = Vec::<String>::new();
+    let mut at = start;
     // The members before the first child are kept even if the element turns out to have no end.
     let mut own = None;
     while at < text.len() && open.len() <= NESTING_MAX {
@@ -146,7 +150,8 @@ pub(super) fn members(text: &[u8], start: usize) -> Members {
 
 /// Returns the names and contents of the parts of a multipart form (RFC 7578).
 pub(super) fn multipart(text: &[u8]) -> Vec<(String, Range<usize>)> {
-    let (mut parts, mut at) = (Vec::new(), 0);
+    let mut parts = Vec::new();
+    let mut at = 0;
     let line_at = |start: usize| {
         let end = position(text, start, |byte| byte == b'\n');
         (text[start.min(end)..end].trim_ascii_end(), end + 1)
@@ -184,7 +189,8 @@ fn part_name(line: &[u8]) -> Option<String> {
 
 /// Returns the passwords in URLs and the private keys in PEM.
 pub(super) fn unnamed(text: &[u8]) -> Vec<(&'static str, Range<usize>)> {
-    let (mut found, mut at) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut at = 0;
     while let Some(scheme) = find(text, at, b"://") {
         let start = scheme + "://".len();
         at = position(text, start, |byte| byte.is_ascii_whitespace() || b"/\"<>".contains(&byte));

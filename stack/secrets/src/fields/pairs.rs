@@ -42,7 +42,8 @@ pub(super) type Members = (Vec<(Option<String>, Range<usize>, Shape)>, usize);
 
 /// Returns the pairs with wanted names, in the order of the text.
 pub(super) fn read(text: &[u8], syntax: Syntax, is_wanted: &dyn Fn(&str) -> bool) -> Vec<Pair> {
-    let (mut pairs, mut at) = (Vec::<Pair>::new(), 0);
+    let mut pairs = Vec::<Pair>::new();
+    let mut at = 0;
     // A value may contain further pairs. Their ends are remembered, so that no byte is read more than a few times.
     let mut enclosing: Vec<usize> = Vec::new();
     loop {
@@ -238,7 +239,8 @@ pub(super) fn quoted(text: &[u8], at: usize, has_escapes: bool) -> Option<(Range
     let quote = *text.get(at).filter(|byte| matches!(byte, b'"' | b'\''))?;
     // TOML has strings of several lines in three quotes.
     let width = if tail(text, at).starts_with(&[quote; 3]) { 3 } else { 1 };
-    let (start, mut end) = (at + width, at + width);
+    let start = at + width;
+    let mut end = at + width;
     while end < text.len() {
         if text[end..].starts_with(&[quote; 3][..width]) {
             let extra = if width == 3 {
@@ -325,7 +327,8 @@ fn word_end(text: &[u8], start: usize, separators: &[u8], stops_at_pair: bool) -
 
 /// Reads the list or object that starts at a position.
 pub(super) fn members(text: &[u8], start: usize) -> Members {
-    let (mut members, mut at) = (Vec::new(), start);
+    let mut members = Vec::new();
+    let mut at = start;
     // The name that applies in each open container.
     let mut names: Vec<Option<String>> = Vec::new();
     while let Some(byte) = text.get(at) {

@@ -18,9 +18,11 @@ fn the_corpus_and_its_mutations_are_masked() {
     for _ in 0..2000 {
         let mut input = corpus[below(corpus.len())].clone();
         for _ in 0..=below(4) {
-            let (at, other) = (below(input.len() + 1), &corpus[below(corpus.len())]);
+            let at = below(input.len() + 1);
+            let other = &corpus[below(corpus.len())];
             let piece = &other[below(other.len())..];
-            let (removed, added) = ([0, 1, 5, 500][below(4)], [0, 1, 3, 40][below(4)]);
+            let removed = [0, 1, 5, 500][below(4)];
+            let added = [0, 1, 3, 40][below(4)];
             input.splice(at..input.len().min(at + removed), piece.iter().copied().take(added));
         }
         let result = std::panic::catch_unwind(|| mask::take(&input));

@@ -87,7 +87,8 @@ fn a_common_word_is_masked_only_where_it_is_a_password() {
         ("admin", "login lab «admin»\r\nset password «admin»\r\n> Password : «admin»\r\n"),
         ("admin", "\x02«admin»\0\0"),
     ] {
-        let (masker, text) = (knowing(word), case.replace(['«', '»'], ""));
+        let masker = knowing(word);
+        let text = case.replace(['«', '»'], "");
         let masked = masker.mask(&text, Some(Finder::new(Syntax::Data)));
         let parts = case.split(['«', '»']).enumerate();
         assert_eq!(

@@ -9,8 +9,9 @@ fn check(syntax: Syntax, cases: &[&str]) {
     for case in cases {
         let parts = case.split(['«', '»']).enumerate();
         let expected: String = parts.map(|(at, part)| if at % 2 == 1 { PLACEHOLDER } else { part }).collect();
-        let (text, finder, mut masker) =
-            (case.replace(['«', '»'], ""), Finder::new(syntax), Masker::default());
+        let text = case.replace(['«', '»'], "");
+        let finder = Finder::new(syntax);
+        let mut masker = Masker::default();
         masker.learn(text.as_bytes(), finder);
         let masked = masker.mask(&text, Some(finder));
         if masked != expected || masker.mask(&masked, Some(finder)) != masked {

@@ -200,7 +200,8 @@ impl Lease<'_> {
             // boothd may vote again at once, and then acknowledges both winners. A later round shows whom it has kept.
             self.grant_after = self.grant_after.max(self.now + self.ticket.timeout * 3);
         }
-        let (agreed, started) = (round.agreed.len(), round.started);
+        let agreed = round.agreed.len();
+        let started = round.started;
         let has_all_sites =
             self.members.iter().enumerate().all(|(at, member)| !member.is_site || round.agreed.contains(&at));
         match command {

@@ -95,8 +95,8 @@ fn message(command: Command, round: u32, leader: Option<usize>, term: u32) -> Me
 fn a_vote_is_refused_for_a_lease_a_revocation_or_an_old_term() {
     use Reason::{Administrator, Lost, Reacquire};
     use Refusal::{OldTerm, Revoked, StillValid};
-    let (held_by_third, held_by_candidate) =
-        (Stored::InCib(state(Some(2), 5)), Stored::InCib(state(Some(1), 5)));
+    let held_by_third = Stored::InCib(state(Some(2), 5));
+    let held_by_candidate = Stored::InCib(state(Some(1), 5));
     let [revoked, revoked_at_first] = [5, 0].map(|term| Stored::InFile(state(None, term)));
     for (stored, second, round, reason, known_term, term, expected) in [
         (Stored::Nothing, 0, BOOTHD, Administrator, 0, 0, None),
@@ -177,7 +177,8 @@ fn what_only_the_file_says_needs_a_witness_before_an_election() {
 
 #[test]
 fn a_boothd_without_a_holder_hears_only_of_a_valid_lease_or_a_revocation() {
-    let (held, revoked) = (state(Some(2), 5), state(None, 5));
+    let held = state(Some(2), 5);
+    let revoked = state(None, 5);
     for (stored, second, round, its_holder, expected) in [
         (Stored::InCib(held), 0, BOOTHD, None, (Some(2), 5)),
         (Stored::InCib(held), LATER, BOOTHD, None, (None, 0)),

@@ -166,7 +166,8 @@ impl Codec {
     pub fn decode_message(&self, bytes: &[u8]) -> Result<Signed<Datagram>, DecodeError> {
         let Frame { time, sender, codes, mut body } = self.open(bytes)?;
         let command = known("command", codes.command, Command::from_word)?;
-        let (ticket, [leader, term, valid_for]) = (body.text(NAME_SIZE)?, body.words()?);
+        let ticket = body.text(NAME_SIZE)?;
+        let [leader, term, valid_for] = body.words()?;
         let request = (codes.request != 0).then(|| known("request", codes.request, Command::from_word));
         let refusal =
             (command == Command::Rejection).then(|| known("result", codes.result, Refusal::from_word));
@@ -308,7 +309,8 @@ impl Codec {
     /// Puts together a header, a body, the signature of both, and a text.
     fn seal(&self, clock: Duration, from: usize, codes: Codes, body: &[u8], text: &str) -> Vec<u8> {
         let Codes { command, request, options, reason, result } = codes;
-        let (is_signed, sender) = (u32::from(self.key.is_some()), self.config.members[from].id());
+        let is_signed = u32::from(self.key.is_some());
+        let sender = self.config.members[from].id();
         let size = (self.frame_size() + body.len() + text.len()) as u32;
         let start = [is_signed, clock.as_secs() as u32, clock.subsec_micros(), MAGIC, VERSION, sender, size];
         let header = start.into_iter().chain([command, request, options, reason, result]);

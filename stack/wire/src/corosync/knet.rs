@@ -137,7 +137,9 @@ impl Knet {
             return Err(Malformed::Not { what: "knet header", why: "the version is not 1" });
         }
         let kind: Kind = reader.read()?;
-        let (node, max_version, pad) = (reader.read()?, reader.read()?, reader.read()?);
+        let node = reader.read()?;
+        let max_version = reader.read()?;
+        let pad = reader.read()?;
         let body = match kind {
             Kind::Data => {
                 reader.now("knet data");

@@ -110,8 +110,11 @@ impl Totem {
         let order = order(bytes).ok_or(Malformed::Not { what: WHAT, why })?;
         let mut reader = Reader::new(WHAT, order, bytes);
         let _: u16 = reader.read()?;
-        let (version, kind): (u8, u8) = (reader.read()?, reader.read()?);
-        let (encapsulated, node, target) = (reader.read()?, reader.read()?, reader.read()?);
+        let version: u8 = reader.read()?;
+        let kind: u8 = reader.read()?;
+        let encapsulated = reader.read()?;
+        let node = reader.read()?;
+        let target = reader.read()?;
         let body = if version == VERSION {
             Body::read(Kind::from(kind), &mut reader)?
         } else {

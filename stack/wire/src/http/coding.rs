@@ -95,12 +95,14 @@ fn gunzip(packed: &[u8], limit: usize) -> Result<Vec<u8>, CodingError> {
 
 fn inflate(packed: &[u8], is_wrapped: bool, limit: usize) -> Result<Vec<u8>, CodingError> {
     const DAMAGED: CodingError = CodingError::Damaged("deflate");
-    let (mut stream, mut content) = (Decompress::new(is_wrapped), Vec::new());
+    let mut stream = Decompress::new(is_wrapped);
+    let mut content = Vec::new();
     let unread = |stream: &Decompress| {
         usize::try_from(stream.total_in()).ok().and_then(|read| packed.get(read..)).unwrap_or_default()
     };
     loop {
-        let (rest, written) = (unread(&stream), content.len());
+        let rest = unread(&stream);
+        let written = content.len();
         content.reserve(32 * 1024);
         let status = stream.decompress_vec(rest, &mut content, FlushDecompress::None).map_err(|_| DAMAGED)?;
         if content.len() > limit {
@@ -191,7 +193,8 @@ pub struct JoinedChunks {
 /// The bytes are not chunks.
 pub fn join_chunks(bytes: &[u8]) -> Result<JoinedChunks, CodingError> {
     const DAMAGED: CodingError = CodingError::Damaged("chunked");
-    let (mut joined, mut at) = (JoinedChunks::default(), 0);
+    let mut joined = JoinedChunks::default();
+    let mut at = 0;
     loop {
         let rest = &bytes[at..];
         // httparse takes an empty line for the last chunk.

@@ -125,7 +125,8 @@ mod tests {
         let second = Response::new(204);
         let bytes = [first.bytes(false), second.bytes(false)].concat();
         for piece in [1, 7, bytes.len()] {
-            let (mut responses, mut read) = (Responses::default(), Vec::new());
+            let mut responses = Responses::default();
+            let mut read = Vec::new();
             for piece in bytes.chunks(piece) {
                 responses.hear(piece);
                 while let Some(response) = responses.take("GET").unwrap() {

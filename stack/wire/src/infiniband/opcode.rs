@@ -126,7 +126,8 @@ impl Opcode {
 
 impl From<u8> for Opcode {
     fn from(byte: u8) -> Self {
-        let (service, operation) = (byte >> 5, byte & 0x1f);
+        let service = byte >> 5;
+        let operation = byte & 0x1f;
         Self {
             service: SERVICES.get(usize::from(service)).map_or(Service::Unknown(service), |(it, _)| *it),
             operation: OPERATIONS

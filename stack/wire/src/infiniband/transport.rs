@@ -114,7 +114,8 @@ impl Extended {
         if u8::from(opcode) == Opcode::CNP || matches!(opcode.service, Service::Unknown(_) | Service::Cnp) {
             return Ok(Self::default());
         }
-        let (operation, response) = (opcode.operation, opcode.is_response());
+        let operation = opcode.operation;
+        let response = opcode.is_response();
         let rd = opcode.service == Service::Rd;
         let datagram = opcode.service == Service::Ud || rd && !response;
         let write = [O::WriteFirst, O::WriteOnly, O::WriteOnlyImmediate, O::ReadRequest].contains(&operation);

@@ -429,7 +429,8 @@ impl Client {
     }
 
     fn level_set(&self, response: &Response) -> Result<(), Refused> {
-        let (step, completion) = ("set session privilege level", response.completion);
+        let step = "set session privilege level";
+        let completion = response.completion;
         if completion != Completion::OK {
             let meaning = meaning(NetFn::APP, cmd::SET_SESSION_PRIVILEGE_LEVEL, completion);
             return Err(Refused::Completion { step, completion, meaning });
@@ -437,7 +438,8 @@ impl Client {
         let &[level, ..] = response.data.as_slice() else {
             return Err(Refused::Malformed { step, what: "no level" });
         };
-        let (asked, granted) = (self.config.privilege, Privilege::from_bits(level));
+        let asked = self.config.privilege;
+        let granted = Privilege::from_bits(level);
         if granted < asked {
             return Err(Refused::Privilege { asked, granted });
         }

@@ -53,7 +53,8 @@ pub fn describe_message(message: &LanMessage) -> String {
 /// What is asked: `Chassis Control: power down`.
 #[must_use]
 pub fn describe_request(request: &Request) -> String {
-    let (netfn, number) = (request.netfn.request().0, request.command);
+    let netfn = request.netfn.request().0;
+    let number = request.command;
     let told = command::tell_request(netfn, number, &request.data);
     let text = match told {
         Some(told) => told_text(told, &request.data),
@@ -65,7 +66,8 @@ pub fn describe_request(request: &Request) -> String {
 /// What is answered: `Get Chassis Status → power on, last event: AC failed`.
 #[must_use]
 pub fn describe_response(response: &Response) -> String {
-    let (netfn, number) = (response.netfn.request().0, response.command);
+    let netfn = response.netfn.request().0;
+    let number = response.command;
     let name = response.name();
     if !response.completion.is_ok() {
         let meaning = completion::meaning(response.netfn, number, response.completion);
@@ -158,7 +160,8 @@ pub(super) fn payload(kind: PayloadType, data: &[u8]) -> String {
         ) if *status != 0 => Some(refused(*status)),
         (PayloadType::OpenSessionRequest, data) => open_session::Request::parse(data).map(|open| {
             let suite = open.algorithms.suite();
-            let (level, console) = (level(open.privilege), open.console);
+            let level = level(open.privilege);
+            let console = open.console;
             format!("{kind}: level {level}, {}, console session 0x{console:08x}", suite_text(suite))
         }),
         (PayloadType::OpenSessionResponse, data) => {

@@ -318,7 +318,9 @@ impl LanMessage {
             return Err(MessageError::Checksum { which: "body", found: body_sum, expected });
         }
         let netfn = NetFn(netfn_lun >> 2);
-        let (to_lun, from_lun, seq) = (netfn_lun & 3, seq_lun & 3, seq_lun >> 2);
+        let to_lun = netfn_lun & 3;
+        let from_lun = seq_lun & 3;
+        let seq = seq_lun >> 2;
         Ok(if netfn.is_response() {
             let (&completion, data) = data.split_first().ok_or(short)?;
             let response = Response {

@@ -39,7 +39,8 @@ impl Algorithm {
     }
 
     fn emit(self) -> [u8; 8] {
-        let ([a, b], [c, d, e]) = (self.reserved, self.reserved_after);
+        let [a, b] = self.reserved;
+        let [c, d, e] = self.reserved_after;
         [self.kind, a, b, self.length, self.algorithm, c, d, e]
     }
 }

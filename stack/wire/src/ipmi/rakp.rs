@@ -52,7 +52,8 @@ impl Rakp1 {
     /// The payload; a name of more than 255 bytes is cut.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
-        let ([a, b, c], [d, e]) = (self.reserved, self.reserved_after);
+        let [a, b, c] = self.reserved;
+        let [d, e] = self.reserved_after;
         let mut out = Vec::with_capacity(28 + self.name.len() + self.rest.len());
         out.extend_from_slice(&[self.tag, a, b, c]);
         out.extend_from_slice(&self.bmc.to_le_bytes());

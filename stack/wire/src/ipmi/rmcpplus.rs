@@ -156,7 +156,8 @@ impl<'a> Packet<'a> {
     #[must_use]
     pub fn parse(body: &'a [u8]) -> Option<Self> {
         let (&[AUTH_TYPE, kind], body) = body.split_first_chunk()? else { return None };
-        let (encrypted, authenticated) = (kind & ENCRYPTED != 0, kind & AUTHENTICATED != 0);
+        let encrypted = kind & ENCRYPTED != 0;
+        let authenticated = kind & AUTHENTICATED != 0;
         let kind = PayloadType::from(kind & 0x3f);
         let (oem, body) = if kind == PayloadType::Oem {
             let (iana, body) = body.split_first_chunk()?;
@@ -169,7 +170,8 @@ impl<'a> Packet<'a> {
         let (sequence, body) = body.split_first_chunk()?;
         let (length, body) = body.split_first_chunk()?;
         let (payload, trailer) = body.split_at_checked(u16::from_le_bytes(*length).into())?;
-        let (id, sequence) = (u32::from_le_bytes(*id), u32::from_le_bytes(*sequence));
+        let id = u32::from_le_bytes(*id);
+        let sequence = u32::from_le_bytes(*sequence);
         Some(Self { kind, encrypted, authenticated, oem, id, sequence, payload, trailer })
     }
 

@@ -39,7 +39,8 @@ impl<'a> Packet<'a> {
         };
         let (&length, body) = body.split_first()?;
         let (payload, rest) = body.split_at_checked(length.into())?;
-        let (sequence, id) = (u32::from_le_bytes(*sequence), u32::from_le_bytes(*id));
+        let sequence = u32::from_le_bytes(*sequence);
+        let id = u32::from_le_bytes(*id);
         Some(Self { auth, sequence, id, code, payload, rest })
     }
 

@@ -52,8 +52,10 @@ mod tests {
         for (bits, text) in
             [(128, [26, 96, 231, 41, 165, 43, 209, 141]), (40, [111, 249, 65, 237, 123, 63, 141, 112])]
         {
-            let (cipher, (first, second)) = (Xrc4::new([1; 16], bits), text.split_at(5));
-            let (first, second) = ([&[0; 4][..], &[2; 16], first].concat(), [&[5, 0, 0, 0], second].concat());
+            let cipher = Xrc4::new([1; 16], bits);
+            let (first, second) = text.split_at(5);
+            let first = [&[0; 4][..], &[2; 16], first].concat();
+            let second = [&[5, 0, 0, 0], second].concat();
             assert_eq!(cipher.encrypt(&[2; 16], b"power"), first);
             assert_eq!(
                 [&second, &first, &second].map(|payload| cipher.decrypt(payload)),

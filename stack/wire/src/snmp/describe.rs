@@ -36,7 +36,8 @@ fn describe_pdu(pdu: &Pdu) -> String {
         PduKind::Get | PduKind::GetNext if pdu.bindings.is_empty() => format!("{}: nothing", pdu.kind.name()),
         PduKind::Get | PduKind::GetNext => format!("{} {}", pdu.kind.name(), objects(&pdu.bindings)),
         PduKind::GetBulk => {
-            let (once, often) = (pdu.non_repeaters(), pdu.max_repetitions());
+            let once = pdu.non_repeaters();
+            let often = pdu.max_repetitions();
             let once = if once == 0 { String::new() } else { format!("{once} once, ") };
             format!("get-bulk {} ({once}{often} times)", objects(&pdu.bindings))
         }

@@ -114,7 +114,11 @@ impl Manager {
     /// The configuration lacks what its version and level need.
     pub fn new(config: Config) -> Result<Self, ConfigError> {
         config.check()?;
-        let (engine, pending, request_id, message_id, salt) = (None, None, None, None, None);
+        let engine = None;
+        let pending = None;
+        let request_id = None;
+        let message_id = None;
+        let salt = None;
         Ok(Self { config, engine, pending, request_id, message_id, salt })
     }
 
@@ -189,7 +193,8 @@ impl Manager {
 
 impl Pending {
     fn new(pdu: Option<Pdu>) -> Self {
-        let (message_ids, sent) = (Vec::new(), Vec::new());
+        let message_ids = Vec::new();
+        let sent = Vec::new();
         Self { pdu, message_ids, sent, is_rediscovered: false, is_resynchronised: false }
     }
 }

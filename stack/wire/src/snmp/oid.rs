@@ -71,7 +71,8 @@ impl Oid {
 fn read(text: &[u8]) -> Result<Box<[u32]>, &'static str> {
     let digits = text.strip_prefix(b".").unwrap_or(text);
     let mut arcs = Vec::with_capacity(16);
-    let (mut arc, mut has_digit) = (0_u32, false);
+    let mut arc = 0_u32;
+    let mut has_digit = false;
     for byte in digits.iter().chain(b".") {
         match byte {
             b'0'..=b'9' => {

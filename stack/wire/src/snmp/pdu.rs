@@ -222,7 +222,8 @@ impl Pdu {
     /// A GetBulk.
     #[must_use]
     pub fn get_bulk(request_id: i32, non_repeaters: u16, repetitions: u16, bindings: Vec<Binding>) -> Self {
-        let (error, index) = (ErrorStatus(non_repeaters.into()), repetitions.into());
+        let error = ErrorStatus(non_repeaters.into());
+        let index = repetitions.into();
         Self { kind: PduKind::GetBulk, request_id, error, index, bindings }
     }
 

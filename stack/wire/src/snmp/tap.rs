@@ -55,7 +55,8 @@ impl Tap {
     /// Knows these communities and users.
     #[must_use]
     pub fn new(credentials: Vec<Credential>) -> Self {
-        let (mut communities, mut users) = (Vec::new(), Vec::new());
+        let mut communities = Vec::new();
+        let mut users = Vec::new();
         for credential in credentials {
             match credential {
                 Credential::Community(community) => communities.push(community),

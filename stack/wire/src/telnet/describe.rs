@@ -36,9 +36,11 @@ pub enum Piece {
 /// The pieces of these bytes; emitted one after the other they are the same bytes again.
 #[must_use]
 pub fn pieces(bytes: &[u8]) -> Vec<Piece> {
-    let (mut pieces, mut scan) = (Vec::new(), Scan::default());
+    let mut pieces = Vec::new();
+    let mut scan = Scan::default();
     // The command that is not complete yet: as it came, and what a subnegotiation holds.
-    let (mut raw, mut inside) = (Vec::new(), (Opt(0), Vec::new()));
+    let mut raw = Vec::new();
+    let mut inside = (Opt(0), Vec::new());
     for &byte in bytes {
         let step = scan.step(byte);
         if step.broken {

@@ -69,7 +69,8 @@ mod tests {
 
     #[test]
     fn it_hears_what_the_ends_hear() {
-        let (mut device, mut client) = (Telnet::new(Config::device()), Telnet::new(Config::client()));
+        let mut device = Telnet::new(Config::device());
+        let mut client = Telnet::new(Config::client());
         let mut listener = Listener::default();
         let mut to_client = device.open();
         while !to_client.is_empty() {

@@ -20,7 +20,8 @@ pub(super) fn emit(opt: Opt, bytes: &[u8], out: &mut Vec<u8>) {
 
 /// Our window.
 pub(super) fn emit_window((columns, rows): (u16, u16), out: &mut Vec<u8>) {
-    let ([a, b], [c, d]) = (columns.to_be_bytes(), rows.to_be_bytes());
+    let [a, b] = columns.to_be_bytes();
+    let [c, d] = rows.to_be_bytes();
     emit(Opt::NAWS, &[a, b, c, d], out);
 }
 

@@ -91,7 +91,8 @@ fn a_bmc_that_needs_the_workaround() {
 /// The messages at each refusal are those that ipmi_sim gets.
 #[test]
 fn refusals_as_of_ipmi_sim() {
-    let (bmc, sim) = (Bmc::start(config()), IpmiSim::start(Setup::default()));
+    let bmc = Bmc::start(config());
+    let sim = IpmiSim::start(Setup::default());
     for interface in ["-D LAN_2_0 -I 3 -W opensesspriv", "-D LAN"] {
         for (user, password, level) in [
             ("admin", "wrong", "admin"),

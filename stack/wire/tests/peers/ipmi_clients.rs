@@ -44,7 +44,8 @@ pub(crate) fn ipmitool_within(
     args: &str,
 ) -> Ran {
     let seconds = timeout.as_secs().to_string();
-    let (host, port) = (address.ip().to_string(), address.port().to_string());
+    let host = address.ip().to_string();
+    let port = address.port().to_string();
     let fixed = ["-N", &seconds, "-R", "1", "-H", &host, "-p", &port, "-E"];
     let words = login.split_whitespace().chain(args.split_whitespace());
     run("ipmitool", password, fixed.into_iter().chain(words))

@@ -91,7 +91,8 @@ fn every_authentication_of_ipmi_1_5() {
 /// The messages at each refusal are those that ipmi_sim gets.
 #[test]
 fn refusals_as_of_ipmi_sim() {
-    let (bmc, sim) = (Bmc::start(config()), IpmiSim::start(Setup::default()));
+    let bmc = Bmc::start(config());
+    let sim = IpmiSim::start(Setup::default());
     let logins = [
         ("admin", "wrong", "ADMINISTRATOR"),
         ("nobody", "wrong", "ADMINISTRATOR"),

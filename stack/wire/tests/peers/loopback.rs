@@ -28,9 +28,12 @@ impl Bmc {
         let address = socket.local_addr().expect("its address");
         let stop = Arc::new(AtomicBool::new(false));
         let sessions = Arc::new(AtomicUsize::new(0));
-        let (stopped, counted) = (Arc::clone(&stop), Arc::clone(&sessions));
+        let stopped = Arc::clone(&stop);
+        let counted = Arc::clone(&sessions);
         let thread = std::thread::spawn(move || {
-            let (mut server, mut power, start) = (Server::new(Arc::new(config)), true, Instant::now());
+            let mut server = Server::new(Arc::new(config));
+            let mut power = true;
+            let start = Instant::now();
             let mut random = generator(address.port().into());
             let mut buffer = [0; 2048];
             while let Ok((length, peer)) = socket.recv_from(&mut buffer) {
@@ -101,10 +104,13 @@ impl Served {
     pub(crate) fn start(config: agent::Config) -> Self {
         let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
         let address = socket.local_addr().expect("its address");
-        let (stop, said) = (Arc::new(AtomicBool::new(false)), Arc::new(Mutex::new(Vec::new())));
-        let (stopped, heard) = (Arc::clone(&stop), Arc::clone(&said));
+        let stop = Arc::new(AtomicBool::new(false));
+        let said = Arc::new(Mutex::new(Vec::new()));
+        let stopped = Arc::clone(&stop);
+        let heard = Arc::clone(&said);
         let thread = std::thread::spawn(move || {
-            let (mut device, start) = (Device::new(config), Instant::now());
+            let mut device = Device::new(config);
+            let start = Instant::now();
             let mut buffer = [0; 65536];
             while let Ok((length, peer)) = socket.recv_from(&mut buffer) {
                 if stopped.load(Ordering::SeqCst) {

@@ -101,7 +101,8 @@ fn their_tools_read_our_agent_with_every_protocol() {
 #[test]
 fn their_tools_walk_and_write_our_agent_in_every_version() {
     let served = Served::start(config());
-    let (name, peer) = (name(Some(AuthProtocol::Sha256), Some(PrivProtocol::Aes256)), served.peer());
+    let name = name(Some(AuthProtocol::Sha256), Some(PrivProtocol::Aes256));
+    let peer = served.peer();
     let v3 = as_user(&name, Level::AuthPriv, "SHA-256", "AES-256");
     for login in [vec!["-v1", "-c", COMMUNITY], vec!["-v2c", "-c", COMMUNITY], v3] {
         for value in ["2", "1"] {
@@ -133,8 +134,10 @@ fn their_tools_walk_and_write_our_agent_in_every_version() {
 /// Exit code and message of the tool, at our agent and at theirs, are the same.
 #[test]
 fn their_tools_are_refused_by_our_agent_as_by_theirs() {
-    let (auth, privacy) = (AuthProtocol::Sha1, PrivProtocol::Aes128);
-    let (full, bare) = (name(Some(auth), Some(privacy)), name(None, None));
+    let auth = AuthProtocol::Sha1;
+    let privacy = PrivProtocol::Aes128;
+    let full = name(Some(auth), Some(privacy));
+    let bare = name(None, None);
     let auth_only = name(Some(auth), None);
     let passphrases = (Some(("SHA", AUTH)), Some(("AES", PRIVACY)));
     let setup = SnmpdSetup::new()
@@ -142,7 +145,8 @@ fn their_tools_are_refused_by_our_agent_as_by_theirs() {
         .user(SnmpUser { name: &full, auth: passphrases.0, privacy: passphrases.1 })
         .user(SnmpUser { name: &auth_only, auth: passphrases.0, privacy: None })
         .user(SnmpUser { name: &bare, auth: None, privacy: None });
-    let (theirs, ours) = (Snmpd::start(&setup), Served::start(config()));
+    let theirs = Snmpd::start(&setup);
+    let ours = Served::start(config());
     let good = as_user(&full, Level::AuthPriv, "SHA", "AES");
     let with = |place: &str, value: &'static str| {
         let mut login = good.clone();
@@ -177,7 +181,8 @@ fn their_tools_are_refused_by_our_agent_as_by_theirs() {
             let here = scope.spawn(|| outcome(what, login, &ours.peer()));
             let there = scope.spawn(|| outcome(what, login, &theirs.peer()));
             scope.spawn(move || {
-                let (here, there) = (here.join().expect("it ran"), there.join().expect("it ran"));
+                let here = here.join().expect("it ran");
+                let there = there.join().expect("it ran");
                 assert_eq!(here, there, "{what}");
                 assert_ne!(here.0, Some(0), "{what}");
             });
@@ -235,7 +240,8 @@ fn client_answer(done: &Ended, order: &Binding) -> fencelab_wire::snmp::Pdu {
 #[test]
 fn our_manager_is_refused_by_their_agent_in_words() {
     let snmpd = snmpd_with_everything();
-    let (auth, privacy) = (AuthProtocol::Sha1, PrivProtocol::Aes128);
+    let auth = AuthProtocol::Sha1;
+    let privacy = PrivProtocol::Aes128;
     let ask_within = |timeout, user: User, level| {
         let mut carry = by_udp_within(snmpd.address, timeout);
 

@@ -233,7 +233,8 @@ fn walked(snmpd: &Snmpd, from: &str) -> Vec<Binding> {
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
     socket.connect(snmpd.address).unwrap();
     socket.set_read_timeout(Some(HANG_LIMIT)).unwrap();
-    let (root, mut entries) = (oid(from), Vec::<Binding>::new());
+    let root = oid(from);
+    let mut entries = Vec::<Binding>::new();
     let mut buffer = [0; 65536];
     for request_id in 1.. {
         let last = entries.last().map_or(&root, |entry| &entry.object).clone();

@@ -160,7 +160,8 @@ impl Device {
 }
 
 pub(crate) fn login_v3(user: User, level: Level) -> manager::Config {
-    let (version, context) = (Version::V3, String::new());
+    let version = Version::V3;
+    let context = String::new();
     manager::Config { version, community: None, user: Some(user), level, context }
 }
 

@@ -17,8 +17,8 @@ fn recorded() -> Vec<(Direction, Vec<u8>)> {
     let mut all = Vec::new();
     let interfaces = [lanplus(17), lanplus(3), lanplus(7), lanplus(0), Interface::Lan { auth: None }];
     for (n, interface) in interfaces.into_iter().enumerate() {
-        let (mut bmc, mut talk) =
-            (Bmc::new(config()), Talk::new(login("admin", "secret", interface), n as u16));
+        let mut bmc = Bmc::new(config());
+        let mut talk = Talk::new(login("admin", "secret", interface), n as u16);
         talk.open(&mut bmc);
         talk.ask(&mut bmc, &status());
         talk.ask(&mut bmc, &power(0));
@@ -157,7 +157,8 @@ proptest! {
     fn nobody_panics_at_noise(datagrams in vec(noise(), 1..20)) {
         let mut bmc = Bmc::new(config());
         let mut tap = Tap::new(vec![credential("admin", "secret")]);
-        let (mut client, mut random) = (Client::new(login("admin", "secret", lanplus(17))), generator(1));
+        let mut client = Client::new(login("admin", "secret", lanplus(17)));
+        let mut random = generator(1);
         client.start(&mut random);
         for datagram in &datagrams {
             bmc.hear(peer(1), datagram);
@@ -179,7 +180,8 @@ proptest! {
         let recorded = recorded();
         let mut bmc = Bmc::new(config());
         let mut tap = Tap::new(vec![credential("admin", "secret")]);
-        let (mut client, mut random) = (Client::new(login("admin", "secret", lanplus(17))), generator(1000));
+        let mut client = Client::new(login("admin", "secret", lanplus(17)));
+        let mut random = generator(1000);
         client.start(&mut random);
         for (which, damage) in changes {
             let (direction, mut datagram) = recorded[which.index(recorded.len())].clone();

@@ -16,9 +16,11 @@ fn client() -> Telnet {
 
 /// A client and a server that have agreed, and what they said until then.
 fn agreed(line: Line) -> (Telnet, PortServer, String) {
-    let (mut client, mut server) = (client(), PortServer::new(line, "lab"));
+    let mut client = client();
+    let mut server = PortServer::new(line, "lab");
     let mut said = Vec::new();
-    let (mut to_server, mut to_client) = (client.open(), server.open());
+    let mut to_server = client.open();
+    let mut to_client = server.open();
     while !to_server.is_empty() || !to_client.is_empty() {
         said.extend(&to_client);
         let reply = server.receive(&to_server).reply;

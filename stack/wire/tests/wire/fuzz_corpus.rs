@@ -24,10 +24,13 @@ use crate::support::corpus;
 
 /// A whole session: log in, ask these, log out. Panics unless it comes to an end as it should.
 fn session(interface: Interface, requests: &[Request]) -> Vec<u8> {
-    let (mut agent, mut for_agent) = (agent(interface), counting());
-    let (mut bmc, mut for_bmc) = (bmc(), counting());
+    let mut agent = agent(interface);
+    let mut for_agent = counting();
+    let mut bmc = bmc();
+    let mut for_bmc = counting();
     let peer = SocketAddr::from((Ipv4Addr::LOCALHOST, 623));
-    let (mut input, mut left) = (Input::default(), requests.iter());
+    let mut input = Input::default();
+    let mut left = requests.iter();
     let mut send = agent.start(&mut for_agent);
     for second in 0.. {
         input.record_request(&send);

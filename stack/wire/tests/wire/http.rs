@@ -4,7 +4,8 @@ use fencelab_wire::http::{Request, Requests};
 use proptest::prelude::*;
 
 fn read(pieces: &[&[u8]]) -> (Vec<Request>, bool) {
-    let (mut requests, mut found) = (Requests::default(), Vec::new());
+    let mut requests = Requests::default();
+    let mut found = Vec::new();
     for piece in pieces {
         requests.hear(piece);
         loop {

@@ -68,7 +68,8 @@ fn a_session_lives_until_it_was_idle_too_long() {
     let idle = config().idle;
     for interface in [lanplus(17), LAN] {
         for (pause, lives) in [(idle - Duration::from_nanos(1), true), (idle, false)] {
-            let (mut bmc, mut talk) = (Bmc::new(config()), talk(1, interface));
+            let mut bmc = Bmc::new(config());
+            let mut talk = talk(1, interface);
             assert_eq!(talk.open(&mut bmc), Ended::Established);
             for _ in 0..3 {
                 bmc.now += idle / 2;
@@ -86,7 +87,8 @@ fn a_session_lives_until_it_was_idle_too_long() {
 fn a_half_open_session_lives_as_long() {
     let limit = config().half_open_idle;
     for (pause, lives) in [(limit - Duration::from_nanos(1), true), (limit, false)] {
-        let (mut bmc, mut talk) = (Bmc::new(config()), talk(1, lanplus(3)));
+        let mut bmc = Bmc::new(config());
+        let mut talk = talk(1, lanplus(3));
         let first = talk.client.start(&mut talk.random);
         let answer = bmc.hear(talk.from, &first).unwrap();
         let Ok(fencelab_wire::ipmi::client::Progress::Send(open)) =
@@ -124,7 +126,8 @@ fn open_session(n: u32) -> Vec<u8> {
 /// session, nor those who come.
 #[test]
 fn a_storm_of_half_open_sessions() {
-    let (mut bmc, mut inside) = (Bmc::new(config()), talk(1, lanplus(3)));
+    let mut bmc = Bmc::new(config());
+    let mut inside = talk(1, lanplus(3));
     assert_eq!(inside.open(&mut bmc), Ended::Established);
     for n in 1..=10_000 {
         assert!(bmc.hear(peer(7), &open_session(n)).is_some());
@@ -139,7 +142,8 @@ fn a_storm_of_half_open_sessions() {
 fn the_oldest_half_open_session_goes_first() {
     let limit = config().half_open_limit as u32;
     for (others, lives) in [(limit - 1, true), (limit, false)] {
-        let (mut bmc, mut talk) = (Bmc::new(config()), talk(1, lanplus(3)));
+        let mut bmc = Bmc::new(config());
+        let mut talk = talk(1, lanplus(3));
         let mut datagram = talk.client.start(&mut talk.random);
         for _ in 0..2 {
             let answer = bmc.hear(talk.from, &datagram).unwrap();
@@ -158,7 +162,8 @@ fn the_oldest_half_open_session_goes_first() {
 #[test]
 fn a_replayed_request_is_not_obeyed() {
     for interface in [lanplus(0), lanplus(2), lanplus(17), LAN] {
-        let (mut bmc, mut talk) = (Bmc::new(config()), talk(1, interface));
+        let mut bmc = Bmc::new(config());
+        let mut talk = talk(1, interface);
         assert_eq!(talk.open(&mut bmc), Ended::Established);
         let off = talk.client.request(&power(0), &mut talk.random);
         assert!(matches!(talk.exchange(&mut bmc, off.clone()), Ended::Answer(_)));
@@ -173,7 +178,8 @@ fn a_replayed_request_is_not_obeyed() {
 fn the_window_of_sequence_numbers() {
     for (interface, ahead) in [(lanplus(3), 16), (LAN, 8)] {
         for (skipped, taken) in [(ahead - 1, true), (ahead, false)] {
-            let (mut bmc, mut talk) = (Bmc::new(config()), talk(1, interface));
+            let mut bmc = Bmc::new(config());
+            let mut talk = talk(1, interface);
             assert_eq!(talk.open(&mut bmc), Ended::Established);
             for _ in 0..skipped {
                 talk.client.request(&status(), &mut talk.random);
@@ -186,7 +192,8 @@ fn the_window_of_sequence_numbers() {
 
 #[test]
 fn a_rebooted_bmc_knows_no_session() {
-    let (mut bmc, mut talk) = (Bmc::new(config()), talk(1, lanplus(17)));
+    let mut bmc = Bmc::new(config());
+    let mut talk = talk(1, lanplus(17));
     assert_eq!(talk.open(&mut bmc), Ended::Established);
     bmc.server.forget_sessions();
     assert_eq!(talk.ask(&mut bmc, &status()), Ended::Silence);

@@ -148,7 +148,8 @@ fn each_credential_is_tried() {
     config.kg = Some(Secret::from("bmc key"));
     let mut with_key = login("admin", "secret", lanplus(17));
     with_key.kg.clone_from(&config.kg);
-    let (mut bmc, mut talk) = (Bmc::new(config), Talk::new(with_key, 1));
+    let mut bmc = Bmc::new(config);
+    let mut talk = Talk::new(with_key, 1);
     assert_eq!(talk.open(&mut bmc), Ended::Established);
     assert_eq!(opaque(&talk.overheard(vec![any("secret")])).len(), 2, "without the bmc's key");
     let known = Credential { kg: Some(Secret::from("bmc key")), ..any("secret") };
@@ -193,7 +194,8 @@ fn a_missing_rakp_4() {
 
 #[test]
 fn secrets_are_redacted() {
-    let (mut bmc, mut talk) = (Bmc::new(config()), Talk::new(login("admin", "secret", lanplus(17)), 1));
+    let mut bmc = Bmc::new(config());
+    let mut talk = Talk::new(login("admin", "secret", lanplus(17)), 1);
     assert_eq!(talk.open(&mut bmc), Ended::Established);
     let password = *b"new-password-of-the-user";
     let secrets = [

@@ -36,7 +36,8 @@ fn whole_session(bmc: &mut Bmc, talk: &mut Talk, credentials: Vec<Credential>) {
 #[test]
 fn every_suite() {
     for suite in 0..=19 {
-        let (mut talk, mut config) = (Talk::new(login("admin", "secret", lanplus(suite)), 1), config());
+        let mut talk = Talk::new(login("admin", "secret", lanplus(suite)), 1);
+        let mut config = config();
         config.cipher_suites = (0..=19).collect();
         whole_session(&mut Bmc::new(config), &mut talk, vec![credential("admin", "secret")]);
         assert_eq!(talk.client.cipher_suite(), Some(suite));
@@ -160,7 +161,8 @@ fn one_name_may_stand_for_two_users() {
 fn the_level_that_fits_is_given_where_none_is_asked_for() {
     let mut login = login("oper", "operpw", lanplus(3));
     login.privilege = Privilege::HIGHEST;
-    let (mut bmc, mut talk) = (Bmc::new(config()), Talk::new(login, 1));
+    let mut bmc = Bmc::new(config());
+    let mut talk = Talk::new(login, 1);
     assert_eq!(talk.open(&mut bmc), Ended::Established);
     let set = |level: u8| fencelab_wire::ipmi::Request::new(fencelab_wire::ipmi::NetFn::APP, 0x3b, [level]);
     let answer = |talk: &mut Talk, bmc: &mut Bmc, level| match talk.ask(bmc, &set(level)) {
@@ -256,7 +258,8 @@ fn bmcs_of_one_version() {
 /// A session set-up whose RAKP 1 is to be sent next.
 fn up_to_rakp_1(repeated: RepeatedRakp1) -> (Bmc, Talk, Vec<u8>) {
     let config = Config { repeated_rakp1: repeated, ..config() };
-    let (mut bmc, mut talk) = (Bmc::new(config), Talk::new(login("admin", "secret", lanplus(17)), 1));
+    let mut bmc = Bmc::new(config);
+    let mut talk = Talk::new(login("admin", "secret", lanplus(17)), 1);
     let mut datagram = talk.client.start(&mut talk.random);
     while talk.client.waits_for() != "rakp 2" {
         let answer = bmc.hear(talk.from, &datagram).unwrap();
@@ -294,7 +297,8 @@ fn a_repeated_rakp_1_is_answered_as_the_bmc_does() {
 #[test]
 fn lost_answers_at_every_step_are_asked_for_again() {
     for interface in [lanplus(17), lanplus(0), Interface::Lan { auth: Some(AuthType::Md5) }] {
-        let (mut bmc, mut talk) = (Bmc::new(config()), Talk::new(login("admin", "secret", interface), 1));
+        let mut bmc = Bmc::new(config());
+        let mut talk = Talk::new(login("admin", "secret", interface), 1);
         let mut datagram = talk.client.start(&mut talk.random);
         // Each datagram's first answer is lost; the second try must lead on, and duplicates must do no harm.
         loop {

@@ -71,7 +71,8 @@ fn heard(seen: &[Seen]) -> Vec<Pdu> {
 
 /// A request that a device takes, and its answer, as datagrams, in this order.
 fn dialogue(login: manager::Config) -> (Device, Client, [Vec<u8>; 2]) {
-    let (mut device, mut client) = (Device::new(config()), Client::new(login, 5));
+    let mut device = Device::new(config());
+    let mut client = Client::new(login, 5);
     let ask = || vec![Binding::ask(oid("1.3.6.1.2.1.1.1.0"))];
     client.ask_device(NOW, &mut device, PduKind::Get, ask()).answer();
     let request = client.manager.request(NOW, PduKind::Get, ask(), &mut client.random);
@@ -106,7 +107,8 @@ proptest! {
     ) {
         let mut device = Device::new(config());
         let mut client = Client::new(login.clone(), seed);
-        let (mut taken, mut sent) = (None, None);
+        let mut taken = None;
+        let mut sent = None;
         let mut random = generator(seed);
         let ended = client.ask(NOW, kind, asked.clone(), &mut |datagram| {
             match device.agent.receive(NOW, &mut random, datagram) {
@@ -135,7 +137,8 @@ proptest! {
 
     #[test]
     fn any_bytes_are_survived(datagram in proptest::collection::vec(any::<u8>(), 0..300), login in logins()) {
-        let (mut device, mut client) = (Device::new(config()), Client::new(login, 1));
+        let mut device = Device::new(config());
+        let mut client = Client::new(login, 1);
         let mut tap = Tap::new(credentials());
         let _ = client.manager.request(NOW, PduKind::Get, Vec::new(), &mut client.random);
         survives(&datagram, &mut device, &mut client, &mut tap);

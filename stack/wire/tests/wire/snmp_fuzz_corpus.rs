@@ -21,8 +21,10 @@ use crate::support::corpus;
 
 /// Who asks finds out what must be known, asks, and is answered. Panics unless it comes to an end as it should.
 fn session(login: Config, broken: Option<Distortion>) -> Vec<u8> {
-    let (mut manager, mut for_manager) = (Manager::new(login).expect("a login"), counting());
-    let (mut device, mut for_device) = (device(), counting());
+    let mut manager = Manager::new(login).expect("a login");
+    let mut for_manager = counting();
+    let mut device = device();
+    let mut for_device = counting();
     let mut input = Input::default();
     let switch = Binding { object: Oid::from([1, 3, 6, 1, 4, 1, 318, 4, 3]), value: Value::Integer(2) };
     let mut asked = [(PduKind::GetNext, bindings()), (PduKind::Set, vec![switch])].into_iter();

@@ -142,7 +142,8 @@ fn passphrases_that_are_wrong_or_missing_are_told() {
     let with = |auth: &str, privacy: &str| {
         user_with(Some((AuthProtocol::Sha1, auth)), Some((PrivProtocol::Aes128, privacy)))
     };
-    let (open, keys) = ("1 open version=3 user=SHA_AES level=authPriv", " auth=SHA privacy=AES");
+    let open = "1 open version=3 user=SHA_AES level=authPriv";
+    let keys = " auth=SHA privacy=AES";
     for (users, why, keys) in [
         (vec![], "encrypted, and no passphrase of user \"SHA_AES\" is given", ""),
         (

@@ -120,7 +120,8 @@ fn refusals_have_their_reasons() {
             _ => None,
         }
     };
-    let (auth, privacy) = (AuthProtocol::Sha256, PrivProtocol::Aes128);
+    let auth = AuthProtocol::Sha256;
+    let privacy = PrivProtocol::Aes128;
     let pair = |auth: &str, privacy: &str| {
         (
             Some((AuthProtocol::Sha256, Secret::from(auth))),

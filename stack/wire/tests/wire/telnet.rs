@@ -42,7 +42,8 @@ fn a_device_opens_once_and_a_client_not_at_all() {
 
 #[test]
 fn both_ends_agree() {
-    let (mut device, mut client) = (device(), Telnet::new(Config::client()));
+    let mut device = device();
+    let mut client = Telnet::new(Config::client());
     let answer = client.receive(OPENING);
     assert_eq!(told(&answer.reply), "DO ECHO, DO SGA, WILL SGA, WILL NAWS, SB NAWS 80x24");
     assert_eq!(device.receive(&answer.reply), Received::default(), "answers are not answered");
@@ -144,7 +145,8 @@ fn what_is_not_agreed_is_refused_and_refusals_are_not_answered() {
 /// Found by a property test: a WONT and a WILL of a third between two ends that keep to RFC 1143.
 #[test]
 fn contrary_offers_do_not_run_around_for_ever() {
-    let (mut device, mut client) = (device(), Telnet::new(Config::client()));
+    let mut device = device();
+    let mut client = Telnet::new(Config::client());
     device.receive(&client.receive(OPENING).reply);
     let mut to_client = b"\xff\xfc\x01\xff\xfb\x01".to_vec();
     for turn in 1..=Telnet::TURNS_MAX {
@@ -248,7 +250,8 @@ fn a_broken_subnegotiation_says_nothing() {
 
 #[test]
 fn an_option_that_is_wanted_otherwise() {
-    let (mut device, mut client) = (device(), Telnet::new(Config::client()));
+    let mut device = device();
+    let mut client = Telnet::new(Config::client());
     device.receive(&client.receive(OPENING).reply);
     // A password is about to be typed, and then it is not: the answer is still on its way.
     let hide = device.ask(Opt::ECHO, Side::Ours, false);

@@ -143,7 +143,8 @@ proptest! {
         bytes in bytes(),
         cuts in vec(any::<prop::sample::Index>(), 0..8),
     ) {
-        let (mut whole, mut cut) = (Telnet::new(config.clone()), Telnet::new(config));
+        let mut whole = Telnet::new(config.clone());
+        let mut cut = Telnet::new(config);
         prop_assert_eq!(whole.open(), cut.open());
         let mut places: Vec<usize> = cuts.iter().map(|cut| cut.index(bytes.len() + 1)).collect();
         places.extend([0, bytes.len()]);
@@ -239,7 +240,9 @@ proptest! {
     fn pieces_and_codec_read_the_same(bytes in bytes()) {
         let nothing = Config { ours: vec![], theirs: vec![], answers_ayt: None, ..Config::client() };
         let received = Telnet::new(nothing).receive(&bytes);
-        let (mut data, mut signals, mut reply) = (Vec::new(), Vec::new(), Vec::new());
+        let mut data = Vec::new();
+        let mut signals = Vec::new();
+        let mut reply = Vec::new();
         for piece in pieces(&bytes) {
             match piece {
                 Piece::Data(more) => data.extend(more),

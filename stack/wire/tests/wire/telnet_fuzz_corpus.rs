@@ -16,7 +16,8 @@ use crate::support::corpus;
 
 /// Two ends agree, one says something and the other answers; then this option is ended.
 fn session(client: Config, ended: Opt) -> Vec<u8> {
-    let (mut device, mut client) = (Telnet::new(device()), Telnet::new(client));
+    let mut device = Telnet::new(device());
+    let mut client = Telnet::new(client);
     let mut input = Input::default();
     let mut settle =
         |device: &mut Telnet, client: &mut Telnet, mut to_device: Vec<u8>, mut to_client: Vec<u8>| {
@@ -28,9 +29,11 @@ fn session(client: Config, ended: Opt) -> Vec<u8> {
                 to_client = from_device;
             }
         };
-    let (asked, offered) = (client.open(), device.open());
+    let asked = client.open();
+    let offered = device.open();
     settle(&mut device, &mut client, asked, offered);
-    let (typed, said) = (client.send(b"adm\xff\r"), device.send(b"Password: \r\n"));
+    let typed = client.send(b"adm\xff\r");
+    let said = device.send(b"Password: \r\n");
     settle(&mut device, &mut client, typed, said);
     let end = device.ask(ended, Side::Theirs, false);
     settle(&mut device, &mut client, b"\xff\xf6".to_vec(), end);

@@ -26,7 +26,8 @@ fn at<'a>(walk: &'a Walk, object: &str) -> &'a Value {
 #[test]
 fn recorded_walks_are_read_to_the_last_line() {
     for path in captures::all("snmprec") {
-        let (name, bytes) = (path.display(), std::fs::read(&path).unwrap());
+        let name = path.display();
+        let bytes = std::fs::read(&path).unwrap();
         let walk = read(&bytes);
         assert!(
             walk.skipped.iter().all(|skipped| skipped.what.contains("already")),
@@ -230,7 +231,8 @@ fn what_snmpwalk_prints() {
 #[test]
 fn carriage_returns_of_the_device_stay_in_its_text() {
     let text = ".1.3.6.1.2.1.1.1.0 = STRING: IOS\r\nTechnical\r\n.1.3.6.1.2.1.1.5.0 = STRING: \"a\r\nb\"\n";
-    let (plain, dos) = (snmpwalk(text.as_bytes()), snmpwalk(text.replace("\"\n", "\"\r\n").as_bytes()));
+    let plain = snmpwalk(text.as_bytes());
+    let dos = snmpwalk(text.replace("\"\n", "\"\r\n").as_bytes());
     assert_eq!(*at(&plain, "1.3.6.1.2.1.1.1.0"), Value::text("IOS\r\nTechnical\r"));
     assert_eq!(*at(&plain, "1.3.6.1.2.1.1.5.0"), Value::text("a\r\nb"));
     assert_eq!(*at(&dos, "1.3.6.1.2.1.1.1.0"), Value::text("IOS\nTechnical"));

@@ -25,7 +25,8 @@ pub(super) struct Program {
 
 impl Program {
     pub(super) fn start(file: &str) -> anyhow::Result<Self> {
-        let (folder, (ours, theirs)) = (tempfile::tempdir()?, UnixStream::pair()?);
+        let folder = tempfile::tempdir()?;
+        let (ours, theirs) = UnixStream::pair()?;
         // It refuses a path of eight characters or more.
         std::fs::write(
             folder.path().join("c"),
@@ -80,7 +81,9 @@ impl Program {
 
     /// Waits until no process has run between two looks, because the program does not say when the nodes have heard each other.
     pub(super) fn settle(&mut self) -> anyhow::Result<()> {
-        let (id, started, mut last) = (self.processes.id().to_string(), Instant::now(), String::new());
+        let id = self.processes.id().to_string();
+        let started = Instant::now();
+        let mut last = String::new();
         let children = std::fs::read_to_string(format!("/proc/{id}/task/{id}/children"))?;
         loop {
             let all: String = children

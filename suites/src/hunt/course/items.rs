@@ -80,7 +80,8 @@ pub(super) fn unusual(
 ) -> VecDeque<Item> {
     let mut items = Vec::new();
     for (at, (action, power)) in space.starts.iter().copied().enumerate() {
-        let (start, rank) = (short(at), space.rank((action, power)));
+        let start = short(at);
+        let rank = space.rank((action, power));
         if property.is_none() {
             let mut watched = vec![Needs::Other];
             watched.extend((at == 0).then_some(Needs::Witness));

@@ -13,7 +13,8 @@ fn space() -> Space {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus/hpe/ilo-mp");
     let spec = DeviceSpec::load(&folder).unwrap();
     let advert = Advert { actions: vec![Action::Status, Action::Off, Action::On], ..Advert::default() };
-    let (agent, environment) = (Agent::Builtin("a".to_owned()), crate::Environment::default());
+    let agent = Agent::Builtin("a".to_owned());
+    let environment = crate::Environment::default();
     let subject = Subject { agent, advert, run: fencelab_agents::run, environment };
     Space::of(&spec, &subject, &Plan::new(Vec::new()), &mut Others::default()).unwrap()
 }
@@ -48,7 +49,8 @@ fn side_by_side(feedback: Feedback, width: usize, salt: u32) -> Vec<Case> {
     space.troubles.truncate(3);
     space.dimensions.iter_mut().for_each(|changes| changes.truncate(1));
     let mut course = Course::new(space, None, false, feedback, 7);
-    let (mut cases, mut running) = (Vec::new(), Vec::new());
+    let mut cases = Vec::new();
+    let mut running = Vec::new();
     while cases.len() < 2000 {
         let waits = match course.next() {
             Next::Case(planned) => {

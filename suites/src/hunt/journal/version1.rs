@@ -103,7 +103,8 @@ fn entries(
     let mut course = field.course_from_start().ok_or(OTHER_FILTER)?;
     let usual = course.space().base_case().options;
     let starts = course.space().starts.len() as u64;
-    let (mut entries, mut is_consistent) = (Vec::new(), true);
+    let mut entries = Vec::new();
+    let mut is_consistent = true;
     // An interrupted hunt leaves gaps, and an older one lacks whole kinds of cases. The limit is for numbers that never come.
     for _ in 0..lines.len().saturating_mul(4).saturating_add(10_000) {
         if lines.is_empty() {

@@ -153,7 +153,8 @@ impl Bench {
     pub(crate) fn tape(&mut self, actions: &[(&str, Option<&str>)]) -> (Transcript, Vec<Seen>) {
         let header = {
             let peer = self.peer.borrow();
-            let (spec, face) = (peer.device.spec(), &peer.device.spec().faces[peer.face]);
+            let spec = peer.device.spec();
+            let face = &peer.device.spec().faces[peer.face];
             let device = DeviceIdentity::new(spec.vendor.clone(), spec.model.clone());
             let link = LinkInfo::new(face.protocol(), face.transport().name(), Some(face.default_port()));
             Header {
@@ -167,9 +168,11 @@ impl Bench {
                 ..Header::new(device, link)
             }
         };
-        let (mut events, mut all) = (Vec::new(), Vec::new());
+        let mut events = Vec::new();
+        let mut all = Vec::new();
         for (action, plug) in actions {
-            let (begin, name) = (self.now, plug.map(str::to_owned));
+            let begin = self.now;
+            let name = plug.map(str::to_owned);
             let seen = self.run(action, *plug);
             let said = self.peer.borrow_mut().device.take_events();
             let end = said.last().map_or(begin, |event| event.at).max(self.now - REST);

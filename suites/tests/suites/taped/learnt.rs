@@ -137,7 +137,8 @@ fn dialects_are_learnt_again() {
                 format!("{error}\n{:#?}\n{}", learned.proof.differences.first(), learned.toml)
             }),
         };
-        let (all, some) = (try_as(Learns::All), try_as(Learns::Recorded));
+        let all = try_as(Learns::All);
+        let some = try_as(Learns::Recorded);
         let learns = match (&all, &some) {
             (Ok(()), _) => Learns::All,
             (_, Ok(())) => Learns::Recorded,

@@ -37,7 +37,8 @@ fn main() -> io::Result<()> {
                     let (input, bytes) = mpsc::channel();
                     let group = GroupId::of_leader(child.id());
                     table.insert(number, Running { group, input: Some(input) });
-                    let (line, running) = (Arc::clone(&line), Arc::clone(&running));
+                    let line = Arc::clone(&line);
+                    let running = Arc::clone(&running);
                     thread::spawn(move || attend(child, bytes, &line, number, &running));
                 }
                 Err(error) => say(&line, number, &Frame::Refused(error.to_string())),
@@ -94,7 +95,9 @@ fn attend(
     number: u32,
     running: &Mutex<HashMap<u32, Running>>,
 ) {
-    let (stdin, stdout, stderr) = (child.stdin.take(), child.stdout.take(), child.stderr.take());
+    let stdin = child.stdin.take();
+    let stdout = child.stdout.take();
+    let stderr = child.stderr.take();
     // It ends with the process at the latest, when nobody reads what it writes or nobody sends any more.
     thread::spawn(move || stdin.map(|stdin| feed(stdin, &input)));
     thread::scope(|scope| {

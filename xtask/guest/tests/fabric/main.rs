@@ -165,7 +165,9 @@ fn perftest_measures_and_the_capture_shows_roce(lab: &Lab, folder: &Path) {
     eprintln!("ib_send_lat, RC, 64 bytes, by events: median {} cycles", fields[4]);
     assert_eq!(fields[..2], [64.0, 100.0]);
     // Least, greatest, median: all of one-way cycles.
-    let (least, greatest, median) = (fields[2], fields[3], fields[4]);
+    let least = fields[2];
+    let greatest = fields[3];
+    let median = fields[4];
     assert!(0.0 < least && least <= median && median <= greatest && greatest.is_finite(), "{line}");
 
     let tshark = Command::new("tshark")

@@ -208,7 +208,8 @@ impl Lines {
         // A pager takes the first keys of a line, and leaves the rest to be a command.
         let may_page = |pager: &Pager| self.shows(&pager.prompt) || self.own_answer().is_empty();
         let is_paged = modes().filter_map(|mode| mode.pager.as_ref()).any(may_page);
-        let (plant, before) = (Arc::clone(&self.plant), self.positions.clone());
+        let plant = Arc::clone(&self.plant);
+        let before = self.positions.clone();
         let menus = Menus { console, plant: &plant };
         let mut rests = line.char_indices().skip(1).map(|(at, _)| &line[at..]);
         if is_paged && rests.any(|rest| menus.has_consequences(&before, rest)) {

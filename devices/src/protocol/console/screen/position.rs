@@ -119,7 +119,8 @@ impl<'a> Menus<'a> {
         let is_explained_in = |question: bool| {
             steps.iter().any(|(mode, _, step)| step.is_some() && is_question(*mode) == question)
         };
-        let (is_answer, is_command) = (is_explained_in(true), is_explained_in(false));
+        let is_answer = is_explained_in(true);
+        let is_command = is_explained_in(false);
         // A client answers a question that the device has skipped, or goes on because it knows that none is asked.
         let complete = |(mode, choice, step): (usize, &Choice, Option<Step>)| match step {
             Some(step) => step,
@@ -188,7 +189,8 @@ impl<'a> Menus<'a> {
     }
 
     fn command(self, mode: usize, choice: &Choice, command: &'a Command, name: Option<&str>) -> Step {
-        let (effect, op) = (self.console.effect(command), self.console.op_of(command));
+        let effect = self.console.effect(command);
+        let op = self.console.op_of(command);
         let plug = name.and_then(|name| self.plug(name));
         let chooses = name.is_some() && (command.go.is_some() || op == Op::Other && command.say.is_none());
         // The emulator remembers every plug that is named, and a real device only one that is chosen.
@@ -217,7 +219,8 @@ impl<'a> Menus<'a> {
             (Effect::Asks(switch), _) => orders(switch),
             (Effect::Switches(_) | Effect::Harmless, _) => Intent::Harmless(op),
         };
-        let (mut next, target) = (Positions::default(), command.go.unwrap_or(mode));
+        let mut next = Positions::default();
+        let target = command.go.unwrap_or(mode);
         let is_asked = matches!(effect, Effect::Asks(_));
         if is_asked {
             let answers = self.console.mode(target).into_iter().flat_map(|question| &question.commands);

@@ -27,7 +27,8 @@ pub(super) fn free_words(pattern: &Regex, line: &str) -> Vec<String> {
     let line = parts.join(NONSENSE);
     let Some(caught) = pattern.captures(&line) else { return vec![line] };
     let plug = caught.name("plug").map(|plug| plug.range());
-    let (mut free, mut start) = (Vec::new(), 0);
+    let mut free = Vec::new();
+    let mut start = 0;
     for word in line.split(' ') {
         let end = start + word.len();
         let is_plug = plug.as_ref().is_some_and(|plug| plug.start < end && start < plug.end);

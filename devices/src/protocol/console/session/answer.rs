@@ -272,7 +272,8 @@ impl Console {
             asked.command.as_ref().is_none_or(|name| *name == command.name)
                 && (asked.plugs.is_empty() || plug.is_some_and(|plug| asked.plugs.contains(&plug)))
         };
-        let (mut state, mut text) = (None, command.say.as_ref());
+        let mut state = None;
+        let mut text = command.say.as_ref();
         if let Some(rule) = self.rules.find(talk.now, &spec.rules, plug, talk.context.plant, matches) {
             effect.push(format!("rule at line {}", rule.line));
             step.doing = Doing::of(Some(rule));

@@ -76,7 +76,8 @@ fn place(line: &str, word: &Range<usize>, edge: Edge) -> usize {
 
 /// The words of a line that the other one does not have there. Words with one blank between them are one: `shut off`.
 fn differing(line: &str, other: &str) -> Vec<Range<usize>> {
-    let (words, others) = (words(line), words(other));
+    let others = words(other);
+    let words = words(line);
     let is_same =
         |(one, two): &(&Range<usize>, &Range<usize>)| line.get((*one).clone()) == other.get((*two).clone());
     let before = words.iter().zip(&others).take_while(is_same).count();
@@ -129,7 +130,8 @@ mod tests {
 
     #[test]
     fn each_edge_of_the_word_is_found() {
-        let (on, off) = ("a\n  EnabledState=enabled\nb\n", "a\n  EnabledState=disabled\nb\n");
+        let on = "a\n  EnabledState=enabled\nb\n";
+        let off = "a\n  EnabledState=disabled\nb\n";
         for (edge, line) in [
             (Edge::Key, "EnabledState/=enabled"),
             (Edge::Before, "EnabledState=/enabled"),

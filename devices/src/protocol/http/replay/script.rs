@@ -186,7 +186,8 @@ impl Exchange {
 
     /// Both, taken apart; `None`: one of them is missing, cut off, or shorter than it says because secrets were masked.
     pub fn parts(&self) -> Option<(Request, Response)> {
-        let (mut requests, mut responses) = (Requests::default(), Responses::default());
+        let mut requests = Requests::default();
+        let mut responses = Responses::default();
         requests.hear(&self.asked);
         let request = requests.take().ok()??;
         responses.hear(&self.answer);

@@ -42,7 +42,9 @@ impl Step {
 
     /// The datagram that refuses it: RAKP 2 or RAKP 4 with this status code.
     fn refusal(&self, status: u8, console: u32) -> Vec<u8> {
-        let (tag, reserved, code) = (self.tag, [0; 2], Vec::new());
+        let tag = self.tag;
+        let reserved = [0; 2];
+        let code = Vec::new();
         let (kind, payload) = if self.what == Matched::Rakp1 {
             (PayloadType::Rakp2, Rakp2 { tag, status, reserved, console, proof: None, code }.emit())
         } else {

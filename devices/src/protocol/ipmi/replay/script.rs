@@ -108,7 +108,8 @@ impl Script {
     }
 
     fn message(&mut self, line: usize, event: &Event, from: Side, message: LanMessage) {
-        let (seq, rs_addr) = (message.seq, message.rs_addr);
+        let seq = message.seq;
+        let rs_addr = message.rs_addr;
         match (from, message.body) {
             (Side::Agent, ipmi::Body::Request(request)) => {
                 let id = CommandId { netfn: request.netfn.0, cmd: request.command };
@@ -120,7 +121,9 @@ impl Script {
                 match exchanges.last_mut().filter(|last| last.seq == seq && last.request == request) {
                     Some(last) => last.tries += 1,
                     None => {
-                        let (at, answer, carried) = (event.at, None, None);
+                        let at = event.at;
+                        let answer = None;
+                        let carried = None;
                         exchanges.push(Exchange { line, request, seq, tries: 1, at, answer, carried });
                     }
                 }

@@ -204,7 +204,9 @@ impl Logins {
     /// Makes an account; its resource.
     pub(super) fn add(&mut self, body: &Value) -> Result<Value, Denied> {
         let text = |key: &str| body.get(key).and_then(Value::as_str).ok_or(Denied::Invalid);
-        let (user, password, role) = (text("UserName")?, text("Password")?, text("RoleId")?);
+        let user = text("UserName")?;
+        let password = text("Password")?;
+        let role = text("RoleId")?;
         let is_known = self.accounts.iter().any(|account| account.user == user);
         if user.is_empty() || is_known || password.len() < PASSWORD_LENGTH || !is_role(role) {
             return Err(Denied::Invalid);
@@ -232,7 +234,8 @@ impl Logins {
         let account = self.accounts.iter_mut().find(|account| account.id == id).ok_or(Denied::Missing)?;
         // Annotations change nothing.
         let wanted = body.as_object().into_iter().flatten().filter(|(key, _)| !key.contains('@'));
-        let (mut changed, mut read_only) = (account.clone(), None);
+        let mut changed = account.clone();
+        let mut read_only = None;
         let mut count = 0;
         for (key, value) in wanted {
             match (key.as_str(), value) {

@@ -44,7 +44,9 @@ impl SnmpAgent {
     ) -> Option<Vec<Said>> {
         let lies = control::lies(now, op, context, &mut outcome.effect);
         let is_absent = lies.iter().any(|lie| matches!(lie, Lie::Absent));
-        let (mut said, mut planned, mut is_answered) = (Vec::new(), Vec::new(), true);
+        let mut said = Vec::new();
+        let mut planned = Vec::new();
+        let mut is_answered = true;
         for binding in &pdu.bindings {
             let row = spec.table.find(&binding.object).filter(|row| is_seen(&spec.table, *row, asker));
             let checked = if is_absent && op != Op::Other {

@@ -102,7 +102,9 @@ impl Script {
         if self.exchanges.last().is_some_and(is_again) {
             return;
         }
-        let (request, session, at) = (pdu.clone(), event.session, event.at);
+        let request = pdu.clone();
+        let session = event.session;
+        let at = event.at;
         self.exchanges.push(Exchange { line, request, session, at, answer: None, moves: None });
     }
 

@@ -75,7 +75,8 @@ fn a_console_confirms_an_alias_in_the_line_of_its_plug() {
         ("node1 node2 a-2\n", false),
         ("node2 a-2", false),
     ] {
-        let (mut evidence, mut rest) = (evidence(), Vec::new());
+        let mut evidence = evidence();
+        let mut rest = Vec::new();
         text.as_bytes().chunks(3).for_each(|bytes| evidence.read_lines(&mut rest, bytes));
         assert_eq!(evidence.confirms(&alias("a-2")), is_confirmed, "{text}");
     }

@@ -112,7 +112,8 @@ impl Row {
     pub(super) fn regressions(&self) -> Vec<String> {
         let Some(old) = self.against.as_ref().filter(|old| old.is_whole()) else { return Vec::new() };
         let worse = |figure: &Figure| {
-            let (now, before) = (self.series.median(figure)?, old.median(figure)?);
+            let now = self.series.median(figure)?;
+            let before = old.median(figure)?;
             if figure.kind == Kind::Count {
                 let is_more =
                     self.series.values(figure).reduce(f64::min) > old.values(figure).reduce(f64::max);

@@ -29,7 +29,8 @@ fn wrapped(line: &[u8]) -> Option<(&[u8], &[u8])> {
     let begin = line.windows(6).position(|window| window == b"fence_")?;
     let run = line.get(begin..)?;
     let end = run.windows(3).position(|window| window == b" [ ")?;
-    let (name, words) = (run.get(..end)?, run.get(end + 3..)?);
+    let name = run.get(..end)?;
+    let words = run.get(end + 3..)?;
     let name = LABELS.into_iter().find_map(|label| name.strip_suffix(label)).unwrap_or(name);
     let is_run = name.iter().all(|byte| byte.is_ascii_alphanumeric() || b"_-[]:".contains(byte));
     (is_run && name.iter().any(u8::is_ascii_digit)).then_some((name, words))

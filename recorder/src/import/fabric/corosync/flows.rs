@@ -16,7 +16,8 @@ use super::datagram::{self, Said};
 type Flow = (IpAddr, IpAddr, u16);
 
 fn flow(from: SocketAddr, to: SocketAddr) -> Flow {
-    let (a, b) = (from.ip(), to.ip());
+    let a = from.ip();
+    let b = to.ip();
     (a.min(b), a.max(b), to.port())
 }
 

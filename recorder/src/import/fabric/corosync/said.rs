@@ -79,7 +79,8 @@ impl<'a> Speaking<'a> {
     }
 
     fn malformed(&mut self, datagram: &Datagram<'_>, malformed: Malformed, warnings: &mut Vec<String>) {
-        let (number, length) = (datagram.number, datagram.payload.len());
+        let number = datagram.number;
+        let length = datagram.payload.len();
         let cut = match datagram.missing {
             0 => String::new(),
             missing => format!(" (of its {} bytes {missing} were not captured)", length + missing),

@@ -114,7 +114,8 @@ fn fabric(bytes: &[u8]) -> Result<Frame, String> {
             })
         }
         Err(malformed) => {
-            let (to, from) = (lids(2), lids(6));
+            let to = lids(2);
+            let from = lids(6);
             let ends = Ends { from: End::Lid(from), to: End::Lid(to), is_group: false, sender: None };
             Ok(Frame {
                 ends,

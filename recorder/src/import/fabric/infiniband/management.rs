@@ -100,7 +100,8 @@ impl Management {
             "message": message.kind().to_string(),
             "transaction": format!("{:#x}", header.transaction),
         });
-        let (mut remark, mut anew) = (None, Vec::new());
+        let mut remark = None;
+        let mut anew = Vec::new();
         match &message.body {
             Body::ConnectRequest(request) => {
                 anew.push(request.qp);

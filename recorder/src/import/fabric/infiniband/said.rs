@@ -91,7 +91,8 @@ impl<'a> Speaking<'a> {
         value: Value,
         answers: Option<bool>,
     ) {
-        let (from, to) = (frame.ends.from, frame.ends.to);
+        let from = frame.ends.from;
+        let to = frame.ends.to;
         match answers {
             Some(answers) if from == to => {
                 let side = if answers { Side::Device } else { Side::Agent };
@@ -208,7 +209,8 @@ fn details(gids: &Gids, agent: End, device: End) -> Map {
         End::Gid(it) => format!("GID {}", gid(it)),
         End::Ip(ip) => ip.to_string(),
     };
-    let (agent_name, device_name) = (name(agent), name(device));
+    let agent_name = name(agent);
+    let device_name = name(device);
     let device_name = if agent == End::All { device_name + " group" } else { device_name };
     [("agent".to_owned(), agent_name.into()), ("device".to_owned(), device_name.into())].into_iter().collect()
 }

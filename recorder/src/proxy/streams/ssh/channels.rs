@@ -105,7 +105,8 @@ impl Channel {
     }
 
     fn request(&mut self, mut fields: Fields<'_>, exchange: &Exchange, login: &Login) -> io::Result<()> {
-        let (name, wants_answer) = (fields.string()?, fields.flag()?);
+        let name = fields.string()?;
+        let wants_answer = fields.flag()?;
         let starts = matches!(name, b"shell" | b"exec" | b"subsystem");
         self.is_requested |= starts;
         self.unanswered.extend(wants_answer.then_some(starts));

@@ -127,7 +127,8 @@ mod tests {
 
     fn synthesised() -> Vec<(&'static str, Vec<u8>)> {
         let public = |kind| Message::new(kind).string([9; 32]);
-        let (done, data) = (Message::new(NEWKEYS), Message::new(94).number(0).string("status"));
+        let done = Message::new(NEWKEYS);
+        let data = Message::new(94).number(0).string("status");
         let exchange = |method, cipher| [offer(method, cipher), public(30), done.clone(), data.clone()];
         let signed = |length| Message::default().string("ssh-ed25519").string(vec![9; length]).0;
         let reply = Message::new(31).string(signed(32)).string([9; 32]).string(signed(64));

@@ -93,7 +93,9 @@ impl Login {
     }
 
     fn request(&mut self, mut fields: Fields<'_>, session_id: &[u8]) -> io::Result<Handling> {
-        let (user, service, method) = (fields.string()?, fields.string()?, fields.text()?);
+        let user = fields.string()?;
+        let service = fields.string()?;
+        let method = fields.text()?;
         self.details.insert("user".to_owned(), String::from_utf8_lossy(user).into());
         self.details.insert("auth".to_owned(), method.as_str().into());
         Ok(match (method.as_str(), &self.identity) {

@@ -218,7 +218,8 @@ mod tests {
     fn received(changed: usize, offset: usize) -> io::Result<Vec<Vec<u8>>> {
         let mut ends = [Transport::new(Role::Client), Transport::new(Role::Server)];
         ends[0].send(b"password".to_vec())?;
-        let (mut sent, mut messages) = (0, Vec::new());
+        let mut sent = 0;
+        let mut messages = Vec::new();
         for from in [0, 1, 0, 1, 0] {
             let mut bytes = std::mem::take(&mut ends[from].output);
             assert!(!bytes.windows(8).any(|word| word == b"password"));

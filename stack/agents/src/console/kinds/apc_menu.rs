@@ -155,9 +155,11 @@ fn until(talk: &mut Talk<'_, '_>, line: &str, question: &str) -> Result<String, 
 
 /// The number of the only entry that is called so.
 fn entry(menu: &str, label: &'static str, is: impl Fn(&str) -> bool) -> Result<String, Failure> {
-    let (entries, label) = (regex(r"(?m)^[ ]*(?P<number>\d+)- (?P<label>[^\n]*)$"), regex(label));
+    let entries = regex(r"(?m)^[ ]*(?P<number>\d+)- (?P<label>[^\n]*)$");
+    let label = regex(label);
     let mut found = entries.captures_iter(menu).filter_map(|entry| {
-        let (number, text) = (entry.name("number")?.as_str(), entry.name("label")?.as_str().trim());
+        let number = entry.name("number")?.as_str();
+        let text = entry.name("label")?.as_str().trim();
         (label.is_match(text) && is(text)).then(|| number.to_owned())
     });
     match (found.next(), found.next()) {

@@ -41,7 +41,8 @@ fn paragraphs(
     state: &'static str,
     judge: fn(&str) -> PowerState,
 ) -> Vec<Paragraph> {
-    let (head, state) = (whole(head), whole(state));
+    let head = whole(head);
+    let state = whole(state);
     let mut found: Vec<(Paragraph, usize)> = Vec::new();
     for line in answer.lines().map(str::trim) {
         if let Some(new) = head.captures(line) {

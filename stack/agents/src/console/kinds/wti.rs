@@ -62,7 +62,9 @@ fn plugs(screen: &str) -> Result<Vec<Found>, Failure> {
         let seen = format!("the device shows no table of plugs, but {:?}", one_line(screen));
         return Err(Failure::passing(Step::Parse, seen));
     };
-    let (plug, name, status) = (table.column("PLUG")?, table.column("NAME")?, table.column("STATUS")?);
+    let plug = table.column("PLUG")?;
+    let name = table.column("NAME")?;
+    let status = table.column("STATUS")?;
     let cell = |row: &Row, column: usize| row.get(column).cloned().unwrap_or_default();
     let rows = table.rows.iter().filter(|row| !cell(row, plug).is_empty());
     Ok(rows.map(|row| (cell(row, plug), cell(row, name), ON_OFF.read(&cell(row, status)))).collect())
@@ -71,7 +73,9 @@ fn plugs(screen: &str) -> Result<Vec<Found>, Failure> {
 /// The rows of a group stand below each other, its name in the first of them.
 fn groups(screen: &str) -> Result<Vec<Found>, Failure> {
     let Some(table) = Table::read(screen, "GROUP NAME") else { return Ok(Vec::new()) };
-    let (name, plug, status) = (table.column("GROUP NAME")?, table.column("PLUG")?, table.column("STATUS")?);
+    let name = table.column("GROUP NAME")?;
+    let plug = table.column("PLUG")?;
+    let status = table.column("STATUS")?;
     let mut groups: Vec<(String, Vec<PowerState>)> = Vec::new();
     for row in &table.rows {
         let cell = |column: usize| row.get(column).map(String::as_str).unwrap_or_default();

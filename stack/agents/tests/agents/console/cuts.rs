@@ -77,7 +77,8 @@ fn says(title: &str, answer: &'static [u8]) -> (i32, String) {
 
 #[test]
 fn what_came_before_the_echo_is_no_answer() {
-    let (on, off) = ((0, "Status: ON\n".to_owned()), (2, "Status: OFF\n".to_owned()));
+    let on = (0, "Status: ON\n".to_owned());
+    let off = (2, "Status: OFF\n".to_owned());
     let late = b"\r\nPower: Off\r\nsystem-x> power state\r\nPower: On\r\nsystem-x> ";
     assert_eq!(says("RSA II", late), on);
     assert_eq!(says("RSA II", b"power state\r\nPower: Off\r\nsystem-x> "), off);

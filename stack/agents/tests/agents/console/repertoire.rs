@@ -6,7 +6,8 @@ use crate::console::shells::DEVICES;
 fn every_action_works() {
     for device in DEVICES {
         let mut bench = device.bench();
-        let (title, name) = (device.title, device.name());
+        let title = device.title;
+        let name = device.name();
         let on_off =
             |on: bool| (if on { 0 } else { 2 }, format!("Status: {}\n", if on { "ON" } else { "OFF" }));
         assert_eq!(bench.exit("status"), on_off(true), "{title}");

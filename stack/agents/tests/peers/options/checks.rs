@@ -50,7 +50,9 @@ fn both_agents_behave_as_the_table_says() {
     let table = Table::load();
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     let cases = cases(&table);
-    let (count, queue, failures) = (cases.len(), Mutex::new(cases.into_iter()), Mutex::new(Vec::new()));
+    let count = cases.len();
+    let queue = Mutex::new(cases.into_iter());
+    let failures = Mutex::new(Vec::new());
     let next = || queue.lock().unwrap().next();
     std::thread::scope(|scope| {
         for _ in 0..PARALLEL_RUNS {

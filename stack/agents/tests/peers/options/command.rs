@@ -30,7 +30,8 @@ fn apply(options: &mut Options, changes: &str) {
 
 /// Returns the arguments and the standard input.
 pub(super) fn spell(agent: &Agent, options: &Options, style: Style) -> (Vec<String>, String) {
-    let (mut arguments, mut stdin) = (Vec::new(), String::new());
+    let mut arguments = Vec::new();
+    let mut stdin = String::new();
     for (name, value) in options {
         let known = agent.original(name).or_else(|| agent.ours.get_key_value(name));
         if matches!(style, Style::Stdin | Style::OldNames) {
@@ -39,8 +40,8 @@ pub(super) fn spell(agent: &Agent, options: &Options, style: Style) -> (Vec<Stri
             continue;
         }
         let (_, parameter) = known.unwrap_or_else(|| panic!("{} has no option {name}", agent.name));
-        let (short, long) =
-            (parameter.short.as_ref().map(|letter| format!("-{letter}")), parameter.long.clone());
+        let short = parameter.short.as_ref().map(|letter| format!("-{letter}"));
+        let long = parameter.long.clone();
         arguments.extend(if style == Style::Short { short.or(long) } else { long.or(short) });
         // The C agents describe this flag as a string.
         if parameter.content["type"] != "boolean" && name != "use_uuid" {

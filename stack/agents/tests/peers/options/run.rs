@@ -116,7 +116,8 @@ fn serve(agent: &Agent, row: &Row, options: &Options) -> Served {
         None => SocketAddr::from((Ipv4Addr::LOCALHOST, 0)),
     };
     let mut device = Device::new(spec, &Credentials { kg: row.kg.clone(), ..Credentials::default() }, 7);
-    let (count, power) = (device.plant().plugs().len(), if row.starts_off { Power::Off } else { Power::On });
+    let count = device.plant().plugs().len();
+    let power = if row.starts_off { Power::Off } else { Power::On };
     device.plant_mut().start_with(std::iter::repeat_n(power, count));
     if let Some(fault) = &row.fault {
         device.set_faults(Fault::parse_all(fault).unwrap());

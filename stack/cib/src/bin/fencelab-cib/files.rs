@@ -36,7 +36,8 @@ pub(crate) fn write(path: &Path, cib: &Element) -> anyhow::Result<()> {
         path != "-" && path.extension().is_none_or(|extension| extension != "bz2"),
         "only a plain file can be changed; save the output of --query first"
     );
-    let (mut transaction, signature) = (Transaction::default(), path.with_added_extension("sig"));
+    let mut transaction = Transaction::default();
+    let signature = path.with_added_extension("sig");
     if path.ends_with("cib.xml") {
         back_up(path, &mut transaction)?;
     }
@@ -50,7 +51,8 @@ pub(crate) fn write(path: &Path, cib: &Element) -> anyhow::Result<()> {
 
 /// Keeps a CIB as `cib-N.raw`, as Pacemaker does. `cib.last` holds the next number.
 fn back_up(path: &Path, transaction: &mut Transaction) -> anyhow::Result<()> {
-    let (counter, owner) = (path.with_file_name("cib.last"), fs::metadata(path)?);
+    let counter = path.with_file_name("cib.last");
+    let owner = fs::metadata(path)?;
     let backup = |number: u32| path.with_file_name(format!("cib-{number}.raw"));
     let stored = counter.is_file().then(|| file::text(&counter).ok()?.trim().parse().ok()).flatten();
     let number = stored.or_else(|| (0..BACKUPS).find(|number| !backup(*number).exists())).unwrap_or(0);
@@ -65,7 +67,8 @@ fn back_up(path: &Path, transaction: &mut Transaction) -> anyhow::Result<()> {
 }
 
 pub(crate) fn print(what: impl std::fmt::Display) -> anyhow::Result<()> {
-    let (mut out, text) = (std::io::stdout(), format!("{what:#}"));
+    let mut out = std::io::stdout();
+    let text = format!("{what:#}");
     match out.write_all(if out.is_terminal() { terminal::harmless_lines(&text) } else { text }.as_bytes()) {
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
         result => result.context("cannot write to standard output"),

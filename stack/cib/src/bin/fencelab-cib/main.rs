@@ -104,7 +104,8 @@ fn run(verb: Verb) -> anyhow::Result<bool> {
     match verb {
         Verb::Admin(options) => print(options.run()?)?,
         Verb::Diff { old, new, no_version } => {
-            let (old, new) = (read(&old)?, read(&new)?);
+            let old = read(&old)?;
+            let new = read(&new)?;
             ensure!(old.path(&[]) == new.path(&[]), "the two files have different roots");
             let new = if no_version { new.copying(&old, &COUNTERS) } else { new };
             let Some(mut patch) = patch::diff(&old, &new) else { return Ok(false) };

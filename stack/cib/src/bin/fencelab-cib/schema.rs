@@ -75,7 +75,8 @@ pub(crate) fn validate(cib: &mut Element) -> anyhow::Result<()> {
 
 /// Returns a CIB in the latest schema.
 pub(crate) fn upgrade(old: &Element) -> anyhow::Result<Element> {
-    let (all, mut cib) = (all()?, old.clone());
+    let all = all()?;
+    let mut cib = old.clone();
     for pair in all.windows(2).skip_while(|pair| pair[0] != old.get(KEY)) {
         let stem = pair[0].replace("pacemaker", "upgrade");
         let is_step = |name: &String| {

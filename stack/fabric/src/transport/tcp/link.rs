@@ -51,8 +51,11 @@ impl Link {
         stream.set_nodelay(true)?;
         stream.set_read_timeout(None)?;
         rustix::net::sockopt::set_socket_send_buffer_size(&stream, SEND_BUFFER)?;
-        let (reading, writing) = (Patience::receiving(), Patience::sending());
-        let (inbox, piece, outbox) = (Vec::with_capacity(PIECE), vec![0; PIECE], Vec::new());
+        let reading = Patience::receiving();
+        let writing = Patience::sending();
+        let inbox = Vec::with_capacity(PIECE);
+        let piece = vec![0; PIECE];
+        let outbox = Vec::new();
         Ok(Self { stream, reading, writing, inbox, start: 0, piece, outbox, is_open: true })
     }
 
@@ -81,7 +84,8 @@ impl Link {
     pub(super) fn receive(&mut self, buffer: &mut [u8], flags: RecvFlags) -> Result<Option<usize>, Error> {
         self.inbox.drain(..self.start);
         self.start = 0;
-        let (mut head, mut known) = ([0; LENGTH], 0);
+        let mut head = [0; LENGTH];
+        let mut known = 0;
         for (slot, byte) in head.iter_mut().zip(&self.inbox) {
             *slot = *byte;
             known += 1;
@@ -105,7 +109,8 @@ impl Link {
             self.inbox.extend_from_slice(head.get(known..known + of_head).unwrap_or_default());
             return Ok(None);
         }
-        let (length, mut body) = (length_of(head)?, had + came - of_head);
+        let length = length_of(head)?;
+        let mut body = had + came - of_head;
         if came > 0 && body < length && length <= buffer.len() {
             // If the rest does not come at once, it is waited for as any.
             let flags = if flags.contains(RecvFlags::DONTWAIT) { flags } else { RecvFlags::WAITALL };
@@ -167,7 +172,9 @@ impl Link {
 
     /// Sends messages with one system call where it can, and waits for room. Returns the number of those that found no place.
     pub(super) fn send_burst(&mut self, messages: &[&[u8]], patience: Duration) -> Result<u64, Error> {
-        let (until, mut taken, mut refused) = (Instant::now() + patience, 0, 0);
+        let until = Instant::now() + patience;
+        let mut taken = 0;
+        let mut refused = 0;
         if self.is_quiet() && patience >= wait::SHORT && messages.iter().any(|it| it.len() >= LONG) {
             let heads: Vec<_> = messages.iter().map(|message| head_of(message)).collect();
             let parts = heads.iter().zip(messages).flat_map(|(head, message)| [head, *message]);
@@ -299,7 +306,8 @@ mod tests {
         let refused = usize::try_from(sender.send_burst(&burst, wait::SHORT).unwrap()).unwrap();
         assert!((1..=32).contains(&refused), "{refused}");
         let rest = std::thread::spawn(move || sender.send_burst(&[], HANG_LIMIT).unwrap());
-        let (mut buffer, mut came) = (vec![0; 1_000_004], Vec::new());
+        let mut buffer = vec![0; 1_000_004];
+        let mut came = Vec::new();
         while receiver.is_open {
             let mut bytes = receiver.message(&mut buffer).unwrap();
             if bytes.is_none() {
@@ -341,7 +349,8 @@ mod tests {
                 }
                 sender.write_all(rest).unwrap();
             });
-            let (mut buffers, mut waits) = (buffers.iter().cycle(), waits.iter().cycle());
+            let mut buffers = buffers.iter().cycle();
+            let mut waits = waits.iter().cycle();
             for message in &messages {
                 let (bytes, buffer) = loop {
                     let mut buffer = vec![0; *buffers.next().unwrap()];

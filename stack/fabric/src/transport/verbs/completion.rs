@@ -85,7 +85,8 @@ impl Channel {
 
     /// Takes an event, if there is one: which queue it is of.
     fn take(&self) -> Option<*mut ffi::ibv_cq> {
-        let (mut queue, mut own) = (std::ptr::null_mut(), std::ptr::null_mut());
+        let mut queue = std::ptr::null_mut();
+        let mut own = std::ptr::null_mut();
         // SAFETY: the channel does not block; both pointers are ours to be written.
         let taken = unsafe { ffi::ibv_get_cq_event(self.channel.as_ptr(), &raw mut queue, &raw mut own) };
         (taken == 0).then_some(queue)

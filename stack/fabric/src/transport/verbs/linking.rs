@@ -80,7 +80,8 @@ pub(crate) fn open_end(service: Service, place: &Place, least: usize) -> Result<
         queues: pairs.iter().map(QueuePair::number).collect(),
         calls: calls.as_ref().map(|(_, address)| *address),
     };
-    let (address, waiting) = (own.to_string(), place.waiting);
+    let address = own.to_string();
+    let waiting = place.waiting;
     let calls = calls.map(|(socket, _)| socket);
     Ok(Opened { address, service, waiting, own, port, pairs, depths, sent, received, channel, domain, calls })
 }

@@ -193,7 +193,8 @@ impl Verbs {
     fn collect(&mut self) -> Result<usize, Error> {
         let mut lost = Vec::new();
         let mut strangers = Vec::new();
-        let (parts, ready) = (&self.parts, &mut self.ready);
+        let parts = &self.parts;
+        let ready = &mut self.ready;
         let count = parts.received.poll(|done| {
             let (end, slot) = of_ticket(done.ticket);
             let slot = usize::try_from(slot).unwrap_or(usize::MAX);
@@ -217,7 +218,8 @@ impl Verbs {
     fn reap(&mut self) -> Result<(), Error> {
         let mut lost = Vec::new();
         loop {
-            let (ends, pool) = (&mut self.parts.ends, &mut self.pool);
+            let ends = &mut self.parts.ends;
+            let pool = &mut self.pool;
             let count = self.parts.sent.poll(|done| {
                 let (place, number) = of_ticket(done.ticket);
                 let Some(end) = ends.get_mut(place) else { return };
@@ -273,7 +275,8 @@ impl Verbs {
         pair.reset()?;
         // What is in the queues of completions is of before, and would be taken for an order of afterwards.
         while self.parts.sent.poll(|_| {})? > 0 {}
-        let (parts, ready) = (&self.parts, &mut self.ready);
+        let parts = &self.parts;
+        let ready = &mut self.ready;
         let take = |done: Done| {
             let (end, slot) = of_ticket(done.ticket);
             if let Some((from, bytes)) = parts.sender(end, &done).filter(|_| done.status == 0) {
@@ -393,7 +396,8 @@ impl Verbs {
         patience: Duration,
     ) -> Result<Option<Received>, Error> {
         // The clock takes a call of the system on some machines: it is looked at only where one wakes for nothing.
-        let (mut left, mut until) = (patience, None);
+        let mut left = patience;
+        let mut until = None;
         loop {
             let may_have_come = self.sleep_with(&[], left)?;
             if let Some(received) = self.look(buffer)? {

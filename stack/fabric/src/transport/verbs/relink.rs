@@ -165,7 +165,8 @@ mod tests {
 
     impl Pair {
         fn new() -> Self {
-            let (first, second) = (half(1, 0), half(2, 0));
+            let first = half(1, 0);
+            let second = half(2, 0);
             Self {
                 ends: [Relink::connected(first, second), Relink::connected(second, first)],
                 under_way: [Vec::new(), Vec::new()],

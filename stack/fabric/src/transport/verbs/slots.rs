@@ -139,7 +139,8 @@ mod tests {
 
     #[test]
     fn one_report_tells_of_those_before_it() {
-        let (mut pool, mut orders) = (Pool::new(8), Orders::new(8, 64));
+        let mut pool = Pool::new(8);
+        let mut orders = Orders::new(8, 64);
         let mut reports = Vec::new();
         while orders.has_room() {
             let (number, reporting) = orders.next();
@@ -176,7 +177,8 @@ mod tests {
         /// A full queue always has an order that reports, so that there is an end to waiting; and no piece gets lost.
         #[test]
         fn there_is_an_end_to_waiting(depth in 1usize..40, message: usize, steps in proptest::collection::vec(any::<bool>(), 0..400)) {
-            let (mut pool, mut orders) = (Pool::new(depth + 1), Orders::new(depth, message));
+            let mut pool = Pool::new(depth + 1);
+            let mut orders = Orders::new(depth, message);
             let mut reporting: VecDeque<u64> = VecDeque::new();
             for sends in steps {
                 if sends && orders.has_room() {

@@ -65,8 +65,10 @@ async fn execute(program: &Path, run: &Run, secrets: &[String]) -> io::Result<Ou
             )
             .await;
     }
-    let (mut stdout, mut stderr, mut said, mut errors) =
-        (child.stdout.take(), child.stderr.take(), Vec::new(), Vec::new());
+    let mut stdout = child.stdout.take();
+    let mut stderr = child.stderr.take();
+    let mut said = Vec::new();
+    let mut errors = Vec::new();
     let status = {
         let mut reading = std::pin::pin!(async {
             tokio::join!(collect(stdout.as_mut(), &mut said), collect(stderr.as_mut(), &mut errors))

@@ -18,7 +18,8 @@ const SYNCHRONOUS_AND_LOCAL: u32 = 0x1100;
 pub(crate) fn follow(inbox: Inbox) -> Result<Element> {
     let (sender, received) = mpsc::channel();
     std::thread::spawn(move || {
-        let (mut first, has_parts) = (Some(sender), has_parts());
+        let mut first = Some(sender);
+        let has_parts = has_parts();
         while let Err(error) = watch(has_parts, |root| match first.take() {
             Some(first) => drop(first.send(root)),
             None => inbox.send(Event::Cib(root)),
@@ -47,7 +48,8 @@ fn has_parts() -> bool {
 }
 
 fn watch(has_parts: bool, mut take: impl FnMut(Element)) -> Result<()> {
-    let (connection, mut codec) = (Connection::open(c"cib_rw")?, Ipc::default());
+    let connection = Connection::open(c"cib_rw")?;
+    let mut codec = Ipc::default();
     codec.has_parts = has_parts;
     let receive = |is_event| -> Result<Element> {
         let mut codec = Ipc::default();

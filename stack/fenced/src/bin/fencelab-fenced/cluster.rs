@@ -45,10 +45,9 @@ fn listed_names() -> Result<BTreeMap<u32, String>> {
 
 impl Cluster {
     pub(crate) fn join() -> Result<Self> {
-        let (group, mut names) = (
-            Group::join(c"stonith-ng").context("cannot join corosync; start it, or use --stand-alone")?,
-            listed_names()?,
-        );
+        let group =
+            Group::join(c"stonith-ng").context("cannot join corosync; start it, or use --stand-alone")?;
+        let mut names = listed_names()?;
         names.entry(group.node).or_insert_with(host_name);
         Ok(Self { group, names, members: Vec::new(), backlog: VecDeque::new() })
     }

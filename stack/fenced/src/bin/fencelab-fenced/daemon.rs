@@ -40,10 +40,12 @@ impl Inbox {
 
 pub(crate) fn run(options: &Options) -> Result<()> {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
-    let ((sender, received), (bell, woken), _inside) =
-        (mpsc::channel(), UnixDatagram::pair()?, runtime.enter());
+    let (sender, received) = mpsc::channel();
+    let (bell, woken) = UnixDatagram::pair()?;
+    let _inside = runtime.enter();
     [&bell, &woken].into_iter().try_for_each(|socket| socket.set_nonblocking(true))?;
-    let (inbox, mut inputs) = (Inbox(sender, Arc::new(bell)), VecDeque::new());
+    let inbox = Inbox(sender, Arc::new(bell));
+    let mut inputs = VecDeque::new();
     let mut cluster = (!options.stand_alone).then(Cluster::join).transpose()?;
     let name = cluster.as_ref().map_or_else(host_name, Cluster::name);
     // Without the levels, one feed of two could pass for fencing. So nobody is served before they are known.
@@ -58,8 +60,9 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         None => refusal::check_that_pacemaker_is_absent()?,
     }
     catch_signals(options, inbox.clone())?;
-    let (mut clients, mut fencer, start) =
-        (Clients::listen()?, Fencer::new(&name, RandomState::new().hash_one(&name)), Instant::now());
+    let mut clients = Clients::listen()?;
+    let mut fencer = Fencer::new(&name, RandomState::new().hash_one(&name));
+    let start = Instant::now();
     tracing::info!("The fencing daemon of {name} has successfully started");
     loop {
         inputs.extend(cluster.as_mut().map(Cluster::receive).transpose()?.into_iter().flatten());
@@ -101,8 +104,9 @@ fn catch_signals(options: &Options, inbox: Inbox) -> Result<()> {
     {
         drop(signal(kind)?);
     }
-    let (mut terminate, mut interrupt, mut hangup) =
-        (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?, signal(SignalKind::hangup())?);
+    let mut terminate = signal(SignalKind::terminate())?;
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut hangup = signal(SignalKind::hangup())?;
     let path = options.devices.clone();
     tokio::spawn(async move {
         while tokio::select! { _ = hangup.recv() => true, _ = terminate.recv() => false, _ = interrupt.recv() => false }

@@ -89,9 +89,11 @@ fn failures<'a>(
 
 /// Is the second process. After each run it prints the sequence number of the ring and the names of the checks that fail.
 pub(crate) fn serve(device: &Device) -> anyhow::Result<()> {
-    let (lines, heuristics) = (lines_of(io::stdin()), &device.heuristics);
+    let lines = lines_of(io::stdin());
+    let heuristics = &device.heuristics;
     let interval = if heuristics.mode == HeuristicsMode::Sync { Duration::MAX } else { heuristics.interval };
-    let (mut next, mut request) = (lines.recv_timeout(Duration::MAX), None);
+    let mut next = lines.recv_timeout(Duration::MAX);
+    let mut request = None;
     loop {
         let limit = match next {
             Ok(line) => {

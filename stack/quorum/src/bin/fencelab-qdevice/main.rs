@@ -87,7 +87,8 @@ async fn run(options: &Options) -> anyhow::Result<()> {
     if is_root() {
         Account::find(&options.user, None)?.drop_root()?;
     }
-    let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+    let mut terminate = signal(SignalKind::terminate())?;
+    let mut interrupt = signal(SignalKind::interrupt())?;
     let mut hangup = signal(SignalKind::hangup())?;
     corosync.register(rules.master_wins).context("cannot register; corosync must run with this file")?;
     tracing::info!("Registered at node {}", corosync.node);

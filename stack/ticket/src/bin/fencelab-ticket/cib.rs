@@ -57,10 +57,12 @@ impl CibTicket {
 
     /// Writes a state whose lease ends at a time since 1970.
     pub(crate) fn write(&mut self, state: State, owner: i32, end: Duration) -> anyhow::Result<()> {
-        let (name, expires, was_granted) =
-            (&self.ticket.name, end.as_secs().to_string(), self.may_be_granted);
+        let name = &self.ticket.name;
+        let expires = end.as_secs().to_string();
+        let was_granted = self.may_be_granted;
         self.timers.retain_mut(|timer| matches!(timer.try_wait(), Ok(None)));
-        let (earlier_timers, mut limit) = (self.timers.len(), COMMAND_TIME);
+        let earlier_timers = self.timers.len();
+        let mut limit = COMMAND_TIME;
         if state.is_granted && !self.ticket.is_manual {
             let left = end.saturating_sub(clock());
             limit = limit.min(left);

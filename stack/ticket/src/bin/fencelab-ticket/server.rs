@@ -60,8 +60,9 @@ pub(crate) fn run(site: &'static Site, folder: &Path) -> anyhow::Result<()> {
                 }
             });
         });
-        let (mut bytes, mut newest, mut warned) =
-            ([0; 512], vec![Duration::ZERO; server.heard.len()], Duration::ZERO);
+        let mut bytes = [0; 512];
+        let mut newest = vec![Duration::ZERO; server.heard.len()];
+        let mut warned = Duration::ZERO;
         loop {
             if let Ok((size, sender)) = socket.recv_from(&mut bytes)
                 && let Err(error) = server.route(&bytes[..size], &mut newest)
@@ -185,7 +186,8 @@ impl Server {
         }
         let moves_ticket = request.moved_ticket().is_some();
         let time = LOCAL_TIME + if moves_ticket { self.site.longest_grant() } else { Duration::ZERO };
-        let (started, mut progress) = (Instant::now(), Status::InProgress);
+        let started = Instant::now();
+        let mut progress = Status::InProgress;
         while started.elapsed() < time {
             match replies.recv_timeout(PROGRESS_INTERVAL) {
                 // The other sites usually answer a moment after the majority, so this is not worth reporting yet.

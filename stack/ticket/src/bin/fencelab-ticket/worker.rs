@@ -68,7 +68,8 @@ impl Worker {
         if !matches!(event, Event::Tick) {
             tracing::debug!("{}: {event:?}", self.ticket.name);
         }
-        let (time, mut effects) = (clock(), self.lease.handle(self.started.elapsed(), event));
+        let time = clock();
+        let mut effects = self.lease.handle(self.started.elapsed(), event);
         if self.failed.is_some_and(|at| at.elapsed() > self.ticket.timeout) {
             effects.push(Effect::Store(self.lease.state()));
         }
@@ -99,7 +100,9 @@ impl Worker {
     }
 
     fn check(&self) {
-        let (site, ticket, inbox) = (self.site, self.ticket, self.inbox.clone());
+        let site = self.site;
+        let ticket = self.ticket;
+        let inbox = self.inbox.clone();
         let variables = [
             ("BOOTH_TICKET", ticket.name.clone()),
             ("BOOTH_LOCAL", site.address(site.own).ip().to_string()),
@@ -166,7 +169,8 @@ impl Worker {
     }
 
     fn line(&self) -> String {
-        let (state, is_manual) = (self.lease.state(), self.ticket.is_manual);
+        let state = self.lease.state();
+        let is_manual = self.ticket.is_manual;
         let leader = self.lease.leader().map_or("NONE".to_owned(), |leader| {
             let end = if is_manual { "INF".to_owned() } else { local_time(clock() + state.left) };
             let pending = if leader == self.site.own && !state.is_granted { " (commit pending)" } else { "" };

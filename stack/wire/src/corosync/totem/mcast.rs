@@ -32,8 +32,12 @@ pub struct Mcast {
 impl Mcast {
     pub(super) fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
         reader.now("totem mcast");
-        let (from, seq, own_seq) = (reader.read()?, reader.read()?, reader.read()?);
-        let (ring, node, guarantee) = (reader.read()?, reader.read()?, reader.read()?);
+        let from = reader.read()?;
+        let seq = reader.read()?;
+        let own_seq = reader.read()?;
+        let ring = reader.read()?;
+        let node = reader.read()?;
+        let guarantee = reader.read()?;
         Ok(Self { from, seq, own_seq, ring, node, guarantee, contents: reader.rest().to_vec() })
     }
 

@@ -23,9 +23,11 @@ impl Join {
     pub(super) fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
         reader.now("totem join");
         let from = reader.read()?;
-        let (members, failed): (u32, u32) = (reader.read()?, reader.read()?);
+        let members: u32 = reader.read()?;
+        let failed: u32 = reader.read()?;
         let ring_seq = reader.read()?;
-        let (members, failed) = (reader.list(members, 4)?, reader.list(failed, 4)?);
+        let members = reader.list(members, 4)?;
+        let failed = reader.list(failed, 4)?;
         Ok(Self { from, members, failed, ring_seq, rest: reader.rest().to_vec() })
     }
 

@@ -42,10 +42,14 @@ pub struct Token {
 impl Token {
     pub(super) fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
         reader.now("totem token");
-        let (seq, token_seq, aru, aru_addr) =
-            (reader.read()?, reader.read()?, reader.read()?, reader.read()?);
+        let seq = reader.read()?;
+        let token_seq = reader.read()?;
+        let aru = reader.read()?;
+        let aru_addr = reader.read()?;
         let ring = reader.read()?;
-        let (backlog, fcc, retrans_flag) = (reader.read()?, reader.read()?, reader.read()?);
+        let backlog = reader.read()?;
+        let fcc = reader.read()?;
+        let retrans_flag = reader.read()?;
         let count = reader.read()?;
         let missed = reader.list(count, 16)?;
         let rest = reader.rest().to_vec();
@@ -125,9 +129,13 @@ pub struct CommitToken {
 impl CommitToken {
     pub(super) fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
         reader.now("totem commit token");
-        let (token_seq, ring) = (reader.read()?, reader.read()?);
-        let (retrans_flag, index, count) = (reader.read()?, reader.read()?, reader.read()?);
-        let (members, entries) = (reader.list(count, 4)?, reader.list(count, 24)?);
+        let token_seq = reader.read()?;
+        let ring = reader.read()?;
+        let retrans_flag = reader.read()?;
+        let index = reader.read()?;
+        let count = reader.read()?;
+        let members = reader.list(count, 4)?;
+        let entries = reader.list(count, 24)?;
         Ok(Self { token_seq, ring, retrans_flag, index, members, entries, rest: reader.rest().to_vec() })
     }
 

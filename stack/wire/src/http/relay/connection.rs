@@ -181,7 +181,8 @@ impl Relay {
             let address = authority.rsplit('@').next().unwrap_or_default();
             return Err(Problem::OtherHost(address.chars().take(100).collect()));
         }
-        let (mut head, line) = (head.clone(), line.clone());
+        let mut head = head.clone();
+        let line = line.clone();
         self.rewrite_request_head(&mut head, &line);
         let content = &self.from_client[head.length..length];
         let content = match head.rewrite_content(content, &mut |text| self.for_device(text)) {
@@ -245,7 +246,8 @@ impl Relay {
         let Some(length) = head.message_length(&self.from_device, has_device_ended)? else {
             return Ok(false);
         };
-        let (head, status) = (head.clone(), *status);
+        let head = head.clone();
+        let status = *status;
         let bytes = self.rewrite_answer(head, length)?;
         self.answer = None;
         self.from_device.drain(..length);

@@ -195,7 +195,8 @@ fn split_address(address: &[Letter], depth: usize) -> Option<(&[Letter], &[Lette
 /// Returns all links of a text, in their order.
 pub(super) fn find(text: &[u8]) -> impl Iterator<Item = Link> {
     // The letters that may be a scheme with its colon, and the letter before the present one.
-    let (mut word, mut previous) = (Vec::<Letter>::new(), Letter::default());
+    let mut word = Vec::<Letter>::new();
+    let mut previous = Letter::default();
     std::iter::from_fn(move || {
         while let Some(present) = letter(text, previous.end) {
             let has_scheme = previous.value == b':' && word.len() > 1;
@@ -234,14 +235,16 @@ pub(super) enum Change<'a> {
 
 /// Returns the text with its links changed.
 pub(super) fn change<'a>(text: &[u8], mut decide: impl FnMut(&Link) -> Change<'a>) -> Vec<u8> {
-    let (mut changed, mut done) = (Vec::with_capacity(text.len()), 0);
+    let mut changed = Vec::with_capacity(text.len());
+    let mut done = 0;
     let mut replace = |range: Range<usize>, new: &[u8]| {
         changed.extend_from_slice(&text[done..range.start]);
         changed.extend_from_slice(new);
         done = range.end;
     };
     for link in find(text) {
-        let (change, slash) = (decide(&link), &text[link.slash.clone()]);
+        let change = decide(&link);
+        let slash = &text[link.slash.clone()];
         if let (Change::Move(site) | Change::Divert(site, _), Some(scheme)) = (&change, &link.web_scheme) {
             replace(scheme.clone(), site.scheme().as_bytes());
         }

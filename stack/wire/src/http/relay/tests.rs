@@ -91,7 +91,8 @@ fn every_form_of_a_link_to_the_device_leads_to_the_relay() {
 
 #[test]
 fn links_are_rewritten_under_every_packing() {
-    let (link, wanted) = (b"https://bmc.example/a", b"https://127.0.0.1:7000/a");
+    let link = b"https://bmc.example/a";
+    let wanted = b"https://127.0.0.1:7000/a";
     let stacked = Coding::Gzip.encode(&Coding::Deflate.encode(link));
     for (field, packed) in [
         ("", link.to_vec()),
@@ -215,7 +216,8 @@ fn a_false_host_does_not_get_into_links() {
 
 #[test]
 fn pipelined_requests_take_turns() {
-    let (head, get) = ("HEAD / HTTP/1.1\r\n\r\n", "GET / HTTP/1.1\r\n\r\n");
+    let head = "HEAD / HTTP/1.1\r\n\r\n";
+    let get = "GET / HTTP/1.1\r\n\r\n";
     let post = "POST / HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n";
     let sent = |text: &str| Output::ToDevice { original: text.into(), bytes: text.into() };
     let mut relay = relay(Mode::Confine);
@@ -230,7 +232,8 @@ fn pipelined_requests_take_turns() {
 
 #[test]
 fn only_an_observer_passes_other_protocols() {
-    let (script, answer) = (b"<?xml version=\"1.0\"?>\r\n", b"<RIBCL/>");
+    let script = b"<?xml version=\"1.0\"?>\r\n";
+    let answer = b"<RIBCL/>";
     let talk =
         |mut relay: Relay| Relayed::new([relay.client_sent(script), relay.device_sent(answer)].concat());
     let passed = Relayed { to_device: script.into(), to_client: answer.into(), problems: Vec::new() };
@@ -243,7 +246,8 @@ fn only_an_observer_passes_other_protocols() {
 
 #[test]
 fn recorded_links_are_moved_or_made_relative() {
-    let (from, to) = (Site::parse(true, "127.0.0.1:7000").unwrap(), Site::parse(true, "[::1]").unwrap());
+    let from = Site::parse(true, "127.0.0.1:7000").unwrap();
+    let to = Site::parse(true, "[::1]").unwrap();
     let recorded = [Response::CONTINUE, &with_content(b"https://127.0.0.1:7000/a")].concat();
     assert_eq!(
         move_answers(&recorded, "GET", &from, &to),

@@ -46,7 +46,8 @@ impl Client {
         let chunk = data.get(1..).unwrap_or_default();
         records.extend_from_slice(chunk);
         if chunk.len() >= CHUNK && *index < LIST_END {
-            let (next, records) = (*index + 1, std::mem::take(records));
+            let next = *index + 1;
+            let records = std::mem::take(records);
             return Ok(Progress::Send(self.ask_cipher_suites(next, records)));
         }
         let offered = ids_in_records(records);
@@ -155,7 +156,8 @@ impl Client {
             return Err(Refused::OtherAlgorithms);
         }
         // Many BMCs, ipmi_sim among them, leave the level at 0.
-        let (asked, granted) = (self.config.privilege, Privilege::from_bits(response.privilege));
+        let asked = self.config.privilege;
+        let granted = Privilege::from_bits(response.privilege);
         if granted != Privilege::HIGHEST && granted < asked {
             return Err(Refused::Privilege { asked, granted });
         }
@@ -218,7 +220,8 @@ impl Client {
         }
         let code = exchange.rakp3(password).ok_or_else(unsupported)?.as_slice().to_vec();
         let answer = Rakp34 { tag: next_tag, status: status::OK, reserved: [0; 2], id: exchange.bmc, code };
-        let (suite, exchange) = (*suite, exchange.clone());
+        let suite = *suite;
+        let exchange = exchange.clone();
         self.state = State::Rakp3 { tag: next_tag, suite, exchange };
         Ok(self.ask_payload(PayloadType::Rakp3, &answer.emit()))
     }

@@ -75,7 +75,8 @@ impl<'de> Deserialize<'de> for LanMessage {
         }
         let data = unhex(&fields.data).map_err(|e| D::Error::custom(format_args!("data: {e}")))?;
         let netfn = NetFn(fields.netfn);
-        let (lun, command) = (fields.lun, fields.cmd);
+        let lun = fields.lun;
+        let command = fields.cmd;
         let body = match (netfn.is_response(), fields.cc) {
             (false, None) => Body::Request(Request { netfn, lun, command, data }),
             (true, Some(cc)) => {

@@ -265,7 +265,10 @@ impl Server {
         let Stage::Named { suite, user, limit, exchange, .. } = &half.stage else {
             return Some(answer(status::INVALID_SESSION, 0, Vec::new()));
         };
-        let (suite, user, limit, console) = (*suite, *user, *limit, exchange.console);
+        let suite = *suite;
+        let user = *user;
+        let limit = *limit;
+        let console = exchange.console;
         if asked.status != status::OK {
             self.table.drop_half(asked.id);
             return None;

@@ -61,7 +61,10 @@ pub(super) struct Candidate {
 
 impl Watched {
     pub(super) fn new(number: u32, bmc: Option<u32>, console: Option<u32>, kind: Kind) -> Self {
-        let (is_closed, is_announced, closing, community) = (false, false, None, None);
+        let is_closed = false;
+        let is_announced = false;
+        let closing = None;
+        let community = None;
         Self { number, bmc, console, is_closed, is_announced, closing, community, kind }
     }
 

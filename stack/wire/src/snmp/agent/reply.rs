@@ -52,7 +52,8 @@ impl Agent {
                     salt,
                 )
             };
-            let (mut fits, mut too_many) = (0, pdu.bindings.len());
+            let mut fits = 0;
+            let mut too_many = pdu.bindings.len();
             let mut best = None;
             while too_many - fits > 1 {
                 let middle = fits.midpoint(too_many);

@@ -163,7 +163,8 @@ impl Manager {
         let user = self.config.user.as_ref().filter(|_| self.config.level.is_authenticated());
         let keys = user.map(|user| Arc::new(user.localize(&id)));
         let number = |number: i32| u32::try_from(number).unwrap_or(0);
-        let (boots, time) = (number(message.usm.boots), number(message.usm.time));
+        let boots = number(message.usm.boots);
+        let time = number(message.usm.time);
         self.engine = Some(Engine { id, keys, boots, time, at: now, is_synchronised: false });
         if pending.pdu.is_none() {
             self.pending = None;

@@ -72,8 +72,10 @@ impl Engine {
 fn discovery(id: i32) -> Vec<u8> {
     let body = Pdu::new(PduKind::Get, id, Vec::new()).into();
     let scoped = ScopedPdu { engine_id: Vec::new(), context: Vec::new(), body };
-    let (flags, model) = (V3Message::REPORTABLE, V3Message::USM);
-    let (usm, data) = (UsmParameters::default(), Scoped::Plain(scoped));
+    let flags = V3Message::REPORTABLE;
+    let model = V3Message::USM;
+    let usm = UsmParameters::default();
+    let data = Scoped::Plain(scoped);
     Message::V3(V3Message { id, max_size: SIZE_MAX, flags, model, usm, data }).emit()
 }
 

@@ -83,7 +83,8 @@ pub(in crate::snmp) fn seal(
         if let Some(distortion) = distortion {
             text = distortion.apply(&text);
         }
-        let (boots, time) = (message.usm.boots.cast_unsigned(), message.usm.time.cast_unsigned());
+        let boots = message.usm.boots.cast_unsigned();
+        let time = message.usm.time.cast_unsigned();
         match keys.and_then(|keys| keys.encrypt(boots, time, salt, &mut text)) {
             Some(parameters) => message.usm.privacy = parameters.to_vec(),
             // What was to be encrypted must not go out in the clear.
@@ -116,7 +117,8 @@ pub(in crate::snmp) fn seal(
 /// The message with other bytes in the place of its clear scoped PDU, whose length this is: the last thing in it.
 pub(in crate::snmp) fn with_scoped(emitted: &Emitted, length: usize, scoped: &[u8]) -> Emitted {
     let Ok((_, inner)) = Reader::new(&emitted.bytes).any("message") else { return emitted.clone() };
-    let (old_head, contents) = (inner.at(), inner.left());
+    let old_head = inner.at();
+    let contents = inner.left();
     let kept = contents.get(..contents.len().saturating_sub(length)).unwrap_or_default();
     let mut out = Writer::with_capacity(emitted.bytes.len() + scoped.len());
     out.raw(scoped);

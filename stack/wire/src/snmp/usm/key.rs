@@ -217,7 +217,8 @@ mod tests {
                 User::new("u", Some((AuthProtocol::Md5, secret.clone())), Some((privacy, secret)))
             };
             assert_eq!(user("one").level(), Level::AuthPriv);
-            let (keys, other) = (user("one").localize(&ENGINE), user("two").localize(&ENGINE));
+            let keys = user("one").localize(&ENGINE);
+            let other = user("two").localize(&ENGINE);
             let plain: Vec<u8> = (0..61).collect();
             let mut text = plain.clone();
             let parameters = keys.encrypt(3, 4, 0x0102_0304_0506_0708, &mut text).expect("it has privacy");

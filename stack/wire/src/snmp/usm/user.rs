@@ -30,7 +30,8 @@ impl User {
         privacy: Option<(PrivProtocol, Secret)>,
     ) -> Self {
         let privacy = privacy.filter(|_| auth.is_some());
-        let (auth_ku, privacy_ku) = (OnceLock::new(), OnceLock::new());
+        let auth_ku = OnceLock::new();
+        let privacy_ku = OnceLock::new();
         Self(Arc::new(Inner { name: name.into(), auth, privacy, auth_ku, privacy_ku }))
     }
 

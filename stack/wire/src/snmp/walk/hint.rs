@@ -11,13 +11,16 @@ pub(super) fn octets(text: &[u8]) -> Option<Vec<u8>> {
 /// `2019-3-16,10:15:30.0,+1:0` (`DateAndTime`); the time zone may be left out.
 fn date(text: &[u8]) -> Option<Vec<u8>> {
     let mut fields = text.split(|byte| *byte == b',');
-    let (day, time, zone) = (fields.next()?, fields.next()?, fields.next());
+    let day = fields.next()?;
+    let time = fields.next()?;
+    let zone = fields.next();
     if fields.next().is_some() {
         return None;
     }
     let numbers =
         |text: &[u8]| text.split(|byte| b"-:.".contains(byte)).map(number).collect::<Option<Vec<u16>>>();
-    let (day, time) = (numbers(day)?, numbers(time)?);
+    let day = numbers(day)?;
+    let time = numbers(time)?;
     let ([year, month, day], [hour, minute, second, tenths]) = (&*day, &*time) else { return None };
     let mut octets = year.to_be_bytes().to_vec();
     for part in [month, day, hour, minute, second, tenths] {

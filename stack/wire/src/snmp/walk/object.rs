@@ -54,7 +54,8 @@ fn named(text: &[u8]) -> Option<Result<Oid, String>> {
 
 /// What stands between dots or in brackets; a text in quotes is one part with its first quote.
 fn parts(path: &str) -> Vec<String> {
-    let (mut parts, mut quote) = (vec![String::new()], None);
+    let mut parts = vec![String::new()];
+    let mut quote = None;
     for letter in path.strip_prefix('.').unwrap_or(path).chars() {
         let Some(part) = parts.last_mut() else { break };
         match (quote, letter) {

@@ -62,7 +62,8 @@ impl KeyExchange {
             (Role::Server, None, GROUP_REQUEST) => {
                 let sizes = fields.bytes(12)?;
                 let group = group_of_at_least(Fields(sizes).number()?);
-                let (prime, generator) = (mpint(&group.prime), mpint(&group.generator));
+                let prime = mpint(&group.prime);
+                let generator = mpint(&group.generator);
                 self.use_group(sizes, &prime, &generator)?;
                 Ok((Some(Message::new(GROUP).string(prime).string(generator)), None))
             }

@@ -24,7 +24,8 @@ pub(super) fn ours(role: Role) -> io::Result<Vec<u8>> {
         Role::Client => (format!("{},{EXTENSIONS},{}", names(METHODS), STRICT[0]), SIGNATURES),
         Role::Server => (format!("{},{}", names(METHODS), STRICT[1]), OWN_SIGNATURES),
     };
-    let (ciphers, macs) = (names(CIPHERS), names(MACS));
+    let ciphers = names(CIPHERS);
+    let macs = names(MACS);
     let lists = [&methods, signatures, &ciphers, &ciphers, &macs, &macs, "none", "none", "", ""];
     let start = Message::new(KEXINIT).bytes(&random(16)?);
     Ok(lists.into_iter().fold(start, Message::string).flag(false).number(0).0)
@@ -49,10 +50,12 @@ pub(super) struct Chosen {
 impl Chosen {
     /// Takes the first algorithm of each of the client's lists that the server has, too.
     pub(super) fn new(client: &[u8], server: &[u8]) -> io::Result<Self> {
-        let ((client, client_guesses), (server, server_guesses)) = (lists(client)?, lists(server)?);
+        let (client, client_guesses) = lists(client)?;
+        let (server, server_guesses) = lists(server)?;
         let has = |list: &str, name: &str| list.split(',').any(|offered| offered == name);
         let common = |index: usize| {
-            let (client, server) = (&client[index], &server[index]);
+            let client = &client[index];
+            let server = &server[index];
             let name = client.split(',').find(|name| has(server, name));
             name.ok_or_else(|| invalid(format!("there is no common algorithm in {client:?} and {server:?}")))
         };

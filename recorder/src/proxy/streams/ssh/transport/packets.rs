@@ -79,7 +79,8 @@ impl Protection {
             return Ok(Self::ChaCha(key));
         }
         let (key_size, iv_size) = cipher.key_and_iv_size().unwrap_or_default();
-        let (key, iv) = (&key[..key_size], &iv[..iv_size]);
+        let key = &key[..key_size];
+        let iv = &iv[..iv_size];
         let Some((algorithm, is_etm)) = mac else {
             let algorithm = if cipher == Cipher::Aes128Gcm { &AES_128_GCM } else { &AES_256_GCM };
             let key = Box::new(LessSafeKey::new(UnboundKey::new(algorithm, key).map_err(damaged)?));
@@ -244,7 +245,9 @@ mod tests {
                 Packets { protection, ..Packets::default() }
             };
             let packet = end(true).seal(b"status").unwrap();
-            let (mut receiver, mut input, mut messages) = (end(false), Vec::new(), Vec::new());
+            let mut receiver = end(false);
+            let mut input = Vec::new();
+            let mut messages = Vec::new();
             for (index, byte) in packet.iter().enumerate() {
                 input.push(*byte);
                 messages.extend(receiver.open(&mut input).unwrap());

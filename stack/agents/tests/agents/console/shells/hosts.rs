@@ -4,7 +4,9 @@ use crate::console::unit::{Plugs, Shell, word};
 
 /// A shell takes quotes away, and knows its own prompt.
 fn words(line: &str) -> Vec<String> {
-    let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
+    let mut words = Vec::new();
+    let mut word = None::<String>;
+    let mut quote = None;
     for c in line.chars() {
         match (quote, c) {
             (None, ' ') => words.extend(word.take()),

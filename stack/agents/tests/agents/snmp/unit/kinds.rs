@@ -99,7 +99,8 @@ fn table(
 }
 
 pub(crate) fn rack_pdu() -> Unit {
-    let (status, command) = ("318.1.1.12.3.5.1.1.4.N", "318.1.1.12.3.3.1.1.4.N");
+    let status = "318.1.1.12.3.5.1.1.4.N";
+    let command = "318.1.1.12.3.3.1.1.4.N";
     table("318.1.3.4.5", 1..=24, (status, 1, 2), (command, 1, 2), Some("318.1.1.12.3.5.1.1.2.N"))
 }
 
@@ -118,7 +119,8 @@ fn master_switch_of(identity: &str) -> Unit {
 }
 
 fn firmware_6() -> Unit {
-    let (status, command) = ("318.1.1.4.4.2.1.3.N", "318.1.1.12.3.3.1.1.4.N");
+    let status = "318.1.1.4.4.2.1.3.N";
+    let command = "318.1.1.12.3.3.1.1.4.N";
     table("318.1.3.4.6", 1..=24, (status, 1, 2), (command, 1, 2), Some("318.1.1.4.4.2.1.4.N"))
 }
 
@@ -153,12 +155,14 @@ fn switches(middle: &str) -> Unit {
 }
 
 fn tripp_lite() -> Unit {
-    let (status, control) = ("850.10.2.3.5.1.2.1.N", "850.10.2.3.5.1.4.1.N");
+    let status = "850.10.2.3.5.1.2.1.N";
+    let control = "850.10.2.3.5.1.4.1.N";
     table("850.1", 1..=8, (status, 2, 1), (control, 2, 1), Some("850.10.2.3.5.1.5.1.N"))
 }
 
 fn tripp_lite_lx() -> Unit {
-    let (status, control) = ("850.1.1.3.2.3.3.1.1.4.1.N", "850.1.1.3.2.3.3.1.1.6.1.N");
+    let status = "850.1.1.3.2.3.3.1.1.4.1.N";
+    let control = "850.1.1.3.2.3.3.1.1.6.1.N";
     table("850.1.1.1", 1..=24, (status, 2, 1), (control, 2, 1), Some("850.1.1.3.2.3.3.1.1.2.1.N"))
 }
 

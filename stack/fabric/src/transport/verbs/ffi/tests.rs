@@ -86,7 +86,8 @@ fn expected() -> Expected {
 fn the_layout_is_that_of_the_c_header() {
     let expected = expected();
     let folder = tempfile::tempdir().unwrap();
-    let (source, program) = (folder.path().join("layout.c"), folder.path().join("layout"));
+    let source = folder.path().join("layout.c");
+    let program = folder.path().join("layout");
     let mut code = String::from(
         "#include <infiniband/verbs.h>\n#include <stddef.h>\n#include <stdio.h>\nint main(void) {\n",
     );

@@ -15,7 +15,8 @@ impl Verbs {
     pub(super) fn start_connection(&mut self, place: usize) -> Result<(), Error> {
         // It was opened for more nodes than there are.
         let Some(End { relink: Some(relink), .. }) = self.parts.ends.get(place) else { return Ok(()) };
-        let (own, to) = (relink.own(), relink.to());
+        let own = relink.own();
+        let to = relink.to();
         self.prepare(place)?;
         to.map_or(Ok(()), |to| self.connect(place, own, to))
     }
@@ -95,7 +96,9 @@ impl Verbs {
         let Some(End { relink: Some(relink), .. }) = self.parts.ends.get_mut(place) else { return Ok(()) };
         let was_up = relink.is_up();
         let to = hear(relink);
-        let (own, is_up, is_broken) = (relink.own(), relink.is_up(), relink.wants_another());
+        let own = relink.own();
+        let is_up = relink.is_up();
+        let is_broken = relink.wants_another();
         self.revived += u64::from(is_up && !was_up);
         if is_broken {
             self.give_up(place)?;

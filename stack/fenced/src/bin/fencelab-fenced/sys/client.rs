@@ -23,7 +23,8 @@ pub(crate) struct Connection(Api, Pointer);
 
 impl Connection {
     pub(crate) fn open(name: &CStr) -> Result<Self> {
-        let (api, mut user) = (Api::load()?, u32::MAX);
+        let api = Api::load()?;
+        let mut user = u32::MAX;
         // SAFETY: the name is a C string.
         let pointer = unsafe { (api.qb_ipcc_connect)(name.as_ptr(), 4 * fencelab_fenced::frame::BUFFER) };
         ensure!(!pointer.is_null(), Error::last_os_error());

@@ -85,8 +85,11 @@ pub(crate) struct Group {
 impl Group {
     /// Joins a group. For Pacemaker, the NUL is a part of the name.
     pub(crate) fn join(name: &CStr) -> Result<Self> {
-        let (api, bytes, mut handle, mut node, mut descriptor) =
-            (Api::load()?, name.to_bytes_with_nul(), 0, 0, 0);
+        let api = Api::load()?;
+        let bytes = name.to_bytes_with_nul();
+        let mut handle = 0;
+        let mut node = 0;
+        let mut descriptor = 0;
         let mut name = Name(bytes.len() as u32, [0; 128]);
         name.1[..bytes.len()].copy_from_slice(bytes);
         // SAFETY: all pointers are to our own values, and libcpg copies what it keeps.
