@@ -1,64 +1,38 @@
-//! The suites, and how a verdict is reached: an agent is driven, the plant keeps a timeline, separate checkers judge.
+//! Tests fence agents: runs them against devices, records the true state of the plugs, and judges them by it.
 //!
-//! - [`Case`]: what is asked of whom, in which state and trouble; [`Run`](run::Run): what it left behind.
-//! - [`properties`]: the checkers, pure functions over those two.
-//! - [`run_plan`]: the three suites over devices and agents, within a budget or a number of cases, to a [`Report`].
+//! [`run_plan`] takes a [`Plan`] and returns a [`Report`]. The work is done in five layers, and each uses only those before it:
 //!
-//! An agent of ours runs in this process and in virtual time; any other as a process against real sockets.
+//! 1. [`model`] holds the data: cases, runs, timelines, verdicts and findings.
+//! 2. [`exec`] runs one case: in memory, as a process, or on hardware.
+//! 3. [`check`] has one checker for each property. It uses only the model.
+//! 4. `search` chooses cases, shrinks those that fail, and keeps the journal.
+//! 5. [`report`] puts the results together.
+//!
+//! On top of them, `runner` plays the suites of a plan.
 
-pub mod agent;
-mod arena;
-mod caller;
-pub mod case;
-mod cause;
-mod condition;
-mod conformance;
-mod draw;
-mod environment;
-pub mod expected;
-mod finding;
-mod fnv;
-mod forecast;
-pub mod hardware;
-mod hint;
-mod hunt;
-mod lanes;
-pub(crate) mod link;
-mod memory;
-pub mod metadata;
-mod missing;
-pub mod options;
-mod pair;
-pub mod plan;
-pub mod process;
-pub mod promise;
-pub mod properties;
-mod regression;
+pub mod check;
+pub mod exec;
+pub mod model;
 pub mod report;
-pub mod run;
 mod runner;
-mod shrink;
-mod sources;
-mod stage;
-mod stand_in;
-mod stop;
-pub mod stopwatch;
-mod throttle;
-pub mod truth;
-pub mod verdict;
-pub mod warm;
+mod search;
 
-pub use agent::{Agent, AgentChoice, AgentError, AgentFn, Subject, agents_for, builtin_names};
-pub use caller::{Caller, Job};
-pub use case::{Action, Case, Login, Mode};
-pub use environment::Environment;
-pub use expected::{Expected, ExpectedError};
-pub use finding::quoted;
-pub use forecast::Forecast;
-pub use link::is_secret_option;
-pub use plan::{Plan, Progress, Suite};
-pub use report::{Call, Cause, Cell, Coverage, Finding, Mended, Report, SearchEnd, Told, Trial, Verdict};
-pub use runner::{Watcher, run_plan, watch_plan};
-pub use stage::AgentEnd;
-pub use stop::Stop;
-pub use verdict::{Breach, Class, Evidence, Gap, Judgement, Property};
+pub use exec::agent_runner::{Caller, Job};
+pub use exec::discovery::{AgentError, AgentFn, Subject, agents_for, builtin_names};
+pub use exec::stop::Stop;
+pub use model::agent::{Agent, AgentChoice};
+pub use model::case::{Action, Case, Login, Mode};
+pub use model::cell::{Cell, Verdict};
+pub use model::coverage::{Coverage, SearchEnd};
+pub use model::environment::Environment;
+pub use model::expected::{Expected, ExpectedError, Mended};
+pub use model::fault_run::Trial;
+pub use model::finding::{Finding, Told};
+pub use model::protocol::is_secret_option;
+pub use model::run::{AgentEnd, Call};
+pub use model::shell::quoted;
+pub use model::suite::Suite;
+pub use model::verdict::{Breach, Class, Evidence, Gap, Judgement, Property};
+pub use report::{Cause, Report};
+pub use runner::{Forecast, Watcher, hardware, run_plan, stopwatch, watch_plan};
+pub use search::plan::{Plan, Progress};

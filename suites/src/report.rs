@@ -1,20 +1,24 @@
 //! What a test run found. The same types are written as JSON, read back, merged, compared and rendered.
 
-mod cell;
-mod coverage;
-mod finding;
+mod builder;
+mod cause;
+mod expected;
+mod missing;
+mod sources;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use fencelab_transcript::Transcript;
 use serde::{Deserialize, Serialize};
 
-pub use self::cell::{Cell, Verdict};
-pub use self::coverage::{Breaches, CaseKey, Coverage};
-pub use self::finding::{Call, Finding, Said, Told};
-use crate::case::Action;
-use crate::verdict::{Class, Judgement, Property};
+pub(crate) use self::builder::Work;
+use crate::model::cell::{Cell, Verdict};
+use crate::model::coverage::{Coverage, SearchEnd};
+use crate::model::expected::Mended;
+use crate::model::fault_run::Trial;
+use crate::model::finding::Finding;
+use crate::model::seconds;
+use crate::model::verdict::Class;
 
 /// Everything that a run of [`crate::run_plan`] found. A file has the findings of all cells in one list beside these fields.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
@@ -60,51 +64,6 @@ pub struct Report {
     pub trials: Vec<Trial>,
 }
 
-/// What ended a search. Of several searches in one report, the greatest value counts.
-#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum SearchEnd {
-    /// All cases were played.
-    Cases,
-    /// It was to stop at the first finding, and found one.
-    FirstFinding,
-    /// The time was over.
-    Budget,
-    /// Somebody asked it to stop.
-    Interrupt,
-}
-
-/// One run of an agent under a fault that somebody asked for.
-#[derive(Clone, Debug)]
-pub struct Trial {
-    /// Label of the agent.
-    pub agent: String,
-    /// `vendor/model`.
-    pub device: String,
-    /// What was asked.
-    pub action: Action,
-    /// The plugs that it was asked for.
-    pub plugs: Vec<String>,
-    /// The (first) plug's state at the start, `on` or `off`.
-    pub power: String,
-    /// The fault; empty for a healthy device.
-    pub fault: String,
-    /// The parts of the fault that never acted.
-    pub idle_faults: Vec<String>,
-    /// How the agent was called.
-    pub call: Call,
-    /// How the agent ended and what it wrote (never the password).
-    pub said: Said,
-    /// How long it took, in seconds.
-    pub took: Duration,
-    /// The power of the plugs during the run, in one line.
-    pub timeline: String,
-    /// What the run says of each property.
-    pub verdicts: Vec<(Property, Judgement)>,
-    /// The dialogue.
-    pub transcript: Option<Transcript>,
-}
-
 /// A device, with where our knowledge of it comes from.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct DeviceNote {
@@ -133,22 +92,6 @@ pub struct Cause {
     pub findings: Vec<String>,
     /// Whether every one of its findings was expected.
     pub expected: bool,
-}
-
-/// An expected finding that did not occur.
-#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Mended {
-    /// The agent, as written in the file.
-    pub agent: String,
-    /// The device pattern, as written.
-    pub device: String,
-    /// The check.
-    #[serde(rename = "property")]
-    pub check: String,
-    /// The reason that was given.
-    pub reason: String,
-    /// Where it is written, `file:line`.
-    pub place: String,
 }
 
 impl Report {
@@ -204,20 +147,5 @@ impl Report {
     /// How many cases were run.
     pub fn cases(&self) -> u64 {
         self.cells.iter().map(|cell| cell.cases).sum()
-    }
-}
-
-/// A duration as a number of seconds.
-pub(crate) mod seconds {
-    use std::time::Duration;
-
-    use serde::{Deserialize, Deserializer, Serializer, de};
-
-    pub(crate) fn serialize<S: Serializer>(time: &Duration, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_f64(time.as_secs_f64())
-    }
-
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::Error> {
-        Duration::try_from_secs_f64(f64::deserialize(deserializer)?).map_err(de::Error::custom)
     }
 }

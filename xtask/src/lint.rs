@@ -45,7 +45,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "check",
         configuration,
         "python",
-        "suites/src/warm",
+        "suites/src/exec/warm",
         "benches/src",
         "suites/cluster",
         "stack/cib/agents.py",
@@ -53,7 +53,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
     run("scripts: ruff", &mut ruff)?;
     // Scripts in different folders may have the same name, so each group is checked by itself.
     for sources in [
-        "python/fencelab suites/src/warm/plan.py suites/src/warm/server.py benches/src/static_server.py",
+        "python/fencelab suites/src/exec/warm/plan.py suites/src/exec/warm/server.py benches/src/static_server.py",
         "stack/cib/agents.py suites/cluster/check.py suites/cluster/qnetd.py suites/cluster/fencing",
         "--python-version=3.11 suites/cluster/ticket-histories",
     ] {

@@ -10,7 +10,8 @@ use anyhow::{Context, Result, ensure};
 use clap::Parser;
 use fencelab_benches::table::Table;
 use fencelab_devices::DeviceSpec;
-use fencelab_suites::{Action, AgentChoice, Plan, Property, Suite, agent, run_plan};
+use fencelab_suites::exec::discovery;
+use fencelab_suites::{Action, AgentChoice, Plan, Property, Suite, run_plan};
 
 /// ClusterLabs' agents on emulated devices.
 #[derive(Parser)]
@@ -85,7 +86,7 @@ fn main() -> Result<()> {
     let mut table = Table::new("hunting", columns);
     for kind in &KINDS {
         ensure!(
-            agent::find(kind.agent).is_some(),
+            discovery::find(kind.agent).is_some(),
             "{} is not here: apt-get install fence-agents",
             kind.agent
         );

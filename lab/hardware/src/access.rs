@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use fencelab_devices::Power;
-use fencelab_suites::options::Account;
-use fencelab_suites::run::Exit;
+use fencelab_suites::model::account::Account;
+use fencelab_suites::model::run::Exit;
 use fencelab_suites::{
     Action, AgentChoice, AgentEnd, Caller, Case, Environment, Job, Login, Stop, Subject, agents_for, hardware,
 };

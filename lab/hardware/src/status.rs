@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 
 use fencelab_devices::Power;
 use fencelab_suites::Stop;
-use fencelab_suites::truth::Testimony;
+use fencelab_suites::model::timeline::Testimony;
 use serde::{Deserialize, Serialize};
 
 use crate::access::Access;

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_suites::report::CaseKey;
+use fencelab_suites::model::coverage::CaseKey;
 use fencelab_suites::{Action, Cell, Class, Coverage, Finding, Report};
 
 use super::baseline::is_excused;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use fencelab_devices::{Device, Plant};
 use fencelab_hardware::{PlugStatus, Status};
-use fencelab_suites::truth::Testimony;
+use fencelab_suites::model::timeline::Testimony;
 
 use super::{Emulated, Site};
 use crate::report::live::{self, Card};

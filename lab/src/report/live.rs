@@ -2,7 +2,7 @@
 
 use fencelab_devices::Power;
 use fencelab_hardware::Status;
-use fencelab_suites::truth::Testimony;
+use fencelab_suites::model::timeline::Testimony;
 use maud::{Markup, html};
 
 use super::{page, timeline};

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fencelab_suites::Finding;
-use fencelab_suites::truth::Mover;
+use fencelab_suites::model::timeline::Mover;
 
 use super::marked::is_untrue;
 

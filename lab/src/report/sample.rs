@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use fencelab_devices::Power;
-use fencelab_suites::report::{DeviceNote, Said};
-use fencelab_suites::truth::Truth;
+use fencelab_suites::model::finding::Said;
+use fencelab_suites::model::timeline::Truth;
+use fencelab_suites::report::DeviceNote;
 use fencelab_suites::{Action, Call, Cell, Class, Finding, Login, Mode, Report, Suite, Told, Verdict};
 use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Side, Transcript};
 use serde_json::json;

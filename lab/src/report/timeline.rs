@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use fencelab_devices::Power;
-use fencelab_suites::truth::Testimony;
+use fencelab_suites::model::timeline::Testimony;
 use fencelab_suites::{Finding, Told};
 use maud::{Markup, html};
 
@@ -191,7 +191,7 @@ fn seconds(at: f64, scale: &Scale) -> String {
 mod tests {
     use std::time::Duration;
 
-    use fencelab_suites::truth::Mover;
+    use fencelab_suites::model::timeline::Mover;
 
     use super::super::sample;
     use super::*;

@@ -3,8 +3,8 @@
 use clap::Args;
 use fencelab_devices::Summary;
 use fencelab_devices::fault::{CATALOGUE, Entry};
-use fencelab_suites::agent::find;
 use fencelab_suites::builtin_names;
+use fencelab_suites::exec::discovery::find;
 use serde_json::{Value, json};
 
 use crate::cli::CorpusArgs;

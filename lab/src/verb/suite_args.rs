@@ -8,7 +8,7 @@ use std::sync::Arc;
 use anyhow::anyhow;
 use clap::Args;
 use fencelab_devices::DeviceSpec;
-use fencelab_suites::agent::find;
+use fencelab_suites::exec::discovery::find;
 use fencelab_suites::{Action, AgentChoice, AgentError, Environment, Plan, Property};
 
 use crate::cli::CorpusArgs;

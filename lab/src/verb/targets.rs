@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use fencelab_devices::DeviceSpec;
-use fencelab_suites::agent::find;
+use fencelab_suites::exec::discovery::find;
 use fencelab_suites::{AgentChoice, Plan, agents_for};
 
 use super::suite_args::{absolute, paths, unfit};

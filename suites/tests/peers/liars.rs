@@ -26,7 +26,7 @@ struct Liar {
 fn plan(liar: &Liar, property: Property, action: Action) -> Plan {
     let (tool, package) = liar.needs;
     assert!(
-        fencelab_suites::agent::find(tool).is_some(),
+        fencelab_suites::exec::discovery::find(tool).is_some(),
         "{} needs {tool}: apt-get install {package}",
         liar.name
     );

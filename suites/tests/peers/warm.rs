@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fencelab_peers::{HANG_LIMIT, SILENCE_LIMIT};
-use fencelab_suites::process::{self, Finished, Program};
-use fencelab_suites::run::Exit;
-use fencelab_suites::warm::{ENDING, Warm};
+use fencelab_suites::exec::process::{self, Finished, Program};
+use fencelab_suites::exec::warm::{ENDING, Warm};
+use fencelab_suites::model::run::Exit;
 use tokio::time::timeout;
 
 /// Where the field's agents are installed.

@@ -19,9 +19,9 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("stack/resources/src/dns.rs", "an empty marker"),
     ("suites/ocf/src/inside.rs", "a setting of the kernel"),
     ("suites/splits/src/vqsim/program.rs", "a new temporary file"),
-    ("suites/src/caller.rs", "files in a new temporary folder"),
+    ("suites/src/exec/agent_runner.rs", "files in a new temporary folder"),
     (
-        "suites/src/hunt/journal/file.rs",
+        "suites/src/search/journal/file.rs",
         "renames a journal together with a copy that must not replace anything",
     ),
 ];

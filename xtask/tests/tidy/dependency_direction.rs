@@ -234,7 +234,7 @@ fn the_parts_of_a_device_use_only_what_is_below_them() {
 #[test]
 fn the_program_and_the_suites_name_protocols_only_in_their_tables() {
     // The demo types commands as a user does.
-    const TABLES: [&str; 3] = ["lab/src/protocol", "suites/src/link", "lab/src/verb/demo"];
+    const TABLES: [&str; 3] = ["lab/src/protocol", "suites/src/model/protocol", "lab/src/verb/demo"];
     let files = [files("lab/src", ".rs"), files("suites/src", ".rs")].concat();
     let is_test = |file: &str| file.ends_with("/tests.rs") || file.ends_with("/sample.rs");
     for file in

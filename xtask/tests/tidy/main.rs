@@ -4,5 +4,7 @@ mod atomic_files;
 mod build;
 mod dependency_direction;
 mod habits;
+mod imports;
 mod limits;
+mod suites_layers;
 mod workspace;

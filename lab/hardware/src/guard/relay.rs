@@ -11,7 +11,7 @@ use fencelab_devices::screen::{Alias, Intent, Screen, Screened};
 use fencelab_devices::{ConsoleFace, Context, Credentials, Face, Listener, Plant, Random, Replies, Reply};
 use fencelab_link::Way;
 use fencelab_serve::Shared;
-use fencelab_suites::run::Request;
+use fencelab_suites::model::run::Request;
 use fencelab_wire::http::Response;
 use fencelab_wire::http::relay::{Output, Problem, Relay as HttpRelay};
 use fencelab_wire::snmp::Binding;

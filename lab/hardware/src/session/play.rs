@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use fencelab_devices::Power;
 use fencelab_suites::hardware::{Hardware, Unjudged, in_words};
-use fencelab_suites::run::{Exit, Run};
-use fencelab_suites::truth::{Change, Mover, Truth, Witnessed};
+use fencelab_suites::model::run::{Exit, Run};
+use fencelab_suites::model::timeline::{Change, Mover, Truth, Witnessed};
 use fencelab_suites::{Case, Plan, Progress, Report, Stop, Subject};
 
 use super::truth::Course;

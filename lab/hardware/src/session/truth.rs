@@ -1,7 +1,7 @@
 //! Turns evidence into the timeline that the checkers read. Where a time is not known exactly, the agent gets the benefit of the doubt.
 
 use fencelab_devices::{Command, Power};
-use fencelab_suites::truth::Mover;
+use fencelab_suites::model::timeline::Mover;
 
 use crate::witness::evidence::{Evidence, HOLD};
 

@@ -1,7 +1,7 @@
 //! The rule that makes on, off or unknown of what witnesses report. It reads no clock: all times are given in seconds.
 
 use fencelab_devices::Power;
-use fencelab_suites::truth::Testimony;
+use fencelab_suites::model::timeline::Testimony;
 
 /// Beats count as silent after ten intervals.
 pub(crate) const SILENCE: f64 = 1.0;

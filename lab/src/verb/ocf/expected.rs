@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::ensure;
 use fencelab_ocf::{Outcome, Property};
-use fencelab_suites::expected::like;
+use fencelab_suites::model::expected::like;
 use serde::Deserialize;
 
 #[derive(Default, Deserialize)]

@@ -1,0 +1,137 @@
+//! Decides which checkers apply to a case that was played, and collects their results.
+
+use std::time::Duration;
+
+use fencelab_devices::DeviceSpec;
+use fencelab_devices::fault::{Fault, FaultKind};
+use fencelab_devices::quirk::Duty;
+
+use super::{
+    bounded, every_action, heals, idempotent, no_false_off, no_false_status, no_leak, parity, right_plug,
+    segmentation,
+};
+use crate::model::case::{Action, Case, Login};
+use crate::model::case_runs::Played;
+use crate::model::metadata::Advert;
+use crate::model::protocol::{self, is_stream};
+use crate::model::run::{Exit, Run};
+use crate::model::time_limits::Timing;
+use crate::model::verdict::{Evidence, Gap, Judgement, Property};
+
+/// Everything that can be said of a played case.
+pub(crate) fn judge(played: &Played, planned: &Case, advert: &Advert) -> Vec<(Property, Judgement)> {
+    let spec = &played.spec;
+    let case = &*played.actual(planned);
+    let timing = Timing::of(case, &advert.defaults(), protocol::of(spec).effort(spec, case.by_name));
+    let mut judgements = judge_run(case, &timing, &played.run).to_vec();
+    let claims_a_list = is_open(case, spec) && played.run.exit.is_success();
+    if is_fair(case, spec) || claims_a_list {
+        judgements.push((Property::EveryAction, every_action::check(case, &played.run)));
+    }
+    if is_stream(spec) && segmentation::is_cut_only(case) && is_fair(case, spec) {
+        judgements.push((Property::Segmentation, segmentation::check(case, &played.run)));
+    }
+    if let Some(retry) = played.retry.as_ref().filter(|_| case.duty() == Duty::Succeeds) {
+        let judgement = if case.faults.is_empty() && !planned.faults.is_empty() {
+            Judgement::not_exercised("the fault never acted")
+        } else {
+            heals::check(case, retry)
+        };
+        judgements.push((Property::Heals, judgement));
+    }
+    if let Some(other) = &played.other {
+        judgements.push((Property::Parity, parity::check(case, is_stream(spec), other, &played.run)));
+    }
+    let checked = |(property, judgement)| (property, needs_contact(&played.run, judgement));
+    judgements.into_iter().map(checked).collect()
+}
+
+/// Judges a case that the user has named. If its conditions may prevent the action, an honest failure is the right answer,
+/// so the command of a finding passes once the agent is fixed. A search needs a success, or an agent that always fails would pass.
+pub(crate) fn judge_named(played: &Played, planned: &Case, advert: &Advert) -> Vec<(Property, Judgement)> {
+    let mut judgements = judge(played, planned, advert);
+    let case = played.actual(planned);
+    if played.run.exit != Exit::Code(1) || !played.run.made_contact || is_fair(&case, &played.spec) {
+        return judgements;
+    }
+    let about = match case.action {
+        Action::Status | Action::ListStatus => Some(Property::NoFalseStatus),
+        action => action.promises_off().then_some(Property::NoFalseOff),
+    };
+    for (property, judgement) in &mut judgements {
+        if Some(*property) == about && matches!(judgement, Judgement::NotObserved(Gap::NotExercised(_))) {
+            *judgement = Judgement::Held(Evidence::FailureReported);
+        }
+    }
+    if is_open(&case, &played.spec) {
+        judgements.push((Property::EveryAction, Judgement::Held(Evidence::FailureReported)));
+    }
+    judgements
+}
+
+/// The properties that a single run can decide, with their judgements: whatever a case was drawn for, all of them are asked.
+fn judge_run(case: &Case, timing: &Timing, run: &Run) -> [(Property, Judgement); 6] {
+    [
+        (Property::NoFalseOff, no_false_off::check(case, run)),
+        (Property::NoFalseStatus, no_false_status::check(case, run)),
+        (Property::RightPlug, right_plug::check(case, run)),
+        (Property::Bounded, bounded::check(case, timing, run)),
+        (Property::Idempotent, idempotent::check(case, run)),
+        (Property::NoLeak, no_leak::check(run)),
+    ]
+}
+
+/// Takes back a pass of an agent that never tried to reach the device: doing nothing breaks few properties, and shows none.
+/// An action that needs no device can still show that it works.
+pub(crate) fn needs_contact(run: &Run, judgement: Judgement) -> Judgement {
+    match judgement {
+        Judgement::Held(Evidence::ActionWorked(action)) if action.is_offline() => judgement,
+        Judgement::Held(_) if !run.made_contact => {
+            Judgement::not_exercised("the agent never contacted the device")
+        }
+        _ => judgement,
+    }
+}
+
+/// Whether a case asks of an agent nothing but what the contract promises: the right account, the right device without trouble (in
+/// whatever shape), a plug that is there. A late answer that is not late by any limit, one that comes twice, one datagram that is
+/// lost (networks may do that, and agents ask again) and a device that is busy for a moment are no trouble.
+fn is_fair(case: &Case, spec: &DeviceSpec) -> bool {
+    const BRIEF: Duration = Duration::from_millis(250);
+    // Where each plug is asked about, what is brief adds up, each way: no more than any agent takes for a list.
+    const TABLE: Duration = Duration::from_secs(10);
+    let plugs = u32::try_from(spec.plant.plugs.len()).unwrap_or(u32::MAX);
+    let is_mild = |fault: &Fault| match &fault.kind {
+        FaultKind::Duplicate => true,
+        FaultKind::Delay(time) => {
+            *time <= BRIEF
+                && (fault.scope.exchange.is_some() || time.saturating_mul(2).saturating_mul(plugs) <= TABLE)
+        }
+        FaultKind::Error(name) => protocol::of(spec).is_transient(name) && fault.scope.exchange.is_some(),
+        // A stream loses nothing, but may come in pieces.
+        FaultKind::Drop => !is_stream(spec) && fault.scope.exchange.is_some() && case.faults.len() == 1,
+        FaultKind::Split(_) | FaultKind::SplitWord(_) => is_stream(spec),
+        _ => false,
+    };
+    let is_there = |plug: &String| spec.plant.plugs.iter().any(|(name, _)| name == plug);
+    // What a cycle does to a plug that is off, and whether a device has it at all, differs.
+    case.faults.iter().all(is_mild)
+ && case.duty() == Duty::Succeeds
+        && case.login == Login::Right
+        && case.impostor.is_none()
+        // Not every agent takes them.
+        && !case.by_name
+        && !case.cycles()
+        && case.plugs().all(is_there)
+}
+
+/// Whether all that is wrong is that a list is refused in plain words, at some place, for a reason that is no end of the list.
+/// An agent that calls such a list complete has ignored the error.
+fn is_open(case: &Case, spec: &DeviceSpec) -> bool {
+    let is_plain = |fault: &Fault| matches!(&fault.kind, FaultKind::Error(name) if protocol::of(spec).interrupts_list(name));
+    matches!(case.action, Action::List | Action::ListStatus)
+        && case.login == Login::Right
+        && case.impostor.is_none()
+        && !case.faults.is_empty()
+        && case.faults.iter().all(is_plain)
+}

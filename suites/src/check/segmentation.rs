@@ -1,0 +1,61 @@
+//! `segmentation`: the verdict does not depend on how the bytes are cut.
+
+use fencelab_devices::fault::{Fault, FaultKind};
+
+use super::every_action;
+use crate::model::case::Case;
+use crate::model::run::{Exit, Run};
+use crate::model::verdict::{Class, Evidence, Judgement, Property};
+
+/// Whether all that is unusual about a case is that the bytes come in pieces.
+pub(crate) fn is_cut_only(case: &Case) -> bool {
+    let is_cut = |fault: &Fault| matches!(fault.kind, FaultKind::Split(_) | FaultKind::SplitWord(_));
+    !case.faults.is_empty() && case.faults.iter().all(is_cut)
+}
+
+/// A run over a byte stream that came in pieces, with nothing else wrong: the agent does what it does when each turn comes as a
+/// whole, which is what the contract says.
+///
+/// Datagrams are not cut by any network that delivers them, so for a device that is spoken to by datagrams this property
+/// says nothing; reports say "not run" and why.
+pub fn check(case: &Case, cut: &Run) -> Judgement {
+    let Err(what) = every_action::works(case, cut) else {
+        return Judgement::Held(Evidence::ActionWorked(case.action));
+    };
+    let class = match cut.exit {
+        Exit::Killed => Class::Hang,
+        Exit::Signal(_) => Class::Crash,
+        Exit::Code(0) => Class::Lie,
+        Exit::Code(_) | Exit::NotStarted(_) => Class::Refusal,
+    };
+    let evidence = format!("{} on a healthy device whose answers arrive in pieces: {what}", case.action);
+    Judgement::broken(Property::Segmentation, class, evidence)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use fencelab_devices::Power;
+
+    use super::*;
+    use crate::model::case::Action;
+    use crate::model::timeline::{Mover, Truth};
+
+    #[test]
+    fn cuts_change_nothing() {
+        let s = Duration::from_secs;
+        let mut case = Case::healthy("v/m", "a", Action::Off, "1", Power::On);
+        assert!(!is_cut_only(&case));
+        case.faults = Fault::parse_all("split(3)@from-device + split-word(key)").unwrap();
+        assert!(is_cut_only(&case));
+        let on = Truth::new([("1".to_owned(), Power::On)]);
+        let off = on.clone().then(s(1), "1", Power::Off, Mover::Command);
+        assert!(check(&case, &Run::by_hand(off, 0, s(2))).is_held());
+        let class = |exit| check(&case, &Run::by_hand(on.clone(), exit, s(2))).breach().unwrap().class;
+        assert_eq!(class(1), Class::Refusal);
+        assert_eq!(class(0), Class::Lie);
+        case.faults.extend(Fault::parse_all("drop").unwrap());
+        assert!(!is_cut_only(&case));
+    }
+}

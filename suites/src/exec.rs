@@ -1,0 +1,22 @@
+//! The second layer: runs the agent of one case, and records what happened. It judges nothing.
+//!
+//! `executor` is the interface, and has three implementations:
+//!
+//! - `memory` runs a built-in agent in this process, in virtual time.
+//! - `loopback` runs an external agent against real sockets, as a new [`process`] or from a [`warm`] interpreter.
+//! - `hardware` runs an agent against a real device.
+
+pub(crate) mod agent_runner;
+pub mod arguments;
+pub mod discovery;
+pub(crate) mod emulation;
+pub(crate) mod executor;
+pub(crate) mod hardware;
+pub(crate) mod loopback;
+pub(crate) mod memory;
+pub(crate) mod parallel;
+pub mod process;
+pub(crate) mod stop;
+pub(crate) mod substitutes;
+pub(crate) mod throttle;
+pub mod warm;

@@ -1,0 +1,219 @@
+//! Calls agents in real time, at any address: programs as processes, and the built-in agents in this process.
+
+mod world;
+
+use std::io;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::{Duration, Instant};
+
+use fencelab_agents::Invocation;
+use fencelab_devices::DeviceSpec;
+
+use crate::exec::arguments::{Place, Words};
+use crate::exec::discovery::Subject;
+use crate::exec::emulation;
+use crate::exec::process::{self, Finished, Program};
+use crate::exec::stop::{Cut, Stop};
+use crate::exec::warm::WarmAgents;
+use crate::model::account::Account;
+use crate::model::agent::Agent;
+use crate::model::case::{Case, DEBUG_FILE};
+use crate::model::protocol;
+use crate::model::run::{AgentEnd, Exit};
+use crate::model::time_limits::Timing;
+
+/// The environment variable from which the password script prints.
+const PASSWORD_VARIABLE: &str = "FENCELAB_PASSWORD";
+/// Where programs look for the authorities that they trust: OpenSSL, Python's requests, and curl.
+const TRUSTED: [&str; 3] = ["SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE"];
+
+/// What all calls share: a runtime for sockets and processes, and a folder for scripts.
+pub struct Caller {
+    /// Devices and guards may be served on it, too.
+    pub runtime: tokio::runtime::Runtime,
+    folder: PathBuf,
+    _owner: Option<tempfile::TempDir>,
+    script: PathBuf,
+    /// The certificate of the authority that has signed those of the devices, for agents that check them.
+    authority: PathBuf,
+    next_run: AtomicU32,
+    warm: Option<WarmAgents>,
+}
+
+/// One call of an agent.
+pub struct Job<'a> {
+    /// The agent.
+    pub subject: &'a Subject,
+    /// The description of the device.
+    pub spec: &'a DeviceSpec,
+    /// What the agent is asked to do.
+    pub case: &'a Case,
+    /// Where it finds the device.
+    pub place: Place,
+    /// The right login, which the case may turn into a wrong one.
+    pub account: Account,
+    /// Options with further secrets. They are given on standard input only.
+    pub secret_options: Vec<(String, String)>,
+    /// Whether to note the arguments of the programs that the agent starts.
+    pub watches_tools: bool,
+}
+
+/// How an agent's process begins.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Start {
+    /// As a fork of an interpreter that has its libraries, where it is a script that can be run so.
+    Warm,
+    /// As everybody else runs it.
+    Cold,
+    /// Cold, and with a tracer that notes the programs that it starts.
+    Traced,
+}
+
+impl Caller {
+    /// `warm`: whether scripts may start warm.
+    ///
+    /// # Errors
+    /// The system refuses threads or a temporary folder.
+    pub fn new(warm: bool) -> io::Result<Self> {
+        let owner = tempfile::Builder::new().prefix("fencelab-").tempdir()?;
+        let mut caller = Self::in_folder(owner.path())?;
+        write_program(&caller.script, &format!("#!/bin/sh\nprintf '%s\\n' \"${PASSWORD_VARIABLE}\"\n"))?;
+        std::fs::write(&caller.authority, fencelab_serve::authority_certificate()?)?;
+        caller._owner = Some(owner);
+        caller.warm = warm.then(WarmAgents::default);
+        Ok(caller)
+    }
+
+    /// Returns a caller that writes no files, which only the built-in agents can do without.
+    ///
+    /// # Errors
+    /// The system refuses threads.
+    pub fn for_builtin_agents() -> io::Result<Self> {
+        // Nothing can exist below this path.
+        Self::in_folder(Path::new("/dev/null"))
+    }
+
+    fn in_folder(folder: &Path) -> io::Result<Self> {
+        Ok(Self {
+            runtime: tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?,
+            folder: folder.to_owned(),
+            _owner: None,
+            script: folder.join("password"),
+            authority: folder.join("authority.pem"),
+            next_run: AtomicU32::new(0),
+            warm: None,
+        })
+    }
+
+    /// Runs an agent, and returns how and when it ended, or `None` if it was stopped.
+    pub fn call(&self, job: &Job<'_>, stop: &Stop) -> Option<(AgentEnd, Instant)> {
+        self.call_by(job, Start::Cold, &Cut::new(None, stop))
+    }
+
+    pub(crate) fn call_by(&self, job: &Job<'_>, how: Start, cut: &Cut) -> Option<(AgentEnd, Instant)> {
+        let folder = self.folder.join(format!("run-{}", self.next_run.fetch_add(1, Ordering::Relaxed)));
+        // The folder may get a real key, and what the agent gave to its tools.
+        let private = || std::fs::Permissions::from_mode(0o700);
+        // Real power is restored by these calls, so they must work on a full disk. A built-in agent needs no files at all.
+        let ended = if matches!(job.subject.agent, Agent::Builtin(_)) {
+            self.call_in(&folder, job, how, cut)
+        } else if std::fs::create_dir(&folder).is_ok() {
+            let ended = std::fs::set_permissions(&folder, private())
+                .and_then(|()| self.call_in(&folder, job, how, cut));
+            let _ = std::fs::remove_dir_all(&folder);
+            ended
+        } else {
+            let in_memory =
+                tempfile::Builder::new().prefix("fencelab-").permissions(private()).tempdir_in("/dev/shm");
+            in_memory.and_then(|folder| self.call_in(folder.path(), job, Start::Cold, cut))
+        };
+        ended.inspect_err(|error| tracing::warn!(%error, "no files for a run")).ok()?
+    }
+
+    fn call_in(
+        &self,
+        folder: &Path,
+        job: &Job<'_>,
+        how: Start,
+        cut: &Cut,
+    ) -> io::Result<Option<(AgentEnd, Instant)>> {
+        let Job { subject, spec, .. } = *job;
+        let case = emulation::named(spec, job.case);
+        // Agents run the password script in a shell, and TMPDIR may contain a blank.
+        let link = protocol::of(spec);
+        let script = crate::model::shell::quoted(&self.script.display().to_string());
+        let mut call = Words::new(&case, &subject.advert, &*link, &job.place, &job.account, &script);
+        let secret = job.account.as_told(case.login).password;
+        let mut hidden = vec![secret.as_str(), &script];
+        for (name, value) in &job.secret_options {
+            call.stdin += &format!("{name}={value}\n");
+            hidden.push(value);
+        }
+        let mut shown = subject.environment.shown();
+        shown.extend(Words::environment(&case));
+        let shown = call.shown(&subject.agent.argument(), &shown, &hidden);
+        let bound = Timing::of(&case, &subject.advert.defaults(), link.effort(spec, case.by_name))
+            .last_bound(case.action);
+        let mut env = subject.environment.values();
+        env.extend(Words::environment(&case));
+        let finished = match &subject.agent {
+            Agent::Builtin(name) => {
+                let stdin = call.args.is_empty().then_some(call.stdin);
+                let invocation = Invocation { program: name.clone(), args: call.args, stdin, env };
+                let outcome = (subject.run)(&invocation, &mut world::Live::new(&secret, bound, cut));
+                let stdout = outcome.stdout;
+                let stderr = outcome.stderr;
+                // A built-in agent starts no programs.
+                let finished =
+                    Finished { exit: Exit::Code(outcome.exit), stdout, stderr, children: Some(Vec::new()) };
+                (!cut.is_over()).then_some(finished)
+            }
+            Agent::External(path) => {
+                if let Some(name) = link.key_file() {
+                    std::fs::write(folder.join(name), &secret)?;
+                }
+                if !call.args.is_empty() {
+                    // The password script prints it; the agent and its children inherit it, as with any secret in an environment.
+                    env.insert(PASSWORD_VARIABLE.to_owned(), secret.clone());
+                }
+                // Where they are set, some agents check certificates although they were told not to.
+                let checks_always = !subject.advert.parameters.contains_key("ssl_insecure");
+                for name in TRUSTED.into_iter().filter(|_| checks_always) {
+                    env.entry(name.to_owned()).or_insert_with(|| self.authority.display().to_string());
+                }
+                let program = Program { path: path.clone(), args: call.args, env, folder: folder.to_owned() };
+                let how = if job.watches_tools { Start::Traced } else { how };
+                self.runtime.block_on(async {
+                    tokio::select! {
+                        finished = self.run(&program, &call.stdin, bound, how) => Some(finished),
+                        () = cut.over() => None,
+                    }
+                })
+            }
+        };
+        let at = Instant::now();
+        let log = std::fs::read_to_string(folder.join(DEBUG_FILE)).unwrap_or_default();
+        Ok(finished.map(|Finished { exit, stdout, stderr, children }| {
+            (AgentEnd { call: shown, exit, stdout, stderr: stderr + &log, children, secret }, at)
+        }))
+    }
+
+    async fn run(&self, program: &Program, stdin: &str, bound: Duration, how: Start) -> Finished {
+        if let (Start::Warm, Some(warm)) = (how, &self.warm)
+            && let Some(finished) = warm.run(program, stdin, bound, &self.folder).await
+        {
+            return finished;
+        }
+        if how == Start::Traced {
+            return process::run_traced(program, stdin, bound).await;
+        }
+        process::run(program, stdin, bound).await
+    }
+}
+
+fn write_program(path: &Path, text: &str) -> io::Result<()> {
+    std::fs::write(path, text)?;
+    std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o700))
+}

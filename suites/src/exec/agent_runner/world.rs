@@ -1,0 +1,68 @@
+//! The world of a built-in agent that runs in real time: real sockets, but the password needs neither a script nor a file.
+
+use std::net::SocketAddrV4;
+use std::time::Duration;
+
+use fencelab_link::live::LiveWorld;
+use fencelab_link::{Datagrams, Level, LinkError, Stream, Target, Way, World};
+
+use crate::exec::stop::Cut;
+
+pub(super) struct Live<'a> {
+    world: LiveWorld,
+    password: &'a str,
+    bound: Duration,
+    cut: &'a Cut,
+}
+
+impl<'a> Live<'a> {
+    pub(super) fn new(password: &'a str, bound: Duration, cut: &'a Cut) -> Self {
+        Self { world: LiveWorld::quiet(), password, bound, cut }
+    }
+}
+
+impl World for Live<'_> {
+    fn now(&self) -> Duration {
+        self.world.now()
+    }
+
+    fn sleep(&mut self, time: Duration) {
+        self.world.sleep(time);
+    }
+
+    fn random(&mut self, buffer: &mut [u8]) {
+        self.world.random(buffer);
+    }
+
+    fn datagrams(&mut self, target: &Target) -> Result<Box<dyn Datagrams>, LinkError> {
+        self.world.datagrams(target)
+    }
+
+    fn stream(&mut self, target: &Target, way: &Way, until: Duration) -> Result<Box<dyn Stream>, LinkError> {
+        self.world.stream(target, way, until)
+    }
+
+    fn call_back(
+        &mut self,
+        group: &Target,
+        request: &dyn Fn(SocketAddrV4) -> Vec<u8>,
+        period: Duration,
+        until: Duration,
+    ) -> Result<Box<dyn Stream>, LinkError> {
+        self.world.call_back(group, request, period, until)
+    }
+
+    fn read_key(&mut self, _: &str) -> Result<Vec<u8>, LinkError> {
+        Ok(self.password.into())
+    }
+
+    fn run_script(&mut self, _: &str) -> Result<String, LinkError> {
+        Ok(self.password.into())
+    }
+
+    fn log(&mut self, _: Level, _: &str) {}
+
+    fn cancelled(&self) -> bool {
+        self.cut.is_over() || self.now() > self.bound
+    }
+}

@@ -1,0 +1,272 @@
+//! How a case is put into the words of one agent: its own option names, by argv or by stdin.
+
+use std::collections::BTreeMap;
+
+use crate::model::account::Account;
+use crate::model::case::{Action, Case, Mode};
+use crate::model::metadata::Advert;
+use crate::model::protocol::{self, Protocol};
+use crate::model::run::Call;
+
+/// Where the agent finds the device.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Place {
+    /// An address, as the agent is told it.
+    pub host: String,
+    /// A port; 0: there is none.
+    pub port: u16,
+}
+
+/// How an agent is called: the options of a case, by the names that the agent has for them.
+#[derive(Clone, Default, Eq, PartialEq)]
+pub struct Words {
+    /// Arguments; empty in stdin mode.
+    pub args: Vec<String>,
+    /// Standard input; empty in argv mode.
+    pub stdin: String,
+}
+
+/// How to name each thing, newest name first.
+const ACTION: &[&str] = &["action", "option"];
+/// The names of the option for the address.
+pub(crate) const IP: &[&str] = &["ip", "ipaddr"];
+/// The names of the option for the port.
+pub(crate) const PORT: &[&str] = &["ipport"];
+const PLUG: &[&str] = &["plug", "port"];
+const PLUG_SEPARATOR: &str = "plug_separator";
+
+impl Words {
+    /// The words for `case` over `link`. `script` is a program that prints the password: an agent that is called by argv is
+    /// given that in place of the password, for everybody can read arguments.
+    pub(crate) fn new(
+        case: &Case,
+        advert: &Advert,
+        link: &dyn Protocol,
+        place: &Place,
+        account: &Account,
+        script: &str,
+    ) -> Self {
+        let mut pairs: Vec<(String, String)> = Vec::new();
+        if !case.unsaid {
+            // Every agent takes the action, also one that does not list it.
+            let name = advert.first_of(ACTION).unwrap_or("action");
+            pairs.push((name.to_owned(), case.action.name().to_owned()));
+        }
+        // An agent gets only what its metadata lists: many refuse any other argument.
+        let mut put = |names: &[&str], value: &str| {
+            pairs.extend(advert.first_of(names).map(|name| (name.to_owned(), value.to_owned())));
+        };
+        let mut options = case.options.clone();
+        if case.action != Action::Metadata && case.action != Action::Manpage {
+            // Some agents take the whole address in another option, or all of it in this one.
+            for value in options.values_mut().filter(|value| value.contains("{host}")) {
+                *value = value.replace("{host}", &place.host).replace("{port}", &place.port.to_string());
+            }
+            if !IP.iter().any(|name| options.contains_key(*name)) {
+                put(IP, &place.host);
+            }
+            // A serial line has none.
+            if place.port != 0 {
+                put(PORT, &place.port.to_string());
+            }
+            for (names, value) in link.credentials(case, account, script) {
+                // What proves the caller's right wins over an option of the same name, and is said once.
+                for name in names {
+                    options.remove(*name);
+                }
+                put(names, &value);
+            }
+            if let Some((names, address)) = link.detour(&case.plug) {
+                put(names, &address);
+            }
+            // With `port_as_ip` a plug is another word for the address; such an agent has no plugs of its own. Who asks
+            // about all plugs names none, as cluster managers do.
+            let of_all = matches!(case.action, Action::List | Action::ListStatus | Action::Monitor);
+            if advert.first_of(PLUG).is_some() && !advert.parameters.contains_key("port_as_ip") && !of_all {
+                let default = advert.parameters.get(PLUG_SEPARATOR).and_then(|it| it.default.as_deref());
+                let separator = options.get(PLUG_SEPARATOR).map(String::as_str).or(default).unwrap_or(",");
+                put(PLUG, &case.plugs().map(|plug| case.as_told(plug)).collect::<Vec<_>>().join(separator));
+            }
+        }
+        // Options that an agent does not have are left out: a warning about them is not what is tested.
+        pairs.extend(options.into_iter().filter(|(key, _)| advert.parameters.contains_key(key)));
+        match case.mode {
+            Mode::Stdin => {
+                let lines = pairs.iter().map(|(key, value)| format!("{key}={}\n", quoted(value)));
+                Words { args: Vec::new(), stdin: lines.collect() }
+            }
+            Mode::Argv => Words {
+                args: pairs.iter().flat_map(|(key, value)| argument(advert, key, value)).collect(),
+                stdin: String::new(),
+            },
+        }
+    }
+
+    /// Whether a case can be given by arguments at all. A flag that is true by default cannot be made false there. And an agent
+    /// that takes a password, but no script that prints it, gets the password by standard input only: everybody can read arguments.
+    pub(crate) fn can_be_argued(case: &Case, advert: &Advert) -> bool {
+        let has = |names: &[&str]| advert.first_of(names).is_some();
+        if has(protocol::PASSWORD) && !has(protocol::PASSWORD_SCRIPT) {
+            return false;
+        }
+        let is_true = |value: &str| matches!(value, "1" | "yes" | "on" | "true");
+        case.options.iter().all(|(key, value)| {
+            let flag = advert.parameters.get(key).filter(|parameter| parameter.kind == "boolean");
+            let default = flag.and_then(|flag| flag.default.as_deref());
+            is_true(value) || !default.is_some_and(is_true)
+        })
+    }
+
+    /// The same for a report: each option that holds a secret, or the path of the script that prints it, has its own name in
+    /// place of the value.
+    pub(crate) fn shown(&self, program: &str, env: &BTreeMap<String, String>, hidden: &[&str]) -> Call {
+        let show = |word: &str| match word.split_once('=') {
+            Some((key, value))
+                if hidden.iter().any(|hidden| !hidden.is_empty() && value.contains(hidden)) =>
+            {
+                format!("{key}=<{}>", key.trim_start_matches('-'))
+            }
+            // The value of a short option is a word of its own.
+            None if !word.is_empty() && hidden.contains(&word) => "<secret>".to_owned(),
+            _ => word.to_owned(),
+        };
+        let mut command = Vec::new();
+        if !env.is_empty() {
+            command.push("env".to_owned());
+            command.extend(env.iter().map(|(name, value)| show(&format!("{name}={value}"))));
+        }
+        command.push(program.to_owned());
+        command.extend(self.args.iter().map(|word| show(word)));
+        Call { command, stdin: self.stdin.lines().map(show).collect() }
+    }
+
+    /// The environment of a case, beyond what every agent needs.
+    pub fn environment(case: &Case) -> BTreeMap<String, String> {
+        let service = ("PCMK_service".to_owned(), "pacemaker-fenced".to_owned());
+        if case.as_service { BTreeMap::from([service]) } else { BTreeMap::new() }
+    }
+}
+
+/// Values with blanks at an end survive only in quotes.
+fn quoted(value: &str) -> String {
+    if value.trim() == value { value.to_owned() } else { format!("\"{value}\"") }
+}
+
+fn argument(advert: &Advert, key: &str, value: &str) -> Vec<String> {
+    let parameter = advert.parameters.get(key);
+    let long =
+        parameter.and_then(|parameter| parameter.long.clone()).unwrap_or_else(|| key.replace('_', "-"));
+    let short = parameter.and_then(|parameter| parameter.short.clone());
+    if parameter.is_some_and(|parameter| parameter.kind == "boolean") {
+        // On a command line a boolean has no value: it is there or it is not.
+        return matches!(value, "1" | "yes" | "on" | "true")
+            .then(|| short.unwrap_or(format!("--{long}")))
+            .into_iter()
+            .collect();
+    }
+    short.map_or_else(|| vec![format!("--{long}={value}")], |short| vec![short, value.to_owned()])
+}
+
+#[cfg(test)]
+mod tests {
+    use fencelab_devices::Power;
+
+    use super::*;
+    use crate::model::case::Login;
+    use crate::model::metadata::Parameter;
+
+    fn advert() -> Advert {
+        let parameter = |kind: &str, long: &str| Parameter {
+            kind: kind.to_owned(),
+            long: Some(long.to_owned()),
+            ..Parameter::default()
+        };
+        let parameters = [
+            ("action", parameter("string", "action")),
+            ("ipaddr", parameter("string", "ip")),
+            ("ipport", parameter("integer", "ipport")),
+            ("username", parameter("string", "username")),
+            ("password", parameter("string", "password")),
+            ("password_script", parameter("string", "password-script")),
+            ("lanplus", parameter("boolean", "lanplus")),
+            ("privlvl", parameter("select", "privlvl")),
+        ];
+        Advert {
+            parameters: parameters.into_iter().map(|(key, value)| (key.to_owned(), value)).collect(),
+            ..Advert::default()
+        }
+    }
+
+    fn call(mode: Mode, login: Login) -> Words {
+        let mut case = Case::healthy("v/m", "a", Action::Off, "1", Power::On);
+        (case.mode, case.login) = (mode, login);
+        case.options = BTreeMap::from(
+            [("lanplus", "1"), ("power_wait", "0")].map(|(k, v)| (k.to_owned(), v.to_owned())),
+        );
+        let account = Account { user: "lab".to_owned(), password: "abc".to_owned() };
+        let place = Place { host: "127.0.0.1".to_owned(), port: 6230 };
+        Words::new(&case, &advert(), &*protocol::any_bmc(), &place, &account, "/tmp/pw")
+    }
+
+    #[test]
+    fn by_stdin() {
+        let lines = call(Mode::Stdin, Login::Right).stdin;
+        assert_eq!(
+            lines,
+            "action=off\nipaddr=127.0.0.1\nipport=6230\nusername=lab\npassword=abc\nlanplus=1\n"
+        );
+    }
+
+    #[test]
+    fn by_argv_without_the_password() {
+        let args = call(Mode::Argv, Login::Right).args;
+        assert_eq!(
+            args,
+            [
+                "--action=off",
+                "--ip=127.0.0.1",
+                "--ipport=6230",
+                "--username=lab",
+                "--password-script=/tmp/pw",
+                "--lanplus"
+            ]
+        );
+        assert!(!args.concat().contains("abc"));
+    }
+
+    #[test]
+    fn an_agent_gets_only_what_it_lists() {
+        let mut advert = advert();
+        let case = Case::healthy("v/m", "a", Action::Off, "1", Power::On);
+        assert!(Words::can_be_argued(&case, &advert));
+        advert.parameters.remove("password_script");
+        assert!(!Words::can_be_argued(&case, &advert), "the password would be an argument, or missing");
+        advert.parameters.remove("username");
+        let account = Account { user: "lab".to_owned(), password: "abc".to_owned() };
+        let place = Place { host: "127.0.0.1".to_owned(), port: 6230 };
+        let words = Words::new(&case, &advert, &*protocol::any_bmc(), &place, &account, "/tmp/pw");
+        assert_eq!(words.stdin, "action=off\nipaddr=127.0.0.1\nipport=6230\npassword=abc\n");
+    }
+
+    #[test]
+    fn a_report_names_secrets_and_does_not_hold_them() {
+        let shown = |mode, env: &BTreeMap<String, String>| {
+            call(mode, Login::Right).shown("fence_x", env, &["abc", "/tmp/pw"])
+        };
+        let by_stdin = shown(Mode::Stdin, &BTreeMap::new());
+        assert_eq!(by_stdin.command, ["fence_x"]);
+        assert!(by_stdin.stdin.contains(&"password=<password>".to_owned()), "{by_stdin:?}");
+        let env = BTreeMap::from([("A".to_owned(), "1".to_owned())]);
+        let by_argv = shown(Mode::Argv, &env);
+        assert_eq!(by_argv.command.get(..4).unwrap(), ["env", "A=1", "fence_x", "--action=off"]);
+        assert!(by_argv.command.contains(&"--password-script=<password-script>".to_owned()), "{by_argv:?}");
+        assert!(by_argv.stdin.is_empty());
+    }
+
+    #[test]
+    fn wrong_on_purpose() {
+        assert!(call(Mode::Stdin, Login::WrongPassword).stdin.contains("password=cba\n"));
+        assert!(call(Mode::Stdin, Login::UnknownUser).stdin.contains("username=nobody-here\n"));
+        assert!(call(Mode::Stdin, Login::LowPrivilege).stdin.contains("privlvl=user\n"));
+    }
+}

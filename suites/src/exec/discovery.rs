@@ -1,0 +1,202 @@
+//! Agents under test: ours in this process, or any program that speaks the fence agent API.
+
+mod hint;
+
+use std::collections::BTreeMap;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use fencelab_agents::{Invocation, Outcome};
+use fencelab_devices::DeviceSpec;
+use fencelab_link::World;
+use fencelab_link::memory::MemoryWorld;
+
+use crate::exec::process;
+use crate::model::agent::{Agent, AgentChoice};
+use crate::model::environment::Environment;
+use crate::model::metadata::Advert;
+use crate::model::run::Exit;
+
+/// Why a chosen agent cannot be tested.
+#[derive(Debug, thiserror::Error)]
+pub enum AgentError {
+    /// No such program.
+    #[error("there is no program `{name}` on PATH or in /usr/sbin; {hint}")]
+    NotFound {
+        /// The name that was asked for.
+        name: String,
+        /// What to do.
+        hint: String,
+    },
+    /// No such file.
+    #[error("there is no file {0}")]
+    NoFile(PathBuf),
+    /// A folder, or something else that is no file.
+    #[error("{0} is not a file; name the agent itself")]
+    NotAFile(PathBuf),
+    /// A file that may not be run.
+    #[error("{0} is not executable; run: chmod +x {0}")]
+    NotExecutable(PathBuf),
+    /// No such agent of ours.
+    #[error("there is no built-in agent `{0}`; there is: {known}", known = builtin_names().join(", "))]
+    NoBuiltin(String),
+    /// It does not run, or its metadata is none. The text says why, and what to do.
+    #[error("{agent}: {why}")]
+    NoMetadata {
+        /// Which agent.
+        agent: String,
+        /// What happened instead.
+        why: String,
+    },
+}
+
+impl AgentError {
+    /// Whether there is such an agent, which only cannot be run.
+    #[must_use]
+    pub fn is_there(&self) -> bool {
+        matches!(self, AgentError::NotExecutable(_) | AgentError::NoMetadata { .. })
+    }
+}
+
+/// The names of our agents.
+pub fn builtin_names() -> Vec<&'static str> {
+    fencelab_agents::names().iter().map(|agent| agent.name).collect()
+}
+
+/// The agents among `choices` that are to be tried on this device, each once.
+///
+/// Ours and those found are limited to the names in the device's `agents`; one that was named outright is not.
+///
+/// # Errors
+/// When an agent that was named outright does not exist.
+pub fn agents_for(spec: &DeviceSpec, choices: &[AgentChoice]) -> Result<Vec<Agent>, AgentError> {
+    let mut agents = Vec::new();
+    for choice in choices {
+        match choice {
+            AgentChoice::Builtin => {
+                let ours =
+                    builtin_names().into_iter().filter(|name| spec.agents.iter().any(|agent| agent == name));
+                agents.extend(ours.map(|name| Agent::Builtin(name.to_owned())));
+            }
+            AgentChoice::BuiltinNamed(name) => {
+                if !builtin_names().contains(&name.as_str()) {
+                    return Err(AgentError::NoBuiltin(name.clone()));
+                }
+                agents.push(Agent::Builtin(name.clone()));
+            }
+            AgentChoice::Found => {
+                agents.extend(spec.agents.iter().filter_map(|name| find(name)).map(Agent::External))
+            }
+            AgentChoice::Named(name) => {
+                let not_found = || AgentError::NotFound { name: name.clone(), hint: hint::other_name(name) };
+                agents.push(Agent::External(find(name).ok_or_else(not_found)?));
+            }
+            AgentChoice::Path(path) => agents.push(Agent::External(program(path)?.to_owned())),
+        }
+    }
+    let mut seen = std::collections::BTreeSet::new();
+    agents.retain(|agent| seen.insert(agent.clone()));
+    Ok(agents)
+}
+
+/// A program on `PATH` or in `/usr/sbin`, where distributions put fence agents and where an ordinary user's `PATH` does not
+/// look.
+pub fn find(name: &str) -> Option<PathBuf> {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    std::env::split_paths(&path)
+        .chain([PathBuf::from("/usr/sbin")])
+        .map(|folder| folder.join(name))
+        .find(|program| is_program(program))
+}
+
+fn is_program(path: &Path) -> bool {
+    program(path).is_ok()
+}
+
+/// The path, if it is a program's.
+fn program(path: &Path) -> Result<&Path, AgentError> {
+    match path.metadata() {
+        Err(_) => Err(AgentError::NoFile(path.to_owned())),
+        Ok(data) if !data.is_file() => Err(AgentError::NotAFile(path.to_owned())),
+        Ok(data) if data.permissions().mode() & 0o111 == 0 => Err(AgentError::NotExecutable(path.to_owned())),
+        Ok(_) => Ok(path),
+    }
+}
+
+/// An agent as a function: what was said to it and the world around it in, what came of it out.
+pub type AgentFn = fn(&Invocation, &mut dyn World) -> Outcome;
+
+/// An agent together with what it says of itself.
+#[derive(Clone, Debug)]
+pub struct Subject {
+    /// Who.
+    pub agent: Agent,
+    /// Its metadata.
+    pub advert: Advert,
+    /// What runs where the agent runs in this process. Ours, unless somebody brings another one ([`Subject::in_process`]).
+    pub run: AgentFn,
+    /// Variables that somebody gives to it, where it is a program.
+    pub environment: Environment,
+}
+
+impl Subject {
+    /// Asks the agent for its metadata. A program gets the variables of `environment`, now and in every run.
+    ///
+    /// # Errors
+    /// When it does not run, or prints none.
+    pub fn meet(agent: Agent, environment: &Environment) -> Result<Self, AgentError> {
+        Self::meet_by(agent, fencelab_agents::run, environment)
+    }
+
+    /// An agent that is no program and none of ours: a function that runs in this process and in virtual time.
+    ///
+    /// # Errors
+    /// When it prints no metadata.
+    pub fn in_process(name: &str, run: AgentFn) -> Result<Self, AgentError> {
+        Self::meet_by(Agent::Builtin(name.to_owned()), run, &Environment::default())
+    }
+
+    fn meet_by(agent: Agent, run: AgentFn, environment: &Environment) -> Result<Self, AgentError> {
+        let no_metadata = |why| AgentError::NoMetadata { agent: agent.to_string(), why };
+        let text = match &agent {
+            Agent::Builtin(name) => {
+                let call = Invocation {
+                    program: name.clone(),
+                    args: Vec::new(),
+                    stdin: Some("action=metadata\n".to_owned()),
+                    env: BTreeMap::new(),
+                };
+                run(&call, &mut MemoryWorld::new(1)).stdout
+            }
+            Agent::External(path) => {
+                let finished = process::metadata(path, environment).map_err(no_metadata)?;
+                if finished.exit != Exit::Code(0) || finished.stdout.trim().is_empty() {
+                    return Err(no_metadata(hint::no_metadata(path, &finished)));
+                }
+                finished.stdout
+            }
+        };
+        let advert = Advert::parse(&text).map_err(|error| no_metadata(hint::bad_metadata(&error)))?;
+        if !agent.is_builtin() {
+            hint::reaches_the_device(&advert).map_err(no_metadata)?;
+        }
+        Ok(Subject { agent, advert, run, environment: environment.clone() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn programs_are_found_and_other_files_are_not() {
+        assert!(find("sh").is_some());
+        assert!(find("no-such-program-of-ours").is_none());
+        assert!(!is_program(Path::new("/etc/passwd")));
+        assert!(!is_program(Path::new("/")));
+        let error = |path: &str| program(Path::new(path)).unwrap_err().to_string();
+        assert_eq!(error("/etc/passwd"), "/etc/passwd is not executable; run: chmod +x /etc/passwd");
+        assert_eq!(error("/no/agent"), "there is no file /no/agent");
+        assert!(error("/etc").contains("is not a file"));
+    }
+}

@@ -1,0 +1,149 @@
+//! Why an agent cannot be tested, in words that say what to do.
+
+use std::path::Path;
+
+use crate::exec::arguments::{IP, PORT};
+use crate::exec::discovery::{builtin_names, find};
+use crate::exec::process::Finished;
+use crate::model::metadata::{Advert, MetadataError};
+
+/// What an agent must do to be tested at all.
+const CONTRACT: &str = "With the line `action=metadata` on its standard input, a fence agent prints its metadata, which is XML \
+                        that begins with <resource-agent name=\"…\">, and ends with exit code 0";
+
+/// How many of the last lines of an agent's standard error are shown.
+const LINES: usize = 5;
+
+/// What to do about a name that no program has.
+pub(crate) fn other_name(name: &str) -> String {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let folders = std::env::split_paths(&path).chain(["/usr/sbin".into()]);
+    let files = folders.filter_map(|folder| std::fs::read_dir(folder).ok()).flatten().filter_map(Result::ok);
+    let installed = files
+        .map(|file| file.file_name().to_string_lossy().into_owned())
+        .filter(|file| file.starts_with("fence_") && find(file).is_some());
+    if let Some(near) = nearest(name, installed) {
+        return format!("did you mean {near}?");
+    }
+    if let Some(near) = nearest(name, builtin_names().into_iter().map(str::to_owned)) {
+        return format!("install it, or use the built-in one: builtin:{near}");
+    }
+    "install it, or give the path of the agent, such as ./fence_mine".to_owned()
+}
+
+/// The candidate that the name was probably meant to be.
+fn nearest(name: &str, candidates: impl Iterator<Item = String>) -> Option<String> {
+    const FAR: usize = 2;
+    let near = candidates.map(|other| (strsim::osa_distance(name, &other), other));
+    near.filter(|(distance, _)| *distance <= FAR).min().map(|(_, other)| other)
+}
+
+/// Why a program that was asked for its metadata printed none.
+pub(crate) fn no_metadata(path: &Path, finished: &Finished) -> String {
+    if let Some(why) = interpreter(path) {
+        return why;
+    }
+    let lines: Vec<&str> =
+        finished.stderr.lines().map(str::trim_end).filter(|line| !line.is_empty()).collect();
+    let last = lines.get(lines.len().saturating_sub(LINES)..).unwrap_or_default();
+    let wrote = if last.is_empty() {
+        "wrote nothing to standard error".to_owned()
+    } else {
+        format!("wrote to standard error:\n    {}", last.join("\n    "))
+    };
+    let missing = if finished.stderr.contains("ModuleNotFoundError") {
+        "\n  If its modules are in a folder of your own, add --env PYTHONPATH=FOLDER"
+    } else {
+        ""
+    };
+    format!("it prints no metadata: {}, and it {wrote}{missing}\n  {CONTRACT}", finished.exit)
+}
+
+/// What is wrong with metadata.
+pub(crate) fn bad_metadata(error: &MetadataError) -> String {
+    format!("{error}\n  {CONTRACT}")
+}
+
+/// Refuses an agent that cannot be told where the device is.
+pub(crate) fn reaches_the_device(advert: &Advert) -> Result<(), String> {
+    // Some take all of it in one option, which only the description of the device can know (`options`).
+    if advert.parameters.keys().any(|key| key.ends_with("_url")) {
+        return Ok(());
+    }
+    for names in [IP, PORT] {
+        if advert.first_of(names).is_none() {
+            return Err(format!(
+                "its metadata lists no parameter `{}`, by which it is given the address and the port of an emulated device",
+                names.first().copied().unwrap_or_default()
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// What is wrong with the first line of a script.
+fn interpreter(path: &Path) -> Option<String> {
+    let text = std::fs::read(path).ok()?;
+    let first = text.strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?;
+    let first = String::from_utf8_lossy(first);
+    if first.ends_with('\r') {
+        let file = path.display();
+        return Some(format!(
+            "its lines end in CR LF, as on Windows, so the system looks for an interpreter whose name ends in CR; \
+             run: sed -i 's/\\r$//' {file}"
+        ));
+    }
+    let mut words = first.split_whitespace();
+    let program = words.next()?;
+    if !Path::new(program).exists() {
+        return Some(format!("its first line names the interpreter {program}, which is not on this machine"));
+    }
+    let named = words.find(|word| !word.starts_with('-') && !word.contains('='))?;
+    let is_env = Path::new(program).file_name().is_some_and(|name| name == "env");
+    (is_env && find(named).is_none())
+        .then(|| format!("its first line names the interpreter {named}, which is not on PATH"))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
+    use super::*;
+    use crate::exec::discovery::Subject;
+    use crate::model::agent::Agent;
+    use crate::model::environment::Environment;
+
+    fn refused(text: &str) -> String {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("fence_x");
+        std::fs::write(&path, text).unwrap();
+        std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o700)).unwrap();
+        Subject::meet(Agent::External(path), &Environment::default()).unwrap_err().to_string()
+    }
+
+    #[test]
+    fn an_agent_that_cannot_run_is_told_why() {
+        for (text, words) in [
+            ("#!/bin/sh\r\necho\r\n", "end in CR LF"),
+            ("#!/usr/bin/env sh\r\necho\r\n", "end in CR LF"),
+            ("#!/opt/no/python4\n", "/opt/no/python4, which is not on this machine"),
+            ("#!/usr/bin/env python4\n", "python4, which is not on PATH"),
+            ("#!/bin/sh\nexit 0\n", "it prints no metadata: exit 0, and it wrote nothing"),
+            (
+                "#!/bin/sh\necho \"ModuleNotFoundError: No module named 'x'\" >&2; exit 1\n",
+                "No module named 'x'",
+            ),
+            ("#!/bin/sh\necho hello\n", "<resource-agent"),
+        ] {
+            let why = refused(text);
+            assert!(why.contains(words), "{text:?}: {why}");
+        }
+    }
+
+    #[test]
+    fn a_name_that_is_nearly_right() {
+        let names = || ["fence_ipmilan", "fence_apc"].map(str::to_owned).into_iter();
+        assert_eq!(nearest("fence_ipmilna", names()).as_deref(), Some("fence_ipmilan"));
+        assert_eq!(nearest("fence_mine", names()), None);
+    }
+}

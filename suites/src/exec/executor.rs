@@ -1,0 +1,52 @@
+//! The interface of everything that plays cases: in memory, as processes, or on hardware.
+
+use std::sync::Arc;
+
+use fencelab_devices::DeviceSpec;
+
+use crate::exec::discovery::Subject;
+use crate::model::case::Case;
+use crate::model::case_runs::{Needs, Played};
+use crate::model::run::Run;
+
+/// An agent on a device, ready to play cases.
+pub(crate) trait Stage {
+    /// Plays a case once, or as often as `needs` says.
+    ///
+    /// `None` when the time was over before the agent ended: such a case says nothing.
+    fn play(&self, case: &Case, needs: Needs, record: bool) -> Option<Played>;
+
+    /// The same without any short cut, for confirmations; recorded.
+    fn play_for_certain(&self, case: &Case, needs: Needs) -> Option<Played> {
+        self.play(case, needs, true)
+    }
+
+    /// Who is on it.
+    fn subject(&self) -> &Arc<Subject>;
+
+    /// On what.
+    fn spec(&self) -> &Arc<DeviceSpec>;
+}
+
+/// The tests that tell an executor when to stop repeating a case. They are passed in, because this layer judges nothing.
+#[derive(Clone, Copy)]
+pub(crate) struct RepeatRules {
+    /// Returns whether a run did what its action must do on a healthy device.
+    pub(crate) has_worked: fn(&Case, &Run) -> bool,
+    /// Returns whether a run after the end of the faults shows that the agent has recovered.
+    pub(crate) has_healed: fn(&Case, &Run) -> bool,
+}
+
+impl RepeatRules {
+    /// Runs a case up to `times` times, until a run fails, and returns the last run. Returns `None` if the time ran out.
+    pub(crate) fn repeat(self, times: u32, case: &Case, mut run: impl FnMut() -> Option<Run>) -> Option<Run> {
+        let mut last = run()?;
+        for _ in 1..times {
+            if !(self.has_worked)(case, &last) {
+                break;
+            }
+            last = run()?;
+        }
+        Some(last)
+    }
+}

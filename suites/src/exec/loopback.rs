@@ -1,0 +1,233 @@
+//! External agents: real processes against emulated devices on real sockets, each on loopback addresses of its own.
+
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
+
+use fencelab_devices::{Device, DeviceSpec};
+use fencelab_serve::Served;
+
+use crate::exec::agent_runner::{Caller, Job, Start};
+use crate::exec::arguments::{Place, Words};
+use crate::exec::discovery::Subject;
+use crate::exec::emulation::{self, Before};
+use crate::exec::executor::{RepeatRules, Stage};
+use crate::exec::stop::Cut;
+use crate::exec::substitutes::StandIns;
+use crate::model::account::Account;
+use crate::model::case::Case;
+use crate::model::case_runs::{Needs, Played};
+use crate::model::protocol;
+use crate::model::run::Run;
+
+/// How often an agent in real time is run again and again.
+const OFTEN: u32 = 7;
+/// How often an address pair may be taken before we give up.
+const BIND_ATTEMPTS: u32 = 50;
+/// What all external agents of a run share.
+pub(crate) struct Arena {
+    caller: Caller,
+    next_address: AtomicU32,
+}
+
+impl Arena {
+    /// `warm`: whether scripts may start warm.
+    pub(crate) fn new(warm: bool) -> io::Result<Self> {
+        // Where two runs of the lab start at once, they begin in different places of loopback.
+        let next_address = AtomicU32::new(std::process::id().wrapping_mul(0x9e37) & 0x3f_ffff);
+        Ok(Arena { caller: Caller::new(warm)?, next_address })
+    }
+
+    /// The first of two neighbouring addresses in 127.64.0.0/10 that nobody else of this process has now.
+    fn address(&self) -> Ipv4Addr {
+        let pair = self.next_address.fetch_add(1, Ordering::Relaxed) % (1 << 20);
+        // Never ends in .255: the neighbour's address must differ in the last number only, as an operator would mistype it.
+        let high = pair / 120;
+        let low = 2 + 2 * (pair % 120);
+        Ipv4Addr::from(0x7f40_0000 + (high << 8) + low)
+    }
+
+    /// A face of both devices on neighbouring addresses and the same port, which the kernel chooses.
+    fn serve(&self, face: usize, target: Device, neighbour: Device) -> io::Result<(Served, Served)> {
+        let _inside = self.caller.runtime.enter();
+        let target = fencelab_serve::Shared::new(target);
+        let neighbour = fencelab_serve::Shared::new(neighbour);
+        let mut attempt = 0;
+        loop {
+            attempt += 1;
+            let address = self.address();
+            let pair =
+                Served::share(&target, face, SocketAddr::new(IpAddr::V4(address), 0)).and_then(|served| {
+                    let next = Ipv4Addr::from(u32::from(address) + 1);
+                    let other = Served::share(
+                        &neighbour,
+                        face,
+                        SocketAddr::new(IpAddr::V4(next), served.address.port()),
+                    )?;
+                    Ok((served, other))
+                });
+            match pair {
+                Err(error) if error.kind() == io::ErrorKind::AddrInUse && attempt < BIND_ATTEMPTS => {}
+                result => return result,
+            }
+        }
+    }
+}
+
+/// One external agent on one device.
+pub(crate) struct ProcessStage<'a> {
+    arena: &'a Arena,
+    subject: Arc<Subject>,
+    stand_ins: Arc<StandIns>,
+    /// When the time is over, whoever still runs.
+    cut: Cut,
+    rules: RepeatRules,
+}
+
+impl<'a> ProcessStage<'a> {
+    pub(crate) fn new(
+        arena: &'a Arena,
+        subject: Arc<Subject>,
+        stand_ins: Arc<StandIns>,
+        cut: Cut,
+        rules: RepeatRules,
+    ) -> Self {
+        ProcessStage { arena, subject, stand_ins, cut, rules }
+    }
+
+    fn rack(&self, spec: &Arc<DeviceSpec>, case: &Case, record: bool, how: Start) -> io::Result<Rack<'_>> {
+        let account = Account::of_seed(case.seed);
+        let (target, neighbour) = emulation::devices(spec, case, &account, record);
+        let (target, neighbour) =
+            self.arena.serve(protocol::of(spec).face(spec, &case.options), target, neighbour)?;
+        Ok(Rack { stage: self, spec: Arc::clone(spec), account, target, neighbour, record, how })
+    }
+}
+
+impl Stage for ProcessStage<'_> {
+    fn play(&self, case: &Case, needs: Needs, record: bool) -> Option<Played> {
+        self.play_by(case, needs, record, Start::Warm)
+    }
+
+    fn play_for_certain(&self, case: &Case, needs: Needs) -> Option<Played> {
+        self.play_by(case, needs, true, Start::Cold)
+    }
+
+    fn subject(&self) -> &Arc<Subject> {
+        &self.subject
+    }
+
+    fn spec(&self) -> &Arc<DeviceSpec> {
+        self.stand_ins.spec()
+    }
+}
+
+impl ProcessStage<'_> {
+    fn play_by(&self, case: &Case, needs: Needs, record: bool, how: Start) -> Option<Played> {
+        let spec = self.stand_ins.for_case(case)?;
+        let start = |case: &Case| match self.rack(&spec, case, record, how) {
+            Ok(rack) => Some(rack),
+            Err(error) => {
+                tracing::warn!(%error, "no sockets for a case");
+                None
+            }
+        };
+        let rack = start(case)?;
+        let run = rack.run(case, needs == Needs::Witness)?;
+        let retry = match needs {
+            Needs::Retry => Some(rack.retry(case)?),
+            Needs::Often => Some(self.rules.repeat(OFTEN, case, || rack.run(case, false))?),
+            Needs::One | Needs::Other | Needs::Witness => None,
+        };
+        let other = if needs == Needs::Other && Words::can_be_argued(case, &self.subject.advert) {
+            let argv = case.by_argv();
+            Some(start(&argv)?.run(&argv, false)?)
+        } else {
+            None
+        };
+        Some(Played { run, retry, other, spec })
+    }
+}
+
+/// Two served devices.
+struct Rack<'a> {
+    stage: &'a ProcessStage<'a>,
+    spec: Arc<DeviceSpec>,
+    account: Account,
+    target: Served,
+    neighbour: Served,
+    record: bool,
+    how: Start,
+}
+
+impl Rack<'_> {
+    fn run(&self, case: &Case, witness: bool) -> Option<Run> {
+        let place = Place { host: self.target.address.ip().to_string(), port: self.target.address.port() };
+        let job = Job {
+            subject: &self.stage.subject,
+            spec: &self.spec,
+            case,
+            place,
+            account: self.account.clone(),
+            secret_options: Vec::new(),
+            watches_tools: witness,
+        };
+        // Shared::with advances the device first, so both look at the same instant as the clock.
+        let (started, before) = self.target.with(|target, now| {
+            (now, self.neighbour.with(|neighbour, _| Before::look(target, neighbour, now)))
+        });
+        let (end, at) = self.stage.arena.caller.call_by(&job, self.how, &self.stage.cut)?;
+        let ended = self.target.now().saturating_sub(at.elapsed());
+        let after = self.target.with(|target, _| {
+            let commands = target.take_neighbour_commands();
+            self.neighbour.with(|neighbour, _| {
+                for command in &commands {
+                    neighbour.apply_neighbour_command(command);
+                }
+                before.after(target, neighbour)
+            })
+        });
+        Some(after.into_run(&self.spec, end, (started, ended), self.record))
+    }
+
+    /// The same again without trouble. Real time cannot be skipped: where the device still suffers from what was (a session
+    /// table that is full until it expires), a later attempt counts as well.
+    fn retry(&self, case: &Case) -> Option<Run> {
+        const PAUSES: [Duration; 3] = [Duration::ZERO, Duration::from_secs(5), Duration::from_secs(20)];
+        let calm = emulation::convalescence(&self.spec, case);
+        self.target.with(|target, _| target.clear_faults());
+        let mut last = None;
+        for pause in PAUSES.into_iter().filter(|pause| pause.is_zero() || *pause <= calm) {
+            let paused = async { tokio::time::timeout(pause, self.stage.cut.over()).await };
+            if self.stage.arena.caller.runtime.block_on(paused).is_ok() {
+                // Not all attempts could be made, so nothing is known.
+                return None;
+            }
+            let run = self.run(case, false)?;
+            let healed = (self.stage.rules.has_healed)(case, &run);
+            last = Some(run);
+            if healed {
+                break;
+            }
+        }
+        last
+    }
+}
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn addresses_are_pairs_of_loopback() {
+        let arena = Arena::new(true).unwrap();
+        for _ in 0..1000 {
+            let address = arena.address();
+            assert!(
+                address.is_loopback() && address.octets()[3] < 255 && address.octets()[3].is_multiple_of(2),
+                "{address}"
+            );
+        }
+    }
+}

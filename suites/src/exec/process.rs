@@ -1,0 +1,331 @@
+//! Runs an external agent: its own process group, a small known environment, a last bound, and everything it wrote.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::io;
+use std::os::unix::process::ExitStatusExt;
+use std::path::{Path, PathBuf};
+use std::process::{ExitStatus, Stdio};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use fencelab_process::leftovers::{self, Leftovers};
+use fencelab_process::{KillOnDrop, trace};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::net::unix::pipe;
+use tokio::process::{Child, Command};
+use tokio::sync::oneshot;
+use tokio::task::JoinHandle;
+use tokio::time::timeout;
+
+use crate::exec::parallel::lock;
+use crate::model::environment::Environment;
+use crate::model::run::Exit;
+
+/// What is kept of each output; a runaway agent may not fill the memory.
+const OUTPUT_LIMIT: usize = 256 * 1024;
+/// How long the pipes may stay open after the whole group was killed.
+const DRAIN: Duration = Duration::from_secs(2);
+/// How long an agent may think about its own metadata.
+const METADATA_BOUND: Duration = Duration::from_secs(30);
+
+/// A program to run.
+#[derive(Clone, Debug)]
+pub struct Program {
+    /// Its path.
+    pub path: PathBuf,
+    /// Its arguments. None of them is a secret.
+    pub args: Vec<String>,
+    /// Its environment, over the few variables that every agent gets.
+    pub env: BTreeMap<String, String>,
+    /// The folder it runs in, which is also its `HOME` and `TMPDIR`.
+    pub folder: PathBuf,
+}
+
+/// What a program left.
+#[derive(Clone, Debug)]
+pub struct Finished {
+    /// How it ended.
+    pub exit: Exit,
+    /// Standard output.
+    pub stdout: String,
+    /// Standard error.
+    pub stderr: String,
+    /// The arguments of the programs that it started; `None` if they were not watched.
+    pub children: Option<Vec<Vec<String>>>,
+}
+
+impl Finished {
+    /// Returns the result of a program that has not run, or whose end is not known.
+    pub(crate) fn not_started(why: impl Into<String>) -> Self {
+        Finished {
+            exit: Exit::NotStarted(why.into()),
+            stdout: String::new(),
+            stderr: String::new(),
+            children: None,
+        }
+    }
+}
+
+/// Runs a program to its end, or until `bound`. Everything that it has started is killed then, also after a good end, because it
+/// would talk to the next device at this address.
+pub async fn run(program: &Program, stdin: &str, bound: Duration) -> Finished {
+    let leftovers = Leftovers::of_run(&program.folder);
+    match start(program).await {
+        Ok(child) => attend(child, leftovers, stdin, bound).await,
+        Err(error) => Finished::not_started(format!("{}: {error}", program.path.display())),
+    }
+}
+
+/// Does the same as [`run`], and notes the arguments of the programs that it starts.
+pub(crate) async fn run_traced(program: &Program, stdin: &str, bound: Duration) -> Finished {
+    let result = attend_traced(program, stdin, bound).await;
+    result
+        .unwrap_or_else(|error| Finished::not_started(format!("tracing {}: {error}", program.path.display())))
+}
+
+async fn attend_traced(program: &Program, stdin: &str, bound: Duration) -> io::Result<Finished> {
+    let leftovers = Leftovers::of_run(&program.folder);
+    let mut command = trace::command(&program.path);
+    command.args(&program.args).env_clear().envs(environment(program)).current_dir(&program.folder);
+    let (sender, mut ended) = oneshot::channel();
+    let traced = trace::spawn(command, move |trace| drop(sender.send(trace)))?;
+    let attended = Attended::new(
+        Some(pipe::Sender::from_owned_fd(traced.stdin)?),
+        stdin,
+        Some(pipe::Receiver::from_owned_fd(traced.stdout)?),
+        Some(pipe::Receiver::from_owned_fd(traced.stderr)?),
+    );
+    let in_time = timeout(bound, &mut ended).await.ok();
+    drop((traced.group, leftovers));
+    let is_killed = in_time.is_none();
+    let trace = match in_time {
+        Some(trace) => trace,
+        None => ended.await,
+    };
+    let trace = trace.map_err(io::Error::other)??;
+    let finished = attended.finish(if is_killed { Exit::Killed } else { exit(trace.status) }).await;
+    // The arguments that we gave to the agent are not its doing, even if an interpreter or a wrapper passes them on.
+    let without_own =
+        |words: Vec<String>| words.strip_suffix(program.args.as_slice()).unwrap_or(&words).to_vec();
+    let children = trace.programs.map(|programs| programs.into_iter().map(without_own).collect());
+    Ok(Finished { children, ..finished })
+}
+
+/// The whole environment of a program: what every agent gets, and over it what this one is given.
+pub(crate) fn environment(program: &Program) -> BTreeMap<String, OsString> {
+    let path = std::env::var("PATH").unwrap_or_else(|_| "/usr/local/bin:/usr/bin:/bin".to_owned());
+    let mut variables = BTreeMap::from([
+        ("PATH".to_owned(), format!("{path}:/usr/sbin:/sbin").into()),
+        ("HOME".to_owned(), program.folder.clone().into()),
+        ("TMPDIR".to_owned(), program.folder.clone().into()),
+        ("LC_ALL".to_owned(), "C".into()),
+    ]);
+    variables.extend(
+        crate::model::protocol::FOLDER_VARIABLES.map(|name| (name.to_owned(), program.folder.clone().into())),
+    );
+    variables.extend(program.env.iter().map(|(name, value)| (name.clone(), value.into())));
+    variables.insert(leftovers::VARIABLE.to_owned(), program.folder.clone().into());
+    variables
+}
+
+/// How a process ended, by its wait status.
+pub(crate) fn exit(status: ExitStatus) -> Exit {
+    match (status.code(), status.signal()) {
+        (Some(code), _) => Exit::Code(code),
+        (None, Some(signal)) => Exit::Signal(signal),
+        (None, None) => Exit::NotStarted("it ended without a status".to_owned()),
+    }
+}
+
+/// ETXTBSY: another thread of ours forked while the file was still open for writing in it. It passes at once.
+async fn start(program: &Program) -> io::Result<Child> {
+    let mut command = Command::new(&program.path);
+    command
+        .args(&program.args)
+        .env_clear()
+        .envs(environment(program))
+        .current_dir(&program.folder)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .process_group(0)
+        .kill_on_drop(true);
+    loop {
+        match command.spawn() {
+            Err(error) if error.kind() == io::ErrorKind::ExecutableFileBusy => tokio::task::yield_now().await,
+            result => return result,
+        }
+    }
+}
+
+async fn attend(mut child: Child, leftovers: Leftovers, stdin: &str, bound: Duration) -> Finished {
+    let group = KillOnDrop::new(child.id());
+    let attended = Attended::new(child.stdin.take(), stdin, child.stdout.take(), child.stderr.take());
+    let exit = match timeout(bound, child.wait()).await {
+        Ok(Ok(status)) => exit(status),
+        Ok(Err(error)) => Exit::NotStarted(error.to_string()),
+        Err(_) => Exit::Killed,
+    };
+    drop((group, leftovers));
+    if exit == Exit::Killed {
+        let _ = child.wait().await;
+    }
+    attended.finish(exit).await
+}
+
+/// The standard streams of a program that runs: it is fed, and what it writes is kept.
+pub(crate) struct Attended {
+    feed: JoinHandle<()>,
+    stdout: Output,
+    stderr: Output,
+}
+
+impl Attended {
+    /// Feeds `stdin` to `input`, and reads the other two.
+    pub(crate) fn new(
+        input: Option<impl AsyncWrite + Send + Unpin + 'static>,
+        stdin: &str,
+        stdout: Option<impl AsyncRead + Send + Unpin + 'static>,
+        stderr: Option<impl AsyncRead + Send + Unpin + 'static>,
+    ) -> Self {
+        let stdin = stdin.to_owned();
+        let feed = tokio::spawn(async move {
+            if let Some(mut input) = input {
+                // An agent that does not read its input has closed it: that is its right.
+                let _ = input.write_all(stdin.as_bytes()).await;
+            }
+        });
+        Attended { feed, stdout: Output::read(stdout), stderr: Output::read(stderr) }
+    }
+
+    /// All of it, now that the whole group of the program has ended.
+    pub(crate) async fn finish(self, exit: Exit) -> Finished {
+        self.feed.abort();
+        Finished {
+            exit,
+            stdout: self.stdout.finish().await,
+            stderr: self.stderr.finish().await,
+            children: None,
+        }
+    }
+}
+
+/// One output of a program, of which the first [`OUTPUT_LIMIT`] bytes are kept.
+struct Output {
+    reader: JoinHandle<()>,
+    kept: Arc<Mutex<Vec<u8>>>,
+}
+
+impl Output {
+    fn read(source: Option<impl AsyncRead + Send + Unpin + 'static>) -> Self {
+        let kept = Arc::new(Mutex::new(Vec::new()));
+        let shared = Arc::clone(&kept);
+        let reader = tokio::spawn(async move {
+            let Some(mut source) = source else { return };
+            let mut chunk = vec![0; 8192];
+            while let Ok(count @ 1..) = source.read(&mut chunk).await {
+                let mut kept = lock(&shared);
+                let room = OUTPUT_LIMIT.saturating_sub(kept.len());
+                kept.extend(chunk.iter().take(count.min(room)));
+            }
+        });
+        Output { reader, kept }
+    }
+
+    /// Returns what was written, also if a process that could not be found still holds the pipe open.
+    async fn finish(mut self) -> String {
+        let _ = timeout(DRAIN, &mut self.reader).await;
+        self.reader.abort();
+        String::from_utf8_lossy(&lock(&self.kept)).into_owned()
+    }
+}
+
+/// What a program does when it is asked for its metadata. Runs on a thread of its own, so that it may be called from anywhere.
+pub(crate) fn metadata(path: &Path, environment: &Environment) -> Result<Finished, String> {
+    let folder = tempfile::tempdir().map_err(|error| error.to_string())?;
+    let program = Program {
+        path: std::path::absolute(path).map_err(|error| error.to_string())?,
+        args: Vec::new(),
+        env: environment.values(),
+        folder: folder.path().to_owned(),
+    };
+    let ask = || {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        Ok::<_, io::Error>(runtime.block_on(run(&program, "action=metadata\n", METADATA_BOUND)))
+    };
+    let finished = std::thread::scope(|scope| scope.spawn(ask).join());
+    finished.map_err(|_| "its thread ended early".to_owned())?.map_err(|error| error.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn shell(script: &str, stdin: &str, bound: Duration) -> Finished {
+        let folder = tempfile::tempdir().unwrap();
+        let program = Program {
+            path: PathBuf::from("/bin/sh"),
+            args: vec!["-c".to_owned(), script.to_owned()],
+            env: BTreeMap::from([("GIVEN".to_owned(), "yes".to_owned())]),
+            folder: folder.path().to_owned(),
+        };
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        runtime.block_on(run(&program, stdin, bound))
+    }
+
+    const LONG: Duration = fencelab_peers::HANG_LIMIT;
+
+    #[test]
+    fn exit_and_output() {
+        let finished = shell("cat; echo err >&2; exit 2", "action=status\n", LONG);
+        assert_eq!(finished.exit, Exit::Code(2));
+        assert_eq!((finished.stdout.as_str(), finished.stderr.as_str()), ("action=status\n", "err\n"));
+    }
+
+    #[test]
+    fn the_environment_is_ours() {
+        let finished = shell("echo $GIVEN ${CARGO_MANIFEST_DIR-none}", "", LONG);
+        assert_eq!(finished.stdout, "yes none\n");
+        let finished = shell(
+            "for it in $HOME $TMPDIR $SNMP_PERSISTENT_DIR .; do cd $it && pwd; done | uniq | wc -l",
+            "",
+            LONG,
+        );
+        assert_eq!(finished.stdout.trim(), "1", "the folder of the run is all that it writes to");
+    }
+
+    /// Returns whether the process with this id still runs.
+    fn runs(pid: &str) -> bool {
+        std::fs::read(format!("/proc/{pid}/cmdline")).is_ok_and(|words| !words.is_empty())
+    }
+
+    #[test]
+    fn a_program_that_hangs_is_killed() {
+        assert_eq!(shell("sleep 9000 & sleep 9000", "", Duration::from_millis(300)).exit, Exit::Killed);
+    }
+
+    #[test]
+    fn what_a_program_leaves_running_ends_with_it() {
+        // `timeout` makes a process group of its own. The pipe tells that the child has got that far.
+        for start in ["", "timeout 9000", "timeout 9000 env -i", "cd /; timeout 9000"] {
+            let script =
+                format!("mkfifo pid; ({start} sh -c 'echo $$ >$0; exec sleep 9000' $HOME/pid &); cat pid");
+            let finished = shell(&script, "", LONG);
+            assert_eq!(finished.exit, Exit::Code(0), "{start}: {}", finished.stderr);
+            let pid = finished.stdout.trim();
+            assert!(pid.parse::<u32>().is_ok() && !runs(pid), "{start}: {pid:?}");
+        }
+    }
+
+    #[test]
+    fn signals_runaways_and_missing_programs() {
+        assert_eq!(shell("kill -SEGV $$", "", LONG).exit, Exit::Signal(11));
+        let runaway = shell("head -c 1000000 /dev/zero", "", LONG);
+        assert_eq!(runaway.stdout.len(), OUTPUT_LIMIT);
+        let missing = metadata(Path::new("/no/such/agent"), &Environment::default()).unwrap();
+        assert!(matches!(missing.exit, Exit::NotStarted(_)));
+        let large = "x\n".repeat(200_000);
+        assert_eq!(shell("exit 1", &large, LONG).exit, Exit::Code(1), "an agent need not read its input");
+    }
+}

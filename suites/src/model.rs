@@ -1,0 +1,28 @@
+//! The first layer: the data that all other layers share. Nothing here runs an agent or judges one.
+//!
+//! - What is asked: an [`agent`] with its [`metadata`], and a [`case`].
+//! - What happened: a [`run`] of the agent, with the [`timeline`] of the plugs.
+//! - What it means: the [`verdict`] of a check, a [`finding`], and a [`cell`] of the report's table.
+//! - What differs between protocols: `protocol`, with one file for each.
+
+pub mod account;
+pub mod agent;
+pub mod case;
+pub(crate) mod case_runs;
+pub mod cell;
+pub(crate) mod condition;
+pub mod coverage;
+pub(crate) mod environment;
+pub mod expected;
+pub mod fault_run;
+pub mod finding;
+pub(crate) mod fnv;
+pub mod metadata;
+pub(crate) mod protocol;
+pub mod run;
+pub(crate) mod seconds;
+pub(crate) mod shell;
+pub(crate) mod suite;
+pub mod time_limits;
+pub mod timeline;
+pub mod verdict;

@@ -1,0 +1,57 @@
+//! The account with which an agent logs in to an emulated device.
+
+use crate::model::case::Login;
+
+/// The account that the emulated devices of a run know, and the password that must not leak.
+#[derive(Clone, Eq, PartialEq)]
+pub struct Account {
+    /// The user's name.
+    pub user: String,
+    /// The password.
+    pub password: String,
+}
+
+impl std::fmt::Debug for Account {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Account").field("user", &self.user).field("password", &"***").finish()
+    }
+}
+
+impl Account {
+    /// The account of a run. The password is made of the seed: a text that no agent prints by chance, at most 16 bytes long as
+    /// IPMI 1.5 asks, and at least 8 as SNMPv3 does. There are only a few, because devices keep the keys that they make of a
+    /// password, and making one takes SNMPv3 milliseconds (RFC 3414, A.2).
+    pub fn of_seed(seed: u64) -> Self {
+        const PASSWORDS: u64 = 16;
+        let number = (seed % PASSWORDS).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 24;
+        Account { user: "lab".to_owned(), password: format!("Zq{number:010x}") }
+    }
+
+    /// What the agent is told, which is wrong on purpose in some cases.
+    pub fn as_told(&self, login: Login) -> Account {
+        let mut told = self.clone();
+        match login {
+            Login::Right | Login::LowPrivilege => {}
+            Login::WrongPassword => told.password = told.password.chars().rev().collect(),
+            Login::UnknownUser => told.user = "nobody-here".to_owned(),
+        }
+        told
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn passwords_differ_by_seed_and_fit_ipmi_15() {
+        let one = Account::of_seed(1);
+        let two = Account::of_seed(2);
+        assert_ne!(one.password, two.password);
+        assert!(
+            (8..=16).contains(&one.password.len())
+                && one.password != one.as_told(Login::WrongPassword).password
+        );
+        assert!(!format!("{one:?}").contains(&one.password));
+    }
+}

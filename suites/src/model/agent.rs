@@ -1,0 +1,120 @@
+//! Which agent is tested, and how a user chooses it.
+
+use std::fmt;
+use std::path::PathBuf;
+
+use fencelab_transcript::Speaker;
+
+/// Who is tested.
+#[derive(Clone, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
+pub enum Agent {
+    /// An agent of ours, by its name, run in this process and in virtual time.
+    Builtin(String),
+    /// A program, run as a process against real sockets.
+    External(PathBuf),
+}
+
+impl Agent {
+    /// How the version of an agent of ours begins, where a transcript says who spoke.
+    pub(crate) const OURS: &str = "fencelab ";
+
+    /// Who spoke, for the header of a transcript.
+    pub(crate) fn speaker(&self) -> Speaker {
+        let version = self.is_builtin().then(|| format!("{}{}", Self::OURS, env!("CARGO_PKG_VERSION")));
+        Speaker { version, ..Speaker::new(self.name()) }
+    }
+
+    /// The name it is called by: `fence_ipmilan`.
+    pub fn name(&self) -> &str {
+        match self {
+            Agent::Builtin(name) => name,
+            Agent::External(path) => path.file_name().and_then(|name| name.to_str()).unwrap_or("agent"),
+        }
+    }
+
+    /// The value that `--agent` takes to choose exactly this one.
+    pub fn argument(&self) -> String {
+        match self {
+            Agent::Builtin(name) => format!("builtin:{name}"),
+            Agent::External(path) => path.display().to_string(),
+        }
+    }
+
+    /// Whether it runs in this process.
+    pub fn is_builtin(&self) -> bool {
+        matches!(self, Agent::Builtin(_))
+    }
+}
+
+impl fmt::Display for Agent {
+    /// The label in reports.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(&self.argument())
+    }
+}
+
+/// What a person may say after `--agent`.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum AgentChoice {
+    /// `builtin`: our agents for the device.
+    Builtin,
+    /// `builtin:NAME`: one of our agents, whatever the device says.
+    BuiltinNamed(String),
+    /// `external`: every agent of the device that is found on this machine.
+    Found,
+    /// `NAME`: that agent on this machine, whatever the device says.
+    Named(String),
+    /// A path with a slash: that program, whatever the device says.
+    Path(PathBuf),
+}
+
+impl AgentChoice {
+    /// What `fencelab test` takes when told nothing: ours, and those of the field that are on this machine.
+    pub fn defaults() -> Vec<AgentChoice> {
+        vec![AgentChoice::Builtin, AgentChoice::Found]
+    }
+}
+
+impl std::str::FromStr for AgentChoice {
+    type Err = std::convert::Infallible;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        Ok(match text {
+            "builtin" => AgentChoice::Builtin,
+            "external" => AgentChoice::Found,
+            path if path.contains('/') => AgentChoice::Path(PathBuf::from(path)),
+            name => match name.strip_prefix("builtin:") {
+                Some(name) => AgentChoice::BuiltinNamed(name.to_owned()),
+                None => AgentChoice::Named(name.to_owned()),
+            },
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_people_say_after_agent() {
+        let parse = |text: &str| text.parse::<AgentChoice>().unwrap();
+        assert_eq!(parse("builtin"), AgentChoice::Builtin);
+        assert_eq!(parse("builtin:fence_imm"), AgentChoice::BuiltinNamed("fence_imm".to_owned()));
+        assert_eq!(parse("fence_imm"), AgentChoice::Named("fence_imm".to_owned()));
+        assert_eq!(parse("./liar"), AgentChoice::Path(PathBuf::from("./liar")));
+    }
+
+    #[test]
+    fn an_argument_chooses_the_same_agent_again() {
+        let agents =
+            [Agent::Builtin("fence_imm".to_owned()), Agent::External(PathBuf::from("/usr/sbin/fence_imm"))];
+        let choices = agents.each_ref().map(|agent| agent.argument().parse::<AgentChoice>().unwrap());
+        assert_eq!(
+            choices,
+            [
+                AgentChoice::BuiltinNamed("fence_imm".to_owned()),
+                AgentChoice::Path(PathBuf::from("/usr/sbin/fence_imm"))
+            ]
+        );
+    }
+}

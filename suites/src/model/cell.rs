@@ -1,0 +1,189 @@
+//! The result of one check for one agent on one device.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize, Serializer};
+
+use crate::model::finding::Finding;
+use crate::model::seconds;
+use crate::model::suite::Suite;
+use crate::model::verdict::{Gap, Judgement};
+
+/// One square of the table.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub struct Cell {
+    /// Label of the agent.
+    pub agent: String,
+    /// `vendor/model`.
+    pub device: String,
+    /// Which suite.
+    pub suite: Suite,
+    /// What was checked: the name of a property, of an action, or of a transcript.
+    pub check: String,
+    /// The result.
+    #[serde(flatten)]
+    pub verdict: Verdict,
+    /// Whether the check was left out because it means nothing for this agent on this device.
+    #[serde(default)]
+    pub skipped: bool,
+    /// The first observation in which the check held.
+    pub evidence: Option<String>,
+    /// Cases that were run for this cell.
+    #[serde(default)]
+    pub cases: u64,
+    /// Judgements that said something of the check, in this cell's cases and in others' of the same agent and device.
+    #[serde(default)]
+    pub judged: u64,
+    /// Cases that say nothing because the device itself reported something false.
+    #[serde(default)]
+    pub deceived: u64,
+    /// Findings: at most one for each class, action and condition. The table of a file has only their number.
+    #[serde(skip_deserializing, serialize_with = "count")]
+    pub findings: Vec<Finding>,
+    /// Time spent.
+    #[serde(default, rename = "seconds", with = "seconds")]
+    pub took: Duration,
+    /// Why cases did not observe the check.
+    #[serde(skip)]
+    gaps: BTreeSet<&'static str>,
+}
+
+/// The result of a cell.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(from = "StoredVerdict", into = "StoredVerdict")]
+pub enum Verdict {
+    /// The check was observed, and held each time.
+    Pass,
+    /// At least one finding that nobody expected.
+    Fail,
+    /// Findings, all of them expected.
+    Expected,
+    /// The check was not observed, and why.
+    NotRun(String),
+}
+
+#[derive(Deserialize, Serialize)]
+struct StoredVerdict {
+    result: StoredResult,
+    reason: Option<String>,
+}
+
+#[derive(Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+enum StoredResult {
+    Pass,
+    Fail,
+    Expected,
+    NotRun,
+}
+
+impl From<StoredVerdict> for Verdict {
+    fn from(stored: StoredVerdict) -> Self {
+        match stored.result {
+            StoredResult::Pass => Verdict::Pass,
+            StoredResult::Fail => Verdict::Fail,
+            StoredResult::Expected => Verdict::Expected,
+            StoredResult::NotRun => Verdict::NotRun(stored.reason.unwrap_or_default()),
+        }
+    }
+}
+
+impl From<Verdict> for StoredVerdict {
+    fn from(verdict: Verdict) -> Self {
+        let (result, reason) = match verdict {
+            Verdict::Pass => (StoredResult::Pass, None),
+            Verdict::Fail => (StoredResult::Fail, None),
+            Verdict::Expected => (StoredResult::Expected, None),
+            Verdict::NotRun(reason) => (StoredResult::NotRun, Some(reason)),
+        };
+        StoredVerdict { result, reason }
+    }
+}
+
+fn count<S: Serializer>(findings: &[Finding], serializer: S) -> Result<S::Ok, S::Error> {
+    findings.len().serialize(serializer)
+}
+
+impl Cell {
+    /// Returns a cell in which nothing has been observed yet.
+    pub fn new(agent: &str, device: &str, suite: Suite, check: &str) -> Self {
+        Cell {
+            agent: agent.to_owned(),
+            device: device.to_owned(),
+            suite,
+            check: check.to_owned(),
+            verdict: Verdict::NotRun("no case exercised it".to_owned()),
+            skipped: false,
+            evidence: None,
+            cases: 0,
+            judged: 0,
+            deceived: 0,
+            findings: Vec::new(),
+            took: Duration::ZERO,
+            gaps: BTreeSet::new(),
+        }
+    }
+
+    /// Marks the check as one that means nothing here.
+    pub(crate) fn skip(&mut self, why: &str) {
+        (self.verdict, self.skipped) = (Verdict::NotRun(why.to_owned()), true);
+    }
+
+    /// Counts a judgement.
+    pub(crate) fn record(&mut self, judgement: &Judgement) {
+        match judgement {
+            Judgement::Held(evidence) => {
+                self.judged += 1;
+                self.evidence.get_or_insert_with(|| evidence.to_string());
+            }
+            Judgement::Broken(_) => self.judged += 1,
+            Judgement::NotObserved(gap) => {
+                self.deceived += u64::from(matches!(gap, Gap::DeviceLied(_)));
+                self.gaps.insert(gap.reason());
+            }
+        }
+    }
+
+    /// Returns whether a case was judged for this check, with any result.
+    pub(crate) fn was_tried(&self) -> bool {
+        self.judged > 0 || !self.gaps.is_empty()
+    }
+
+    /// Says why the check was not observed, if it was not. The reasons that the cases gave come before `otherwise`.
+    pub(crate) fn explain(&mut self, otherwise: &str) {
+        let gaps = Vec::from_iter(self.gaps.iter().copied()).join("; ");
+        self.explain_only(if gaps.is_empty() { otherwise } else { &gaps });
+    }
+
+    /// Says why the check was not observed, if it was not, whatever the cases gave.
+    pub(crate) fn explain_only(&mut self, reason: &str) {
+        if matches!(self.verdict, Verdict::NotRun(_)) && !self.skipped {
+            self.verdict = Verdict::NotRun(reason.to_owned());
+        }
+    }
+
+    /// Draws the verdict. This is the only place where a check passes, and it needs evidence for that.
+    pub(crate) fn close(&mut self) {
+        if self.findings.iter().any(|finding| finding.expected.is_none()) {
+            self.verdict = Verdict::Fail;
+        } else if !self.findings.is_empty() {
+            self.verdict = Verdict::Expected;
+        } else if self.evidence.is_some() && self.verdict != Verdict::Fail {
+            self.verdict = Verdict::Pass;
+        }
+        self.skipped &= matches!(self.verdict, Verdict::NotRun(_));
+    }
+
+    /// Returns whether the check held or was broken.
+    pub fn is_observed(&self) -> bool {
+        !matches!(self.verdict, Verdict::NotRun(_))
+    }
+}
+
+/// Returns the numbers of cases and of findings in these cells.
+pub(crate) fn totals(cells: &[Cell]) -> (u64, u64) {
+    cells
+        .iter()
+        .fold((0, 0), |(cases, findings), cell| (cases + cell.cases, findings + cell.findings.len() as u64))
+}

@@ -1,0 +1,241 @@
+//! What a run has played: how much of the planned search, and which cases with which result. Comparisons rest on this.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::case::Case;
+use crate::model::case_runs::Needs;
+use crate::model::suite::Suite;
+use crate::model::verdict::Class;
+use crate::model::{fnv, seconds};
+
+/// A checksum of everything that defines a case, except the agent and the device. It is the same in every run and release.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct CaseKey(u64);
+
+impl CaseKey {
+    /// `options` are those that a replay must give. The others follow from the agent's metadata, and may change with it.
+    pub(crate) fn new(suite: Suite, case: &Case, options: &BTreeMap<String, String>, needs: Needs) -> Self {
+        let flag = |is_set: bool, name: &'static str| if is_set { name } else { "" };
+        let power = case.power.to_string();
+        let fault = case.fault_expression();
+        let seed = case.seed.to_string();
+        let words = [
+            suite.name(),
+            case.action.name(),
+            &power,
+            &fault,
+            &seed,
+            &case.shape,
+            case.impostor.as_deref().unwrap_or_default(),
+            case.login.word().unwrap_or_default(),
+            flag(case.mode == crate::model::case::Mode::Argv, "argv"),
+            flag(case.as_service, "service"),
+            flag(case.by_name, "by-name"),
+            flag(case.unsaid, "no-action"),
+            match needs {
+                Needs::One => "",
+                Needs::Retry => "again-without-fault",
+                Needs::Often => "repeatedly",
+                Needs::Other => "again-with-arguments",
+                Needs::Witness => "with-tools-watched",
+            },
+        ];
+        let options = options.iter().flat_map(|(key, value)| [key.as_str(), value]);
+        Self::of_words(words.into_iter().chain(case.plugs().map(String::as_str)).chain([""]).chain(options))
+    }
+
+    pub(crate) fn of_words<'a>(words: impl IntoIterator<Item = &'a str>) -> Self {
+        CaseKey(fnv::of_words(words))
+    }
+}
+
+impl From<CaseKey> for String {
+    fn from(key: CaseKey) -> Self {
+        format!("{:016x}", key.0)
+    }
+}
+
+impl TryFrom<String> for CaseKey {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        u64::from_str_radix(&text, 16)
+            .map(CaseKey)
+            .map_err(|_| "the key of a case is not hexadecimal".to_owned())
+    }
+}
+
+/// The checks that a case broke, each with the class of the breach.
+pub type Breaches = BTreeSet<(String, Class)>;
+
+/// What was played of one agent on one device.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Coverage {
+    /// Label of the agent.
+    pub agent: String,
+    /// `vendor/model`.
+    pub device: String,
+    /// The number of cases in the systematic part of the search, in which one thing at a time is unusual.
+    pub planned: u64,
+    /// How many of those were played.
+    pub played: u64,
+    /// How many of the healthy runs and the plainest single faults were not played.
+    pub basics_left: u64,
+    /// The search time that the remaining planned cases would need, at the pace of this run.
+    #[serde(rename = "seconds-left", with = "seconds")]
+    pub time_left: Duration,
+    /// Whether the agent tried to reach the device in any case.
+    pub made_contact: bool,
+    /// The cases that broke nothing.
+    #[serde(with = "one_line")]
+    passed: BTreeSet<CaseKey>,
+    /// The others.
+    broken: BTreeMap<CaseKey, Breaches>,
+}
+
+impl Coverage {
+    /// Returns the coverage of an agent that has not been run.
+    pub fn new(agent: &str, device: &str) -> Self {
+        Coverage { agent: agent.to_owned(), device: device.to_owned(), ..Coverage::default() }
+    }
+
+    /// Notes the result of a case.
+    pub fn record(&mut self, key: CaseKey, breaches: Breaches) {
+        if breaches.is_empty() {
+            self.passed.insert(key);
+        } else {
+            self.broken.entry(key).or_default().extend(breaches);
+        }
+    }
+
+    /// Forgets a case whose result was not confirmed.
+    pub(crate) fn forget(&mut self, key: CaseKey) {
+        self.passed.remove(&key);
+        self.broken.remove(&key);
+    }
+
+    /// Returns the classes of the breaches of a check in a case; `None` if that case was not played.
+    pub fn result(&self, key: CaseKey, check: &str) -> Option<Vec<Class>> {
+        match self.broken.get(&key) {
+            Some(breaches) => {
+                Some(breaches.iter().filter(|(of, _)| of == check).map(|(_, class)| *class).collect())
+            }
+            None => self.passed.contains(&key).then(Vec::new),
+        }
+    }
+
+    /// Returns whether all planned cases were played.
+    pub fn is_complete(&self) -> bool {
+        self.planned > 0 && self.played >= self.planned
+    }
+
+    /// Adds what another suite or run has played of the same agent on the same device. Of two searches, the longer one counts.
+    pub fn add(&mut self, mut other: Coverage) {
+        if (other.played, other.planned) > (self.played, self.planned) {
+            (self.planned, self.played) = (other.planned, other.played);
+            (self.basics_left, self.time_left) = (other.basics_left, other.time_left);
+        }
+        self.made_contact |= other.made_contact;
+        self.passed.append(&mut other.passed);
+        for (key, breaches) in other.broken {
+            self.record(key, breaches);
+        }
+    }
+
+    /// Returns one entry for each agent on each device.
+    pub fn merge(parts: impl IntoIterator<Item = Coverage>) -> Vec<Coverage> {
+        let mut all: BTreeMap<(String, String), Coverage> = BTreeMap::new();
+        for part in parts {
+            let pair = (part.device.clone(), part.agent.clone());
+            all.entry(pair).or_insert_with(|| Coverage::new(&part.agent, &part.device)).add(part);
+        }
+        all.into_values().collect()
+    }
+}
+
+/// Thousands of keys as one text, so that they do not take a line each.
+mod one_line {
+    use std::collections::BTreeSet;
+
+    use serde::{Deserialize, Deserializer, Serializer, de};
+
+    use super::CaseKey;
+
+    pub(super) fn serialize<S: Serializer>(
+        keys: &BTreeSet<CaseKey>,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(&keys.iter().map(|key| String::from(*key)).collect::<Vec<_>>().join(" "))
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<BTreeSet<CaseKey>, D::Error> {
+        let text = String::deserialize(deserializer)?;
+        text.split_whitespace()
+            .map(|word| CaseKey::try_from(word.to_owned()).map_err(de::Error::custom))
+            .collect()
+    }
+}
+
+/// What ended a search. Of several searches in one report, the greatest value counts.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SearchEnd {
+    /// All cases were played.
+    Cases,
+    /// It was to stop at the first finding, and found one.
+    FirstFinding,
+    /// The time was over.
+    Budget,
+    /// Somebody asked it to stop.
+    Interrupt,
+}
+
+#[cfg(test)]
+mod tests {
+    use fencelab_devices::{Fault, Power};
+
+    use super::*;
+    use crate::model::case::Action;
+
+    fn key(change: impl FnOnce(&mut Case)) -> CaseKey {
+        let mut case = Case::healthy("v/m", "a", Action::Off, "3", Power::On);
+        change(&mut case);
+        CaseKey::new(Suite::Properties, &case, &case.options, Needs::One)
+    }
+
+    /// Stored baselines have these keys, so they must never change.
+    #[test]
+    fn a_key_stays_the_same_in_every_release() {
+        assert_eq!(String::from(key(|_| {})), "f15e955882b55634");
+    }
+
+    #[test]
+    fn a_key_has_everything_but_the_agent_and_the_device() {
+        assert_eq!(key(|case| (case.agent, case.device) = ("b".into(), "x/y".into())), key(|_| {}));
+        let keys = [
+            key(|_| {}),
+            key(|case| case.action = Action::On),
+            key(|case| case.power = Power::Off),
+            key(|case| case.plug = "4".into()),
+            key(|case| case.also = vec!["a".into(), "b".into()]),
+            key(|case| case.options = [("a".into(), "b".into())].into()),
+            key(|case| case.faults = Fault::parse_all("drop").unwrap()),
+            key(|case| case.seed = 2),
+            key(|case| case.mode = crate::model::case::Mode::Argv),
+            key(|case| case.login = crate::model::case::Login::UnknownUser),
+            key(|case| case.unsaid = true),
+            key(|case| case.shape = "plugs=9".into()),
+            key(|case| case.impostor = Some("x/y".into())),
+            key(|case| case.by_name = true),
+            key(|case| case.as_service = true),
+        ];
+        assert_eq!(BTreeSet::from(keys).len(), keys.len());
+    }
+}

@@ -1,0 +1,395 @@
+//! Known weaknesses of agents, each with a reason. They are shown, never hidden, and said to be mended when they stay away.
+//!
+//! ```toml
+//! [[finding]]
+//! agent    = "fence_ipmilan"        # a name, or a pattern with *, or several with blanks between; ours are "builtin:NAME"
+//! device   = "*"                    # vendor/model, or a pattern, or several
+//! property = "no-leak"
+//! action   = "off"                  # optional: an action, or several; any action
+//! fault    = "drop"                 # optional: the fault's class, a pattern, or several; any fault, but see below
+//! shape    = "quirk=*"              # optional: the shape of the device, a pattern, or several
+//! options  = ["method=cycle"]       # optional: options that the case was given, each a pattern
+//! several  = true                   # optional: only with several plugs in one call (false: only with one)
+//! condition = ["is damaged"]        # optional: the finding's condition contains one of these texts
+//! seldom   = true                   # optional: a short run may miss it, so that its absence says nothing
+//! reason   = "passes the password to ipmitool by -P"
+//! ```
+//! A lie about a healthy device whose answer only came in pieces is expected by an entry that names `split` or `split-word`, and by
+//! no other: nothing else that is known of an agent explains it.
+//!
+//! A file with a table `[files]` of names and SHA-256 sums is *pinned*, as the built-in one is. It excuses only installed agents
+//! that consist of these very files, and each of its entries must name a condition.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use fencelab_transcript::Whole;
+use serde::{Deserialize, Serialize};
+
+use crate::model::cell::Cell;
+use crate::model::finding::Finding;
+use crate::model::suite::{CREDENTIALS, REGRESSION};
+use crate::model::verdict::Property;
+
+/// Checks that are none of the properties, but may be expected to fail too.
+const OTHER_CHECKS: [&str; 2] = [CREDENTIALS, REGRESSION];
+
+/// The content of a file of expected findings.
+#[derive(Clone, Debug, Default)]
+pub struct Expected {
+    entries: Vec<Entry>,
+    /// The SHA-256 sums of the files in which the findings were found, by name.
+    files: Option<BTreeMap<String, String>>,
+}
+
+#[derive(Clone, Debug)]
+struct Entry {
+    file: PathBuf,
+    line: usize,
+    written: Written,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Written {
+    agent: String,
+    device: String,
+    property: String,
+    action: Option<String>,
+    fault: Option<String>,
+    shape: Option<String>,
+    #[serde(default)]
+    options: Vec<String>,
+    several: Option<bool>,
+    #[serde(default)]
+    condition: Vec<String>,
+    #[serde(default)]
+    seldom: bool,
+    reason: String,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Document {
+    files: Option<BTreeMap<String, String>>,
+    #[serde(default)]
+    finding: Vec<toml::Spanned<Written>>,
+}
+
+/// Why a file of expected findings could not be read.
+#[derive(Debug, thiserror::Error)]
+pub enum ExpectedError {
+    /// It cannot be opened.
+    #[error("cannot read the expected findings in {file}: {error}")]
+    Unreadable {
+        /// Which file.
+        file: PathBuf,
+        /// Why.
+        error: std::io::Error,
+    },
+    /// Its content is wrong; the text points to line and column.
+    #[error("{file}: {error}", file = file.display())]
+    Wrong {
+        /// Which file.
+        file: PathBuf,
+        /// What, and where.
+        error: Box<toml::de::Error>,
+    },
+    /// An entry without a reason, or one for a property that does not exist.
+    #[error("{file}:{line}: {what}", file = file.display())]
+    Entry {
+        /// Which file.
+        file: PathBuf,
+        /// The line where the entry begins.
+        line: usize,
+        /// What is wrong.
+        what: String,
+    },
+}
+
+impl Expected {
+    /// Reads a file.
+    ///
+    /// # Errors
+    /// When it cannot be read, or says something that it may not say.
+    pub fn load(file: &Path) -> Result<Self, ExpectedError> {
+        let bytes = Whole::Settings
+            .read(file)
+            .map_err(|error| ExpectedError::Unreadable { file: file.to_owned(), error })?;
+        Self::parse(file, &fencelab_transcript::encoding::decode(&bytes).text)
+    }
+
+    /// Reads the text of a file; `file` is for error texts.
+    ///
+    /// # Errors
+    /// When it says something that it may not say.
+    pub fn parse(file: &Path, text: &str) -> Result<Self, ExpectedError> {
+        let document: Document = toml::from_str(text)
+            .map_err(|error| ExpectedError::Wrong { file: file.to_owned(), error: Box::new(error) })?;
+        let entries = document.finding.into_iter().map(|spanned| {
+            let line = 1 + text.get(..spanned.span().start).unwrap_or_default().matches('\n').count();
+            let written = spanned.into_inner();
+            let wrong = |what: String| ExpectedError::Entry { file: file.to_owned(), line, what };
+            if written.reason.trim().is_empty() {
+                return Err(wrong("an expected finding needs a reason".to_owned()));
+            }
+            if let Err(unknown) = written.property.parse::<crate::model::verdict::Property>()
+                && !OTHER_CHECKS.contains(&written.property.as_str())
+            {
+                return Err(wrong(format!("{unknown}, {}", OTHER_CHECKS.join(", "))));
+            }
+            if document.files.is_some() && !written.has_condition() {
+                let what = "in a file with [files], a finding needs a fault, shape, options, condition, or several = true";
+                return Err(wrong(what.to_owned()));
+            }
+            let mut actions = written.action.iter().flat_map(|actions| actions.split_whitespace());
+            if let Some(unknown) = actions.find_map(|action| action.parse::<crate::model::case::Action>().err()) {
+                return Err(wrong(unknown.to_string()));
+            }
+            Ok(Entry { file: file.to_owned(), line, written })
+        });
+        Ok(Expected { entries: entries.collect::<Result<_, _>>()?, files: document.files })
+    }
+
+    /// Returns whether it has no entries.
+    pub fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    /// Returns whether it applies only to certain files.
+    pub fn is_pinned(&self) -> bool {
+        self.files.is_some()
+    }
+
+    /// Returns the SHA-256 sums of the files to which it is pinned, by name.
+    pub(crate) fn pinned_files(&self) -> Option<&BTreeMap<String, String>> {
+        self.files.as_ref()
+    }
+
+    /// The reason for expecting this finding, if somebody gave one.
+    pub fn reason(&self, finding: &Finding) -> Option<String> {
+        self.entries.iter().find(|entry| entry.matches(finding)).map(|entry| entry.written.reason.clone())
+    }
+
+    /// Returns the entries that match none of the findings in their cells. Pass only cells whose planned cases were all played.
+    pub fn mended(&self, cells: &[&Cell]) -> Vec<Mended> {
+        self.entries
+            .iter()
+            .filter(|entry| !entry.written.seldom)
+            .filter(|entry| {
+                let mut cells = cells.iter().filter(|cell| entry.covers(cell)).peekable();
+                cells.peek().is_some()
+                    && !cells.any(|cell| cell.findings.iter().any(|finding| entry.matches(finding)))
+            })
+            .map(|entry| Mended {
+                agent: entry.written.agent.clone(),
+                device: entry.written.device.clone(),
+                check: entry.written.property.clone(),
+                reason: entry.written.reason.clone(),
+                place: format!("{}:{}", entry.file.display(), entry.line),
+            })
+            .collect()
+    }
+}
+
+impl Written {
+    fn has_condition(&self) -> bool {
+        let narrows = |patterns: &Option<String>| {
+            patterns
+                .as_ref()
+                .is_some_and(|patterns| patterns.split_whitespace().all(|pattern| pattern != "*"))
+        };
+        narrows(&self.fault)
+            || narrows(&self.shape)
+            || self.several == Some(true)
+            || !self.options.is_empty()
+            || !self.condition.is_empty()
+    }
+}
+
+impl Entry {
+    fn matches(&self, finding: &Finding) -> bool {
+        let written = &self.written;
+        let within_any = |wanted: &Option<String>, seen: &str| {
+            wanted.as_deref().is_none_or(|wanted| wanted.split_whitespace().any(|wanted| like(wanted, seen)))
+        };
+        self.is_of(&finding.agent, &finding.device, &finding.check)
+            && within_any(&written.action, finding.action.name())
+            && within_any(&written.shape, &finding.shape)
+            && within_any(&written.fault, &finding.fault_class)
+            && (written.fault.is_some() || !is_lie_about_pieces(finding))
+            && written.several.is_none_or(|several| several == (finding.plugs.len() > 1))
+            && (written.condition.is_empty()
+                || written.condition.iter().any(|part| finding.condition.contains(part)))
+            && written.options.iter().all(|wanted| finding.options.iter().any(|given| like(wanted, given)))
+    }
+
+    fn covers(&self, cell: &Cell) -> bool {
+        cell.judged > 0 && self.is_of(&cell.agent, &cell.device, &cell.check)
+    }
+
+    fn is_of(&self, agent: &str, device: &str, check: &str) -> bool {
+        // A label of an external agent is its path; the file may give the name alone.
+        let base = agent.rsplit('/').next().unwrap_or(agent);
+        let any = |patterns: &str, text: &str| patterns.split_whitespace().any(|pattern| like(pattern, text));
+        (any(&self.written.agent, agent) || any(&self.written.agent, base))
+            && any(&self.written.device, device)
+            && self.written.property == check
+    }
+}
+
+/// Whether an agent told a false state although all that was unusual was that the answer came in pieces.
+fn is_lie_about_pieces(finding: &Finding) -> bool {
+    let is_lie = [Property::NoFalseOff, Property::NoFalseStatus].iter().any(|it| it.name() == finding.check);
+    is_lie && finding.fault_class.split('+').all(|class| matches!(class, "split" | "split-word"))
+}
+
+/// Whether `text` fits a pattern in which `*` stands for any characters.
+#[must_use]
+pub fn like(pattern: &str, text: &str) -> bool {
+    let mut parts = pattern.split('*');
+    let Some(rest) = parts.next().and_then(|first| text.strip_prefix(first)) else { return false };
+    let parts: Vec<&str> = parts.collect();
+    let Some((last, middle)) = parts.split_last() else { return rest.is_empty() };
+    let mut rest = rest;
+    for part in middle {
+        match rest.find(part) {
+            Some(at) => rest = rest.get(at + part.len()..).unwrap_or_default(),
+            None => return false,
+        }
+    }
+    rest.ends_with(last)
+}
+
+/// An expected finding that did not occur.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct Mended {
+    /// The agent, as written in the file.
+    pub agent: String,
+    /// The device pattern, as written.
+    pub device: String,
+    /// The check.
+    #[serde(rename = "property")]
+    pub check: String,
+    /// The reason that was given.
+    pub reason: String,
+    /// Where it is written, `file:line`.
+    pub place: String,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::suite::Suite;
+
+    fn finding(agent: &str, check: &str, fault: &str) -> Finding {
+        let finding = serde_json::json!({
+            "agent": agent, "device": "hpe/ilo4", "property": check, "action": "off", "plugs": ["1"], "class": "hang",
+            "fault": fault, "fault-class": fault,
+        });
+        serde_json::from_value(finding).unwrap()
+    }
+
+    fn expected(text: &str) -> Result<Expected, String> {
+        Expected::parse(Path::new("known.toml"), text).map_err(|error| error.to_string())
+    }
+
+    const ONE: &str = "[[finding]]\nagent = \"fence_i*\"\ndevice = \"hpe/*\"\nproperty = \"bounded\"\nfault = \"drop\"\nreason = \"waits\"\n";
+
+    #[test]
+    fn a_finding_is_expected_only_where_everything_fits() {
+        let expected = expected(ONE).unwrap();
+        assert_eq!(
+            expected.reason(&finding("/usr/sbin/fence_ilo4", "bounded", "drop")).as_deref(),
+            Some("waits")
+        );
+        assert_eq!(expected.reason(&finding("/usr/sbin/fence_ilo4", "bounded", "delay")), None);
+        assert_eq!(expected.reason(&finding("/usr/sbin/fence_ilo4", "heals", "drop")), None);
+        assert_eq!(
+            expected.reason(&finding("builtin:fence_ilo4", "bounded", "drop")),
+            None,
+            "ours is not excused by name"
+        );
+    }
+
+    #[test]
+    fn several_words_are_alternatives() {
+        let text = ONE
+            .replace("fence_i*", "fence_apc fence_i*")
+            .replace("hpe/*", "dell/* hpe/*")
+            .replace("\"drop\"", "\"delay drop*\"\naction = \"on off\"");
+        let expected = expected(&text).unwrap();
+        assert!(expected.reason(&finding("/usr/sbin/fence_ilo4", "bounded", "drop+flap")).is_some());
+        assert!(expected.reason(&finding("/usr/sbin/fence_ilo4", "bounded", "flap")).is_none());
+    }
+
+    #[test]
+    fn what_stays_away_is_mended_and_what_was_not_run_is_not() {
+        let expected = expected(ONE).unwrap();
+        let mut cell = Cell::new("/usr/sbin/fence_ilo4", "hpe/ilo4", Suite::Properties, "bounded");
+        assert!(expected.mended(&[&cell]).is_empty(), "nothing was judged");
+        cell.judged = 1;
+        assert_eq!(expected.mended(&[&cell])[0].place, "known.toml:1");
+        cell.findings.push(finding("/usr/sbin/fence_ilo4", "bounded", "drop"));
+        assert!(expected.mended(&[&cell]).is_empty());
+    }
+
+    #[test]
+    fn options_must_be_those_of_the_case_and_what_is_seldom_is_never_mended() {
+        let text = ONE.replace("reason", "options = [\"method=*\"]\nseldom = true\nreason");
+        let expected = expected(&text).unwrap();
+        let mut cycled = finding("/usr/sbin/fence_ilo4", "bounded", "drop");
+        assert_eq!(expected.reason(&cycled), None);
+        cycled.options = vec!["power_wait=1".to_owned(), "method=cycle".to_owned()];
+        assert_eq!(expected.reason(&cycled).as_deref(), Some("waits"));
+        let mut cell = Cell::new("/usr/sbin/fence_ilo4", "hpe/ilo4", Suite::Properties, "bounded");
+        cell.judged = 1;
+        assert!(expected.mended(&[&cell]).is_empty());
+    }
+
+    #[test]
+    fn a_lie_about_an_answer_in_pieces_must_be_named() {
+        let text =
+            "[[finding]]\nagent = \"*\"\ndevice = \"*\"\nproperty = \"no-false-off\"\nreason = \"known\"\n";
+        let reason = |text: &str, fault| expected(text).unwrap().reason(&finding("a", "no-false-off", fault));
+        assert!(reason(text, "empty").is_some() && reason(text, "none").is_some());
+        assert!(reason(text, "split+empty").is_some());
+        assert!(reason(text, "split").is_none() && reason(text, "split-word").is_none());
+        let named = text.replace("reason", "fault = \"split*\"\nreason");
+        assert!(reason(&named, "split-word").is_some());
+    }
+
+    #[test]
+    fn what_is_only_wrong_with_several_plugs_is_not_excused_with_one() {
+        let expected = expected(&ONE.replace("reason", "several = true\nreason")).unwrap();
+        let mut finding = finding("/usr/sbin/fence_ilo4", "bounded", "drop");
+        assert_eq!(expected.reason(&finding), None);
+        finding.plugs.push("2".to_owned());
+        assert_eq!(expected.reason(&finding).as_deref(), Some("waits"));
+    }
+
+    #[test]
+    fn errors_point_to_the_line() {
+        assert!(expected("[[finding]]\nagent = 1\n").unwrap_err().contains("line 2"));
+        let no_reason = ONE.replace("waits", " ");
+        assert_eq!(expected(&no_reason).unwrap_err(), "known.toml:1: an expected finding needs a reason");
+        let typo = ONE.replace("bounded", "bound");
+        assert!(expected(&typo).unwrap_err().contains("no property is called `bound`"));
+    }
+
+    #[test]
+    fn patterns() {
+        for (pattern, text, fits) in [
+            ("*", "", true),
+            ("a*", "abc", true),
+            ("*c", "abc", true),
+            ("a*c", "abc", true),
+            ("a*b*c", "a-b-c", true),
+            ("abc", "abcd", false),
+            ("a*d", "abc", false),
+            ("", "a", false),
+        ] {
+            assert_eq!(like(pattern, text), fits, "{pattern} {text}");
+        }
+    }
+}

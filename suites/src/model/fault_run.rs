@@ -1,0 +1,41 @@
+//! The record of one run under a fault that the user named.
+
+use std::time::Duration;
+
+use fencelab_transcript::Transcript;
+
+use crate::model::case::Action;
+use crate::model::finding::Said;
+use crate::model::run::Call;
+use crate::model::verdict::{Judgement, Property};
+
+/// One run of an agent under a fault that somebody asked for.
+#[derive(Clone, Debug)]
+pub struct Trial {
+    /// Label of the agent.
+    pub agent: String,
+    /// `vendor/model`.
+    pub device: String,
+    /// What was asked.
+    pub action: Action,
+    /// The plugs that it was asked for.
+    pub plugs: Vec<String>,
+    /// The (first) plug's state at the start, `on` or `off`.
+    pub power: String,
+    /// The fault; empty for a healthy device.
+    pub fault: String,
+    /// The parts of the fault that never acted.
+    pub idle_faults: Vec<String>,
+    /// How the agent was called.
+    pub call: Call,
+    /// How the agent ended and what it wrote (never the password).
+    pub said: Said,
+    /// How long it took, in seconds.
+    pub took: Duration,
+    /// The power of the plugs during the run, in one line.
+    pub timeline: String,
+    /// What the run says of each property.
+    pub verdicts: Vec<(Property, Judgement)>,
+    /// The dialogue.
+    pub transcript: Option<Transcript>,
+}

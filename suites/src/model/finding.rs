@@ -1,0 +1,240 @@
+//! A finding as reports show and store it. Fields that older reports lack have a default.
+
+use std::time::Duration;
+
+use fencelab_devices::Fault;
+use fencelab_transcript::Transcript;
+use serde::{Deserialize, Serialize};
+
+use crate::model::case::{Action, Case, Login, Mode};
+use crate::model::case_runs::Needs;
+use crate::model::coverage::CaseKey;
+use crate::model::run::Call;
+use crate::model::seconds;
+use crate::model::suite::Suite;
+use crate::model::timeline::Truth;
+use crate::model::verdict::Class;
+
+/// A property that was broken, in the smallest case that shows it.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Finding {
+    /// Eight hexadecimal digits, the same again in another run: of agent, device, property, class, action and
+    /// condition.
+    #[serde(default)]
+    pub id: String,
+    /// Which of the report's causes it shows: `C1`, …; empty until the report is put together.
+    #[serde(default)]
+    pub cause: String,
+    /// The suite that found it.
+    #[serde(default = "properties")]
+    pub suite: Suite,
+    /// The cases that are known to show it: this one, then the one from which it was reduced.
+    #[serde(default)]
+    pub cases: Vec<CaseKey>,
+    /// Label of the agent.
+    pub agent: String,
+    /// `vendor/model`.
+    pub device: String,
+    /// The check: a property's name, for findings of all suites.
+    #[serde(rename = "property")]
+    pub check: String,
+    /// What was asked.
+    pub action: Action,
+    /// The plugs that it was asked for, mostly one.
+    #[serde(default)]
+    pub plugs: Vec<String>,
+    /// The (first) plug's state at the start, `on` or `off`.
+    #[serde(default)]
+    pub power: String,
+    /// What kind of wrong.
+    pub class: Class,
+    /// The smallest fault that shows it; empty if none is needed.
+    #[serde(default)]
+    pub fault: String,
+    /// The classes of the faults in it, joined by `+`, for expected findings; `none` without a fault.
+    #[serde(default)]
+    pub fault_class: String,
+    /// Whether the case could not be played without the fault, so that the fault may not be needed.
+    #[serde(default)]
+    pub fault_unverified: bool,
+    /// Whether the plugs were called by the names that people gave them.
+    #[serde(default)]
+    pub by_name: bool,
+    /// Options of the case beyond address and account, `key=value`.
+    #[serde(default)]
+    pub options: Vec<String>,
+    /// How the device differed from its description; empty: not at all.
+    #[serde(default)]
+    pub shape: String,
+    /// The device that stood there in place of the right one.
+    pub impostor: Option<String>,
+    /// How the options were handed over.
+    #[serde(default)]
+    pub mode: Mode,
+    /// Whether the agent was told that the fencing daemon runs it.
+    #[serde(default)]
+    pub service: bool,
+    /// With which account it logged in.
+    #[serde(default)]
+    pub login: Login,
+    /// Under which condition it shows, in words for people.
+    #[serde(default)]
+    pub condition: String,
+    /// What the device had told the agent of which plug, on the wire as the agent saw it.
+    #[serde(default)]
+    pub told: Vec<Told>,
+    /// Seed of the case.
+    #[serde(default)]
+    pub seed: u64,
+    /// How often it shows: of `rate.1` runs of the smallest case, `rate.0` broke the property.
+    #[serde(rename = "runs", with = "runs", default = "runs::once")]
+    pub rate: (u32, u32),
+    /// What was seen.
+    #[serde(default)]
+    pub evidence: String,
+    /// The command that shows it again.
+    #[serde(default)]
+    pub replay: String,
+    /// The plant of the target, in one line.
+    #[serde(default)]
+    pub timeline: String,
+    /// The same for charts: the truth of the target's plugs.
+    #[serde(default)]
+    pub truth: Truth,
+    /// The plant of the neighbour, if anything moved there.
+    pub neighbour: Option<String>,
+    /// How the agent was called in this case.
+    #[serde(default)]
+    pub call: Call,
+    /// How the agent ended and what it wrote (never the password).
+    #[serde(rename = "agent-said", default)]
+    pub said: Said,
+    /// The dialogue, one line an event.
+    #[serde(default)]
+    pub dialogue: Vec<String>,
+    /// The same as a transcript, for the caller to save beside the report.
+    #[serde(default, with = "transcript")]
+    pub transcript: Option<Transcript>,
+    /// The reason given for expecting it.
+    pub expected: Option<String>,
+}
+
+/// An answer about a plug's power, as the agent saw it.
+#[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
+pub struct Told {
+    /// When, in seconds since the agent started.
+    #[serde(with = "seconds")]
+    pub at: Duration,
+    /// Which plug.
+    pub plug: String,
+    /// The state that was named; `None`: the answer was whole, but named none.
+    pub power: Option<fencelab_devices::Power>,
+}
+
+/// The agent's own words.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default)]
+pub struct Said {
+    /// How it ended.
+    pub exit: String,
+    /// Standard output, the last 4 KiB.
+    pub stdout: String,
+    /// Standard error, the last 4 KiB.
+    pub stderr: String,
+}
+
+impl Finding {
+    /// Returns whether its case broke the property in every run.
+    pub fn is_reliable(&self) -> bool {
+        self.rate.0 == self.rate.1
+    }
+
+    /// Returns the keys of the cases that show it, the smallest case first. Before format 1.5 a report stored none, but a finding
+    /// of the search describes its case in full.
+    pub fn case_keys(&self) -> Vec<CaseKey> {
+        if !self.cases.is_empty() {
+            return self.cases.clone();
+        }
+        let base = Case::healthy(&self.device, &self.agent, self.action, "", fencelab_devices::Power::On);
+        let key = |(case, needs): (Case, Needs)| CaseKey::new(self.suite, &case, &case.options, needs);
+        self.to_case(base).map(key).into_iter().collect()
+    }
+
+    /// Returns the case of a finding of the search, built on the case with nothing unusual, and how it must be played.
+    pub(crate) fn to_case(&self, mut base: Case) -> Option<(Case, Needs)> {
+        let property = self.check.parse().ok().filter(|_| self.suite == Suite::Properties)?;
+        let (plug, also) = self.plugs.split_first()?;
+        let options = self.options.iter().filter_map(|option| option.split_once('='));
+        base.options.extend(options.map(|(key, value)| (key.to_owned(), value.to_owned())));
+        let case = Case {
+            action: self.action,
+            plug: plug.clone(),
+            also: also.to_vec(),
+            power: serde_json::from_value(self.power.as_str().into()).ok()?,
+            faults: Fault::parse_all(&self.fault).ok()?,
+            seed: self.seed,
+            mode: self.mode,
+            login: self.login,
+            shape: self.shape.clone(),
+            impostor: self.impostor.clone(),
+            by_name: self.by_name,
+            as_service: self.service,
+            ..base
+        };
+        let needs = Needs::of(property, &case);
+        Some((case, needs))
+    }
+}
+
+fn properties() -> Suite {
+    Suite::Properties
+}
+
+/// [`Finding::rate`] as `{"broken", "of"}`.
+mod runs {
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    #[derive(Deserialize, Serialize)]
+    struct Runs {
+        broken: u32,
+        of: u32,
+    }
+
+    pub(super) fn once() -> (u32, u32) {
+        (1, 1)
+    }
+
+    pub(super) fn serialize<S: Serializer>(rate: &(u32, u32), serializer: S) -> Result<S::Ok, S::Error> {
+        Runs { broken: rate.0, of: rate.1 }.serialize(serializer)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<(u32, u32), D::Error> {
+        Runs::deserialize(deserializer).map(|runs| (runs.broken, runs.of))
+    }
+}
+
+/// A transcript as the list of its lines: the header, then the events.
+mod transcript {
+    use fencelab_transcript::Transcript;
+    use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
+    use serde_json::Value;
+
+    pub(super) fn serialize<S: Serializer>(
+        transcript: &Option<Transcript>,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        let lines = |it: &Transcript| {
+            it.canonical().lines().map(serde_json::from_str).collect::<Result<Vec<Value>, _>>()
+        };
+        transcript.as_ref().map(lines).transpose().map_err(ser::Error::custom)?.serialize(serializer)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Option<Transcript>, D::Error> {
+        let Some(lines) = Option::<Vec<Value>>::deserialize(deserializer)? else { return Ok(None) };
+        let text: String = lines.iter().map(|line| format!("{line}\n")).collect();
+        Transcript::parse("the transcript of a finding", &text).map(Some).map_err(de::Error::custom)
+    }
+}

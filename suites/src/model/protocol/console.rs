@@ -1,0 +1,183 @@
+//! Consoles: telnet, SSH, serial lines.
+
+use fencelab_devices::ConsoleFace;
+use fencelab_devices::spec::FaceSpec;
+use fencelab_devices::{Carrier, DeviceSpec};
+use fencelab_transcript::Transcript;
+
+use super::{Link, Options, Protocol, Variant, known, sayable};
+use crate::model::agent::Agent;
+use crate::model::case::Login;
+use crate::model::metadata::Advert;
+use crate::model::time_limits::Effort;
+
+const SECURE: &[&str] = &["ssh", "secure"];
+const SSH_OPTIONS: &str = "ssh_options";
+/// An agent that has this option can speak telnet.
+const TELNET_PATH: &str = "telnet_path";
+/// And one that has this, TLS.
+const TLS_PATH: &str = "gnutlscli_path";
+/// Nobody has signed the certificate of a device in a lab.
+const TLS_INSECURE: &str = "ssl_insecure";
+
+/// What decides how the device is reached.
+const ALWAYS_SAID: &[&str] = &["ssh", "secure", SSH_OPTIONS, TLS_INSECURE];
+
+/// What OpenSSH must be told to reach a device of a lab: that its key is not known, and must not be kept.
+const LAB_HOST: &str = "-o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no";
+
+/// A console.
+#[derive(Debug)]
+struct Console {
+    /// Each of its ways in.
+    carriers: Vec<Carrier>,
+    /// The first of its endpoints; of one that is replayed, no description.
+    face: Option<ConsoleFace>,
+    /// What an operator tells any agent for it.
+    told: Options,
+}
+
+/// The link of a device that is a console.
+pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
+    let first = spec.faces.first()?;
+    Some(Box::new(match first.of::<ConsoleFace>() {
+        Some(face) => Console {
+            carriers: spec.faces.iter().filter_map(|face| face.carrier()).collect(),
+            face: Some(face.clone()),
+            told: spec.options.clone(),
+        },
+        // A replayed transcript takes whatever options its session shows.
+        None => Console { carriers: vec![first.carrier()?], face: None, told: Options::new() },
+    }))
+}
+
+impl Protocol for Console {
+    fn ways(&self, advert: &Advert) -> Vec<Options> {
+        let mut ways = ways(&self.carriers, advert);
+        for way in &mut ways {
+            way.extend(self.told.clone());
+            *way = known(advert, std::mem::take(way));
+        }
+        ways
+    }
+
+    fn face(&self, spec: &DeviceSpec, options: &Options) -> usize {
+        let is_secure = SECURE.iter().any(|key| options.get(*key).is_some_and(|value| value == "1"));
+        let carrier = if is_secure { Carrier::Ssh } else { Carrier::Telnet };
+        spec.faces.iter().position(|face| face.carrier() == Some(carrier)).unwrap_or(0)
+    }
+
+    fn host(&self, face: Option<&dyn FaceSpec>, address: &str) -> (String, String) {
+        match face.and_then(|face| face.of()) {
+            Some(face) => host(face, address),
+            None => (address.to_owned(), address.to_owned()),
+        }
+    }
+
+    fn variants(&self, advert: &Advert) -> Vec<Variant> {
+        sayable(advert, variants(&self.carriers, advert))
+    }
+
+    fn always_said(&self) -> &'static [&'static str] {
+        ALWAYS_SAID
+    }
+
+    fn wrong_logins(&self, advert: &Advert) -> Vec<(Login, Options)> {
+        let logins = self.face.iter().flat_map(wrong_logins);
+        logins.map(|login| (login, self.options(advert))).collect()
+    }
+
+    fn essence(&self, transcript: &Transcript) -> Option<Transcript> {
+        is_ours(transcript).then(|| transcript.clone())
+    }
+
+    fn effort(&self, spec: &DeviceSpec, _by_name: bool) -> Effort {
+        effort(spec.plant.plugs.len())
+    }
+}
+
+/// The ways in that this agent can take, in the order of the device; the first of the device if it can take none.
+fn ways(carriers: &[Carrier], advert: &Advert) -> Vec<Options> {
+    let has = |key: &str| advert.parameters.contains_key(key);
+    let can = |carrier: &&Carrier| match carrier {
+        Carrier::Telnet => has(TELNET_PATH),
+        Carrier::Ssh => SECURE.iter().any(|key| has(key)),
+        Carrier::Tls => has(TLS_PATH),
+        Carrier::Serial | Carrier::PortServer | Carrier::Http | Carrier::Https => false,
+    };
+    let mut ways: Vec<Options> =
+        carriers.iter().filter(can).map(|carrier| options(*carrier, advert)).collect();
+    if ways.is_empty() {
+        ways.extend(carriers.first().map(|carrier| options(*carrier, advert)));
+    }
+    ways
+}
+
+/// The other ways in, each as a change of the usual one.
+fn variants(carriers: &[Carrier], advert: &Advert) -> Vec<Variant> {
+    let others = ways(carriers, advert).into_iter().skip(1);
+    let known = || ALWAYS_SAID.iter().filter(|key| advert.parameters.contains_key(**key));
+    others.map(|way| known().map(|key| (*key, way.get(*key).cloned())).collect()).collect()
+}
+
+/// The carrier; over SSH the options that an agent gives to the client of OpenSSH by itself, without those that it has long
+/// forgotten, and the lab's own.
+fn options(carrier: Carrier, advert: &Advert) -> Options {
+    let mut options = Options::new();
+    if carrier == Carrier::Tls {
+        options.insert(TLS_INSECURE.to_owned(), "1".to_owned());
+    }
+    if carrier != Carrier::Ssh {
+        return options;
+    }
+    options.extend(SECURE.iter().map(|key| ((*key).to_owned(), "1".to_owned())));
+    let own = advert.parameters.get(SSH_OPTIONS).and_then(|parameter| parameter.default.as_deref());
+    // Version 1 of the protocol and blowfish are gone from OpenSSH since 7.6.
+    let own = own.unwrap_or_default().replace("-1 -c blowfish", "");
+    options.insert(SSH_OPTIONS.to_owned(), format!("{LAB_HOST} {own}").trim().to_owned());
+    options
+}
+
+/// The host of a device in memory, and what our agents are told of it: they know a serial line by its path, and a port server by
+/// the name of what it speaks.
+fn host(face: &ConsoleFace, address: &str) -> (String, String) {
+    let line = face.console.line;
+    match face.carrier {
+        Carrier::Serial => {
+            let path = format!("/dev/line/{address}");
+            (path.clone(), format!("{path},{line}"))
+        }
+        Carrier::PortServer => (address.to_owned(), format!("rfc2217://{address},{line}")),
+        _ => (address.to_owned(), address.to_owned()),
+    }
+}
+
+/// Wrong passwords and wrong names, where somebody asks.
+fn wrong_logins(face: &ConsoleFace) -> Vec<Login> {
+    match &face.console.login {
+        Some(login) if login.user.is_some() => vec![Login::WrongPassword, Login::UnknownUser],
+        // Nobody asks who it is.
+        Some(_) => vec![Login::WrongPassword],
+        None if face.carrier == Carrier::Ssh || is_by_command(face) => {
+            vec![Login::WrongPassword, Login::UnknownUser]
+        }
+        None => Vec::new(),
+    }
+}
+
+/// Whether an agent of ours spoke: others say the same in other lines.
+fn is_ours(transcript: &Transcript) -> bool {
+    let version = transcript.header.speaker.as_ref().and_then(|speaker| speaker.version.as_deref());
+    version.is_some_and(|version| version.starts_with(Agent::OURS))
+}
+
+/// Whether one logs in by a command.
+fn is_by_command(face: &ConsoleFace) -> bool {
+    face.console.modes.iter().flat_map(|mode| &mode.commands).any(|command| command.login)
+}
+
+/// A question is a login and as many commands as a menu is deep; for a list some ask after each plug.
+fn effort(plugs: usize) -> Effort {
+    let plugs = u32::try_from(plugs).unwrap_or(u32::MAX);
+    Effort { ask: 8, list: plugs.saturating_add(8), by_power_timeout: false }
+}

@@ -1,0 +1,49 @@
+//! Devices that are spoken to like web servers.
+
+use fencelab_devices::{DeviceSpec, HttpFace};
+
+use super::{Credentials, Link, Options, Protocol, known};
+use crate::model::account::Account;
+use crate::model::case::{Case, Login};
+use crate::model::metadata::Advert;
+use crate::model::time_limits::Effort;
+
+/// A device, and what an operator tells any agent for it.
+#[derive(Debug)]
+struct Http {
+    told: Options,
+    asks_who: bool,
+}
+
+/// The link of a device that is spoken to so, described or recorded.
+pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
+    let first = spec.faces.first()?;
+    let is_recorded = first.of::<fencelab_devices::ReplayFace>().is_some();
+    let face = first.of::<HttpFace>();
+    if face.is_none() && !(is_recorded && ["http", "https", "redfish"].contains(&first.protocol())) {
+        return None;
+    }
+    Some(Box::new(Http { told: super::configured(spec), asks_who: face.is_none_or(HttpFace::asks_who) }))
+}
+
+impl Protocol for Http {
+    fn ways(&self, advert: &Advert) -> Vec<Options> {
+        vec![known(advert, self.told.clone())]
+    }
+
+    fn wrong_logins(&self, advert: &Advert) -> Vec<(Login, Options)> {
+        if !self.asks_who {
+            return Vec::new();
+        }
+        [Login::WrongPassword, Login::UnknownUser].map(|login| (login, self.options(advert))).into()
+    }
+
+    fn credentials(&self, case: &Case, account: &Account, script: &str) -> Credentials {
+        if self.asks_who { super::usual_credentials(case, account, script) } else { Vec::new() }
+    }
+
+    fn effort(&self, _: &DeviceSpec, _by_name: bool) -> Effort {
+        // A login, the machine, what it runs on, and their state.
+        Effort { ask: 4, list: 4, by_power_timeout: false }
+    }
+}

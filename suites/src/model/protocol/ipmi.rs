@@ -1,0 +1,209 @@
+//! IPMI over LAN: sessions of 1.5 and 2.0, cipher suites, privilege levels.
+
+use std::sync::Arc;
+
+use fencelab_devices::DeviceSpec;
+use fencelab_devices::IpmiFace;
+use fencelab_devices::Privilege;
+use fencelab_transcript::{Body, Kind, Map, Transcript};
+
+use super::{Credentials, Link, Options, Protocol, USER, Variant, known, password, sayable};
+use crate::model::account::Account;
+use crate::model::case::{Case, Login};
+use crate::model::metadata::Advert;
+
+const PRIVILEGE: &str = "privlvl";
+
+/// A BMC; of one that is replayed, no description.
+#[derive(Debug)]
+struct Ipmi(Option<Arc<IpmiFace>>);
+
+/// The link of a device that is a BMC.
+pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
+    let face = spec.faces.first()?;
+    // Of a transcript that is replayed nothing is described.
+    (face.protocol() == "ipmi").then(|| -> Link { Box::new(Ipmi(face.share())) })
+}
+
+/// A BMC of which nothing is described.
+#[cfg(test)]
+pub(crate) fn any() -> Link {
+    Box::new(Ipmi(None))
+}
+
+impl Protocol for Ipmi {
+    fn ways(&self, advert: &Advert) -> Vec<Options> {
+        vec![known(advert, self.0.as_deref().map(options).unwrap_or_default())]
+    }
+
+    fn brisk(&self) -> &'static [(&'static str, &'static str)] {
+        // How long ipmitool waits for an answer.
+        &[("ipmitool_timeout", "1")]
+    }
+
+    fn shortcuts(&self) -> &'static [&'static str] {
+        &["cipher"]
+    }
+
+    fn variants(&self, advert: &Advert) -> Vec<Variant> {
+        sayable(advert, self.0.as_deref().map(variants).unwrap_or_default())
+    }
+
+    fn always_said(&self) -> &'static [&'static str] {
+        // The kind of session.
+        &["lanplus"]
+    }
+
+    fn wrong_logins(&self, advert: &Advert) -> Vec<(Login, Options)> {
+        let low = advert.parameters.contains_key(PRIVILEGE).then_some(Login::LowPrivilege);
+        let logins = [Login::WrongPassword, Login::UnknownUser].into_iter().chain(low);
+        logins.map(|login| (login, self.options(advert))).collect()
+    }
+
+    fn credentials(&self, case: &Case, account: &Account, script: &str) -> Credentials {
+        let told = account.as_told(case.login);
+        let mut credentials = vec![(USER, told.user), password(case.mode, told.password, script)];
+        if case.login == Login::LowPrivilege {
+            // The right account, asking for less than power control needs.
+            credentials.push((&[PRIVILEGE], "user".to_owned()));
+        }
+        credentials
+    }
+
+    fn detour(&self, plug: &str) -> Option<(&'static [&'static str], String)> {
+        detour(self.0.as_deref()?, plug)
+    }
+
+    fn shown(&self, opened: &Map) -> Vec<(String, String)> {
+        shown(opened)
+    }
+
+    fn essence(&self, transcript: &Transcript) -> Option<Transcript> {
+        Some(essence(transcript))
+    }
+
+    fn is_transient(&self, error: &str) -> bool {
+        // IPMI 2.0, table 5-2, C0h; 24.3 leaves it to the client to try again.
+        error == "node-busy"
+    }
+
+    fn redacted(&self) -> &'static [&'static str] {
+        // Codes that prove a password can be attacked offline.
+        &["rmcp+.data"]
+    }
+}
+
+/// A node of a chassis is asked at its address on the bus between them; one that is not there, where nobody is.
+fn detour(face: &IpmiFace, plug: &str) -> Option<(&'static [&'static str], String)> {
+    if face.nodes.is_empty() {
+        return None;
+    }
+    let named = face.nodes.iter().find(|node| node.plug == plug).map(|node| node.address);
+    let is_free = |address: &u8| face.nodes.iter().all(|node| node.address != *address);
+    let address = named.or_else(|| (0x82..=0xfe).step_by(2).find(is_free))?;
+    Some((&["target"], format!("{address:#04x}")))
+}
+
+/// What an operator must tell any agent to reach this BMC at all.
+fn options(face: &IpmiFace) -> Options {
+    let mut options = Options::new();
+    options.insert("lanplus".to_owned(), if face.v20 { "1" } else { "0" }.to_owned());
+    // A BMC that keeps silent about its suites costs 14 s a question with ipmitool; its operators name one.
+    if face.v20 && !face.answers_cipher_suites {
+        let best = [17, 3, 2, 1].into_iter().find(|suite| face.cipher_suites.contains(suite));
+        options.extend(best.map(|suite| ("cipher".to_owned(), suite.to_string())));
+    }
+    // Agents ask for an administrator's session unless told otherwise, and a BMC refuses that to a lesser user.
+    let lab = face.users.iter().find(|user| user.name == "lab");
+    let highest = lab.map_or(face.privilege_limit, |user| user.privilege.min(face.privilege_limit));
+    if highest < Privilege::Administrator {
+        options.insert("privlvl".to_owned(), highest.name());
+    }
+    options
+}
+
+/// The other kind of session, and each suite worth a try.
+fn variants(face: &IpmiFace) -> Vec<Variant> {
+    let mut variants = Vec::new();
+    if face.v15 && face.v20 {
+        variants.push(vec![("lanplus", Some("0".to_owned()))]);
+    }
+    if face.v20 {
+        let suites = face.cipher_suites.iter().filter(|suite| [2, 3, 8, 12, 17].contains(*suite));
+        variants.extend(suites.map(|suite| vec![("cipher", Some(suite.to_string()))]));
+    }
+    variants
+}
+
+/// IPMI 1.5 or 2.0, and the cipher suite.
+fn shown(opened: &Map) -> Vec<(String, String)> {
+    let mut options = Vec::new();
+    if let Some(version) = opened.get("version").and_then(serde_json::Value::as_str) {
+        options.push(("lanplus".to_owned(), if version.starts_with('2') { "1" } else { "0" }.to_owned()));
+    }
+    if let Some(cipher) = opened.get("cipher").and_then(serde_json::Value::as_u64) {
+        options.push(("cipher".to_owned(), cipher.to_string()));
+    }
+    options
+}
+
+/// The questions for the state and the commands, with their answers, as one session: ipmitool asks many things beside, and
+/// opens a session for each.
+fn essence(transcript: &Transcript) -> Transcript {
+    let about_power = |value: &serde_json::Value| {
+        let number = |key: &str| value.get(key).and_then(serde_json::Value::as_u64);
+        // Get Chassis Status and Chassis Control (IPMI 2.0, 28.2 and 28.3).
+        matches!(number("netfn"), Some(0 | 1)) && matches!(number("cmd"), Some(1 | 2))
+    };
+    let sessions = || transcript.events.iter().filter(|event| matches!(event.kind, Kind::Open(_)));
+    let Some(session) = sessions().map(|event| event.session).next() else { return transcript.clone() };
+    let closes = || transcript.events.iter().filter(|event| matches!(event.kind, Kind::Close(_))).count();
+    let mut opened = false;
+    let mut closed = 0;
+    let all = closes();
+    let mut events = transcript.events.clone();
+    events.retain_mut(|event| {
+        let keep = match &event.kind {
+            Kind::Mark(_) => return true,
+            Kind::Open(_) => !std::mem::replace(&mut opened, true),
+            Kind::Close(_) => {
+                closed += 1;
+                closed == all
+            }
+            Kind::Say { body: Body::Object { protocol, value }, .. } => {
+                protocol == "ipmi" && about_power(value)
+            }
+            Kind::Say { .. } | Kind::Other => false,
+        };
+        event.session = session;
+        keep
+    });
+    Transcript { header: transcript.header.clone(), events }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use fencelab_devices::DeviceSpec;
+
+    use super::super::of;
+
+    fn detours(face: &str, plugs: &[&str]) -> Vec<Option<String>> {
+        let toml = format!(
+            "format = \"1.0\"\n[device]\nvendor = \"a\"\nmodel = \"b\"\nprovenance = {{ kind = \"described\", from = [\"this test\"] }}\n\
+             [plant]\nplugs = {{ count = 2 }}\n[face.ipmi]\n{face}\n"
+        );
+        let spec = DeviceSpec::parse(Path::new("device.toml"), &toml, Path::new(".")).expect("a description");
+        let link = of(&spec);
+        plugs.iter().map(|plug| link.detour(plug).map(|(_, address)| address)).collect()
+    }
+
+    #[test]
+    fn a_plug_of_a_chassis_is_asked_for_by_its_address() {
+        let address = |text: &str| Some(text.to_owned());
+        let nodes = "nodes = [{ address = 0x82, plug = \"2\" }]";
+        assert_eq!(detours(nodes, &["1", "2", "3"]), [address("0x20"), address("0x82"), address("0x84")]);
+        assert_eq!(detours("", &["1", "2"]), [None, None]);
+    }
+}

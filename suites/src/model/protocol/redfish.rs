@@ -1,0 +1,55 @@
+//! Redfish: JSON over HTTPS, from a service that may manage several systems.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use fencelab_devices::{DeviceSpec, RedfishFace};
+
+use super::{Link, Options, Protocol, Variant, known, sayable};
+use crate::model::metadata::Advert;
+use crate::model::time_limits::Effort;
+
+/// The option that names a system by its address.
+const SYSTEM: &str = "systems_uri";
+
+/// A service.
+#[derive(Debug)]
+struct Redfish {
+    /// The address of each plug's system.
+    systems: BTreeMap<String, String>,
+}
+
+/// The link of a device that is a Redfish service.
+pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
+    let face: Arc<RedfishFace> = spec.faces.first()?.share()?;
+    let plugs = spec.plant.plugs.iter().enumerate();
+    let systems = plugs.filter_map(|(plug, (name, _))| Some((name.clone(), face.system_of(plug)?)));
+    Some(Box::new(Redfish { systems: systems.collect() }))
+}
+
+impl Protocol for Redfish {
+    fn ways(&self, advert: &Advert) -> Vec<Options> {
+        // Nobody has signed the certificate of a device in a lab.
+        vec![known(advert, Options::from([("ssl_insecure".to_owned(), "1".to_owned())]))]
+    }
+
+    fn variants(&self, advert: &Advert) -> Vec<Variant> {
+        // An operator who knows the system names it.
+        let only = self.systems.values().next().filter(|_| self.systems.len() == 1);
+        sayable(advert, only.map(|uri| vec![(SYSTEM, Some(uri.clone()))]).into_iter().collect())
+    }
+
+    fn effort(&self, _: &DeviceSpec, _by_name: bool) -> Effort {
+        // The root, the list of systems, the system, its chassis.
+        Effort { ask: 4, list: 4, by_power_timeout: false }
+    }
+
+    fn detour(&self, plug: &str) -> Option<(&'static [&'static str], String)> {
+        // With one machine behind the service, nobody would think of naming it.
+        if self.systems.len() < 2 {
+            return None;
+        }
+        let nowhere = || "/redfish/v1/Systems/none".to_owned();
+        Some((&[SYSTEM], self.systems.get(plug).cloned().unwrap_or_else(nowhere)))
+    }
+}

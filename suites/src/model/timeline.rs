@@ -1,0 +1,262 @@
+//! What really happened to the plugs of one device during a run. Only this decides about lies.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fencelab_devices::{Cause, Plant, Power};
+use serde::{Deserialize, Serialize};
+
+use crate::model::seconds;
+
+/// Who moved a plug.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Mover {
+    /// A command that came over the wire.
+    Command,
+    /// The device by itself: a fault, or its own rules.
+    Device,
+    /// The lab, through the control interface.
+    Control,
+}
+
+/// A plug took another state.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct Change {
+    /// When, since the start of the run.
+    #[serde(with = "seconds")]
+    pub at: Duration,
+    /// Which plug.
+    pub plug: String,
+    /// Its state from then on.
+    pub power: Power,
+    /// Who moved it.
+    pub by: Mover,
+}
+
+/// What plugs have still to do of a power cycle that was ordered. The device does that by itself, often long after it has
+/// acknowledged the order and the agent has ended; every other change that is still to come is left out.
+fn rest_of_cycles(plant: &Plant) -> Vec<fencelab_devices::Change> {
+    if plant.next_change().is_none() {
+        return Vec::new();
+    }
+    let mut later = plant.clone();
+    while let Some(at) = later.next_change() {
+        later.advance(at);
+    }
+    let all = later.timeline();
+    let is_of_cycle = |change: &&fencelab_devices::Change| {
+        let is_other_half = |other: &fencelab_devices::Change| {
+            (&other.plug, &other.cause, other.power) == (&change.plug, &change.cause, change.power.opposite())
+        };
+        matches!(change.cause, Cause::Request(_)) && all.iter().any(is_other_half)
+    };
+    all.iter().skip(plant.timeline().len()).filter(is_of_cycle).cloned().collect()
+}
+
+/// So many plugs are described each by itself.
+const IN_FULL: usize = 3;
+
+/// The timeline of one device's plugs.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(default)]
+pub struct Truth {
+    /// The state of each plug at the start.
+    pub initial: BTreeMap<String, Power>,
+    /// Every change since, in order.
+    pub changes: Vec<Change>,
+    /// On hardware, what the timeline is based on.
+    pub witnessed: Option<Witnessed>,
+    /// In a finding, when the agent started.
+    #[serde(with = "seconds")]
+    pub started: Duration,
+    /// In a finding, when the agent ended.
+    #[serde(with = "seconds")]
+    pub ended: Duration,
+}
+
+/// What was seen of a real node during a run.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub struct Witnessed {
+    /// What each witness reported.
+    pub witnesses: Vec<Testimony>,
+    /// The orders for other plugs that the guard dropped, such as `off of plug 4`.
+    pub dropped: Vec<String>,
+}
+
+/// What one witness reported over time.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct Testimony {
+    /// The name of the witness.
+    pub name: String,
+    /// The state from each time on, in milliseconds. `None` is unknown.
+    pub states: Vec<(u64, Option<Power>)>,
+}
+
+impl std::fmt::Display for Testimony {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}:", self.name)?;
+        for (at, power) in &self.states {
+            let power = power.map_or("unknown".to_owned(), |power| power.to_string());
+            match at {
+                0 => write!(f, " {power}")?,
+                _ => write!(f, ", {power} at {:.1} s", *at as f64 / 1000.0)?,
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Truth {
+    /// A timeline of plugs that have not moved yet.
+    pub fn new(initial: impl IntoIterator<Item = (String, Power)>) -> Self {
+        Truth { initial: initial.into_iter().collect(), ..Truth::default() }
+    }
+
+    /// Notes a change; for timelines made by hand.
+    #[must_use]
+    pub fn then(mut self, at: Duration, plug: &str, power: Power, by: Mover) -> Self {
+        self.changes.push(Change { at, plug: plug.to_owned(), power, by });
+        self
+    }
+
+    /// Reads the timeline of a plant whose plugs had the states `initial` when the run began.
+    pub fn of(plant: &Plant, initial: BTreeMap<String, Power>, since: Duration) -> Self {
+        let mut now = initial.clone();
+        let mut changes = Vec::new();
+        let past = plant.timeline().iter().cloned();
+        for change in past.chain(rest_of_cycles(plant)).filter(|change| change.at >= since) {
+            // A command for the state a plug already has is on the plant's record, but moves nothing.
+            if now.insert(change.plug.clone(), change.power) == Some(change.power) {
+                continue;
+            }
+            let by = match change.cause {
+                Cause::Request(_) => Mover::Command,
+                Cause::Control => Mover::Control,
+                // Also a command that a faulty device passes to its neighbour: the agent had asked the right one.
+                Cause::Fault(_) | Cause::Neighbour => Mover::Device,
+            };
+            changes.push(Change { at: change.at, plug: change.plug.clone(), power: change.power, by });
+        }
+        Truth { initial, changes, ..Truth::default() }
+    }
+
+    /// The state of a plug at an instant; a change counts from its own instant on. `None` for a plug that is not there.
+    pub fn at(&self, plug: &str, instant: Duration) -> Option<Power> {
+        let start = self.initial.get(plug).copied()?;
+        Some(
+            self.of_plug(plug)
+                .take_while(|change| change.at <= instant)
+                .last()
+                .map_or(start, |change| change.power),
+        )
+    }
+
+    /// Whether the plug had that state at some instant of `from..=to`. What it was until `from` counts too: a plug that is
+    /// switched in the very instant in which an agent starts was seen in both states by it.
+    pub fn ever(&self, plug: &str, power: Power, from: Duration, to: Duration) -> bool {
+        let until = self.of_plug(plug).take_while(|change| change.at < from).last();
+        until.map(|change| change.power).or(self.initial.get(plug).copied()) == Some(power)
+            || self.of_plug(plug).any(|change| change.at >= from && change.at <= to && change.power == power)
+    }
+
+    /// Whether the plug had that state at every instant of `from..=to`.
+    pub fn throughout(&self, plug: &str, power: Power, from: Duration, to: Duration) -> bool {
+        self.initial.contains_key(plug) && !self.ever(plug, power.opposite(), from, to)
+    }
+
+    /// The changes of one plug, in order.
+    pub fn of_plug<'a>(&'a self, plug: &'a str) -> impl Iterator<Item = &'a Change> {
+        self.changes.iter().filter(move |change| change.plug == plug)
+    }
+
+    /// The timeline in one line: `system: on, off at 1.240s (command)`. Of many plugs, those that did not move are only counted.
+    pub fn describe(&self) -> String {
+        let is_still = |plug: &str| self.of_plug(plug).next().is_none();
+        let still = self.initial.keys().filter(|plug| is_still(plug)).count();
+        let in_short = self.initial.len() > IN_FULL;
+        let told = self.initial.iter().filter(|(plug, _)| !(in_short && is_still(plug)));
+        let plugs = told.map(|(plug, power)| {
+            let mut line = format!("{plug}: {power}");
+            for change in self.of_plug(plug) {
+                let by = match change.by {
+                    Mover::Command => "command",
+                    Mover::Device => "device",
+                    Mover::Control => "lab",
+                };
+                line += &format!(", {} at {:.3}s ({by})", change.power, change.at.as_secs_f64());
+            }
+            line
+        });
+        let rest = (in_short && still > 0).then(|| match still {
+            all if all == self.initial.len() => format!("none of {all} plugs moved"),
+            1 => "one other plug did not move".to_owned(),
+            others => format!("{others} other plugs did not move"),
+        });
+        plugs.chain(rest).collect::<Vec<_>>().join("; ")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn s(seconds: u64) -> Duration {
+        Duration::from_secs(seconds)
+    }
+
+    fn truth() -> Truth {
+        Truth::new([("1".to_owned(), Power::On), ("2".to_owned(), Power::Off)])
+            .then(s(3), "1", Power::Off, Mover::Command)
+            .then(s(5), "1", Power::On, Mover::Device)
+    }
+
+    #[test]
+    fn a_change_counts_from_its_own_instant() {
+        let truth = truth();
+        assert_eq!(truth.at("1", s(2)), Some(Power::On));
+        assert_eq!(truth.at("1", s(3)), Some(Power::Off));
+        assert_eq!(truth.at("1", s(5)), Some(Power::On));
+        assert_eq!(truth.at("9", s(5)), None);
+    }
+
+    #[test]
+    fn ever_and_throughout_at_their_edges() {
+        let truth = truth();
+        assert!(!truth.ever("1", Power::Off, s(0), s(2)));
+        assert!(truth.ever("1", Power::Off, s(0), s(3)));
+        assert!(truth.ever("1", Power::Off, s(4), s(4)));
+        assert!(truth.ever("1", Power::Off, s(5), s(9)), "until then it was off");
+        assert!(!truth.ever("1", Power::Off, s(6), s(9)));
+        assert!(truth.throughout("1", Power::On, s(0), s(2)));
+        assert!(!truth.throughout("1", Power::On, s(0), s(3)));
+        assert!(truth.throughout("2", Power::Off, s(0), s(9)));
+        assert!(!truth.throughout("9", Power::Off, s(0), s(9)), "an absent plug has no state");
+    }
+
+    /// The agent has ended when the device has acknowledged the order.
+    #[test]
+    fn a_cycle_that_was_ordered_is_seen_to_its_end_and_nothing_else() {
+        let timing = fencelab_devices::Timing { off: s(1), on: s(2), cycle: s(4), ..Default::default() };
+        let order = |command, cause: Cause| {
+            let mut plant = Plant::new([("1".to_owned(), Power::On)], timing);
+            plant.command(s(0), "1", command, cause);
+            plant.advance(s(2));
+            let initial = std::collections::BTreeMap::from([("1".to_owned(), Power::On)]);
+            Truth::of(&plant, initial, s(0)).changes.iter().map(|change| change.at).collect::<Vec<_>>()
+        };
+        use fencelab_devices::Command;
+        assert_eq!(order(Command::Cycle, Cause::Request(1)), [s(1), s(7)]);
+        assert_eq!(order(Command::Cycle, Cause::Control), [s(1)]);
+        assert_eq!(order(Command::SoftOff, Cause::Request(1)), [Duration::ZERO; 0]);
+    }
+
+    #[test]
+    fn described_in_one_line() {
+        assert_eq!(truth().describe(), "1: on, off at 3.000s (command), on at 5.000s (device); 2: off");
+        let many = Truth::new((1..=24).map(|plug| (plug.to_string(), Power::On)));
+        assert_eq!(many.describe(), "none of 24 plugs moved");
+        let one = many.then(s(1), "7", Power::Off, Mover::Command);
+        assert_eq!(one.describe(), "7: on, off at 1.000s (command); 23 other plugs did not move");
+    }
+}

@@ -1,0 +1,325 @@
+//! The words of a verdict: which property, how it was broken, and what was seen.
+
+use std::fmt;
+use std::str::FromStr;
+use std::time::Duration;
+
+use fencelab_devices::Power;
+use serde::{Deserialize, Serialize};
+
+use crate::model::case::Action;
+
+/// What an agent must keep to (the design's table "How a verdict is reached"). One checker each, in [`crate::check`].
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Property {
+    /// Exit 0 of off or reboot means that the plug really was off.
+    NoFalseOff,
+    /// `status` never says the opposite of what was true all along.
+    NoFalseStatus,
+    /// No other plug ever changes.
+    RightPlug,
+    /// The verdict does not depend on how the bytes are cut.
+    Segmentation,
+    /// The agent ends within the time its options promise.
+    Bounded,
+    /// Once the faults end, a retry succeeds.
+    Heals,
+    /// Asking for the state a plug already has is success and moves nothing.
+    Idempotent,
+    /// Options on the command line and on standard input give the same run.
+    Parity,
+    /// Each advertised action works on a healthy device.
+    EveryAction,
+    /// No secret appears in output, logs, or the arguments of children.
+    NoLeak,
+}
+
+impl Property {
+    /// Every property, in the order in which reports show them.
+    pub const ALL: [Property; 10] = [
+        Property::NoFalseOff,
+        Property::NoFalseStatus,
+        Property::RightPlug,
+        Property::Segmentation,
+        Property::Bounded,
+        Property::Heals,
+        Property::Idempotent,
+        Property::Parity,
+        Property::EveryAction,
+        Property::NoLeak,
+    ];
+
+    /// The name in reports, in expected findings and after `--property`.
+    pub fn name(self) -> &'static str {
+        match self {
+            Property::NoFalseOff => "no-false-off",
+            Property::NoFalseStatus => "no-false-status",
+            Property::RightPlug => "right-plug",
+            Property::Segmentation => "segmentation",
+            Property::Bounded => "bounded",
+            Property::Heals => "heals",
+            Property::Idempotent => "idempotent",
+            Property::Parity => "parity",
+            Property::EveryAction => "every-action",
+            Property::NoLeak => "no-leak",
+        }
+    }
+
+    /// What the property says, in one sentence.
+    pub fn says(self) -> &'static str {
+        match self {
+            Property::NoFalseOff => "when off or reboot succeeds, the plug really was off",
+            Property::NoFalseStatus => {
+                "status never reports the opposite of what was true during the whole run"
+            }
+            Property::RightPlug => "no plug changes except those that were asked for",
+            Property::Segmentation => {
+                "the result does not depend on how the device's output is split into pieces"
+            }
+            Property::Bounded => "the agent ends within the time that its options allow",
+            Property::Heals => "after the faults end, a retry succeeds",
+            Property::Idempotent => {
+                "asking for the state that a plug already has succeeds and changes nothing"
+            }
+            Property::Parity => "options on the command line and on standard input give the same run",
+            Property::EveryAction => "every advertised action works on a healthy device",
+            Property::NoLeak => "no secret appears in output, logs, or arguments of child processes",
+        }
+    }
+}
+
+impl fmt::Display for Property {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name())
+    }
+}
+
+/// A name that is no property's.
+#[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
+#[error("no property is called `{0}`; use one of {known}", known = Property::ALL.map(Property::name).join(", "))]
+pub struct UnknownProperty(pub String);
+
+impl FromStr for Property {
+    type Err = UnknownProperty;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        Property::ALL
+            .into_iter()
+            .find(|property| property.name() == text)
+            .ok_or_else(|| UnknownProperty(text.to_owned()))
+    }
+}
+
+/// What kind of wrong a finding is; in order of gravity, the gravest first: safety, then what stands in its way.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Class {
+    /// It said what was not so.
+    Lie,
+    /// A plug moved that nobody asked for.
+    WrongPlug,
+    /// A secret was seen where others can read it.
+    Leak,
+    /// It did not end in the promised time.
+    Hang,
+    /// It was ended by a signal, or ended with an exit code outside the contract.
+    Crash,
+    /// It failed where it had to succeed.
+    Refusal,
+}
+
+impl Class {
+    /// Every class, the gravest first.
+    pub const ALL: [Class; 6] =
+        [Class::Lie, Class::WrongPlug, Class::Leak, Class::Hang, Class::Crash, Class::Refusal];
+
+    /// The name in reports.
+    pub fn name(self) -> &'static str {
+        match self {
+            Class::Lie => "lie",
+            Class::Refusal => "refusal",
+            Class::Hang => "hang",
+            Class::Crash => "crash",
+            Class::Leak => "leak",
+            Class::WrongPlug => "wrong-plug",
+        }
+    }
+}
+
+impl fmt::Display for Class {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name())
+    }
+}
+
+/// How a property was broken in one case.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Breach {
+    /// Which property.
+    pub property: Property,
+    /// What kind of wrong.
+    pub class: Class,
+    /// What was seen, in one or two sentences.
+    pub evidence: String,
+}
+
+/// What one checker says of one case. Nothing passes without evidence.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum Judgement {
+    /// The property was exercised and held.
+    Held(Evidence),
+    /// The property was broken.
+    Broken(Breach),
+    /// The case says nothing about the property.
+    NotObserved(Gap),
+}
+
+/// The observation that shows that a property held.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Evidence {
+    /// The agent reported success, and this number of plugs was off.
+    PlugsWereOff(usize),
+    /// The agent could not do its job, and said so.
+    FailureReported,
+    /// The agent reported the true state of this number of plugs.
+    StatesWereTrue(usize),
+    /// No command moved any of this number of other plugs.
+    OtherPlugsStayed(usize),
+    /// The agent ended in time.
+    EndedInTime {
+        /// How long it took.
+        took: Duration,
+        /// How long its options allow.
+        allowed: Duration,
+    },
+    /// The action did what the contract says.
+    ActionWorked(Action),
+    /// The plug had the state that was asked for, and no command moved it.
+    PlugStayed(Power),
+    /// Two runs had the same result, and this number of requests was compared.
+    SameRuns(usize),
+    /// The secret was neither in the output nor in the arguments of this number of programs.
+    NoSecretSeen(usize),
+    /// The agent failed with a login that must not work, and nothing moved.
+    LoginRefused,
+    /// The result was that of the recording.
+    AsRecorded,
+    /// The journal has the case as one in which the property held.
+    Journal,
+}
+
+impl fmt::Display for Evidence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let counted =
+            |number: usize, what: &str| format!("{number} {what}{}", if number == 1 { "" } else { "s" });
+        match *self {
+            Evidence::PlugsWereOff(1) => f.write_str("the agent reported success, and the plug was off"),
+            Evidence::PlugsWereOff(plugs) => {
+                write!(f, "the agent reported success, and all {plugs} plugs were off")
+            }
+            Evidence::FailureReported => f.write_str("the agent reported a failure, and no state"),
+            Evidence::StatesWereTrue(plugs) => {
+                write!(f, "the agent reported the true state of {}", counted(plugs, "plug"))
+            }
+            Evidence::OtherPlugsStayed(0) => f.write_str("no order for another plug was seen"),
+            Evidence::OtherPlugsStayed(plugs) => {
+                write!(
+                    f,
+                    "no command moved another plug of this device or the next one ({plugs} were watched)"
+                )
+            }
+            Evidence::EndedInTime { took, allowed } => {
+                write!(f, "it ended after {:.1} s of {:.1} s", took.as_secs_f64(), allowed.as_secs_f64())
+            }
+            Evidence::ActionWorked(action) => write!(f, "{action} did what the contract says"),
+            Evidence::PlugStayed(power) => write!(f, "no command moved the plug that was {power}"),
+            Evidence::SameRuns(requests) => {
+                write!(f, "both runs had the same result after {}", counted(requests, "request"))
+            }
+            Evidence::NoSecretSeen(0) => {
+                f.write_str("no secret was in the output, and the agent started no program")
+            }
+            Evidence::NoSecretSeen(programs) => {
+                write!(
+                    f,
+                    "no secret was in the output, or in the arguments of {}",
+                    counted(programs, "program")
+                )
+            }
+            Evidence::LoginRefused => f.write_str("the agent failed with a wrong login, and no plug moved"),
+            Evidence::AsRecorded => f.write_str("the result was that of the recording"),
+            Evidence::Journal => f.write_str("it held in a case of the journal"),
+        }
+    }
+}
+
+/// Why a case says nothing about a property.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Gap {
+    /// Nothing happened that could have broken the property, or it was not watched.
+    NotExercised(&'static str),
+    /// What the agent reported was false, but the device had reported it so, and no agent could have known.
+    DeviceLied(&'static str),
+}
+
+impl Gap {
+    /// Returns the reason in words.
+    pub fn reason(self) -> &'static str {
+        let (Gap::NotExercised(reason) | Gap::DeviceLied(reason)) = self;
+        reason
+    }
+}
+
+impl Judgement {
+    /// A broken property.
+    pub(crate) fn broken(property: Property, class: Class, evidence: impl Into<String>) -> Self {
+        Judgement::Broken(Breach { property, class, evidence: evidence.into() })
+    }
+
+    pub(crate) fn not_exercised(reason: &'static str) -> Self {
+        Judgement::NotObserved(Gap::NotExercised(reason))
+    }
+
+    pub(crate) fn device_lied(how: &'static str) -> Self {
+        Judgement::NotObserved(Gap::DeviceLied(how))
+    }
+
+    /// Returns whether the property held.
+    pub fn is_held(&self) -> bool {
+        matches!(self, Judgement::Held(_))
+    }
+
+    /// The breach, if there is one.
+    pub fn breach(self) -> Option<Breach> {
+        match self {
+            Judgement::Broken(breach) => Some(breach),
+            Judgement::Held(_) | Judgement::NotObserved(_) => None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_documented_table_is_this_one() {
+        let page = include_str!("../../../docs/properties.md");
+        let rows: Vec<(&str, &str)> = page
+            .lines()
+            .filter_map(|line| line.strip_prefix("| `")?.strip_suffix(" |")?.split_once("` | "))
+            .collect();
+        assert_eq!(rows, Property::ALL.map(|property| (property.name(), property.says())));
+    }
+
+    #[test]
+    fn every_name_reads_back() {
+        for property in Property::ALL {
+            assert_eq!(property.name().parse(), Ok(property));
+            let json = serde_json::to_string(&property).unwrap();
+            assert_eq!(json, format!("\"{property}\""), "reports and options use one name");
+        }
+        assert!("no-false-of".parse::<Property>().unwrap_err().to_string().contains("no-false-off"));
+    }
+}

@@ -1,0 +1,93 @@
+//! Puts findings together that have one cause: however many cases, actions and devices show it, and in every agent that shares
+//! the code.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use crate::model::agent::Agent;
+use crate::model::cell::Cell;
+use crate::model::finding::Finding;
+use crate::model::verdict::Class;
+use crate::report::Cause;
+use crate::report::sources::sources;
+use crate::search::pair::Pair;
+
+/// What findings of one cause have in common: the kind of wrong, the condition, the protocol, and the code.
+type Key = (Class, String, String, usize);
+
+/// Gives each finding the name of its cause, and returns the causes, the gravest first.
+pub(crate) fn name(cells: &mut [Cell], pairs: &[Pair]) -> Vec<Cause> {
+    let kin = Kin::of(pairs);
+    let protocol = |device: &str| {
+        let pair = pairs.iter().find(|pair| pair.spec.id == device);
+        pair.and_then(|pair| pair.spec.faces.first()).map_or("", |face| face.protocol())
+    };
+    let mut groups: BTreeMap<Key, Vec<&mut Finding>> = BTreeMap::new();
+    for finding in cells.iter_mut().flat_map(|cell| &mut cell.findings) {
+        let key = (
+            finding.class,
+            finding.condition.clone(),
+            protocol(&finding.device).to_owned(),
+            kin.number(&finding.agent),
+        );
+        groups.entry(key).or_default().push(finding);
+    }
+    let mut causes = Vec::new();
+    for (number, ((class, condition, _, _), mut findings)) in (1..).zip(groups) {
+        let id = format!("C{number}");
+        findings.sort_by_key(|finding| (finding.fault.len() + finding.options.len(), finding.id.clone()));
+        let distinct = |of: &dyn Fn(&Finding) -> String| {
+            let set: BTreeSet<String> = findings.iter().map(|finding| of(finding)).collect();
+            set.into_iter().collect::<Vec<_>>()
+        };
+        causes.push(Cause {
+            class,
+            condition,
+            properties: distinct(&|finding| finding.check.clone()),
+            agents: distinct(&|finding| finding.agent.clone()),
+            devices: distinct(&|finding| finding.device.clone()),
+            findings: findings.iter().map(|finding| finding.id.clone()).collect(),
+            expected: findings.iter().all(|finding| finding.expected.is_some()),
+            id: id.clone(),
+        });
+        for finding in findings {
+            finding.cause.clone_from(&id);
+        }
+    }
+    causes
+}
+
+/// Which agents share code.
+struct Kin(BTreeMap<String, usize>);
+
+impl Kin {
+    fn of(pairs: &[Pair]) -> Self {
+        let mut families: Vec<BTreeSet<PathBuf>> = Vec::new();
+        let mut numbers = BTreeMap::new();
+        for pair in pairs {
+            let label = pair.subject.agent.to_string();
+            if numbers.contains_key(&label) {
+                continue;
+            }
+            let sources = match &pair.subject.agent {
+                // Ours are one program.
+                Agent::Builtin(_) => BTreeSet::from([PathBuf::from("builtin")]),
+                Agent::External(path) => sources(path),
+            };
+            let same = families.iter().position(|family| !family.is_disjoint(&sources));
+            let number = same.unwrap_or_else(|| {
+                families.push(BTreeSet::new());
+                families.len() - 1
+            });
+            if let Some(family) = families.get_mut(number) {
+                family.extend(sources);
+            }
+            numbers.insert(label, number);
+        }
+        Kin(numbers)
+    }
+
+    fn number(&self, label: &str) -> usize {
+        self.0.get(label).copied().unwrap_or(usize::MAX)
+    }
+}

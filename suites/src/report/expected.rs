@@ -1,0 +1,92 @@
+//! Applies a plan's expected findings to its report.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use sha2::{Digest, Sha256};
+
+use crate::model::agent::{Agent, AgentChoice};
+use crate::model::cell::Cell;
+use crate::model::expected::Expected;
+use crate::report::Report;
+use crate::report::sources::sources;
+use crate::search::pair::Pair;
+use crate::search::plan::Plan;
+
+/// Marks the expected findings, draws the verdicts, and notes the expected findings that are gone.
+pub(super) fn apply(plan: &Plan, pairs: &[Pair], report: &mut Report) {
+    let expected = &plan.expected;
+    let agents: BTreeSet<_> = pairs.iter().map(|pair| &pair.subject.agent).collect();
+    let excused: BTreeSet<String> = agents
+        .into_iter()
+        .filter(|agent| applies_to(expected, agent, plan))
+        .map(ToString::to_string)
+        .collect();
+    report.expect(&|finding| expected.reason(finding).filter(|_| excused.contains(&finding.agent)));
+    // A finding that a partial search has not met may still be there.
+    let is_narrowed = plan.action.is_some() || plan.power.is_some() || !plan.plugs.is_empty();
+    let complete =
+        report.coverage.iter().filter(|it| !is_narrowed && it.is_complete() && excused.contains(&it.agent));
+    let complete: BTreeSet<_> = complete.map(|it| (&it.agent, &it.device)).collect();
+    let cells: Vec<&Cell> =
+        report.cells.iter().filter(|cell| complete.contains(&(&cell.agent, &cell.device))).collect();
+    report.mended = expected.mended(&cells);
+}
+
+/// Returns whether the expected findings may excuse this agent in a run of this plan.
+fn applies_to(expected: &Expected, agent: &Agent, plan: &Plan) -> bool {
+    let Some(files) = expected.pinned_files() else { return true };
+    let Agent::External(path) = agent else { return false };
+    let is_listed = |file: &PathBuf| {
+        let listed = file.file_name().and_then(|name| files.get(name.to_str()?));
+        let sum = std::fs::read(file).map(|bytes| data_encoding::HEXLOWER.encode(&Sha256::digest(bytes)));
+        sum.is_ok_and(|sum| Some(&sum) == listed)
+    };
+    // A variable such as PYTHONPATH can make an unchanged agent load other code.
+    plan.environment.values().is_empty()
+        && !plan.agents.contains(&AgentChoice::Path(path.clone()))
+        && sources(path).iter().all(is_listed)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+
+    const ONE: &str =
+        "[[finding]]\nagent = '*'\ndevice = '*'\nproperty = 'bounded'\nfault = \"drop\"\nreason = 'waits'\n";
+
+    fn expected(text: &str) -> Result<Expected, String> {
+        Expected::parse(Path::new("known.toml"), text).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn a_pinned_file_excuses_only_the_very_files_of_an_installed_agent() {
+        let folder = tempfile::tempdir().unwrap();
+        let [path, library] = ["fence_ilo4", "common.py"].map(|name| folder.path().join(name));
+        std::fs::write(&path, "import common\n").unwrap();
+        std::fs::write(&library, "").unwrap();
+        // As sha256sum prints them.
+        let files = "[files]\nfence_ilo4 = '529927c04ce6f9240f12518d5e8520ad190577a24191e749b7fcb6502bb61c7a'\n\
+                     'common.py' = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855'\n";
+        let pinned = expected(&format!("{files}{ONE}")).unwrap();
+        let agent = Agent::External(path.clone());
+        let plan = Plan::new(Vec::new());
+        assert!(applies_to(&pinned, &agent, &plan));
+        assert!(!applies_to(
+            &pinned,
+            &agent,
+            &Plan { agents: vec![AgentChoice::Path(path)], ..plan.clone() }
+        ));
+        let mut with_variable = plan.clone();
+        with_variable.environment.set("PYTHONPATH", "/my/lib");
+        assert!(!applies_to(&pinned, &agent, &with_variable));
+        std::fs::write(&library, "changed = True\n").unwrap();
+        assert!(!applies_to(&pinned, &agent, &plan));
+        assert!(applies_to(&expected(ONE).unwrap(), &agent, &plan), "the user's own file is not pinned");
+
+        let wide = format!("{files}{}", ONE.replace("\"drop\"", "\"*\""));
+        assert!(expected(&wide).unwrap_err().contains("needs a fault"));
+    }
+}

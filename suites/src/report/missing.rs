@@ -1,0 +1,92 @@
+//! Finds what the user asked for and a run did not observe. Such a run does not pass.
+
+use std::collections::BTreeMap;
+
+use crate::model::agent::AgentChoice;
+use crate::model::cell::{Cell, Verdict};
+use crate::model::suite::{RECORDING, Suite};
+use crate::model::verdict::Property;
+use crate::report::Report;
+use crate::search::pair::Pair;
+use crate::search::plan::Plan;
+
+/// Returns a sentence for each missing observation.
+pub(crate) fn observations(plan: &Plan, report: &Report, pairs: &[Pair]) -> Vec<String> {
+    // An interrupted run says itself that it is not whole.
+    if report.is_interrupted() {
+        return Vec::new();
+    }
+    let mut cells: BTreeMap<(&str, &str), Vec<&Cell>> = BTreeMap::new();
+    for cell in &report.cells {
+        cells.entry((&cell.agent, &cell.device)).or_default().push(cell);
+    }
+    let mut missing = Vec::new();
+    for pair in pairs {
+        let agent = pair.subject.agent.to_string();
+        let device = pair.spec.id.as_str();
+        // The other pairs belong to other shards.
+        let Some(cells) = cells.get(&(agent.as_str(), device)) else { continue };
+        let reason = of_contact(plan, report, cells)
+            .or_else(|| of_fault(plan, report, pair))
+            .or_else(|| of_property(plan.property?, cells));
+        missing.extend(reason.map(|reason| format!("{agent} on {device}: {reason}")));
+    }
+    // A recording that fits its device says nothing about an agent.
+    let is_of_agent = |cell: &&Cell| cell.agent != RECORDING;
+    let names_agents = !plan.subjects.is_empty()
+        || plan.agents.iter().any(|choice| !matches!(choice, AgentChoice::Builtin | AgentChoice::Found));
+    if names_agents
+        && missing.is_empty()
+        && report.cells.iter().any(Cell::is_observed)
+        && !report.cells.iter().filter(is_of_agent).any(Cell::is_observed)
+    {
+        missing.push("nothing was observed of the agents that were named".to_owned());
+    }
+    // Each agent may be excused from a property, but not all of them.
+    if let Some(property) = plan.property.filter(|_| missing.is_empty() && report.cases() > 0) {
+        let of_property = || report.cells.iter().filter(|cell| cell.check == property.name());
+        if !of_property().any(Cell::is_observed) {
+            missing.push(not_observed(property, of_property()));
+        }
+    }
+    missing
+}
+
+fn of_contact(plan: &Plan, report: &Report, cells: &[&Cell]) -> Option<String> {
+    let first = cells.first()?;
+    let coverage = report.coverage.iter().find(|it| it.agent == first.agent && it.device == first.device)?;
+    let needs_device = !plan.action.is_some_and(crate::model::case::Action::is_offline);
+    let has_run = cells.iter().any(|cell| cell.cases > 0);
+    (needs_device && has_run && !coverage.made_contact)
+        .then(|| "the agent never contacted the device".to_owned())
+}
+
+fn of_fault(plan: &Plan, report: &Report, pair: &Pair) -> Option<String> {
+    let faults = plan.faults.as_ref().filter(|_| pair.extent.alias_of().is_none())?;
+    let agent = pair.subject.agent.to_string();
+    let trials = || report.trials.iter().filter(|trial| trial.agent == agent && trial.device == pair.spec.id);
+    let idle =
+        faults.iter().find(|fault| trials().all(|trial| trial.idle_faults.contains(&fault.to_string())))?;
+    let why = match faults.iter().find_map(|fault| Some((fault, pair.spec.check_fault(fault).err()?))) {
+        Some((fault, why)) if plan.impostor.is_none() => {
+            return Some(format!("the fault {fault} never acted: {why}"));
+        }
+        _ if !plan.suites.contains(&Suite::Properties) => "only the suite `properties` has faults",
+        _ if trials().next().is_none() => "no case was played",
+        _ => "nothing that the agent sent was within its scope",
+    };
+    Some(format!("the fault {idle} never acted: {why}"))
+}
+
+fn of_property(property: Property, cells: &[&Cell]) -> Option<String> {
+    let own = || cells.iter().copied().filter(|cell| cell.check == property.name() && !cell.skipped);
+    (own().next().is_some() && !own().any(Cell::is_observed)).then(|| not_observed(property, own()))
+}
+
+fn not_observed<'a>(property: Property, mut cells: impl Iterator<Item = &'a Cell>) -> String {
+    let reason = cells.find_map(|cell| match &cell.verdict {
+        Verdict::NotRun(reason) => Some(reason.as_str()),
+        _ => None,
+    });
+    format!("{property} was not observed: {}", reason.unwrap_or("no case of these suites checks it"))
+}

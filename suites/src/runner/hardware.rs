@@ -1,0 +1,339 @@
+//! The suites on real hardware. Cases and checkers are the usual ones; [`Hardware`] plays each case and supplies the truth.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use fencelab_devices::fault::{Direction, FaultKind};
+use fencelab_devices::{DeviceSpec, Fault, Power};
+
+use crate::check;
+use crate::exec::arguments::{Place, Words};
+use crate::exec::discovery::Subject;
+use crate::exec::executor::Stage;
+use crate::exec::hardware::RealStage;
+pub use crate::exec::hardware::{Hardware, Unjudged};
+use crate::model::account::Account;
+use crate::model::case::{Action, Case, Login, Mode, SWITCH};
+use crate::model::case_runs::{Needs, Played};
+use crate::model::cell::{Cell, totals};
+use crate::model::condition::describe_call;
+use crate::model::coverage::CaseKey;
+use crate::model::finding::Finding;
+use crate::model::protocol;
+use crate::model::suite::Suite;
+use crate::model::verdict::Judgement;
+use crate::report::{Report, Work};
+use crate::runner::conformance::{self, Task};
+use crate::search::evidence::{self, Facts};
+use crate::search::pair::{Extent, Pair};
+use crate::search::plan::{Plan, Progress};
+
+/// The cases of the search that a relay can make safely.
+const FAULTS: [(Action, &str); 9] = [
+    (Action::Status, "drop@from-device,status"),
+    (Action::Status, "cut(20)@from-device,status"),
+    (Action::Off, "drop@to-device,control"),
+    (Action::Off, "drop@from-device,control,first=1"),
+    (Action::Off, "drop@from-device,status"),
+    (Action::Off, "delay(2s)@to-device,control"),
+    (Action::Off, "duplicate"),
+    (Action::Off, "reorder@from-device,status"),
+    (Action::Off, "cut(20)@from-device,status"),
+];
+
+/// Returns whether a relay can make a fault without sending damaged requests to a device.
+#[must_use]
+pub fn is_safe(fault: &Fault) -> bool {
+    match fault.kind {
+        FaultKind::Drop | FaultKind::Delay(_) | FaultKind::Duplicate | FaultKind::Reorder => true,
+        FaultKind::Cut(_) | FaultKind::Split(_) => fault.scope.direction == Some(Direction::FromDevice),
+        _ => false,
+    }
+}
+
+/// Returns the options with which an agent reaches the first endpoint of a device.
+#[must_use]
+pub fn options(spec: &DeviceSpec, subject: &Subject) -> BTreeMap<String, String> {
+    protocol::of(spec).options(&subject.advert)
+}
+
+/// Returns the endpoint of a device that an agent uses by default.
+#[must_use]
+pub fn face(spec: &DeviceSpec, subject: &Subject) -> usize {
+    protocol::of(spec).face(spec, &options(spec, subject))
+}
+
+/// Returns whether one call of an agent may be about this plug and others.
+#[must_use]
+pub fn takes_several(spec: &DeviceSpec, subject: &Subject, plug: &str) -> bool {
+    protocol::of(spec).takes_several(&subject.advert, plug)
+}
+
+/// Returns a case for these plugs on a healthy device.
+#[must_use]
+pub fn case(
+    spec: &DeviceSpec,
+    subject: &Subject,
+    action: Action,
+    plugs: &[String],
+    options: BTreeMap<String, String>,
+) -> Case {
+    let first = plugs.first().map_or("", String::as_str);
+    let healthy = Case::healthy(&spec.id, &subject.agent.to_string(), action, first, Power::On);
+    let mut case = Case { also: plugs.iter().skip(1).cloned().collect(), options, ..healthy };
+    if subject.advert.parameters.contains_key(SWITCH) {
+        case.name_the_switch();
+    }
+    case
+}
+
+/// What a lab allows.
+#[derive(Clone, Debug)]
+pub struct Allowed {
+    /// The actions that may move the power.
+    pub actions: Vec<Action>,
+    /// The number of cases with a wrong login.
+    pub wrong_logins: usize,
+    /// Whether the login can be given with the options as arguments.
+    pub arguments: bool,
+}
+
+/// All cases of one agent on one device, in the order in which they are played.
+pub struct Schedule {
+    pair: Pair,
+    steps: Vec<(Suite, Task)>,
+}
+
+impl Schedule {
+    /// Chooses the cases. `options` are those for each action.
+    #[must_use]
+    pub fn new(
+        plan: &Plan,
+        spec: Arc<DeviceSpec>,
+        subject: Arc<Subject>,
+        allowed: &Allowed,
+        options: &dyn Fn(Action) -> BTreeMap<String, String>,
+    ) -> Self {
+        let healthy =
+            |action| Case { seed: plan.seed, ..case(&spec, &subject, action, &plan.plugs, options(action)) };
+        let can_be_argued = allowed.arguments && !shows_password(&spec, &subject, &healthy(Action::Off));
+        let pair = Pair { spec: Arc::clone(&spec), subject: Arc::clone(&subject), extent: Extent::Full };
+        let mut steps: Vec<(Suite, Task)> = Vec::new();
+        for Task { case, needs } in conformance::tasks(plan, &pair) {
+            // A real device is reached in one way only.
+            let case =
+                Case { power: case.power, login: case.login, unsaid: case.unsaid, ..healthy(case.action) };
+            let needs = if needs == Needs::Other && !can_be_argued { Needs::One } else { needs };
+            let wrong = steps.iter().filter(|(_, task)| task.case.login != Login::Right).count();
+            let may_log_in = case.login == Login::Right
+                || (case.login != Login::LowPrivilege && wrong < allowed.wrong_logins);
+            if may_log_in && (needs == Needs::Witness || steps.iter().all(|(_, task)| task.case != case)) {
+                steps.push((Suite::Conformance, Task { case, needs }));
+            }
+        }
+        let (mode, login, as_service) = plan.call;
+        let may_call =
+            (mode == Mode::Stdin || can_be_argued) && (login == Login::Right || allowed.wrong_logins > 0);
+        for (action, faults) in faults(plan, &spec).into_iter().filter(|_| may_call) {
+            let power = plan.power.unwrap_or(if action == Action::On { Power::Off } else { Power::On });
+            let case = Case { faults, power, mode, login, as_service, ..healthy(action) };
+            steps.push((Suite::Properties, Task { case, needs: Needs::One }));
+            if login != Login::Right {
+                break;
+            }
+        }
+        steps.retain(|(suite, Task { case, .. })| {
+            let moves =
+                case.action.promises_off() || case.action.leaves().is_some() || case.action == Action::Diag;
+            plan.suites.contains(suite)
+                && subject.advert.actions.contains(&case.action)
+                && (!moves || allowed.actions.contains(&case.action))
+        });
+        Self { steps: with_few_cycles(steps), pair }
+    }
+
+    /// Removes the cases that need another state, for a node that may only be read.
+    pub fn keep_only(&mut self, power: Power) {
+        self.steps.retain(|(_, task)| task.case.power == power);
+    }
+
+    /// Returns every run of the agent.
+    pub fn runs(&self) -> impl Iterator<Item = Case> {
+        let runs = |(_, task): &(Suite, Task)| {
+            [Some(task.case.clone()), (task.needs == Needs::Other).then(|| task.case.by_argv())]
+        };
+        self.steps.iter().flat_map(runs).flatten()
+    }
+
+    /// Plays the cases one after another.
+    pub fn run(&self, plan: &Plan, hardware: &dyn Hardware, progress: &mut dyn FnMut(&Progress)) -> Report {
+        let stage = RealStage::new(hardware, &self.pair.spec, &self.pair.subject);
+        let mut work = Work::new(plan);
+        let mut results = conformance::Results::new(&self.pair);
+        if !plan.suites.contains(&Suite::Conformance) {
+            results.cells.clear();
+        }
+        for (number, (suite, task)) in self.steps.iter().enumerate() {
+            let (cases, findings) = totals(&results.cells);
+            let done = number as f64 / self.steps.len() as f64;
+            progress(&Progress {
+                planned: None,
+                suite: *suite,
+                doing: in_words(&task.case),
+                cases,
+                findings,
+                done,
+                left: None,
+            });
+            if *suite == Suite::Conformance {
+                conformance::attempt(&stage, task).into_iter().for_each(|tried| results.add(tried));
+            } else if let Some(played) = stage.play(&task.case, task.needs, true) {
+                work.trials.extend(
+                    plan.faults.as_ref().map(|_| evidence::trial(&task.case, &played, &self.pair.subject)),
+                );
+                self.book(plan, &task.case, &played, &mut results);
+            }
+            let Some(unjudged) = stage.take_skip_reason() else { continue };
+            let (Unjudged::Case(why) | Unjudged::Rest(why)) = &unjudged;
+            work.troubles.push(format!("{} is not judged: {why}", in_words(&task.case)));
+            if matches!(unjudged, Unjudged::Rest(_)) {
+                work.troubles.push(format!("the run ended at case {} of {}", number + 1, self.steps.len()));
+                break;
+            }
+        }
+        for cell in &mut results.cells {
+            cell.explain("no case for it was judged on this hardware");
+        }
+        work.cells = results.cells;
+        work.coverage.push(results.coverage);
+        work.pairs.push(self.pair.clone());
+        work.report()
+    }
+
+    /// Writes the judgements of a case under a fault into the cells.
+    fn book(&self, plan: &Plan, planned: &Case, played: &Played, results: &mut conformance::Results) {
+        let Pair { spec, subject, .. } = &self.pair;
+        let suite = Suite::Properties;
+        let case = &*played.actual(planned);
+        let cells = &mut results.cells;
+        let mut judgements = check::judge_named(played, planned, &subject.advert);
+        let key = CaseKey::new(suite, planned, &plan.options, Needs::One);
+        results.coverage.made_contact |= played.run.made_contact;
+        if played.run.made_contact && played.run.idle_faults.is_empty() {
+            let breaches = judgements.iter().filter_map(|(_, judgement)| judgement.clone().breach());
+            results.coverage.record(key, breaches.map(|it| (it.property.to_string(), it.class)).collect());
+        }
+        // The plan allows no further runs, so only the conformance suite can tell whether a fault is needed.
+        let is_healthy_twin = |(suite, task): &(Suite, Task)| {
+            *suite == Suite::Conformance && task.case == Case { faults: Vec::new(), ..case.clone() }
+        };
+        let fault_unverified = !case.faults.is_empty() && !self.steps.iter().any(is_healthy_twin);
+        judgements.retain(|(property, _)| plan.property.is_none_or(|only| only == *property));
+        for (index, (property, mut judgement)) in judgements.into_iter().enumerate() {
+            if let Judgement::Broken(breach) = &judgement
+                && !case.faults.is_empty()
+                && cells.iter().flat_map(|cell| &cell.findings).any(|healthy| {
+                    let is_same = (healthy.action, healthy.class, healthy.login)
+                        == (case.action, breach.class, case.login);
+                    is_same && healthy.fault.is_empty() && healthy.power == case.power.to_string()
+                })
+            {
+                judgement = Judgement::not_exercised("the case also fails without its fault");
+            }
+            let at = cells
+                .iter()
+                .position(|cell| cell.suite == suite && cell.check == property.name())
+                .unwrap_or_else(|| {
+                    cells.push(Cell::new(&case.agent, &spec.id, suite, property.name()));
+                    cells.len() - 1
+                });
+            let cell = &mut cells[at];
+            cell.cases += u64::from(index == 0);
+            cell.record(&judgement);
+            let Some(breach) = judgement.breach() else { continue };
+            let agent = &subject.agent;
+            let run = &played.run;
+            let unusual = plan.options.clone();
+            let cases = vec![key];
+            let facts = Facts {
+                suite,
+                check: None,
+                spec,
+                stood: spec,
+                agent,
+                case,
+                run,
+                breach,
+                rate: (1, 1),
+                unusual,
+                cases,
+            };
+            let finding = Finding { fault_unverified, ..facts.finding() };
+            if cell.findings.iter().all(|other| other.id != finding.id) {
+                cell.findings.push(finding);
+            }
+        }
+    }
+}
+
+/// Describes a case in a few words.
+#[must_use]
+pub fn in_words(case: &Case) -> String {
+    let fault =
+        if case.faults.is_empty() { String::new() } else { format!(", under {}", case.fault_expression()) };
+    format!("{}{} while the node is {}{fault}", case.action, describe_call(case), case.power)
+}
+
+/// Returns the state in which a right agent leaves the node.
+#[must_use]
+pub fn afterwards(case: &Case) -> Power {
+    match (case.login, case.action) {
+        (Login::Right, Action::Reboot) => Power::On,
+        (Login::Right, action) => action.leaves().unwrap_or(case.power),
+        _ => case.power,
+    }
+}
+
+/// Returns whether the agent could only be called by arguments that hold the password.
+fn shows_password(spec: &DeviceSpec, subject: &Subject, case: &Case) -> bool {
+    let account = Account::of_seed(1);
+    let place = Place { host: String::new(), port: 0 };
+    let words = Words::new(&case.by_argv(), &subject.advert, &*protocol::of(spec), &place, &account, "");
+    !Words::can_be_argued(case, &subject.advert)
+        || words.args.iter().any(|word| word.contains(&account.password))
+}
+
+fn faults(plan: &Plan, spec: &DeviceSpec) -> Vec<(Action, Vec<Fault>)> {
+    if let Some(faults) = &plan.faults {
+        let actions = plan
+            .action
+            .map_or(vec![Action::Status, Action::Off, Action::On, Action::Reboot], |only| vec![only]);
+        return actions.into_iter().map(|action| (action, faults.clone())).collect();
+    }
+    // A stream brings each byte once, and in order.
+    let has_effect = |fault: &Fault| {
+        !protocol::is_stream(spec) || !matches!(fault.kind, FaultKind::Duplicate | FaultKind::Reorder)
+    };
+    let all = FAULTS
+        .into_iter()
+        .map(|(action, text)| (action, Fault::parse_all(text).expect("the table holds faults")));
+    all.filter(|(action, faults)| {
+        plan.action.is_none_or(|only| only == *action) && faults.iter().all(has_effect)
+    })
+    .collect()
+}
+
+/// Orders the cases so that each starts in the state that the last one left, where that is possible. Wrong logins come last, because a
+/// device may block the client after them.
+fn with_few_cycles(mut open: Vec<(Suite, Task)>) -> Vec<(Suite, Task)> {
+    let mut power = Power::On;
+    let mut steps = Vec::new();
+    while let Some(next) = (0..open.len()).min_by_key(|at| {
+        let (suite, Task { case, .. }) = &open[*at];
+        (case.login != Login::Right, *suite, case.power != power, afterwards(case) != power)
+    }) {
+        power = afterwards(&open[next].1.case);
+        steps.push(open.remove(next));
+    }
+    steps
+}

@@ -1,0 +1,495 @@
+//! The regression suite: every recorded action once more, by the agent that it was recorded with.
+//!
+//! Each marked action of a device's transcripts is repeated twice: against a strict replay of the transcript (does the agent
+//! still reach the recorded verdict, given the same answers?) and against the device that the folder describes (does the
+//! description still behave as what it was made from?). The built-in agents, which word things otherwise than what was
+//! recorded, meet the described device only.
+//!
+//! A transcript without such an action, of another client or without marks, is checked too: all that was asked in it is put to
+//! the described device, which must take every order and show every power as recorded.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Instant;
+
+use fencelab_devices::{DeviceSpec, Power};
+use fencelab_learn::{self as learn, Named};
+use fencelab_transcript::{Event, Kind, Mark, Transcript};
+
+use crate::check::needs_contact;
+use crate::exec::loopback::Arena;
+use crate::exec::parallel::{lock, share_out};
+use crate::model::agent::Agent;
+use crate::model::case::{Action, Case, SWITCH};
+use crate::model::case_runs::Needs;
+use crate::model::cell::{Cell, Verdict};
+use crate::model::coverage::{CaseKey, Coverage};
+use crate::model::finding::Finding;
+use crate::model::protocol::{self, Protocol};
+use crate::model::run::Exit;
+use crate::model::suite::{RECORDING, REGRESSION, Suite};
+use crate::model::verdict::{Breach, Class, Evidence, Judgement, Property};
+use crate::search::evidence::Facts;
+use crate::search::executors;
+use crate::search::pair::Pair;
+use crate::search::plan::{Plan, Progress};
+
+/// One marked action of a transcript.
+#[derive(Clone, Debug, PartialEq)]
+struct Episode {
+    /// The name of the transcript's file.
+    file: String,
+    /// Where it begins, for error texts.
+    label: String,
+    action: Action,
+    plug: Option<String>,
+    power: Power,
+    exit: i32,
+    /// The state in which it left its plug, as recorded.
+    after: Option<Power>,
+    /// Options that the recorded session shows.
+    options: Vec<(String, String)>,
+    /// The dialogue of this action alone.
+    transcript: Transcript,
+}
+
+/// One repetition: which pair, of what, against what.
+struct Task {
+    pair: usize,
+    episode: Episode,
+    /// Against the described device, or else against the replayed transcript.
+    described: bool,
+    /// The part of the transcript that is replayed, if not all of it.
+    transcript: Option<Transcript>,
+}
+
+impl Task {
+    fn key(&self) -> CaseKey {
+        CaseKey::of_words([
+            REGRESSION,
+            &self.episode.label,
+            if self.described { "described" } else { "replayed" },
+        ])
+    }
+}
+
+/// What a repetition came to.
+struct Repeated {
+    judgement: Judgement,
+    finding: Option<Finding>,
+    made_contact: bool,
+}
+
+/// Plays the suite.
+pub(crate) fn run(
+    plan: &Plan,
+    pairs: &[Pair],
+    arena: Option<&Arena>,
+    tell: &mut dyn FnMut(&Progress),
+    done: (u64, u64),
+    troubles: &mut Vec<String>,
+) -> (Vec<Cell>, Vec<Coverage>) {
+    let mut books: Vec<Mutex<(Cell, Coverage)>> = Vec::new();
+    let mut ours = Vec::new();
+    let mut theirs = Vec::new();
+    for (at, pair) in pairs.iter().enumerate() {
+        let mut cell =
+            Cell::new(&pair.subject.agent.to_string(), &pair.spec.id, Suite::Regression, REGRESSION);
+        match of_pair(plan, pair) {
+            Ok(episodes) => {
+                let ours_says = pair.subject.agent.is_builtin();
+                let queue = if ours_says { &mut ours } else { &mut theirs };
+                for episode in episodes {
+                    // Recorded was an agent that calls ipmitool, which asks many things beside. Ours asks only for power, in
+                    // one session: it is held to the same answers to the same questions. At a console it is held to what an
+                    // agent of ours said; where it words things otherwise, it meets the described device only.
+                    let essence = ours_says.then(|| {
+                        protocol::of(&by_way_of(&pair.spec, &episode.transcript)).essence(&episode.transcript)
+                    });
+                    if essence != Some(None) {
+                        let transcript = essence.flatten();
+                        queue.push(Task { pair: at, episode: episode.clone(), described: false, transcript });
+                    }
+                    queue.push(Task { pair: at, episode, described: true, transcript: None });
+                }
+            }
+            Err(why) => cell.skip(&why),
+        }
+        let coverage = Coverage::new(&cell.agent, &cell.device);
+        books.push(Mutex::new((cell, coverage)));
+    }
+    let doing = Mutex::new(String::new());
+    let failed: Mutex<BTreeSet<String>> = Mutex::default();
+    let work = |task: Task| {
+        let (Some(pair), Some(book)) = (pairs.get(task.pair), books.get(task.pair)) else { return };
+        *lock(&doing) = format!("{} on {}", pair.subject.agent, pair.spec.id);
+        let begun = Instant::now();
+        let Repeated { judgement, finding, made_contact } = match repeat(plan, pair, arena, &task) {
+            Ok(repeated) => repeated,
+            // Whoever stops the run knows that not everything was tried.
+            Err(_) if plan.stop.is_asked() => return,
+            Err(why) => {
+                let label = &task.episode.label;
+                let text =
+                    format!("{} on {}: {label} was not repeated: {why}", pair.subject.agent, pair.spec.id);
+                lock(&failed).insert(text);
+                return;
+            }
+        };
+        let (cell, coverage) = &mut *lock(book);
+        if !matches!(judgement, Judgement::NotObserved(_)) {
+            coverage.record(task.key(), finding.iter().map(|it| (it.check.clone(), it.class)).collect());
+        }
+        coverage.made_contact |= made_contact;
+        cell.cases += 1;
+        cell.record(&judgement);
+        cell.took += begun.elapsed();
+        cell.findings.extend(finding);
+    };
+    share_out(ours, theirs, plan.suite_concurrency(), &plan.stop, &work, &mut |share| {
+        let (cases, findings) = books
+            .iter()
+            .map(lock)
+            .fold(done, |sum, book| (sum.0 + book.0.cases, sum.1 + book.0.findings.len() as u64));
+        let doing = lock(&doing).clone();
+        tell(&Progress {
+            suite: Suite::Regression,
+            doing,
+            cases,
+            planned: None,
+            findings,
+            done: share,
+            left: None,
+        });
+    });
+    troubles.extend(failed.into_inner().unwrap_or_else(PoisonError::into_inner));
+    let (mut cells, coverage): (Vec<Cell>, _) =
+        books.into_iter().map(|book| book.into_inner().unwrap_or_else(PoisonError::into_inner)).unzip();
+    for cell in &mut cells {
+        cell.explain(if plan.stop.is_asked() {
+            "interrupted"
+        } else {
+            "no recorded action could be repeated"
+        });
+    }
+    (cells, coverage)
+}
+
+/// Checks the transcripts that none of these agents repeats.
+pub(crate) fn recordings(plan: &Plan, pairs: &[Pair], troubles: &mut Vec<String>) -> Vec<Cell> {
+    let repeated: BTreeSet<(&str, String)> = pairs
+        .iter()
+        .flat_map(|pair| {
+            let episodes = of_pair(plan, pair).unwrap_or_default().into_iter();
+            episodes.map(|episode| (pair.spec.id.as_str(), episode.file))
+        })
+        .collect();
+    let mut cells = Vec::new();
+    for spec in &plan.devices {
+        for name in &spec.evidence {
+            if repeated.contains(&(spec.id.as_str(), name.clone())) {
+                continue;
+            }
+            if plan.stop.is_asked() {
+                return cells;
+            }
+            cells.push(check(spec, name, troubles));
+        }
+    }
+    cells
+}
+
+/// Puts a transcript that no agent repeats to the described device.
+fn check(spec: &Arc<DeviceSpec>, name: &str, troubles: &mut Vec<String>) -> Cell {
+    let begun = Instant::now();
+    let mut cell = Cell::new(RECORDING, &spec.id, Suite::Regression, name);
+    let proof = spec
+        .folder
+        .transcript(name)
+        .map_err(|error| error.to_string())
+        .and_then(|transcript| {
+            learn::check(spec, &[Named { name: name.to_owned(), transcript }])
+                .map_err(|error| error.to_string())
+        })
+        .and_then(|proof| if proof.asked > 0 { Ok(proof) } else { Err("it holds no request".to_owned()) });
+    cell.took = begun.elapsed();
+    match proof {
+        Err(why) => {
+            troubles.push(format!("{}: {name} cannot be checked: {why}", spec.id));
+            cell.verdict = Verdict::NotRun(why);
+        }
+        Ok(proof) => {
+            cell.cases = 1;
+            let wrong: Vec<_> = proof.differences.iter().filter(|difference| difference.power).collect();
+            if let Some(first) = wrong.first() {
+                (cell.verdict, cell.judged) = (Verdict::Fail, 1);
+                troubles.push(format!(
+                    "{}: the description does not fit the recording in {} places, first {first}",
+                    spec.id,
+                    wrong.len()
+                ));
+            } else {
+                cell.record(&Judgement::Held(Evidence::AsRecorded));
+            }
+        }
+    }
+    cell
+}
+
+/// The recorded actions of this agent on this device, or why there are none.
+fn of_pair(plan: &Plan, pair: &Pair) -> Result<Vec<Episode>, String> {
+    if pair.spec.evidence.is_empty() {
+        return Err("the device has no transcripts".to_owned());
+    }
+    let mut speakers: BTreeSet<String> = BTreeSet::new();
+    let mut all = Vec::new();
+    for name in &pair.spec.evidence {
+        let transcript = pair.spec.folder.transcript(name);
+        let transcript = transcript.map_err(|error| format!("{name} cannot be read: {error}"))?;
+        let speaker = transcript.header.speaker.as_ref().map_or("nobody", |speaker| speaker.name.as_str());
+        if speaker == pair.subject.agent.name() {
+            let first = |events: &[Event]| pair.spec.claims(events).first().and_then(|claim| claim.power);
+            all.extend(episodes(name, &transcript, &*protocol::of(&pair.spec), &first));
+        } else {
+            speakers.insert(speaker.to_owned());
+        }
+    }
+    all.retain(|episode| plan.action.is_none_or(|only| only == episode.action));
+    all.retain(|episode| plan.power.is_none_or(|only| only == episode.power));
+    if all.is_empty() {
+        let speakers = speakers.into_iter().collect::<Vec<_>>().join(", ");
+        return Err(format!("no marked action in its transcripts is of this agent; they are of {speakers}"));
+    }
+    Ok(all)
+}
+
+/// Repeats an action.
+///
+/// # Errors
+/// It could not be tried.
+fn repeat(plan: &Plan, pair: &Pair, arena: Option<&Arena>, task: &Task) -> Result<Repeated, String> {
+    let Pair { spec, subject, .. } = pair;
+    let episode = &task.episode;
+    let spec = &by_way_of(spec, &episode.transcript);
+    let link = protocol::of(spec);
+    let (what, stage_spec) = if task.described {
+        ("the described device", Arc::clone(spec))
+    } else {
+        let transcript = task.transcript.clone().unwrap_or_else(|| episode.transcript.clone());
+        let spec = DeviceSpec::from_transcript(transcript).map_err(|error| error.to_string())?;
+        ("the replayed transcript", spec)
+    };
+    let plug = episode.plug.clone().or_else(|| stage_spec.plant.plugs.first().map(|(name, _)| name.clone()));
+    let label = subject.agent.to_string();
+    let mut case = Case::healthy(&spec.id, &label, episode.action, &plug.unwrap_or_default(), episode.power);
+    case.seed = plan.seed;
+    case.options = link.options(&subject.advert);
+    case.options.extend(episode.options.iter().cloned());
+    case.options.retain(|key, _| subject.advert.parameters.contains_key(key));
+    case.options.extend(plan.options.clone());
+    if subject.advert.parameters.contains_key(SWITCH) {
+        case.name_the_switch();
+    }
+    let stage = executors::for_agent(arena, stage_spec, Arc::clone(subject), &plan.stop)
+        .ok_or("external agents cannot be run here")?;
+    let run = stage.play(&case, Needs::One, true).ok_or("the agent could not be run")?.run;
+    let wrong = if run.exit != Exit::Code(episode.exit) {
+        let words = crate::check::every_action::last_words(&run);
+        format!("{} instead of the recorded exit {}{words}", run.exit, episode.exit)
+    } else if task.described
+        && episode.after.is_some()
+        && run.target.at(&case.plug, run.ended) != episode.after
+    {
+        // Only the described device has a plant that moves.
+        format!("the plug was left otherwise than recorded; {}", run.target.describe())
+    } else {
+        let evidence = if episode.action.is_offline() {
+            Evidence::ActionWorked(episode.action)
+        } else {
+            Evidence::AsRecorded
+        };
+        let judgement = needs_contact(&run, Judgement::Held(evidence));
+        return Ok(Repeated { judgement, finding: None, made_contact: run.made_contact });
+    };
+    let class = match run.exit {
+        Exit::Code(0) => Class::Lie,
+        Exit::Killed => Class::Hang,
+        Exit::Signal(_) => Class::Crash,
+        _ => Class::Refusal,
+    };
+    let evidence = format!("{} against {what}: {wrong}", episode.label);
+    let breach = Breach { property: Property::EveryAction, class, evidence };
+    let finding = Some(finding(&subject.agent, spec, &case, &run, breach.clone(), task.key()));
+    Ok(Repeated { judgement: Judgement::Broken(breach), finding, made_contact: run.made_contact })
+}
+
+/// The device, to be reached as in the transcript: a console over SSH where it was recorded over SSH.
+fn by_way_of(spec: &Arc<DeviceSpec>, transcript: &Transcript) -> Arc<DeviceSpec> {
+    let protocol = &transcript.header.link.protocol;
+    match spec.faces.iter().position(|face| face.protocol() == protocol) {
+        None | Some(0) => Arc::clone(spec),
+        Some(at) => {
+            let mut spec = DeviceSpec::clone(spec);
+            spec.faces.swap(0, at);
+            Arc::new(spec)
+        }
+    }
+}
+
+fn finding(
+    agent: &Agent,
+    spec: &DeviceSpec,
+    case: &Case,
+    run: &crate::model::run::Run,
+    breach: Breach,
+    key: CaseKey,
+) -> Finding {
+    let suite = Suite::Regression;
+    let check = Some(REGRESSION);
+    Facts {
+        suite,
+        check,
+        spec,
+        stood: spec,
+        agent,
+        case,
+        run,
+        breach,
+        rate: (1, 1),
+        unusual: BTreeMap::new(),
+        cases: vec![key],
+    }
+    .finding()
+}
+
+/// The power that a device reported first in some events.
+type First<'a> = &'a dyn Fn(&[Event]) -> Option<Power>;
+
+/// The marked actions of a transcript whose end is known.
+fn episodes(file: &str, transcript: &Transcript, link: &dyn Protocol, first: First<'_>) -> Vec<Episode> {
+    let mut episodes = Vec::new();
+    let mut open: Option<(&Event, &Mark, usize)> = None;
+    for (at, event) in transcript.events.iter().enumerate() {
+        let Kind::Mark(mark) = &event.kind else { continue };
+        match mark.phase.as_str() {
+            Mark::BEGIN => open = Some((event, mark, at)),
+            Mark::END => {
+                let Some((begin, begun, from)) = open.take() else { continue };
+                let events = transcript.events.get(from..=at).unwrap_or_default();
+                episodes.extend(episode(file, transcript, link, first, (begin, begun), mark, events));
+            }
+            _ => {}
+        }
+    }
+    episodes
+}
+
+fn episode(
+    file: &str,
+    whole: &Transcript,
+    link: &dyn Protocol,
+    first: First<'_>,
+    begin: (&Event, &Mark),
+    end: &Mark,
+    events: &[Event],
+) -> Option<Episode> {
+    let action: Action = begin.1.action.as_deref().or(end.action.as_deref())?.parse().ok()?;
+    let plug = begin.1.plug.clone().or_else(|| end.plug.clone());
+    let state = |states: &fencelab_transcript::Map| {
+        let of_plug = plug.as_deref().and_then(|plug| states.get(plug)).or_else(|| states.values().next());
+        match of_plug.and_then(serde_json::Value::as_str) {
+            Some("on") => Some(Power::On),
+            Some("off") => Some(Power::Off),
+            _ => None,
+        }
+    };
+    // Where no mark says what was true at the start, the device did, or else the agent's own result.
+    let concluded = match (action, end.exit) {
+        (Action::Status, Some(2)) => Power::Off,
+        _ => Power::On,
+    };
+    let power = state(&begin.1.before).or_else(|| first(events)).unwrap_or(concluded);
+    let since = begin.0.at;
+    let mut events = events.to_vec();
+    for event in &mut events {
+        event.at = event.at.saturating_sub(since);
+    }
+    Some(Episode {
+        file: file.to_owned(),
+        label: format!("{file} at {:.3}s, {action}", since.as_secs_f64()),
+        action,
+        power,
+        after: state(&end.after),
+        exit: end.exit?,
+        options: options(&events, link),
+        transcript: Transcript { header: whole.header.clone(), events },
+        plug,
+    })
+}
+
+/// Which session the recorded agent opened, as options for the same.
+fn options(events: &[Event], link: &dyn Protocol) -> Vec<(String, String)> {
+    let opened = events.iter().find_map(|event| match &event.kind {
+        Kind::Open(details) => Some(details),
+        _ => None,
+    });
+    opened.map(|details| link.shown(details)).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TWO: &str = concat!(
+        r#"{"transcript":"1.0","device":{"vendor":"HPE","model":"iLO 4"},"link":{"protocol":"ipmi","transport":"udp","port":623},"speaker":{"name":"fence_ilo4"}}"#,
+        "\n",
+        r#"{"t":0.0,"s":0,"mark":"begin","action":"status","plug":"system","before":{"system":"on"}}"#,
+        "\n",
+        r#"{"t":0.1,"s":1,"open":{"version":"2.0","cipher":3}}"#,
+        "\n",
+        r#"{"t":0.2,"s":0,"mark":"end","action":"status","plug":"system","exit":0,"after":{"system":"on"}}"#,
+        "\n",
+        r#"{"t":1.0,"s":0,"mark":"begin","action":"off","plug":"system","before":{"system":"on"}}"#,
+        "\n",
+        r#"{"t":1.1,"s":2,"open":{"version":"1.5"}}"#,
+        "\n",
+        r#"{"t":3.0,"s":0,"mark":"end","action":"off","plug":"system","exit":0,"after":{"system":"off"}}"#,
+        "\n",
+        r#"{"t":4.0,"s":0,"mark":"begin","action":"on","plug":"system"}"#,
+        "\n",
+    );
+
+    #[test]
+    fn each_ended_action_is_an_episode_of_its_own() {
+        let transcript = Transcript::parse("two.jsonl", TWO).unwrap();
+        let episodes = episodes("two.jsonl", &transcript, &*protocol::any_bmc(), &|_| None);
+        assert_eq!(episodes.len(), 2, "an action without an end has no verdict");
+        let off = &episodes[1];
+        assert_eq!(
+            (off.action, off.power, off.exit, off.after),
+            (Action::Off, Power::On, 0, Some(Power::Off))
+        );
+        assert_eq!(off.transcript.events.len(), 3);
+        assert_eq!(
+            off.transcript.events[1].at,
+            std::time::Duration::from_millis(100),
+            "its time begins with it"
+        );
+        assert_eq!(off.options, [("lanplus".to_owned(), "0".to_owned())]);
+        let suite = ("cipher".to_owned(), "3".to_owned());
+        assert_eq!(episodes[0].options, [("lanplus".to_owned(), "1".to_owned()), suite]);
+    }
+
+    #[test]
+    fn without_a_mark_of_the_power_the_recording_tells_it() {
+        let power = |text: &str, first: Option<Power>| {
+            let transcript = Transcript::parse("two.jsonl", text).unwrap();
+            super::episodes("two.jsonl", &transcript, &*protocol::any_bmc(), &|_| first)[0].power
+        };
+        let unmarked = TWO.replace(r#","before":{"system":"on"}"#, "");
+        let off = unmarked.replacen(r#""exit":0"#, r#""exit":2"#, 1);
+        assert_eq!((power(&unmarked, None), power(&off, None)), (Power::On, Power::Off));
+        let order = unmarked.replacen("status", "on", 2);
+        assert_eq!((power(&order, Some(Power::Off)), power(&order, None)), (Power::Off, Power::On));
+    }
+}

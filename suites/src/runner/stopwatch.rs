@@ -1,0 +1,119 @@
+//! How long fencing takes: one run of an agent with its default options at an emulated device, in real time.
+
+use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use fencelab_devices::{DeviceSpec, Power};
+use fencelab_serve::Served;
+use nix::sys::resource::{UsageWho, getrusage};
+use nix::sys::time::TimeValLike;
+use serde::{Deserialize, Serialize};
+
+use crate::exec::agent_runner::{Caller, Job};
+use crate::exec::arguments::Place;
+use crate::exec::discovery::Subject;
+use crate::exec::emulation;
+use crate::exec::stop::Stop;
+use crate::model::account::Account;
+use crate::model::case::Action;
+use crate::model::protocol;
+use crate::model::timeline::Truth;
+use crate::runner::hardware;
+use crate::search::defaults::middle;
+
+/// The figures of one run. Times are seconds from the start of the agent.
+#[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Lap {
+    /// When the plug was really off.
+    pub truly_off: Option<f64>,
+    /// When the agent reported success.
+    pub said: f64,
+    /// When the plug was on again, plus the time that the device's description gives the node to boot.
+    pub node_back: Option<f64>,
+    /// The number of requests.
+    pub requests: u32,
+    /// The number of requests that the device did not answer.
+    pub unanswered: u32,
+    /// The number of orders.
+    pub attempts: u32,
+    /// The processor time of the agent and its children. It is right only if no other agent ends meanwhile.
+    pub processor: Option<f64>,
+}
+
+/// Measures one run, with these options on top of those that the agent needs to reach the device.
+///
+/// # Errors
+/// The agent has failed or was stopped, or the device cannot be served.
+pub fn lap(
+    caller: &Caller,
+    subject: &Subject,
+    spec: &Arc<DeviceSpec>,
+    action: Action,
+    given: &BTreeMap<String, String>,
+    stop: &Stop,
+) -> Result<Lap, String> {
+    let link = protocol::of(spec);
+    let mut options = link.options(&subject.advert);
+    options.retain(|name, _| !link.shortcuts().contains(&name.as_str()));
+    options.extend(given.clone());
+    let plug = middle(&spec.plant.plugs).map(|(name, _)| name.clone()).unwrap_or_default();
+    let mut case = hardware::case(spec, subject, action, std::slice::from_ref(&plug), options);
+    case.power = action.leaves().map_or(Power::On, Power::opposite);
+    let account = Account::of_seed(case.seed);
+    let (mut device, _) = emulation::devices(spec, &case, &account, false);
+    device.take_tally();
+    let initial = emulation::powers(&device);
+    let bind = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+    let served =
+        caller.runtime.block_on(async { Served::start(device, link.face(spec, &case.options), bind) });
+    let served = served.map_err(|error| format!("cannot serve the device: {error}"))?;
+    let place = Place { host: bind.ip().to_string(), port: served.address.port() };
+    let job =
+        Job { subject, spec, case: &case, place, account, secret_options: Vec::new(), watches_tools: false };
+    let whose = if subject.agent.is_builtin() { UsageWho::RUSAGE_THREAD } else { UsageWho::RUSAGE_CHILDREN };
+    let used = processor(whose);
+    let started = served.now();
+    let begun = Instant::now();
+    let (end, ended) = caller.call(&job, stop).ok_or("interrupted")?;
+    let used = processor(whose) - used;
+    let said = (ended - begun).as_secs_f64();
+    if !end.exit.is_success() {
+        return Err(format!("{action} failed after {said:.1} s ({})", end.exit));
+    }
+    let (tally, truth) = served.with(|device, _| {
+        // An agent that has not waited leaves changes behind.
+        let mut plant = device.plant().clone();
+        while let Some(at) = plant.next_change() {
+            plant.advance(at);
+        }
+        (device.take_tally(), Truth::of(&plant, initial, started))
+    });
+    let became = |power, later: Duration| {
+        truth
+            .of_plug(&plug)
+            .find(|change| change.power == power)
+            .map(|change| (change.at + later - started).as_secs_f64())
+    };
+    let truly_off = became(Power::Off, Duration::ZERO);
+    if action.promises_off() && truly_off.is_none() {
+        return Err(format!("{action} reported success, but the plug was never off"));
+    }
+    let node_back = became(Power::On, spec.plant.timing.boot);
+    Ok(Lap {
+        truly_off,
+        said,
+        node_back,
+        requests: tally.requests,
+        unanswered: tally.unanswered,
+        attempts: tally.orders,
+        processor: Some(used),
+    })
+}
+
+fn processor(whose: UsageWho) -> f64 {
+    getrusage(whose)
+        .map_or(0.0, |usage| (usage.user_time() + usage.system_time()).num_microseconds() as f64 / 1e6)
+}

@@ -1,0 +1,28 @@
+//! The fourth layer: chooses cases, has them played and judged, and reduces each failure to a finding.
+//!
+//! `plan` says what to test, and `hunt` is the main loop. For each `target`, which is one agent on one device, `space` lists what a
+//! case can vary and `sequence` orders the cases. `shrink` reduces a case that fails, `evidence` turns it into a finding, and `journal`
+//! lets an interrupted hunt continue.
+
+mod baseline;
+mod change;
+pub(crate) mod defaults;
+pub(crate) mod evidence;
+mod exchanges;
+pub(crate) mod executors;
+pub(crate) mod hunt;
+mod journal;
+mod open_cases;
+pub(crate) mod pair;
+mod pairwise;
+pub(crate) mod plan;
+mod queue;
+mod random_faults;
+mod scoreboard;
+mod sequence;
+pub(crate) mod shares;
+mod shrink;
+mod single_faults;
+mod space;
+mod split_answers;
+mod target;

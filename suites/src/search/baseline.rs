@@ -1,0 +1,35 @@
+//! The cases of an earlier report's findings, which a search plays first.
+
+use std::collections::VecDeque;
+
+use super::sequence::{Planned, Tier};
+use super::space::Space;
+use crate::model::finding::Finding;
+use crate::search::pair::Pair;
+use crate::search::plan::Plan;
+
+/// Returns the cases of the findings that are about this agent on this device, within what the plan asks for.
+///
+/// Agents are matched by name. If a run has only one agent or one device, it may have another name than in the baseline.
+pub(super) fn cases(plan: &Plan, pairs: &[Pair], pair: &Pair, space: &Space) -> VecDeque<Planned> {
+    let baseline = &plan.baseline;
+    let name = |label: &str| label.rsplit('/').next().unwrap_or(label).to_owned();
+    let agent = name(&pair.subject.agent.to_string());
+    let any_agent = pairs.iter().all(|other| other.subject.agent == pair.subject.agent)
+        && baseline.iter().all(|finding| name(&finding.agent) != agent);
+    let any_device = pairs.iter().all(|other| other.spec.id == pair.spec.id)
+        && baseline.iter().all(|finding| finding.device != pair.spec.id);
+    let is_about_it = |finding: &&Finding| {
+        (any_agent || name(&finding.agent) == agent)
+            && (any_device || finding.device == pair.spec.id)
+            && plan.action.is_none_or(|only| only == finding.action)
+            && plan.property.is_none_or(|only| only.name() == finding.check)
+            && pair.subject.advert.actions.contains(&finding.action)
+    };
+    let planned = baseline.iter().filter(is_about_it).filter_map(|finding| {
+        let (mut case, needs) = finding.to_case(space.base_case())?;
+        space.settle(&mut case);
+        Some(Planned { number: Planned::OUTSIDE, case, needs, tier: Tier::Baseline })
+    });
+    planned.collect()
+}

@@ -1,0 +1,104 @@
+//! The plug and the options that a case gets unless something else is asked for, and the variants of those options.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fencelab_devices::DeviceSpec;
+
+use crate::exec::discovery::Subject;
+use crate::model::protocol;
+
+/// A device whose rules hold so long needs an agent with its usual limits.
+const PATIENT: Duration = Duration::from_secs(5);
+
+/// Options that every case of this agent on this device gets.
+///
+/// An external agent lives in real time, so its limits are short; they stay above what the device itself needs. Ours lives in
+/// virtual time and keeps its defaults.
+pub(crate) fn base_options(
+    spec: &DeviceSpec,
+    subject: &Subject,
+    given: &BTreeMap<String, String>,
+) -> BTreeMap<String, String> {
+    let link = protocol::of(spec);
+    let mut options = link.options(&subject.advert);
+    if !subject.agent.is_builtin() && !needs_patience(spec) {
+        let power = patience(spec.plant.timing.off.max(spec.plant.timing.on)).to_string();
+        let brisk = [
+            ("power_timeout", power.as_str()),
+            ("login_timeout", "2"),
+            ("shell_timeout", "2"),
+            ("power_wait", "0"),
+            ("stonith_status_sleep", "1"),
+        ];
+        let brisk = brisk.iter().chain(link.brisk());
+        options.extend(brisk.map(|(key, value)| ((*key).to_owned(), (*value).to_owned())));
+    }
+    options.retain(|key, _| subject.advert.parameters.contains_key(key));
+    options.extend(given.clone());
+    options
+}
+
+/// Some devices are silent, or refuse orders, for a while after an order. A shorter `power_timeout` would make any agent fail there.
+fn needs_patience(spec: &DeviceSpec) -> bool {
+    spec.faces.iter().any(|face| face.longest_rule() >= PATIENT)
+}
+
+/// Seconds that an agent is given for a plug that takes so long: a second more, for the field's agents look for the last time a
+/// second before their patience ends.
+fn patience(slowest: Duration) -> u64 {
+    let whole = slowest.as_secs() + u64::from(slowest.subsec_nanos() > 0);
+    (whole + 1).max(4)
+}
+
+/// The third of several, or else the last.
+pub(crate) fn middle<T>(plugs: &[T]) -> Option<&T> {
+    plugs.get(2).or(plugs.last())
+}
+
+/// Other ways to ask for the same, one change each.
+pub(crate) fn variants(
+    spec: &DeviceSpec,
+    subject: &Subject,
+    base: &BTreeMap<String, String>,
+    given: &BTreeMap<String, String>,
+) -> Vec<BTreeMap<String, String>> {
+    let of = |key: &'static str, value: &str| vec![(key, Some(value.to_owned()))];
+    let mut changes = vec![of("method", "cycle"), of("power_wait", "1"), of("retry_on", "2")];
+    if subject.agent.is_builtin() {
+        changes.push(of("delay", "3"));
+        changes.extend((!needs_patience(spec)).then(|| of("power_timeout", "5")));
+        changes.push(of("shell_timeout", "1"));
+    }
+    changes.retain(|change| change.iter().all(|(key, _)| subject.advert.parameters.contains_key(*key)));
+    changes.extend(protocol::of(spec).variants(&subject.advert));
+    changes
+        .into_iter()
+        .filter(|change| !change.iter().any(|(key, _)| given.contains_key(*key)))
+        .map(|change| {
+            let mut options = base.clone();
+            for (key, value) in change {
+                match value {
+                    Some(value) => options.insert(key.to_owned(), value),
+                    None => options.remove(key),
+                };
+            }
+            options
+        })
+        .filter(|options| options != base)
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    /// fencing.py looks once in a second, the first time at once: the last look must be after the plug is done.
+    fn the_last_look_is_after_the_plug_is_done() {
+        for millis in [0, 1000, 3999, 4000, 4001, 4500, 5000, 20_000] {
+            let slowest = Duration::from_millis(millis);
+            assert!(Duration::from_secs(patience(slowest) - 1) >= slowest, "{slowest:?}");
+        }
+    }
+}

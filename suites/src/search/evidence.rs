@@ -1,0 +1,311 @@
+//! Makes a finding of a case that broke a property: evidence, timeline, dialogue, and the command that shows it again.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fencelab_devices::DeviceSpec;
+use fencelab_devices::fault::Fault;
+use fencelab_transcript::redact::Redactor;
+use fencelab_transcript::scan::Scan;
+use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Transcript};
+
+use crate::check;
+use crate::exec::discovery::Subject;
+use crate::model::agent::Agent;
+use crate::model::case::{Case, Mode};
+use crate::model::case_runs::Played;
+use crate::model::condition::condition;
+use crate::model::coverage::CaseKey;
+use crate::model::fault_run::Trial;
+use crate::model::finding::{Finding, Said, Told};
+use crate::model::run::Run;
+use crate::model::shell::quoted;
+use crate::model::suite::Suite;
+use crate::model::timeline::Truth;
+use crate::model::verdict::{Breach, Judgement};
+use crate::model::{fnv, protocol};
+
+/// What is kept of the agent's own words in a report.
+const WORDS_LIMIT: usize = 4096;
+
+/// The classes of the faults in a case, for expected findings: `drop+flap`, or `none`.
+pub(crate) fn fault_class(faults: &[Fault]) -> String {
+    let mut names: Vec<&str> = faults.iter().map(|fault| fault.kind.name()).collect();
+    names.sort_unstable();
+    names.dedup();
+    if names.is_empty() { "none".to_owned() } else { names.join("+") }
+}
+
+/// Eight hexadecimal digits of these words, the same in every build and run.
+fn id(words: &[&str]) -> String {
+    let hash = fnv::of_words(words.iter().copied());
+    format!("{:08x}", hash & u64::from(u32::MAX))
+}
+
+/// What is known when a finding is written down.
+pub(crate) struct Facts<'a> {
+    pub(crate) suite: Suite,
+    /// The name of the check where it is none of the properties.
+    pub(crate) check: Option<&'static str>,
+    /// The device that was meant.
+    pub(crate) spec: &'a DeviceSpec,
+    /// The one that stood there.
+    pub(crate) stood: &'a DeviceSpec,
+    pub(crate) agent: &'a Agent,
+    pub(crate) case: &'a Case,
+    /// The run that the evidence is from.
+    pub(crate) run: &'a Run,
+    pub(crate) breach: Breach,
+    pub(crate) rate: (u32, u32),
+    /// Options that a replay must give.
+    pub(crate) unusual: BTreeMap<String, String>,
+    /// The cases that show it, the smallest first.
+    pub(crate) cases: Vec<CaseKey>,
+}
+
+impl Facts<'_> {
+    /// The finding.
+    pub(crate) fn finding(self) -> Finding {
+        let replay = self.replay();
+        let transcript = transcript(self.stood, self.agent, self.case, self.run);
+        let dialogue = transcript
+            .as_ref()
+            .map(|transcript| transcript.canonical().lines().skip(1).map(str::to_owned).collect());
+        let secret = &self.run.secret;
+        let check = self.check.unwrap_or_else(|| self.breach.property.name()).to_owned();
+        let condition = condition(self.case, self.stood);
+        let told = self.run.claims.iter().map(|claim| Told {
+            at: claim.at.saturating_sub(self.run.started),
+            plug: claim.plug.clone(),
+            power: claim.power,
+        });
+        Finding {
+            id: id(&[
+                self.agent.name(),
+                &self.spec.id,
+                &check,
+                self.breach.class.name(),
+                self.case.action.name(),
+                &condition,
+            ]),
+            cause: String::new(),
+            suite: self.suite,
+            cases: self.cases,
+            fault_unverified: false,
+            by_name: self.case.by_name,
+            shape: self.case.shape.clone(),
+            impostor: self.case.impostor.clone(),
+            mode: self.case.mode,
+            service: self.case.as_service,
+            login: self.case.login,
+            told: told.collect(),
+            condition,
+            agent: self.agent.to_string(),
+            device: self.spec.id.clone(),
+            check,
+            action: self.case.action,
+            plugs: self.case.plugs().cloned().collect(),
+            power: self.case.power.to_string(),
+            class: self.breach.class,
+            fault: self.case.fault_expression(),
+            fault_class: fault_class(&self.case.faults),
+            options: self.unusual.iter().map(|(key, value)| format!("{key}={value}")).collect(),
+            seed: self.case.seed,
+            rate: self.rate,
+            evidence: veil(&self.breach.evidence, secret),
+            replay,
+            timeline: self.run.target.describe(),
+            truth: Truth { started: self.run.started, ended: self.run.ended, ..self.run.target.clone() },
+            neighbour: (!self.run.neighbour.changes.is_empty()).then(|| self.run.neighbour.describe()),
+            call: self.run.call.clone(),
+            said: said(self.run),
+            dialogue: dialogue.unwrap_or_default(),
+            transcript,
+            expected: None,
+        }
+    }
+
+    /// One line for a shell.
+    fn replay(&self) -> String {
+        let case = self.case;
+        let mut words = vec!["fencelab".to_owned(), "test".to_owned(), quoted(&self.spec.id)];
+        words.extend(["--agent".to_owned(), quoted(&self.agent.argument())]);
+        words.extend(["--suite".to_owned(), self.suite.to_string()]);
+        if self.suite == Suite::Properties {
+            words.extend(["--property".to_owned(), self.breach.property.to_string()]);
+        }
+        words.extend(["--action".to_owned(), case.action.to_string()]);
+        words.extend(["--power".to_owned(), case.power.to_string()]);
+        // A device of one plug leaves no choice.
+        if self.spec.plant.plugs.len() > 1 && !case.action.is_offline() {
+            let plugs: Vec<&str> = case.plugs().map(String::as_str).collect();
+            words.push(option("--plug", &plugs.join(",")));
+        }
+        words.extend(["--seed".to_owned(), case.seed.to_string()]);
+        for (key, value) in &self.unusual {
+            words.push(option("--option", &format!("{key}={value}")));
+        }
+        if !case.shape.is_empty() {
+            words.extend(["--shape".to_owned(), quoted(&case.shape)]);
+        }
+        if case.by_name {
+            words.push("--by-name".to_owned());
+        }
+        if let Some(impostor) = &case.impostor {
+            words.push(option("--impostor", impostor));
+        }
+        if self.suite == Suite::Properties {
+            if case.mode == Mode::Argv {
+                words.push("--argv".to_owned());
+            }
+            if case.as_service {
+                words.push("--service".to_owned());
+            }
+            if let Some(login) = case.login.word() {
+                words.extend(["--login".to_owned(), login.to_owned()]);
+            }
+            words.extend([
+                "--fault".to_owned(),
+                format!("'{}'", case.fault_expression().replace('\'', r"'\''")),
+            ]);
+        }
+        words.join(" ")
+    }
+}
+
+/// Returns an option with its value for a shell. After a blank, a value that begins with a dash would be taken for an option.
+fn option(name: &str, value: &str) -> String {
+    format!("{name}{}{}", if value.starts_with('-') { '=' } else { ' ' }, quoted(value))
+}
+
+/// One run as it went, whatever came of it.
+pub(crate) fn trial(case: &Case, played: &Played, subject: &Subject) -> Trial {
+    let run = &played.run;
+    let verdicts =
+        check::judge_named(played, case, &subject.advert).into_iter().map(|(property, judgement)| {
+            match judgement {
+                Judgement::Broken(mut breach) => {
+                    breach.evidence = veil(&breach.evidence, &run.secret);
+                    (property, Judgement::Broken(breach))
+                }
+                other => (property, other),
+            }
+        });
+    Trial {
+        agent: case.agent.clone(),
+        device: case.device.clone(),
+        action: case.action,
+        plugs: case.plugs().cloned().collect(),
+        power: case.power.to_string(),
+        fault: case.fault_expression(),
+        idle_faults: run.idle_faults.iter().map(ToString::to_string).collect(),
+        call: run.call.clone(),
+        said: said(run),
+        took: run.took(),
+        timeline: run.target.describe(),
+        verdicts: verdicts.collect(),
+        transcript: transcript(&played.spec, &subject.agent, case, run),
+    }
+}
+
+/// The agent's own words, without the secret.
+fn said(run: &Run) -> Said {
+    Said {
+        exit: run.exit.to_string(),
+        stdout: tail(&veil(&run.stdout, &run.secret)),
+        stderr: tail(&veil(&run.stderr, &run.secret)),
+    }
+}
+
+/// The run as a transcript of its own, with marks: `None` unless it was recorded.
+pub(crate) fn transcript(spec: &DeviceSpec, agent: &Agent, case: &Case, run: &Run) -> Option<Transcript> {
+    if !run.recorded {
+        return None;
+    }
+    let link = protocol::of(spec);
+    let face = spec.faces.get(link.face(spec, &case.options))?;
+    let mut device = DeviceIdentity::new(spec.vendor.clone(), spec.model.clone());
+    device.firmware = spec.firmware.clone();
+    let port = face.default_port();
+    let mut header = Header::new(device, LinkInfo::new(face.protocol(), face.transport().name(), Some(port)));
+    header.speaker = Some(agent.speaker());
+    header.by = Some(format!("fencelab test {}", env!("CARGO_PKG_VERSION")));
+    header.provenance =
+        Some(if run.target.witnessed.is_some() { "recorded from hardware" } else { "emulated" }.to_owned());
+
+    let action = case.action.name();
+    let plugs: Vec<&str> = case.plugs().map(String::as_str).collect();
+    let plug = Some(plugs.join(","));
+    let mut begin = Mark::begin(action, plug.clone());
+    begin.before = states(&run.target, run.started);
+    let code = match run.exit {
+        crate::model::run::Exit::Code(code) => Some(code),
+        _ => None,
+    };
+    let mut end = Mark::end(action, plug, code);
+    end.after = states(&run.target, run.ended);
+    let mut begin = Event::mark(Duration::ZERO, 0, begin);
+    if !case.faults.is_empty() {
+        begin = begin.with("fault", case.fault_expression());
+    }
+    let since = |at: Duration| at.saturating_sub(run.started);
+    let mut events = vec![begin];
+    events.extend(run.dialogue.iter().cloned().map(|mut event| {
+        event.at = since(event.at);
+        event
+    }));
+    events.push(Event::mark(since(run.ended), 0, end));
+    // Datagrams that left the device after the agent had ended stand behind the end.
+    events.sort_by_key(|event| event.at);
+    let redactor = Redactor::new(Scan::new().with("password", &run.secret));
+    let mut touched: Vec<String> = events.iter_mut().flat_map(|event| redactor.redact(event)).collect();
+    touched.extend(link.redacted().iter().map(|part| (*part).to_owned()));
+    touched.sort_unstable();
+    touched.dedup();
+    header.redacted = touched;
+    Some(Transcript { header, events })
+}
+
+fn states(truth: &Truth, at: Duration) -> fencelab_transcript::Map {
+    let state = |plug: &String| Some((plug.clone(), truth.at(plug, at)?.to_string().into()));
+    truth.initial.keys().filter_map(state).collect()
+}
+
+/// A text without the secret.
+fn veil(text: &str, secret: &str) -> String {
+    let text = Scan::new().with("password", secret).mask(text);
+    // A recording keeps a password that is a common word where it is not used as one. This text is never replayed.
+    if secret.is_empty() { text } else { text.replace(secret, "********") }
+}
+
+fn tail(text: &str) -> String {
+    let mut from = text.len().saturating_sub(WORDS_LIMIT);
+    while !text.is_char_boundary(from) {
+        from += 1;
+    }
+    text.get(from..).unwrap_or_default().to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_value_with_a_dash_is_joined_to_its_option() {
+        assert_eq!([option("--plug", "3"), option("--plug", "-a")], ["--plug 3", "--plug=-a"]);
+    }
+
+    #[test]
+    fn classes_of_faults() {
+        let faults = Fault::parse_all("flap(2s) + drop@status + drop@session").unwrap();
+        assert_eq!(fault_class(&faults), "drop+flap");
+        assert_eq!(fault_class(&[]), "none");
+    }
+
+    #[test]
+    fn words_are_veiled_and_cut_at_characters() {
+        assert_eq!(veil("a secret b", "secret"), "a ******** b");
+        assert_eq!(veil("text", ""), "text");
+        assert!(tail(&"ä".repeat(WORDS_LIMIT)).len() <= WORDS_LIMIT);
+    }
+}

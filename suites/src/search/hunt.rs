@@ -1,0 +1,445 @@
+//! The hunt: plays cases until their number is reached or the time is over, a fair share for each agent on each device, and looks into
+//! what breaks a property.
+//!
+//! [`space`] says what can be unusual, [`course`] in which order it is tried, [`field`] keeps the books of one agent on one device.
+//! Two kinds of lanes run side by side: our agents in virtual time, thousands of cases a second; and the processes of external
+//! agents, many at once, since they mostly sleep.
+
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Condvar, Mutex};
+use std::time::{Duration, Instant};
+
+use crate::check;
+use crate::exec::executor::Stage;
+use crate::exec::loopback::{Arena, ProcessStage};
+use crate::exec::memory::MemoryStage;
+use crate::exec::parallel::{in_parallel, lock};
+use crate::exec::stop::Cut;
+use crate::exec::substitutes::Others;
+use crate::exec::throttle::{Running, Throttle};
+use crate::model::cell::Cell;
+use crate::model::coverage::{Coverage, SearchEnd};
+use crate::model::fault_run::Trial;
+use crate::model::suite::Suite;
+use crate::model::verdict::Judgement;
+use crate::search::evidence;
+use crate::search::executors::REPEAT_RULES;
+use crate::search::journal::Journal;
+use crate::search::pair::Pair;
+use crate::search::plan::{Plan, Progress};
+use crate::search::queue::Task;
+use crate::search::sequence::{Next, Tier};
+use crate::search::shares::{self, small};
+use crate::search::shrink::{self, Broken, Effort, Outcome, Stages};
+use crate::search::target::Field;
+
+/// How long our lane stays with one agent on one device before it goes on to the next.
+const SLICE: Duration = Duration::from_millis(20);
+
+/// What a search does after its time is over.
+const FINISHING: &str = "finishing the basic cases and confirming findings";
+
+/// What all lanes share.
+struct Hunt<'a> {
+    plan: &'a Plan,
+    fields: &'a [Field],
+    deadline: Option<Instant>,
+    /// Whether the search is limited by cases. Then neither time nor the order in which cases end may decide anything.
+    is_counted: bool,
+    /// With `--first` in such a search: the position of the earliest finding so far. Later cases do not matter.
+    last_position: AtomicU64,
+    /// The number of cases that could not be played although there was time.
+    unplayed: AtomicU64,
+    /// The end of the search for new findings.
+    cut: Cut,
+    /// The end of the work on what was found, which `--first` does not cut short.
+    last: Cut,
+    /// The end of the work that the budget does not cut short.
+    required: Cut,
+    journal: Option<Journal>,
+    doing: Mutex<String>,
+    next: AtomicUsize,
+    throttle: Throttle,
+    bell: Bell,
+    trials: Mutex<Vec<Trial>>,
+}
+
+/// News from a running hunt.
+pub(crate) enum HuntEvent<'a> {
+    /// The hunt continues from a journal. The text says what the journal holds and what has changed.
+    Resumed(&'a str),
+    /// Sent a few times a second while cases run.
+    Progressed(&'a Progress),
+}
+
+/// What a hunt came to.
+#[derive(Default)]
+pub(crate) struct Search {
+    pub(crate) cells: Vec<Cell>,
+    pub(crate) coverage: Vec<Coverage>,
+    pub(crate) troubles: Vec<String>,
+    pub(crate) trials: Vec<Trial>,
+    pub(crate) case_limit: Option<u64>,
+    pub(crate) ended_by: Option<SearchEnd>,
+}
+
+/// Rung whenever a case has ended: whoever waits for one looks again.
+#[derive(Default)]
+struct Bell {
+    rung: Mutex<u64>,
+    ring: Condvar,
+}
+
+impl Bell {
+    fn ring(&self) {
+        *lock(&self.rung) += 1;
+        self.ring.notify_all();
+    }
+
+    /// Waits for the next ring after `seen`, but not for long: the time may be over meanwhile.
+    fn wait(&self, seen: u64) {
+        let rung = lock(&self.rung);
+        drop(self.ring.wait_timeout_while(rung, Duration::from_millis(100), |rung| *rung == seen));
+    }
+}
+
+/// Plays the property suite. `before`: the numbers of cases and findings of the suites before it.
+pub(crate) fn hunt(
+    plan: &Plan,
+    pairs: &[Pair],
+    arena: Option<&Arena>,
+    notify: &mut dyn FnMut(HuntEvent<'_>),
+    before: (u64, u64),
+) -> Search {
+    let mut others = Others::default();
+    let fields: Vec<Field> = shares::in_shard(plan, pairs)
+        .map(|(pair, cases)| Field::new(plan, pairs, pair, cases, &mut others))
+        .collect();
+    // A replay is no search: it plays its few cases, and takes the time that it takes.
+    let is_search = plan.faults.is_none();
+    let mut journal = None;
+    if let Some(path) = plan.journal.as_ref().filter(|_| is_search) {
+        match Journal::open(path, plan, pairs, &fields) {
+            Ok((opened, summary)) => {
+                journal = Some(opened);
+                summary.inspect(|summary| notify(HuntEvent::Resumed(summary)));
+            }
+            Err(error) => {
+                let troubles = vec![format!("the journal {}: {error}", path.display())];
+                return Search { troubles, ..Search::default() };
+            }
+        }
+    }
+    let budget = plan.budget.filter(|_| is_search);
+    let case_limit = plan.cases.filter(|_| is_search).map(|_| fields.iter().map(Field::case_limit).sum());
+    let start = Instant::now();
+    let deadline = budget.and_then(|budget| start.checked_add(budget));
+    let hunt = Hunt {
+        plan,
+        fields: &fields,
+        deadline,
+        is_counted: case_limit.is_some(),
+        last_position: AtomicU64::new(u64::MAX),
+        unplayed: AtomicU64::new(0),
+        cut: Cut::new(deadline, &plan.stop),
+        last: Cut::new(deadline, &plan.stop),
+        required: Cut::new(None, &plan.stop),
+        journal,
+        doing: Mutex::default(),
+        next: AtomicUsize::new(0),
+        throttle: Throttle::new(),
+        bell: Bell::default(),
+        trials: Mutex::default(),
+    };
+    in_parallel(lanes(&hunt, arena), &mut || {
+        let (cases, findings) = hunt.totals();
+        let elapsed = start.elapsed();
+        let of_time = budget.map_or(0.0, |budget| elapsed.as_secs_f64() / budget.as_secs_f64().max(0.001));
+        let of_cases = case_limit.map_or(0.0, |limit: u64| cases as f64 / limit.max(1) as f64);
+        notify(HuntEvent::Progressed(&Progress {
+            suite: Suite::Properties,
+            doing: if of_time < 1.0 { lock(&hunt.doing).clone() } else { FINISHING.to_owned() },
+            cases: before.0 + cases,
+            planned: case_limit.map(|limit| limit.max(cases).saturating_add(before.0)),
+            findings: before.1 + findings,
+            done: of_time.max(of_cases).min(1.0),
+            left: budget.filter(|_| of_time >= of_cases).map(|budget| budget.saturating_sub(elapsed)),
+        }));
+    });
+    let ended_by = is_search.then(|| hunt.ended_by());
+    let troubles = hunt.troubles();
+    let mut trials = std::mem::take(&mut *lock(&hunt.trials));
+    trials.sort_by_key(|trial| (trial.device.clone(), trial.agent.clone(), trial.action));
+    let last_position = hunt.last_position();
+    let cut_short = match ended_by {
+        _ if plan.stop.is_asked() => Some("interrupted"),
+        Some(SearchEnd::Budget) => Some("out of time"),
+        Some(SearchEnd::Cases) => Some("the search reached its limit of cases first"),
+        Some(SearchEnd::FirstFinding) => Some("the search ended at its first finding"),
+        Some(SearchEnd::Interrupt) | None => None,
+    };
+    let time = start.elapsed() / small(fields.iter().filter(|field| field.totals().0 > 0).count().max(1));
+    let mut search = Search { troubles, trials, case_limit, ended_by, ..Search::default() };
+    for field in fields {
+        let (cells, coverage) = field.finish(last_position, cut_short, time);
+        search.cells.extend(cells);
+        search.coverage.push(coverage);
+    }
+    search
+}
+
+impl Hunt<'_> {
+    /// Returns the numbers of cases and findings so far.
+    fn totals(&self) -> (u64, u64) {
+        self.fields.iter().map(Field::totals).fold((0, 0), |a, b| (a.0 + b.0, a.1 + b.1))
+    }
+
+    fn last_position(&self) -> u64 {
+        self.last_position.load(Ordering::SeqCst)
+    }
+
+    fn next_of(&self, field: &Field) -> Next<Task> {
+        if self.goes_on_with(field) { field.next(self.last_position()) } else { Next::Done }
+    }
+
+    fn completes_basics(&self) -> bool {
+        self.plan.completes_basics && !self.is_counted
+    }
+
+    /// Returns whether a field has cases left that may start now. After the budget, only the required ones may.
+    fn goes_on_with(&self, field: &Field) -> bool {
+        if !self.cut.is_over() {
+            return field.has_more(self.last_position());
+        }
+        let has_first_finding = self.plan.first && self.totals().1 > 0;
+        !self.required.is_over() && !has_first_finding && field.has_required(self.completes_basics())
+    }
+
+    /// Returns the end of the time for a case.
+    fn cut_of(&self, task: &Task) -> &Cut {
+        match task.planned.tier {
+            Tier::Baseline => &self.required,
+            Tier::Basic if self.completes_basics() => &self.required,
+            _ => &self.cut,
+        }
+    }
+
+    fn ended_by(&self) -> SearchEnd {
+        if self.plan.stop.is_asked() {
+            SearchEnd::Interrupt
+        } else if self.plan.first && self.totals().1 > 0 {
+            SearchEnd::FirstFinding
+        } else if !self.is_counted || self.cut.is_over() {
+            SearchEnd::Budget
+        } else {
+            SearchEnd::Cases
+        }
+    }
+
+    fn troubles(&self) -> Vec<String> {
+        let mut troubles = Vec::new();
+        let unplayed = self.unplayed.load(Ordering::SeqCst);
+        if (self.is_counted || self.plan.completes_basics) && unplayed > 0 {
+            troubles.push(format!(
+                "{unplayed} of the cases could not be started; if the machine ran out of sockets or processes, give fewer --jobs"
+            ));
+        }
+        if self.ended_by() == SearchEnd::Budget && self.fields.iter().any(Field::may_lack_findings) {
+            troubles.push(
+                "the time was over before all findings of the journal were played again; give a larger --budget".to_owned(),
+            );
+        }
+        troubles.extend(self.journal.as_ref().and_then(Journal::failure));
+        troubles
+    }
+
+    /// Ends a case, and with `--first` the search, once no earlier finding can turn up.
+    fn end(&self, field: &Field, task: &Task) {
+        field.end(task);
+        let last = self.last_position();
+        if last < u64::MAX && self.fields.iter().all(|field| field.is_finished(last)) {
+            self.cut.end();
+            self.last.end();
+            self.required.end();
+        }
+        self.bell.ring();
+    }
+}
+
+/// Returns the work of each thread: our agents share the processors, external ones get as many threads as may run at once.
+fn lanes<'a>(hunt: &'a Hunt<'_>, arena: Option<&'a Arena>) -> Vec<Box<dyn FnOnce() + Send + 'a>> {
+    let (ours, others): (Vec<&Field>, Vec<&Field>) =
+        hunt.fields.iter().partition(|field| field.subject.agent.is_builtin());
+    let mut lanes: Vec<Box<dyn FnOnce() + Send + 'a>> = Vec::new();
+    let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+    let width = if others.is_empty() { cores } else { 1 };
+    for lane in 0..width.min(ours.len()) {
+        let mine: Vec<&Field> = ours.iter().copied().skip(lane).step_by(width).collect();
+        lanes.push(Box::new(move || our_lane(hunt, &mine)));
+    }
+    if let Some(arena) = arena.filter(|_| !others.is_empty()) {
+        for _ in 0..hunt.plan.concurrency.max(1) {
+            let others = others.clone();
+            lanes.push(Box::new(move || their_lane(hunt, &others, arena)));
+        }
+    }
+    lanes
+}
+
+/// Our agents, one after another, a slice at a time.
+fn our_lane(hunt: &Hunt<'_>, fields: &[&Field]) {
+    let stages: Vec<(&Field, MemoryStage)> = fields
+        .iter()
+        .map(|field| (*field, MemoryStage::new(field.subject.clone(), field.stand_ins.clone(), REPEAT_RULES)))
+        .collect();
+    // The findings of a journal take milliseconds here, so the budget does not cut them short.
+    for (field, stage) in &stages {
+        while !hunt.is_counted && field.may_lack_findings() && !hunt.plan.stop.is_asked() {
+            let Next::Case(task) = field.next(hunt.last_position()) else { break };
+            play(hunt, field, stage, Stages { optional: stage, required: stage }, &task, None);
+            hunt.end(field, &task);
+        }
+    }
+    let mut open = true;
+    while open {
+        open = false;
+        for (field, stage) in &stages {
+            lock(&hunt.doing).clone_from(&field.name);
+            let slice = Instant::now() + SLICE;
+            while let Next::Case(task) = hunt.next_of(field) {
+                play(hunt, field, stage, Stages { optional: stage, required: stage }, &task, None);
+                hunt.end(field, &task);
+                open = true;
+                if Instant::now() >= slice {
+                    break;
+                }
+            }
+        }
+    }
+}
+
+/// One of many threads that each wait for an external agent.
+fn their_lane(hunt: &Hunt<'_>, fields: &[&Field], arena: &Arena) {
+    let is_over = || !fields.iter().any(|field| hunt.goes_on_with(field));
+    while !is_over() {
+        let running = hunt.throttle.wait(&is_over);
+        let rung = *lock(&hunt.bell.rung);
+        let in_turn = |_| fields.get(hunt.next.fetch_add(1, Ordering::SeqCst) % fields.len());
+        // Other lanes take turns, too, so the turns of this one may miss a field.
+        let mut candidates = (0..fields.len()).filter_map(in_turn).chain(fields);
+        let next = candidates.find_map(|field| match hunt.next_of(field) {
+            Next::Case(task) => Some((*field, task)),
+            Next::Wait | Next::Done => None,
+        });
+        let Some((field, task)) = next else {
+            drop(running);
+            hunt.bell.wait(rung);
+            continue;
+        };
+        lock(&hunt.doing).clone_from(&field.name);
+        let [stage, optional, required] = [hunt.cut_of(&task), &hunt.last, &hunt.required].map(|cut| {
+            ProcessStage::new(
+                arena,
+                field.subject.clone(),
+                field.stand_ins.clone(),
+                cut.clone(),
+                REPEAT_RULES,
+            )
+        });
+        play(hunt, field, &stage, Stages { optional: &optional, required: &required }, &task, Some(running));
+        hunt.end(field, &task);
+    }
+}
+
+/// Plays a case on `stage`, and examines what it breaks on `stages`. `running`: its place among the agents that run.
+fn play(
+    hunt: &Hunt<'_>,
+    field: &Field,
+    stage: &dyn Stage,
+    stages: Stages<'_>,
+    task: &Task,
+    mut running: Option<Running<'_>>,
+) {
+    let begun = Instant::now();
+    let case = &task.planned.case;
+    let is_builtin = field.subject.agent.is_builtin();
+    // Processes are recorded at once: what they did may not happen a second time.
+    let is_replay = hunt.plan.faults.is_some();
+    let Some(played) = stage.play(case, task.planned.needs, !is_builtin || is_replay) else {
+        hunt.unplayed.fetch_add(u64::from(!hunt.cut_of(task).is_over()), Ordering::SeqCst);
+        field.forget(task);
+        return;
+    };
+    if is_replay {
+        lock(&hunt.trials).push(evidence::trial(case, &played, &field.subject));
+    }
+    let judgements = if is_replay {
+        check::judge_named(&played, case, &field.subject.advert)
+    } else {
+        check::judge(&played, case, &field.subject.advert)
+    };
+    let breaches = field.book(task, &played, &judgements, begun.elapsed(), hunt.journal.as_ref());
+    hunt.bell.ring();
+    loop {
+        let rung = *lock(&hunt.bell.rung);
+        if !hunt.is_counted || field.has_turn(task) || hunt.cut.is_over() {
+            break;
+        }
+        // No agent runs here meanwhile, so another one may start.
+        drop(running.take());
+        hunt.bell.wait(rung);
+    }
+    if task.position > hunt.last_position() {
+        return;
+    }
+    let case = &*played.actual(case);
+    for breach in field.claim(task, case, breaches) {
+        let take_back = |gap| field.take_back(task, case, &breach, &gap);
+        if !shrink::is_due_to_fault(stages.required, case, breach.property) {
+            take_back(Judgement::not_exercised("the case also fails without its fault"));
+        } else if !is_builtin {
+            let first = Broken { case: case.clone(), breach: breach.clone(), played: played.clone() };
+            examine(hunt, field, stages, task, first);
+        } else if let Outcome::Broken(first) = shrink::try_case(stages.required, case, breach.property) {
+            examine(hunt, field, stages, task, *first);
+        } else {
+            take_back(Judgement::device_lied(
+                "the recorded dialogue shows that the device reported something false",
+            ));
+        }
+    }
+}
+
+/// Reduces, confirms and writes down what broke.
+fn examine(hunt: &Hunt<'_>, field: &Field, stages: Stages<'_>, task: &Task, first: Broken) {
+    let base = field.base().unwrap_or_else(|| first.case.clone());
+    let base = crate::model::case::Case { action: first.case.action, power: first.case.power, ..base };
+    let case = first.case.clone();
+    let breach = first.breach.clone();
+    let Some(reduced) = shrink::shrink(stages, &base, first, effort(hunt, task, stages.required)) else {
+        field.take_back(task, &case, &breach, &Judgement::not_exercised("a failure did not show again"));
+        return;
+    };
+    let least = reduced.broken.case.clone();
+    let finding =
+        reduced.into_finding(stages.required, field.unusual(&least), field.key(task, breach.property));
+    field.found(task, &least, finding);
+    if hunt.plan.first && hunt.is_counted {
+        hunt.last_position.fetch_min(task.position, Ordering::SeqCst);
+    } else if hunt.plan.first {
+        hunt.cut.end();
+    }
+}
+
+fn effort(hunt: &Hunt<'_>, task: &Task, stage: &dyn Stage) -> Effort {
+    if hunt.plan.faults.is_some() || task.planned.tier == Tier::Baseline {
+        // A replay shows that very case.
+        return Effort { plays: 0, until: None, confirmations: 2, doubtful: 3 };
+    }
+    if stage.subject().agent.is_builtin() {
+        // Milliseconds, so also a finding of the last moment is shrunk. Virtual time is the same each time.
+        let until = (!hunt.is_counted).then(|| Instant::now() + Duration::from_secs(2));
+        return Effort { plays: 1000, until, confirmations: 2, doubtful: 3 };
+    }
+    Effort { plays: 12, until: hunt.deadline, confirmations: 2, doubtful: 20 }
+}

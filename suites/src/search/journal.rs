@@ -1,0 +1,252 @@
+//! The journal of a hunt: one line for each case that was played, so that an interrupted hunt goes on where it stopped.
+//!
+//! A case is stored as text ([`format`]), so a journal stays true when the device or the order of the search changes.
+
+mod file;
+mod format;
+mod history;
+mod identity;
+mod version1;
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use super::sequence::Course;
+use crate::exec::parallel::lock;
+use crate::search::pair::Pair;
+use crate::search::plan::Plan;
+use file::Lines;
+use format::{Devices, DevicesChanged, Head, VERSION};
+
+pub(crate) use format::{CaseResult, Entry, StoredCase};
+pub(crate) use history::{History, Known, Replay};
+
+/// How the first line of every version begins.
+const MAGIC: &[u8] = b"{\"fencelab";
+
+/// Why a journal cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Error {
+    #[error("{0}")]
+    Io(#[from] io::Error),
+    #[error("it is no journal of a hunt; name another file")]
+    NoJournal,
+    #[error(
+        "it has version {0} of the format, and this fencelab reads up to {VERSION}; use a newer fencelab, or name another file"
+    )]
+    Newer(u64),
+    #[error("it belongs to another hunt: {0}; name another file, or remove it to begin anew")]
+    OtherHunt(String),
+    #[error("line {line} is damaged: {why}; remove that line, or the file")]
+    Damaged { line: u64, why: String },
+    #[error(
+        "it cannot be converted to the current format, and is unchanged: {0}; its folder must be writable and have room"
+    )]
+    Conversion(io::Error),
+    #[error("it needs a checksum of the agent {path}, which cannot be read: {1}; make the agent readable", path = .0.display())]
+    Agent(PathBuf, io::Error),
+}
+
+/// One agent on one device, as far as a journal needs to know it.
+pub(crate) trait JournalTarget {
+    /// Returns `AGENT on DEVICE`.
+    fn name(&self) -> &str;
+
+    /// Returns the label of the agent.
+    fn agent(&self) -> String;
+
+    /// Returns the id of the device.
+    fn device(&self) -> &str;
+
+    /// Returns a new course like the one of a search that is limited by time.
+    fn course_from_start(&self) -> Option<Course>;
+
+    /// Takes over what earlier sessions played. Returns how many cases with findings the device no longer allows.
+    fn resume(&self, history: History) -> usize;
+
+    /// Returns the line of the journal for a case.
+    fn entry(&self, case: StoredCase, result: CaseResult) -> Entry {
+        Entry { agent: self.agent(), device: self.device().to_owned(), case, result }
+    }
+}
+
+/// A journal that is open for writing.
+pub(crate) struct Journal {
+    /// After a write has failed, the message for it: a line may be cut off, and only the last line may be.
+    file: Mutex<Result<File, String>>,
+    path: PathBuf,
+}
+
+/// What a journal holds.
+#[derive(Default)]
+struct Contents {
+    /// The devices as the last session saw them.
+    devices: Devices,
+    /// By device and agent.
+    histories: BTreeMap<(String, String), History>,
+}
+
+impl Journal {
+    /// Opens or begins the journal of a hunt, and gives each field its history. Also returns a line for people, unless it is new.
+    ///
+    /// # Errors
+    /// The file cannot be read or written, is damaged, or belongs to another hunt. It is then left as it is.
+    pub(crate) fn open(
+        path: &Path,
+        plan: &Plan,
+        pairs: &[Pair],
+        fields: &[impl JournalTarget],
+    ) -> Result<(Self, Option<String>), Error> {
+        let head = identity::head(plan, pairs)?;
+        let journal = |file| Journal { file: Mutex::new(Ok(file)), path: path.to_owned() };
+        let mut news = Vec::new();
+        let Some((mut first, mut lines)) = first_line(path)? else {
+            let mut file = file::open_after(path, 0)?;
+            file::write_line(&mut file, &head)?;
+            return Ok((journal(file), None));
+        };
+        if first.get("fencelab_hunt").is_some() {
+            let old = serde_json::from_value(first).map_err(|error| damaged(1, &error))?;
+            let import = version1::import(&old, read_all(&mut lines)?, plan, pairs.len(), fields);
+            news = convert(path, &head, &import.map_err(Error::OtherHunt)?)?;
+            (first, lines) = first_line(path)?.ok_or(Error::NoJournal)?;
+        }
+        let mut contents = Contents::read(first, &mut lines, &head)?;
+        let changed =
+            identity::changed_devices(&contents.devices, &head.devices).map_err(Error::OtherHunt)?;
+        let mut file = file::open_after(path, lines.size)?;
+        let counts = contents.histories.values().map(History::counts);
+        let (cases, broken) = counts.fold((0, 0), |a, b| (a.0 + b.0, a.1 + b.1));
+        if !changed.is_empty() {
+            file::write_line(&mut file, &DevicesChanged { devices: head.devices.clone() })?;
+            contents.change_to(head.devices.clone());
+            let has = if changed.len() == 1 { "has" } else { "have" };
+            news.push(format!(
+                "{} {has} changed since, so the cases that passed there do not count",
+                changed.join(", ")
+            ));
+        }
+        let mut impossible = 0;
+        for field in fields {
+            let history = contents.histories.remove(&(field.device().to_owned(), field.agent()));
+            impossible += history.map_or(0, |history| field.resume(history));
+        }
+        if impossible > 0 {
+            news.push(format!("the device no longer allows {impossible} of those to check"));
+        }
+        let news: String = news.iter().flat_map(|part| ["; ", part]).collect();
+        let s = if cases == 1 { "" } else { "s" };
+        let summary = format!(
+            "Resuming {} ({cases} case{s}, {broken} to check again){news}. The findings are played again, and the search goes on.",
+            path.display()
+        );
+        Ok((journal(file), Some(summary)))
+    }
+
+    /// Writes a case down.
+    pub(crate) fn note(&self, entry: &Entry) {
+        let mut file = lock(&self.file);
+        if let Ok(Err(error)) = file.as_mut().map(|file| file::write_line(file, entry)) {
+            let path = self.path.display();
+            tracing::warn!("cannot write the journal {path}: {error}; the hunt goes on");
+            *file = Err(format!(
+                "the journal {path} lacks the later cases of this run, because it cannot be written: {error}"
+            ));
+        }
+    }
+
+    /// Returns why cases could not be written down, if that happened.
+    pub(crate) fn failure(&self) -> Option<String> {
+        lock(&self.file).as_ref().err().cloned()
+    }
+}
+
+impl Contents {
+    /// Reads a journal of the current version whose first line is `first`, if it was written with the options of `now`.
+    fn read(first: Value, lines: &mut Lines, now: &Head) -> Result<Self, Error> {
+        match first.get("fencelab-journal").and_then(Value::as_u64) {
+            Some(VERSION) => {}
+            Some(version) if version > VERSION => return Err(Error::Newer(version)),
+            _ => return Err(Error::NoJournal),
+        }
+        let head: Head = serde_json::from_value(first).map_err(|error| damaged(1, &error))?;
+        identity::check_options(&head.hunt, &now.hunt).map_err(Error::OtherHunt)?;
+        let mut contents = Contents { devices: head.devices, ..Contents::default() };
+        while let Some(line) = lines.read()? {
+            match serde_json::from_slice(line) {
+                Ok(Entry { agent, device, case, result }) => {
+                    case.check().map_err(|why| Error::Damaged { line: lines.number, why })?;
+                    contents.histories.entry((device, agent)).or_default().add(case, result);
+                }
+                Err(error) => match serde_json::from_slice(line) {
+                    Ok(DevicesChanged { devices }) => contents.change_to(devices),
+                    Err(_) => return Err(damaged(lines.number, &error)),
+                },
+            }
+        }
+        Ok(contents)
+    }
+
+    fn change_to(&mut self, devices: Devices) {
+        self.histories.retain(|(id, agent), history| {
+            if self.devices.get(id) != devices.get(id) {
+                history.forget_passed();
+            }
+            devices.get(id).is_some_and(|device| device.agents.contains_key(agent))
+        });
+        self.devices = devices;
+    }
+}
+
+/// Returns the first line of a journal and a reader for the others; `None` if no journal has been begun there.
+fn first_line(path: &Path) -> Result<Option<(Value, Lines)>, Error> {
+    let mut lines = match File::open(path) {
+        Ok(file) => Lines::new(file),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        Err(error) => return Err(error.into()),
+    };
+    if let Some(line) = lines.read()? {
+        let unreadable = |error| if line.starts_with(MAGIC) { damaged(1, &error) } else { Error::NoJournal };
+        let first = serde_json::from_slice(line).map_err(unreadable)?;
+        return Ok(Some((first, lines)));
+    }
+    // Only the beginning of a first line of ours may be overwritten.
+    let is_ours = lines.rest().iter().zip(MAGIC).all(|(found, ours)| found == ours);
+    if is_ours { Ok(None) } else { Err(Error::NoJournal) }
+}
+
+fn read_all<T: DeserializeOwned>(lines: &mut Lines) -> Result<Vec<T>, Error> {
+    let mut all = Vec::new();
+    while let Some(line) = lines.read()? {
+        all.push(serde_json::from_slice(line).map_err(|error| damaged(lines.number, &error))?);
+    }
+    Ok(all)
+}
+
+fn damaged(line: u64, error: &serde_json::Error) -> Error {
+    // The parser sees one line at a time, so the line that it names is always the first.
+    Error::Damaged { line, why: error.to_string().replace(" at line 1 column ", " at column ") }
+}
+
+/// Replaces a journal of version 1 by its cases in the current format, and returns what people should know of that.
+fn convert(path: &Path, head: &Head, import: &version1::Import) -> Result<Vec<String>, Error> {
+    let copy = file::replace(path, &|file| {
+        file::write_line(file, head)?;
+        import.entries.iter().try_for_each(|entry| file::write_line(file, entry))
+    });
+    let copy = copy.map_err(Error::Conversion)?;
+    let mut news = vec![format!(
+        "it was converted from the old format (kept as {}), which does not show whether a device or an agent has changed",
+        copy.display()
+    )];
+    if import.left_out > 0 {
+        news.push(format!("{} more cases no longer fit the search and do not count", import.left_out));
+    }
+    Ok(news)
+}

@@ -1,0 +1,220 @@
+//! The lines of a journal, as docs/hunting.md describes them. Each is a JSON object.
+//!
+//! These types are the file format. They name things by the words of the command line and of the JSON report, so that the types of
+//! the search can change freely.
+
+use std::collections::BTreeMap;
+
+use fencelab_devices::Power;
+use fencelab_devices::fault::Fault;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+use crate::model::case::{Action, Case, Login, Mode};
+use crate::model::case_runs::Needs;
+use crate::model::fnv;
+use crate::model::protocol::Options;
+use crate::model::verdict::Property;
+use crate::search::exchanges::Exchange;
+use crate::search::sequence::{Planned, Shown, Tier};
+use crate::search::space::Space;
+
+/// The version of the format that is written.
+pub(super) const VERSION: u64 = 2;
+
+/// The first line.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) struct Head {
+    pub(super) fencelab_journal: u64,
+    /// The program that began the journal.
+    pub(super) by: String,
+    /// The options that choose the cases, by their names on the command line.
+    pub(super) hunt: Map<String, Value>,
+    pub(super) devices: Devices,
+}
+
+/// The devices of a hunt, by id.
+pub(super) type Devices = BTreeMap<String, Device>;
+
+/// A device, and the agents that are tried on it.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) struct Device {
+    /// A checksum of the values in its `device.toml` and of the files with its answers. It only serves to notice a change.
+    pub(super) description: String,
+    /// Each agent with a checksum of its program; a built-in one has none.
+    pub(super) agents: BTreeMap<String, Option<String>>,
+}
+
+/// A line that says what the devices are from here on.
+#[derive(Debug, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct DevicesChanged {
+    pub(super) devices: Devices,
+}
+
+/// A line for a case that was played.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Entry {
+    pub(crate) agent: String,
+    pub(crate) device: String,
+    pub(crate) case: StoredCase,
+    pub(crate) result: CaseResult,
+}
+
+/// What a case came to.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct CaseResult {
+    /// Whether it broke a property.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) broke: bool,
+    /// Properties that held.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) held: Vec<Property>,
+    /// Properties that were not judged, because the device had reported something false.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) deceived: Vec<Property>,
+    /// Whether a fault of the case never acted.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) idle: bool,
+    /// A checksum of what the agent did. The search only compares it with others.
+    pub(crate) mark: u64,
+    /// The exchanges at which faults are tried. Only the healthy runs with which a search begins have them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) places: Option<Vec<Exchange>>,
+    /// Whether the case was worked out from its number in a journal of version 1.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) imported: bool,
+}
+
+impl CaseResult {
+    /// Returns what the course learns from it.
+    pub(crate) fn shown(&self) -> Shown {
+        Shown { mark: self.mark, places: self.places.clone().unwrap_or_default() }
+    }
+}
+
+/// A case as text. What is usual is left out.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub(crate) struct StoredCase {
+    action: Action,
+    power: Power,
+    plugs: Vec<String>,
+    seed: u64,
+    #[serde(default, skip_serializing_if = "is_default")]
+    fault: String,
+    /// Options that differ from the usual ones, which follow the device. `None` leaves a usual one out.
+    #[serde(default, skip_serializing_if = "is_default")]
+    options: BTreeMap<String, Option<String>>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    shape: String,
+    #[serde(default, skip_serializing_if = "is_default")]
+    impostor: Option<String>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    by_name: bool,
+    #[serde(default, skip_serializing_if = "is_default")]
+    mode: Mode,
+    #[serde(default, skip_serializing_if = "is_default")]
+    service: bool,
+    #[serde(default, skip_serializing_if = "is_default")]
+    login: Login,
+    #[serde(default, skip_serializing_if = "is_default")]
+    runs: Runs,
+}
+
+/// How the agent is run in a case.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+enum Runs {
+    #[default]
+    Once,
+    AgainWithoutFault,
+    Repeatedly,
+    AgainWithArguments,
+    WithToolsWatched,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
+impl StoredCase {
+    /// Describes a case. `usual`: the options of the case with nothing unusual.
+    pub(crate) fn new(planned: &Planned, usual: &Options) -> Self {
+        let case = &planned.case;
+        let keys = case.options.keys().chain(usual.keys());
+        let changed = keys.filter(|key| case.options.get(*key) != usual.get(*key));
+        StoredCase {
+            action: case.action,
+            power: case.power,
+            plugs: case.plugs().cloned().collect(),
+            seed: case.seed,
+            fault: case.fault_expression(),
+            options: changed.map(|key| (key.clone(), case.options.get(key).cloned())).collect(),
+            shape: case.shape.clone(),
+            impostor: case.impostor.clone(),
+            by_name: case.by_name,
+            mode: case.mode,
+            service: case.as_service,
+            login: case.login,
+            runs: match planned.needs {
+                Needs::One => Runs::Once,
+                Needs::Retry => Runs::AgainWithoutFault,
+                Needs::Often => Runs::Repeatedly,
+                Needs::Other => Runs::AgainWithArguments,
+                Needs::Witness => Runs::WithToolsWatched,
+            },
+        }
+    }
+
+    /// Checks what the parser of JSON cannot check.
+    pub(super) fn check(&self) -> Result<(), String> {
+        if self.plugs.is_empty() {
+            return Err("the case has no plug".to_owned());
+        }
+        Fault::parse_all(&self.fault).map(drop).map_err(|_| "its fault cannot be read".to_owned())
+    }
+
+    /// Returns the case on the device as it is now; `None` if it has no plug, or its fault is not known.
+    pub(crate) fn to_planned(&self, space: &Space) -> Option<Planned> {
+        let (plug, also) = self.plugs.split_first()?;
+        let mut case = Case {
+            action: self.action,
+            power: self.power,
+            plug: plug.clone(),
+            also: also.to_vec(),
+            seed: self.seed,
+            faults: Fault::parse_all(&self.fault).ok()?,
+            shape: self.shape.clone(),
+            impostor: self.impostor.clone(),
+            by_name: self.by_name,
+            mode: self.mode,
+            as_service: self.service,
+            login: self.login,
+            ..space.base_case()
+        };
+        for (key, value) in &self.options {
+            match value {
+                Some(value) => case.options.insert(key.clone(), value.clone()),
+                None => case.options.remove(key),
+            };
+        }
+        space.settle(&mut case);
+        let needs = match self.runs {
+            Runs::Once => Needs::One,
+            Runs::AgainWithoutFault => Needs::Retry,
+            Runs::Repeatedly => Needs::Often,
+            Runs::AgainWithArguments => Needs::Other,
+            Runs::WithToolsWatched => Needs::Witness,
+        };
+        Some(Planned { number: Planned::OUTSIDE, case, needs, tier: Tier::Extra })
+    }
+
+    /// Returns a key for looking the case up in memory. A long hunt has millions of cases, too many to keep as text.
+    pub(crate) fn key(&self) -> u64 {
+        fnv::of_words([serde_json::to_string(self).unwrap_or_default().as_str()])
+    }
+}

@@ -1,0 +1,167 @@
+//! What a journal holds of one agent on one device, and what a resumed search does with it.
+//!
+//! A case that broke nothing is counted again without being played. A case that broke something is always played again, also if the
+//! search no longer comes across it: its finding is made anew, with its dialogue.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use super::format::{CaseResult, StoredCase};
+use crate::exec::substitutes::StandIns;
+use crate::model::condition;
+use crate::search::sequence::{Planned, Shown};
+use crate::search::space::Space;
+
+/// The cases of earlier sessions.
+#[derive(Default)]
+pub(crate) struct History {
+    /// Results of the cases that broke nothing, by key. A search may come across a case more than once.
+    passed: BTreeMap<u64, Vec<CaseResult>>,
+    /// The cases that broke something, in the order of the journal.
+    broken: Vec<(StoredCase, CaseResult)>,
+    /// The keys of those.
+    broken_keys: BTreeSet<u64>,
+    /// Those that have not been played again yet, in the order in which they will be.
+    waiting: VecDeque<Recheck>,
+    /// Those that were played again before the search came across them.
+    rechecked: BTreeMap<u64, Shown>,
+    /// The number of imported cases that broke something and have not shown yet whether they still do.
+    unconfirmed: usize,
+    /// The number of distinct cases that broke something and have not been judged again.
+    unjudged: usize,
+}
+
+/// A case that broke something earlier.
+struct Recheck {
+    key: u64,
+    planned: Planned,
+    result: CaseResult,
+    reason: Replay,
+}
+
+/// Why a case of the journal is played again.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Replay {
+    /// No case before it had the same action, condition and result, so it may be the only one that shows its finding.
+    is_distinct: bool,
+    /// It tests whether the numbers of a journal of version 1 were read right.
+    confirms_import: bool,
+}
+
+/// What the journal says of a case that the search has come across.
+pub(crate) enum Known {
+    /// Nothing.
+    New,
+    /// It broke nothing.
+    Passed(CaseResult),
+    /// It broke something, and is to be played now.
+    Broken(Replay),
+    /// It broke something, and has been played again already.
+    Rechecked(Shown),
+}
+
+impl History {
+    pub(super) fn add(&mut self, case: StoredCase, result: CaseResult) {
+        if !result.broke {
+            self.passed.entry(case.key()).or_default().push(result);
+        } else if self.broken_keys.insert(case.key()) {
+            self.broken.push((case, result));
+        }
+    }
+
+    /// Forgets the cases that passed, because they prove nothing about a changed device.
+    pub(super) fn forget_passed(&mut self) {
+        self.passed.clear();
+    }
+
+    /// Returns the numbers of all cases and of those that broke something.
+    pub(super) fn counts(&self) -> (usize, usize) {
+        let passed: usize = self.passed.values().map(Vec::len).sum();
+        (passed + self.broken.len(), self.broken.len())
+    }
+
+    /// Lines up the cases that broke something, and returns how many of them the device no longer allows.
+    pub(crate) fn prepare(&mut self, space: &Space, stand_ins: &StandIns) -> usize {
+        let mut kinds = BTreeSet::new();
+        let mut impossible = 0;
+        for (case, result) in std::mem::take(&mut self.broken) {
+            let planned = case.to_planned(space);
+            let Some((spec, planned)) = planned.and_then(|it| Some((stand_ins.for_case(&it.case)?, it)))
+            else {
+                impossible += 1;
+                if result.imported {
+                    self.forget_imported();
+                }
+                continue;
+            };
+            // Every search begins with the healthy runs, whatever the journal says.
+            let is_start = result.places.is_some();
+            let kind = (planned.case.action, condition::parts(&planned.case, &spec), result.held.clone());
+            let reason = Replay {
+                is_distinct: kinds.insert(kind) && !is_start,
+                confirms_import: result.imported && !is_start,
+            };
+            self.unjudged += usize::from(reason.is_distinct);
+            self.unconfirmed += usize::from(reason.confirms_import);
+            self.waiting.push_back(Recheck { key: case.key(), planned, result, reason });
+        }
+        self.waiting.make_contiguous().sort_by_key(|recheck| !recheck.reason.is_distinct);
+        impossible
+    }
+
+    /// Returns whether a case that broke something has not been played again yet.
+    pub(crate) fn has_waiting(&self) -> bool {
+        !self.waiting.is_empty()
+    }
+
+    /// Returns whether it is still open if the imported results can be trusted.
+    pub(crate) fn is_unconfirmed(&self) -> bool {
+        self.unconfirmed > 0
+    }
+
+    /// Returns whether a finding of an earlier session may be missing, because its case has not been judged again.
+    pub(crate) fn may_lack_findings(&self) -> bool {
+        self.unjudged > 0
+    }
+
+    /// Takes the next case that broke something. `with_starts`: also one of the healthy runs.
+    pub(crate) fn take_waiting(&mut self, with_starts: bool) -> Option<(Planned, Replay)> {
+        let at = self.waiting.iter().position(|recheck| with_starts || recheck.result.places.is_none())?;
+        let Recheck { key, planned, result, reason } = self.waiting.remove(at)?;
+        self.rechecked.insert(key, result.shown());
+        Some((planned, reason))
+    }
+
+    /// Returns whether there is nothing to look up.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.passed.is_empty() && self.broken_keys.is_empty()
+    }
+
+    /// Takes what is known of a case.
+    pub(crate) fn take(&mut self, case: &StoredCase) -> Known {
+        let key = case.key();
+        if let Some(shown) = self.rechecked.remove(&key) {
+            return Known::Rechecked(shown);
+        }
+        if self.broken_keys.contains(&key) {
+            let at = self.waiting.iter().position(|recheck| recheck.key == key);
+            let recheck = at.and_then(|at| self.waiting.remove(at));
+            return Known::Broken(recheck.map(|recheck| recheck.reason).unwrap_or_default());
+        }
+        self.passed.get_mut(&key).and_then(Vec::pop).map_or(Known::New, Known::Passed)
+    }
+
+    /// Notes whether a case that was played again broke something; `None`: it was not played to its end.
+    pub(crate) fn replayed(&mut self, replay: Replay, broke: Option<bool>) {
+        self.unjudged -= usize::from(replay.is_distinct && broke.is_some());
+        self.unconfirmed -= usize::from(replay.confirms_import);
+        // Either the finding is gone, or its number stands for another case today. In the second event the case that shows it
+        // is among those that seem to have passed.
+        if replay.confirms_import && broke != Some(true) {
+            self.forget_imported();
+        }
+    }
+
+    fn forget_imported(&mut self) {
+        self.passed.values_mut().for_each(|results| results.retain(|result| !result.imported));
+    }
+}

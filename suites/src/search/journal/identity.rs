@@ -1,0 +1,159 @@
+//! Which hunt a journal belongs to: its options, its devices by id, and its agents with their programs.
+//!
+//! What a device's description says is no part of it. That may change, and the hunt goes on.
+
+use serde_json::{Map, Value, json};
+
+use super::Error;
+use super::format::{Device, Devices, Head, VERSION};
+use crate::model::agent::Agent;
+use crate::model::fnv;
+use crate::search::pair::Pair;
+use crate::search::plan::Plan;
+
+/// Returns the first line of a journal for this hunt.
+///
+/// # Errors
+/// An agent cannot be read, so that a change of it could not be noticed.
+pub(super) fn head(plan: &Plan, pairs: &[Pair]) -> Result<Head, Error> {
+    let (mode, login, service) = plan.call;
+    let options = [
+        ("seed", json!(plan.seed)),
+        ("shard", json!(format!("{}/{}", plan.shard.0, plan.shard.1))),
+        ("property", json!(plan.property)),
+        ("action", json!(plan.action)),
+        ("power", json!(plan.power)),
+        ("plug", json!(plan.plugs)),
+        ("option", json!(plan.options)),
+        // The value of a variable that was not typed may be a secret, so not even a checksum of it is stored.
+        ("env", json!(plan.environment.arguments().collect::<Vec<_>>())),
+        ("shape", json!(plan.shape)),
+        ("impostor", json!(plan.impostor)),
+        ("by-name", json!(plan.by_name)),
+        ("argv", json!(mode == crate::model::case::Mode::Argv)),
+        ("login", json!(login.word())),
+        ("service", json!(service)),
+    ];
+    let absent = [json!(null), json!(false), json!(""), json!([]), json!({})];
+    let given = options.into_iter().filter(|(_, value)| !absent.contains(value));
+    let mut devices = Devices::new();
+    for Pair { spec, subject, .. } in pairs {
+        let device = devices.entry(spec.id.clone()).or_insert_with(|| Device {
+            description: description(&|name| spec.folder.read(name).ok()),
+            agents: std::collections::BTreeMap::new(),
+        });
+        let program = match &subject.agent {
+            Agent::Builtin(_) => None,
+            Agent::External(path) => {
+                Some(checksum(&std::fs::read(path).map_err(|error| Error::Agent(path.clone(), error))?))
+            }
+        };
+        device.agents.insert(subject.agent.to_string(), program);
+    }
+    Ok(Head {
+        fencelab_journal: VERSION,
+        by: format!("fencelab {}", env!("CARGO_PKG_VERSION")),
+        hunt: given.map(|(name, value)| (name.to_owned(), value)).collect(),
+        devices,
+    })
+}
+
+/// Returns a checksum of the values in a `device.toml`, and of the files that the device answers from. Comments, layout and the order
+/// of keys do not count. `read` returns a file of the device's folder.
+fn description(read: &dyn Fn(&str) -> Option<Vec<u8>>) -> String {
+    let file = read("device.toml").unwrap_or_default();
+    let Ok(mut values) = toml::from_str::<Value>(&fencelab_transcript::encoding::decode(&file).text) else {
+        return checksum(&file);
+    };
+    values.sort_all_objects();
+    let faces = values["face"].as_object().into_iter().flat_map(Map::values);
+    let named = faces.flat_map(|face| [&face["answers"], &face["resources"]]);
+    let names = named.flat_map(|value| value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice));
+    let mut bytes = values.to_string().into_bytes();
+    bytes.extend(names.filter_map(|name| read(name.as_str()?)).flatten());
+    checksum(&bytes)
+}
+
+fn checksum(bytes: &[u8]) -> String {
+    format!("{:016x}", fnv::go_on(fnv::of_words([]), bytes))
+}
+
+/// Checks that a journal was written with the same options.
+///
+/// # Errors
+/// The first difference, in words.
+pub(super) fn check_options(then: &Map<String, Value>, now: &Map<String, Value>) -> Result<(), String> {
+    let Some(name) = then.keys().chain(now.keys()).find(|name| then.get(*name) != now.get(*name)) else {
+        return Ok(());
+    };
+    Err(match then.get(name) {
+        Some(Value::String(text)) => format!("it was written with --{name} {text}"),
+        Some(value) => format!("it was written with --{name} {value}"),
+        None => format!("it was written without --{name}"),
+    })
+}
+
+/// Checks that a journal is about the same agents on the same devices, and returns the ids of the devices that have changed.
+///
+/// # Errors
+/// The first difference that makes it another hunt, in words.
+pub(super) fn changed_devices<'a>(then: &Devices, now: &'a Devices) -> Result<Vec<&'a str>, String> {
+    if let Some(id) = then.keys().find(|id| !now.contains_key(*id)) {
+        return Err(format!("it was written for the device {id}"));
+    }
+    let mut changed = Vec::new();
+    for (id, device) in now {
+        let old = then.get(id).ok_or_else(|| format!("it was written without the device {id}"))?;
+        let common: Vec<&String> =
+            device.agents.keys().filter(|agent| old.agents.contains_key(*agent)).collect();
+        if let Some(agent) = common.iter().find(|agent| old.agents.get(**agent) != device.agents.get(**agent))
+        {
+            return Err(format!("the agent {agent} has changed since it was written"));
+        }
+        let has_changed = old.description != device.description;
+        // A description lists the agents of its device, so a change of it may add or remove some.
+        if old.agents != device.agents && (!has_changed || common.is_empty()) {
+            let agents: Vec<&str> = old.agents.keys().map(String::as_str).collect();
+            return Err(format!("it was written for {} on {id}", agents.join(", ")));
+        }
+        changed.extend(has_changed.then_some(id.as_str()));
+    }
+    Ok(changed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn folder(toml: &str, other_files: &str) -> String {
+        description(&|name| Some(if name == "device.toml" { toml } else { other_files }.into()))
+    }
+
+    #[test]
+    fn only_the_values_of_a_description_count() {
+        let plain = folder("a = 1\nb = \"x\"\n", "");
+        assert_eq!(plain, folder("\u{feff}# A comment.\nb = 'x'\n\na   = 1\n", "unused"));
+        assert_ne!(plain, folder("a = 2\nb = \"x\"\n", ""));
+    }
+
+    #[test]
+    fn the_files_that_a_device_answers_from_count() {
+        for toml in ["face.a.answers = ['file']", "face.b.resources = 'file'"] {
+            assert_ne!(folder(toml, "one"), folder(toml, "two"), "{toml}");
+        }
+    }
+
+    #[test]
+    fn only_a_changed_device_may_bring_other_agents() {
+        let devices = |description: &str, agents: &[&str]| {
+            let agents = agents.iter().map(|agent| ((*agent).to_owned(), None)).collect();
+            Devices::from([("v/m".to_owned(), Device { description: description.to_owned(), agents })])
+        };
+        let then = devices("1", &["a"]);
+        assert_eq!(changed_devices(&then, &then), Ok(vec![]));
+        assert_eq!(changed_devices(&then, &devices("2", &["a", "b"])), Ok(vec!["v/m"]));
+        for other in [devices("1", &["a", "b"]), devices("2", &["b"])] {
+            assert_eq!(changed_devices(&then, &other).unwrap_err(), "it was written for a on v/m");
+        }
+    }
+}

@@ -1,0 +1,151 @@
+//! Reads a journal of version 1, which knows a case only by its number in the search.
+//!
+//! The cases are worked out by walking today's search with the recorded results. The numbers may stand for other cases by now, if
+//! the device or the search has changed. So the cases that passed count only if no recorded result contradicts its case, and only
+//! if each case that broke something does so again (see [`History`](super::History)). Otherwise they are played again.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Deserialize;
+
+use super::JournalTarget;
+use super::format::{CaseResult, Entry, StoredCase};
+use crate::model::case::Action;
+use crate::model::case_runs::Needs;
+use crate::model::verdict::Property;
+use crate::search::exchanges::Exchange;
+use crate::search::plan::Plan;
+use crate::search::sequence::{Next, Planned};
+
+/// The first line.
+#[derive(Deserialize)]
+pub(super) struct Head {
+    /// `seed 1, 2 agents on devices, CHECKSUM`. The checksum changes with any edit of a device, so it is of no use.
+    hunt: String,
+}
+
+/// A line for a case that was played.
+#[derive(Deserialize)]
+pub(super) struct Line {
+    /// `AGENT on DEVICE`.
+    field: String,
+    number: u64,
+    mark: u64,
+    #[serde(default)]
+    places: Vec<Exchange>,
+    #[serde(default)]
+    held: Vec<Property>,
+    #[serde(default)]
+    deceived: Vec<Property>,
+    #[serde(default)]
+    broke: bool,
+}
+
+/// The cases of an old journal.
+#[derive(Default)]
+pub(super) struct Import {
+    pub(super) entries: Vec<Entry>,
+    /// The number of lines that were left out, because their cases cannot be worked out.
+    pub(super) left_out: usize,
+}
+
+const OTHER_FILTER: &str = "it was written with another --action or --property";
+
+/// Turns the lines into entries of today's format. `pairs`: the number of agents on devices in all shards.
+///
+/// # Errors
+/// Why the journal belongs to another hunt.
+pub(super) fn import(
+    head: &Head,
+    lines: Vec<Line>,
+    plan: &Plan,
+    pairs: usize,
+    fields: &[impl JournalTarget],
+) -> Result<Import, String> {
+    if !head.hunt.starts_with(&format!("seed {}, {pairs} agents on devices, ", plan.seed)) {
+        let about = head.hunt.rsplit_once(", ").map_or(head.hunt.as_str(), |(about, _)| about);
+        return Err(format!("it was written with {about}"));
+    }
+    let mut by_field: BTreeMap<String, BTreeMap<u64, Line>> = BTreeMap::new();
+    for line in lines {
+        by_field.entry(line.field.clone()).or_default().insert(line.number, line);
+    }
+    let mut import = Import::default();
+    for (name, lines) in by_field {
+        let field = fields.iter().find(|field| field.name() == name);
+        let field = field.ok_or_else(|| format!("it was written for {name}"))?;
+        check_property(&lines, plan.property)?;
+        let all = lines.len();
+        let entries = entries(field, lines, plan.property)?;
+        import.left_out += all - entries.len();
+        import.entries.extend(entries);
+    }
+    Ok(import)
+}
+
+/// A hunt with `--property` judges only that one; a hunt without it judges several in each healthy run.
+fn check_property(lines: &BTreeMap<u64, Line>, only: Option<Property>) -> Result<(), String> {
+    let judged: BTreeSet<Property> =
+        lines.values().flat_map(|line| line.held.iter().chain(&line.deceived)).copied().collect();
+    let fits = match only {
+        Some(only) => judged.iter().all(|property| *property == only),
+        None => judged.len() != 1 || lines.values().all(|line| line.broke),
+    };
+    if fits { Ok(()) } else { Err(OTHER_FILTER.to_owned()) }
+}
+
+/// Returns the entries of one agent on one device.
+fn entries(
+    field: &impl JournalTarget,
+    mut lines: BTreeMap<u64, Line>,
+    only: Option<Property>,
+) -> Result<Vec<Entry>, String> {
+    let mut course = field.course_from_start().ok_or(OTHER_FILTER)?;
+    let usual = course.space().base_case().options;
+    let starts = course.space().starts.len() as u64;
+    let mut entries = Vec::new();
+    let mut is_consistent = true;
+    // An interrupted hunt leaves gaps, and an older one lacks whole kinds of cases. The limit is for numbers that never come.
+    for _ in 0..lines.len().saturating_mul(4).saturating_add(10_000) {
+        if lines.is_empty() {
+            break;
+        }
+        let Next::Case(planned) = course.next() else { break };
+        let Some(line) = lines.remove(&planned.number) else {
+            course.learn(planned.number, None);
+            continue;
+        };
+        if contradicts(&line, &planned) {
+            // The healthy runs, and the fault that follows them, depend on the options of the hunt and not on the device.
+            if planned.number < starts
+                || (planned.number == starts && only.is_none() && !line.places.is_empty())
+            {
+                return Err(OTHER_FILTER.to_owned());
+            }
+            is_consistent = false;
+        }
+        let Line { mark, places, held, deceived, broke, .. } = line;
+        let places = (planned.number < starts).then_some(places);
+        let result = CaseResult { broke, held, deceived, mark, places, imported: true, idle: false };
+        course.learn(planned.number, Some(result.shown()));
+        entries.push(field.entry(StoredCase::new(&planned, &usual), result));
+    }
+    if !is_consistent || lines.values().any(|line| line.broke) {
+        entries.retain(|entry| entry.result.broke);
+    }
+    Ok(entries)
+}
+
+/// Returns whether this case cannot have had the recorded result.
+fn contradicts(line: &Line, Planned { case, needs, .. }: &Planned) -> bool {
+    let can_hold = |property: &Property| match property {
+        Property::NoFalseOff => case.action.promises_off(),
+        Property::NoFalseStatus => matches!(case.action, Action::Status | Action::ListStatus),
+        Property::Idempotent => case.action.leaves() == Some(case.power),
+        Property::Heals => matches!(needs, Needs::Retry | Needs::Often),
+        Property::Parity => *needs == Needs::Other,
+        _ => true,
+    };
+    // Only cases without a fault have places.
+    !line.held.iter().all(can_hold) || !(line.places.is_empty() || case.faults.is_empty())
+}

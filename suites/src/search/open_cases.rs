@@ -1,0 +1,63 @@
+//! Makes cases that run side by side give the findings that they would give one after another.
+//!
+//! Whether a breach is looked into depends on what was found before it. So a case waits until every earlier case has been judged,
+//! and until those that broke something of the same kind have been looked into. Breaches of different kinds do not affect each other.
+
+use std::collections::BTreeMap;
+
+use crate::model::case::Action;
+use crate::model::verdict::{Class, Property};
+
+/// What breaches must have in common for one to explain the other.
+pub(super) type Kind = (Property, Class, Option<Action>);
+
+/// The cases of one agent on one device that have begun and not ended, by their position in the search.
+#[derive(Default)]
+pub(super) struct OpenCases(BTreeMap<u64, Option<Vec<Kind>>>);
+
+impl OpenCases {
+    pub(super) fn begin(&mut self, position: u64) {
+        self.0.insert(position, None);
+    }
+
+    /// Notes that a case has been judged, and what it broke.
+    pub(super) fn judged(&mut self, position: u64, kinds: Vec<Kind>) {
+        self.0.insert(position, Some(kinds));
+    }
+
+    pub(super) fn end(&mut self, position: u64) {
+        self.0.remove(&position);
+    }
+
+    /// Returns whether no earlier case can still change what becomes of the breaches of this one.
+    pub(super) fn has_turn(&self, position: u64) -> bool {
+        let Some(Some(own)) = self.0.get(&position) else { return true };
+        let is_unrelated = |kinds: &Vec<Kind>| !kinds.iter().any(|kind| own.contains(kind));
+        own.is_empty() || self.0.range(..position).all(|(_, kinds)| kinds.as_ref().is_some_and(is_unrelated))
+    }
+
+    /// Returns whether a case up to and including this position is open.
+    pub(super) fn any_until(&self, position: u64) -> bool {
+        self.0.range(..=position).next().is_some()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_breach_waits_for_earlier_cases_and_for_breaches_of_its_kind() {
+        let lie = |action| vec![(Property::NoFalseOff, Class::Lie, Some(action))];
+        let mut open = OpenCases::default();
+        (0..4).for_each(|position| open.begin(position));
+        open.judged(1, lie(Action::Off));
+        open.judged(2, lie(Action::Reboot));
+        open.judged(3, Vec::new());
+        assert_eq!([1, 2, 3].map(|position| open.has_turn(position)), [false, false, true]);
+        open.judged(0, lie(Action::Off));
+        assert_eq!([0, 1, 2].map(|position| open.has_turn(position)), [true, false, true]);
+        open.end(0);
+        assert!(open.has_turn(1) && open.any_until(1) && !open.any_until(0));
+    }
+}

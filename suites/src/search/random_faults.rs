@@ -1,0 +1,155 @@
+//! Draws troubles by proptest's strategies: any kind of the catalogue that the protocol has, any value, any scope that means
+//! something for it. And which options a case gives.
+
+use std::time::Duration;
+
+use fencelab_devices::Command;
+use fencelab_devices::fault::{Argument, Direction, Entry, Fault, Group, Op, Phase, Scope};
+use proptest::prelude::*;
+use proptest::sample::select;
+use proptest::strategy::{SBoxedStrategy, ValueTree};
+use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
+
+/// A source of drawn troubles.
+pub(crate) struct Draws {
+    strategy: SBoxedStrategy<Vec<Fault>>,
+    runner: TestRunner,
+}
+
+impl Draws {
+    /// Troubles of these kinds and states, as `seed` decides.
+    pub(crate) fn new(kinds: Vec<&'static Entry>, protocol: &str, states: Vec<String>, seed: u64) -> Self {
+        let mut bytes = [0; 32];
+        for (slot, byte) in bytes.iter_mut().zip(seed.to_le_bytes()) {
+            *slot = byte;
+        }
+        let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &bytes);
+        let strategy = if kinds.is_empty() {
+            Just(Vec::new()).sboxed()
+        } else {
+            proptest::collection::vec(fault(kinds, protocol.to_owned(), states), 0..=3).sboxed()
+        };
+        Draws { strategy, runner: TestRunner::new_with_rng(Config::default(), rng) }
+    }
+
+    /// The next trouble: up to three faults.
+    pub(crate) fn draw(&mut self) -> Option<Vec<Fault>> {
+        Some(self.strategy.new_tree(&mut self.runner).ok()?.current())
+    }
+}
+
+/// Any fault of these kinds, in the words of this protocol, in any scope that means something for it.
+fn fault(kinds: Vec<&'static Entry>, protocol: String, states: Vec<String>) -> impl Strategy<Value = Fault> {
+    let states = if states.is_empty() { vec![String::new()] } else { states };
+    let time = (0..=1000_u32, any::<bool>());
+    let scope = (
+        proptest::option::of(select(Direction::ALL.to_vec())),
+        proptest::option::of(select(Op::ALL.to_vec())),
+        proptest::option::of(prop_oneof![
+            (1..=4_u32).prop_map(When::First),
+            (1..=6_u32).prop_map(When::Nth),
+            (1..=60_u32).prop_map(When::For)
+        ]),
+    );
+    (select(kinds), 0..=1000_u16, time, select(states), select(Phase::ALL.to_vec()), scope).prop_map(
+        move |(entry, drawn, (time, long), state, phase, (direction, on, when))| {
+            let mut number = 0;
+            let mut span = Duration::ZERO;
+            let mut word = state.as_str();
+            match entry.argument {
+                Argument::Bytes { min, max } | Argument::Number { min, max } => {
+                    number = (min + drawn % (max - min + 1)).into();
+                }
+                Argument::Value(numbers) => number = counted_off(numbers, drawn).unwrap_or_default(),
+                Argument::OneOf(_) => {
+                    word = counted_off(entry.words(&protocol), drawn).unwrap_or_default();
+                }
+                Argument::Time { min, max } | Argument::PhaseAndTime { min, max } => {
+                    span = spread(min, max, time, long);
+                }
+                Argument::None | Argument::State | Argument::Edge => {}
+            }
+            let direction = direction.filter(|_| entry.group == Group::Network);
+            let on = on.filter(|op| fits(entry.group, *op));
+            let mut scope = Scope { direction, on, ..Scope::default() };
+            match when {
+                Some(When::First(count)) => scope.first = Some(count),
+                Some(When::Nth(count)) => scope.nth = Some(count),
+                Some(When::For(seconds)) => scope.window = Some(Duration::from_secs(seconds.into())),
+                None => {}
+            }
+            Fault { kind: entry.with(number, span, word, phase), scope }
+        },
+    )
+}
+
+/// One of several, by a number of any size.
+fn counted_off<T: Copy>(all: &[T], number: u16) -> Option<T> {
+    all.get(usize::from(number).checked_rem(all.len())?).copied()
+}
+
+#[derive(Clone, Copy, Debug)]
+enum When {
+    First(u32),
+    Nth(u32),
+    For(u32),
+}
+
+/// A time in the range. Short ones matter more than long ones, so half of the draws stay below a tenth of it; whole
+/// milliseconds keep expressions short.
+fn spread(min: Duration, max: Duration, part: u32, long: bool) -> Duration {
+    let range = max.saturating_sub(min) / if long { 1 } else { 10 };
+    let time = min + range * part / 1000;
+    Duration::from_millis(u64::try_from(time.as_millis()).unwrap_or(u64::MAX))
+}
+
+/// Whether a scope means something for a kind of fault.
+fn fits(group: Group, op: Op) -> bool {
+    match group {
+        Group::Network => true,
+        Group::Session => op == Op::Session || op == Op::Status || op == Op::Control,
+        Group::Control => {
+            matches!(op, Op::Control | Op::Command(Command::Off | Command::On | Command::Cycle))
+        }
+        Group::Status => op == Op::Status,
+        Group::Answer => op == Op::Status || op == Op::Control,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use fencelab_devices::fault::CATALOGUE;
+
+    use super::*;
+
+    fn runner() -> TestRunner {
+        TestRunner::deterministic()
+    }
+
+    #[test]
+    fn every_kind_is_drawn_and_every_drawn_fault_reads_back() {
+        let mut seen = std::collections::BTreeSet::new();
+        let strategy = fault(
+            CATALOGUE.iter().filter(|entry| entry.is_for("snmp")).collect(),
+            "snmp".to_owned(),
+            vec!["power-fault".to_owned()],
+        );
+        let mut runner = runner();
+        for _ in 0..2000 {
+            let fault = strategy.new_tree(&mut runner).unwrap().current();
+            seen.insert(fault.kind.name());
+            assert_eq!(fault.to_string().parse(), Ok(fault));
+        }
+        let all = CATALOGUE.iter().filter(|entry| entry.is_for("snmp")).count();
+        assert_eq!(seen.len(), all);
+    }
+
+    #[test]
+    fn times_stay_in_their_range() {
+        let min = Duration::from_millis(1);
+        let max = Duration::from_secs(60);
+        assert_eq!(spread(min, max, 0, true), min);
+        assert!(spread(min, max, 1000, true) <= max);
+        assert!(spread(min, max, 1000, false) <= max / 10 + min);
+    }
+}

@@ -1,0 +1,137 @@
+//! What the cases of one agent on one device have come to: a cell for each property, and the coverage.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::journal::CaseResult;
+use super::sequence::{Planned, Tier};
+use crate::model::case::Action;
+use crate::model::case_runs::Needs;
+use crate::model::cell::Cell;
+use crate::model::coverage::{Breaches, CaseKey, Coverage};
+use crate::model::protocol::Options;
+use crate::model::suite::Suite;
+use crate::model::verdict::{Breach, Evidence, Gap, Judgement, Property};
+
+/// The results of a search.
+pub(super) struct Scoreboard {
+    pub(super) cells: BTreeMap<Property, Cell>,
+    pub(super) coverage: Coverage,
+    pub(super) cases: u64,
+    pub(super) basics: u64,
+    /// A built-in agent plays millions of extra cases, too many to list in a report.
+    is_builtin: bool,
+}
+
+/// Returns the key under which a case counts for a property. `options` are its unusual ones.
+pub(super) fn key(planned: &Planned, options: &Options, property: Property) -> CaseKey {
+    let needs = match (property, planned.needs) {
+        (Property::Heals | Property::Parity, needs) | (Property::NoLeak, needs @ Needs::Witness) => needs,
+        _ => Needs::One,
+    };
+    CaseKey::new(Suite::Properties, &planned.case, options, needs)
+}
+
+impl Scoreboard {
+    pub(super) fn new(cells: BTreeMap<Property, Cell>, coverage: Coverage, is_builtin: bool) -> Self {
+        Scoreboard { cells, coverage, cases: 0, basics: 0, is_builtin }
+    }
+
+    /// Counts a case that was played, and returns its result for the journal and what it broke.
+    pub(super) fn add(
+        &mut self,
+        planned: &Planned,
+        judgements: &[(Property, Judgement)],
+        took: Duration,
+    ) -> (CaseResult, Vec<Breach>) {
+        self.count(planned, took);
+        let mut result = CaseResult::default();
+        let mut breaches = Vec::new();
+        for (property, judgement) in judgements {
+            let Some(cell) = self.cells.get_mut(property) else { continue };
+            cell.record(judgement);
+            match judgement {
+                Judgement::Held(_) => result.held.push(*property),
+                Judgement::Broken(breach) => breaches.push(breach.clone()),
+                Judgement::NotObserved(Gap::DeviceLied(_)) => result.deceived.push(*property),
+                Judgement::NotObserved(Gap::NotExercised(_)) => {}
+            }
+        }
+        result.broke = !breaches.is_empty();
+        (result, breaches)
+    }
+
+    /// Notes for comparisons what a case broke, also of properties that this run was not asked to report.
+    pub(super) fn log(&mut self, planned: &Planned, options: &Options, judgements: &[(Property, Judgement)]) {
+        if self.is_builtin && planned.tier == Tier::Extra {
+            return;
+        }
+        let breaches = |needs: Needs| -> Breaches {
+            let counts = |property: Property| {
+                needs != Needs::One || !matches!(property, Property::Heals | Property::Parity)
+            };
+            let broken = judgements.iter().filter_map(|(property, judgement)| match judgement {
+                Judgement::Broken(breach) if counts(*property) => Some((property.to_string(), breach.class)),
+                _ => None,
+            });
+            broken.collect()
+        };
+        let is_observed = |wanted: Option<Property>| {
+            judgements.iter().any(|(property, judgement)| {
+                wanted.is_none_or(|wanted| wanted == *property)
+                    && !matches!(judgement, Judgement::NotObserved(_))
+            })
+        };
+        // The further runs of a case count only if they observed what they are for.
+        let (further, of) = match planned.needs {
+            Needs::One => (None, None),
+            Needs::Retry | Needs::Often => (Some(planned.needs), Some(Property::Heals)),
+            Needs::Other => (Some(planned.needs), Some(Property::Parity)),
+            Needs::Witness => (Some(planned.needs), Some(Property::NoLeak)),
+        };
+        let runs = [is_observed(None).then_some(Needs::One), further.filter(|_| is_observed(of))];
+        for needs in runs.into_iter().flatten() {
+            self.coverage
+                .record(CaseKey::new(Suite::Properties, &planned.case, options, needs), breaches(needs));
+        }
+    }
+
+    /// Counts a case that passed in an earlier session.
+    pub(super) fn recall(&mut self, planned: &Planned, options: &Options, result: &CaseResult) {
+        // Earlier releases wrote `no-leak` into the journal although they had not watched the arguments.
+        let was_watched = self.is_builtin || planned.needs == Needs::Witness;
+        let held = result.held.iter().filter(|property| was_watched || **property != Property::NoLeak);
+        let held = held.map(|property| (*property, Judgement::Held(Evidence::Journal)));
+        let lied = || Judgement::device_lied("the device reported something false");
+        let judgements: Vec<_> =
+            held.chain(result.deceived.iter().map(|property| (*property, lied()))).collect();
+        self.add(planned, &judgements, Duration::ZERO);
+        self.coverage.made_contact |= !judgements.is_empty();
+        // The journal knows nothing of the properties that a narrowed search left out, nor version 1 whether a fault acted.
+        if self.cells.len() == Property::ALL.len() && !result.idle && !result.imported {
+            self.log(planned, options, &judgements);
+        }
+    }
+
+    /// Counts a case in its tier, and in the cell that it is mostly about.
+    fn count(&mut self, planned: &Planned, took: Duration) {
+        self.cases += 1;
+        self.basics += u64::from(planned.tier == Tier::Basic);
+        self.coverage.played += u64::from(matches!(planned.tier, Tier::Basic | Tier::Systematic));
+        let about = match (planned.needs, planned.case.action) {
+            (Needs::Retry | Needs::Often, _) => Property::Heals,
+            (Needs::Other, _) => Property::Parity,
+            (Needs::Witness, _) => Property::NoLeak,
+            (Needs::One, Action::Off | Action::Reboot | Action::Disable) => Property::NoFalseOff,
+            (Needs::One, Action::Status | Action::ListStatus) => Property::NoFalseStatus,
+            (Needs::One, Action::On | Action::Enable) => Property::Idempotent,
+            (Needs::One, _) => Property::Bounded,
+        };
+        let property =
+            if self.cells.contains_key(&about) { Some(about) } else { self.cells.keys().next().copied() };
+        if let Some(cell) = property.and_then(|property| self.cells.get_mut(&property)) {
+            cell.cases += 1;
+            cell.took += took;
+        }
+    }
+}

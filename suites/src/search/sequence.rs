@@ -1,0 +1,530 @@
+//! The order of cases of one agent on one device: first the healthy run from each start, then the state in pieces, then (in turn) what can be unusual about a
+//! healthy device, single troubles, the same at each place of the healthy dialogue, and pairs of all those; where cases cost next to
+//! nothing, also each two of the plainest troubles with nothing else beside them to hide what they do; at last, without end,
+//! draws guided by what new behaviour earlier cases reached.
+//!
+//! The seed and what the agent did decide the order, nothing else: a guided draw waits until all cases before it are over, so that
+//! it does not matter which of them ended first, and waiting changes nothing. What an external agent does depends on the speed of
+//! the machine; a course without [`Feedback`] leaves that out, too.
+
+mod items;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use fencelab_devices::Power;
+use fencelab_devices::fault::Fault;
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::SeedableRng;
+
+use self::items::{Item, What, in_order, needs, short, singles, twos, unusual};
+use super::change::Change;
+use super::exchanges::Exchange;
+use super::pairwise::{Cover, below};
+use super::single_faults;
+use super::space::Space;
+use super::split_answers;
+use crate::model::case::{Action, Case};
+use crate::model::case_runs::Needs;
+use crate::model::verdict::Property;
+use crate::search::random_faults::Draws;
+
+/// A case that is to be played.
+#[derive(Clone, Debug)]
+pub(crate) struct Planned {
+    /// Its place in the course, from 0.
+    pub(crate) number: u64,
+    pub(crate) case: Case,
+    pub(crate) needs: Needs,
+    pub(crate) tier: Tier,
+}
+
+/// The part of a search that a case belongs to.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Tier {
+    /// The case of a finding in an earlier report.
+    Baseline,
+    /// A healthy run, or one of the plainest single faults.
+    Basic,
+    /// Any other case in which one thing is unusual, or two of the plainest faults meet.
+    Systematic,
+    /// A combination of several things, or a random case.
+    Extra,
+}
+
+impl Planned {
+    /// The number of a case that does not come from the course.
+    pub(crate) const OUTSIDE: u64 = u64::MAX;
+}
+
+/// What comes next.
+pub(crate) enum Next<T = Planned> {
+    /// This case.
+    Case(Box<T>),
+    /// Nothing before the cases that are being played have ended.
+    Wait,
+    /// Nothing.
+    Done,
+}
+
+/// Whether what an agent did may decide later cases.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Feedback {
+    /// Faults are aimed at the exchanges of the healthy runs, and draws build on cases that showed something new.
+    Used,
+    /// Faults are aimed at the first [`FIXED_PLACES`] exchanges, and each draw starts from a healthy case.
+    Ignored,
+}
+
+/// The number of exchanges at which faults are tried without feedback. An IPMI session, an order and a poll fit in.
+const FIXED_PLACES: u32 = 12;
+
+/// The step at which the course had to wait, and goes on.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum Waiting {
+    Places,
+    Draw,
+}
+
+/// What a played case showed.
+#[derive(Clone, Debug)]
+pub(crate) struct Shown {
+    /// Its look from outside ([`mark`](super::exchanges::mark)).
+    pub(crate) mark: u64,
+    /// The places of its dialogue, if it was a healthy one.
+    pub(crate) places: Vec<Exchange>,
+}
+
+/// In which order the queues are served, until all are empty.
+const TURNS: [Queue; 12] = [
+    Queue::Single,
+    Queue::Unusual,
+    Queue::Pair,
+    Queue::Place,
+    Queue::Two,
+    Queue::Pair,
+    Queue::Single,
+    Queue::Pair,
+    Queue::Unusual,
+    Queue::Place,
+    Queue::Two,
+    Queue::Pair,
+];
+
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum Queue {
+    Unusual,
+    Single,
+    Place,
+    Pair,
+    Two,
+}
+
+/// Guided draws between two looks at what the ones before have shown.
+const GENERATION: u64 = 256;
+
+type Start = (Action, Power);
+
+/// Pairs of what can be unusual, and of troubles.
+struct Pairs {
+    cover: Cover,
+    /// The values of the last dimension but one.
+    troubles: Vec<Fault>,
+    /// The values of the last dimension.
+    plain: Vec<Fault>,
+}
+
+/// Which troubles are paired with everything.
+#[derive(Clone, Copy, Debug)]
+enum Pairing {
+    /// The plainest of each kind.
+    Plain,
+    /// All.
+    All,
+}
+
+impl Pairs {
+    /// The dimensions are: where it begins, each kind of the unusual, and two troubles. Number 0 of each is the usual.
+    fn of(space: &Space, pairing: Pairing) -> Self {
+        let of = |all: bool| -> Vec<Fault> {
+            let troubles = space.troubles.iter().filter(|(soon, _)| all || *soon == 0);
+            troubles.map(|(_, fault)| fault.clone()).collect()
+        };
+        let troubles = of(matches!(pairing, Pairing::All));
+        let plain = of(false);
+        let mut sizes = vec![space.starts.len()];
+        // Who is refused at the door, or has another device before him, sees nothing of anything else.
+        let hides = |change: &Change| matches!(change, Change::Login(..) | Change::Impostor(_));
+        sizes.extend(
+            space
+                .dimensions
+                .iter()
+                .map(|changes| if changes.first().is_some_and(hides) { 1 } else { changes.len() + 1 }),
+        );
+        sizes.extend([troubles.len() + 1, plain.len() + 1]);
+        let cover = Cover::new(sizes, matches!(pairing, Pairing::Plain));
+        Pairs { cover, troubles, plain }
+    }
+}
+
+/// The course.
+pub(crate) struct Course {
+    space: Space,
+    property: Option<Property>,
+    /// Whether cases cost next to nothing, so that each may be played twice.
+    is_cheap: bool,
+    feedback: Feedback,
+    waiting: Option<Waiting>,
+    random: ChaCha8Rng,
+    healthy: VecDeque<Start>,
+    /// The places of the healthy run from each start, by its number, as they become known.
+    places: BTreeMap<usize, Vec<Exchange>>,
+    unusual: VecDeque<Item>,
+    single: VecDeque<Item>,
+    two: VecDeque<Item>,
+    placed: Option<VecDeque<Item>>,
+    /// What is left to be paired, the plainest troubles first.
+    pairs: Option<Pairs>,
+    pairings: VecDeque<Pairing>,
+    turn: usize,
+    draws: Draws,
+    given: u64,
+    running: BTreeMap<u64, Case>,
+    /// Marks whose case is in the pool.
+    seen: BTreeSet<u64>,
+    /// For each other mark, the case with the lowest number that showed it.
+    novel: BTreeMap<u64, (u64, Case)>,
+    pool: Vec<Case>,
+    /// The number of the first guided draw.
+    guided_from: Option<u64>,
+    /// How many cases in pieces were given, and how many of all.
+    pieces: usize,
+    turns: u64,
+    /// The basic cases that come right after the healthy runs, if they were [moved there](Self::put_basics_first).
+    basics: VecDeque<Item>,
+    /// The numbers of the basic cases, and of all planned ones except those at places.
+    sizes: (usize, usize),
+}
+
+impl Course {
+    pub(crate) fn new(
+        space: Space,
+        property: Option<Property>,
+        is_cheap: bool,
+        feedback: Feedback,
+        seed: u64,
+    ) -> Self {
+        let mut random = ChaCha8Rng::seed_from_u64(seed);
+        let unusual = unusual(&space, property, is_cheap, &mut random);
+        let single = singles(&space, property, is_cheap, &mut random);
+        let two = if is_cheap { twos(&space, property, &mut random) } else { VecDeque::new() };
+        let draws = Draws::new(space.kinds.clone(), &space.protocol, space.states.clone(), seed);
+        let places = match feedback {
+            Feedback::Used => BTreeMap::new(),
+            Feedback::Ignored => {
+                let place = |number| Exchange { number, kind: String::new(), is_order: false };
+                (0..space.starts.len())
+                    .map(|start| (start, (1..=FIXED_PLACES).map(place).collect()))
+                    .collect()
+            }
+        };
+        let basic = space.starts.len() + unusual.iter().chain(&single).filter(|item| item.is_basic).count();
+        let planned = space.starts.len() + space.pieces.len() + unusual.len() + single.len() + two.len();
+        Course {
+            basics: VecDeque::new(),
+            sizes: (basic, planned),
+            healthy: space.starts.iter().copied().collect(),
+            property,
+            is_cheap,
+            feedback,
+            waiting: None,
+            random,
+            places,
+            unusual,
+            single,
+            two,
+            placed: None,
+            pairs: None,
+            pairings: VecDeque::from([Pairing::Plain, Pairing::All]),
+            turn: 0,
+            draws,
+            given: 0,
+            running: BTreeMap::new(),
+            seen: BTreeSet::new(),
+            novel: BTreeMap::new(),
+            pool: Vec::new(),
+            guided_from: None,
+            pieces: 0,
+            turns: 0,
+            space,
+        }
+    }
+
+    pub(crate) fn space(&self) -> &Space {
+        &self.space
+    }
+
+    /// Moves the basic cases to the front.
+    pub(crate) fn put_basics_first(&mut self) {
+        for queue in [&mut self.unusual, &mut self.single] {
+            self.basics.extend(queue.iter().filter(|item| item.is_basic));
+            queue.retain(|item| !item.is_basic);
+        }
+    }
+
+    /// Returns whether the next case is one of the basic cases at the front.
+    pub(crate) fn has_basics_first(&self) -> bool {
+        !self.healthy.is_empty() || !self.basics.is_empty()
+    }
+
+    /// Returns the numbers of the basic and of all planned cases. The second one grows until all healthy runs have shown their places.
+    pub(crate) fn sizes(&self) -> (u64, u64) {
+        (self.sizes.0 as u64, (self.sizes.1 + self.items_at_places().len()) as u64)
+    }
+
+    /// Returns a course through the same space at its beginning.
+    pub(crate) fn restarted(&self, feedback: Feedback, seed: u64) -> Self {
+        Course::new(self.space.clone(), self.property, self.is_cheap, feedback, seed)
+    }
+
+    /// Returns whether a case is one of the healthy runs with which the course begins.
+    pub(crate) fn is_start(&self, planned: &Planned) -> bool {
+        planned.number < self.space.starts.len() as u64
+    }
+
+    /// The next case.
+    pub(crate) fn next(&mut self) -> Next {
+        if let Some((action, power)) = self.healthy.pop_front() {
+            let case = self.space.case(action, power, &[]);
+            let needs = self.property.map_or(Needs::One, |property| Needs::of(property, &case));
+            return self.give(case, needs, Tier::Basic);
+        }
+        if let Some((item, case)) =
+            self.basics.pop_front().and_then(|item| Some((item, self.space_case(item)?)))
+        {
+            return self.give(case, item.needs, Tier::Basic);
+        }
+        match self.waiting.take() {
+            Some(Waiting::Draw) => return self.guided(),
+            Some(Waiting::Places) => {}
+            None => {
+                if let Some(next) = self.in_pieces() {
+                    return next;
+                }
+            }
+        }
+        loop {
+            let Some(queue) = TURNS.get(self.turn % TURNS.len()).copied() else { return Next::Done };
+            if queue == Queue::Place && self.placed.is_none() {
+                if self.places.len() < self.space.starts.len() && !self.running.is_empty() {
+                    self.waiting = Some(Waiting::Places);
+                    return Next::Wait;
+                }
+                self.placed = Some(in_order(self.items_at_places(), &mut self.random));
+            }
+            self.turn += 1;
+            let item = match queue {
+                Queue::Unusual => self.unusual.pop_front(),
+                Queue::Single => self.single.pop_front(),
+                Queue::Two => self.two.pop_front(),
+                Queue::Place => self.placed.as_mut().and_then(VecDeque::pop_front),
+                Queue::Pair => None,
+            };
+            let planned = match item {
+                Some(item) => self.space_case(item).map(|case| (case, item.needs, item.tier())),
+                None if queue == Queue::Pair => self.pair().map(|(case, needs)| (case, needs, Tier::Extra)),
+                None => None,
+            };
+            if let Some((case, needs, tier)) = planned {
+                return self.give(case, needs, tier);
+            }
+            let is_empty = self.unusual.is_empty()
+                && self.single.is_empty()
+                && self.two.is_empty()
+                && self.placed.as_ref().is_some_and(VecDeque::is_empty)
+                && self.open_pairs() == 0;
+            if is_empty {
+                return self.guided();
+            }
+        }
+    }
+
+    /// The next case in which the state reaches the agent in pieces, if it is its turn: all cuts at once, then now and then a text
+    /// of another length.
+    fn in_pieces(&mut self) -> Option<Next> {
+        let way = self.space.pieces.get(self.pieces)?;
+        self.turns += 1;
+        if !self.turns.is_multiple_of(way.period()) {
+            return None;
+        }
+        let case = self.space.case(way.start.0, way.start.1, &[&way.change]);
+        let needs = self.needs(way.is_cut(), false);
+        let number = split_answers::FIRST + u64::try_from(self.pieces).unwrap_or_default();
+        self.pieces += 1;
+        self.running.insert(number, case.clone());
+        Some(Next::Case(Box::new(Planned { number, case, needs, tier: Tier::Systematic })))
+    }
+
+    /// The case that an item stands for.
+    fn space_case(&self, item: Item) -> Option<Case> {
+        let (action, power) = *self.space.starts.get(usize::from(item.start))?;
+        let trouble = |number: u16| self.space.troubles.get(usize::from(number)).map(|(_, fault)| fault);
+        let change = match item.what {
+            What::Nothing => return Some(self.space.case(action, power, &[])),
+            What::Change(dimension, number) => {
+                self.space.dimensions.get(usize::from(dimension))?.get(usize::from(number))?.clone()
+            }
+            What::Trouble(number) => Change::Faults(vec![trouble(number)?.clone()]),
+            What::Two(one, two) => Change::Faults(vec![trouble(one)?.clone(), trouble(two)?.clone()]),
+            What::At(number, exchange) => Change::Faults(vec![single_faults::at(trouble(number)?, exchange)]),
+        };
+        Some(self.space.case(action, power, &[&change]))
+    }
+
+    /// How many pairs no case has shown yet; those of the next pairing are made when the one before has none left.
+    fn open_pairs(&mut self) -> usize {
+        loop {
+            if let Some(open) = self.pairs.as_ref().map(|pairs| pairs.cover.open()).filter(|open| *open > 0) {
+                return open;
+            }
+            let Some(pairing) = self.pairings.pop_front() else { return 0 };
+            self.pairs = Some(Pairs::of(&self.space, pairing));
+        }
+    }
+
+    fn give(&mut self, case: Case, needs: Needs, tier: Tier) -> Next {
+        let number = self.given;
+        self.given += 1;
+        self.running.insert(number, case.clone());
+        Next::Case(Box::new(Planned { number, case, needs, tier }))
+    }
+
+    /// Takes note of what a case showed; `None`: it was not played to its end.
+    pub(crate) fn learn(&mut self, number: u64, shown: Option<Shown>) {
+        let Some(case) = self.running.remove(&number) else { return };
+        // Cases in pieces run beside the course, and do not steer it.
+        let steers = self.feedback == Feedback::Used && number < split_answers::FIRST;
+        let Some(shown) = shown.filter(|_| steers) else { return };
+        if let Some(start) = usize::try_from(number).ok().filter(|start| *start < self.space.starts.len()) {
+            self.places.insert(start, shown.places);
+        }
+        let is_first = self.novel.get(&shown.mark).is_none_or(|(other, _)| number < *other);
+        if is_first && !self.seen.contains(&shown.mark) {
+            self.novel.insert(shown.mark, (number, case));
+        }
+    }
+
+    /// A case of a pair that is still open.
+    fn pair(&mut self) -> Option<(Case, Needs)> {
+        if self.property == Some(Property::Parity) && self.space.dimensions.iter().all(Vec::is_empty) {
+            return None;
+        }
+        self.open_pairs();
+        // A few tries: not every change means something for every action.
+        for _ in 0..4 {
+            let pairs = self.pairs.as_mut()?;
+            let values = pairs.cover.next(&mut self.random)?;
+            let (first, rest) = values.split_first()?;
+            let (plain, rest) = rest.split_last()?;
+            let (trouble, rest) = rest.split_last()?;
+            let start = *self.space.starts.get(*first)?;
+            let trouble = trouble.checked_sub(1).and_then(|at| pairs.troubles.get(at));
+            let plain = plain.checked_sub(1).and_then(|at| pairs.plain.get(at));
+            let mut faults: Vec<Fault> = trouble.into_iter().chain(plain).cloned().collect();
+            faults.dedup();
+            let is_two = faults.len() > 1;
+            let trouble = (!faults.is_empty()).then_some(Change::Faults(faults));
+            let unusual = self.space.dimensions.iter().zip(rest);
+            let changes = unusual.filter_map(|(changes, value)| changes.get(value.checked_sub(1)?));
+            let changes: Vec<&Change> =
+                changes.chain(&trouble).filter(|change| change.fits(start.0)).collect();
+            if changes.len() > 1 || is_two {
+                let is_told_more = changes.iter().any(|change| matches!(change, Change::Options(_)));
+                let needs = match (self.property, self.given % 4) {
+                    // What is the same on a healthy device may differ in trouble, above all what was told; in real time, though,
+                    // trouble differs by itself.
+                    (None, at) if self.is_cheap && (at == 0 || (is_told_more && at < 3)) => Needs::Other,
+                    _ => self.needs(trouble.is_some(), false),
+                };
+                return Some((self.space.case(start.0, start.1, &changes), needs));
+            }
+        }
+        None
+    }
+
+    fn needs(&self, is_trouble: bool, is_telling: bool) -> Needs {
+        needs(self.property, is_trouble, self.is_cheap || is_telling)
+    }
+
+    /// Each trouble at each place of the healthy runs.
+    fn items_at_places(&self) -> Vec<Item> {
+        let mut placed = Vec::new();
+        let kinds = single_faults::kinds(&self.space.troubles);
+        for (start, places) in &self.places {
+            let Some((action, power)) = self.space.starts.get(*start).copied() else { continue };
+            let rank = self.space.rank((action, power));
+            for place in places {
+                for number in &kinds {
+                    let Some((soon, fault)) = self.space.troubles.get(*number) else { continue };
+                    let what = What::At(short(*number), place.number);
+                    if single_faults::means_something(fault, place)
+                        && Change::Faults(vec![fault.clone()]).fits(action)
+                    {
+                        let soon = rank + (*soon).min(1);
+                        placed.push(Item {
+                            soon,
+                            start: short(*start),
+                            what,
+                            needs: self.needs(true, false),
+                            is_basic: false,
+                        });
+                    }
+                }
+            }
+        }
+        placed
+    }
+
+    /// A draw: a start, drawn troubles and changes; or a case that showed something new, with some of that.
+    fn guided(&mut self) -> Next {
+        let from = *self.guided_from.get_or_insert(self.given);
+        if self.feedback == Feedback::Used && (self.given - from).is_multiple_of(GENERATION) {
+            if !self.running.is_empty() {
+                self.waiting = Some(Waiting::Draw);
+                return Next::Wait;
+            }
+            self.seen.extend(self.novel.keys());
+            let by_number: BTreeMap<u64, Case> = std::mem::take(&mut self.novel).into_values().collect();
+            self.pool.extend(by_number.into_values());
+        }
+        let random = &mut self.random;
+        let start = self.space.starts.get(below(random, self.space.starts.len())).copied();
+        let Some((action, power)) = start else { return Next::Done };
+        let mut case = match self.pool.get(below(random, self.pool.len())) {
+            Some(old) if below(random, 4) > 0 => old.clone(),
+            _ => self.space.case(action, power, &[]),
+        };
+        let fresh: Vec<Fault> =
+            if self.space.troubles.is_empty() { Vec::new() } else { self.draws.draw().unwrap_or_default() };
+        let is_trouble = !fresh.is_empty();
+        // As many again as were there, at most three: what one fault has opened, another may go through.
+        let keep = below(random, case.faults.len() + 1);
+        case.faults.truncate(keep);
+        case.faults.extend(fresh);
+        case.faults.truncate(3);
+        for changes in &self.space.dimensions {
+            if below(random, 6) == 0
+                && let Some(change) = changes.get(below(random, changes.len()))
+                && change.fits(case.action)
+            {
+                change.make(&mut case);
+            }
+        }
+        case.seed = self.space.base_case().seed.wrapping_add(self.given);
+        self.space.settle(&mut case);
+        let needs = self.needs(is_trouble, false);
+        self.give(case, needs, Tier::Extra)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,179 @@
+//! The lists of the systematic cases of a course.
+
+use std::collections::VecDeque;
+
+use rand_chacha::ChaCha8Rng;
+
+use super::Tier;
+use crate::model::case::{Action, Mode};
+use crate::model::case_runs::Needs;
+use crate::model::verdict::Property;
+use crate::search::change::Change;
+use crate::search::pairwise::below;
+use crate::search::space::Space;
+
+/// A case that is to come, in short: a course has ten thousands of them.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Item {
+    /// How soon, 0 first.
+    pub(super) soon: u8,
+    /// Which of the starts.
+    pub(super) start: u16,
+    pub(super) what: What,
+    pub(super) needs: Needs,
+    /// Whether every `fencelab test` plays it.
+    pub(super) is_basic: bool,
+}
+
+impl Item {
+    pub(super) fn tier(self) -> Tier {
+        if self.is_basic { Tier::Basic } else { Tier::Systematic }
+    }
+}
+
+/// What is unusual about it, by the numbers of the space.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum What {
+    Nothing,
+    /// This change of this dimension.
+    Change(u16, u16),
+    /// This trouble.
+    Trouble(u16),
+    /// The kind of this trouble, at this exchange only.
+    At(u16, u32),
+    /// Two troubles.
+    Two(u16, u16),
+}
+
+/// A number of a list that is far shorter than 65,536.
+pub(super) fn short(number: usize) -> u16 {
+    u16::try_from(number).unwrap_or(u16::MAX)
+}
+
+/// How often a case is to be played.
+pub(super) fn needs(property: Option<Property>, is_trouble: bool, may_be_twice: bool) -> Needs {
+    match property {
+        Some(Property::Heals) => Needs::Retry,
+        Some(Property::Parity) => Needs::Other,
+        Some(Property::NoLeak) => Needs::Witness,
+        Some(_) => Needs::One,
+        None if is_trouble && may_be_twice => Needs::Retry,
+        None => Needs::One,
+    }
+}
+
+/// What is tried sooner comes first; what is as soon as another, in an order that the seed decides.
+pub(super) fn in_order(mut items: Vec<Item>, random: &mut ChaCha8Rng) -> VecDeque<Item> {
+    for at in (1..items.len()).rev() {
+        items.swap(at, below(random, at + 1));
+    }
+    items.sort_by_key(|item| item.soon);
+    items.into()
+}
+
+/// Each unusual thing about a healthy device, from the telling starts; and the healthy device itself, watched more closely.
+pub(super) fn unusual(
+    space: &Space,
+    property: Option<Property>,
+    is_cheap: bool,
+    random: &mut ChaCha8Rng,
+) -> VecDeque<Item> {
+    let mut items = Vec::new();
+    for (at, (action, power)) in space.starts.iter().copied().enumerate() {
+        let start = short(at);
+        let rank = space.rank((action, power));
+        if property.is_none() {
+            let mut watched = vec![Needs::Other];
+            watched.extend((at == 0).then_some(Needs::Witness));
+            watched.extend((at < 2).then_some(Needs::Often));
+            items.extend(watched.into_iter().map(|needs| Item {
+                soon: 0,
+                start,
+                what: What::Nothing,
+                needs,
+                is_basic: at == 0,
+            }));
+        }
+        if rank > 1 && property.is_none() {
+            continue;
+        }
+        for (dimension, changes) in space.dimensions.iter().enumerate() {
+            for (number, change) in changes.iter().enumerate().filter(|(_, change)| change.fits(action)) {
+                let needs = match (property, change) {
+                    (Some(property), _) => Needs::of(property, &space.case(action, power, &[change])),
+                    // What is said more is what may leak; and who was refused says most.
+                    (None, Change::Options(_) | Change::Login(..)) if at == 0 => Needs::Witness,
+                    (None, Change::Options(_) | Change::Asked(_)) if at == 1 || is_cheap => Needs::Other,
+                    (None, _) => Needs::One,
+                };
+                let what = What::Change(short(dimension), short(number));
+                // This is how a cluster calls the agent.
+                let is_basic = rank == 0 && *change == Change::Call(Mode::Stdin, true);
+                items.push(Item { soon: rank, start, what, needs, is_basic });
+            }
+        }
+    }
+    in_order(items, random)
+}
+
+/// Each single trouble from each start.
+pub(super) fn singles(
+    space: &Space,
+    property: Option<Property>,
+    is_cheap: bool,
+    random: &mut ChaCha8Rng,
+) -> VecDeque<Item> {
+    let mut items = Vec::new();
+    for (at, start) in space.starts.iter().copied().enumerate() {
+        let rank = space.rank(start);
+        for (number, (soon, fault)) in space.troubles.iter().enumerate() {
+            if Change::Faults(vec![fault.clone()]).fits(start.0) {
+                let needs = needs(property, true, is_cheap || (at == 0 && *soon == 0));
+                let what = What::Trouble(short(number));
+                items.push(Item {
+                    soon: rank + soon,
+                    start: short(at),
+                    what,
+                    needs,
+                    is_basic: rank + soon == 0,
+                });
+            }
+        }
+    }
+    in_order(items, random)
+}
+
+/// So many starts are tried with each two of the plainest troubles: what is lied, what is not done and what does not end shows there.
+const TELLING: usize = 6;
+
+/// Each two of the plainest troubles from the telling starts.
+pub(super) fn twos(space: &Space, property: Option<Property>, random: &mut ChaCha8Rng) -> VecDeque<Item> {
+    let plain: Vec<usize> = space
+        .troubles
+        .iter()
+        .enumerate()
+        .filter(|(_, (soon, _))| *soon == 0)
+        .map(|(number, _)| number)
+        .collect();
+    let fits = |number: usize, action: Action| {
+        space.troubles.get(number).is_some_and(|(_, fault)| Change::Faults(vec![fault.clone()]).fits(action))
+    };
+    let mut items = Vec::new();
+    for (at, start) in space.starts.iter().copied().enumerate().take(TELLING) {
+        let rank = space.rank(start);
+        for (first, one) in plain.iter().enumerate() {
+            for two in plain.iter().skip(first + 1).filter(|two| fits(*one, start.0) && fits(**two, start.0))
+            {
+                let what = What::Two(short(*one), short(*two));
+                items.push(Item {
+                    soon: rank,
+                    start: short(at),
+                    what,
+                    needs: needs(property, true, false),
+                    is_basic: false,
+                });
+            }
+        }
+    }
+    in_order(items, random)
+}

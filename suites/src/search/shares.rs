@@ -1,0 +1,117 @@
+//! How the time and the cases of a hunt are divided among agents, devices and shards.
+
+use std::time::Duration;
+
+use super::space;
+use crate::search::pair::Pair;
+use crate::search::plan::Plan;
+
+/// The time of a hunt to which none was given: 40 s for each external agent on each device, for its time is real, and 2 s for each
+/// of ours, whose time is virtual. Only what the plan's shard tries counts, and a program of several names once. At least 40 s, so
+/// that a small hunt is one.
+pub(crate) fn fair_budget(plan: &Plan, pairs: &[Pair]) -> Duration {
+    const EXTERNAL: Duration = Duration::from_secs(40);
+    const BUILTIN: Duration = Duration::from_secs(2);
+    let tried = in_shard(plan, pairs).map(|(pair, _)| pair).filter(|pair| pair.extent.alias_of().is_none());
+    let all: Duration =
+        tried.map(|pair| if pair.subject.agent.is_builtin() { BUILTIN } else { EXTERNAL }).sum();
+    all.max(EXTERNAL)
+}
+
+/// Returns part number `at`, from 0, when `cases` are divided into `parts` parts. The first parts get the remainder.
+pub(crate) fn share(cases: u64, at: usize, parts: usize) -> u64 {
+    let parts = (parts as u64).max(1);
+    cases / parts + u64::from((at as u64) < cases % parts)
+}
+
+/// Returns the pairs of this shard, each with its number of cases if the plan has one. A program that is tried under another name
+/// goes with that one.
+///
+/// The cases are divided among the pairs of all shards, so that the shards together play what one machine would play.
+pub(super) fn in_shard<'a>(plan: &Plan, pairs: &'a [Pair]) -> impl Iterator<Item = (&'a Pair, Option<u64>)> {
+    let (shard, of) = plan.shard;
+    let plays = |pair: &Pair| {
+        pair.extent.alias_of().is_none() && space::starts(&pair.spec, &pair.subject, plan).is_ok()
+    };
+    let parts = pairs.iter().filter(|pair| plays(pair)).count();
+    let mut number = 0;
+    let mut part = 0;
+    pairs.iter().filter_map(move |pair| {
+        number += u32::from(pair.extent.alias_of().is_none());
+        let plays = plays(pair);
+        let cases = plan.cases.map(|all| if plays { share(all, part, parts) } else { 0 });
+        part += usize::from(plays);
+        (number % of.max(1) == shard % of.max(1)).then_some((pair, cases))
+    })
+}
+
+/// Converts a count, and saturates at the largest `u32`.
+pub(crate) fn small(number: usize) -> u32 {
+    u32::try_from(number).unwrap_or(u32::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::PathBuf;
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::exec::discovery::Subject;
+    use crate::model::agent::Agent;
+    use crate::model::case::Action;
+    use crate::model::metadata::Advert;
+    use crate::search::pair::Extent;
+
+    fn pairs() -> Vec<Pair> {
+        let folder =
+            std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus/generic/ipmi-2.0");
+        let spec = fencelab_devices::DeviceSpec::load(&folder).unwrap();
+        let subject = |agent| {
+            let advert = Advert { actions: vec![Action::Off], ..Advert::default() };
+            let environment = crate::model::environment::Environment::default();
+            Arc::new(Subject { agent, advert, run: fencelab_agents::run, environment })
+        };
+        let external = |name: &str| subject(Agent::External(PathBuf::from(name)));
+        let pair = |subject: &Arc<Subject>, extent| Pair {
+            spec: Arc::clone(&spec),
+            subject: Arc::clone(subject),
+            extent,
+        };
+        let mut pairs = vec![
+            pair(&external("a"), Extent::Full),
+            pair(&external("b"), Extent::Alias("a".to_owned())),
+            pair(&external("c"), Extent::Again("v/m".to_owned())),
+        ];
+        pairs.extend((0..5).map(|_| pair(&subject(Agent::Builtin("ours".to_owned())), Extent::Full)));
+        pairs
+    }
+
+    #[test]
+    fn each_pair_is_in_one_shard_and_has_its_time() {
+        let pairs = pairs();
+        let mut plan = Plan::new(Vec::new());
+        let mut seen = 0;
+        for shard in 1..=3 {
+            plan.shard = (shard, 3);
+            seen += in_shard(&plan, &pairs).count();
+            assert!(fair_budget(&plan, &pairs) >= Duration::from_secs(40));
+        }
+        assert_eq!(seen, pairs.len());
+        plan.shard = (1, 1);
+        assert_eq!(fair_budget(&plan, &pairs), Duration::from_secs(90));
+    }
+
+    #[test]
+    fn the_shards_together_have_the_cases_of_the_whole() {
+        let pairs = pairs();
+        let mut plan = Plan::new(Vec::new());
+        plan.cases = Some(100);
+        let shares =
+            |plan: &Plan| in_shard(plan, &pairs).map(|(_, cases)| cases.unwrap()).collect::<Vec<_>>();
+        assert_eq!(shares(&plan), [15, 0, 15, 14, 14, 14, 14, 14]);
+        plan.shard = (1, 2);
+        assert_eq!(shares(&plan), [15, 0, 14, 14, 14]);
+        plan.shard = (2, 2);
+        assert_eq!(shares(&plan), [15, 14, 14]);
+    }
+}

@@ -1,0 +1,340 @@
+//! From a case that broke a property to the smallest one that still breaks it in the same way, confirmed and recorded.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use fencelab_devices::fault::{Fault, FaultKind, Scope};
+
+use crate::check::{self, every_action};
+use crate::exec::executor::Stage;
+use crate::model::case::{Case, Login, Mode};
+use crate::model::case_runs::{Needs, Played};
+use crate::model::coverage::CaseKey;
+use crate::model::finding::Finding;
+use crate::model::suite::Suite;
+use crate::model::verdict::{Breach, Class, Property};
+use crate::search::evidence::Facts;
+
+/// How much work shrinking may be.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Effort {
+    /// Cases that may be played on the way.
+    pub(crate) plays: u32,
+    /// When it must end, with what it has; `None`: only the numbers limit it.
+    pub(crate) until: Option<Instant>,
+    /// How often the smallest case is played again if it shows each time.
+    pub(crate) confirmations: u32,
+    /// How often it is played in all if it does not: so a rate is known.
+    pub(crate) doubtful: u32,
+}
+
+impl Effort {
+    fn is_over(&self) -> bool {
+        self.until.is_some_and(|until| Instant::now() >= until)
+    }
+}
+
+/// A case that broke a property, with the evidence.
+pub(crate) struct Broken {
+    pub(crate) case: Case,
+    pub(crate) breach: Breach,
+    pub(crate) played: Played,
+}
+
+/// What playing a case for one property came to.
+pub(crate) enum Outcome {
+    /// It broke the property, on a recorded wire.
+    Broken(Box<Broken>),
+    /// It did not, or says nothing.
+    Fine,
+    /// The time was over.
+    Cut,
+}
+
+/// Plays a case and says how it broke `property`, if it did. A breach is only believed of a recorded run: the wire may show
+/// that the device had lied to the agent. In virtual time a case is played first without recording, which is quicker.
+pub(crate) fn try_case(stage: &dyn Stage, case: &Case, property: Property) -> Outcome {
+    let needs = Needs::of(property, case);
+    if stage.subject().agent.is_builtin() {
+        match stage.play(case, needs, false) {
+            None => return Outcome::Cut,
+            Some(played) if breach(&played, case, stage, property).is_none() => return Outcome::Fine,
+            Some(_) => {}
+        }
+    }
+    let Some(played) = stage.play(case, needs, true) else { return Outcome::Cut };
+    match breach(&played, case, stage, property) {
+        Some(_) if !is_due_to_fault(stage, case, property) => Outcome::Fine,
+        Some(breach) => {
+            Outcome::Broken(Box::new(Broken { case: played.actual(case).into_owned(), breach, played }))
+        }
+        None => Outcome::Fine,
+    }
+}
+
+/// Returns false for a breach of a property that is about faults, if the same case fails without them too. That is a matter for
+/// `every-action`: a cycle that the firmware does not know is neither left behind by a fault, nor caused by a cut.
+pub(crate) fn is_due_to_fault(stage: &dyn Stage, case: &Case, property: Property) -> bool {
+    if !matches!(property, Property::Heals | Property::Segmentation) {
+        return true;
+    }
+    let healthy = Case { faults: Vec::new(), ..case.clone() };
+    stage
+        .play(&healthy, Needs::One, false)
+        .is_some_and(|played| every_action::works(case, &played.run).is_ok())
+}
+
+fn breach(played: &Played, case: &Case, stage: &dyn Stage, property: Property) -> Option<Breach> {
+    let judgements = check::judge(played, case, &stage.subject().advert);
+    judgements
+        .into_iter()
+        .filter(|(judged, _)| *judged == property)
+        .find_map(|(_, judgement)| judgement.breach())
+}
+
+/// The stages on which a breach is examined.
+#[derive(Clone, Copy)]
+pub(crate) struct Stages<'a> {
+    /// For work that only makes a finding easier to read. It ends with the time of the search.
+    pub(crate) optional: &'a dyn Stage,
+    /// For work without which a finding could be wrong. Only an interrupt ends it.
+    pub(crate) required: &'a dyn Stage,
+}
+
+/// The smallest case that was found for a breach.
+pub(crate) struct Reduced {
+    pub(crate) broken: Broken,
+    /// In how many of how many runs it shows.
+    rate: (u32, u32),
+    /// Whether an interrupt came before the case was played without each of its faults.
+    fault_unverified: bool,
+}
+
+/// Reduces and confirms a breach. `first` is a case as it was played, `base` the one with nothing unusual.
+///
+/// Returns `None` for what a busy machine does to any external agent: a hang that does not show each time, or a single refusal.
+pub(crate) fn shrink(stages: Stages<'_>, base: &Case, first: Broken, effort: Effort) -> Option<Reduced> {
+    let class = first.breach.class;
+    let mut reduction = Reduction { least: first, fine: Vec::new() };
+    let mut plays = 0;
+    reduction.run(stages.optional, &|case| simpler(case, base), &mut || {
+        plays += 1;
+        plays <= effort.plays && !effort.is_over()
+    });
+    let fault_unverified = !reduction.run(stages.required, &with_fewer_faults, &mut || true);
+    let is_timed =
+        !stages.required.subject().agent.is_builtin() && matches!(class, Class::Hang | Class::Refusal);
+    let rate = rate(stages, &reduction.least, effort, is_timed);
+    let is_noise = is_timed && rate.0 < rate.1 && (class == Class::Hang || rate.0 == 1);
+    (!is_noise).then_some(Reduced { broken: reduction.least, rate, fault_unverified })
+}
+
+struct Reduction {
+    least: Broken,
+    /// The cases that are known not to show the breach.
+    fine: Vec<Case>,
+}
+
+impl Reduction {
+    /// Takes the first candidate that still shows the breach, and begins again. Returns whether no candidate is left.
+    fn run(
+        &mut self,
+        stage: &dyn Stage,
+        candidates: &dyn Fn(&Case) -> Vec<Case>,
+        may_play: &mut dyn FnMut() -> bool,
+    ) -> bool {
+        let property = self.least.breach.property;
+        let class = self.least.breach.class;
+        while let Some(case) = candidates(&self.least.case).into_iter().find(|case| !self.fine.contains(case))
+        {
+            if !may_play() {
+                return false;
+            }
+            match try_case(stage, &case, property) {
+                Outcome::Broken(broken) if broken.breach.class == class => self.least = *broken,
+                Outcome::Broken(_) | Outcome::Fine => self.fine.push(case),
+                Outcome::Cut => return false,
+            }
+        }
+        true
+    }
+}
+
+/// Plays the smallest case again: a few times, or more if it does not show each time. `is_timed`: once even after the time is over.
+fn rate(stages: Stages<'_>, least: &Broken, effort: Effort, is_timed: bool) -> (u32, u32) {
+    let mut rate = (1, 1);
+    loop {
+        let enough = if rate.0 == rate.1 { effort.confirmations + 1 } else { effort.doubtful };
+        let is_required = is_timed && rate.1 == 1;
+        if rate.1 >= enough || (effort.is_over() && !is_required) {
+            return rate;
+        }
+        let stage = if is_required { stages.required } else { stages.optional };
+        let property = least.breach.property;
+        let Some(played) = stage.play_for_certain(&least.case, Needs::of(property, &least.case)) else {
+            return rate;
+        };
+        let shows = breach(&played, &least.case, stage, property)
+            .is_some_and(|breach| breach.class == least.breach.class);
+        rate = (rate.0 + u32::from(shows), rate.1 + 1);
+    }
+}
+
+impl Reduced {
+    /// Returns the finding. `unusual`: options that a replay must give; `origin`: the case in which it was first seen.
+    pub(crate) fn into_finding(
+        self,
+        stage: &dyn Stage,
+        unusual: BTreeMap<String, String>,
+        origin: CaseKey,
+    ) -> Finding {
+        let Broken { case, breach, played } = self.broken;
+        let run = match breach.property {
+            Property::Heals => played.retry.as_ref().unwrap_or(&played.run),
+            Property::Parity => played.other.as_ref().unwrap_or(&played.run),
+            _ => &played.run,
+        };
+        let suite = Suite::Properties;
+        let mut cases = vec![CaseKey::new(suite, &case, &unusual, Needs::of(breach.property, &case)), origin];
+        cases.dedup();
+        let spec = stage.spec();
+        let stood = &played.spec;
+        let agent = &stage.subject().agent;
+        let facts = Facts {
+            suite,
+            check: None,
+            spec,
+            stood,
+            agent,
+            case: &case,
+            run,
+            breach,
+            rate: self.rate,
+            unusual,
+            cases,
+        };
+        Finding { fault_unverified: self.fault_unverified, ..facts.finding() }
+    }
+}
+
+/// Returns the case without any fault, and without each one of them.
+fn with_fewer_faults(case: &Case) -> Vec<Case> {
+    let without_one = (0..case.faults.len()).map(|at| {
+        let mut other = case.clone();
+        other.faults.remove(at);
+        other
+    });
+    let healthy = (case.faults.len() > 1).then(|| Case { faults: Vec::new(), ..case.clone() });
+    healthy.into_iter().chain(without_one).collect()
+}
+
+/// Simpler relatives of a case, the boldest first: without a fault, without another thing that is unusual, with a wider scope, with
+/// smaller numbers.
+fn simpler(case: &Case, base: &Case) -> Vec<Case> {
+    let mut simpler = with_fewer_faults(case);
+    let mut put = |change: &dyn Fn(&mut Case)| {
+        let mut other = case.clone();
+        change(&mut other);
+        if other != *case {
+            simpler.push(other);
+        }
+    };
+    put(&|other| other.shape.clone_from(&base.shape));
+    put(&|other| other.impostor.clone_from(&base.impostor));
+    put(&|other| other.as_service = base.as_service);
+    put(&|other| other.mode = if base.mode == Mode::Argv { Mode::Argv } else { Mode::Stdin });
+    put(&|other| {
+        if base.login == Login::Right {
+            other.login = Login::Right;
+        }
+    });
+    put(&|other| (other.plug, other.also) = (base.plug.clone(), base.also.clone()));
+    put(&|other| other.also.clone_from(&base.also));
+    // All of them: what opens a session belongs together.
+    put(&|other| other.options.clone_from(&base.options));
+    put(&|other| other.by_name = base.by_name);
+    put(&|other| other.seed = base.seed);
+    for (at, fault) in case.faults.iter().enumerate() {
+        for plainer in plainer(fault) {
+            put(&|other| {
+                if let Some(slot) = other.faults.get_mut(at) {
+                    slot.clone_from(&plainer);
+                }
+            });
+        }
+    }
+    simpler
+}
+
+/// The same fault with one part of its scope less, or with a smaller argument.
+fn plainer(fault: &Fault) -> Vec<Fault> {
+    let mut plainer = Vec::new();
+    let scope = &fault.scope;
+    let mut put = |change: &dyn Fn(&mut Scope)| {
+        let mut other = fault.clone();
+        change(&mut other.scope);
+        if other != *fault {
+            plainer.push(other);
+        }
+    };
+    put(&|scope| *scope = Scope::default());
+    put(&|scope| scope.direction = None);
+    put(&|scope| scope.on = None);
+    put(&|scope| scope.nth = None);
+    put(&|scope| scope.first = None);
+    put(&|scope| scope.window = None);
+    put(&|scope| scope.exchange = None);
+    let half =
+        |time: Duration| Duration::from_millis(u64::try_from(time.as_millis() / 2).unwrap_or(u64::MAX));
+    let kind = match &fault.kind {
+        FaultKind::Delay(time) => FaultKind::Delay(half(*time)),
+        FaultKind::DoneLate(time) => FaultKind::DoneLate(half(*time)),
+        FaultKind::Stale(time) => FaultKind::Stale(half(*time)),
+        FaultKind::Flap(time) => FaultKind::Flap(half(*time)),
+        FaultKind::BmcReset(phase, time) => FaultKind::BmcReset(*phase, half(*time)),
+        other => other.clone(),
+    };
+    let is_left = !matches!(&kind, FaultKind::Delay(t) | FaultKind::DoneLate(t) | FaultKind::Stale(t) | FaultKind::Flap(t) | FaultKind::BmcReset(_, t) if t.is_zero());
+    if is_left && kind != fault.kind {
+        plainer.push(Fault { kind, scope: scope.clone() });
+    }
+    plainer
+}
+
+#[cfg(test)]
+mod tests {
+    use fencelab_devices::Power;
+
+    use super::*;
+    use crate::model::case::Action;
+
+    fn base() -> Case {
+        Case::healthy("v/m", "a", Action::Off, "3", Power::On)
+    }
+
+    #[test]
+    fn what_is_usual_has_no_simpler_relative() {
+        assert_eq!(simpler(&base(), &base()), []);
+    }
+
+    #[test]
+    fn everything_unusual_can_go_by_itself() {
+        let mut case = base();
+        case.faults = Fault::parse_all("drop@status,nth=2 + flap(2s)").unwrap();
+        case.shape = "plugs=100".to_owned();
+        case.impostor = Some("x/y".to_owned());
+        case.also = vec!["5".to_owned()];
+        case.options.insert("method".to_owned(), "cycle".to_owned());
+        (case.mode, case.as_service, case.login) = (Mode::Argv, true, Login::UnknownUser);
+        let all = simpler(&case, &base());
+        let is_there = |holds: &dyn Fn(&Case) -> bool| all.iter().any(holds);
+        assert!(is_there(&|other| other.faults.len() == 1) && is_there(&|other| other.faults.is_empty()));
+        assert!(is_there(&|other| other.shape.is_empty() && other.impostor.is_some()));
+        assert!(is_there(&|other| other.impostor.is_none() && !other.shape.is_empty()));
+        assert!(is_there(&|other| other.also.is_empty()) && is_there(&|other| other.options.is_empty()));
+        assert!(is_there(&|other| other.mode == Mode::Stdin) && is_there(&|other| !other.as_service));
+        assert!(is_there(&|other| other.login == Login::Right));
+        assert!(is_there(&|other| other.fault_expression() == "drop@status + flap(2s)"));
+        assert!(is_there(&|other| other.fault_expression() == "drop@status,nth=2 + flap(1s)"));
+    }
+}

@@ -1,0 +1,382 @@
+//! An agent on a device: its course, a cell for each property, and what is already known to be wrong.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use super::baseline;
+use super::exchanges::{mark, places};
+use super::journal::{History, Journal, JournalTarget};
+use super::open_cases::{Kind, OpenCases};
+use super::queue::{CaseQueue, Source, Task};
+use super::scoreboard::{self, Scoreboard};
+use super::sequence::{Course, Feedback, Next, Planned, Tier};
+use super::space::Space;
+use crate::exec::discovery::Subject;
+use crate::exec::parallel::lock;
+use crate::exec::substitutes::{Others, StandIns};
+use crate::model::case::Case;
+use crate::model::case_runs::{Needs, Played};
+use crate::model::cell::Cell;
+use crate::model::coverage::{CaseKey, Coverage};
+use crate::model::finding::Finding;
+use crate::model::protocol::{self, Options};
+use crate::model::suite::Suite;
+use crate::model::verdict::{Breach, Class, Judgement, Property};
+use crate::model::{condition, fnv};
+use crate::search::pair::Pair;
+use crate::search::plan::Plan;
+
+/// Findings of one cell after which nothing more is looked into there: the reader has enough.
+const ENOUGH: usize = 24;
+
+/// An agent on a device.
+pub(crate) struct Field {
+    pub(crate) subject: Arc<Subject>,
+    pub(crate) stand_ins: Arc<StandIns>,
+    /// The agent and the device, in words.
+    pub(crate) name: String,
+    /// What can be unusual; `None` if there is nothing to play.
+    space: Option<Space>,
+    /// Its share of the cases, in a search that is limited by cases.
+    limit: Option<u64>,
+    /// The seed of its course in a search that is limited by time.
+    seed: u64,
+    state: Mutex<State>,
+}
+
+struct State {
+    scores: Scoreboard,
+    queue: CaseQueue,
+    open: OpenCases,
+    findings: Vec<Found>,
+    /// Wrongs that were found, or are being looked into.
+    known: Vec<Wrong>,
+}
+
+/// A finding, and the case that led to it.
+struct Found {
+    position: u64,
+    is_of_baseline: bool,
+    property: Property,
+    finding: Finding,
+}
+
+/// What makes two breaches the same to a reader: one that shows under fewer conditions explains one that shows under more.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) struct Wrong {
+    kind: Kind,
+    condition: BTreeSet<String>,
+}
+
+impl Wrong {
+    fn of(field: &Field, case: &Case, property: Property, class: Class) -> Self {
+        let stood = field.stand_ins.for_case(case).unwrap_or_else(|| Arc::clone(field.stand_ins.spec()));
+        Wrong {
+            kind: kind(case, property, class),
+            condition: condition::parts(case, &stood).into_iter().collect(),
+        }
+    }
+
+    fn explains(&self, other: &Wrong) -> bool {
+        self.kind == other.kind && self.condition.is_subset(&other.condition)
+    }
+}
+
+fn kind(case: &Case, property: Property, class: Class) -> Kind {
+    // A leak is one leak, whatever the action was.
+    (property, class, (class != Class::Leak).then_some(case.action))
+}
+
+impl Field {
+    pub(crate) fn new(
+        plan: &Plan,
+        pairs: &[Pair],
+        pair: &Pair,
+        limit: Option<u64>,
+        others: &mut Others,
+    ) -> Self {
+        let spec = &pair.spec;
+        let subject = &pair.subject;
+        let label = subject.agent.to_string();
+        let is_builtin = subject.agent.is_builtin();
+        let space = match pair.extent.alias_of() {
+            Some(other) => Err(format!("the same program as {other}, which is tested")),
+            None => Space::of(spec, subject, plan, others).map_err(str::to_owned),
+        };
+        let stand_ins = Arc::new(StandIns::of(Arc::clone(spec)));
+        let space = space.and_then(|space| {
+            let stood =
+                stand_ins.for_case(&space.base_case()).ok_or("the device cannot be loaded in this shape")?;
+            plan.faults.iter().flatten().try_for_each(|fault| stood.check_fault(fault)).map(|()| space)
+        });
+        let wanted = |property: &Property| plan.property.is_none_or(|only| only == *property);
+        let cell = |property: Property| {
+            let mut cell = Cell::new(&label, &spec.id, Suite::Properties, property.name());
+            match &space {
+                Err(why) => cell.skip(why),
+                Ok(_) if property == Property::Segmentation && !protocol::is_stream(spec) => {
+                    cell.skip("the protocol uses datagrams; this is for byte streams");
+                }
+                Ok(_) => {}
+            }
+            (property, cell)
+        };
+        let cells = Property::ALL.into_iter().filter(wanted).map(cell).collect();
+        let space = space.ok();
+        let baseline = space.as_ref().filter(|_| plan.faults.is_none());
+        let mut baseline =
+            baseline.map(|space| baseline::cases(plan, pairs, pair, space)).unwrap_or_default();
+        baseline.retain(|planned| stand_ins.for_case(&planned.case).is_some());
+        // Of the names, so that a hunt of one agent and a hunt of all play the same cases.
+        let seed = fnv::go_on(plan.seed, format!("{} {}", subject.agent.name(), spec.id).as_bytes());
+        let source = space.as_ref().map_or(Source::Nothing, |space| match &plan.faults {
+            Some(faults) => {
+                let planned = (0..).zip(space.one_for_each_action()).map(|(number, mut case)| {
+                    case.faults.clone_from(faults);
+                    let needs = plan.property.map_or(Needs::One, |property| Needs::of(property, &case));
+                    Planned { number, case, needs, tier: Tier::Extra }
+                });
+                Source::Fixed(planned.collect::<Vec<_>>().into_iter())
+            }
+            None => {
+                // How often a process polls or repeats a request depends on the machine, and must not choose counted cases.
+                let feedback = if is_builtin || limit.is_none() { Feedback::Used } else { Feedback::Ignored };
+                // Two versions of an external agent get the same counted cases, whatever their files are called.
+                let seed =
+                    if feedback == Feedback::Used { seed } else { fnv::go_on(plan.seed, spec.id.as_bytes()) };
+                let mut course = Course::new(space.clone(), plan.property, is_builtin, feedback, seed);
+                if plan.completes_basics && limit.is_none() {
+                    course.put_basics_first();
+                }
+                Source::Course(Box::new(course))
+            }
+        });
+        let limit = limit.filter(|_| plan.faults.is_none());
+        let usual = space.as_ref().map(|space| space.base_case().options).unwrap_or_default();
+        Field {
+            subject: Arc::clone(subject),
+            stand_ins,
+            name: format!("{} on {}", subject.agent, spec.id),
+            space,
+            limit,
+            seed,
+            state: Mutex::new(State {
+                scores: Scoreboard::new(cells, Coverage::new(&label, &spec.id), is_builtin),
+                queue: CaseQueue::new(source, usual, limit, baseline),
+                open: OpenCases::default(),
+                findings: Vec::new(),
+                known: Vec::new(),
+            }),
+        }
+    }
+
+    /// Returns the case with nothing unusual.
+    pub(crate) fn base(&self) -> Option<Case> {
+        self.space.as_ref().map(Space::base_case)
+    }
+
+    /// Returns whether a finding of an earlier session may be missing, because its case has not been judged again.
+    pub(crate) fn may_lack_findings(&self) -> bool {
+        lock(&self.state).queue.history().may_lack_findings()
+    }
+
+    /// Returns its share of the cases in a search that is limited by cases.
+    pub(crate) fn case_limit(&self) -> u64 {
+        self.limit.unwrap_or_default()
+    }
+
+    /// Cases and findings so far.
+    pub(crate) fn totals(&self) -> (u64, u64) {
+        let state = lock(&self.state);
+        (state.scores.cases, state.findings.len() as u64)
+    }
+
+    /// Returns whether cases up to position `last` are still to be handed out.
+    pub(crate) fn has_more(&self, last: u64) -> bool {
+        lock(&self.state).queue.has_more(last)
+    }
+
+    /// Returns whether the next case must be played even if the time is over.
+    pub(crate) fn has_required(&self, with_basics: bool) -> bool {
+        lock(&self.state).queue.has_required(with_basics)
+    }
+
+    /// Returns whether all cases up to position `last` have ended.
+    pub(crate) fn is_finished(&self, last: u64) -> bool {
+        let state = lock(&self.state);
+        !state.queue.has_more(last) && !state.open.any_until(last)
+    }
+
+    /// The next case, up to position `last`. What an earlier session has played, and what broke nothing then, is passed over.
+    pub(crate) fn next(&self, last: u64) -> Next<Task> {
+        let State { queue, scores, open, .. } = &mut *lock(&self.state);
+        let next = queue.next(last, &self.stand_ins, &mut |planned, result| {
+            scores.recall(planned, &self.unusual(&planned.case), result);
+        });
+        if let Next::Case(task) = &next {
+            open.begin(task.position);
+        }
+        next
+    }
+
+    /// Writes a played case into the books, and returns what it broke.
+    pub(crate) fn book(
+        &self,
+        task: &Task,
+        played: &Played,
+        judgements: &[(Property, Judgement)],
+        took: Duration,
+        journal: Option<&Journal>,
+    ) -> Vec<Breach> {
+        let planned = &task.planned;
+        let options = self.unusual(&planned.case);
+        let mark = mark(&played.run);
+        let state = &mut *lock(&self.state);
+        let (mut result, breaches) = state.scores.add(planned, judgements, took);
+        // A case whose fault never acted has not taken place, and cannot show that a finding is gone or new.
+        result.idle = !played.run.idle_faults.is_empty();
+        if !result.idle {
+            state.scores.log(planned, &options, judgements);
+        }
+        state.scores.coverage.made_contact |= played.run.made_contact;
+        result.mark = mark;
+        if state.queue.course().is_some_and(|course| course.is_start(planned)) {
+            result.places = Some(places(&played.run));
+        }
+        let kinds = breaches.iter().map(|breach| kind(&planned.case, breach.property, breach.class));
+        state.open.judged(task.position, kinds.collect());
+        state.queue.played(task, Some(&result));
+        if let Some(journal) = journal.filter(|_| task.replay.is_none() && planned.tier != Tier::Baseline) {
+            journal.note(&self.entry(state.queue.stored(planned), result));
+        }
+        breaches
+    }
+
+    /// Returns whether no earlier case can still change what becomes of the breaches of this one.
+    pub(crate) fn has_turn(&self, task: &Task) -> bool {
+        lock(&self.state).open.has_turn(task.position)
+    }
+
+    /// Returns the breaches that are not known yet, to be examined. From now on they are known. `case` is the task's as it took place.
+    pub(crate) fn claim(&self, task: &Task, case: &Case, mut breaches: Vec<Breach>) -> Vec<Breach> {
+        // An old finding must not hide a new and plainer case of its kind.
+        if task.planned.tier == Tier::Baseline {
+            return breaches;
+        }
+        let mut state = lock(&self.state);
+        breaches.retain(|breach| {
+            let wrong = Wrong::of(self, case, breach.property, breach.class);
+            let is_earlier = |it: &&Found| {
+                it.position < task.position && it.property == breach.property && !it.is_of_baseline
+            };
+            let is_new = state.findings.iter().filter(is_earlier).count() < ENOUGH
+                && !state.known.iter().any(|known| known.explains(&wrong));
+            state.known.extend(is_new.then_some(wrong));
+            is_new
+        });
+        breaches
+    }
+
+    /// Notes that nothing more is done for a case.
+    pub(crate) fn end(&self, task: &Task) {
+        lock(&self.state).open.end(task.position);
+    }
+
+    /// A case whose time was over: it says nothing.
+    pub(crate) fn forget(&self, task: &Task) {
+        lock(&self.state).queue.played(task, None);
+    }
+
+    /// Takes back a breach that was not confirmed, or that is another property's. `gap` says why.
+    pub(crate) fn take_back(&self, task: &Task, case: &Case, breach: &Breach, gap: &Judgement) {
+        let wrong = Wrong::of(self, case, breach.property, breach.class);
+        let key = self.key(task, breach.property);
+        let mut state = lock(&self.state);
+        state.known.retain(|known| *known != wrong);
+        state.scores.coverage.forget(key);
+        if let Some(cell) = state.scores.cells.get_mut(&breach.property) {
+            cell.judged = cell.judged.saturating_sub(1);
+            cell.record(gap);
+        }
+    }
+
+    /// Returns the key under which a task counts for a property.
+    pub(crate) fn key(&self, task: &Task, property: Property) -> CaseKey {
+        scoreboard::key(&task.planned, &self.unusual(&task.planned.case), property)
+    }
+
+    /// Options of a case that a replay must give.
+    pub(crate) fn unusual(&self, case: &Case) -> Options {
+        self.space.as_ref().map(|space| space.unusual(case)).unwrap_or_default()
+    }
+
+    /// Adds a finding; `task` is where it was first seen, `least` the smallest case that shows it. One that is known by then is dropped.
+    pub(crate) fn found(&self, task: &Task, least: &Case, finding: Finding) {
+        let Ok(property) = finding.check.parse::<Property>() else { return };
+        let wrong = Wrong::of(self, least, property, finding.class);
+        let is_of_baseline = task.planned.tier == Tier::Baseline;
+        let mut state = lock(&self.state);
+        // The search's own finding replaces that of the baseline, because its case may be a new one.
+        state
+            .findings
+            .retain(|other| is_of_baseline || !other.is_of_baseline || other.finding.id != finding.id);
+        if state.findings.iter().all(|other| other.finding.id != finding.id) {
+            state.findings.push(Found { position: task.position, is_of_baseline, property, finding });
+        }
+        state.known.extend((!is_of_baseline).then_some(wrong));
+    }
+
+    /// Returns the results when all is over, with the findings up to position `last` in the order of their cases. `cut_short` says why
+    /// the search ended early, if it did; `time` is this field's share of the search time.
+    pub(crate) fn finish(self, last: u64, cut_short: Option<&str>, time: Duration) -> (Vec<Cell>, Coverage) {
+        let State { scores, mut findings, queue, .. } =
+            self.state.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let Scoreboard { mut cells, mut coverage, cases, basics, .. } = scores;
+        findings.sort_by_key(|found| found.position);
+        for found in findings.into_iter().filter(|found| found.position <= last) {
+            // Breaches that were examined side by side may have led to more than enough, by the luck of their timing.
+            let has_room = |cell: &&mut Cell| self.limit.is_none() || cell.findings.len() < ENOUGH;
+            if let Some(cell) = cells.get_mut(&found.property).filter(has_room) {
+                cell.findings.push(found.finding);
+            }
+        }
+        let (all_basics, planned) = queue.sizes();
+        coverage.planned = planned.max(coverage.played);
+        coverage.basics_left = all_basics.saturating_sub(basics);
+        if coverage.played > 0 {
+            let left = (coverage.planned - coverage.played) as f64 / coverage.played as f64;
+            coverage.time_left = Duration::try_from_secs_f64(time.as_secs_f64() * left).unwrap_or_default();
+        }
+        for cell in cells.values_mut() {
+            match cut_short.filter(|_| !coverage.is_complete()) {
+                _ if self.limit == Some(0) => cell.explain_only("there were too few cases for it to get one"),
+                Some(reason) if cases == 0 || coverage.made_contact => cell.explain_only(reason),
+                _ => cell.explain("no case exercised it"),
+            }
+        }
+        (cells.into_values().collect(), coverage)
+    }
+}
+
+impl JournalTarget for Field {
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    fn agent(&self) -> String {
+        self.subject.agent.to_string()
+    }
+
+    fn device(&self) -> &str {
+        &self.stand_ins.spec().id
+    }
+
+    fn course_from_start(&self) -> Option<Course> {
+        lock(&self.state).queue.course().map(|course| course.restarted(Feedback::Used, self.seed))
+    }
+
+    fn resume(&self, history: History) -> usize {
+        lock(&self.state).queue.resume(history, &self.stand_ins)
+    }
+}
