@@ -6,6 +6,7 @@ use std::fmt::Write as _;
 pub(crate) use fencelab_devices::spec::toml_text::{list, quoted};
 
 use crate::device::{Named, Options, evidence_name};
+use crate::escape::escape_controls;
 
 /// The comment at the top, up to the title of the table `[device]`.
 pub(crate) fn head(transcripts: &[Named]) -> String {
@@ -14,7 +15,7 @@ pub(crate) fn head(transcripts: &[Named]) -> String {
         "# Written by `fencelab learn` from {}.\n\
          # What is only likely says so; what the recordings do not tell is left out.\n\
          format = \"1.0\"\n\n[device]\n",
-        comment(&names.join(", "))
+        escape_controls(&names.join(", "))
     )
 }
 
@@ -73,9 +74,4 @@ pub(crate) fn device(
         "provenance = {{ kind = \"{kind}\", from = [{}] }}",
         list(from.iter().map(String::as_str))
     );
-}
-
-/// What stands in a comment, where names and words from outside may be in it: a line end would end the comment.
-pub(crate) fn comment(text: &str) -> String {
-    text.chars().flat_map(|c| if c.is_control() { c.escape_default().collect() } else { vec![c] }).collect()
 }

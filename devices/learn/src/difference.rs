@@ -4,7 +4,7 @@ use std::fmt;
 
 use similar::{ChangeTag, TextDiff};
 
-use crate::description::comment;
+use crate::escape::escape_controls;
 use crate::story::Place;
 
 /// A request that the device answers in another way than recorded. Shown as a sentence; of longer texts only the lines that
@@ -68,7 +68,7 @@ fn shown(text: &str) -> String {
     if text.is_empty() {
         return "nothing".to_owned();
     }
-    comment(text)
+    escape_controls(text)
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ mod description;
 mod device;
 mod difference;
 mod error;
+mod escape;
 mod follow;
 mod http;
 mod ipmi;

@@ -6,8 +6,9 @@ use crate::console::found::{Command, Found, Mode, PLUG, Table};
 use crate::console::read::Read;
 use crate::console::shape::{Fill, Line, Part, Piece};
 use crate::description;
-use crate::description::{comment, list, quoted};
+use crate::description::{list, quoted};
 use crate::device::{Named, Options};
+use crate::escape::escape_controls;
 use crate::follow::Does;
 use crate::timing;
 use fencelab_devices::Power;
@@ -46,7 +47,11 @@ impl Writer<'_> {
         text.push_str("]\n");
         let mut parts = Vec::new();
         for (power, delay) in [(Power::Off, &self.found.off), (Power::On, &self.found.on)] {
-            let _ = writeln!(text, "# {}.", comment(&timing::sentence(timing::switching(power), delay).1));
+            let _ = writeln!(
+                text,
+                "# {}.",
+                escape_controls(&timing::sentence(timing::switching(power), delay).1)
+            );
             parts.push(format!("{power} = \"{}\"", duration::format(timing::value(delay))));
         }
         let _ = writeln!(text, "delay = {{ {} }}", parts.join(", "));

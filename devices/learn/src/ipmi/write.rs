@@ -7,6 +7,7 @@ use std::time::Duration;
 use crate::description;
 use crate::description::quoted;
 use crate::device::{Named, Options, evidence_name};
+use crate::escape::escape_controls;
 use crate::follow::Delay;
 use crate::ipmi::access::Access;
 use crate::ipmi::power;
@@ -93,7 +94,7 @@ fn plant(text: &mut String, found: &Found<'_>) {
     let _ = writeln!(text, "\n[plant]\nplugs = [{{ name = \"{PLUG}\", power = \"{start}\" }}]");
     let delays = found.delays.written();
     for (.., comment) in &delays {
-        let _ = writeln!(text, "# {}.", description::comment(comment));
+        let _ = writeln!(text, "# {}.", escape_controls(comment));
     }
     let parts: Vec<String> =
         delays.iter().map(|(key, time, _)| format!("{key} = \"{}\"", duration::format(*time))).collect();

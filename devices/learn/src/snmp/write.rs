@@ -6,8 +6,9 @@ use std::fmt::Write as _;
 use fencelab_wire::snmp::{Binding, Oid, Value, walk};
 
 use crate::description;
-use crate::description::{comment, quoted};
+use crate::description::quoted;
 use crate::device::{Named, Options, RECORDED};
+use crate::escape::escape_controls;
 use crate::follow::Does;
 use crate::note::Certainty;
 use crate::snmp::found::{Control, Found, Plug, Readback, Spot, Status};
@@ -93,8 +94,11 @@ impl Writer<'_> {
         }
         let mut parts = Vec::new();
         for (power, found) in [(Power::Off, &self.found.off), (Power::On, &self.found.on)] {
-            let _ =
-                writeln!(text, "# {}.", comment(&timing::sentence(timing::switching(power), &found.delay).1));
+            let _ = writeln!(
+                text,
+                "# {}.",
+                escape_controls(&timing::sentence(timing::switching(power), &found.delay).1)
+            );
             parts.push(format!("{power} = \"{}\"", duration::format(timing::value(&found.delay))));
         }
         let _ = writeln!(text, "delay = {{ {} }}", parts.join(", "));
@@ -103,7 +107,8 @@ impl Writer<'_> {
     fn access(&self, text: &mut String) {
         let access = &self.read.access;
         if !access.versions.is_empty() {
-            let seen = comment(&access.versions.iter().map(String::as_str).collect::<Vec<_>>().join(", "));
+            let seen =
+                escape_controls(&access.versions.iter().map(String::as_str).collect::<Vec<_>>().join(", "));
             let _ = writeln!(
                 text,
                 "# Versions that were seen: {seen}. Whether the device speaks others is not known."
@@ -165,7 +170,7 @@ impl Writer<'_> {
     ) -> &'static str {
         text.push_str("\n[[face.snmp.object]]");
         if !doubt.is_empty() {
-            let _ = write!(text, " # likely: {}", comment(doubt));
+            let _ = write!(text, " # likely: {}", escape_controls(doubt));
         }
         let object = if spot.parted {
             Arc::text_of(spot.template.arcs.split_last().map_or(&[][..], |(_, arcs)| arcs))
