@@ -7,8 +7,8 @@ use std::sync::Arc;
 use tokio::net::{TcpStream, UdpSocket};
 use tokio::task::{JoinHandle, JoinSet};
 
-use super::Shared;
 use super::stream::{Pump, converse};
+use crate::handle::Shared;
 use fencelab_devices::spec::CallBack;
 
 /// Joins the group on the interface that has the address of `bind`.

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use fencelab_pty::watched;
 use tokio::io::unix::AsyncFd;
 
-use super::rack::Router;
+use crate::router::Router;
 use fencelab_devices::Output;
 
 /// The longest datagram that is read: RMCP+ needs less than a kilobyte, a Set of SNMP with a hundred objects a few.

@@ -10,7 +10,7 @@ use fencelab_wire::serial::Line;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
-use crate::Shared;
+use crate::handle::Shared;
 use crate::stream::Pump;
 use fencelab_devices::spec::Transport;
 

@@ -23,7 +23,7 @@ use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinHandle, JoinSet};
 use tokio::time::timeout;
 
-use crate::Shared;
+use crate::handle::Shared;
 use crate::stream;
 use crate::stream::Pump;
 use client::Client;

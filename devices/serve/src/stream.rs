@@ -12,7 +12,7 @@ use tokio::net::tcp::ReadHalf;
 use tokio::sync::{Notify, mpsc};
 use tokio::task::{JoinHandle, JoinSet};
 
-use crate::Shared;
+use crate::handle::Shared;
 use fencelab_devices::Output;
 
 /// What is read at once.

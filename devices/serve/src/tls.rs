@@ -11,7 +11,7 @@ use tokio::net::TcpStream;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::timeout;
 
-use crate::Shared;
+use crate::handle::Shared;
 use crate::stream::{self, Pump};
 
 /// What is read at once: a record of TLS.

@@ -1,0 +1,98 @@
+//! Binds one endpoint of a device to a socket of the right transport.
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use fencelab_devices::Device;
+use fencelab_devices::spec::Transport;
+use tokio::task::JoinHandle;
+
+use crate::datagram::Datagrams;
+use crate::handle::Shared;
+use crate::router::Router;
+use crate::{call_back, ssh, stream, tls};
+
+/// One face of a device on a socket. Dropping it closes the socket.
+#[derive(Debug)]
+pub struct Served {
+    /// Where it listens.
+    pub address: SocketAddr,
+    /// The device.
+    pub device: Shared,
+    /// The face's index.
+    pub face: usize,
+    task: JoinHandle<()>,
+    datagrams: Option<Arc<Datagrams>>,
+}
+
+impl Served {
+    /// Serves face number `face` of `device` on `bind` (port 0: the kernel chooses). Needs a tokio runtime.
+    ///
+    /// # Errors
+    /// The socket cannot be bound.
+    pub fn start(device: Device, face: usize, bind: SocketAddr) -> io::Result<Self> {
+        Self::share(&Shared::new(device), face, bind)
+    }
+
+    /// The same for a device that has other faces or users already.
+    ///
+    /// # Errors
+    /// The socket cannot be bound; or the face is a serial line, which no socket carries but a [`Pty`](crate::Pty).
+    pub fn share(device: &Shared, face: usize, bind: SocketAddr) -> io::Result<Self> {
+        let device = device.clone();
+        let spec = device.lock().spec().faces.get(face).cloned();
+        let spec = spec.ok_or_else(|| {
+            io::Error::new(io::ErrorKind::InvalidInput, format!("the device has no endpoint {face}"))
+        })?;
+        let mut datagrams = None;
+        let (address, task) = match spec.transport() {
+            Transport::Ssh => ssh::listen(&device, face, bind)?,
+            Transport::Tcp => match spec.call_back() {
+                Some(how) => call_back::listen(&device, face, bind, how)?,
+                None => stream::listen(&device, face, bind)?,
+            },
+            Transport::Tls => tls::listen(&device, face, bind)?,
+            Transport::Serial => {
+                return Err(io::Error::new(
+                    io::ErrorKind::Unsupported,
+                    "a serial line has no socket; see Pty",
+                ));
+            }
+            Transport::Udp => {
+                let socket = datagrams.insert(Datagrams::bind(bind, Router::Single(device.clone()), face)?);
+                (socket.address, tokio::spawn(Arc::clone(socket).run()))
+            }
+        };
+        Ok(Self { address, device, face, task, datagrams })
+    }
+
+    /// Since the device was started.
+    #[must_use]
+    pub fn now(&self) -> Duration {
+        self.device.now()
+    }
+
+    /// Looks at or changes the device, advanced to the present and after [`Self::catch_up`].
+    pub fn with<T>(&self, act: impl FnOnce(&mut Device, Duration) -> T) -> T {
+        self.catch_up();
+        self.device.with(act)
+    }
+
+    /// Returns when the device has handled every datagram that has arrived. A client may send one and exit without waiting for
+    /// the answer, so call this before you judge what a client did.
+    pub fn catch_up(&self) {
+        if let Some(datagrams) = &self.datagrams {
+            datagrams.catch_up();
+            // The task has to send the answers that are due later.
+            self.device.wake();
+        }
+    }
+}
+
+impl Drop for Served {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}

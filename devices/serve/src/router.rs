@@ -1,0 +1,71 @@
+//! Finds the device that a datagram is for.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use fencelab_wire::snmp::{Message, Version};
+
+use crate::handle::Shared;
+
+/// What tells the devices of a [`Rack`](crate::Rack) apart.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum By {
+    /// v1 and v2c: each community is followed by `@` and the device's name, for example `secret@2`.
+    Community,
+    /// v3: the context is the device's name. All devices share the first one's engine.
+    Context,
+}
+
+/// Which device a datagram is for.
+#[derive(Debug)]
+pub(super) enum Router {
+    /// There is one.
+    Single(Shared),
+    /// One of several, at least one.
+    Rack { devices: Vec<Shared>, by: By, names: HashMap<Vec<u8>, usize> },
+}
+
+impl Router {
+    pub(super) fn devices(&self) -> &[Shared] {
+        match self {
+            Self::Single(device) => std::slice::from_ref(device),
+            Self::Rack { devices, .. } => devices,
+        }
+    }
+
+    /// The device that answers what is for none in particular: discovery, unknown contexts.
+    pub(super) fn first(&self) -> &Shared {
+        match self {
+            Self::Single(device) => device,
+            #[expect(clippy::indexing_slicing, reason = "a rack is only started with a device")]
+            Self::Rack { devices, .. } => &devices[0],
+        }
+    }
+
+    pub(super) fn next_wake(&self, face: usize) -> Option<Duration> {
+        self.devices().iter().filter_map(|device| device.lock().next_wake_of(face)).min()
+    }
+
+    pub(super) fn device(&self, face: usize, datagram: &[u8]) -> &Shared {
+        let Self::Rack { devices, by, names } = self else { return self.first() };
+        let index = named(devices, *by, face, datagram).and_then(|name| names.get(&name).copied());
+        index.and_then(|index| devices.get(index)).unwrap_or_else(|| self.first())
+    }
+}
+
+/// The name in a datagram.
+fn named(devices: &[Shared], by: By, face: usize, datagram: &[u8]) -> Option<Vec<u8>> {
+    match (by, Message::parse(datagram).ok()?) {
+        (By::Community, Message::Community { community, .. }) => {
+            let community = community.expose();
+            let at = community.iter().rposition(|byte| *byte == b'@')?;
+            community.get(at + 1..).map(<[u8]>::to_vec)
+        }
+        // Any of them can read what is in the one engine's time; one that has restarted is in a time of its own.
+        (By::Context, message) if message.version() == Version::V3 => devices.iter().find_map(|device| {
+            let now = device.now();
+            device.lock().context_of(now, face, datagram)
+        }),
+        _ => None,
+    }
+}
