@@ -1,0 +1,168 @@
+//! Learning how an SNMP device behaves: its orders, its delays, and values that change for other reasons.
+
+use fencelab_learn::{Certainty, LearnError, Options, learn};
+use fencelab_wire::snmp::Value;
+
+use super::tape::{CONTROL, Pdu8, STATUS, Tape, oid};
+use super::{learned, notes, refused};
+
+#[test]
+fn a_reboot_of_one_order_is_a_cycle() {
+    let mut pdu = Pdu8::new();
+    for plug in [3, 5] {
+        pdu.switch("off", plug);
+        pdu.switch("on", plug);
+    }
+    pdu.tape.begin("reboot", "3");
+    pdu.tape.set(&format!("{CONTROL}.3"), 3);
+    pdu.tape.end("reboot", "3", 0);
+    let learned = learned(&[pdu.tape.cut("cycle.jsonl")]);
+    assert!(learned.toml.contains("orders = { on = 1, off = 2, cycle = 3 }"), "{}", learned.toml);
+}
+
+#[test]
+fn values_that_were_taken_or_refused_are_said() {
+    let mut pdu = Pdu8::new();
+    for plug in [3, 5] {
+        pdu.switch("off", plug);
+        pdu.switch("on", plug);
+    }
+    pdu.tape.set(&format!("{CONTROL}.3"), 4);
+    pdu.tape.refused(&format!("{STATUS}.3"), 2);
+    let learned = learn(&[pdu.tape.cut("odd.jsonl")], &Options::default()).unwrap();
+    notes(&learned, Certainty::Unknown, "orders", "accepts 4");
+    notes(&learned, Certainty::Unknown, "orders", "was refused (bad-value)");
+    // The error is not the emulation's own: the proof says so and nobody has to believe it.
+    assert_eq!(learned.proof.differences.len(), 1);
+    assert!(learned.proof.differences[0].to_string().starts_with("odd.jsonl:"));
+}
+
+#[test]
+fn no_on_seen_is_said_and_left_out() {
+    let mut pdu = Pdu8::new();
+    pdu.status(3);
+    pdu.switch("off", 3);
+    pdu.switch("off", 5);
+    let learned = learned(&[pdu.tape.cut("off.jsonl")]);
+    notes(&learned, Certainty::Unknown, "orders", "no power on was recorded");
+    assert!(learned.toml.contains("orders = { off = 2 }"), "{}", learned.toml);
+}
+
+#[test]
+fn an_off_alone_presumes_what_it_found() {
+    let mut pdu = Pdu8::new();
+    pdu.switch("off", 3);
+    let learned = learned(&[pdu.tape.cut("off.jsonl")]);
+    notes(&learned, Certainty::Likely, "status", "was not confirmed");
+}
+
+/// Its recordings say that off and on are the other way round, and nothing in either proves the contrary.
+#[test]
+fn a_command_that_does_not_wait_is_doubted() {
+    let status = format!("{STATUS}.3");
+    let control = format!("{CONTROL}.3");
+    let mut tape = Pdu8::new().tape;
+    let recordings = [("off", 2), ("on", 1)].map(|(action, code)| {
+        tape.begin(action, "3");
+        tape.get(&status);
+        tape.set(&control, code);
+        tape.get(&status);
+        tape.end(action, "3", 0);
+        tape.put(&status, code);
+        tape.cut(&format!("{action}.jsonl"))
+    });
+    let learned = learned(&recordings);
+    notes(&learned, Certainty::Likely, "status", "record again with a command that waits");
+}
+
+#[test]
+fn delays_that_contradict_each_other_are_said() {
+    let mut pdu = Pdu8::new();
+    pdu.delay = 3000;
+    pdu.switch("off", 3);
+    pdu.switch("on", 3);
+    pdu.delay = 0;
+    pdu.switch("off", 5);
+    pdu.switch("on", 5);
+    let learned = learn(&[pdu.tape.cut("wild.jsonl")], &Options::default()).unwrap();
+    notes(&learned, Certainty::Unknown, "delay", "varies: once");
+    assert!(!learned.proof.differences.is_empty());
+}
+
+#[test]
+fn clocks_are_no_states_and_are_not_compared() {
+    let mut pdu = Pdu8::new();
+    for (plug, ticks) in [(3, 100), (5, 900)] {
+        pdu.tape.objects.insert(oid("1.3.6.1.2.1.1.3.0"), Value::TimeTicks(ticks));
+        pdu.tape.get("1.3.6.1.2.1.1.3.0");
+        pdu.switch("off", plug);
+        pdu.tape.objects.insert(oid("1.3.6.1.2.1.1.3.0"), Value::TimeTicks(ticks + 50));
+        pdu.tape.get("1.3.6.1.2.1.1.3.0");
+        pdu.switch("on", plug);
+    }
+    let learned = learned(&[pdu.tape.cut("clock.jsonl")]);
+    assert!(
+        learned.proof.excluded.iter().any(|what| what.contains("clocks")),
+        "{:?}",
+        learned.proof.excluded
+    );
+    assert!(!learned.toml.contains("1.3.6.1.2.1.1.3"), "{}", learned.toml);
+}
+
+#[test]
+fn what_changes_by_no_rule_is_said() {
+    let mut pdu = Pdu8::new();
+    pdu.tape.put("1.3.6.1.4.1.99.1.1.0", 8);
+    for plug in [3, 5] {
+        pdu.tape.get("1.3.6.1.4.1.99.1.1.0");
+        pdu.switch("off", plug);
+        pdu.tape.put("1.3.6.1.4.1.99.1.1.0", 7);
+        pdu.tape.get("1.3.6.1.4.1.99.1.1.0");
+        pdu.switch("on", plug);
+        pdu.tape.put("1.3.6.1.4.1.99.1.1.0", 8);
+    }
+    let learned = learn(&[pdu.tape.cut("count.jsonl")], &Options::default()).unwrap();
+    notes(
+        &learned,
+        Certainty::Unknown,
+        "objects",
+        "the draft keeps their first values: 1.3.6.1.4.1.99.1.1.0",
+    );
+    assert_eq!(learned.proof.differences.len(), 2, "{:?}", learned.proof.differences);
+}
+
+#[test]
+fn an_object_that_was_written_keeps_what_is_written() {
+    let mut pdu = Pdu8::new();
+    pdu.tape.text("1.3.6.1.2.1.1.5.0", "old");
+    pdu.tape.get("1.3.6.1.2.1.1.5.0");
+    pdu.tape.set_text("1.3.6.1.2.1.1.5.0", "new");
+    pdu.tape.text("1.3.6.1.2.1.1.5.0", "new");
+    pdu.tape.get("1.3.6.1.2.1.1.5.0");
+    for plug in [3, 5] {
+        pdu.switch("off", plug);
+        pdu.switch("on", plug);
+    }
+    learned(&[pdu.tape.cut("name.jsonl")]);
+}
+
+#[test]
+fn a_plug_number_that_is_written_as_a_value_is_no_order_that_can_be_described() {
+    let mut tape = Tape::new(&[]);
+    for plug in [3, 5] {
+        for (action, code) in [("off", 2), ("on", 1)] {
+            let status = format!("{STATUS}.{plug}");
+            let name = plug.to_string();
+            tape.put(&status, 3 - code);
+            tape.begin(action, &name);
+            tape.get(&status);
+            tape.set(&format!("1.3.6.1.4.1.99.1.8.{code}.0"), plug);
+            tape.put(&status, code);
+            tape.get(&status);
+            tape.end(action, &name, 0);
+        }
+    }
+    let error = refused(&[tape.cut("select.jsonl")]);
+    assert!(matches!(error, LearnError::NoPlace { .. }), "{error}");
+    assert!(error.to_string().contains("have the same object"), "{error}");
+}

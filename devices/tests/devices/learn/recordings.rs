@@ -1,0 +1,166 @@
+//! Learning from different forms of recordings: split, unmarked, imported, long, or with SNMPv3 users.
+
+use std::time::Duration;
+
+use fencelab_devices::Power;
+use fencelab_learn::{Certainty, Named, Options, learn};
+use fencelab_transcript::{Event, Side};
+use fencelab_wire::snmp::{Binding, Body, Pdu, PduKind};
+
+use super::tape::{Pdu8, STATUS};
+use super::{device, learned, notes, whole};
+
+#[test]
+fn one_file_an_action_teaches_as_much_as_one_for_all() {
+    let mut pdu = Pdu8::new();
+    let mut files = Vec::new();
+    pdu.list();
+    files.push(pdu.tape.cut("list.jsonl"));
+    for plug in [3, 5] {
+        pdu.status(plug);
+        files.push(pdu.tape.cut(&format!("status-{plug}.jsonl")));
+        for action in ["off", "on"] {
+            pdu.switch(action, plug);
+            files.push(pdu.tape.cut(&format!("{action}-{plug}.jsonl")));
+        }
+    }
+    let apart = learned(&files);
+    assert_eq!(apart.spec.plant.plugs.len(), 8);
+    notes(&apart, Certainty::Certain, "status", "shows 1 for on and 2 for off");
+    notes(
+        &apart,
+        Certainty::Certain,
+        "delay",
+        "switching off takes between 1.002 s and 2.002 s; the draft uses 1500ms",
+    );
+}
+
+#[test]
+fn without_marks_of_what_was_there_before_an_off_and_an_on_are_enough() {
+    // As two files of `record -- fence_…`: no status before, none after.
+    let mut pdu = Pdu8::new();
+    pdu.switch("off", 3);
+    let off = pdu.tape.cut("off.jsonl");
+    pdu.switch("on", 3);
+    let learned = learned(&[off, pdu.tape.cut("on.jsonl")]);
+    assert!(learned.toml.contains("orders = { on = 1, off = 2 }"), "{}", learned.toml);
+    assert!(
+        !learned.notes.iter().any(|note| note.text.contains("was not confirmed")),
+        "{:#?}",
+        learned.notes
+    );
+}
+
+/// The recording with another `open`.
+fn opened(details: serde_json::Value) -> Vec<Named> {
+    let mut whole = whole();
+    let serde_json::Value::Object(details) = details else { panic!("an object") };
+    whole[0].transcript.events[0] = Event::open(Duration::ZERO, 1, details);
+    whole
+}
+
+#[test]
+fn users_are_described_with_their_protocols() {
+    let user = |details| {
+        let learned = learned(&opened(details));
+        let face = learned.spec.faces[0].of::<fencelab_devices::SnmpFace>().unwrap();
+        let user = &face.users[0];
+        let text = |value: Option<String>| value.unwrap_or_default();
+        (
+            user.name.clone(),
+            text(user.auth.map(|it| it.to_string())),
+            text(user.privacy.map(|it| it.to_string())),
+        )
+    };
+    let words =
+        |name: &str, auth: &str, privacy: &str| (name.to_owned(), auth.to_owned(), privacy.to_owned());
+    let v3 = |mut details: serde_json::Value| {
+        details["version"] = "3".into();
+        details["user"] = "ops".into();
+        user(details)
+    };
+    assert_eq!(
+        v3(serde_json::json!({"level": "authPriv", "auth": "MD5", "privacy": "DES"})),
+        words("lab", "MD5", "DES")
+    );
+    assert_eq!(
+        v3(serde_json::json!({"level": "authNoPriv", "auth": "SHA-256"})),
+        words("lab", "SHA-256", "")
+    );
+    assert_eq!(v3(serde_json::json!({"level": "noAuthNoPriv"})), words("lab", "", ""));
+}
+
+#[test]
+fn lines_are_in_order_where_times_are_equal() {
+    // A device without delay in a world without time: everything happens at once.
+    let mut pdu = Pdu8::new();
+    pdu.delay = 0;
+    for plug in [3, 5] {
+        pdu.switch("off", plug);
+        pdu.switch("on", plug);
+    }
+    let mut all = pdu.tape.cut("all.jsonl");
+    all.transcript.events.iter_mut().for_each(|event| event.at = Duration::ZERO);
+    let learned = learned(&[all]);
+    notes(&learned, Certainty::Certain, "status", "shows 1 for on and 2 for off");
+}
+
+#[test]
+fn what_an_imported_walk_tells_is_known_without_its_questions() {
+    let mut pdu = Pdu8::new();
+    let bindings: Vec<Binding> = pdu
+        .tape
+        .objects
+        .iter()
+        .map(|(object, value)| Binding { object: object.clone(), value: value.clone() })
+        .collect();
+    for plug in [3, 5] {
+        pdu.switch("off", plug);
+        pdu.switch("on", plug);
+    }
+    let switched = pdu.tape.cut("switched.jsonl");
+    let mut walk = pdu.tape.cut("walk.jsonl");
+    let at = Duration::ZERO;
+    let told = fencelab_wire::snmp::body::to_json(&Body::Pdu(Pdu::new(PduKind::Response, 0, bindings)), b"");
+    walk.transcript.header.provenance = Some("a walk, imported from pdu.walk".to_owned());
+    walk.transcript.events = vec![
+        Event::open(at, 1, [("unheard".to_owned(), "imported from a walk".into())].into_iter().collect()),
+        Event::say_object(at, 1, Side::Device, "snmp", told),
+    ];
+    let learned = learned(&[walk, switched]);
+    assert_eq!(learned.spec.plant.plugs.len(), 8);
+    assert_eq!(learned.spec.plant.plugs[6].1, Power::Off, "as the walk has it");
+    assert!(!learned.notes.iter().any(|note| note.about == "power"), "{:#?}", learned.notes);
+    assert!(learned.toml.contains("kind = \"imported\""), "{}", learned.toml);
+    // The same without `unheard` is an answer to nothing, and tells nothing.
+    let mut pdu = Pdu8::new();
+    pdu.switch("off", 3);
+    pdu.switch("on", 3);
+    let known = learn(&[pdu.tape.cut("switched.jsonl")], &Options::default()).unwrap();
+    assert_eq!(known.spec.plant.plugs.len(), 1);
+}
+
+/// Each of these took minutes while the work grew with the square of the recording.
+#[test]
+fn long_recordings_are_learnt_in_seconds() {
+    let mut pdu = Pdu8::new();
+    pdu.delay = 0;
+    for plug in 1..=400 {
+        pdu.tape.put(&format!("{STATUS}.{plug}"), 1);
+        pdu.switch("off", plug);
+        pdu.switch("on", plug);
+    }
+    let plugs = learned(&[pdu.tape.cut("plugs.jsonl")]);
+    assert_eq!(device(&plugs).plant().plugs().len(), 400);
+
+    let mut pdu = Pdu8::new();
+    pdu.switch("off", 3);
+    pdu.switch("on", 3);
+    for _ in 0..50_000 {
+        pdu.tape.begin("status", "3");
+    }
+    for _ in 0..50_000 {
+        pdu.tape.end("status", "3", 0);
+    }
+    learned(&[pdu.tape.cut("open.jsonl")]);
+}
