@@ -1,7 +1,7 @@
-//! What the fuzz target of the console face does with its input, shared with the test that replays the corpus.
+//! The body of the fuzz target for consoles. The test that replays the corpus shares it.
 //!
-//! The first byte chooses the device. The rest is a dialogue (see `input.rs` of the codecs' targets): what goes to the device is
-//! typed, and where the device would speak, somebody waits as many seconds as it has bytes.
+//! The first byte chooses the device, and the rest is a dialogue (see `input.rs` of the codecs' targets).
+//! Bytes for the device are typed. Bytes from the device stand for a pause of one second each.
 
 #[path = "../../stack/wire/fuzz/input.rs"]
 #[allow(dead_code, reason = "nothing here needs random bytes")]
@@ -15,7 +15,7 @@ use std::time::Duration;
 use fencelab_devices::{Carrier, Credentials, Device, DeviceSpec, Power};
 use fencelab_wire::tap::Direction;
 
-/// Menus, commands, a pager, a serial line, lines that wrap, and long tables.
+/// Devices with menus, commands, a pager, a serial line, lines that wrap, and long tables.
 pub(crate) const DEVICES: [&str; 5] = [
     include_str!("../../transcripts/corpus/apc/masterswitch-menu/device.toml"),
     include_str!("../../transcripts/corpus/wti/nps/device.toml"),
@@ -29,14 +29,14 @@ static SPECS: LazyLock<Vec<Arc<DeviceSpec>>> = LazyLock::new(|| {
     DEVICES.iter().map(|text| parse(text).unwrap_or_else(|error| panic!("{error}"))).collect()
 });
 
-/// What somebody heard, and how the plugs are then.
+/// The result of a dialogue: the output of the device, and the final state of the plugs.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct End {
     pub(crate) heard: Vec<u8>,
     pub(crate) plugs: Vec<Power>,
 }
 
-/// Types the pieces at one face of the device.
+/// Types the pieces at one endpoint of the device.
 fn played(spec: &Arc<DeviceSpec>, face: usize, dialogue: &[(Direction, Vec<u8>)]) -> End {
     let peer = SocketAddr::from(([127, 0, 0, 1], 40_000));
     let mut device = Device::new(Arc::clone(spec), &Credentials::default(), 1);
@@ -51,7 +51,7 @@ fn played(spec: &Arc<DeviceSpec>, face: usize, dialogue: &[(Direction, Vec<u8>)]
     hear(&mut device, now);
     for (direction, bytes) in dialogue {
         match direction {
-            // No bytes would be the end.
+            // Empty bytes would end the stream.
             Direction::ToDevice if bytes.is_empty() => {}
             Direction::ToDevice => device.handle(now, face, peer, bytes),
             Direction::FromDevice => now += Duration::from_secs(bytes.len() as u64),
@@ -67,7 +67,7 @@ fn played(spec: &Arc<DeviceSpec>, face: usize, dialogue: &[(Direction, Vec<u8>)]
     end
 }
 
-/// Pieces that are typed one behind the other are one.
+/// Joins consecutive pieces of input.
 fn joined(dialogue: &[(Direction, Vec<u8>)]) -> Vec<(Direction, Vec<u8>)> {
     let mut joined: Vec<(Direction, Vec<u8>)> = Vec::new();
     for (direction, bytes) in dialogue {
@@ -79,8 +79,8 @@ fn joined(dialogue: &[(Direction, Vec<u8>)]) -> Vec<(Direction, Vec<u8>)> {
     joined
 }
 
-/// Types the input over each carrier of a device; it must not panic, and how it is cut must not matter. Answers what came of it
-/// over each.
+/// Types the input over each carrier of a device, and returns the result for each. The device must not panic,
+/// and the result must not depend on how the input is split.
 pub(crate) fn typed(input: &[u8]) -> Vec<End> {
     let Some((which, rest)) = input.split_first() else { return Vec::new() };
     let Some(spec) = SPECS.get(usize::from(*which) % SPECS.len()) else { return Vec::new() };
@@ -88,7 +88,7 @@ pub(crate) fn typed(input: &[u8]) -> Vec<End> {
         input::dialogue(rest).into_iter().map(|(direction, bytes)| (direction, bytes.to_vec())).collect();
     let over = |face: usize| {
         let end = played(spec, face, &dialogue);
-        // Telnet answers for itself between the pieces.
+        // Telnet sends its own answers between the pieces.
         if spec.faces.get(face).and_then(|face| face.carrier()) == Some(Carrier::Ssh) {
             assert_eq!(end, played(spec, face, &joined(&dialogue)));
         }
@@ -97,7 +97,7 @@ pub(crate) fn typed(input: &[u8]) -> Vec<End> {
     (0..spec.faces.len()).map(over).collect()
 }
 
-/// The same for the fuzzer, which wants to know nothing.
+/// The entry point for the fuzzer, which needs no result.
 pub(crate) fn take(input: &[u8]) {
     typed(input);
 }

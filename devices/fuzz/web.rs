@@ -1,6 +1,6 @@
-//! What the fuzz target of devices that speak HTTP, RIBCL or SMAPI does with its input, shared with the test that replays the corpus.
+//! The body of the fuzz target for HTTP, RIBCL and SMAPI. The test that replays the corpus shares it.
 //!
-//! The first byte chooses the device. The rest is said to it over one connection.
+//! The first byte chooses the device. The rest is sent to it over one connection.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -24,7 +24,7 @@ static SPECS: LazyLock<Vec<Arc<DeviceSpec>>> = LazyLock::new(|| {
     DEVICES.iter().map(|text| parse(text).unwrap_or_else(|error| panic!("{error}"))).collect()
 });
 
-/// Everything that is answered within an hour.
+/// Sends the input in pieces of this size, and returns all output of the next hour.
 fn heard(spec: &Arc<DeviceSpec>, said: &[u8], piece: usize) -> Vec<u8> {
     let peer = SocketAddr::from(([127, 0, 0, 1], 40_000));
     let start = Duration::ZERO;
@@ -36,7 +36,8 @@ fn heard(spec: &Arc<DeviceSpec>, said: &[u8], piece: usize) -> Vec<u8> {
     device.take_output(Duration::from_secs(3600)).into_iter().flat_map(|output| output.bytes).collect()
 }
 
-/// Says the input; the device must not panic, and how the input is cut must not matter. Answers what it said.
+/// Sends the input, and returns the output. The device must not panic, and the output must not depend on how
+/// the input is split.
 pub(crate) fn asked(input: &[u8]) -> Vec<u8> {
     let Some((which, said)) = input.split_first() else { return Vec::new() };
     let Some(spec) = SPECS.get(usize::from(*which) % SPECS.len()) else { return Vec::new() };
@@ -45,7 +46,7 @@ pub(crate) fn asked(input: &[u8]) -> Vec<u8> {
     whole
 }
 
-/// The same for the fuzzer, which wants to know nothing.
+/// The entry point for the fuzzer, which needs no result.
 pub(crate) fn take(input: &[u8]) {
     asked(input);
 }

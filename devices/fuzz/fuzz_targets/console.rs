@@ -1,4 +1,5 @@
-//! Any bytes typed at consoles: see `console.rs` one folder up, which `cargo test` replays.
+//! Fuzzes consoles with arbitrary input. The body is `console.rs` one folder up, which `cargo test` also
+//! runs.
 #![no_main]
 
 #[path = "../console.rs"]

@@ -1,4 +1,5 @@
-//! Any bytes to devices that speak HTTP: see `web.rs` one folder up, which `cargo test` replays.
+//! Fuzzes devices that speak HTTP with arbitrary input. The body is `web.rs` one folder up, which `cargo
+//! test` also runs.
 #![no_main]
 
 #[path = "../web.rs"]

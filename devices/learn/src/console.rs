@@ -1,4 +1,5 @@
-//! Consoles: prompts and login, what may be typed, which words follow a plug, which line moves it.
+//! Learns a console: its prompts, its login, its commands, the words that show power, and the lines that
+//! switch a plug.
 
 mod answers;
 mod found;
@@ -28,10 +29,11 @@ use fencelab_devices::Power;
 use fencelab_devices::protocol::console::replay::script::Script;
 use fencelab_devices::spec::DeviceSpec;
 
-/// Learns from transcripts that are all of consoles.
+/// Learns a device from console transcripts.
 pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned, LearnError> {
     let read = read::read(transcripts)?;
-    // A prompt tells where one is; if that does not explain what was said, the screen above it may: the proof decides.
+    // First assume that the prompt identifies the mode. If that draft does not reproduce the recordings, also
+    // use the screen above the prompt, as menus need, and keep the draft with fewer differences.
     let plain = draft(&read, false, transcripts, options);
     if plain.as_ref().is_ok_and(|draft| draft.proof.differences.is_empty()) {
         return plain;
@@ -46,11 +48,12 @@ pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned,
     }
 }
 
-/// Types what was recorded at a console that is described already.
+/// Types the recorded lines at a described console, and compares the answers.
 pub(crate) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Proof, LearnError> {
     let mut read = read::read(transcripts)?;
     for visit in &mut read.visits {
-        // The name before the password: the lab's own user is called otherwise.
+        // The step before the password is the user name, and the lab's user has another name than the
+        // recorded one.
         if let Some(name) = visit.login.iter_mut().rev().nth(1) {
             name.typed = Credentials::default().user;
         }
@@ -67,7 +70,7 @@ pub(crate) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Pro
     Ok(proof::prove(spec, &read, &starts))
 }
 
-/// A draft, with its proof.
+/// Writes a draft, and checks it against the recordings.
 fn draft(
     read: &Read,
     screens: bool,
@@ -85,11 +88,12 @@ fn draft(
     Ok(Learned { toml, recorded: None, notes, proof, spec })
 }
 
+/// Analyses the recorded steps, and returns everything that the draft needs.
 fn find(read: &Read, steps: &Steps<'_>) -> Result<Found, LearnError> {
     let mut notes = Vec::new();
     teaches(read, steps)?;
     let story = timing::story(read, steps);
-    // What was true while each step was answered.
+    // The true state of each plug at each line of each recording.
     let truths: Vec<BTreeMap<&String, Truth>> = story
         .iter()
         .map(|recording| {
@@ -126,7 +130,7 @@ fn find(read: &Read, steps: &Steps<'_>) -> Result<Found, LearnError> {
     Ok(Found { plugs, starts, words, turning, login, welcome, tables, modes, off, on, notes })
 }
 
-/// Refuses recordings that cannot teach anything.
+/// Refuses recordings from which nothing can be learnt.
 fn teaches(read: &Read, steps: &Steps<'_>) -> Result<(), LearnError> {
     let acts = || read.acts.iter().flatten().filter(|act| act.wish != Wish::Other);
     let Some(first) = acts().next() else { return Err(LearnError::NoMarks) };
@@ -147,7 +151,7 @@ fn no_status(steps: &Steps<'_>) -> LearnError {
     LearnError::NoStatus { plug: steps.plugs.first().cloned().unwrap_or_default(), why }
 }
 
-/// The login: what was asked, and by whom.
+/// Finds the login prompts and the users who logged in.
 fn login(read: &Read, notes: &mut Vec<Note>) -> Option<Login> {
     let asked: Vec<_> = read.visits.iter().filter(|visit| !visit.login.is_empty()).collect();
     let Some(first) = asked.first() else {
@@ -182,7 +186,7 @@ fn login(read: &Read, notes: &mut Vec<Note>) -> Option<Login> {
     Some(Login { greeting: greeting.to_owned(), user, password, mask, names })
 }
 
-/// The prompts with what was typed at each, in the order of its first appearance.
+/// Returns one mode for each prompt, with its commands in the order of their first appearance.
 fn modes(read: &Read, steps: &Steps<'_>, answers: &Answers<'_>, notes: &mut Vec<Note>) -> Vec<Mode> {
     let mut modes: Vec<Mode> = steps
         .prompts
@@ -201,7 +205,7 @@ fn modes(read: &Read, steps: &Steps<'_>, answers: &Answers<'_>, notes: &mut Vec<
         .collect();
     for answer in &answers.all {
         let typed = answer.first;
-        // The usual thing: an empty line gets the prompt again.
+        // An empty line that only repeats the prompt is the default, and needs no command.
         if typed.pattern.is_empty()
             && answer.is_empty()
             && typed.next == Some(typed.at)

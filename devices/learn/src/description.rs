@@ -1,4 +1,4 @@
-//! The part of a `device.toml` that is the same for all protocols, and how its texts are written.
+//! Writes the part of a `device.toml` that is the same for all protocols.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -8,7 +8,7 @@ pub(crate) use fencelab_devices::spec::toml_text::{list, quoted};
 use crate::device::{Named, Options, evidence_name};
 use crate::escape::escape_controls;
 
-/// The comment at the top, up to the title of the table `[device]`.
+/// Returns the start of the file, up to the heading of the table `[device]`.
 pub(crate) fn head(transcripts: &[Named]) -> String {
     let names: Vec<&str> = transcripts.iter().map(|named| evidence_name(&named.name)).collect();
     format!(
@@ -19,8 +19,8 @@ pub(crate) fn head(transcripts: &[Named]) -> String {
     )
 }
 
-/// The table `[device]`, from the headers of the transcripts. `files`: the transcripts are named as evidence. `usual`: the agent for
-/// such a device, where no agent was recorded.
+/// Writes the table `[device]` from the headers of the transcripts. With `files`, it names the transcripts as
+/// evidence. `usual` is the agent to list if none was recorded.
 pub(crate) fn device(
     text: &mut String,
     transcripts: &[Named],
@@ -29,7 +29,7 @@ pub(crate) fn device(
     usual: Option<&str>,
 ) {
     let headers = || transcripts.iter().map(|named| &named.transcript.header);
-    // A walk that was imported does not know of which device it is.
+    // An imported walk does not know its device.
     let known = headers().find(|header| header.device.vendor != "unknown").or(headers().next());
     let first = known.map(|header| header.device.clone()).unwrap_or_default();
     let or = |own: &Option<String>, recorded: &str| own.clone().unwrap_or_else(|| recorded.to_owned());
@@ -51,7 +51,7 @@ pub(crate) fn device(
     }
     let provenances = || headers().filter_map(|header| header.provenance.as_deref());
     let kind = if provenances().any(|text| text.contains("imported")) { "imported" } else { "recorded" };
-    // Recordings of one day and origin are one source.
+    // Recordings of the same day and origin count as one source.
     let mut sources: Vec<(String, Vec<&str>)> = Vec::new();
     for named in transcripts {
         let header = &named.transcript.header;

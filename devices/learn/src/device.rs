@@ -1,4 +1,4 @@
-//! What is learnt from, and what comes of it.
+//! The inputs and the result of learning.
 
 use std::io;
 use std::path::Path;
@@ -19,27 +19,28 @@ pub struct Named {
     pub transcript: Transcript,
 }
 
-/// What the recordings do not say. The default takes everything from the header of the first transcript.
+/// Facts that the user adds to the recordings. By default they are taken from the header of the first
+/// transcript.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// The vendor as people say it.
+    /// The usual name of the vendor.
     pub vendor: Option<String>,
-    /// The model as people say it.
+    /// The usual name of the model.
     pub model: Option<String>,
     /// The firmware.
     pub firmware: Option<String>,
 }
 
-/// A device that was learnt.
+/// A learnt device: its draft, the notes about it, and the result of checking it.
 #[derive(Clone, Debug)]
 pub struct Learned {
     /// The text of `device.toml`.
     pub toml: String,
-    /// The name and the text of a file with what was recorded, which the description names.
+    /// The name and the text of a file of recorded data that the description refers to.
     pub recorded: Option<(&'static str, String)>,
-    /// What was found and what was not, the certain first.
+    /// What was and was not found, with the certain notes first.
     pub notes: Vec<Note>,
-    /// How the learnt device answers what was recorded.
+    /// The comparison of the device's answers with the recordings.
     pub proof: Proof,
     /// The learnt device.
     pub spec: Arc<DeviceSpec>,
@@ -48,21 +49,22 @@ pub struct Learned {
 /// The name of the file with the recorded objects.
 pub const RECORDED: &str = "recorded.snmprec";
 
-/// Every recorded request, put to the learnt device in virtual time.
+/// The result of sending every recorded request to a device in virtual time, and comparing the answers.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Proof {
-    /// Requests that were put again.
+    /// The number of requests that were sent.
     pub asked: usize,
-    /// How many were answered as recorded.
+    /// The number of requests that were answered as recorded.
     pub agreed: usize,
-    /// The others.
+    /// The requests that were answered differently.
     pub differences: Vec<Difference>,
-    /// What was not compared, and why, in words.
+    /// Sentences that say what was not compared, and why.
     pub excluded: Vec<String>,
 }
 
 impl Proof {
-    /// Whether every recorded order is taken and every recorded power is shown. Other differences are remarks.
+    /// Returns whether every recorded order is accepted and every recorded power is shown. Other differences
+    /// are only remarks.
     #[must_use]
     pub fn serves(&self) -> bool {
         !self.differences.iter().any(|difference| difference.power)
@@ -82,7 +84,8 @@ impl Learned {
         self.replace(folder, transcripts)
     }
 
-    /// The same, in place of a device that the folder may hold. Files that the new device does not have stay.
+    /// Like [`write`](Self::write), but replaces a device that the folder already holds. Files that the new
+    /// device does not have are kept.
     ///
     /// # Errors
     /// The folder cannot be written. It is then unchanged.
@@ -100,13 +103,13 @@ impl Learned {
 
 const DESCRIPTION: &str = "device.toml";
 
-/// Whether a folder holds a device.
+/// Returns whether a folder holds a device.
 #[must_use]
 pub fn holds_device(folder: &Path) -> bool {
     folder.join(DESCRIPTION).exists()
 }
 
-/// The name of a transcript in the device's folder.
+/// Returns the name of a transcript in the device's folder.
 pub(crate) fn evidence_name(name: &str) -> &str {
     name.rsplit(['/', '\\']).next().unwrap_or(name)
 }

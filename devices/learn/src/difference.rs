@@ -1,4 +1,4 @@
-//! Where a device does not answer as recorded.
+//! Describes the answers of a device that differ from the recording.
 
 use std::fmt;
 
@@ -7,23 +7,23 @@ use similar::{ChangeTag, TextDiff};
 use crate::escape::escape_controls;
 use crate::story::Place;
 
-/// A request that the device answers in another way than recorded. Shown as a sentence; of longer texts only the lines that
-/// differ are shown, as in a unified diff.
+/// A request that the device answers differently from the recording. It is shown as a sentence, or for longer
+/// texts as the differing lines of a diff.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub struct Difference {
     /// The request's line.
     pub place: Place,
     /// What was asked.
     pub request: String,
-    /// What was answered then.
+    /// The recorded answer.
     pub recorded: String,
-    /// What the device answers.
+    /// The answer of the emulated device.
     pub learnt: String,
-    /// It is about an order or about the power of a plug, so that an agent would be misled.
+    /// Whether it is about an order or about the power of a plug, so that an agent would be misled.
     pub power: bool,
 }
 
-/// More lines explain nothing.
+/// The maximum number of differing lines that are shown.
 const LINES_MAX: usize = 12;
 
 impl fmt::Display for Difference {
@@ -49,7 +49,7 @@ impl fmt::Display for Difference {
     }
 }
 
-/// The lines that differ, with `-` or `+`.
+/// Returns the lines that differ, each with `-` or `+`.
 pub(crate) fn changes(recorded: &str, learnt: &str) -> Vec<(char, String)> {
     let diff = TextDiff::from_lines(recorded, learnt);
     let changes = diff.iter_all_changes().filter_map(|change| {
@@ -63,7 +63,7 @@ pub(crate) fn changes(recorded: &str, learnt: &str) -> Vec<(char, String)> {
     changes.collect()
 }
 
-/// What a device said stays text: a terminal shall not obey it.
+/// Escapes a device's text, so that a terminal does not act on it.
 fn shown(text: &str) -> String {
     if text.is_empty() {
         return "nothing".to_owned();

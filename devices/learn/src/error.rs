@@ -1,9 +1,9 @@
-//! Why nothing could be learnt, and which recording is missing.
+//! The errors of learning, each of which says what to record instead.
 
 use crate::story::Place;
 use fencelab_devices::spec::PLUG_LIMIT;
 
-/// Nothing was learnt. Says what is missing and how to record it.
+/// The reason why nothing was learnt. Its message says what is missing and how to record it.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum LearnError {
     /// No transcript was given.
@@ -19,7 +19,7 @@ pub enum LearnError {
         /// Its protocol.
         protocol: String,
     },
-    /// Transcripts of SNMP and of a console.
+    /// The transcripts are of different protocols.
     #[error(
         "{file} is a recording of {protocol}, and the first file is not; learn from one protocol at a time"
     )]
@@ -38,12 +38,12 @@ pub enum LearnError {
         /// The first transcript's name.
         file: String,
     },
-    /// A Redfish service without a machine.
+    /// The Redfish service has no system that accepts a reset.
     #[error(
         "no system that takes a reset was read; record `fence_redfish`, or another client that reads the systems"
     )]
     NoSystem,
-    /// A message does not have the shape of one.
+    /// A message is malformed.
     #[error("{file}: {what}; `fencelab lint` says what a transcript may hold")]
     Damaged {
         /// The transcript's name.
@@ -59,10 +59,10 @@ pub enum LearnError {
         /// The protocol.
         protocol: String,
     },
-    /// Two transcripts would become one file.
+    /// Two transcripts have the same file name.
     #[error("two recordings are called `{0}`; rename one, because both go into the device's folder")]
     SameName(String),
-    /// A line is no message of its protocol.
+    /// A line is not a message of its protocol.
     #[error("{place}: {what}; `fencelab lint` says what a transcript may hold")]
     Unreadable {
         /// The line.
@@ -90,12 +90,12 @@ pub enum LearnError {
          and after each"
     )]
     NoStatus {
-        /// The plug with the most to tell.
+        /// The plug about which most was recorded.
         plug: String,
-        /// What was looked at.
+        /// What was examined.
         why: String,
     },
-    /// Nothing was written.
+    /// An action succeeded without sending an order.
     #[error(
         "{place}: the agent reported success for plug {plug} without sending an order, perhaps because there was nothing to \
          do; record an off of a plug that is on, and an on of one that is off"
@@ -106,7 +106,7 @@ pub enum LearnError {
         /// The action.
         place: Place,
     },
-    /// One request for both.
+    /// The same request switches off and on.
     #[error(
         "{off} and {on}: the same request ({request}) switches off and on; a device that only toggles cannot be described"
     )]
@@ -118,7 +118,7 @@ pub enum LearnError {
         /// Where it switched on.
         on: Place,
     },
-    /// The plug's place in the objects is not to be seen.
+    /// The recordings do not show how an object's identifier depends on the plug.
     #[error(
         "{place}: how {object} depends on plug {plug} is not known ({why}); record the status of a second plug"
     )]
@@ -141,13 +141,13 @@ pub enum LearnError {
         /// How many there are.
         count: usize,
     },
-    /// What was written does not read back: a mistake of ours.
+    /// The draft does not load, which is a bug in the learner.
     #[error("the description that was learnt does not parse: {0}")]
     Broken(fencelab_devices::Error),
 }
 
 impl LearnError {
-    /// Refuses more plugs than a device can have, before the work that they would make.
+    /// Refuses more plugs than a device can have, before any work is spent on them.
     pub(crate) fn limit(count: usize) -> Result<(), Self> {
         if count > PLUG_LIMIT { Err(Self::TooManyPlugs { count }) } else { Ok(()) }
     }

@@ -1,4 +1,5 @@
-//! Which fields follow a plug's power, which requests move it, and how long that takes. Knows no protocol.
+//! Finds, for any protocol, the fields that follow a plug's power, the requests that switch it, and how long
+//! that takes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,10 +8,10 @@ use crate::story::{Exchange, Place, Story, Wish};
 use crate::truth::{Truth, Witness};
 use fencelab_devices::Power;
 
-/// What a field showed while the power was known. The place is the first line that says so.
+/// The values that a field showed while a plug's power was known, each with the first line that shows it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Shown {
-    /// While it was on, as told by marks.
+    /// While it was on, according to the marks.
     pub(crate) on: BTreeMap<String, Place>,
     /// While it was off.
     pub(crate) off: BTreeMap<String, Place>,
@@ -18,27 +19,28 @@ pub(crate) struct Shown {
     pub(crate) maybe_on: BTreeMap<String, Place>,
     /// While it is only presumed to have been off.
     pub(crate) maybe_off: BTreeMap<String, Place>,
-    /// Asked for by name in a status, on, off or reboot of this plug: what an agent believes.
+    /// Whether a status, on, off or reboot of this plug asked for the field by name, which means that an
+    /// agent relies on it.
     pub(crate) asked: bool,
 }
 
-/// How a field follows a plug.
+/// The values of a field that follows a plug's power, for on and for off.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct Follows {
     pub(crate) on: BTreeMap<String, Place>,
     pub(crate) off: BTreeMap<String, Place>,
-    /// Both powers were told; otherwise one was presumed.
+    /// Whether both powers were known from marks. Otherwise one was presumed.
     pub(crate) told: bool,
 }
 
 impl Shown {
-    /// Whether it was seen both while the plug was on and while it was off.
+    /// Returns whether the field was seen both while the plug was on and while it was off.
     fn is_of_both(&self) -> bool {
         let [on, off] = [[&self.on, &self.maybe_on], [&self.off, &self.maybe_off]];
         on.iter().any(|values| !values.is_empty()) && off.iter().any(|values| !values.is_empty())
     }
 
-    /// Whether the field shows other values while on than while off.
+    /// Returns the values for on and off, if the field shows different ones for the two.
     pub(crate) fn follows(&self) -> Option<Follows> {
         let apart = |on: &BTreeMap<String, Place>, off: &BTreeMap<String, Place>| {
             !on.is_empty() && !off.is_empty() && on.keys().all(|value| !off.contains_key(value))
@@ -56,11 +58,11 @@ impl Shown {
     }
 }
 
-/// Every look at every field, in the order of the recordings.
+/// An index of every reading of every field, in the order of the recordings.
 pub(crate) struct Looks<'a, K> {
     story: &'a Story<K>,
     witnesses: Vec<Witness<'a, K>>,
-    /// In which recording a field was seen, where, and its value there.
+    /// For each reading of a field: the index of the recording, the line, and the value.
     fields: BTreeMap<&'a K, Vec<(usize, &'a Place, &'a String)>>,
 }
 
@@ -77,14 +79,15 @@ impl<'a, K: Clone + Ord> Looks<'a, K> {
         Self { story, witnesses: story.iter().map(Witness::new).collect(), fields }
     }
 
-    /// The fields that a plug's actions asked for, and those that were seen both while it was on and while it was off: no other
-    /// one can follow it, and a table of all plugs and all fields would be large.
+    /// Returns the fields that a plug's actions asked for, and those that were seen both while it was on and
+    /// while it was off. No other field can follow the plug, and a table of all plugs and all fields would be
+    /// large.
     pub(crate) fn shown(&self, plug: &str) -> BTreeMap<K, Shown> {
         let truths = self.truths(plug);
         let named =
             self.witnesses.iter().flat_map(|witness| witness.exchanges_on(plug)).filter(|it| it.named);
         let asked: BTreeSet<&K> = named.flat_map(seen_in).map(|(field, _)| field).collect();
-        // A plug is mostly in one power, and the other one is quickly looked through.
+        // A plug spends most of the time in one state, so the readings in the other one are few.
         let [on, off] = [Power::On, Power::Off].map(|power| self.during(&truths, power));
         let length = |during: &[&[Exchange<K>]]| during.iter().map(|some| some.len()).sum::<usize>();
         let shorter = if length(&on) < length(&off) { on } else { off };
@@ -109,7 +112,7 @@ impl<'a, K: Clone + Ord> Looks<'a, K> {
         shown.filter(|(_, shown)| shown.asked || shown.is_of_both()).collect()
     }
 
-    /// How many fields were seen while a plug was known to be on, and to be off.
+    /// Returns the number of fields that were seen while a plug was known to be on, and to be off.
     pub(crate) fn seen(&self, plug: &str) -> [usize; 2] {
         let truths = self.truths(plug);
         [Power::On, Power::Off].map(|power| {
@@ -124,7 +127,7 @@ impl<'a, K: Clone + Ord> Looks<'a, K> {
         self.witnesses.iter().map(|witness| witness.truth(plug)).collect()
     }
 
-    /// What was said while a plug had this power. Exchanges are in the order of their lines.
+    /// Returns the exchanges during which a plug had this power. Exchanges are sorted by line.
     fn during(&self, truths: &[Truth], power: Power) -> Vec<&'a [Exchange<K>]> {
         let mut during = Vec::new();
         for (recording, truth) in self.story.iter().zip(truths) {
@@ -137,12 +140,13 @@ impl<'a, K: Clone + Ord> Looks<'a, K> {
     }
 }
 
-/// The fields that an exchange shows. What a write's answer repeats is what was written, not what is.
+/// Returns the fields that an exchange reads. The answer to a write does not count, because it only repeats
+/// the written value.
 fn seen_in<K>(exchange: &Exchange<K>) -> impl Iterator<Item = &(K, String)> {
     exchange.told.iter().filter(|_| exchange.wrote.is_empty())
 }
 
-/// An order that was accepted in an action that came to its end.
+/// An order that the device accepted during a successful action.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct Order<K> {
     pub(crate) plug: String,
@@ -150,11 +154,11 @@ pub(crate) struct Order<K> {
     pub(crate) field: K,
     pub(crate) value: String,
     pub(crate) place: Place,
-    /// The action sent no other field but this one.
+    /// Whether the action wrote no other field.
     pub(crate) alone: bool,
 }
 
-/// What an order does.
+/// The effect of a recorded order.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) enum Does {
     On,
@@ -171,7 +175,7 @@ impl Does {
         }
     }
 
-    /// As the end of a sentence.
+    /// Returns the effect as the end of a sentence.
     pub(crate) fn words(self) -> &'static str {
         match self {
             Self::On => "switches a plug on",
@@ -188,7 +192,7 @@ impl Does {
     }
 }
 
-/// The orders of all actions that succeeded.
+/// Returns the orders of all actions that succeeded.
 pub(crate) fn orders<K: Clone + Ord>(story: &Story<K>) -> Vec<Order<K>> {
     let mut orders = Vec::new();
     for recording in story {
@@ -211,7 +215,8 @@ pub(crate) fn orders<K: Clone + Ord>(story: &Story<K>) -> Vec<Order<K>> {
             for (field, value, place) in &sent {
                 let does = match act.wish {
                     Wish::Power(power) => Does::of(power),
-                    // Two orders of one field are off and on; one is the device's own cycle.
+                    // In a reboot, two orders to one field are off and on. A single one is the device's own
+                    // cycle.
                     Wish::Cycle if fields.len() == 1 && values.len() == 1 => Does::Cycle,
                     Wish::Cycle if fields.len() == 1 && values.len() == 2 => {
                         if values.first() == Some(value) { Does::Off } else { Does::On }
@@ -232,19 +237,21 @@ pub(crate) fn orders<K: Clone + Ord>(story: &Story<K>) -> Vec<Order<K>> {
     orders
 }
 
-/// From an order to its truth: later than every look that showed the old power, not later than any that showed the new.
+/// The bounds on the delay from an order to the change of power. The change comes after every reading of the
+/// old power, and no later than any reading of the new one.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub(crate) struct Delay {
-    /// The latest look that did not show the new power yet, since the order.
+    /// The latest reading, measured from the order, that did not show the new power yet.
     pub(crate) after: Option<(Duration, Place)>,
-    /// The earliest look at the new power.
+    /// The earliest reading of the new power.
     pub(crate) within: Option<(Duration, Place)>,
 }
 
-/// What was shown on the way that is neither of the two.
+/// The values that were shown during a change and mean neither on nor off.
 pub(crate) type OnTheWay = Vec<(String, Place)>;
 
-/// The delay of all orders to `power`. `status` names the field that shows a plug's power, `reads` what a value means.
+/// Returns the delay of all orders to `power`. `status` names the field that shows a plug's power, and
+/// `reads` returns the meaning of a value.
 pub(crate) fn delay<K: Clone + Ord>(
     story: &Story<K>,
     power: Power,
@@ -262,11 +269,11 @@ pub(crate) fn delay<K: Clone + Ord>(
                 exchange.wrote.iter().any(|(field, value)| is_order(plug, field, value))
             });
             let Some((order, Exchange { at: sent, .. })) = order else { continue };
-            // Until the next write the plug is on its way to this power, or there.
+            // Until the next write, the plug is switching to this power or has reached it.
             let later = recording.exchanges.iter().skip(order + 1).take_while(|other| other.wrote.is_empty());
             let mut arrived = false;
             for look in later {
-                // What happens after it has arrived is another story.
+                // Readings after the plug has reached it say nothing about the delay.
                 if arrived {
                     break;
                 }
@@ -296,7 +303,8 @@ pub(crate) fn delay<K: Clone + Ord>(
 }
 
 impl Delay {
-    /// A short decimal between the bounds; `None` if the bounds contradict each other. Without a look at the old power, zero.
+    /// Returns a round value between the bounds, or `None` if they contradict each other. It is zero if the
+    /// old power was never read.
     pub(crate) fn chosen(&self) -> Option<Duration> {
         let Some((low, _)) = &self.after else { return Some(Duration::ZERO) };
         let Some((high, _)) = &self.within else { return Some(*low + Duration::from_millis(1)) };
@@ -307,7 +315,8 @@ impl Delay {
         for step in [1_000_000, 500_000, 100_000, 50_000, 10_000, 1_000_u64] {
             let micros = u64::try_from(middle.as_micros()).unwrap_or(u64::MAX);
             let near = Duration::from_micros(micros.saturating_add(step / 2) / step * step);
-            // Not at a bound: what was recorded at 0.999 s will come at 1.001 s another time.
+            // Stay away from the bounds: a reading that was recorded at 0.999 s may come at 1.001 s next
+            // time.
             if near.abs_diff(middle) <= (*high - *low) / 4 {
                 return Some(near);
             }
@@ -316,7 +325,7 @@ impl Delay {
     }
 }
 
-/// A time as a person reads it: seconds, to the millisecond.
+/// Formats a time in seconds, to the millisecond.
 pub(crate) fn words(time: Duration) -> String {
     let text = format!("{:.3}", time.as_secs_f64());
     format!("{} s", text.trim_end_matches('0').trim_end_matches('.'))

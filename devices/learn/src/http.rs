@@ -24,7 +24,7 @@ use fencelab_devices::Power;
 use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{Credentials, Device};
 
-/// A recording with its marked actions.
+/// An HTTP recording with its marked actions.
 struct Marked {
     recording: Recording,
     acts: Vec<Act>,
@@ -68,7 +68,7 @@ pub(super) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned,
     Ok(Learned { toml: written(true), recorded: None, notes, proof: check(&spec, transcripts)?, spec })
 }
 
-/// Puts each recorded request to a device, and compares the answers.
+/// Sends each recorded request to a device, and compares the answers.
 pub(super) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Proof, LearnError> {
     let unspoken = || LearnError::Unspoken { device: spec.id.clone(), protocol: "HTTP".to_owned() };
     let (index, face) = spec.endpoint::<HttpFace>().ok_or_else(unspoken)?;
@@ -80,7 +80,7 @@ pub(super) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Pro
     for marked in transcripts.iter().map(Marked::of) {
         left_out += marked.recording.missing;
         let mut device = Device::new(Arc::clone(spec), &Credentials::default(), 1);
-        // The first action on each plug shows how it began.
+        // The first action on each plug shows its initial power.
         for (act, heard) in marked.actions().collect::<Vec<_>>().into_iter().rev() {
             let power = match (act.wish, act.exit) {
                 (Wish::Power(wanted), _) if plugs::change(heard).is_some() => wanted.opposite(),
@@ -90,7 +90,8 @@ pub(super) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Pro
             };
             device.plant_mut().set(Duration::ZERO, plug_of(act), power);
         }
-        // A device takes another time for each order, so the states that an agent sees while it waits may differ.
+        // Each order takes a different time on a device, so the states that an agent sees while it waits may
+        // differ.
         let waits = marked
             .actions()
             .filter_map(|(_, heard)| plugs::change(heard).map(|(first, last)| &heard[first + 1..last]));

@@ -1,4 +1,5 @@
-//! IPMI: who the BMC is, how it takes sessions, and where its power commands differ from the specification.
+//! Learns a BMC: its identity, how it opens sessions, and where its power commands differ from the
+//! specification.
 //!
 //! The specification says which command switches and which bit reports, so marks are not needed here.
 
@@ -23,7 +24,7 @@ use fencelab_devices::IpmiFace;
 use fencelab_devices::protocol::ipmi::recorded::Recorded;
 use fencelab_devices::spec::DeviceSpec;
 
-/// Learns from transcripts that are all of IPMI.
+/// Learns a device from IPMI transcripts.
 pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned, LearnError> {
     let recordings = read::read(transcripts)?;
     let mut notes = Vec::new();
@@ -42,7 +43,7 @@ pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned,
     Ok(Learned { toml, recorded: None, notes, proof, spec })
 }
 
-/// Puts what was recorded to a device that is described already.
+/// Sends the recorded commands to a described device, and compares the answers.
 pub(crate) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Proof, LearnError> {
     if spec.endpoint::<IpmiFace>().is_none() {
         return Err(LearnError::Unspoken { device: spec.id.clone(), protocol: "ipmi".to_owned() });
@@ -52,7 +53,7 @@ pub(crate) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Pro
     Ok(proof::prove(spec, &recordings, &history))
 }
 
-/// What was learnt about power, and what is missing.
+/// Adds notes on what was learnt about power, and on what is missing.
 fn describe(history: &History, delays: &Delays, notes: &mut Vec<Note>) {
     let statuses = history.statuses.iter().filter(|status| status.answer.is_ok()).map(|status| &status.place);
     if history.statuses.is_empty() {
@@ -88,7 +89,7 @@ fn describe(history: &History, delays: &Delays, notes: &mut Vec<Note>) {
     }
 }
 
-/// The learnt device itself: its recorded answers are in no file yet.
+/// Loads the draft as a device. The recorded answers are added directly, because they are not in a file yet.
 fn spec(toml: &str, transcripts: &[Named]) -> Result<Arc<DeviceSpec>, LearnError> {
     let parsed =
         DeviceSpec::parse(Path::new("device.toml"), toml, Path::new(".")).map_err(LearnError::Broken)?;

@@ -1,11 +1,12 @@
-//! Learning a device from recordings: what commands it, what reports, how plugs are counted, how long it takes.
+//! Learns an emulated device from recordings: which requests switch a plug, which report its power, how plugs
+//! are numbered, and how long switching takes.
 //!
-//! [`learn`] is pure: transcripts in, the text of a `device.toml` and the table of recorded objects out, with notes on how
-//! sure each finding is and what could not be told, and a proof: every recorded request is put to the learnt device again.
-//! Why it decides as it does stands in `docs/learning.md`.
+//! [`learn`] is a pure function. It takes transcripts, and returns the text of a `device.toml` and the table
+//! of recorded objects. Notes say how certain each result is and what is unknown. Every recorded request is
+//! also sent to the learnt device, and the answers are compared. `docs/learning.md` explains its decisions.
 //!
-//! The core (`story`, `truth`, `follow`) knows exchanges of fields and marked actions, but no protocol. A protocol
-//! brings its transcripts as such a story, and writes what was found as its face (`snmp`, `console`).
+//! The core (`story`, `truth`, `follow`) knows exchanges of fields and marked actions, but no protocol. Each
+//! protocol's module converts its transcripts into that common model, and writes the results as its endpoint.
 
 mod console;
 mod description;
@@ -37,10 +38,10 @@ pub use story::Place;
 
 use device::evidence_name;
 
-/// Learns a device from transcripts of it, which are taken in the order in which they were recorded.
+/// Learns a device from its transcripts, which must be in the order in which they were recorded.
 ///
 /// # Errors
-/// Nothing can be learnt; says which recording is missing.
+/// Nothing can be learnt. The error says which recording is missing.
 pub fn learn(transcripts: &[Named], options: &Options) -> Result<Learned, LearnError> {
     if transcripts.is_empty() {
         return Err(LearnError::Nothing);
@@ -54,7 +55,7 @@ pub fn learn(transcripts: &[Named], options: &Options) -> Result<Learned, LearnE
     (learner(transcripts)?.learn)(transcripts, options)
 }
 
-/// Puts everything that was recorded to a device that is described already, and compares its answers. Needs no marks.
+/// Sends every recorded request to a described device, and compares its answers. It needs no marks.
 ///
 /// # Errors
 /// The transcripts cannot be read, or the device does not speak their protocol.
@@ -62,7 +63,7 @@ pub fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Proof, Lea
     (learner(transcripts)?.check)(spec, transcripts)
 }
 
-/// What learns the devices of one protocol.
+/// The functions that learn and check the devices of one protocol.
 struct Learner {
     /// The names of the protocol in the headers of transcripts.
     names: &'static [&'static str],

@@ -1,17 +1,17 @@
-//! How sure the learner is of what it says.
+//! The notes in which the learner says what it found and how certain that is.
 
 use std::fmt;
 
 use crate::story::Place;
 
-/// How sure.
+/// The confidence of the learner in a note.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub enum Certainty {
-    /// The recordings say so, and nothing in them speaks against it.
+    /// The recordings show it, and nothing in them contradicts it.
     Certain,
-    /// They suggest it; what was taken stands in the description with a comment.
+    /// The recordings suggest it. The draft has it with a comment.
     Likely,
-    /// They do not tell; it is not in the description.
+    /// The recordings do not show it, and the draft leaves it out.
     Unknown,
 }
 
@@ -25,20 +25,21 @@ impl fmt::Display for Certainty {
     }
 }
 
-/// One thing that was learnt, or could not be. Shown as `likely: TEXT (FILE:LINE, …)`.
+/// A statement about something that was learnt, or could not be. It is shown as `likely: TEXT (FILE:LINE,
+/// …)`.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Note {
-    /// How sure.
+    /// How certain it is.
     pub certainty: Certainty,
     /// What it is about: `status`, `orders`, `plugs`, `delay` …
     pub about: &'static str,
     /// What was found, and why it is believed.
     pub text: String,
-    /// Lines that say so; the first few.
+    /// The first few lines that show it.
     pub evidence: Vec<Place>,
 }
 
-/// More lines convince nobody.
+/// The maximum number of lines that a note cites.
 const EVIDENCE_MAX: usize = 4;
 
 impl Note {

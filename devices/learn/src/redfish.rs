@@ -1,6 +1,6 @@
-//! Redfish: the resources that were read, and how long a system takes to obey.
+//! Learns a Redfish service: the resources that were read, and how long a system takes to switch.
 //!
-//! The specification says what orders and what reports, so marks are not needed here.
+//! The specification says which requests switch and which report, so marks are not needed here.
 
 mod heard;
 mod proof;
@@ -25,14 +25,15 @@ use fencelab_devices::duration;
 use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{Command, Power};
 
-/// Orders whose duration can be seen: the key of the description, the order, what it brings, and what it is called.
+/// The orders whose delay can be measured: the key in the description, the order, the resulting power, and
+/// its name in notes.
 const TIMED: [(&str, Command, Power, &str); 3] = [
     ("off", Command::Off, Power::Off, "switching off"),
     ("on", Command::On, Power::On, "switching on"),
     ("soft-off", Command::SoftOff, Power::Off, "a soft shutdown"),
 ];
 
-/// Learns from transcripts that are all of Redfish.
+/// Learns a device from Redfish transcripts.
 pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned, LearnError> {
     let recordings: Vec<Recording> = transcripts.iter().map(Recording::of).collect();
     let Some(resources) = RedfishResources::new(resources(&recordings)) else {
@@ -74,7 +75,7 @@ pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned,
     Ok(Learned { toml: written(true), recorded, notes, proof, spec })
 }
 
-/// Puts what was recorded to a device that is described already.
+/// Sends the recorded requests to a described device, and compares the answers.
 pub(crate) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Proof, LearnError> {
     if spec.endpoint::<RedfishFace>().is_none() {
         return Err(LearnError::Unspoken { device: spec.id.clone(), protocol: "redfish".to_owned() });
@@ -83,7 +84,7 @@ pub(crate) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Pro
     Ok(proof::prove(spec, &recordings))
 }
 
-/// Each resource as it was first read.
+/// Returns each resource as it was first read.
 fn resources(recordings: &[Recording]) -> BTreeMap<String, Value> {
     let mut resources = BTreeMap::new();
     for heard in recordings.iter().flat_map(|recording| &recording.heard) {
@@ -94,7 +95,7 @@ fn resources(recordings: &[Recording]) -> BTreeMap<String, Value> {
     resources
 }
 
-/// A machine says what it is, where the recordings do not.
+/// Takes the vendor and the model from the system's resource if the recordings do not name them.
 fn named(options: &Options, transcripts: &[Named], resources: &RedfishResources) -> Options {
     let known = transcripts.iter().any(|named| named.transcript.header.device.vendor != "unknown");
     let told = |given: &Option<String>, property: &str| {
@@ -107,7 +108,7 @@ fn named(options: &Options, transcripts: &[Named], resources: &RedfishResources)
     }
 }
 
-/// From an order to the power that it brings; `None`: it was never given.
+/// Returns the delay from an order to the resulting power, or `None` if the order was never given.
 fn delay(recordings: &[Recording], command: Command, power: Power) -> Option<Delay> {
     let mut delay = None;
     for recording in recordings {
@@ -136,7 +137,7 @@ fn delay(recordings: &[Recording], command: Command, power: Power) -> Option<Del
     delay
 }
 
-/// The learnt device itself: its resources are in no file yet.
+/// Loads the draft as a device. The resources are added directly, because they are not in a file yet.
 fn spec(toml: &str, resources: &RedfishResources) -> Result<Arc<DeviceSpec>, LearnError> {
     let line = format!("resources = {}\n", description::quoted(RedfishResources::FILE));
     let toml = toml.replace(&line, "");

@@ -1,4 +1,5 @@
-//! SNMP: which objects command, which report, and where a plug stands in them.
+//! Learns an SNMP device: which objects take orders, which report power, and how their identifiers depend on
+//! the plug.
 
 mod columns;
 mod control;
@@ -31,7 +32,7 @@ use crate::story::{Act, Wish};
 use fencelab_devices::Power;
 use fencelab_devices::spec::DeviceSpec;
 
-/// Learns from transcripts that are all of SNMP.
+/// Learns a device from SNMP transcripts.
 pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned, LearnError> {
     let read = read::read(transcripts)?;
     let mut found = find(&read)?;
@@ -43,12 +44,12 @@ pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned,
     Ok(Learned { toml: written.toml, recorded: Some((RECORDED, written.recorded)), notes, proof, spec })
 }
 
-/// Puts what was recorded to a device that is described already.
+/// Sends the recorded requests to a described device, and compares the answers.
 pub(crate) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Proof, LearnError> {
     proof::prove(spec, &read::read(transcripts)?, transcripts)
 }
 
-/// What was shown of each plug: its name in the recordings → field → values.
+/// The values that each field showed for each plug, by the plug's name in the recordings.
 pub(crate) type ShownByPlug = BTreeMap<String, BTreeMap<Field, Shown>>;
 
 fn find(read: &Read) -> Result<Found, LearnError> {
@@ -74,7 +75,7 @@ fn find(read: &Read) -> Result<Found, LearnError> {
     let mut all = Vec::new();
     for mirror in mirror::mirrors(read, &naming, &shown, &status, &control, &plugs, &mut notes) {
         let own = objects(&mirror.spot, &plugs);
-        // One object cannot be of two plugs.
+        // One object cannot belong to two plugs.
         if taken.is_disjoint(&own) && (mirror.spot == control.spot || orders.is_disjoint(&own)) {
             taken.extend(own);
             all.push(mirror);
@@ -88,12 +89,12 @@ fn find(read: &Read) -> Result<Found, LearnError> {
     Ok(Found { name, plugs, status: all, control, off, on, neither, notes })
 }
 
-/// The objects of all plugs.
+/// Returns the objects of all plugs.
 fn objects(spot: &Spot, plugs: &[Plug]) -> BTreeSet<Oid> {
     plugs.iter().filter_map(|plug| Some(spot.field(&plug.numbers)?.object)).collect()
 }
 
-/// What was shown of every plug that a marked action is about.
+/// Returns the observed values for every plug that a marked action is about.
 fn marked(read: &Read) -> Result<ShownByPlug, LearnError> {
     let acts =
         || read.story.iter().flat_map(|recording| &recording.acts).filter(|act| act.wish != Wish::Other);
@@ -111,7 +112,7 @@ fn marked(read: &Read) -> Result<ShownByPlug, LearnError> {
     Ok(plugs.into_iter().map(|plug| (plug.clone(), looks.shown(plug))).collect())
 }
 
-/// What was seen of the device as a whole.
+/// Adds notes about the device as a whole.
 fn general(read: &Read, notes: &mut Vec<Note>) {
     let access = &read.access;
     if !access.versions.is_empty() {

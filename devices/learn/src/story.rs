@@ -1,4 +1,5 @@
-//! What recordings tell, whatever the protocol: exchanges (fields asked, written, told) and the actions around them.
+//! The common model of recordings for all protocols: exchanges that read and write fields, and the marked
+//! actions around them.
 
 use std::collections::{BTreeSet, HashMap};
 use std::fmt;
@@ -9,7 +10,7 @@ use fencelab_transcript::{Event, Kind, Map, Mark, Transcript};
 
 use fencelab_devices::Power;
 
-/// A line of a recording, as evidence. Shown as `file:line`.
+/// A line of a recording that is cited as evidence. It is shown as `file:line`.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub struct Place {
     /// The recording's name.
@@ -24,27 +25,27 @@ impl fmt::Display for Place {
     }
 }
 
-/// What an action wants of its plug.
+/// The goal of a marked action for its plug.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Wish {
     /// To have this power afterwards.
     Power(Power),
     /// To be off, then on.
     Cycle,
-    /// To be told the power.
+    /// To read the power.
     Look,
-    /// Something that says nothing about one plug's power.
+    /// Something that says nothing about the power of one plug.
     Other,
 }
 
-/// A marked action.
+/// An action of an agent, such as `off`, between its begin and end marks.
 #[derive(Clone, Debug)]
 pub(crate) struct Act {
     pub(crate) plug: Option<String>,
     pub(crate) wish: Wish,
-    /// The line of its begin: lines are in order even where times are equal.
+    /// The line of its begin mark. Lines give an order even where times are equal.
     pub(crate) begin: usize,
-    /// The line of its end, or the last one if it was never marked.
+    /// The line of its end mark, or the last line if there is none.
     pub(crate) end: usize,
     pub(crate) exit: Option<i32>,
     pub(crate) before: Vec<(String, Power)>,
@@ -53,7 +54,7 @@ pub(crate) struct Act {
 }
 
 impl Act {
-    /// Whether the action is known to have done what it wants.
+    /// Returns whether the action is known to have reached its goal.
     pub(crate) fn done(&self) -> bool {
         let told = |plug: &String| self.after.iter().find(|(name, _)| name == plug).map(|(_, power)| *power);
         match (self.exit, self.wish, self.plug.as_ref().and_then(told)) {
@@ -63,7 +64,8 @@ impl Act {
     }
 }
 
-/// A request and its answer. `K` names a field in the words of the protocol.
+/// A request and its answer, reduced to the fields that they write and report. `K` is the protocol's name for
+/// a field.
 #[derive(Clone, Debug)]
 pub(crate) struct Exchange<K> {
     /// When it was asked.
@@ -72,17 +74,17 @@ pub(crate) struct Exchange<K> {
     pub(crate) place: Place,
     /// The marked action in which it was asked, by its index.
     pub(crate) act: Option<usize>,
-    /// It named the fields that it wanted to be told (not: came upon them in a walk).
+    /// Whether it named the fields that it wanted, and did not just come upon them in a walk.
     pub(crate) named: bool,
     /// Fields that it wrote.
     pub(crate) wrote: Vec<(K, String)>,
-    /// The answer said that this was done; so only with an answer.
+    /// Whether an answer confirmed the write.
     pub(crate) accepted: bool,
-    /// Fields that the answer tells.
+    /// The fields that the answer reports.
     pub(crate) told: Vec<(K, String)>,
 }
 
-/// One recording.
+/// One recording in the common model: its exchanges and its marked actions.
 #[derive(Clone, Debug)]
 pub(crate) struct Recording<K> {
     pub(crate) acts: Vec<Act>,
@@ -90,7 +92,7 @@ pub(crate) struct Recording<K> {
 }
 
 impl<K> Recording<K> {
-    /// The exchanges of each marked action, by the index of both.
+    /// Returns the indexes of the exchanges of each marked action.
     pub(crate) fn of_acts(&self) -> Vec<Vec<usize>> {
         let mut own = vec![Vec::new(); self.acts.len()];
         for (index, exchange) in self.exchanges.iter().enumerate() {
@@ -102,14 +104,14 @@ impl<K> Recording<K> {
     }
 }
 
-/// All recordings, each with a time of its own.
+/// All recordings in the common model. Each has its own clock.
 pub(crate) type Story<K> = Vec<Recording<K>>;
 
-/// The marked actions of a transcript, in the order in which they began.
+/// Returns the marked actions of a transcript, in the order in which they began.
 pub(crate) fn acts(name: &Arc<str>, transcript: &Transcript) -> Vec<Act> {
     let over = transcript.events.len() + 2;
     let mut acts: Vec<Act> = Vec::new();
-    // Actions that have not ended, by what an end names.
+    // The open actions, by the action and the plug that an end mark names.
     let mut open: HashMap<(&str, Option<&str>), Vec<usize>> = HashMap::new();
     for (index, event) in transcript.events.iter().enumerate() {
         let Event { kind: Kind::Mark(mark), .. } = event else { continue };
@@ -142,15 +144,15 @@ pub(crate) fn acts(name: &Arc<str>, transcript: &Transcript) -> Vec<Act> {
     acts
 }
 
-/// Which action each line belongs to.
+/// A map from the lines of a transcript to its marked actions.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Lines(Vec<(usize, Option<usize>)>);
 
 impl Lines {
-    /// The lines of these actions, which are in the order in which they began.
+    /// Builds the map from actions in the order in which they began.
     pub(crate) fn of(acts: &[Act]) -> Self {
         let begins = acts.iter().enumerate().map(|(index, act)| (act.begin, index, true));
-        // The line of its end still belongs to an action.
+        // The line of the end mark still belongs to the action.
         let ends = acts.iter().enumerate().map(|(index, act)| (act.end + 1, index, false));
         let mut changes: Vec<(usize, usize, bool)> = begins.chain(ends).collect();
         changes.sort_unstable();
@@ -167,7 +169,7 @@ impl Lines {
         Self(lines)
     }
 
-    /// The action that a line belongs to: the one that began last of those that have not ended.
+    /// Returns the action that a line belongs to: the open one that began last.
     pub(crate) fn act(&self, line: usize) -> Option<usize> {
         let next = self.0.partition_point(|(from, _)| *from <= line);
         self.0.get(next.checked_sub(1)?)?.1

@@ -1,4 +1,4 @@
-//! How long an order takes, in a sentence and as a value of the draft.
+//! Turns the measured delay of an order into a value for the draft and a note.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use crate::note::{Certainty, Note};
 use fencelab_devices::Power;
 use fencelab_devices::duration;
 
-/// What takes this long, as the subject of a sentence.
+/// Returns the name of the switching to this power, as the subject of a sentence.
 pub(crate) fn switching(power: Power) -> &'static str {
     match power {
         Power::On => "switching on",
@@ -15,14 +15,15 @@ pub(crate) fn switching(power: Power) -> &'static str {
     }
 }
 
-/// The value for the draft. Where the bounds cross, the longest wait: an agent that copes with that copes with the others.
+/// Returns the value for the draft. If the bounds contradict each other it is the longest wait, because an
+/// agent that copes with that copes with the others.
 pub(crate) fn value(delay: &Delay) -> Duration {
     let longest =
         || delay.after.as_ref().map_or(Duration::ZERO, |(time, _)| *time + Duration::from_millis(1));
     delay.chosen().unwrap_or_else(longest)
 }
 
-/// What the recordings say about it.
+/// Returns a sentence about the delay, and its certainty.
 pub(crate) fn sentence(what: &str, delay: &Delay) -> (Certainty, String) {
     match (&delay.after, &delay.within) {
         (None, None) => {
@@ -46,7 +47,7 @@ pub(crate) fn sentence(what: &str, delay: &Delay) -> (Certainty, String) {
     }
 }
 
-/// The same as a note, with the value that the draft uses.
+/// Returns a note about the delay, with the value that the draft uses.
 pub(crate) fn note(what: &str, delay: &Delay) -> Note {
     let (certainty, text) = sentence(what, delay);
     let text = format!("{text}; the draft uses {}", duration::format(value(delay)));

@@ -1,4 +1,5 @@
-//! When which power of a plug is known: from marks and exit codes, until something may have moved it.
+//! Works out at which lines of a recording the power of a plug is known. Marks and exit codes state it, and
+//! it stays known until something may have switched the plug.
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
@@ -6,24 +7,24 @@ use std::ops::Range;
 use crate::story::{Act, Exchange, Recording, Wish};
 use fencelab_devices::Power;
 
-/// What is known of a power, and whether a mark or an exit code told it; otherwise it is only presumed: an agent that sends an
-/// order found the other power.
+/// A known power, and whether a mark or an exit code stated it. Otherwise it is only presumed, because an
+/// agent that sends an order has found the other power.
 type Known = Option<(Power, bool)>;
 
-/// What a recording tells about one plug.
+/// The known power of one plug over the lines of a recording.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Truth {
-    /// What is known from a line on, until the next.
+    /// What is known from each line until the next entry.
     from: BTreeMap<usize, Known>,
 }
 
 impl Truth {
-    /// What is known at a line, and whether it was told.
+    /// Returns the power at a line, and whether it was stated.
     pub(crate) fn at(&self, line: usize) -> Known {
         *self.from.range(..=line).next_back()?.1
     }
 
-    /// The lines at which this power is known, from each to before the other.
+    /// Returns the ranges of lines in which the plug is known to have this power.
     pub(crate) fn spans(&self, power: Power) -> impl Iterator<Item = Range<usize>> {
         let ends = self.from.keys().skip(1).copied().chain([usize::MAX]);
         let spans = self.from.iter().zip(ends);
@@ -32,7 +33,7 @@ impl Truth {
             .map(|((from, _), to)| *from..to)
     }
 
-    /// This is known from one line until another, whatever was known of them before.
+    /// Sets what is known for a range of lines, replacing what was known before.
     fn learn(&mut self, from: usize, until: usize, known: Known) {
         if from >= until {
             return;
@@ -47,14 +48,15 @@ impl Truth {
     }
 }
 
-/// A recording as a witness of powers. What it says of one plug is found without looking at what it says of others.
+/// An index of a recording by plug, from which one plug's power is worked out without looking at the others.
 pub(crate) struct Witness<'a, K> {
     recording: &'a Recording<K>,
     /// The exchanges of each action.
     own: Vec<Vec<usize>>,
-    /// The actions that say something of a plug.
+    /// The actions that say something about each plug.
     about: HashMap<&'a str, Vec<usize>>,
-    /// The lines at which a plug may have been moved: orders in actions on it, and, without a name, those that may be about any.
+    /// The lines at which each plug may have been switched, which are the orders in its actions. Orders that
+    /// may be about any plug are under `None`.
     moves: HashMap<Option<&'a str>, Vec<usize>>,
 }
 
@@ -79,7 +81,7 @@ impl<'a, K> Witness<'a, K> {
         Self { recording, own: recording.of_acts(), about, moves }
     }
 
-    /// Reads the marks about a plug.
+    /// Works out the power of a plug from the marks.
     pub(crate) fn truth(&self, plug: &str) -> Truth {
         let moves: Vec<&Vec<usize>> =
             [None, Some(plug)].iter().filter_map(|plug| self.moves.get(plug)).collect();
@@ -90,10 +92,10 @@ impl<'a, K> Witness<'a, K> {
         let mut truth = Truth::default();
         let mut last: Option<(usize, Power)> = None;
         for (from, to, power) in self.told(plug) {
-            // Nothing has moved it since the recording began: it was so from the beginning.
+            // Nothing has switched the plug since the recording began, so it had this power from the start.
             let from = if last.is_none() && first.is_none_or(|at| *at > from) { 0 } else { from };
             let until = next(to).copied().unwrap_or(usize::MAX);
-            // Somebody may have pressed a button: the older knowledge ends where a newer one differs.
+            // Somebody may have pressed a button, so older knowledge ends where newer knowledge differs.
             if let Some((end, _)) = last.filter(|(_, other)| *other != power) {
                 truth.learn(from, end, None);
             }
@@ -108,19 +110,19 @@ impl<'a, K> Witness<'a, K> {
         truth
     }
 
-    /// The exchanges of the actions on a plug that say something of its power.
+    /// Returns the exchanges of the actions that read or switch a plug.
     pub(crate) fn exchanges_on(&self, plug: &str) -> impl Iterator<Item = &'a Exchange<K>> {
         let own = self.acts(plug).filter(move |(_, act)| act.plug.as_deref() == Some(plug));
         own.filter(|(_, act)| act.wish != Wish::Other).flat_map(|(index, _)| self.exchanges(index))
     }
 
-    /// The actions that say something of a plug, with their index.
+    /// Returns the actions that say something about a plug, with their index.
     fn acts(&self, plug: &str) -> impl Iterator<Item = (usize, &'a Act)> {
         let about = self.about.get(plug).map(Vec::as_slice).unwrap_or_default();
         about.iter().filter_map(|index| Some((*index, self.recording.acts.get(*index)?)))
     }
 
-    /// From when to when a mark or an exit code tells a power.
+    /// Returns the ranges of lines for which a mark or an exit code states the power.
     fn told(&self, plug: &str) -> Vec<(usize, usize, Power)> {
         let mut told = Vec::new();
         for (index, act) in self.acts(plug) {
@@ -149,7 +151,7 @@ impl<'a, K> Witness<'a, K> {
         told
     }
 
-    /// When an action had seen what it ends with: at its last look after its last order.
+    /// Returns the line from which an action's final state holds: its last reading after its last order.
     fn concluded(&self, index: usize, act: &Act) -> usize {
         let ordered = self.exchanges(index).any(|exchange| !exchange.wrote.is_empty());
         let look =
@@ -161,19 +163,20 @@ impl<'a, K> Witness<'a, K> {
         }
     }
 
-    /// The exchanges of an action.
+    /// Returns the exchanges of an action.
     fn exchanges(&self, act: usize) -> impl DoubleEndedIterator<Item = &'a Exchange<K>> {
         let own = self.own.get(act).map(Vec::as_slice).unwrap_or_default();
         own.iter().filter_map(|index| self.recording.exchanges.get(*index))
     }
 
-    /// From the begin of an action that came to send an order to that order, the plug had the other power.
+    /// Returns the ranges in which the power is presumed: from the begin of an action until its order, the
+    /// plug had the opposite power.
     fn presumed(&self, plug: &str) -> Vec<(usize, usize, Power)> {
         let own = self.acts(plug).filter(|(_, act)| act.plug.as_deref() == Some(plug) && act.done());
         own.filter_map(|(index, act)| {
             let power = match act.wish {
                 Wish::Power(power) => power.opposite(),
-                // An agent reboots what it has found on or switches it off first; what it found is not said.
+                // A reboot does not show in which state the agent found the plug.
                 Wish::Cycle | Wish::Look | Wish::Other => return None,
             };
             let order =

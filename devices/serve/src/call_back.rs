@@ -32,8 +32,8 @@ pub(super) fn listen(
             let mut connections = JoinSet::new();
             let mut buffer = vec![0; 1500];
             while let Ok((length, sender)) = socket.recv_from(&mut buffer).await {
-                // The socket also gets what other programs have joined on other interfaces. And nobody may make the device connect to a
-                // third host.
+                // The socket also gets the traffic of groups that other programs have joined on other
+                // interfaces. And no client may make the device connect to a third host.
                 let is_meant = sender.ip().is_loopback() || !interface.is_loopback();
                 let client = (how.address)(&buffer[..length]).map(SocketAddr::V4);
                 if let Some(client) = client.filter(|client| is_meant && client.ip() == sender.ip()) {

@@ -1,4 +1,4 @@
-//! A face on a UDP socket.
+//! Serves an endpoint on a UDP socket.
 //!
 //! One task waits for the socket or for the device's next wake-up, whichever is first. The device is locked only while a
 //! datagram is handled. In a dialogue with one client the task stays awake between datagrams, see `LOOK`.
@@ -18,24 +18,25 @@ use fencelab_devices::Output;
 /// The longest datagram that is read: RMCP+ needs less than a kilobyte, a Set of SNMP with a hundred objects a few.
 const DATAGRAM_LIMIT: usize = 16_384;
 
-/// How many datagrams a task handles in one turn, so that a storm at one device does not starve the others.
+/// The number of datagrams that a task handles in one turn, so that a flood at one device does not starve the
+/// others.
 const TURN: usize = 32;
 
 /// More datagrams than a socket holds by default. A client that goes on sending cannot keep `catch_up` busy for longer.
 const WAITING_MAX: usize = 1024;
 
-/// How long a face keeps looking for the next datagram of a dialogue before it lets itself be woken. A client on the same
-/// machine answers within this time, and being woken takes longer than all the rest together. Only the face that was spoken
-/// to twice in a row does so: where several are busy, none waits for another.
+/// How long a task polls for the next datagram of a dialogue before it goes to sleep. A client on the same
+/// machine answers within this time, and waking a task takes longer than all the other work together. Only an
+/// endpoint that was addressed twice in a row polls, so busy endpoints do not wait for each other.
 const LOOK: Duration = Duration::from_micros(200);
 
-/// The face of this process that was spoken to last.
+/// The number of the endpoint in this process that received the last datagram.
 static SPOKEN_TO: AtomicUsize = AtomicUsize::new(0);
 
-/// The number of the next face; 0 is none.
+/// The number that the next endpoint gets. 0 stands for none.
 static NEXT_FACE: AtomicUsize = AtomicUsize::new(1);
 
-/// The socket of a face, and the devices behind it.
+/// The UDP socket of an endpoint, with the devices behind it.
 #[derive(Debug)]
 pub(super) struct Datagrams {
     pub(super) address: SocketAddr,
@@ -59,7 +60,7 @@ impl Datagrams {
         let look = look();
         let first = self.router.first();
         loop {
-            // Made before the look, so that no change between it and the wait is missed.
+            // Register for changes before reading the wake-up time, so that no change in between is missed.
             let changed = first.changed.notified();
             let readable = match self.router.next_wake(self.face) {
                 None => tokio::select! {
@@ -99,9 +100,10 @@ impl Datagrams {
         self.answer(WAITING_MAX, Duration::ZERO);
     }
 
-    /// Hands up to `left` datagrams to the device, and sends each answer before the next datagram is looked for, for as long as
-    /// `look` after the last. Returns whether the socket was found empty. The buffer lives here, not in the task: ten thousand
-    /// tasks have to fit.
+    /// Hands up to `left` datagrams to the device, sending each answer before it reads the next datagram. It
+    /// keeps polling for `look` after the last one. Returns whether the socket was found empty.
+    ///
+    /// The buffer lives here and not in the task, so that ten thousand tasks fit into memory.
     fn answer(&self, mut left: usize, look: Duration) -> bool {
         let _reading = self.reading.lock().unwrap_or_else(PoisonError::into_inner);
         let socket = self.socket.get_ref();
@@ -139,7 +141,7 @@ impl Datagrams {
     }
 }
 
-/// [`LOOK`], or nothing where there is a single processor, which the client needs more.
+/// Returns [`LOOK`], or zero on a single processor, which the client needs more.
 fn look() -> Duration {
     static ALLOWED: OnceLock<Duration> = OnceLock::new();
     *ALLOWED.get_or_init(|| {
@@ -148,7 +150,7 @@ fn look() -> Duration {
     })
 }
 
-/// A datagram that the kernel does not take is lost, as on any network.
+/// Sends datagrams. One that the kernel does not take is lost, as on any network.
 fn send(socket: &UdpSocket, outputs: Vec<Output>) {
     for output in outputs {
         if let Err(error) = socket.send_to(&output.bytes, output.to) {

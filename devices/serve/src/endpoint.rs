@@ -14,21 +14,22 @@ use crate::handle::Shared;
 use crate::router::Router;
 use crate::{call_back, ssh, stream, tls};
 
-/// One face of a device on a socket. Dropping it closes the socket.
+/// One endpoint of a device that is bound to a socket. Dropping it closes the socket.
 #[derive(Debug)]
 pub struct Served {
-    /// Where it listens.
+    /// The address on which it listens.
     pub address: SocketAddr,
     /// The device.
     pub device: Shared,
-    /// The face's index.
+    /// The index of the endpoint.
     pub face: usize,
     task: JoinHandle<()>,
     datagrams: Option<Arc<Datagrams>>,
 }
 
 impl Served {
-    /// Serves face number `face` of `device` on `bind` (port 0: the kernel chooses). Needs a tokio runtime.
+    /// Serves the endpoint with index `face` on `bind`. With port 0 the kernel chooses the port. Needs a
+    /// tokio runtime.
     ///
     /// # Errors
     /// The socket cannot be bound.
@@ -36,10 +37,10 @@ impl Served {
         Self::share(&Shared::new(device), face, bind)
     }
 
-    /// The same for a device that has other faces or users already.
+    /// Like [`start`](Self::start), for a device that is already shared with other endpoints or callers.
     ///
     /// # Errors
-    /// The socket cannot be bound; or the face is a serial line, which no socket carries but a [`Pty`](crate::Pty).
+    /// The socket cannot be bound, or the endpoint is a serial line, which needs a [`Pty`](crate::Pty).
     pub fn share(device: &Shared, face: usize, bind: SocketAddr) -> io::Result<Self> {
         let device = device.clone();
         let spec = device.lock().spec().faces.get(face).cloned();
@@ -68,13 +69,13 @@ impl Served {
         Ok(Self { address, device, face, task, datagrams })
     }
 
-    /// Since the device was started.
+    /// Returns the time since the device was started.
     #[must_use]
     pub fn now(&self) -> Duration {
         self.device.now()
     }
 
-    /// Looks at or changes the device, advanced to the present and after [`Self::catch_up`].
+    /// Calls `act` with the device, after [`Self::catch_up`] and after advancing it to the present.
     pub fn with<T>(&self, act: impl FnOnce(&mut Device, Duration) -> T) -> T {
         self.catch_up();
         self.device.with(act)

@@ -1,7 +1,7 @@
-//! Devices behind real sockets, as many in one process as there are file descriptors.
+//! Serves emulated devices on real sockets, as many in one process as there are file descriptors.
 //!
-//! Each face has one task, and a stream has one more for each connection. Each transport has a module: `datagram`, `stream`,
-//! `ssh`, `tls`, `call_back`, and `pty` for pseudo-terminals.
+//! Each endpoint has one task, and a stream has one more for each connection. Each transport has a module:
+//! `datagram`, `stream`, `ssh`, `tls`, `call_back`, and `pty` for pseudo-terminals.
 
 mod call_back;
 mod datagram;

@@ -1,4 +1,5 @@
-//! A serial line on a pseudo-terminal: any terminal program opens it by its path, as it would a port.
+//! Serves a serial line on a pseudo-terminal, which any terminal program can open by its path like a serial
+//! port.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -14,26 +15,26 @@ use crate::handle::Shared;
 use crate::stream::Pump;
 use fencelab_devices::spec::Transport;
 
-/// Whoever is at the terminal.
+/// The address that stands for the client of the terminal.
 const SOMEBODY: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 1);
 
-/// One serial face of a device on a pseudo-terminal. Dropping it closes the terminal.
+/// One serial endpoint of a device on a pseudo-terminal. Dropping it closes the terminal.
 #[derive(Debug)]
 pub struct Pty {
-    /// What is to be opened.
+    /// The path that clients open.
     pub path: PathBuf,
     /// The device.
     pub device: Shared,
-    /// The face's index.
+    /// The index of the endpoint.
     pub face: usize,
     task: JoinHandle<()>,
 }
 
 impl Pty {
-    /// Serves face number `face` of `device`. Needs a tokio runtime.
+    /// Serves the endpoint with index `face`. Needs a tokio runtime.
     ///
     /// # Errors
-    /// The face is no serial line, or the system has no more pseudo-terminals.
+    /// The endpoint is not a serial line, or the system has no more pseudo-terminals.
     pub fn share(device: &Shared, face: usize) -> io::Result<Self> {
         let spec = std::sync::Arc::clone(device.lock().spec());
         let serial = spec.faces.get(face).filter(|face| face.transport() == Transport::Serial);
@@ -56,7 +57,7 @@ impl Drop for Pty {
     }
 }
 
-/// Serves whoever opens the terminal, for ever.
+/// Serves each client that opens the terminal. Never returns.
 async fn serve(terminal: fencelab_pty::Pty, line: Line, pump: Arc<Pump>) {
     let mut output: Option<mpsc::UnboundedReceiver<Vec<u8>>> = None;
     let mut rest: Vec<u8> = Vec::new();
@@ -100,12 +101,12 @@ async fn serve(terminal: fencelab_pty::Pty, line: Line, pump: Arc<Pump>) {
     }
 }
 
-/// How the client has set its end.
+/// Returns the line settings of the client's end.
 fn client_line(terminal: &fencelab_pty::Pty, line: Line) -> Option<Line> {
     terminal.speed().map(|speed| Line { speed, ..line })
 }
 
-/// The next piece of output, if there is anybody to whom it goes.
+/// Waits for the next chunk of output, if there is a client.
 async fn next(output: &mut Option<mpsc::UnboundedReceiver<Vec<u8>>>) -> Option<Vec<u8>> {
     match output {
         Some(output) => output.recv().await,

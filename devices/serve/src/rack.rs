@@ -1,4 +1,5 @@
-//! Several SNMP devices behind one socket: proxies and chassis that put an address into the community or the context.
+//! Serves several SNMP devices on one socket, like proxies and chassis that put an address into the community
+//! or the context.
 
 use std::collections::HashMap;
 use std::io;
@@ -14,24 +15,25 @@ use crate::datagram::Datagrams;
 use crate::handle::Shared;
 use crate::router::{By, Router};
 
-/// Several devices on one socket. Dropping it closes the socket.
+/// A UDP socket that several SNMP devices share. Dropping it closes the socket.
 #[derive(Debug)]
 pub struct Rack {
-    /// Where it listens.
+    /// The address on which it listens.
     pub address: SocketAddr,
-    /// The devices, as they were given.
+    /// The devices, in the order in which they were given.
     pub devices: Vec<Shared>,
-    /// The face's index, the same in all.
+    /// The index of the endpoint, which is the same in all devices.
     pub face: usize,
     task: JoinHandle<()>,
 }
 
 impl Rack {
-    /// Serves face number `face` of each device on `bind` (port 0: the kernel chooses). Needs a tokio runtime. A name stands
-    /// for the device in the community or context, mostly its number.
+    /// Serves the endpoint with index `face` of each device on `bind`. With port 0 the kernel chooses the
+    /// port. Each device has a name, usually its number, that selects it in the community or the context.
+    /// Needs a tokio runtime.
     ///
     /// # Errors
-    /// No device, two of one name, or the socket cannot be bound.
+    /// There is no device, two have the same name, or the socket cannot be bound.
     pub fn start(devices: Vec<(String, Device)>, by: By, face: usize, bind: SocketAddr) -> io::Result<Self> {
         let engine_id = devices.first().and_then(|(_, device)| device.engine_id(face)).unwrap_or_default();
         let start = Instant::now();

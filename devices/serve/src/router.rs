@@ -7,7 +7,7 @@ use fencelab_wire::snmp::{Message, Version};
 
 use crate::handle::Shared;
 
-/// What tells the devices of a [`Rack`](crate::Rack) apart.
+/// The part of an SNMP request that selects one device of a [`Rack`](crate::Rack).
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum By {
     /// v1 and v2c: each community is followed by `@` and the device's name, for example `secret@2`.
@@ -16,12 +16,12 @@ pub enum By {
     Context,
 }
 
-/// Which device a datagram is for.
+/// The devices behind one UDP socket, and the way to choose among them.
 #[derive(Debug)]
 pub(super) enum Router {
-    /// There is one.
+    /// A single device.
     Single(Shared),
-    /// One of several, at least one.
+    /// One or more devices, which are selected by name.
     Rack { devices: Vec<Shared>, by: By, names: HashMap<Vec<u8>, usize> },
 }
 
@@ -33,7 +33,8 @@ impl Router {
         }
     }
 
-    /// The device that answers what is for none in particular: discovery, unknown contexts.
+    /// Returns the device that answers requests for no particular one, such as discovery and unknown
+    /// contexts.
     pub(super) fn first(&self) -> &Shared {
         match self {
             Self::Single(device) => device,
@@ -53,7 +54,7 @@ impl Router {
     }
 }
 
-/// The name in a datagram.
+/// Returns the name of the device that a datagram is for.
 fn named(devices: &[Shared], by: By, face: usize, datagram: &[u8]) -> Option<Vec<u8>> {
     match (by, Message::parse(datagram).ok()?) {
         (By::Community, Message::Community { community, .. }) => {
@@ -61,7 +62,8 @@ fn named(devices: &[Shared], by: By, face: usize, datagram: &[u8]) -> Option<Vec
             let at = community.iter().rposition(|byte| *byte == b'@')?;
             community.get(at + 1..).map(<[u8]>::to_vec)
         }
-        // Any of them can read what is in the one engine's time; one that has restarted is in a time of its own.
+        // Any device can decode a request with the shared engine's time. One that has restarted has its own
+        // time, so all are tried.
         (By::Context, message) if message.version() == Version::V3 => devices.iter().find_map(|device| {
             let now = device.now();
             device.lock().context_of(now, face, datagram)

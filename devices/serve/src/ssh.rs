@@ -1,7 +1,7 @@
-//! Consoles over SSH: a real server before the same pump as over plain TCP.
+//! Serves consoles over SSH. A real SSH server feeds the same pump as plain TCP does.
 //!
-//! Each connection has a task of its own that carries bytes between the socket and the session of SSH. When that task ends,
-//! the session finds its side closed and ends, too: nothing outlives the face.
+//! Each connection has its own task, which copies bytes between the socket and the SSH session. When that
+//! task ends, the session finds its stream closed and ends too, so nothing outlives the endpoint.
 
 mod client;
 mod command;
@@ -31,22 +31,22 @@ use fencelab_devices::ConsoleFace;
 use fencelab_devices::protocol::console::session::{HALF_OPEN_LIMIT, HALF_OPEN_TIME};
 use fencelab_devices::spec::FaceSpec;
 
-/// What waits between the socket and the session, each way.
+/// The size of the buffer between the socket and the session, in each direction.
 const BETWEEN: usize = 65_536;
-/// A refusal takes this long, whatever the reason: nobody learns from the clock whether there is such a user.
+/// The time that every refusal takes, so that timing does not reveal whether a user exists.
 const REFUSAL: Duration = Duration::from_millis(20);
 
-/// How a face lets people in.
+/// The number of password attempts that an SSH endpoint allows, and their delay.
 #[derive(Clone, Copy, Debug)]
 struct Manners {
-    /// Wrong passwords until the connection ends.
+    /// The number of wrong passwords that ends the connection.
     tries: u32,
-    /// From a password to the answer.
+    /// The delay from a password to the answer.
     delay: Duration,
 }
 
 impl Manners {
-    /// What is described; a replay has nothing to say of it.
+    /// Takes the settings from a console's description. A replay gets the defaults.
     fn of(face: Option<&Arc<dyn FaceSpec>>) -> Self {
         let console = face.and_then(|face| face.of::<ConsoleFace>());
         let login = console.and_then(|face| face.console.login.as_ref());
@@ -62,19 +62,19 @@ impl Manners {
             methods: client::methods(),
             auth_rejection_time: self.delay + REFUSAL,
             auth_rejection_time_initial: Some(Duration::ZERO),
-            // A client first asks what there is, which counts like a wrong password.
+            // A client first asks for the available methods, which counts as a wrong password.
             max_auth_attempts: usize::try_from(self.tries).unwrap_or(usize::MAX).saturating_add(1),
             keys: ssh::keys(),
             preferred: ssh::server(),
             limits: Limits::default(),
-            // The device decides how long somebody may be silent.
+            // The device decides how long a client may be idle.
             inactivity_timeout: None,
             ..Config::default()
         }
     }
 }
 
-/// Listens for connections to a face.
+/// Listens for connections to an endpoint.
 pub(super) fn listen(
     device: &Shared,
     face: usize,
@@ -84,7 +84,7 @@ pub(super) fn listen(
     let pump = Pump::new(device, face);
     let manners = Manners::of(device.lock().spec().faces.get(face));
     let task = tokio::spawn(async move {
-        // Made for the first who comes: a thousand devices that nobody calls have none.
+        // Built for the first client, so that a thousand unused devices need none.
         let config: OnceLock<Arc<Config>> = OnceLock::new();
         let mut connections = JoinSet::new();
         let mut strangers = Strangers::default();
@@ -102,12 +102,12 @@ pub(super) fn listen(
     Ok((address, task))
 }
 
-/// Who has connected and has not come to the console yet.
+/// The connections that have not reached the console yet, oldest first.
 #[derive(Default)]
 struct Strangers(VecDeque<(AbortHandle, watch::Receiver<bool>)>);
 
 impl Strangers {
-    /// One more; the oldest goes when there are too many of them.
+    /// Adds a connection, and ends the oldest if there are too many.
     fn welcome(&mut self, task: AbortHandle, presence: watch::Receiver<bool>) {
         self.0.retain(|(task, presence)| !task.is_finished() && !*presence.borrow());
         if self.0.len() >= HALF_OPEN_LIMIT
@@ -119,9 +119,9 @@ impl Strangers {
     }
 }
 
-/// One connection.
+/// Serves one connection.
 async fn converse(stream: TcpStream, config: Arc<Config>, client: Client, presence: watch::Sender<bool>) {
-    // A key must not wait for the next one.
+    // Send each keystroke at once.
     let _ = stream.set_nodelay(true);
     let (inside, outside) = duplex(BETWEEN);
     let session = async {
@@ -139,11 +139,11 @@ async fn converse(stream: TcpStream, config: Arc<Config>, client: Client, presen
     }
 }
 
-/// Carries bytes until one side has closed.
+/// Copies bytes until one side has closed.
 async fn relay(mut stream: TcpStream, outside: DuplexStream) {
     let (mut from_client, mut to_client) = stream.split();
     let (mut from_session, mut to_session) = split(outside);
-    // Why a side is gone makes no difference to the other.
+    // The reason why one side has closed does not matter to the other.
     tokio::select! {
         _ = copy(&mut from_client, &mut to_session) => {}
         _ = copy(&mut from_session, &mut to_client) => {}

@@ -1,4 +1,5 @@
-//! Faces that are streams: a listening socket, a task for each connection, and one that says what is due by itself.
+//! Serves stream endpoints with a listening socket, a task for each connection, and one task for timed
+//! output.
 
 use std::collections::HashMap;
 use std::io;
@@ -15,28 +16,29 @@ use tokio::task::{JoinHandle, JoinSet};
 use crate::handle::Shared;
 use fencelab_devices::Output;
 
-/// What is read at once.
+/// The size of one read.
 const PIECE: usize = 4096;
-/// Of what was read so many line ends and bytes are answered in one go.
+/// The maximum numbers of lines and of bytes that are handled without yielding to other tasks.
 const LINES_AT_ONCE: usize = 8;
 const BYTES_AT_ONCE: usize = 256;
-/// How long the listener rests where it cannot accept.
+/// The pause after the listener has failed to accept.
 const BREATH: Duration = Duration::from_millis(10);
 
-/// Where the output of one face goes.
+/// The link between one stream endpoint and its connections. It feeds input to the device, and routes output
+/// to each client.
 #[derive(Debug)]
 pub(super) struct Pump {
     device: Shared,
     face: usize,
     open: Mutex<HashMap<SocketAddr, mpsc::UnboundedSender<Vec<u8>>>>,
-    /// The next wake-up may have moved.
+    /// Signals that the next wake-up time may have changed.
     moved: Notify,
 }
 
-/// A command that the device carries out.
+/// A single command that the device is running.
 #[derive(Debug)]
 pub(super) struct Running {
-    /// What it says, as of a [connection](Pump::connect).
+    /// Its output, in the same form as that of a [connection](Pump::connect).
     pub(super) output: mpsc::UnboundedReceiver<Vec<u8>>,
     /// Its exit status, if it has one.
     pub(super) status: Option<u32>,
@@ -47,22 +49,22 @@ impl Pump {
         Arc::new(Self { device: device.clone(), face, open: Mutex::default(), moved: Notify::new() })
     }
 
-    /// Whether the device asks by itself who it is.
+    /// Returns whether the device prompts for the login itself.
     pub(super) fn asks_itself(&self) -> bool {
         self.device.lock().asks_itself(self.face)
     }
 
-    /// Whether a user with this password may open a session.
+    /// Returns whether a user may open a session with this password.
     pub(super) fn admits(&self, user: &str, password: &str) -> bool {
         self.device.with(|device, now| device.admits(now, self.face, user, Some(password)))
     }
 
-    /// Whether neither side has hung up.
+    /// Returns whether neither side has disconnected.
     pub(super) fn is_open(&self, peer: SocketAddr) -> bool {
         self.senders().contains_key(&peer)
     }
 
-    /// A connection begins. Its output comes in pieces; an empty one is the end.
+    /// Opens a connection. Its output comes in chunks, and an empty one ends it.
     pub(super) fn connect(&self, peer: SocketAddr, user: Option<&str>) -> mpsc::UnboundedReceiver<Vec<u8>> {
         let (sender, receiver) = mpsc::unbounded_channel();
         self.senders().insert(peer, sender);
@@ -80,7 +82,7 @@ impl Pump {
         self.device.lock().takes_commands(self.face)
     }
 
-    /// A connection begins with a command in place of a shell.
+    /// Opens a connection with a command instead of a shell.
     pub(super) fn carry_out(&self, peer: SocketAddr, user: &str, command: &str) -> Running {
         let (sender, output) = mpsc::unbounded_channel();
         let now = self.device.now();
@@ -93,7 +95,8 @@ impl Pump {
         Running { output, status }
     }
 
-    /// The other side will say nothing more, but still listens. A device that cannot hang up by itself is hung up on.
+    /// Signals that the client has closed its sending side. If the endpoint does not support that, the
+    /// connection is closed.
     pub(super) fn finish(&self, peer: SocketAddr) {
         let now = self.device.now();
         let mut device = self.device.lock();
@@ -106,13 +109,13 @@ impl Pump {
         }
     }
 
-    /// Bytes come, perhaps thousands of commands that were pasted. They are answered a few at a time, and in between it is the turn of
-    /// all others that this process serves.
+    /// Feeds input to the device. It may be thousands of pasted commands, so they are handled a few at a
+    /// time, and other tasks run in between.
     pub(super) async fn hear(&self, peer: SocketAddr, bytes: &[u8]) {
         for (index, some) in portions(bytes).enumerate() {
             if index > 0 {
                 tokio::task::yield_now().await;
-                // The device may have hung up after the last ones.
+                // The device may have disconnected after the previous portion.
                 if !self.is_open(peer) {
                     return;
                 }
@@ -121,7 +124,7 @@ impl Pump {
         }
     }
 
-    /// Bytes come; none: the other side has hung up.
+    /// Feeds bytes to the device at once. No bytes mean that the client has disconnected.
     pub(super) fn feed(&self, peer: SocketAddr, bytes: &[u8]) {
         let now = self.device.now();
         let mut device = self.device.lock();
@@ -134,7 +137,7 @@ impl Pump {
         }
     }
 
-    /// How the client at a serial line has set its end.
+    /// Sets the line settings of the client's end of a serial line.
     pub(super) fn set_client_line(&self, line: Option<fencelab_wire::serial::Line>) {
         self.device.lock().set_client_line(self.face, line);
     }
@@ -148,7 +151,7 @@ impl Pump {
         for output in due {
             let is_end = output.bytes.is_empty();
             if let Some(sender) = senders.get(&output.to) {
-                // Whoever has gone needs no answer.
+                // A client that has left needs no answer.
                 let _ = sender.send(output.bytes);
             }
             if is_end {
@@ -159,10 +162,10 @@ impl Pump {
         self.moved.notify_one();
     }
 
-    /// Says what is due by itself, for ever.
+    /// Sends timed output when it is due. Never returns.
     pub(super) async fn run(&self) {
         loop {
-            // Made before the look, so that no change between it and the wait is missed.
+            // Register for changes before reading the wake-up time, so that no change in between is missed.
             let moved = self.moved.notified();
             let changed = self.device.changed.notified();
             let wake = self.device.lock().next_wake_of(self.face);
@@ -188,7 +191,7 @@ impl Pump {
     }
 }
 
-/// Bytes in portions of a few lines.
+/// Splits bytes into portions of a few lines.
 fn portions(mut bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     std::iter::from_fn(move || {
         let ends = bytes.iter().enumerate().filter(|(_, byte)| matches!(byte, b'\r' | b'\n'));
@@ -199,7 +202,7 @@ fn portions(mut bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
-/// Listens for connections to a face.
+/// Listens for connections to an endpoint.
 pub(super) fn listen(
     device: &Shared,
     face: usize,
@@ -218,7 +221,7 @@ pub(super) fn listen(
     Ok((address, task))
 }
 
-/// A listening socket.
+/// Opens a listening socket.
 pub(super) fn open(bind: SocketAddr) -> io::Result<(SocketAddr, tokio::net::TcpListener)> {
     let listener = TcpListener::bind(bind)?;
     listener.set_nonblocking(true)?;
@@ -226,7 +229,7 @@ pub(super) fn open(bind: SocketAddr) -> io::Result<(SocketAddr, tokio::net::TcpL
     Ok((address, tokio::net::TcpListener::from_std(listener)?))
 }
 
-/// Accepts connections, for ever.
+/// Accepts connections. Never returns.
 pub(super) async fn accept(listener: &tokio::net::TcpListener, mut greet: impl FnMut(TcpStream, SocketAddr)) {
     loop {
         match listener.accept().await {
@@ -240,16 +243,16 @@ pub(super) async fn accept(listener: &tokio::net::TcpListener, mut greet: impl F
     }
 }
 
-/// One connection.
+/// Serves one connection.
 pub(super) async fn converse(
     mut stream: TcpStream,
     peer: SocketAddr,
     pump: Arc<Pump>,
     mut output: mpsc::UnboundedReceiver<Vec<u8>>,
 ) {
-    // A key must not wait for the next one.
+    // Send each keystroke at once.
     let _ = stream.set_nodelay(true);
-    // A byte that telnet marks as urgent is one of the stream.
+    // A byte that telnet marks as urgent is part of the stream.
     let _ = rustix::net::sockopt::set_socket_oobinline(&stream, true);
     let (reader, mut writer) = stream.split();
     let mut buffer = vec![0; PIECE];
@@ -279,8 +282,8 @@ pub(super) async fn converse(
     }
 }
 
-/// Waits for bytes. `AsyncRead` would take a short piece for the last one that is there, and wait for more to come; but a piece
-/// also ends before a byte that is marked as urgent.
+/// Waits for bytes. `AsyncRead` takes a short read to mean that the socket is empty, and waits for more. That
+/// is wrong here, because a read also stops before an urgent byte.
 async fn read(reader: &ReadHalf<'_>, buffer: &mut [u8]) -> io::Result<usize> {
     loop {
         reader.readable().await?;

@@ -1,4 +1,4 @@
-//! Faces inside TLS.
+//! Serves stream endpoints inside TLS.
 
 use std::io;
 use std::net::SocketAddr;
@@ -14,15 +14,15 @@ use tokio::time::timeout;
 use crate::handle::Shared;
 use crate::stream::{self, Pump};
 
-/// What is read at once: a record of TLS.
+/// The size of one read, which is one TLS record.
 const PIECE: usize = 16_384;
-/// How long a client may take until both can encrypt.
+/// The time limit for the handshake.
 const HANDSHAKE: Duration = Duration::from_secs(10);
-/// How long a client may go on after the device has hung up. Bytes that are not read when a connection is closed make the system
-/// throw away the last answer.
+/// How long input is still read after the device has disconnected. Closing a socket with unread bytes makes
+/// the system discard the last answer.
 const LAST_WORDS: Duration = Duration::from_secs(1);
 
-/// Listens for connections to a face.
+/// Listens for connections to an endpoint.
 pub(super) fn listen(
     device: &Shared,
     face: usize,
@@ -35,7 +35,7 @@ pub(super) fn listen(
     let task = tokio::spawn(async move {
         let mut connections = JoinSet::new();
         let greet = |stream, peer| {
-            // Made for the first client: a thousand devices that nobody calls need no certificates.
+            // Built for the first client, so that a thousand unused devices need no certificates.
             let accept = acceptor.get_or_insert_with(|| tls::acceptor(address.ip()));
             let log = |error: &io::Error| tracing::error!(%error, "an emulated device cannot start TLS");
             if let Ok(Ok(session)) = accept.as_ref().map_err(log).map(|accept| accept().inspect_err(log)) {
@@ -48,7 +48,7 @@ pub(super) fn listen(
     Ok((address, task))
 }
 
-/// One connection.
+/// Serves one connection.
 async fn converse(mut stream: TcpStream, peer: SocketAddr, pump: Arc<Pump>, mut tls: Box<dyn Session>) {
     let _ = stream.set_nodelay(true);
     let mut buffer = vec![0; PIECE];
@@ -69,7 +69,7 @@ async fn converse(mut stream: TcpStream, peer: SocketAddr, pump: Arc<Pump>, mut 
         if !plain.is_empty() {
             pump.feed(peer, &std::mem::take(&mut plain));
         }
-        // A client that has said all still gets the answers that are ready.
+        // A client that has closed its sending side still gets the answers that are ready.
         if stream.write_all(&tls.output()).await.is_err() || !is_open && output.is_empty() {
             return pump.feed(peer, &[]);
         }

@@ -1,4 +1,4 @@
-//! The console face, without a socket: what is typed, what is answered, what moves.
+//! Tests of a console in virtual time: its answers to input, and the plugs that it switches.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -109,7 +109,7 @@ fn open(face: usize) -> Terminal {
     Terminal::at(spec(), face)
 }
 
-/// Somebody who has logged in before these faults are there.
+/// Returns a terminal that has logged in, and then sets these faults.
 fn faulty(faults: &str) -> Terminal {
     let mut terminal = open(TELNET);
     terminal.login();
@@ -147,7 +147,7 @@ fn a_line_can_be_mended_and_ended_in_every_way() {
     let mut terminal = open(TELNET);
     terminal.login();
     assert_eq!(terminal.says("statux\x08s 1\x7f2\r"), "statux\x08 \x08s 1\x08 \x082\r\nOutlet 2 is ON\r\n> ");
-    // The line feed behind the carriage return came late: it ends no other line.
+    // The line feed after the carriage return came late, and must not end another line.
     assert_eq!(terminal.says("\nstatus 1\n"), "status 1\r\nOutlet 1 is ON\r\n> ");
     assert_eq!(terminal.says("status 1\r\0"), "status 1\r\nOutlet 1 is ON\r\n> ");
     assert_eq!(terminal.says("nonsense\x15list"), "nonsenselist");
@@ -308,7 +308,7 @@ fn what_a_text_tells_is_told_only_if_it_comes_whole() {
     assert_eq!(told("drop@from-device"), 0);
 }
 
-/// An answer about another plug says so, or nobody can know.
+/// An answer about another plug counts for that plug only if it names it. Otherwise a client cannot know.
 #[test]
 fn an_answer_about_another_plug_is_of_that_plug_only_where_it_says_so() {
     let mut terminal = faulty("other-object");
@@ -360,7 +360,7 @@ fn what_telnet_says_of_itself_is_no_request() {
     let spec = DeviceSpec::parse(Path::new("device.toml"), &negotiating, Path::new(".")).unwrap();
     let mut device = Device::new(spec, &Credentials::default(), 1);
     device.connect(s(0), TELNET, peer(0), None);
-    // DO SGA holds the byte of Ctrl-C, SB NAWS that of escape.
+    // DO SGA contains the byte of Ctrl-C, and SB NAWS that of Escape.
     for bytes in [
         b"\xff\xfd\x03".as_slice(),
         b"\xff\xfb\x1f\xff\xfa\x1f\0\x1b\0\x1b\xff\xf0",
@@ -386,7 +386,7 @@ async fn who_pastes_a_thousand_commands_leaves_the_others_their_turn() {
     for _ in 0..2 {
         clients.push(tokio::net::TcpStream::connect(served.address).await.unwrap());
     }
-    // Both are there before the device looks.
+    // Both have arrived before the device reads them.
     for (client, typed) in clients.iter().zip([pasted.as_str(), "lab\r\nfencelab\r\nstatus 2\r\nquit\r\n"]) {
         assert_eq!(client.try_write(typed.as_bytes()).unwrap(), typed.len());
     }

@@ -1,7 +1,7 @@
-//! The fuzzer's corpus of consoles, replayed; and where it comes from: what people type at them, and what nobody should.
+//! Replays the fuzzer's corpus for consoles, and generates its seeds from ordinary and from hostile input.
 //!
-//! `FENCELAB_MAKE_CORPUS=1 cargo test -p fencelab-devices --test devices console_fuzz_corpus` writes the synthesised files anew.
-//! Files whose names begin with `found-` are what the fuzzer found; they stay as they are.
+//! `FENCELAB_MAKE_CORPUS=1 cargo test -p fencelab-devices --test devices console_fuzz_corpus` regenerates the
+//! synthesised files. Files whose names begin with `found-` come from the fuzzer, and are kept.
 
 #[path = "../../fuzz/console.rs"]
 mod console;
@@ -12,7 +12,7 @@ use proptest::prelude::*;
 
 use crate::support::corpus;
 
-/// Lines at a device, each after a pause; in pieces of this length.
+/// Encodes lines for a device, each after a pause, in pieces of this length.
 fn lines(device: u8, lines: &[&str], piece: usize) -> Vec<u8> {
     let mut input = Input(vec![device]);
     for line in lines {

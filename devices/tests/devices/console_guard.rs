@@ -1,4 +1,4 @@
-//! The guard's reading of consoles, in front of emulated devices in virtual time.
+//! Tests of the guard's classifier for consoles, in front of emulated devices in virtual time.
 
 mod dialogues;
 mod examples;

@@ -1,4 +1,4 @@
-//! The folders of the corpus load.
+//! Checks that every device folder of the corpus loads.
 
 use fencelab_devices::{DeviceSpec, corpus};
 use std::path::Path;

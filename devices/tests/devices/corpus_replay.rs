@@ -1,5 +1,5 @@
-//! Every transcript of the corpus is replayed to a partner that says what the recorded one said: each answer is the recorded
-//! one, and nothing diverges.
+//! Replays every IPMI transcript of the corpus to a client that sends the recorded requests. Each answer must
+//! be the recorded one, and nothing may diverge.
 
 use std::path::{Path, PathBuf};
 
@@ -10,7 +10,7 @@ use support::{Bench, LAN, LANPLUS};
 
 use crate::support;
 
-/// What was said in one session; `Err`: it was refused.
+/// The recorded exchanges of one session, or its refusal.
 struct Recorded {
     number: u32,
     is_v15: bool,

@@ -1,4 +1,4 @@
-//! Errors in a `device.toml` point to their place and say how to mend it; any text is survived.
+//! Checks that errors in a `device.toml` name their position and a fix, and that no text causes a panic.
 
 use std::path::Path;
 

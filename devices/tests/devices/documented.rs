@@ -1,4 +1,4 @@
-//! `docs/devices.md` lists the devices of the corpus.
+//! Checks that `docs/devices.md` lists the devices of the corpus, and `docs/quirks.md` the quirks.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! Every fault, in virtual time, at its boundary and a step beyond.
+//! Tests each fault on a BMC in virtual time, at its boundary and one step beyond.
 
 use std::path::Path;
 
@@ -159,7 +159,7 @@ fn states_are_shown_as_documented() {
     bench.sleep(ms(500));
     assert_eq!(bench.truth(), Power::Off);
     assert_eq!(bench.status(), Some(Ok(Power::On)));
-    // A state that this device does not document is at least no answer about power.
+    // A state that this device does not document must at least not report a power.
     bench.fault("state(nonsense)");
     assert_eq!(bench.status(), Some(Err(0xce)));
     let wrong = fault::Fault::parse_all("state(boting)").unwrap().remove(0);
@@ -234,7 +234,7 @@ fn flap_falls_back_and_recovers() {
     let steps: Vec<_> =
         bench.device.plant().timeline().iter().map(|change| (change.at - asked, change.power)).collect();
     assert_eq!(steps, [(ms(500), Power::Off), (ms(2500), Power::On), (ms(4500), Power::Off)]);
-    // Off of an off plug moves nothing, so there is nothing to fall back from.
+    // Switching off a plug that is off changes nothing, so there is nothing to fall back from.
     assert!(matches!(bench.open(LANPLUS), Some(Ok(()))));
     assert_eq!(bench.control(OFF), Some(0));
     bench.sleep(ms(50_000));
@@ -259,7 +259,7 @@ fn the_controller_restarts_in_each_phase() {
     }
 }
 
-/// The whole answer to Get Chassis Status: the completion code and the data.
+/// Returns the whole answer to Get Chassis Status: the completion code and the data.
 fn raw_status(bench: &mut Bench) -> (u8, Vec<u8>) {
     let answer = bench.ask(0, 1, &[]).unwrap();
     (answer.completion.0, answer.data)
@@ -288,17 +288,17 @@ fn errors_have_names_and_do_nothing() {
         bench.sleep(ms(1000));
         assert_eq!(bench.truth(), Power::On, "{name}");
     }
-    // Only what is asked for, and only so often.
+    // The fault acts only on the selected requests, and only the given number of times.
     bench.fault("error(node-busy)@status,first=1");
     assert_eq!(bench.control(ON), Some(0));
     assert_eq!(bench.status(), Some(Err(0xc0)));
     assert_eq!(bench.status(), Some(Ok(Power::On)));
-    // SNMP's errors are none of a BMC's.
+    // SNMP's errors do not apply to a BMC.
     bench.fault("error(gen-err)");
     assert_eq!(bench.status(), Some(Ok(Power::On)));
     let wrong = fault::Fault::parse_all("error(gen-err)").unwrap().remove(0);
     assert!(bench.device.spec().check(&wrong).unwrap_err().contains("speaks ipmi"));
-    // What an error acknowledges is not remembered either: the policy (byte 1, bits 6:5) stays.
+    // A command that is answered with an error is not stored either, so the policy (byte 1, bits 6:5) stays.
     bench.fault("error-with-body(node-busy)@other");
     assert_eq!(bench.ask(0, 6, &[2]).unwrap().completion.0, 0xc0);
     bench.device.clear_faults();
@@ -323,7 +323,7 @@ fn status_says_numbers_nothing_and_the_opposite() {
     assert_eq!((bench.truth(), bench.status()), (Power::Off, Some(Ok(Power::On))));
 }
 
-/// What the wire then says, as the checkers read it: bit 0 of a whole answer, whatever else it says.
+/// The checkers read bit 0 of a complete answer on the wire, whatever else the answer says.
 #[test]
 fn claims_are_read_from_the_wire() {
     for (fault, claim) in [
@@ -379,11 +379,11 @@ fn an_exchange_is_counted_over_all_requests() {
     assert_eq!(bench.control(ON), Some(0));
     assert_eq!(bench.status(), Some(Err(0xc0)));
     assert_eq!(bench.status(), Some(Ok(Power::On)));
-    // An exchange that asks for something else is none of the fault's.
+    // The fault does not act on an exchange of another kind.
     bench.fault("error(node-busy)@status,exchange=1");
     assert_eq!(bench.control(ON), Some(0));
     assert_eq!(bench.status(), Some(Ok(Power::On)));
-    // The answer belongs to its request, whatever was lost or came twice before.
+    // The answer belongs to its request, even after lost or duplicated datagrams.
     bench.fault("drop@to-device,exchange=1 + duplicate@from-device,exchange=2 + drop@from-device,exchange=3");
     let before = bench.device.requests().len();
     assert_eq!(bench.status(), None);
@@ -402,7 +402,7 @@ fn an_exchange_is_counted_over_all_requests() {
     assert_eq!(bench.truth(), Power::Off, "the second one is not done");
 }
 
-/// A late request keeps its number; those of an earlier set of faults have none.
+/// A delayed request keeps its number. Requests from before the current faults have none.
 #[test]
 fn a_late_request_keeps_its_number() {
     let ping = |tag: u8| [6, 0, 0xff, 6, 0, 0, 0x11, 0xbe, 0x80, tag, 0, 0];

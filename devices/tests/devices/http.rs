@@ -1,4 +1,4 @@
-//! Devices that are described by their requests, in virtual time.
+//! Tests of devices with `[face.http]`, in virtual time.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -25,7 +25,7 @@ fn device(id: &str) -> Device {
     device
 }
 
-/// The answer to a request over the open connection.
+/// Sends a request over the open connection, and returns the answer.
 fn ask(device: &mut Device, now: Duration, head: &str, body: &str) -> String {
     let bytes = format!("{head}\r\nHost: device\r\nContent-Length: {}\r\n\r\n{body}", body.len());
     device.handle(now, 0, peer(), bytes.as_bytes());
@@ -33,7 +33,7 @@ fn ask(device: &mut Device, now: Duration, head: &str, body: &str) -> String {
     String::from_utf8(output.into_iter().flat_map(|output| output.bytes).collect()).unwrap()
 }
 
-/// The cookie with the ticket that a login gives.
+/// Logs in, and returns the cookie with the ticket.
 fn log_in(device: &mut Device, now: Duration) -> String {
     let login = "username=lab&password=fence%6Cab";
     let said = ask(device, now, "POST /api2/json/access/ticket HTTP/1.1", login);
@@ -58,7 +58,7 @@ fn a_ticket_lets_in_until_it_is_old() {
         ),
         "{said}"
     );
-    // Whoever was silent for long has been hung up.
+    // The idle connection has been closed.
     let later = 8_000 * SECOND;
     pve.advance(later);
     pve.connect(later, 0, peer(), None);
@@ -137,7 +137,7 @@ fn a_shelly_switches_the_output_that_is_named() {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 64, failure_persistence: None, ..ProptestConfig::default() })]
 
-    /// Whatever comes, nobody panics, and no plug moves without a login.
+    /// No input causes a panic, and no plug is switched without a login.
     #[test]
     fn any_bytes_are_borne(pieces in prop::collection::vec(prop_oneof![
         prop::collection::vec(any::<u8>(), 0..80),

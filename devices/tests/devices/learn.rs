@@ -15,6 +15,7 @@ use fencelab_wire::snmp::{Binding, Body, Message, Pdu, PduKind, Value, Version};
 
 use tape::{CONTROL, NAMES, Pdu8, STATUS, oid};
 
+/// Learns a device, and asserts that it reproduces all recordings.
 fn learned(transcripts: &[Named]) -> Learned {
     let learned = learn(transcripts, &Options::default()).unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(learned.proof.differences, [], "{}\n{:#?}", learned.toml, learned.notes);
@@ -22,6 +23,7 @@ fn learned(transcripts: &[Named]) -> Learned {
     learned
 }
 
+/// Returns the error of learning, which must fail.
 fn refused(transcripts: &[Named]) -> LearnError {
     match learn(transcripts, &Options::default()) {
         Err(error) => error,
@@ -36,12 +38,13 @@ fn has(learned: &Learned, certainty: Certainty, about: &str, part: &str) -> bool
         .any(|note| note.certainty == certainty && note.about == about && note.text.contains(part))
 }
 
+/// Asserts that there is a note with this certainty, subject and text.
 #[track_caller]
 fn notes(learned: &Learned, certainty: Certainty, about: &str, part: &str) {
     assert!(has(learned, certainty, about, part), "{part}: {:#?}", learned.notes);
 }
 
-/// Asks a learnt device one thing.
+/// Sends one request to a learnt device, and returns the answer.
 fn ask(device: &mut Device, at: u64, kind: PduKind, object: &str, value: Value) -> Pdu {
     let pdu = Pdu::new(kind, 1, vec![Binding { object: oid(object), value }]);
     let community = Secret::from("fencelab");
@@ -63,6 +66,7 @@ fn device(learned: &Learned) -> Device {
     Device::new(learned.spec.clone(), &Credentials::default(), 7)
 }
 
+/// Returns a complete recording: a list, status queries, and an off and an on for two plugs.
 fn whole() -> Vec<Named> {
     let mut pdu = Pdu8::new();
     pdu.list();
@@ -113,7 +117,7 @@ fn a_folder_is_written_and_loads() {
     let mut loaded = Device::new(spec, &Credentials::default(), 1);
     assert_eq!(get(&mut loaded, 0, &format!("{NAMES}.2")), Value::text("Outlet 2"));
     assert_eq!(get(&mut loaded, 0, &format!("{STATUS}.2")), Value::Integer(1));
-    // What is there is never overwritten.
+    // An existing device is never overwritten.
     assert_eq!(learned.write(&folder, &whole).unwrap_err().kind(), std::io::ErrorKind::AlreadyExists);
 }
 

@@ -1,4 +1,4 @@
-//! Whatever became of a recording, learning from it ends: with a device, or with an error. Never with a panic.
+//! Checks that learning from a damaged recording ends with a device or an error, and never panics.
 
 use crate::learn::tape::{Pdu8, Tape};
 use fencelab_learn::{Named, Options, learn};
@@ -6,7 +6,7 @@ use fencelab_transcript::{Body, Event, Kind};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
-/// What may become of an event.
+/// A way to damage an event of a recording.
 #[derive(Clone, Debug)]
 enum Harm {
     Lost,
@@ -85,7 +85,7 @@ fn suffer(events: &mut Vec<Event>, at: usize, harm: Harm) {
     }
 }
 
-/// A PDU with a column, and one with a text for all plugs.
+/// Returns recordings of a PDU with a column, and of one with a single text for all plugs.
 fn recordings() -> Vec<Named> {
     let mut pdu = Pdu8::new();
     pdu.list();
@@ -110,7 +110,7 @@ fn recordings() -> Vec<Named> {
     vec![pdu.tape.cut("column.jsonl"), tape.cut("text.jsonl")]
 }
 
-/// The seed of the drawn recordings.
+/// Returns the seed for the generated damage.
 fn seed() -> RngSeed {
     match ProptestConfig::default().rng_seed {
         RngSeed::Random => RngSeed::Fixed(2026),
@@ -119,8 +119,8 @@ fn seed() -> RngSeed {
 }
 
 proptest! {
-    // The same recordings each time: what a rare new one shows is nothing that an unrelated change should stumble over. Who works
-    // on the learner draws others, by the environment's PROPTEST_RNG_SEED.
+    // Use the same cases each time, so that a rare new one does not fail an unrelated change. Set
+    // PROPTEST_RNG_SEED to draw others when you work on the learner.
     #![proptest_config(ProptestConfig { cases: 300, rng_seed: seed(), ..ProptestConfig::default() })]
 
     #[test]

@@ -1,4 +1,4 @@
-//! What is learnt of recorded BMCs: of real ones, and of emulated ones whose oddities are known.
+//! Tests of learning BMCs, from recordings of real ones and of emulated ones with known quirks.
 
 use std::path::Path;
 
@@ -16,7 +16,7 @@ fn learned(transcripts: &[Named]) -> Learned {
     learned
 }
 
-/// The transcripts of a device in the corpus.
+/// Returns the transcripts of a device in the corpus.
 fn corpus(device: &str) -> Vec<Named> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus").join(device);
     let spec = DeviceSpec::load(&folder).unwrap_or_else(|error| panic!("{error}"));
@@ -27,7 +27,7 @@ fn corpus(device: &str) -> Vec<Named> {
     spec.evidence.iter().map(named).collect()
 }
 
-/// What was said to a device, as a transcript.
+/// Returns the traffic of a device as a transcript.
 fn tape(bench: &mut Bench) -> Named {
     let header = Header::new(DeviceIdentity::new("unknown", "unknown"), LinkInfo::new("ipmi", "udp", 623));
     let transcript = Transcript { header, events: bench.device.take_events() };

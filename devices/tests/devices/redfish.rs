@@ -1,4 +1,4 @@
-//! Redfish services in virtual time.
+//! Tests of Redfish services, in virtual time.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -25,13 +25,13 @@ fn spec(id: &str) -> Arc<DeviceSpec> {
     DeviceSpec::load(&folder).unwrap()
 }
 
-/// A service that is asked over one connection.
+/// A client with one connection to an emulated Redfish service.
 struct Service {
     device: Device,
     now: Duration,
 }
 
-/// Status, head and content.
+/// The status, head and content of a response.
 type Answer = (u16, String, Value);
 
 impl Service {
@@ -255,7 +255,7 @@ fn faults_change_what_is_said() {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 300, rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
-    /// Whatever comes, in whatever pieces, the service goes on.
+    /// The service survives any input, however it is split.
     #[test]
     fn any_bytes_are_survived(
         pieces in proptest::collection::vec(
@@ -283,7 +283,7 @@ proptest! {
         }
         service.device.clear_faults();
         service.now += Duration::from_secs(120);
-        // What was still to be said, and the end.
+        // The remaining output, and the end of the stream.
         service.send(&[]);
         service.connect();
         prop_assert!(service.get(SYSTEMS).0 == 200);

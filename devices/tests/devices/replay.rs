@@ -1,4 +1,5 @@
-//! A dialogue with the emulation is recorded, replayed strictly, and made into a device's answers.
+//! Records an IPMI dialogue with the emulation, replays it strictly, and uses it as a device's recorded
+//! answers.
 
 use std::path::Path;
 
@@ -8,7 +9,7 @@ use support::{Bench, LAN, LANPLUS, ms, toml};
 
 use crate::support;
 
-/// An off, with polls, over two sessions, as the device's own recording has it.
+/// Returns the device's own recording of an off with polls, over two sessions.
 fn recorded() -> Transcript {
     let mut bench = Bench::new("");
     bench.device.record();
@@ -57,7 +58,7 @@ fn a_deviation_is_told_with_its_line_and_answered_with_an_error() {
     let mut bench = replay();
     assert!(matches!(bench.open(LANPLUS), Some(Ok(()))));
     assert_eq!(bench.status(), Some(Ok(Power::On)));
-    // The same once more is taken for a retransmission.
+    // The same request again counts as a retransmission.
     assert_eq!(bench.status(), Some(Ok(Power::On)));
     assert_eq!(bench.device.divergences(), []);
     assert_eq!(bench.control(2), Some(0xff));
@@ -71,7 +72,7 @@ fn a_deviation_is_told_with_its_line_and_answered_with_an_error() {
     let text = transcript.canonical();
     let expected = text.lines().nth(line - 1).unwrap();
     assert!(expected.contains("\"cmd\":1") && expected.contains("\"netfn\":6"), "{expected}");
-    // The record goes on where it was.
+    // The replay continues where it was.
     assert!(bench.ask(6, 1, &[]).unwrap().completion.is_ok());
 }
 
@@ -106,7 +107,7 @@ fn recorded_timing_is_kept_on_request() {
 fn a_folder_of_a_transcript_and_a_few_lines_is_a_device() {
     let folder = tempfile::tempdir().unwrap();
     let mut transcript = recorded();
-    // Something only the record can know: a device id byte.
+    // Only the recording can know this byte of the device id.
     for event in &mut transcript.events {
         if let fencelab_transcript::Kind::Say {
             body: fencelab_transcript::Body::Object { value, .. }, ..
@@ -126,7 +127,7 @@ fn a_folder_of_a_transcript_and_a_few_lines_is_a_device() {
     assert_eq!(bench.status(), Some(Ok(Power::On)));
     assert_eq!(bench.control(0), Some(0));
     bench.sleep(ms(500));
-    // The record's first status says on; the plant knows better.
+    // The first recorded status says on, but the true state wins.
     assert_eq!(bench.status(), Some(Ok(Power::Off)));
 }
 

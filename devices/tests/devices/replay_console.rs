@@ -8,7 +8,8 @@ use fencelab_learn::{Named, Options, learn};
 use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Side, Transcript};
 use proptest::prelude::*;
 
-/// Two sessions: an off with a look before and after, by somebody called apc; and a wrong password. Line 1 is the header.
+/// Two sessions: an off by the user `apc` with a status before and after, and a wrong password. Line 1 is the
+/// header.
 const RECORDED: &str = r#"{"transcript":"1.0","device":{"vendor":"ACME","model":"PDU"},"link":{"protocol":"PROTOCOL","transport":"tcp"},"redacted":["password"]}
 {"t":0.0,"s":0,"mark":"begin","action":"off","plug":"3","before":{"3":"on"}}
 {"t":0.1,"s":1,"open":{}}
@@ -41,7 +42,7 @@ fn transcript(protocol: &str) -> Transcript {
     Transcript::parse("recorded.jsonl", &text).unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// Somebody who speaks to a replay.
+/// A client of a replayed console, in virtual time.
 struct Partner {
     device: Device,
     now: Duration,
@@ -78,7 +79,7 @@ impl Partner {
         self.heard()
     }
 
-    /// In one piece or byte by byte, with other ends of lines.
+    /// Types the recorded off with this line ending, in one piece or byte by byte.
     fn off(&mut self, enter: &str, cut: bool) -> String {
         let mut heard = self.connect();
         for line in ["lab", "fencelab", "status 3", "off 3", "status 3", "\u{1b}exit"] {
@@ -116,7 +117,7 @@ fn what_was_recorded_is_said_however_the_questions_are_cut() {
     }
 }
 
-/// In the second session, the one that the agent left, up to where the record ends.
+/// Returns a client at the end of the second recorded session, in which the agent disconnected.
 fn at_the_end_of_the_record() -> Partner {
     let mut partner = Partner::new();
     partner.off("\r", false);
@@ -172,10 +173,10 @@ fn each_connection_takes_the_next_session() {
     partner.off("\r", false);
     assert_eq!(partner.connect(), "User: ");
     partner.says("lab\r");
-    // What was refused then is refused now, right or wrong.
+    // A login that was refused in the recording is refused again, whatever the password.
     assert_eq!(partner.says("fencelab\r"), "\r\nUser: ");
     partner.says("");
-    // After the last the first comes again.
+    // The first session follows the last.
     assert!(partner.off("\n", true).ends_with("Bye\r\n"));
     assert_eq!(partner.divergences(), [""; 0]);
 }
@@ -271,7 +272,7 @@ const WORDS: &[&str] = &[
     "ä\n",
 ];
 
-/// A transcript in which somebody says one thing after another, with marks in between.
+/// Generates transcripts with arbitrary turns, and marks in between.
 fn anything() -> impl Strategy<Value = Transcript> {
     let text = prop::collection::vec(prop::sample::select(WORDS), 0..4).prop_map(|words| words.concat());
     let action = prop::sample::select(&["on", "off", "reboot", "status", "list"][..]);

@@ -1,4 +1,4 @@
-//! Strict replay of SNMP: a hand-made transcript, and those of the corpus, said again to a manager.
+//! Tests of strict SNMP replay, with a synthetic transcript and with those of the corpus.
 
 use std::path::Path;
 use std::time::Duration;
@@ -15,8 +15,8 @@ use crate::support::snmp as support;
 
 const OUTLET: &str = "1.3.6.1.4.1.318.1.1.4.4.2.1.3";
 
-/// What was recorded of an off of outlet 3, with a poll before and after, and a reboot of outlet 5; outlet 7 was looked at.
-/// Line 1 is the header.
+/// Returns a recording of an off of outlet 3 with a poll before and after, a reboot of outlet 5, and a status
+/// of outlet 7. Line 1 is the header.
 fn recorded(open: &serde_json::Value) -> Transcript {
     let get = |n: u32, id: i32| json!({"pdu": "get", "id": id, "vars": [[format!("{OUTLET}.{n}")]]});
     let value = |pdu: &str, n: u32, id: i32, value: i64| json!({"pdu": pdu, "id": id, "vars": [[format!("{OUTLET}.{n}"), "integer", value]]});
@@ -54,7 +54,7 @@ fn v2c() -> Transcript {
     recorded(&json!({"version": "2c", "access": 1}))
 }
 
-/// One who asks a replay, in virtual time.
+/// An SNMP manager that talks to a replay in virtual time.
 struct Partner {
     device: Device,
     now: Duration,
@@ -86,7 +86,7 @@ impl Partner {
         Self::new(&v2c(), config(Version::V2c, AuthProtocol::Sha1, PrivProtocol::Aes128))
     }
 
-    /// Asks; the answer, if there is one within ten seconds.
+    /// Sends a request, and returns the answer if it comes within ten seconds.
     fn ask(&mut self, kind: PduKind, error: i32, index: i32, bindings: Vec<Binding>) -> Option<Pdu> {
         let mut next = self.random;
         let mut random = |bytes: &mut [u8]| {
@@ -125,7 +125,7 @@ impl Partner {
         answered
     }
 
-    /// A Get of an outlet; its value.
+    /// Reads the value of an outlet.
     fn get(&mut self, outlet: u32) -> Result<Value, ErrorStatus> {
         let asked = vec![Binding::ask(support::at(OUTLET, outlet))];
         said(self.ask(PduKind::Get, 0, 0, asked))
@@ -141,7 +141,7 @@ impl Partner {
         self.device.plant().power_at(plug, self.now)
     }
 
-    /// All that was recorded, once.
+    /// Sends all recorded requests once.
     fn all(&mut self) {
         assert_eq!(self.get(3), Ok(Value::Integer(1)));
         assert_eq!(self.set(3, 2), Ok(Value::Integer(2)));
@@ -176,7 +176,7 @@ fn plugs_are_those_of_the_marks_as_they_were_at_the_start() {
     let names: Vec<String> =
         partner.device.plant().plugs().iter().map(|plug| plug.name().to_owned()).collect();
     assert_eq!(names, ["3", "5", "7"]);
-    // Told by `before`; told by nothing; told by a status that ended with 2.
+    // The initial power comes from `before`, from nothing, and from a status that exited with 2.
     assert_eq!(
         ["3", "5", "7", "4"].map(|plug| partner.truth(plug)),
         [Some(Power::On), Some(Power::On), Some(Power::Off), None]
@@ -189,7 +189,7 @@ fn a_deviation_is_told_with_its_line_and_answered_with_an_error() {
     assert_eq!(partner.get(3), Ok(Value::Integer(1)));
     assert_eq!(partner.set(4, 2), Err(ErrorStatus::GEN_ERR));
     let [divergence] = partner.device.divergences() else { panic!() };
-    // The Set of outlet 3 stands in line 6.
+    // The Set of outlet 3 is in line 6.
     assert_eq!(divergence.line, Some(6));
     assert_eq!(divergence.expected, format!("set {OUTLET}.3"));
     assert_eq!(divergence.came, format!("set {OUTLET}.4"));
@@ -197,7 +197,7 @@ fn a_deviation_is_told_with_its_line_and_answered_with_an_error() {
     // Another value is another request, too.
     assert_eq!(partner.set(3, 1), Err(ErrorStatus::GEN_ERR));
     assert_eq!(partner.device.divergences().len(), 2);
-    // The record goes on where it was.
+    // The replay continues where it was.
     assert_eq!(partner.set(3, 2), Ok(Value::Integer(2)));
     assert_eq!(partner.truth("3"), Some(Power::Off));
     assert_eq!(partner.device.divergences().len(), 2);
@@ -230,7 +230,7 @@ fn of_two_equal_polls_the_first_sent_again_is_not_the_second() {
         let from = if state.is_some() { "device" } else { "agent" };
         format!("{}\n", json!({"t": 4.0, "s": 1, "from": from, "snmp": pdu}))
     };
-    // Still on, then off: two questions that differ in their number alone.
+    // Still on, then off: the two requests differ only in their id.
     let polls = [poll(21, None), poll(21, Some(1)), poll(22, None), poll(22, Some(2))].concat();
     let head = recorded(&open).canonical().lines().next().unwrap().to_owned();
     let text = format!("{head}\n{}\n{polls}", json!({"t": 0.1, "s": 1, "open": open}));
@@ -265,7 +265,7 @@ fn recorded_timing_is_kept_on_request() {
             assert!(answer.is_ok());
             times.push(partner.now - asked);
         }
-        // The Set was sent twice: its answer came 1050 ms after it was said first.
+        // The Set was sent twice, and its answer came 1050 ms after the first time.
         assert_eq!(times, took.map(ms), "{keep}");
     }
 }
@@ -278,7 +278,7 @@ fn a_user_with_the_recorded_protocols_is_answered_in_v3() {
     partner.all();
     partner.all();
     assert_eq!(partner.device.divergences(), []);
-    // Only version 3 was spoken to this device.
+    // This device was recorded only in version 3.
     let mut other =
         Partner::new(&recorded(&open), config(Version::V2c, AuthProtocol::Sha1, PrivProtocol::Aes128));
     assert_eq!(other.ask(PduKind::Get, 0, 0, vec![Binding::ask(support::at(OUTLET, 3))]), None);
@@ -293,7 +293,7 @@ fn a_wrong_community_is_not_answered() {
     assert_eq!(partner.device.divergences(), []);
 }
 
-/// A question of a transcript with its answer, and how it was asked.
+/// A recorded request with its answer, and the login that it used.
 struct Turn {
     line: usize,
     version: Version,

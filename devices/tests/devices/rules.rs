@@ -1,4 +1,4 @@
-//! Every kind of behaviour rule, in virtual time, at its boundary and a step beyond.
+//! Tests each kind of rule on a BMC in virtual time, at its boundary and one step beyond.
 
 use fencelab_devices::{Credentials, Device, Power};
 use fencelab_wire::ipmi::client::Refused;
@@ -93,7 +93,7 @@ fn the_network_is_gone_for_15_s_after_power_on() {
     bench.sleep(ms(500));
     let asked = bench.now;
     assert_eq!(bench.control(ON), Some(0));
-    // The truth is on at +300 ms, so the network is gone until +15.3 s.
+    // The plug is on at +300 ms, so the BMC is silent until +15.3 s.
     bench.now = asked + ms(300);
     assert_eq!(bench.status(), None);
     bench.now = asked + ms(15_299);
@@ -222,7 +222,7 @@ fn too_low_a_privilege_is_refused() {
         "privilege-limit = \"administrator\"\nusers = [{ name = \"lab\", privilege = \"administrator\" }]",
     );
     assert!(matches!(bench.open(LANPLUS), Some(Ok(()))));
-    // Down to user: status yes, control no.
+    // At the level User, status works and control does not.
     assert!(bench.ask(6, 0x3b, &[2]).unwrap().completion.is_ok());
     assert_eq!(bench.status(), Some(Ok(Power::On)));
     assert_eq!(bench.control(OFF), Some(0xd4));
@@ -231,7 +231,7 @@ fn too_low_a_privilege_is_refused() {
     assert_eq!(bench.truth(), Power::On);
 }
 
-/// A session with the node at 0x82 behind a BMC with these rules.
+/// Opens a session with the node at 0x82, behind a BMC with these rules.
 fn node(rules: &str) -> Bench {
     let face = format!("nodes = [{{ address = 0x82, plug = \"b\" }}]\n{rules}");
     let toml = support::toml_with(r#"{ name = "a" }, { name = "b" }"#, &face);
@@ -283,7 +283,7 @@ fn a_message_to_a_node_may_be_refused_lost_or_swallowed() {
     assert_eq!(bench.control(OFF), Some(0x83), "nobody is there");
 }
 
-/// What a power command says to a login with these rules, and to the ones after it.
+/// A rule can make a login fail at each step of RAKP, and later logins still work.
 #[test]
 fn a_login_may_fail_at_each_step_of_rakp() {
     for (step, answered) in [("rakp-1", "rakp 2"), ("rakp-3", "rakp 4")] {

@@ -1,4 +1,5 @@
-//! The classifiers of SNMP, IPMI, Redfish and HTTP in front of emulated devices: no plug outside the reservation ever moves.
+//! Checks the guard's classifiers of SNMP, IPMI, Redfish and HTTP in front of emulated devices: no plug
+//! outside the reservation is ever switched.
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -1,4 +1,5 @@
-//! A console at a serial line, in virtual time: a session that never ends, at the pace of the line, behind a port server too.
+//! Tests of a console on a serial line in virtual time: its permanent session, the speed of the line, and the
+//! port server.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -28,7 +29,7 @@ fn open(face: usize) -> Terminal {
     Terminal::at(spec_of("", ""), face)
 }
 
-/// Types, and waits until the slow line has said all.
+/// Types a text, and waits until the slow line has delivered the whole answer.
 fn says(terminal: &mut Terminal, text: &str) -> String {
     let at_once = terminal.says(text);
     at_once + &terminal.sleep(s(1))
@@ -52,7 +53,7 @@ fn nobody_is_greeted_and_enter_wakes_the_line() {
     assert_eq!(says(&mut terminal, "lab\r"), "lab\r\nPassword: ");
     assert_eq!(says(&mut terminal, "wrong\r"), "\r\nSorry\r\nlogin: ");
     assert_eq!(says(&mut terminal, "lab\r"), "lab\r\nPassword: ");
-    // The second wrong one ends the session, and the next begins there.
+    // The second wrong login ends the session, and the next one begins.
     assert_eq!(says(&mut terminal, "wrong\r"), "\r\nSorry\r\nGoodbye\r\nACME\r\nlogin: ");
     assert!(!terminal.over);
 }
@@ -104,7 +105,7 @@ fn one_at_a_time() {
     let output = terminal.device.take_output(terminal.now);
     assert!(matches!(output.as_slice(), [end] if end.to == peer(1) && end.bytes.is_empty()), "{output:?}");
     assert_eq!(says(&mut terminal, "status 1\r"), "status 1\r\n1 is ON\r\n> ");
-    // The other's end is not ours.
+    // The disconnection of the other client does not affect this one.
     terminal.device.handle(terminal.now, SERIAL, peer(1), b"");
     assert_eq!(says(&mut terminal, "status 1\r"), "status 1\r\n1 is ON\r\n> ");
 }
@@ -118,7 +119,7 @@ fn who_writes_and_goes_at_once_has_written() {
     assert_eq!(terminal.power("3"), Some(Power::Off));
 }
 
-/// How long it takes until so many bytes have come after `long`, of which there are 960 and the echo.
+/// Returns how long the answer to `long` takes, which has 960 bytes and the echo.
 fn time_of_long(line: &str, pace: &str) -> Duration {
     let spec = spec_of("line = \"9600,8N1\"", &format!("line = \"{line}\"\n{pace}"));
     let mut terminal = Terminal::at(spec, SERIAL);
@@ -168,7 +169,7 @@ fn a_recording_holds_what_was_said_while_somebody_was_there() {
     assert!(events.last().is_some_and(|event| closed(&event.kind)), "{told}");
 }
 
-/// A client of the port server.
+/// An RFC 2217 client of the port server.
 struct Client {
     terminal: Terminal,
     telnet: Telnet,
@@ -187,12 +188,12 @@ impl Client {
         let mut client = Self { terminal, telnet, told: Vec::new(), text: Vec::new() };
         client.send(&opening);
         assert!(client.telnet.is_on(Opt::COM_PORT, End::Ours));
-        // The device has just begun, and greeted.
+        // The device has just started, and has sent its greeting.
         client.text.clear();
         client
     }
 
-    /// Sends, and takes what comes within a second.
+    /// Sends bytes, and reads what arrives within a second.
     fn send(&mut self, bytes: &[u8]) {
         let Terminal { device, now, peer, .. } = &mut self.terminal;
         device.handle(*now, PORT_SERVER, *peer, bytes);
@@ -268,7 +269,7 @@ proptest! {
         for face in [SERIAL, PORT_SERVER] {
             let mut terminal = open(face);
             for piece in &pieces {
-                // Empty pieces are ends; whoever has gone comes again.
+                // An empty piece is a disconnection, after which the client connects again.
                 terminal.device.connect(terminal.now, face, terminal.peer, None);
                 terminal.device.handle(terminal.now, face, terminal.peer, piece);
                 terminal.now += Duration::from_millis(7);

@@ -1,4 +1,5 @@
-//! Real sockets: storms leave a device serving, and many devices fit in one process.
+//! Tests of BMCs on real sockets: a device survives a flood of datagrams, and many devices fit into one
+//! process.
 
 use std::io::Read;
 use std::net::{SocketAddr, TcpStream, UdpSocket};
@@ -48,7 +49,7 @@ fn status(address: SocketAddr) -> u8 {
     }
 }
 
-/// A cheap source of bytes that is the same in every run.
+/// Returns a cheap pseudo-random byte, which is the same in every run.
 fn noise(state: &mut u64) -> u8 {
     *state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
     (*state >> 56) as u8
@@ -77,7 +78,7 @@ fn a_storm_of_random_and_mutated_datagrams_leaves_it_serving() {
             }
         }
         let _ = socket.send_to(&datagram, served.address);
-        // The kernel's queue must not overflow, or the loss would be the kernel's: every 64th is waited for.
+        // Wait after every 64th datagram, so that the kernel's queue does not overflow and drop some.
         if round % 64 == 63 {
             wait_for_pong(&socket, served.address, (round / 64 % 250) as u8);
         }
@@ -87,7 +88,7 @@ fn a_storm_of_random_and_mutated_datagrams_leaves_it_serving() {
     assert!(served.with(|device, _| device.plant().timeline().is_empty()));
 }
 
-/// Everything sent before has been handled once the answer to this ping is there.
+/// Sends a ping and waits for its answer, by which time all earlier datagrams have been handled.
 fn wait_for_pong(socket: &UdpSocket, address: SocketAddr, tag: u8) {
     socket.set_read_timeout(Some(HANG_LIMIT)).unwrap();
     socket.send_to(&[6, 0, 0xff, 6, 0, 0, 0x11, 0xbe, 0x80, tag, 0, 0], address).unwrap();
@@ -100,7 +101,7 @@ fn wait_for_pong(socket: &UdpSocket, address: SocketAddr, tag: u8) {
     }
 }
 
-/// The datagrams that a client sends, as it sends them.
+/// Returns the datagrams that a client sends in a real dialogue.
 fn dialogue() -> Vec<Vec<u8>> {
     let mut device = Device::new(spec(""), &Credentials::default(), 1);
     let mut client = Client::new(Config::new("lab", "fencelab", Interface::LanPlus { cipher: Some(3) }));
@@ -129,7 +130,7 @@ fn late_answers_come_by_themselves() {
     let begin = Instant::now();
     assert_eq!(status(served.address), 1);
     assert!(begin.elapsed() >= Duration::from_millis(40 * 5));
-    // Lifting a fault lets go what it held back.
+    // Removing a fault releases the datagrams that it held back.
     served.with(|device, _| device.clear_faults());
     served.with(|device, now| device.plant_mut().set(now, "system", Power::Off));
     assert_eq!(status(served.address), 0);
@@ -176,7 +177,7 @@ fn a_thousand_devices_serve_ssh() {
     });
 }
 
-/// Of this process (proc(5), statm: pages).
+/// Returns the resident memory of this process, from the pages in statm (proc(5)).
 fn resident_bytes() -> u64 {
     let statm = std::fs::read_to_string("/proc/self/statm").unwrap();
     statm.split_whitespace().nth(1).unwrap().parse::<u64>().unwrap() * 4096

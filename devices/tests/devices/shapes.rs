@@ -1,4 +1,4 @@
-//! Every device of the corpus in every shape that means something for it.
+//! Tests every device of the corpus in every shape that applies to it.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -24,7 +24,7 @@ fn snmp(spec: &DeviceSpec) -> Option<&SnmpFace> {
     spec.faces.iter().find_map(|face| face.of())
 }
 
-/// What stands in every instance, asked for by GetBulk from end to end. A string of a thousand plugs does not fit into an
+/// Returns the value of every instance, read by GetBulk. A string of a thousand plugs does not fit into an
 /// answer, and is left out.
 fn walk(spec: &Arc<DeviceSpec>) -> Vec<(Oid, Option<Value>)> {
     let mut bench = Asker::of(Device::new(Arc::clone(spec), &Credentials::default(), 1));
@@ -51,7 +51,7 @@ fn walk(spec: &Arc<DeviceSpec>) -> Vec<(Oid, Option<Value>)> {
     }
 }
 
-/// The values of a described object, in the order of its instances.
+/// Returns the values of a described object, in the order of its instances.
 fn values(spec: &Arc<DeviceSpec>, column: &str) -> Vec<Value> {
     let rows = walk(spec).into_iter().filter(|(object, _)| object.starts_with(&oid(column)));
     rows.filter_map(|(_, value)| value).collect()
@@ -95,14 +95,14 @@ fn counts_follow_the_number_of_plugs() {
         assert_eq!(values(&spec, "1.3.6.1.4.1.318.1.1.4.4.1"), number(count), "{shape}");
         assert_eq!(values(&spec, STATUS).len(), usize::try_from(count).unwrap(), "{shape}");
     }
-    // Banks that are lists: the last one grows, and one that has no plug left is gone.
+    // With banks as lists, the last one grows, and one without plugs is removed.
     let banks = |shape: &str| values(&shaped("apc/rpdu", shape).unwrap(), "1.3.6.1.4.1.318.1.1.12.3.5.1.1.6");
     let one = |count| vec![Value::Integer(1); count];
     let two = |count| vec![Value::Integer(2); count];
     assert_eq!(banks("plugs=16"), [one(12), two(4)].concat());
     assert_eq!(banks("plugs=100"), [one(12), two(88)].concat());
     assert_eq!(banks("plugs=9"), one(9));
-    // Banks that are ranges: each gets its share, and strings of one bank hold that bank.
+    // With banks as ranges, each gets its share, and the string of a bank holds only its plugs.
     let spec = shaped("lindy/ipower-classic-8", "plugs=9").unwrap();
     let names: Vec<&str> = spec.plant.plugs.iter().map(|(name, _)| name.as_str()).collect();
     assert_eq!(names, ["1:1", "1:2", "1:3", "1:4", "1:5", "2:1", "2:2", "2:3", "2:4"]);
@@ -131,10 +131,10 @@ fn names_are_told_where_names_stand() {
     assert_eq!(of("empty")[7], text(""));
     assert_eq!(of("numbers")[0], text("2"));
     assert_eq!(of("on-off")[2], text("Power is off"));
-    // Units have names as well: they are none of a plug's.
+    // Units have names too, but those are not names of plugs.
     let spec = shaped("apc/masterswitch-plus", "names=long").unwrap();
     assert_eq!(values(&spec, "1.3.6.1.4.1.318.1.1.6.7.1.1.2")[0], text("MSP 1"));
-    // Where a plug is called by a word that the device tells, it is called otherwise now; its numbers stay where they were.
+    // A plug that is identified by a reported word is renamed, and keeps its numbers.
     let spec = shaped("generic/if-mib", "names=nested").unwrap();
     assert_eq!(spec.plant.plugs[1].0, "node111");
     let described = "1.3.6.1.2.1.2.2.1.2";

@@ -1,4 +1,4 @@
-//! The SNMP face, asked by hand-made PDUs: what is answered, and every way in which it is not.
+//! Tests of the SNMP endpoint with PDUs built by the test: its answers, its errors and its silence.
 
 use fencelab_devices::Power;
 use fencelab_wire::snmp::{Binding, ErrorStatus, Oid, Pdu, PduKind, Value, Version};
@@ -195,7 +195,7 @@ fn bulk_repeats_what_it_is_told_to_repeat() {
     let mut wanted = vec![oid(SYS_UP_TIME)];
     wanted.extend((1..=3).flat_map(|plug| [at(NAMES, plug), at(STATUS, plug)]));
     assert_eq!(names, wanted);
-    // A repetition that is all ends is the last one.
+    // A repetition in which all columns have ended is the last one.
     let asked = [at(STATUS, 23), oid("1.3.7")].map(Binding::ask).to_vec();
     let answer = bench.send(Pdu::get_bulk(0, 0, 50, asked)).unwrap();
     let ends: Vec<bool> =
@@ -203,7 +203,7 @@ fn bulk_repeats_what_it_is_told_to_repeat() {
     assert_eq!(ends, [false, true, true, true]);
     assert_eq!(answer.bindings[0].object, at(STATUS, 24));
     assert_eq!(answer.bindings[2].object, at(STATUS, 24), "the last name stays");
-    // Negative counts are none (RFC 3416 §4.2.3).
+    // Negative counts count as zero (RFC 3416 §4.2.3).
     let mut odd = Pdu::get_bulk(0, 0, 0, vec![Binding::ask(oid("1.3"))]);
     odd.error = ErrorStatus(-5);
     odd.index = -1;
@@ -273,7 +273,7 @@ fn versions_that_are_not_spoken_are_not_answered() {
     );
 }
 
-/// Lindy's string: what is read is written back with one element changed; only that plug gets an order.
+/// Lindy's string is read and written back with one element changed. Only that plug gets an order.
 #[test]
 fn a_string_of_all_plugs_orders_what_changed() {
     let objects = r#"
@@ -323,7 +323,7 @@ fn what_the_firmware_lacks_is_not_there() {
     assert_eq!(bench.walk(NAMES), []);
 }
 
-/// What an answer claims about which plug, read from a recorded wire.
+/// The recorded traffic shows which power each answer reports for which plug.
 #[test]
 fn answers_claim_what_they_say_of_a_plug() {
     let tables = r#"
@@ -398,7 +398,7 @@ fn what_is_no_question_is_not_answered() {
     assert_eq!((empty.error, empty.bindings), (ErrorStatus::NO_ERROR, Vec::new()));
 }
 
-/// A controller that speaks both protocols has one plant.
+/// A controller that speaks both protocols has one true state.
 #[test]
 fn two_faces_of_one_device() {
     let text = toml("[{ name = \"1\" }]", "", OBJECTS).replace("[face.snmp]", "[face.ipmi]\n[face.snmp]");

@@ -1,4 +1,5 @@
-//! `[face.snmp]`: errors have place and mend; recorded objects; many devices share one table.
+//! Tests of loading `[face.snmp]`: errors with position and hint, recorded objects, and one table for many
+//! devices.
 
 use std::path::Path;
 
@@ -20,7 +21,7 @@ fn error(face: &str, tables: &str) -> String {
     }
 }
 
-/// An object with these lines more.
+/// Returns an object with these additional lines.
 fn object(lines: &str) -> String {
     format!("[[face.snmp.object]]\n{lines}\n")
 }
@@ -197,7 +198,7 @@ fn recorded_objects_stand_beside_described_ones() {
     assert_eq!(bench.get("1.3.6.1.4.1.9.8.0"), Ok(Value::NoSuchObject));
 }
 
-/// snmpsim's module `writecache`, in its own file and in a transcript that was imported of one.
+/// Covers snmpsim's module `writecache`, in its own file and in a transcript that was imported from one.
 #[test]
 fn a_recorded_object_can_be_written_if_the_recording_says_so() {
     const NAME: &str = "1.3.6.1.2.1.1.5.0";

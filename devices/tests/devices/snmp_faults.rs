@@ -1,4 +1,4 @@
-//! Faults and rules of the SNMP face, one by one, in virtual time.
+//! Tests each fault and rule of the SNMP endpoint, in virtual time.
 
 use fencelab_devices::{Credentials, Device, Fault, Power};
 use fencelab_wire::Secret;
@@ -102,7 +102,7 @@ fn of_status() {
     assert_eq!(value("state-unknown"), Ok(Value::Integer(4)));
     assert_eq!(value("state(gone)"), Ok(Value::NoSuchInstance));
     assert_eq!(value("plug-absent"), Ok(Value::NoSuchInstance));
-    // The control object shows no such code: it fails.
+    // The control object has no such code, so it fails.
     assert_eq!(faulty("state(unknown)").get(&format!("{COMMAND}.1")), Err(ErrorStatus::GEN_ERR));
     assert_eq!(faulty("state(off)").get(SYS_DESCR), Ok(Value::text("ACME PDU")), "not about power");
     let mut old = faulty("state(gone)").version(Version::V1);
@@ -257,7 +257,7 @@ fn of_answers_that_end_early_or_go_on() {
     assert_eq!(bench.truth("1"), Power::Off, "its act is done");
 }
 
-/// What the wire then says of plug 1, as the checkers read it: a number that is a documented code is that state.
+/// The checkers read plug 1 from the wire, and take a number that is a documented code for that state.
 #[test]
 fn of_claims() {
     let claimed = |mut bench: Asker, object: &str| {
@@ -334,12 +334,12 @@ fn of_sessions_without_any() {
     }
 }
 
-/// A manager of v3 in virtual time.
+/// An SNMPv3 manager that talks to a device in virtual time.
 struct Asker3 {
     device: Device,
     manager: Manager,
     now: std::time::Duration,
-    /// Datagrams that it took until the answer was there.
+    /// The number of datagrams that were sent until the answer came.
     sent: usize,
 }
 
@@ -504,7 +504,7 @@ fn a_rule_for_every_datagram_is_silence() {
     assert_eq!(bench.state(1), Ok(Value::Integer(2)));
 }
 
-/// What turns shows it, where the device has codes for it.
+/// A plug that is switching shows that, if the device has codes for it.
 #[test]
 fn plugs_that_turn_show_it() {
     let object = r#"

@@ -1,4 +1,5 @@
-//! Real sockets: storms leave an SNMP agent serving, ten thousand fit in one process, and a slow one slows no other.
+//! Tests of SNMP agents on real sockets: one survives a flood, ten thousand fit into one process, and a slow
+//! one does not slow the others.
 
 use std::net::{SocketAddr, UdpSocket};
 use std::time::{Duration, Instant};
@@ -23,7 +24,7 @@ fn request(id: i32, kind: PduKind, object: &str) -> Vec<u8> {
     Message::Community { version: Version::V2c, community: "fencelab".into(), body: Body::Pdu(pdu) }.emit()
 }
 
-/// Asks over a socket until the answer to this very request is there.
+/// Repeats a request over a socket until its own answer arrives.
 fn ask(socket: &UdpSocket, address: SocketAddr, id: i32, object: &str) -> Value {
     socket.set_read_timeout(Some(HANG_LIMIT)).unwrap();
     socket.send_to(&request(id, PduKind::Get, object), address).unwrap();
@@ -38,7 +39,7 @@ fn ask(socket: &UdpSocket, address: SocketAddr, id: i32, object: &str) -> Value 
     }
 }
 
-/// A cheap source of bytes that is the same in every run.
+/// Returns a cheap pseudo-random byte, which is the same in every run.
 fn noise(state: &mut u64) -> u8 {
     *state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
     (*state >> 56) as u8
@@ -92,7 +93,7 @@ fn a_storm_of_random_and_mutated_datagrams_leaves_it_serving() {
             }
         }
         let _ = socket.send_to(&datagram, served.address);
-        // The kernel's queue must not overflow, or the loss would be the kernel's: every 32nd is waited for.
+        // Wait after every 32nd datagram, so that the kernel's queue does not overflow and drop some.
         if round % 32 == 31 {
             assert_eq!(ask(&socket, served.address, 1_000_000 + round, SYS_OBJECT_ID), sys_object_id());
         }
@@ -105,7 +106,7 @@ fn sys_object_id() -> Value {
     Value::ObjectId(oid("1.3.6.1.4.1.318.1.3.4.5"))
 }
 
-/// Of this process (proc(5), statm: pages).
+/// Returns the resident memory of this process, from the pages in statm (proc(5)).
 fn resident_bytes() -> u64 {
     let statm = std::fs::read_to_string("/proc/self/statm").unwrap();
     statm.split_whitespace().nth(1).unwrap().parse::<u64>().unwrap() * 4096

@@ -1,7 +1,7 @@
-//! The fuzzer's corpus of devices that speak HTTP, replayed; and where it comes from.
+//! Replays the fuzzer's corpus for devices that speak HTTP, and generates its seeds.
 //!
-//! `FENCELAB_MAKE_CORPUS=1 cargo test -p fencelab-devices --test devices web_fuzz_corpus` writes the synthesised files anew.
-//! Files whose names begin with `found-` are what the fuzzer found; they stay as they are.
+//! `FENCELAB_MAKE_CORPUS=1 cargo test -p fencelab-devices --test devices web_fuzz_corpus` regenerates the
+//! synthesised files. Files whose names begin with `found-` come from the fuzzer, and are kept.
 
 #[path = "../../fuzz/web.rs"]
 mod web;

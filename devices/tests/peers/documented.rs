@@ -1,9 +1,9 @@
-//! `docs/devices.md` names every agent that Debian installs.
+//! Checks that `docs/devices.md` names every agent that Debian installs.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
-/// What Debian's package brings either has a device, or there is a reason.
+/// Each agent of Debian's package has a device, or a documented reason why not.
 #[test]
 fn each_agent_of_the_field_has_a_device_or_a_reason() {
     let page = include_str!("../../../docs/devices.md");

@@ -1,4 +1,4 @@
-//! Real clients against the generic BMC behind a real socket: what they print and how they exit.
+//! Runs real IPMI clients against an emulated BMC on a socket, and checks their output and exit status.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -11,7 +11,7 @@ use fencelab_transcript::{DeviceIdentity, Header, LinkInfo, Transcript};
 
 use crate::support;
 
-/// The generic device with relays that need no time.
+/// Returns the generic device without relay delays.
 fn device() -> Device {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus");
     let generic = corpus::find(&root, "generic/ipmi-2.0").unwrap_or_else(|error| panic!("{error}"));
@@ -23,7 +23,7 @@ fn device() -> Device {
     Device::new(spec.into(), &Credentials::default(), 7)
 }
 
-/// A described device with relays that need no time.
+/// Returns a described device without relay delays.
 fn described(toml: &str) -> Device {
     let mut spec: DeviceSpec = (*support::parse(toml)).clone();
     spec.plant.timing.off = std::time::Duration::ZERO;
@@ -31,6 +31,7 @@ fn described(toml: &str) -> Device {
     Device::new(spec.into(), &Credentials::default(), 7)
 }
 
+/// An emulated BMC on a loopback socket, against which real clients run.
 struct Bench {
     served: Served,
     runtime: tokio::runtime::Runtime,
@@ -92,7 +93,7 @@ impl Drop for Bench {
     }
 }
 
-/// What was said to a device is said again to a strict replay of it, by the same programs.
+/// The same programs get the same answers from a strict replay of their recording.
 #[test]
 fn a_recording_replays_to_the_same_clients() {
     let asks: &[(&[&str], &[&str])] = &[
@@ -120,7 +121,7 @@ fn a_recording_of_a_node_behind_a_bmc_replays_to_the_same_clients() {
     says(recorded[2].clone(), "Chassis Power is on");
 }
 
-/// Records what a device says to these commands of ipmitool, and hears the same from a replay, twice.
+/// Records the answers to these commands of ipmitool, and checks twice that a replay gives the same.
 fn said_again(bench: &Bench, asks: &[(&[&str], &[&str])]) -> Vec<(i32, String)> {
     bench.served.with(|device, _| device.record());
     let recorded: Vec<(i32, String)> =
@@ -240,7 +241,7 @@ fn wrong_logins_are_refused_in_the_usual_words() {
     assert_eq!(bench.power(), Power::On);
 }
 
-/// A user who is an operator, on a BMC that refuses a higher level while the session is opened, and on one that refuses it after.
+/// An operator asks for a higher level. One BMC refuses that during the login, and another after it.
 #[test]
 fn a_level_that_is_too_high_is_refused_where_the_device_says() {
     let operator = "users = [{ name = \"lab\", privilege = \"operator\" }]\n";
@@ -268,7 +269,7 @@ fn a_level_that_is_too_high_is_refused_where_the_device_says() {
     }
     for (bench, program, args) in [
         (&at_login, "ipmipower", ["--stat"]),
-        // ipmipower says nothing at all when an open session of RMCP+ does not get its level.
+        // ipmipower prints nothing at all when an open RMCP+ session does not get its level.
         (&in_session, "ipmi-chassis", ["--get-chassis-status"]),
     ] {
         for driver in [&["-D", "LAN_2_0", "-I", "3"][..], &["-D", "LAN"]] {
@@ -312,7 +313,7 @@ fn nodes_behind_the_bmc_are_reached_by_bridging() {
         says(node("0x82", "0", &["chassis", "power", "on"]), "Up/On");
         says(bench.ipmitool(interface, &["chassis", "power", "on"]), "Up/On");
         says(node("0x84", "0", &["mc", "info"]), "IPMI Version              : 2.0");
-        // Over IPMI 1.5 ipmitool does not say the code, as before ipmi_sim.
+        // Over IPMI 1.5 ipmitool does not print the code, and it does not with ipmi_sim either.
         let is_plus = interface.contains(&"lanplus");
         for (address, channel, why) in
             [("0x86", "0", "Unknown (0x83)"), ("0x82", "6", "Invalid data field in request")]
@@ -337,7 +338,7 @@ fn nodes_behind_the_bmc_are_reached_by_bridging() {
     }
 }
 
-/// Each status code of the specification reads as itself, at either step; the next login is as good as any.
+/// The client reports each status code of the specification at either step, and the next login works.
 #[test]
 fn a_login_that_fails_late_says_why() {
     for (step, message) in [("rakp-1", "RAKP 2 message"), ("rakp-3", "RAKP 4 message")] {

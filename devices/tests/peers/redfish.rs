@@ -1,4 +1,4 @@
-//! curl against a Redfish service on a real socket.
+//! Runs curl against an emulated Redfish service on a real socket.
 
 use std::net::SocketAddr;
 use std::path::Path;

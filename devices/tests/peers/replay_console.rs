@@ -12,7 +12,7 @@ use fencelab_peers::HANG_LIMIT;
 use fencelab_serve::Served;
 use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Transcript};
 
-/// ClusterLabs' agent before a device.
+/// Runs ClusterLabs' `fence_apc` against a device.
 fn fence_apc(served: &Served, carrier: Carrier, action: &str) -> (Option<i32>, String) {
     let mut agent = Command::new("/usr/sbin/fence_apc")
         .stdin(Stdio::piped())
@@ -27,7 +27,7 @@ fn fence_apc(served: &Served, carrier: Carrier, action: &str) -> (Option<i32>, S
         served.address.port(),
     );
     if carrier == Carrier::Ssh {
-        // The agent's own default, `-1 -c blowfish`, is of a time before today's clients.
+        // Today's clients no longer support the agent's default, `-1 -c blowfish`.
         options.push_str("ssh=1\nssh_options=-o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no\n");
     }
     agent.stdin.take().unwrap().write_all(options.as_bytes()).unwrap();
@@ -68,7 +68,7 @@ fn fence_apc_is_taped_and_its_tape_replayed() {
             again.with(|device, now| (device.divergences().to_vec(), device.plant().power_at("3", now)));
         assert_eq!((divergences, power), (vec![], Some(Power::Off)), "{}", carrier.name());
 
-        // Another action deviates where it does, and is told by that line.
+        // Another action deviates from the recording, and the divergence names that line.
         let other = start(&replay, 0);
         // To fencing.py a reboot is done when the plug was off.
         fence_apc(&other, carrier, "reboot");

@@ -1,5 +1,5 @@
-//! Real programs at the serial line of a console: picocom and socat on a pseudo-terminal, pyserial there and as a client of the
-//! port server.
+//! Runs real programs against a console's serial line: picocom and socat on a pseudo-terminal, and pyserial
+//! there and through the port server.
 
 use std::io::{Read, Write};
 use std::net::SocketAddr;
@@ -29,7 +29,7 @@ fn power(device: &Shared, plug: &str) -> Option<Power> {
     device.with(|device, now| device.plant().power_at(plug, now))
 }
 
-/// A person's terminal program; it says `ready` when it has the port.
+/// Starts a terminal program, and waits until it prints `ready`.
 fn terminal(command: Command, ready: &str) -> PtySession {
     let program = command.get_program().to_owned();
     let mut session = spawn_command(command, Some(HANG_LIMIT.as_millis() as u64))
@@ -78,7 +78,7 @@ fn a_person_at_picocom_leaves_and_comes_back() {
     assert_eq!(power(&device, "3"), Some(Power::Off));
     leave(second);
 
-    // At another speed there is nothing but noise, and nothing that is typed is understood.
+    // At another speed, the client gets only noise and the device understands no input.
     let mut third = picocom(&pty, "19200");
     third.send("off 2\r").unwrap();
     third.flush().unwrap();
@@ -131,7 +131,7 @@ fn python(program: &str, arguments: &[&str]) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-/// Logs in, asks, and says what came; the same for a port and for a port server.
+/// A Python program that logs in, sends a command and prints the answer, on a port or through a port server.
 const DIALOGUE: &str = r#"
 import serial, sys
 place, plug = sys.argv[1], sys.argv[2]
@@ -173,7 +173,7 @@ fn pyserial_at_a_port_server() {
         assert_eq!(python(DIALOGUE, &[&place, "4"]), SAID);
     }
     assert_eq!(power(&device, "4"), Some(Power::Off));
-    // Settings, wires, and noise at the wrong speed.
+    // Checks the settings, the modem lines, and the noise at the wrong speed.
     let program = r#"
 import serial, sys
 port = serial.serial_for_url(sys.argv[1], baudrate=19200, bytesize=7, parity="E", stopbits=2, timeout=int(sys.argv[-1]))

@@ -1,4 +1,4 @@
-//! net-snmp's tools against an emulated PDU behind a real socket: what they print agrees with the table.
+//! Runs net-snmp's tools against an emulated PDU on a socket, and compares their output with the table.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -26,6 +26,7 @@ users = [
   { name = "strict", auth = "SHA", privacy = "AES", level = "authPriv" },
 ]"#;
 
+/// An emulated PDU on a loopback socket, against which net-snmp's tools run.
 struct Bench {
     served: Served,
     _runtime: tokio::runtime::Runtime,
@@ -89,7 +90,7 @@ const V2: &[&str] = &["-v", "2c", "-c", "fencelab"];
 const V3: &[&str] =
     &["-v", "3", "-l", "authPriv", "-u", "lab", "-a", "SHA", "-A", "fencelab", "-x", "AES", "-X", "fencelab"];
 
-/// A login of v3, by user, authentication, privacy.
+/// Returns the arguments for a v3 login with this user, authentication and privacy.
 fn login<'a>(user: &'a str, auth: &'a str, privacy: &'a str) -> Vec<&'a str> {
     let level = match (auth, privacy) {
         ("", _) => "noAuthNoPriv",
@@ -163,7 +164,7 @@ fn walks_of_every_kind_agree_with_the_table() {
         assert_eq!(objects[&format!(".{SYS_OBJECT_ID}")], "OID: .1.3.6.1.4.1.318.1.3.4.5");
         assert_eq!(objects[&format!(".{STATUS}.24")], "INTEGER: 1");
     }
-    // What the agents of the field read.
+    // The objects that existing agents read.
     let (exit, text) = bench.run("snmpwalk", V1, &["-Oq", NAMES]);
     assert!(exit == 0 && text.lines().count() == 24, "{text}");
     assert!(text.starts_with(&format!(".{NAMES}.1 \"Outlet 1\"")), "{text}");
@@ -294,7 +295,7 @@ fn a_rack_is_told_apart_by_community_or_context() {
     assert!(Rack::start(twins, By::Context, 0, bind).unwrap_err().to_string().contains("two devices"));
 }
 
-/// What is recorded of a device's own wire holds the dialogue in the clear, and no login.
+/// A device's own recording holds the dialogue in the clear, but no login.
 #[test]
 fn the_own_wire_is_recorded_in_the_clear() {
     let bench = Bench::new();
@@ -316,7 +317,7 @@ fn the_own_wire_is_recorded_in_the_clear() {
     let _ = Value::Null;
 }
 
-/// A power strip of a thousand outlets: a shape of the corpus's, walked in every way that there is.
+/// A power strip of the corpus with a thousand outlets is walked in every possible way.
 #[test]
 fn a_thousand_outlets_are_walked() {
     let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus/apc/rpdu");

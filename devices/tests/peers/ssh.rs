@@ -1,4 +1,4 @@
-//! Real clients of SSH before a console: OpenSSH's `ssh` on a terminal, and a fence agent.
+//! Runs real SSH clients against an emulated console: OpenSSH's `ssh` on a terminal, and a fence agent.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -16,7 +16,7 @@ use rexpect::session::PtySession;
 
 const LOOPBACK: [u8; 4] = [127, 0, 0, 1];
 
-/// What every client is told: no key of the lab is known or remembered.
+/// The options with which a client neither knows nor stores the lab's host key.
 const STRANGER: [&str; 4] = ["-o", "UserKnownHostsFile=/dev/null", "-o", "StrictHostKeyChecking=no"];
 
 fn described() -> DeviceSpec {
@@ -45,7 +45,7 @@ fn runtime() -> tokio::runtime::Runtime {
     tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap()
 }
 
-/// A power strip that SSH reaches.
+/// An emulated power strip that is served over SSH.
 struct Lab {
     served: Served,
     home: tempfile::TempDir,
@@ -66,7 +66,7 @@ impl Lab {
         Self { served, home: tempfile::tempdir().unwrap(), runtime }
     }
 
-    /// The same console, but the device itself asks who it is.
+    /// Returns the same console, but one that prompts for the login itself.
     fn that_asks() -> Self {
         let mut spec = described();
         for face in &mut spec.faces {
@@ -82,7 +82,7 @@ impl Lab {
 
     fn command(&self, options: &[&str], command: &[&str]) -> Command {
         let mut ssh = Command::new("ssh");
-        // No settings of who runs the tests.
+        // Ignore the settings of the user who runs the tests.
         ssh.env_clear().env("PATH", std::env::var_os("PATH").unwrap_or_default());
         ssh.env("HOME", self.home.path()).env("TERM", "vt100");
         ssh.args(["-F", "none", "-p", &self.served.address.port().to_string()]);
@@ -90,7 +90,7 @@ impl Lab {
         ssh
     }
 
-    /// The client on a terminal.
+    /// Starts the client on a terminal.
     fn ssh(&self, options: &[&str], command: &[&str]) -> PtySession {
         // rexpect cannot tell that a program is missing.
         let version = Command::new("ssh").arg("-V").stdin(Stdio::null()).output();
@@ -99,7 +99,7 @@ impl Lab {
         terminal::start(self.command(options, command))
     }
 
-    /// At the console's prompt.
+    /// Logs in, and waits for the console's prompt.
     fn log_in(&self, options: &[&str]) -> PtySession {
         let mut terminal = self.ssh(options, &[]);
         answer(&mut terminal, "fencelab");
@@ -115,7 +115,7 @@ impl Lab {
         self.served.with(|device, _| device.sessions())
     }
 
-    /// Until the device has noticed that everybody has gone.
+    /// Waits until the device has noticed that all clients have left.
     fn wait_until_nobody_is_there(&self) {
         let begin = Instant::now();
         while self.sessions() > 0 {
@@ -156,7 +156,7 @@ fn what_is_typed_is_echoed_by_the_device_and_by_nobody_else() {
     }
 }
 
-/// Runs a program's whole life: what it said on both outputs, and its exit status.
+/// Runs a program to its end, and returns both its outputs and its exit status.
 fn life(mut command: Command, input: &str) -> (String, String, i32) {
     let command = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut running = command.spawn().unwrap();
@@ -167,7 +167,7 @@ fn life(mut command: Command, input: &str) -> (String, String, i32) {
 }
 
 impl Lab {
-    /// The client without a terminal; a program tells it the password.
+    /// Returns a client without a terminal, which gets its password from a program.
     fn alone(&self, command: &[&str]) -> Command {
         let ask = self.home.path().join("ask");
         std::fs::write(&ask, "#!/bin/sh\necho fencelab\n").unwrap();
@@ -310,7 +310,7 @@ fn a_client_that_leaves_frees_its_line() {
     let lab = Lab::new();
     let mut terminal = lab.log_in(&[]);
     assert_eq!(lab.sessions(), 1);
-    // The client's own way out.
+    // The client's own escape sequence.
     terminal.send("\r~.").unwrap();
     terminal.flush().unwrap();
     end(&mut terminal);
@@ -386,7 +386,7 @@ fn one_device_is_reached_in_several_ways() {
 #[test]
 fn strangers_keep_nobody_out() {
     let lab = Lab::new();
-    // More than are kept: most say nothing, some something else than SSH.
+    // More connections than are kept. Most send nothing, and some send something other than SSH.
     let strangers: Vec<TcpStream> = (0..350)
         .map(|number| {
             let mut stream = TcpStream::connect(lab.served.address).unwrap();
@@ -405,7 +405,7 @@ fn strangers_keep_nobody_out() {
     terminal.send_line("olOff 5").unwrap();
     wait_for(&mut terminal, "E000: Success");
     assert_eq!(lab.power(5), Power::Off);
-    // The oldest had to go, long before its time.
+    // The oldest was disconnected long before its timeout.
     let mut oldest = &strangers[1];
     oldest.set_read_timeout(Some(HANG_LIMIT)).unwrap();
     let mut said = Vec::new();
@@ -434,7 +434,7 @@ fn fence_apc_switches_a_plug_over_ssh() {
             .spawn()
             .unwrap_or_else(|error| panic!("fence_apc: {error}; install fence-agents"));
         let limit = HANG_LIMIT.as_secs();
-        // The agent's own default, `-1 -c blowfish`, is of a time before today's clients.
+        // Today's clients no longer support the agent's default, `-1 -c blowfish`.
         let options = format!(
             "action={action}\nip=127.0.0.1\nipport={}\nssh=1\nssh_options={}\nusername=lab\npassword=fencelab\nplug=3\n\
              power_wait=0\nlogin_timeout={limit}\nshell_timeout={limit}\npower_timeout={limit}\n",

@@ -1,4 +1,4 @@
-//! What was said to each thing that was typed.
+//! Generalises the recorded answers to each command into templates.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::note::{Certainty, Note};
 use crate::story::Place;
 use fencelab_devices::Power;
 
-/// All answers.
+/// The recorded answers to all commands of a console, and the tables of plugs in them.
 pub(super) struct Answers<'a> {
     pub(super) all: Vec<Answer<'a>>,
     welcome: Vec<(Powers, &'a str)>,
@@ -24,12 +24,12 @@ pub(super) struct Answers<'a> {
     single: bool,
 }
 
-/// The answer to one thing that was typed at one prompt.
+/// The recorded answers to one command at one prompt, and the template that explains them.
 pub(super) struct Answer<'a> {
     pub(super) first: &'a Typed<'a>,
     said: Vec<(&'a Typed<'a>, Powers)>,
     pub(super) parts: Vec<Part>,
-    /// Where it was answered in a way that the parts do not explain.
+    /// The line of an answer that the template does not explain.
     pub(super) unexplained: Option<Place>,
 }
 
@@ -45,7 +45,7 @@ impl<'a> Answer<'a> {
             .collect()
     }
 
-    /// Nothing is said.
+    /// Returns whether the command has no output.
     pub(super) fn is_empty(&self) -> bool {
         self.said.iter().all(|(typed, _)| Self::text(typed).is_empty())
     }
@@ -99,7 +99,7 @@ impl<'a> Answers<'a> {
         answers
     }
 
-    /// The words for on and off: what is said of a plug, else what stands in a list.
+    /// Finds the words for on and off in the answers about one plug, or else in a list of plugs.
     pub(super) fn words(&self) -> Option<(String, String)> {
         let pieces = self.all.iter().flat_map(|answer| &answer.parts).filter_map(|part| match part {
             Part::Line(line) => Some(line),
@@ -138,7 +138,7 @@ impl<'a> Answers<'a> {
                 self.listed.push((row.name.clone(), row.power));
             }
         }
-        // The last rows first, so that the lines before them keep their places.
+        // Replace the last rows first, so that the indexes of earlier lines stay valid.
         found.sort_by_key(|(index, rows)| (*index, std::cmp::Reverse(rows.first)));
         for (index, rows) in &found {
             let Some(table) = self.table(rows) else { continue };
@@ -164,7 +164,7 @@ impl<'a> Answers<'a> {
         self.rows();
     }
 
-    /// The rows as a table of the device's plugs; `None`: they stand in another order.
+    /// Converts rows into a table of the device's plugs. Returns `None` if they are in another order.
     fn table(&self, rows: &tables::Rows) -> Option<Table> {
         let first = rows.rows.first()?;
         let from = self.listed.iter().position(|(name, _)| *name == first.name)?;
@@ -187,7 +187,7 @@ impl<'a> Answers<'a> {
         })
     }
 
-    /// A line about one plug that is the plug's row of a list is written as that.
+    /// Replaces a line about one plug by a reference to a table, if it equals that plug's row.
     fn rows(&mut self) {
         let names: Vec<&String> = self.listed.iter().map(|(name, _)| name).collect();
         for answer in &mut self.all {
@@ -220,7 +220,7 @@ impl<'a> Answers<'a> {
         }
     }
 
-    /// All plugs with their power at the start.
+    /// Returns all plugs with their initial power.
     pub(super) fn plugs(&self, steps: &Steps<'_>, notes: &mut Vec<Note>) -> Vec<(String, Power)> {
         let start = |plug: &String| {
             let said = self.all.iter().flat_map(|answer| &answer.said);
@@ -239,7 +239,7 @@ impl<'a> Answers<'a> {
         self.listed.iter().map(|(plug, power)| (plug.clone(), start(plug).unwrap_or(*power))).collect()
     }
 
-    /// What the answer to a step shows of a plug: on, off, or another word.
+    /// Returns what the answer to a step shows for a plug: on, off, or another word.
     pub(super) fn shows(&self, typed: &Typed<'_>, plug: &str) -> Option<String> {
         let same =
             |answer: &&Answer<'_>| (answer.first.at, &answer.first.pattern) == (typed.at, &typed.pattern);
@@ -276,7 +276,7 @@ impl<'a> Answers<'a> {
         None
     }
 
-    /// Lines that tell the power.
+    /// Returns the lines of the recordings that show power.
     pub(super) fn witnesses(&self) -> impl Iterator<Item = &Place> {
         let tells = |part: &Part| match part {
             Part::Line(line) => line.iter().any(|piece| matches!(piece, Piece::Power { .. })),
@@ -297,7 +297,7 @@ impl<'a> Answers<'a> {
     }
 }
 
-/// On, off, or what else stands in their place.
+/// Maps a shown word to `on` or `off`. Any other word is returned as it is.
 pub(super) fn told(shown: &str, on: &str, off: &str) -> String {
     match shown.trim() {
         shown if shown == on.trim() => "on",
@@ -307,14 +307,14 @@ pub(super) fn told(shown: &str, on: &str, off: &str) -> String {
     .to_owned()
 }
 
-/// Two texts that tell the power, without the blanks around them.
+/// Trims the texts for on and off, and returns them if they differ and neither is empty.
 fn word(on: &str, off: &str) -> Option<(String, String)> {
     let on = on.trim();
     let off = off.trim();
     (!on.is_empty() && !off.is_empty() && on != off).then(|| (on.to_owned(), off.to_owned()))
 }
 
-/// The lines of an answer, and which instance they do not explain.
+/// Returns the template of an answer, and the index of a sample that it does not explain.
 fn explain(instances: &[Instance<'_>], single: bool) -> (Vec<Part>, Option<usize>) {
     let split: Vec<Vec<&str>> =
         instances.iter().map(|instance| instance.text.split_inclusive('\n').collect()).collect();

@@ -1,4 +1,4 @@
-//! What was found of a console.
+//! The model of a console that the learner has built, before it is written as a draft.
 
 use std::collections::BTreeMap;
 
@@ -8,16 +8,16 @@ use crate::note::Note;
 use crate::story::Place;
 use fencelab_devices::Power;
 
-/// A console.
+/// Everything that was learnt about a console.
 #[derive(Debug)]
 pub(super) struct Found {
-    /// Names with the power at the start.
+    /// The names of the plugs, with their initial power.
     pub(super) plugs: Vec<(String, Power)>,
-    /// What is known of the powers when each recording began.
+    /// The known powers at the start of each recording.
     pub(super) starts: Vec<Powers>,
     /// The words for on and off.
     pub(super) words: (String, String),
-    /// The words on the way to off, and to on.
+    /// The words that are shown while a plug switches off, and while it switches on.
     pub(super) turning: [Option<String>; 2],
     pub(super) login: Option<Login>,
     pub(super) welcome: Vec<Part>,
@@ -28,10 +28,10 @@ pub(super) struct Found {
     pub(super) notes: Vec<Note>,
 }
 
-/// The questions of a login.
+/// The learnt prompts and users of a console's login.
 #[derive(Clone, Debug)]
 pub(super) struct Login {
-    /// Said before the first question.
+    /// The text before the first prompt.
     pub(super) greeting: String,
     pub(super) user: Option<String>,
     pub(super) password: String,
@@ -39,26 +39,27 @@ pub(super) struct Login {
     pub(super) names: Vec<String>,
 }
 
-/// The rows of a list: what stands before and behind the power, for each plug of the device.
+/// A learnt list of plugs: the text before and after the power in each plug's row.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) struct Table {
-    /// The plugs that have a row in it.
+    /// The indexes of the plugs that have a row in it.
     pub(super) plugs: std::ops::Range<usize>,
     pub(super) before: Vec<String>,
     pub(super) behind: Vec<String>,
-    /// The power itself, filled up.
+    /// The word for on, with its padding.
     pub(super) on: String,
     pub(super) off: String,
 }
 
 impl Table {
-    /// What stands between the fixed texts of a row, without the blanks that fill it up: a third word may be longer than both.
+    /// Returns the word between the fixed texts of a row. Padding is ignored, because a third word may be
+    /// longer than those for on and off.
     pub(super) fn shown<'a>(&self, index: usize, line: &'a str) -> Option<&'a str> {
         let rest = line.strip_prefix(self.before.get(index)?.trim_end())?;
         Some(rest.trim_end().strip_suffix(self.behind.get(index)?.trim())?.trim())
     }
 
-    /// The row of the plug at this index.
+    /// Returns the row of the plug at this index.
     pub(super) fn row(&self, index: usize, power: Power) -> String {
         let of = |texts: &[String]| texts.get(index).cloned().unwrap_or_default();
         let shows = if power == Power::On { &self.on } else { &self.off };
@@ -66,14 +67,14 @@ impl Table {
     }
 }
 
-/// A prompt and what was typed at it.
+/// A learnt mode: a prompt, and the commands that were typed at it.
 #[derive(Debug)]
 pub(super) struct Mode {
     pub(super) prompt: Line,
     pub(super) commands: Vec<Command>,
 }
 
-/// A command.
+/// A learnt console command, with its answer and its effect.
 #[derive(Debug)]
 pub(super) struct Command {
     /// What was typed, with [`PLUG`] in the place of the plug.
@@ -82,16 +83,16 @@ pub(super) struct Command {
     pub(super) orders: Option<Does>,
     /// Whether it was recorded in an action that only reads, such as `status`.
     pub(super) is_read_only: bool,
-    /// The mode after it, if it is another one.
+    /// The index of the mode that it leads to, if that is another one.
     pub(super) go: Option<usize>,
     pub(super) ends: bool,
     pub(super) place: Place,
 }
 
-/// Stands for the plug in what was typed.
+/// The placeholder for the plug in a typed line.
 pub(super) const PLUG: char = '\u{0}';
 
 pub(super) use crate::follow::Does;
 
-/// The power of plugs while something was said.
+/// The known power of each plug at one moment.
 pub(super) type Powers = BTreeMap<String, Power>;

@@ -1,4 +1,4 @@
-//! Every recorded line is typed to the learnt device again, in virtual time.
+//! Checks a console against the recordings by typing every recorded line again, in virtual time.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -18,12 +18,12 @@ use fencelab_devices::ConsoleFace;
 use fencelab_devices::spec::{DeviceSpec, FaceSpec};
 use fencelab_devices::{Credentials, Device};
 
-/// The learnt device.
+/// Loads the draft as a device.
 pub(super) fn spec(toml: &str) -> Result<Arc<DeviceSpec>, LearnError> {
     DeviceSpec::parse(Path::new("device.toml"), toml, Path::new(".")).map_err(LearnError::Broken)
 }
 
-/// Types again, and compares. Each recording begins with the plugs as they are known to have been.
+/// Types the recorded lines, and compares the answers. Each recording starts with its known powers.
 pub(super) fn prove(spec: &Arc<DeviceSpec>, read: &Read, starts: &[Powers]) -> Proof {
     let mut proof = Proof::default();
     let words = spec.endpoint::<ConsoleFace>().map(|(_, face)| face.console.words.clone());
@@ -42,6 +42,7 @@ pub(super) fn prove(spec: &Arc<DeviceSpec>, read: &Read, starts: &[Powers]) -> P
     proof
 }
 
+/// A client that types recorded sessions at an emulated console, and collects the differences.
 struct Typist<'a> {
     device: Device,
     read: &'a Read,
@@ -76,11 +77,11 @@ impl Typist<'_> {
                 bytes.push(b'\r');
             }
             self.device.handle(self.now, face, peer, &bytes);
-            // What is not said until the next line is typed comes too late.
+            // Output that has not arrived when the next line is typed counts as too late.
             let until = steps.get(index + 1).map_or(self.now, |next| next.at.max(self.now));
             let said = self.heard(face, until);
             let said = if self.read.manner.echo { unechoed(step, &said) } else { said };
-            // Whether a goodbye still arrives when the agent hangs up at once is chance.
+            // It is chance whether a goodbye arrives when the agent disconnects at once.
             let is_last = index + 1 == steps.len() && !step.ends;
             let heard = if is_last && said.starts_with(&step.said) { &step.said } else { &said };
             self.compare(&step.place, &step.typed, &step.said, heard);
@@ -93,14 +94,14 @@ impl Typist<'_> {
         for output in self.device.take_output_of(until, face) {
             bytes.extend(output.bytes);
         }
-        // What telnet says of itself was not recorded.
+        // The recording does not contain telnet negotiation.
         let mut telnet = fencelab_wire::telnet::Telnet::new(fencelab_wire::telnet::Config::client());
         let data = telnet.receive(&bytes).data;
         let text = String::from_utf8_lossy(&data).into_owned();
         text.replace(self.read.manner.eol, "\n")
     }
 
-    /// Whether lines that differ have other words for the power.
+    /// Returns whether the lines that differ have different words for the power.
     fn tells_power(&self, recorded: &str, learnt: &str) -> bool {
         let changes = changes(recorded, learnt);
         let count = |sign: char, word: &String| {
@@ -116,7 +117,7 @@ impl Typist<'_> {
             self.proof.agreed += 1;
             return;
         }
-        // What is shown while a plug is on its way depends on the moment.
+        // What is shown while a plug is switching depends on the timing.
         let turning = self.device.plant().plugs().iter().any(fencelab_devices::Plug::is_turning);
         self.proof.differences.push(Difference {
             place: place.clone(),
@@ -128,7 +129,7 @@ impl Typist<'_> {
     }
 }
 
-/// Without what was typed; of a password, without its masks.
+/// Removes the echo from an answer, or the mask characters after a password.
 fn unechoed(step: &Step, said: &str) -> String {
     if step.typed == PLACEHOLDER {
         return said.split_once('\n').map_or(said, |(_, rest)| rest).to_owned();

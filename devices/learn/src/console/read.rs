@@ -1,4 +1,4 @@
-//! Transcripts of consoles as visits: the login, then what was typed, step by step, and what came back.
+//! Parses console transcripts into sessions: the login, and then each input with its answer.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,10 +12,10 @@ use crate::story::{Act, Lines, Place};
 use fencelab_devices::protocol::console::replay::script::{Key, Script, Session};
 use fencelab_devices::spec::Carrier;
 
-/// Everything that was read.
+/// The parsed console transcripts.
 #[derive(Debug, Default)]
 pub(super) struct Read {
-    /// What carried the console, in order of appearance.
+    /// The carriers of the console, in order of appearance.
     pub(super) carriers: Vec<Carrier>,
     pub(super) visits: Vec<Visit>,
     /// The marked actions of each transcript.
@@ -23,30 +23,30 @@ pub(super) struct Read {
     pub(super) manner: Manner,
 }
 
-/// How the device speaks.
+/// The line ending and the echo of a recorded console.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Manner {
-    /// What ends its lines.
+    /// The line ending.
     pub(super) eol: &'static str,
-    /// What is typed is said back.
+    /// Whether input is echoed.
     pub(super) echo: bool,
 }
 
-/// A session.
+/// One recorded console session, as a list of steps.
 #[derive(Debug)]
 pub(super) struct Visit {
     /// The transcript, by its index.
     pub(super) file: usize,
     pub(super) carrier: Carrier,
     pub(super) opened: Place,
-    /// What the device said before anything was typed.
+    /// The output before the first input.
     pub(super) greeting: String,
-    /// The steps of the login; without them nobody was asked.
+    /// The steps of the login. It is empty if the device did not prompt for one.
     pub(super) login: Vec<Step>,
     pub(super) steps: Vec<Step>,
 }
 
-/// Something typed, and what came of it. Ends of lines are LF.
+/// One input at a console and its answer. Line endings are normalised to LF.
 #[derive(Debug)]
 pub(super) struct Step {
     pub(super) place: Place,
@@ -54,27 +54,27 @@ pub(super) struct Step {
     pub(super) act: Option<usize>,
     /// The line, or the control character.
     pub(super) typed: String,
-    /// Without the echo.
+    /// The answer, without the echo.
     pub(super) said: String,
-    /// What stood in the place of each character of a password.
+    /// The character that was echoed for each character of a password.
     pub(super) mask: Option<char>,
-    /// The device hung up.
+    /// Whether the device disconnected.
     pub(super) ends: bool,
 }
 
 impl Step {
-    /// What was said, but for the last line, on which something may be typed.
+    /// Returns the answer without its last line, which is the prompt.
     pub(super) fn text(&self) -> &str {
         split(&self.said).0
     }
 
-    /// The line on which something may be typed.
+    /// Returns the prompt: the unfinished last line of the answer.
     pub(super) fn prompt(&self) -> &str {
         split(&self.said).1
     }
 }
 
-/// A text and the line that is not ended.
+/// Splits output into its complete lines and the unfinished last one.
 pub(super) fn split(said: &str) -> (&str, &str) {
     said.rfind('\n').and_then(|end| said.split_at_checked(end + 1)).unwrap_or(("", said))
 }
@@ -115,7 +115,7 @@ pub(super) fn read(transcripts: &[Named]) -> Result<Read, LearnError> {
     Ok(read)
 }
 
-/// What is said back is no answer; of a password masks are.
+/// Removes the echo from an answer. After a password, the echo consists of mask characters.
 fn unecho(step: &mut Step) {
     let echo = format!("{}\n", step.typed);
     if step.typed == PLACEHOLDER
@@ -134,13 +134,13 @@ fn unecho(step: &mut Step) {
     }
 }
 
-/// What may end a line; the longer ones are looked for first.
+/// The possible line endings. Longer ones come first, so that they are found first.
 const ENDS: [&str; 4] = ["\r\r\n", "\r\n", "\n\r", "\n"];
 
 fn manner(visits: &[Visit]) -> Manner {
     let all = || visits.iter().flat_map(|visit| &visit.steps);
     let count = |end: &str| all().map(|step| step.said.matches(end).count()).sum::<usize>();
-    // Nearly all lines end with it.
+    // The line ending is the one that nearly all lines have.
     let eol = ENDS.into_iter().find(|end| 10 * count(end) >= 9 * count("\n")).unwrap_or("\n");
     let lines = || all().filter(|step| !step.typed.is_empty() && !step.said.is_empty());
     let echoed = lines().filter(|step| step.said.starts_with(&format!("{}{eol}", step.typed)));
@@ -176,7 +176,7 @@ fn visit(file: usize, carrier: Carrier, name: &Arc<str>, lines: &Lines, session:
         });
         from = next;
     }
-    // What is said after the last stroke of a line that was never ended belongs to nothing.
+    // Output after a line that was never completed belongs to no step.
     let accepted = session.accepted().filter(|_| session.asked_itself());
     let login = accepted.map_or(0, |at| {
         let enters = session.strokes.iter().take(at).filter(|stroke| stroke.key == Key::Enter).count();

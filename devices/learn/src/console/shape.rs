@@ -1,26 +1,27 @@
-//! What is the same in several answers, and what follows the plug.
+//! Finds the template of several answers: the text that stays the same, and the parts that depend on the
+//! plug.
 
 use crate::console::found::{PLUG, Powers};
 use fencelab_devices::Power;
 
-/// A part of an answer: a line, or a table's rows.
+/// A part of an answer's template: a line, or rows of a table.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) enum Part {
     Line(Line),
     /// All rows of the table at this index.
     Rows(usize),
-    /// The row of the plug that is spoken of.
+    /// The row of the chosen plug, in the table at this index.
     Row(usize),
 }
 
-/// A line, with its end.
+/// The template of one line, including its line ending.
 pub(super) type Line = Vec<Piece>;
 
-/// A piece of a line.
+/// A piece of a line's template: fixed text, the plug's name, or its power.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) enum Piece {
     Text(String),
-    /// The plug's name, filled up.
+    /// The plug's name, with padding.
     Plug(Fill),
     /// One text while the plug is on, another while it is off.
     Power {
@@ -29,7 +30,7 @@ pub(super) enum Piece {
     },
 }
 
-/// How a text is filled up with blanks.
+/// The padding of a text with spaces: its alignment and its width.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Fill {
     No,
@@ -47,14 +48,14 @@ impl Fill {
     }
 }
 
-/// One time that something was said.
+/// One recorded sample of an answer, with the powers at that moment.
 #[derive(Clone, Debug)]
 pub(super) struct Instance<'a> {
     /// The plug that it is about, if it is about one.
     pub(super) plug: Option<&'a str>,
     pub(super) powers: &'a Powers,
     pub(super) text: &'a str,
-    /// Nobody names the plug.
+    /// Whether the device has a single plug, which is never named.
     pub(super) unnamed: bool,
 }
 
@@ -63,7 +64,7 @@ impl<'a> Instance<'a> {
         Self { plug, powers, text, unnamed: false }
     }
 
-    /// What may stand for the plug in a text.
+    /// Returns the name that may stand for the plug in the text.
     fn name(&self) -> Option<&'a str> {
         self.plug.filter(|_| !self.unnamed)
     }
@@ -73,7 +74,7 @@ impl<'a> Instance<'a> {
     }
 }
 
-/// A line as it is said of a plug.
+/// Renders the template of a line for a plug.
 pub(super) fn render(line: &Line, plug: &str, power: Option<Power>) -> String {
     line.iter()
         .map(|piece| match piece {
@@ -84,7 +85,7 @@ pub(super) fn render(line: &Line, plug: &str, power: Option<Power>) -> String {
         .collect()
 }
 
-/// What stands in the place of the power: on, off, or something else. `None`: no power stands in this line.
+/// Returns what a recorded line has in the place of the power, or `None` if the template has no power.
 pub(super) fn shown(line: &Line, plug: &str, said: &str) -> Option<String> {
     let place = line.iter().position(|piece| matches!(piece, Piece::Power { .. }))?;
     let (before, rest) = line.split_at(place);
@@ -95,14 +96,15 @@ pub(super) fn shown(line: &Line, plug: &str, said: &str) -> Option<String> {
     Some(crate::console::answers::told(shown, on, off))
 }
 
-/// The line that all of these are, or the first as it stands; and whether it explains all.
+/// Returns the template of these lines, and whether it explains all of them. The fallback is the first line
+/// as fixed text.
 pub(super) fn line(lines: &[(Instance<'_>, &str)]) -> (Line, bool) {
     let Some((first, text)) = lines.first() else { return (Vec::new(), true) };
     let literal = vec![Piece::Text((*text).to_owned())];
     let explains = |line: &Line| {
         let tells = line.iter().any(|piece| matches!(piece, Piece::Power { .. }));
         lines.iter().all(|(instance, text)| {
-            // While a plug is on its way anything may be said of it.
+            // While a plug is switching, its line may show anything.
             (tells && instance.power().is_none())
                 || render(line, instance.plug.unwrap_or_default(), instance.power()) == *text
         })
@@ -114,7 +116,7 @@ pub(super) fn line(lines: &[(Instance<'_>, &str)]) -> (Line, bool) {
     if let Some(line) = named.iter().find(|line| explains(line)) {
         return (line.clone(), true);
     }
-    // The power makes the difference.
+    // The lines differ because of the power.
     let of = |power: Power| lines.iter().find(|(instance, _)| instance.power() == Some(power));
     if let (Some((a, on)), Some((_, off))) = (
         of(Power::On),
@@ -132,7 +134,7 @@ pub(super) fn line(lines: &[(Instance<'_>, &str)]) -> (Line, bool) {
     (literal, false)
 }
 
-/// How many plugs these are about.
+/// Returns the number of distinct plugs that these samples are about.
 fn several(lines: &[(Instance<'_>, &str)]) -> usize {
     let mut plugs: Vec<_> = lines.iter().map(|(instance, _)| instance.plug).collect();
     plugs.sort_unstable();
@@ -140,7 +142,8 @@ fn several(lines: &[(Instance<'_>, &str)]) -> usize {
     plugs.len()
 }
 
-/// Two texts: what is the same before, what differs to the ends of its words, what is the same behind.
+/// Builds a template from the texts for on and off: the common prefix, the differing words, and the common
+/// suffix.
 pub(super) fn contrast(on: &str, off: &str) -> Line {
     let before = on.bytes().zip(off.bytes()).take_while(|(a, b)| a == b).count();
     let most = on.len().min(off.len()) - before;
@@ -169,7 +172,7 @@ pub(super) fn contrast(on: &str, off: &str) -> Line {
     line
 }
 
-/// The ways to put the plug into the texts around its power.
+/// Returns the possible ways to put the plug's name into the texts around its power.
 fn named_around(line: &Line, plug: &str) -> Vec<Line> {
     let mut ways: Vec<Line> = vec![Vec::new()];
     for piece in line {
@@ -190,15 +193,15 @@ fn named_around(line: &Line, plug: &str) -> Vec<Line> {
     ways
 }
 
-/// More ways than these are not tried.
+/// The maximum number of variants that are tried.
 const WAYS_MAX: usize = 256;
 
-/// Whether a plug is named in a text.
+/// Returns whether a text names a plug.
 pub(super) fn has(text: &str, plug: &str) -> bool {
     places(text, plug).next().is_some()
 }
 
-/// What was typed, with [`PLUG`] in the place of the plug.
+/// Returns a typed line with [`PLUG`] in the place of the plug.
 pub(super) fn pattern(text: &str, plug: &str) -> String {
     let mut pattern = text.to_owned();
     let found: Vec<usize> = places(text, plug).collect();
@@ -208,7 +211,8 @@ pub(super) fn pattern(text: &str, plug: &str) -> String {
     pattern
 }
 
-/// Where a plug is named: a number between other characters than digits, a word between other characters than those of words.
+/// Returns the offsets at which a plug is named. A number must not touch other digits, and a word must not
+/// touch other word characters.
 fn places<'a>(text: &'a str, plug: &'a str) -> impl Iterator<Item = usize> + 'a {
     let number = plug.bytes().all(|byte| byte.is_ascii_digit());
     let joins = move |byte: Option<u8>| {
@@ -222,7 +226,7 @@ fn places<'a>(text: &'a str, plug: &'a str) -> impl Iterator<Item = usize> + 'a 
     text.match_indices(plug).map(|(at, _)| at).filter(free).filter(move |_| !plug.is_empty())
 }
 
-/// The ways to put the plug into a text, the likelier first.
+/// Returns the possible ways to put the plug's name into a text, the likeliest first.
 fn with_plug(text: &str, plug: &str) -> Vec<Line> {
     let found: Vec<usize> = places(text, plug).take(4).collect();
     let mut ways: Vec<(usize, Line)> = vec![(0, Vec::new())];

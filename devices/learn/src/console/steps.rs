@@ -1,4 +1,5 @@
-//! What was typed, taken together: at which prompt, about which plug, and which of it are orders.
+//! Classifies the recorded inputs: the prompt at which each was typed, the plug that it is about, and whether
+//! it is an order.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,46 +10,48 @@ use crate::error::LearnError;
 use crate::story::{Act, Wish};
 use fencelab_devices::Power;
 
-/// A step of some visit.
+/// A recorded step, with its prompt, its plug and its order.
 #[derive(Debug)]
 pub(super) struct Typed<'a> {
     pub(super) file: usize,
-    /// It is the first one of its visit.
+    /// Whether it is the first step of its session.
     first: bool,
     pub(super) step: &'a Step,
-    /// The prompts at which it was typed and that came then, by their index.
+    /// The index of the prompt at which it was typed. `next` is that of the prompt that followed.
     pub(super) at: usize,
     pub(super) next: Option<usize>,
-    /// What was typed, with the plug taken out.
+    /// The input, with a placeholder for the plug.
     pub(super) pattern: String,
-    /// The plug that it is about: named in it, or in a line before it.
+    /// The plug that it is about, which is named in it or in an earlier line.
     pub(super) plug: Option<String>,
     pub(super) orders: Option<Does>,
 }
 
-/// All steps.
+/// All classified steps of the recordings, with their prompts.
 #[derive(Debug)]
 pub(super) struct Steps<'a> {
-    /// The first is the one behind the login.
+    /// The distinct prompts. The first is the one after the login.
     pub(super) prompts: Vec<Prompt>,
     pub(super) typed: Vec<Typed<'a>>,
-    /// There is one plug, which nobody names.
+    /// Whether there is a single plug, which is never named.
     pub(super) single: bool,
     /// Plugs that marks name.
     pub(super) plugs: Vec<String>,
 }
 
-/// A prompt, with the plug taken out, and the screen above it where that matters.
+/// A prompt with a placeholder for the plug, and the title of the screen above it if that is needed to
+/// identify the mode.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) struct Prompt {
     screen: Option<String>,
     pub(super) text: String,
 }
 
-/// What a plug is called where it has no name.
+/// The name of a plug that the recordings do not name.
 pub(super) const UNNAMED: &str = "system";
 
-/// Takes all together. `screens`: where the device is, is told by the first line of what it last said, too, as in menus.
+/// Classifies all steps. With `screens`, the first line of the last output also identifies the mode, as menus
+/// need.
 pub(super) fn steps(read: &Read, screens: bool) -> Result<Steps<'_>, LearnError> {
     let mut known = BTreeSet::new();
     let marked = read.acts.iter().flatten().filter_map(|act| act.plug.as_ref());
@@ -70,12 +73,13 @@ pub(super) fn steps(read: &Read, screens: bool) -> Result<Steps<'_>, LearnError>
     Ok(steps)
 }
 
-/// The action in which a step was typed.
+/// Returns the marked action during which a step was typed.
 pub(super) fn act<'a>(read: &'a Read, file: usize, step: &Step) -> Option<&'a Act> {
     read.acts.get(file)?.get(step.act?)
 }
 
-/// Texts that were typed or said, where, and about which plugs: what was the same for two of them names none.
+/// The plugs for which each text was seen at each prompt. A text that is the same for two plugs names
+/// neither.
 #[derive(Default)]
 struct General(BTreeMap<(usize, String), BTreeSet<Option<String>>>);
 
@@ -91,7 +95,7 @@ impl General {
 }
 
 impl<'a> Steps<'a> {
-    /// Goes from prompt to prompt.
+    /// Follows each session from prompt to prompt.
     fn walk(&mut self, read: &'a Read, screens: bool) {
         let all =
             || read.visits.iter().flat_map(|visit| visit.steps.iter().map(move |step| (visit.file, step)));
@@ -110,7 +114,7 @@ impl<'a> Steps<'a> {
                 let own = plug(visit.file, step).filter(|_| !self.single);
                 let next = (!step.ends).then(|| {
                     let new = title(step.text()).filter(|_| screens);
-                    // Where nothing is said the screen is still there.
+                    // Without new output, the previous screen is still shown.
                     screen = new.map(|title| general.pattern(0, &title, own.as_deref())).or(screen.take());
                     self.prompt(screen.clone(), general.pattern(0, step.prompt(), own.as_deref()))
                 });
@@ -130,7 +134,7 @@ impl<'a> Steps<'a> {
         }
     }
 
-    /// Takes the plug out of what was typed, and remembers it for what is typed afterwards.
+    /// Replaces the plug in each input by a placeholder, and remembers it for the inputs that follow.
     fn name(&mut self) {
         let mut general = General::default();
         for typed in &self.typed {
@@ -159,7 +163,8 @@ impl<'a> Steps<'a> {
     }
 }
 
-/// The words of the first line that has any; rules around them are as long as the words leave room for.
+/// Returns the words of the first line that has any. Decoration around them is dropped, because its length
+/// depends on the words.
 fn title(text: &str) -> Option<String> {
     let words = |line: &str| {
         let words = line.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
@@ -168,11 +173,12 @@ fn title(text: &str) -> Option<String> {
     text.lines().map(words).find(|words| !words.is_empty())
 }
 
-/// Where something was typed, and what.
+/// The identity of a command: the index of its prompt, and its pattern.
 type Key = (usize, String);
 
-/// Finds the orders: what is typed to move a plug, and never to look; an off is what is never typed to switch on. If what follows
-/// is never typed to look either (a question is answered), the last of it is the order, but for empty lines.
+/// Finds the orders. An order is typed in actions that switch a plug, and never in those that only read. An
+/// off is never typed to switch on, and the reverse. If more such lines follow, as in a confirmation, the
+/// last one that is not empty is the order.
 fn orders(read: &Read, steps: &mut Steps<'_>) -> Result<(), LearnError> {
     let wish = |typed: &Typed<'_>| act(read, typed.file, typed.step).map(|act| (act.wish, act.done()));
     let mut sets: [BTreeSet<Key>; 4] = Default::default();
@@ -187,7 +193,8 @@ fn orders(read: &Read, steps: &mut Steps<'_>) -> Result<(), LearnError> {
             Some(_) => false,
         };
     }
-    // What leads where a look leads, too, only goes there from another place.
+    // A line that leads to the same prompt as in a reading action is only navigation, even from another
+    // prompt.
     let leads = |typed: &&Typed<'_>| looks.contains(&(typed.at, typed.pattern.clone()));
     let ways: BTreeSet<(&str, Option<usize>)> =
         steps.typed.iter().filter(leads).map(|typed| (typed.pattern.as_str(), typed.next)).collect();
@@ -237,7 +244,7 @@ fn orders(read: &Read, steps: &mut Steps<'_>) -> Result<(), LearnError> {
         let mut order = index;
         while goes_on(index + 1) {
             index += 1;
-            // An empty line only goes on.
+            // An empty line only continues the dialogue.
             if steps.typed.get(index).is_some_and(|typed| !typed.step.typed.is_empty()) {
                 order = index;
             }

@@ -1,33 +1,35 @@
-//! Lists of plugs: a row for each, of which some are known and the others look like them.
+//! Finds lists of plugs in answers. The row of a known plug shows the layout, and the neighbouring rows are
+//! read in the same way.
 
 use crate::console::shape;
 use crate::console::shape::{Instance, Piece};
 use fencelab_devices::Power;
 
-/// Where the power stands in the row of a known plug.
+/// The layout of a known plug's row: where its name and its power are.
 #[derive(Debug)]
 struct Anchor {
     line: usize,
-    /// The word that names the plug, counted from the left; what stands before the name in it, and what ends it.
+    /// The index of the word that names the plug, the text before the name in that word, and the character
+    /// after the name.
     name: (usize, String, Option<char>),
-    /// So many words are behind the power.
+    /// The number of words after the power.
     behind: usize,
     on: String,
     off: String,
 }
 
-/// Rows that follow each other in a text.
+/// Consecutive rows of plugs in an answer.
 #[derive(Clone, Debug)]
 pub(super) struct Rows {
-    /// The line of the first.
+    /// The index of the first row's line.
     pub(super) first: usize,
     pub(super) rows: Vec<Row>,
-    /// The power itself, filled up.
+    /// The word for on, with its padding.
     pub(super) on: String,
     pub(super) off: String,
 }
 
-/// The row of a plug.
+/// One plug's row in a list.
 #[derive(Clone, Debug)]
 pub(super) struct Row {
     pub(super) name: String,
@@ -36,7 +38,7 @@ pub(super) struct Row {
     pub(super) behind: String,
 }
 
-/// Finds the rows in texts that were said of all plugs. `words`: what is known to mean on and off.
+/// Finds the rows in answers about all plugs. `words` are the known words for on and off.
 pub(super) fn find(
     instances: &[Instance<'_>],
     plugs: &[String],
@@ -59,7 +61,7 @@ pub(super) fn find(
     if names.len() < all { Vec::new() } else { found }
 }
 
-/// The words of a line with where they begin.
+/// Returns the words of a line with their offsets.
 fn words_of(line: &str) -> Vec<(usize, &str)> {
     let mut from = 0;
     let words = line.split_whitespace().map(|word| {
@@ -84,7 +86,7 @@ impl Anchor {
         Some(Self { line, name: (name, before, end), behind, on, off })
     }
 
-    /// The rows around the anchor; one alone is no list.
+    /// Returns the rows around the known one. A single row is not a list.
     fn rows(&self, lines: &[&str]) -> Option<Rows> {
         let parsed = |index: usize| lines.get(index).and_then(|line| self.parse(line));
         parsed(self.line)?;
@@ -126,7 +128,7 @@ impl Anchor {
     }
 }
 
-/// The line that differs as this plug is on or off.
+/// Finds the line that differs when this plug is on and when it is off.
 fn by_contrast(instances: &[Instance<'_>], plug: &str) -> Option<Anchor> {
     let of = |power: Power| {
         let known = instances.iter().filter(move |instance| instance.powers.get(plug) == Some(&power));
@@ -154,7 +156,7 @@ fn by_contrast(instances: &[Instance<'_>], plug: &str) -> Option<Anchor> {
     None
 }
 
-/// The line that names this plug and tells its power in known words.
+/// Finds the line that names this plug and shows its power in known words.
 fn by_words(instances: &[Instance<'_>], plug: &str, words: &(String, String)) -> Option<Anchor> {
     let (on, off) = words;
     let instance = instances.iter().find(|instance| instance.powers.contains_key(plug))?;

@@ -1,4 +1,4 @@
-//! The steps as a story of orders and looks, and how long an order takes.
+//! Measures how long a console's orders take.
 
 use crate::console::answers::Answers;
 use crate::console::read::Read;
@@ -10,7 +10,7 @@ use crate::story::{Act, Exchange, Recording, Story, Wish};
 use crate::timing;
 use fencelab_devices::Power;
 
-/// The steps of each transcript, each an exchange; an order writes to its plug.
+/// Converts each step into an exchange of the common model, in which an order is a write to its plug.
 pub(super) fn story(read: &Read, steps: &Steps<'_>) -> Story<String> {
     let named = |act: &Act| {
         let mut act = act.clone();
@@ -40,7 +40,7 @@ pub(super) fn story(read: &Read, steps: &Steps<'_>) -> Story<String> {
     read.acts.iter().enumerate().map(recording).collect()
 }
 
-/// From an order to the power, and what is shown on the way.
+/// Returns the delay from an order to the new power, and the word that is shown in between.
 pub(super) fn delay(
     mut story: Story<String>,
     steps: &Steps<'_>,

@@ -1,4 +1,4 @@
-//! What was found, as a `device.toml`.
+//! Writes a learnt console as a `device.toml`.
 
 use std::fmt::Write as _;
 
@@ -14,7 +14,7 @@ use crate::timing;
 use fencelab_devices::Power;
 use fencelab_devices::duration;
 
-/// The text. `files`: the transcripts are named as evidence.
+/// Returns the text of the draft. With `files`, it names the transcripts as evidence.
 pub(super) fn write(
     read: &Read,
     found: &Found,
@@ -34,6 +34,7 @@ pub(super) fn write(
     text
 }
 
+/// The writer of a console's draft.
 struct Writer<'a> {
     found: &'a Found,
 }
@@ -89,7 +90,7 @@ impl Writer<'_> {
             if !login.mask.is_empty() {
                 let _ = writeln!(text, "mask = {}", quoted(&login.mask));
             }
-            // The lab's own user comes in as well as whoever was recorded.
+            // The lab's own user may log in, as well as the recorded ones.
             let names = login.names.iter().map(String::as_str).filter(|name| *name != "lab");
             let names: Vec<&str> = std::iter::once("lab").chain(names).collect();
             let _ = writeln!(text, "users = [{}]", list(names));
@@ -171,7 +172,7 @@ impl Writer<'_> {
         let _ = writeln!(text, "source = {}", quoted(&command.place.to_string()));
     }
 
-    /// The regular expression for what was typed.
+    /// Returns the regular expression for a typed line.
     fn pattern(&self, pattern: &str) -> String {
         let number = |(plug, _): &(String, Power)| plug.bytes().all(|byte| byte.is_ascii_digit());
         let group = if self.found.plugs.iter().all(number) { "(?<plug>\\d+)" } else { "(?<plug>\\S+)" };
@@ -184,7 +185,7 @@ impl Writer<'_> {
             }
             text.push_str(&regex::escape(part));
         }
-        // Blanks around a line are no part of it.
+        // Spaces around a line are not matched.
         text.trim().to_owned()
     }
 
@@ -233,7 +234,7 @@ impl Writer<'_> {
         }
     }
 
-    /// The power in the console's words, or in others.
+    /// Returns the template for the power, in the console's usual words or in others.
     fn power(&self, on: &str, off: &str, plug: &str) -> String {
         let words = (self.found.words.0.as_str(), self.found.words.1.as_str());
         let width = on.len();
@@ -261,7 +262,7 @@ fn name(mode: usize) -> String {
     if mode == 0 { "top".to_owned() } else { format!("mode-{}", mode + 1) }
 }
 
-/// A control character as a description has it.
+/// Returns a control character as `device.toml` writes it.
 fn key(pattern: &str) -> Option<String> {
     let mut chars = pattern.chars();
     let c = chars.next().filter(|c| c.is_ascii_control() && *c != PLUG)?;
@@ -271,7 +272,7 @@ fn key(pattern: &str) -> Option<String> {
     u8::try_from(c).ok().map(|byte| format!("^{}", char::from(byte ^ 0x40)))
 }
 
-/// A text in which nothing is a template.
+/// Escapes a text so that nothing in it is template syntax.
 fn literal(text: &str) -> String {
     let mut literal = String::new();
     let mut chars = text.chars().peekable();
@@ -285,7 +286,7 @@ fn literal(text: &str) -> String {
     literal
 }
 
-/// A text of several lines as a person writes it.
+/// Formats a text of several lines as a readable TOML string.
 fn block(text: &str) -> String {
     let plain = |c: char| c == '\n' || !c.is_control();
     if text.matches('\n').count() < 2 || !text.chars().all(plain) {

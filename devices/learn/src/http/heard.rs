@@ -1,4 +1,4 @@
-//! Recorded exchanges of HTTP, and a client that puts them to a device again in virtual time.
+//! Recorded HTTP exchanges, and a client that sends them to a device again in virtual time.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -18,15 +18,15 @@ use fencelab_devices::{Credentials, Device};
 /// A client waits this long for an answer.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// One transcript.
+/// The complete HTTP exchanges of one transcript.
 pub(crate) struct Recording {
-    /// What was asked and answered, in the order in which it was asked.
+    /// The exchanges, in the order of their requests.
     pub(crate) heard: Vec<Heard>,
-    /// Requests without a whole answer, or whose content was masked.
+    /// The number of requests without a complete answer, or with masked content.
     pub(crate) missing: usize,
 }
 
-/// A request and its answer.
+/// A recorded HTTP request and its response, both parsed.
 pub(crate) struct Heard {
     pub(crate) place: Place,
     pub(crate) at: Duration,
@@ -56,7 +56,7 @@ impl Recording {
     }
 }
 
-/// The learnt device has another address than the recorded one, so its links to itself are paths.
+/// Turns the device's links to itself into paths, because the learnt device has another address.
 fn make_links_relative(response: &mut Response, site: &Site) {
     let mut headers = Headers::default();
     for (name, value) in response.headers.iter() {
@@ -65,10 +65,10 @@ fn make_links_relative(response: &mut Response, site: &Site) {
     (response.headers, response.body) = (headers, make_relative(&response.body, site));
 }
 
-/// A client of the device.
+/// An HTTP client of an emulated device, in virtual time.
 pub(crate) struct Asker {
     pub(crate) device: Device,
-    /// The face that speaks HTTP.
+    /// The index of the HTTP endpoint.
     index: usize,
     asked: u16,
 }
@@ -78,12 +78,12 @@ impl Asker {
         Self { device, index, asked: 0 }
     }
 
-    /// Whether a plug is on its way: what is seen then depends on the moment.
+    /// Returns whether a plug is switching, so that its state depends on the timing.
     pub(crate) fn is_turning(&self) -> bool {
         self.device.plant().plugs().iter().any(Plug::is_turning)
     }
 
-    /// Asks the same at the same time, as the lab's user, over a connection of its own.
+    /// Sends a recorded request at its recorded time, as the lab's user, over a new connection.
     pub(crate) fn ask(&mut self, heard: &Heard) -> Option<Response> {
         self.asked = self.asked.wrapping_add(1);
         let peer = SocketAddr::from(([192, 0, 2, 1], self.asked));

@@ -11,12 +11,12 @@ use crate::story::Wish;
 use fencelab_devices::Power;
 use fencelab_devices::protocol::http::line;
 
-/// What is known about one plug.
+/// The requests that read and switch one plug of an HTTP device.
 pub(super) struct Plug<'a> {
     pub(super) name: &'a str,
     /// The request for its state while it is on, and while it is off.
     pub(super) status: [&'a Heard; 2],
-    /// The number of the token of the answer that is the state.
+    /// The index of the token in the answer that is the state.
     pub(super) token: usize,
     /// That token for on and for off.
     pub(super) words: [&'a str; 2],
@@ -38,7 +38,7 @@ pub(super) fn content(heard: &Heard) -> &str {
     std::str::from_utf8(&heard.response.body).unwrap_or_default()
 }
 
-/// Returns the first and the last time of the last request whose answer changes.
+/// Finds the last request whose answer changes, and returns the indexes of its first and its last occurrence.
 pub(super) fn change(heard: &[Heard]) -> Option<(usize, usize)> {
     let first: HashMap<String, usize> =
         heard.iter().enumerate().rev().map(|(at, it)| (line(&it.request), at)).collect();

@@ -20,7 +20,7 @@ use fencelab_devices::protocol::http::line;
 const TRANSIENT: [&str; 6] =
     ["connection", "content-length", "date", "etag", "keep-alive", "transfer-encoding"];
 
-/// `plugs` must not be empty.
+/// Returns the two tables. `plugs` must not be empty.
 pub(super) fn tables(
     recordings: &[Marked],
     plugs: &[Plug<'_>],
@@ -71,6 +71,7 @@ pub(super) fn tables(
     )
 }
 
+/// The text of the `[[face.http.request]]` tables, while it is being built.
 #[derive(Default)]
 struct Requests {
     /// The lines that say by which token each kind of request names each plug.

@@ -1,4 +1,4 @@
-//! Who the BMC says it is, and how it lets clients in.
+//! Learns the identity of a BMC, and the logins that it accepts.
 
 use std::collections::BTreeSet;
 
@@ -38,7 +38,7 @@ const MAKERS: [(u32, &str); 12] = [
     (19046, "Lenovo"),
 ];
 
-/// How sessions are opened. `None` and empty lists: not known.
+/// The learnt identity and login settings of a BMC. `None` and empty lists mean unknown.
 #[derive(Default)]
 pub(super) struct Access {
     pub(super) v15: bool,
@@ -77,13 +77,13 @@ impl Access {
         access
     }
 
-    /// The maker's name, if it is a well-known one.
+    /// Returns the maker's name, if it is a well-known one.
     pub(super) fn maker(&self) -> Option<&'static str> {
         let id = self.device_id.as_ref()?.manufacturer_id();
         MAKERS.iter().find(|(number, _)| *number == id).map(|(_, name)| *name)
     }
 
-    /// The firmware, if the minor revision is the decimal number that it should be.
+    /// Returns the firmware version, if its minor revision is valid BCD.
     pub(super) fn firmware(&self) -> Option<String> {
         let id = self.device_id.as_ref()?;
         let high = id.firmware_minor >> 4;
@@ -122,7 +122,7 @@ impl Access {
         let mut places: Vec<Place> = Vec::new();
         for (asked, data, place) in answers(recordings, CAPABILITIES) {
             let &[channel, types, state, versions, i0, i1, i2, aux, ..] = data else { continue };
-            // Only a client that asks for it is told which versions there are.
+            // The BMC reports its versions only to a client that asks for them.
             if asked.first().is_some_and(|channel| channel & 0x80 != 0) && types & 0x80 != 0 {
                 self.v15 |= versions & 0x01 != 0;
                 self.v20 |= versions & 0x02 != 0;
@@ -156,7 +156,7 @@ impl Access {
     fn cipher_suites(&mut self, recordings: &[Recording], notes: &mut Vec<Note>) {
         let mut parts: Vec<(u8, &[u8], Place)> = answers(recordings, CIPHER_SUITES)
             .filter_map(|(asked, data, place)| match asked {
-                // The list by suites, not by algorithms, in parts of 16 bytes.
+                // The list is read by suite, not by algorithm, in parts of 16 bytes.
                 [_, _, index] if index & 0x80 != 0 => Some((index & 0x3f, data.get(1..)?, place)),
                 _ => None,
             })
@@ -208,13 +208,13 @@ impl Access {
         }
     }
 
-    /// Whether all suites of the list can be spoken by the emulation.
+    /// Returns whether the emulation supports all of these cipher suites.
     pub(super) fn is_speakable(suites: &[u8]) -> bool {
         suites.iter().all(|id| Suite::from_id(*id).is_some_and(Suite::is_supported))
     }
 }
 
-/// Whether an exchange asks this.
+/// Returns whether an exchange is this command.
 pub(super) fn is(
     exchange: &fencelab_devices::protocol::ipmi::replay::script::Exchange,
     id: CommandId,
@@ -222,7 +222,7 @@ pub(super) fn is(
     (exchange.request.netfn.0, exchange.request.command) == (id.netfn, id.cmd)
 }
 
-/// The data of every good answer to a command, with the request's data.
+/// Returns the data of every successful answer to a command, with the data of its request.
 fn answers(recordings: &[Recording], id: CommandId) -> impl Iterator<Item = (&[u8], &[u8], Place)> {
     recordings.iter().flat_map(move |recording| {
         recording.exchanges().into_iter().filter_map(move |exchange| {
@@ -235,7 +235,7 @@ fn answers(recordings: &[Recording], id: CommandId) -> impl Iterator<Item = (&[u
     })
 }
 
-/// How a recorded session was opened.
+/// Returns how a recorded session was opened.
 pub(super) fn login(recording: &Recording, session: u32) -> Option<&Login> {
     recording.logins.iter().find(|login| login.session == session)
 }

@@ -1,4 +1,4 @@
-//! Power: what was ordered, what was seen of it, and how long it took.
+//! Extracts a BMC's power history: the orders, the readings, and the delays between them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,12 +18,12 @@ pub(super) const ON: u8 = 1;
 pub(super) const CYCLE: u8 = 2;
 pub(super) const SOFT_OFF: u8 = 5;
 
-/// What a Chassis Control was answered with.
+/// The recorded answer to a Chassis Control.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(super) enum Outcome {
     /// This completion code.
     Code(u8),
-    /// Nothing, however often it was sent.
+    /// No answer, however often it was sent.
     Silence,
 }
 
@@ -44,7 +44,7 @@ impl Order {
         !matches!(self.outcome, Outcome::Code(0) | Outcome::Silence)
     }
 
-    /// Whether the power was seen to become what the order asks for.
+    /// Returns whether the ordered power was seen afterwards.
     pub(super) fn is_done(&self) -> bool {
         self.after.is_some() && self.after == leads_to(self.value) && self.before != self.after
     }
@@ -58,7 +58,7 @@ pub(super) struct Status {
     pub(super) answer: Result<Vec<u8>, u8>,
 }
 
-/// What all recordings say about power.
+/// The orders and the status readings of all IPMI recordings.
 #[derive(Default)]
 pub(super) struct History {
     pub(super) orders: Vec<Order>,
@@ -68,7 +68,7 @@ pub(super) struct History {
     story: Story<Field>,
 }
 
-/// What an exchange of the story is about.
+/// The two fields that IPMI has in the common model of exchanges.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 enum Field {
     Control,
@@ -78,12 +78,12 @@ enum Field {
 /// The name of a BMC's plug.
 pub(super) const PLUG: &str = "system";
 
-/// The power bit of a chassis status (IPMI 2.0, table 28-3).
+/// Returns the power bit of a chassis status (IPMI 2.0, table 28-3).
 pub(super) fn power_in(data: &[u8]) -> Option<Power> {
     data.first().map(|byte| if byte & 1 == 1 { Power::On } else { Power::Off })
 }
 
-/// The power that an order leads to.
+/// Returns the power that an order leads to.
 pub(super) fn leads_to(value: u8) -> Option<Power> {
     match value {
         OFF | SOFT_OFF => Some(Power::Off),
@@ -102,12 +102,12 @@ impl History {
         history
     }
 
-    /// The first chassis status that was seen with this power.
+    /// Returns the first chassis status that was seen with this power.
     pub(super) fn shape(&self, power: Power) -> Option<(&[u8], &Place)> {
         self.shapes(power).next()
     }
 
-    /// The completion codes with which the chassis status was refused, each with its first line.
+    /// Returns the completion codes with which the chassis status was refused, each with its first line.
     pub(super) fn refusals(&self) -> BTreeMap<u8, &Place> {
         let mut refusals = BTreeMap::new();
         for status in &self.statuses {
@@ -118,7 +118,7 @@ impl History {
         refusals
     }
 
-    /// Whether the chassis status changed while the power stayed the same.
+    /// Returns whether the chassis status changed while the power stayed the same.
     pub(super) fn is_restless(&self, power: Power) -> bool {
         self.shapes(power).any(|(data, _)| self.shape(power).is_some_and(|(first, _)| first != data))
     }
@@ -129,7 +129,7 @@ impl History {
         good.filter(move |(data, _)| power_in(data) == Some(power))
     }
 
-    /// From an order to the power that it leads to.
+    /// Returns the delay from an order to the power that it leads to.
     pub(super) fn delay(&self, value: u8, power: Power) -> Delay {
         let wanted = value.to_string();
         let is_order = |_: &str, field: &Field, value: &str| *field == Field::Control && value == wanted;
@@ -142,7 +142,7 @@ impl History {
         follow::delay(&self.story, power, &is_order, &is_status, &reads).0
     }
 
-    /// From a power cycle to the moment when the power is back.
+    /// Returns the delay from a power cycle until the power is back.
     pub(super) fn cycle(&self) -> Delay {
         let mut delay = Delay::default();
         for told in &self.story {
@@ -168,6 +168,7 @@ impl History {
     }
 }
 
+/// A reader that adds one recording to the power history.
 struct Teller<'a> {
     recording: &'a Recording,
     history: &'a mut History,
@@ -176,7 +177,7 @@ struct Teller<'a> {
     /// The order whose effect is being watched.
     last: Option<usize>,
     start: Option<Power>,
-    /// Orders that were not answered, each with its exchange in the story.
+    /// The orders without an answer, each with the index of its exchange in the common model.
     silent: Vec<(usize, usize)>,
 }
 
@@ -203,7 +204,7 @@ impl<'a> Teller<'a> {
                         self.saw(exchange.line, exchange.at, power);
                     }
                 }
-                // Who may not switch learns nothing about switching.
+                // A refusal for lack of privilege says nothing about switching.
                 (CommandId::CHASSIS_CONTROL, Some((response, _)))
                     if response.completion == Completion::INSUFFICIENT_PRIVILEGE => {}
                 (CommandId::CHASSIS_CONTROL, answer) => {
@@ -220,7 +221,7 @@ impl<'a> Teller<'a> {
         for (line, at, power) in marks {
             self.saw(*line, *at, *power);
         }
-        // Whether an order without an answer was carried out is told only by what was seen later.
+        // Only later readings show whether an unanswered order was carried out.
         for (order, exchange) in std::mem::take(&mut self.silent) {
             let done = self.history.orders.get(order).is_some_and(Order::is_done);
             if let Some(exchange) = self.told.exchanges.get_mut(exchange) {
@@ -248,7 +249,7 @@ impl<'a> Teller<'a> {
         let place = self.recording.place(line);
         let before = self.known;
         if self.last.is_none() && before.is_none() {
-            // Nobody looked first. An order is given to change something.
+            // The power was not read first, so presume that the order was meant to change it.
             self.start = match value {
                 OFF | CYCLE | SOFT_OFF => Some(Power::On),
                 ON => Some(Power::Off),

@@ -1,4 +1,5 @@
-//! Every recorded command is put to a BMC again, in virtual time, in sessions like the recorded ones.
+//! Checks a BMC against the recordings by sending every command again in virtual time, in sessions like the
+//! recorded ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -24,7 +25,8 @@ use fencelab_devices::protocol::ipmi::{request_text, response_text};
 use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{Credentials, Device};
 
-/// Asks again, and compares. Each recording begins with the power that it first shows.
+/// Sends the recorded commands, and compares the answers. Each recording starts with the power that it first
+/// shows.
 pub(crate) fn prove(spec: &Arc<DeviceSpec>, recordings: &[Recording], history: &History) -> Proof {
     let mut proof = Proof::default();
     let mut excluded = Excluded::default();
@@ -53,14 +55,14 @@ pub(crate) fn prove(spec: &Arc<DeviceSpec>, recordings: &[Recording], history: &
     proof
 }
 
-/// A request, without the number of a reservation.
+/// The identity of a request: its command and its data, without a reservation id.
 type Asked = (CommandId, Vec<u8>);
 
 fn asked(request: &Request) -> Asked {
     (CommandId { netfn: request.netfn.0, cmd: request.command }, request.data.clone())
 }
 
-/// Requests that were answered otherwise at another time: sensors, clocks, states.
+/// Returns the requests whose answers changed during the recordings, such as sensors, clocks and states.
 fn varied(recordings: &[Recording]) -> BTreeSet<Asked> {
     let mut answers: BTreeMap<Asked, &Response> = BTreeMap::new();
     let mut varied = BTreeSet::new();
@@ -74,7 +76,7 @@ fn varied(recordings: &[Recording]) -> BTreeSet<Asked> {
     varied
 }
 
-/// What was not compared.
+/// The counts of the IPMI exchanges that were not compared, by reason.
 #[derive(Default)]
 struct Excluded {
     varied: BTreeSet<String>,
@@ -116,6 +118,7 @@ impl Excluded {
     }
 }
 
+/// The comparison of one IPMI recording with an emulated BMC.
 struct Replay<'a> {
     asker: Asker,
     face: &'a IpmiFace,
@@ -138,7 +141,7 @@ impl Replay<'_> {
         all.sort_by_key(|(_, exchange)| exchange.line);
         for (session, exchange) in all {
             let (id, _) = asked(&exchange.request);
-            // Each login is made anew: its challenges are other ones.
+            // Each login is made afresh, so its challenges differ.
             let is_login = id.is_session_layer() && ![CAPABILITIES, CIPHER_SUITES].contains(&id);
             if !is_login {
                 self.exchange(session, exchange);
@@ -183,7 +186,7 @@ impl Replay<'_> {
         let (id, _) = asked(&exchange.request);
         let power = learnt.is_err()
             || match (id, recorded, &learnt) {
-                // An order that was refused only at times is a mood of the device, not a fault of the description.
+                // An order that the real device refused only sometimes is not an error of the description.
                 (CommandId::CHASSIS_CONTROL, ..) => !self.varied.contains(&asked(&exchange.request)),
                 (CommandId::CHASSIS_STATUS, Some(recorded), Ok(learnt)) if recorded.completion.is_ok() => {
                     let learnt = learnt.as_ref().and_then(|response| power::power_in(&response.data));
@@ -245,13 +248,13 @@ impl Replay<'_> {
     }
 }
 
-/// A client of the device.
+/// An IPMI client of an emulated device, in virtual time.
 struct Asker {
     device: Device,
-    /// The face that speaks IPMI.
+    /// The index of the IPMI endpoint.
     index: usize,
     now: Duration,
-    /// The recorded number of the open session.
+    /// The open session, with its number in the recording.
     client: Option<(u32, Client)>,
     random: ChaCha8Rng,
 }
@@ -260,7 +263,7 @@ struct Asker {
 const PATIENCE: Duration = Duration::from_secs(5);
 
 impl Asker {
-    /// Whether the power is on its way: what is seen then depends on the moment.
+    /// Returns whether the plug is switching, so that its state depends on the timing.
     fn is_turning(&self) -> bool {
         self.device.plant().plugs().iter().any(fencelab_devices::Plug::is_turning)
     }
@@ -282,7 +285,7 @@ impl Asker {
         }
     }
 
-    /// A question outside of any session.
+    /// Sends a request outside any session.
     fn outside(&mut self, request: &Request) -> Option<Response> {
         let message = LanMessage::request(1, request.clone()).emit();
         let datagram = session::Packet::sessionless(&message).emit();
@@ -295,7 +298,7 @@ impl Asker {
         })
     }
 
-    /// A session like the recorded one, if it is not open yet.
+    /// Opens a session like the recorded one, unless it is already open.
     fn open(&mut self, session: u32, interface: Interface) -> Result<(), String> {
         if self.client.as_ref().is_some_and(|(open, _)| *open == session) {
             return Ok(());

@@ -1,4 +1,5 @@
-//! IPMI transcripts, taken apart: the commands with their answers, how sessions were opened, and what marks say of the power.
+//! Parses IPMI transcripts: the commands with their answers, how sessions were opened, and the power
+//! according to the marks.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,14 +14,14 @@ use crate::story::Place;
 use fencelab_devices::Power;
 use fencelab_devices::protocol::ipmi::replay::script::{Exchange, Script};
 
-/// One transcript.
+/// One parsed IPMI transcript.
 pub(super) struct Recording {
     pub(super) name: Arc<str>,
     pub(super) script: Script,
     pub(super) logins: Vec<Login>,
-    /// What marks say of the power, each with its line and time.
+    /// The power according to the marks, each with its line and time.
     pub(super) marks: Vec<(usize, Duration, Power)>,
-    /// Presence pings, and how many of them were answered.
+    /// The number of presence pings, and the number that were answered.
     pub(super) pings: (usize, usize),
     /// The system's GUID, as RAKP 2 carries it.
     pub(super) guid: Option<[u8; 16]>,
@@ -28,7 +29,7 @@ pub(super) struct Recording {
     pub(super) echoes_privilege: Option<bool>,
 }
 
-/// A session that was opened.
+/// The way in which a recorded IPMI session was opened.
 #[derive(Clone, Debug)]
 pub(super) struct Login {
     pub(super) session: u32,
@@ -85,7 +86,7 @@ impl Recording {
         });
     }
 
-    /// A step of opening an RMCP+ session. What is masked in it does not matter here.
+    /// Reads a message of an RMCP+ login. Its masked fields are not needed here.
     fn opening(&mut self, value: &Value, asked_privilege: &mut Option<u8>) {
         let text = |key: &str| value.get(key).and_then(Value::as_str).unwrap_or_default();
         let data = text("data");
@@ -114,7 +115,7 @@ impl Recording {
         Place { file: Arc::clone(&self.name), line }
     }
 
-    /// Every command with its answer, inside and outside of sessions, by line.
+    /// Returns every command with its answer, inside and outside sessions, sorted by line.
     pub(super) fn exchanges(&self) -> Vec<&Exchange> {
         let inside = self.script.sessions.iter().flat_map(|session| &session.exchanges);
         let mut all: Vec<&Exchange> = self.script.outside.iter().chain(inside).collect();
@@ -134,7 +135,7 @@ pub(super) fn read(transcripts: &[Named]) -> Result<Vec<Recording>, LearnError> 
     Ok(recordings)
 }
 
-/// A BMC has one plug, whatever a mark calls it.
+/// Returns the power according to the marks. A BMC has one plug, whatever a mark calls it.
 fn marks(name: &Arc<str>, transcript: &Transcript) -> Vec<(usize, Duration, Power)> {
     let at = |line: usize| transcript.events.get(line.checked_sub(2)?).map(|event| event.at);
     let mut marks = Vec::new();

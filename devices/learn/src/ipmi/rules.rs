@@ -1,4 +1,5 @@
-//! Where the device does not do what an emulated BMC does without being told: refusals, silence, orders that do nothing.
+//! Derives rules for behaviour that differs from the default BMC: refusals, silence, and orders without
+//! effect.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +15,7 @@ use fencelab_devices::duration;
 use fencelab_devices::protocol::ipmi::commands::{CommandId, command_name};
 use fencelab_devices::protocol::ipmi::replay::script::Exchange;
 
-/// A rule, as it is written.
+/// An IPMI rule of the draft, as pieces of TOML.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) struct Rule {
     /// The inside of `on`.
@@ -26,18 +27,18 @@ pub(super) struct Rule {
     pub(super) source: Place,
 }
 
-/// The word of an order, in a description.
+/// Returns the name of an order in `device.toml`.
 fn word(value: u8) -> String {
     let words = ["off", "on", "cycle", "reset", "nmi", "soft-off"];
     words.get(usize::from(value)).map_or_else(|| value.to_string(), |word| format!("\"{word}\""))
 }
 
-/// An order in a sentence.
+/// Returns the name of an order in a sentence.
 fn named(value: u8) -> String {
     format!("the order {}", word(value).trim_matches('"'))
 }
 
-/// What an emulated BMC answers to an order without a rule.
+/// Returns what an emulated BMC answers to an order without a rule.
 fn usual(value: u8, before: Option<Power>) -> Outcome {
     Outcome::Code(match (value, before) {
         (power::CYCLE..=4, Some(Power::Off)) => Completion::NOT_IN_PRESENT_STATE.0,
@@ -46,7 +47,7 @@ fn usual(value: u8, before: Option<Power>) -> Outcome {
     })
 }
 
-/// Rules for orders that were not answered as usual.
+/// Returns rules for the orders that were not answered as usual.
 pub(super) fn orders(history: &History, notes: &mut Vec<Note>) -> Vec<Rule> {
     let mut groups: BTreeMap<(u8, Option<bool>), Vec<&Order>> = BTreeMap::new();
     for order in &history.orders {
@@ -56,7 +57,7 @@ pub(super) fn orders(history: &History, notes: &mut Vec<Note>) -> Vec<Rule> {
     for ((value, _), orders) in groups {
         let Some(first) = orders.first() else { continue };
         let before = first.before;
-        // An order that was answered at all is one that the device answers: a datagram may be lost.
+        // A datagram may be lost, so one answer is enough to show that the device answers this order.
         let answered = orders.iter().find(|order| order.outcome != Outcome::Silence).unwrap_or(first);
         let odd: Vec<&Place> = orders
             .iter()
@@ -85,7 +86,7 @@ pub(super) fn orders(history: &History, notes: &mut Vec<Note>) -> Vec<Rule> {
             Note::new(Certainty::Certain, "orders", format!("{}{when} {what}", named(value)))
                 .seen(orders.iter().map(|order| &order.place)),
         );
-        // The same with either power is one rule.
+        // The same behaviour for on and off needs only one rule.
         let twin = rules.iter_mut().find(|(other, power, twin)| {
             *other == value && power.is_some() && (&twin.answer, &twin.more) == (&rule.answer, &rule.more)
         });
@@ -97,7 +98,7 @@ pub(super) fn orders(history: &History, notes: &mut Vec<Note>) -> Vec<Rule> {
             None => rules.push((value, before, rule)),
         }
     }
-    // The first rule that holds wins: those for one power come before those for any.
+    // The first matching rule wins, so rules for one power come before those for any.
     rules.sort_by_key(|(value, before, _)| (*value, before.is_none()));
     rules.into_iter().map(|(.., rule)| rule).collect()
 }
@@ -126,8 +127,9 @@ fn rule(order: &Order, history: &History) -> Rule {
     Rule { on, answer, more, source: order.place.clone() }
 }
 
-/// Commands that the device always refuses or never answers, where an emulated BMC would answer them by itself: those of the
-/// chassis. Of others the recorded refusal is served. Silence costs each client its patience.
+/// Returns rules for chassis commands that the device always refuses or never answers, since an emulated BMC
+/// would answer them itself. For other commands the recorded refusal is served. Silence matters because it
+/// costs each client a timeout.
 pub(super) fn others(recordings: &[Recording], notes: &mut Vec<Note>) -> Vec<Rule> {
     let mut commands: BTreeMap<CommandId, Vec<(Outcome, &Exchange, Place)>> = BTreeMap::new();
     for recording in recordings {
@@ -138,7 +140,7 @@ pub(super) fn others(recordings: &[Recording], notes: &mut Vec<Note>) -> Vec<Rul
             }
             let outcome = match &exchange.answer {
                 Some((response, _)) => Outcome::Code(response.completion.0),
-                // Sent once, it may have been lost.
+                // A request that was sent only once may have been lost.
                 None if exchange.tries == 1 => continue,
                 None => Outcome::Silence,
             };

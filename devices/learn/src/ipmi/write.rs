@@ -1,4 +1,4 @@
-//! What was found, as a `device.toml`.
+//! Writes a learnt BMC as a `device.toml`.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -17,17 +17,17 @@ use crate::timing;
 use fencelab_devices::Power;
 use fencelab_devices::duration;
 
-/// Everything that stands in the description.
+/// Everything that was learnt about a BMC.
 pub(super) struct Found<'a> {
     pub(super) access: &'a Access,
     pub(super) history: &'a History,
     pub(super) rules: &'a [Rule],
     pub(super) delays: &'a Delays,
-    /// Whether the chassis status shows more than one bit of the power.
+    /// Whether the power changes more than one bit of the chassis status.
     pub(super) shapes: bool,
 }
 
-/// How long orders take, where any was recorded.
+/// The delays of the orders that were recorded.
 pub(super) struct Delays {
     pub(super) off: Option<Delay>,
     pub(super) on: Option<Delay>,
@@ -36,7 +36,7 @@ pub(super) struct Delays {
 }
 
 impl Delays {
-    /// Key, value and what is known of it.
+    /// Returns each delay's key, value and comment.
     fn written(&self) -> Vec<(&'static str, Duration, String)> {
         let value = |delay: &Option<Delay>| delay.as_ref().map(timing::value).unwrap_or_default();
         let comment = |what: &str, delay: &Delay| timing::sentence(what, delay).1;
@@ -48,7 +48,7 @@ impl Delays {
         ] {
             written.extend(delay.as_ref().map(|delay| (key, timing::value(delay), comment(what, delay))));
         }
-        // The description has the pause between off and on.
+        // For a cycle, the description holds the pause between off and on.
         if let Some(cycle) = self.cycle.as_ref().filter(|cycle| cycle.within.is_some()) {
             let pause = timing::value(cycle).saturating_sub(value(&self.off) + value(&self.on));
             written.push(("cycle", pause, comment("a power cycle", cycle)));
@@ -57,7 +57,7 @@ impl Delays {
     }
 }
 
-/// The text. Without `files` it names no file of the device's folder.
+/// Returns the text of the draft. Without `files`, it names no file of the device's folder.
 pub(super) fn write(found: &Found<'_>, transcripts: &[Named], options: &Options, files: bool) -> String {
     let mut text = description::head(transcripts);
     let mut options = options.clone();
@@ -68,7 +68,7 @@ pub(super) fn write(found: &Found<'_>, transcripts: &[Named], options: &Options,
     if headers().all(|device| device.firmware.is_none()) {
         options.firmware = options.firmware.or(found.access.firmware());
     }
-    // Agents of the field that speak to any BMC; the recordings may be of another tool.
+    // These agents support any BMC. The recordings may be of another tool.
     let usual = if found.access.v15 { "fence_ipmilan" } else { "fence_ipmilanplus" };
     description::device(&mut text, transcripts, &options, files, Some(usual));
     plant(&mut text, found);
@@ -154,7 +154,7 @@ fn access(text: &mut String, access: &Access) {
     }
 }
 
-/// What the chassis status looked like, where it shows more than the power's own bit or was refused.
+/// Writes states for a chassis status that differs in more than the power bit, or that was refused.
 fn states(text: &mut String, history: &History, shapes: bool) {
     let refusals = history.refusals();
     if !shapes && refusals.is_empty() {
@@ -190,7 +190,7 @@ fn states(text: &mut String, history: &History, shapes: bool) {
     }
 }
 
-/// Whether the two powers show in more than one bit.
+/// Returns whether on and off differ in more than one bit.
 pub(super) fn has_shapes(history: &History) -> bool {
     let without_power = |power| {
         let (data, _) = history.shape(power)?;
@@ -206,7 +206,7 @@ fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(" ")
 }
 
-/// The value of Chassis Control for each delay.
+/// Measures the delay of each kind of Chassis Control.
 pub(super) fn delays(history: &History) -> Delays {
     let given = |value: u8| history.orders.iter().any(|order| order.value == value && !order.is_refused());
     let delay = |value: u8, power: Power| given(value).then(|| history.delay(value, power));

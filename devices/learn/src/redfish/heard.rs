@@ -1,4 +1,4 @@
-//! What a recorded exchange means in Redfish.
+//! Interprets a recorded HTTP exchange as Redfish.
 
 use serde_json::Value;
 
@@ -7,16 +7,16 @@ use fencelab_devices::protocol::redfish::described::RESETS;
 use fencelab_devices::{Command, Power};
 
 impl Heard {
-    /// The address, without a question and without a slash at the end.
+    /// Returns the path of the request, without the query and a trailing slash.
     pub(super) fn address(&self) -> &str {
         let target = self.request.target.split('?').next().unwrap_or_default();
         target.trim_end_matches('/')
     }
 
-    /// The whole resource that was read.
+    /// Returns the resource, if the exchange read a whole one.
     pub(super) fn resource(&self) -> Option<Value> {
         let is_read = self.request.method == "GET" && self.response.status == 200;
-        // A question asks for another view of it.
+        // A query asks for another view of the resource.
         let is_whole = is_read && !self.request.target.contains('?');
         let resource: Value = serde_json::from_slice(&self.response.body).ok().filter(|_| is_whole)?;
         resource.is_object().then_some(resource)
@@ -26,7 +26,7 @@ impl Heard {
         self.response.status < 400
     }
 
-    /// The address of the system that is ordered to do something, and what.
+    /// Returns the URI of the system and the command, if the request is an order.
     pub(super) fn order(&self) -> Option<(String, Command)> {
         let (system, _) = self.address().split_once("/Actions/ComputerSystem.Reset")?;
         let body: Value = serde_json::from_slice(&self.request.body).ok()?;
@@ -35,7 +35,7 @@ impl Heard {
         Some((system.to_owned(), reset.command?))
     }
 
-    /// The power that this says of a system; `None` within: neither on nor off.
+    /// Returns the power that the answer reports for a system. `Some(None)` means neither on nor off.
     pub(super) fn power_of(&self, system: &str) -> Option<Option<Power>> {
         let resource = self.resource().filter(|_| self.address() == system)?;
         Some(match resource.get("PowerState")?.as_str()? {

@@ -1,4 +1,4 @@
-//! Every recorded request is put to a service again, in virtual time.
+//! Checks a Redfish service against the recordings by sending every request again, in virtual time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,7 +15,8 @@ use fencelab_devices::protocol::redfish::system_address;
 use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{Credentials, Device};
 
-/// Asks again, and compares. Each recording begins with the power that it first shows.
+/// Sends the recorded requests, and compares the answers. Each recording starts with the power that it first
+/// shows.
 pub(super) fn prove(spec: &Arc<DeviceSpec>, recordings: &[Recording]) -> Proof {
     let mut proof = Proof::default();
     let Some((index, face)) = spec.endpoint::<RedfishFace>() else { return proof };
@@ -66,7 +67,7 @@ pub(super) fn prove(spec: &Arc<DeviceSpec>, recordings: &[Recording]) -> Proof {
     proof
 }
 
-/// Resources that were other ones at another time, apart from their power.
+/// Returns the resources that changed during the recordings in more than their power.
 fn varied(recordings: &[Recording]) -> BTreeSet<String> {
     let mut known: BTreeMap<&str, Value> = BTreeMap::new();
     let mut varied = BTreeSet::new();
@@ -86,7 +87,7 @@ fn without_power(mut resource: Value) -> Value {
     resource
 }
 
-/// In what the learnt answer differs.
+/// Compares the emulated answer with the recorded one, and returns the difference.
 fn compared(
     heard: &Heard,
     learnt: Option<&Response>,

@@ -1,4 +1,4 @@
-//! How plugs are called, and which objects of different plugs belong together.
+//! Maps the names of plugs to numbers, and finds the objects of different plugs that belong to one column.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,15 +7,15 @@ use crate::snmp::index::{Fit, Name, NoFit};
 use crate::snmp::read::Field;
 use crate::snmp::table::{Table, common};
 
-/// Objects with less in common do not belong together.
+/// The number of arcs that objects must have in common to belong together.
 const COMMON_MIN: usize = 6;
 
-/// How the name of a plug becomes numbers.
+/// The mapping from the name of a plug to the numbers in its objects' identifiers.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) enum Naming {
     /// The numbers in its name.
     Numbers,
-    /// The names are free text; the table says which index each has.
+    /// The names are free text, and a table gives the index of each.
     Index(BTreeMap<String, Vec<u32>>),
 }
 
@@ -27,7 +27,7 @@ impl Naming {
         }
     }
 
-    /// How the plug is called in the description.
+    /// Returns the name of the plug in the description.
     pub(crate) fn canonical(&self, plug: &str) -> String {
         match self {
             Self::Index(map) if map.contains_key(plug) => {
@@ -38,12 +38,12 @@ impl Naming {
     }
 }
 
-/// The arcs of an object, and of the part behind it.
+/// Returns the arcs of a field's object, followed by the number of its part.
 pub(crate) fn arcs(field: &Field) -> Vec<u32> {
     field.object.as_arcs().iter().copied().chain(field.part).collect()
 }
 
-/// Of each plug the candidate that is most like `base`.
+/// Returns, for each plug, the candidate that is most like `base`.
 pub(crate) fn gather(base: &(String, Field), others: &BTreeMap<String, Vec<Field>>) -> Vec<(String, Field)> {
     let own = arcs(&base.1);
     let mut pairs = vec![base.clone()];
@@ -58,7 +58,7 @@ pub(crate) fn gather(base: &(String, Field), others: &BTreeMap<String, Vec<Field
     pairs
 }
 
-/// The template of plugs and their objects.
+/// Finds the template for these plugs and their objects.
 pub(crate) fn fit(naming: &Naming, pairs: &[(String, Field)], table: &Table) -> Result<Fit, NoFit> {
     let parted = pairs.first().is_some_and(|(_, field)| field.part.is_some());
     let numbered: Vec<(Vec<u32>, Vec<u32>)> =
@@ -81,7 +81,7 @@ pub(crate) fn name(pairs: &[(String, Field)], table: &Table) -> Result<(Naming, 
     if !pairs.iter().all(ends) {
         return plain();
     }
-    // All rows that are named alike, each with the object that it would have.
+    // Use all rows whose names have the same form, each with the object that it would have.
     let all_wordy = wordy.len() == pairs.len();
     if let (Some((plug, field)), true) = (pairs.first(), all_wordy) {
         let shape = Name::of(plug).around;
@@ -95,7 +95,7 @@ pub(crate) fn name(pairs: &[(String, Field)], table: &Table) -> Result<(Naming, 
         if alike.len() > 1
             && let Ok(mut fit) = index::fit(&alike, table, false)
         {
-            // These are all there are: a number that is the same in all of them needs no place.
+            // These are all the plugs, so a number that is the same in all of them needs no arc.
             fit.doubts.clear();
             return Ok((Naming::Numbers, fit));
         }

@@ -1,4 +1,4 @@
-//! The object that takes orders, and what is read from it.
+//! Finds the object that takes orders, and what it returns when it is read.
 
 use std::collections::BTreeMap;
 
@@ -45,7 +45,8 @@ pub(crate) fn control(
         }
     }
     toggles(&taken, &fit.template)?;
-    // A reboot of one order that also stands for off is an off; what follows it was not the device's doing.
+    // If a reboot sent only the value for off, that value is an off. The device did not switch the plug on
+    // again by itself.
     let plain: Vec<String> = [Does::On, Does::Off]
         .iter()
         .filter_map(|does| taken.get(does))
@@ -85,7 +86,8 @@ fn no_order(read: &Read) -> LearnError {
     }
 }
 
-/// Where the plug stands. One plug alone says little; then the status object's index is a better witness.
+/// Finds where the plug's number is in the control object. One plug alone says little, so the index of the
+/// status object is used then.
 fn place(
     read: &Read,
     naming: &Naming,
@@ -93,7 +95,7 @@ fn place(
     pairs: &[(String, Field)],
     status: &Status,
 ) -> Result<Fit, LearnError> {
-    // Orders that go where the status is asked for: what is known of that is known of these.
+    // If orders go to the status object, its template and its certainty apply to them, too.
     let own =
         |(plug, field): &(String, Field)| status.spot.field(&naming.numbers(plug)).as_ref() == Some(field);
     if status.spot.template.first_place().is_some() && pairs.iter().all(own) {
@@ -129,8 +131,9 @@ fn place(
     })
 }
 
-/// The status's places, counted from the end, in another object; and whether what stands there is what would stand in the
-/// status. If not, it must at least be a few off: a command that is counted from another start.
+/// Applies the status template to another object, aligning the two at their ends. Also returns whether the
+/// offsets are exactly those of the status. They may differ by a little, for a control table that counts from
+/// another start.
 fn transplant(status: &Template, arcs: &[u32], numbers: &[u32]) -> Option<(Template, bool)> {
     const FEW: i64 = 2;
     let shift = i64::try_from(arcs.len()).ok()? - i64::try_from(status.arcs.len()).ok()?;
@@ -166,10 +169,10 @@ fn toggles(taken: &BTreeMap<Does, Vec<(String, Place)>>, template: &Template) ->
     Ok(())
 }
 
-/// As many numbers as a name may have.
+/// The maximum count of numbers in a name.
 const NUMBERS_MAX: usize = 16;
 
-/// Values that were taken outside of the actions that say what they do.
+/// Returns the values that were accepted outside any action that shows their effect.
 fn accepted(read: &Read, spot: &Spot, taken: &BTreeMap<Does, Vec<(String, Place)>>) -> Vec<(String, Place)> {
     let mut accepts: Vec<(String, Place)> = Vec::new();
     let writes =
@@ -220,7 +223,7 @@ fn note(control: &Control, others: &[&Order<Field>], notes: &mut Vec<Note>) {
     }
 }
 
-/// Orders have a place, but none that a description could have.
+/// Returns the error for orders whose dependence on the plug cannot be described.
 pub(crate) fn no_place(control: &Control, why: String) -> LearnError {
     let place = control.orders.values().flatten().map(|(_, place)| place.clone()).next();
     LearnError::NoPlace {
@@ -231,7 +234,7 @@ pub(crate) fn no_place(control: &Control, why: String) -> LearnError {
     }
 }
 
-/// What is read from the object that takes orders, where it does not report power.
+/// Finds what the control object returns when it is read, if it does not report power.
 pub(crate) fn readback(
     read: &Read,
     status: &[Status],

@@ -1,4 +1,4 @@
-//! What was found out about a device that speaks SNMP, before it is written down.
+//! The model of an SNMP device that the learner has built, before it is written as a draft.
 
 use std::collections::BTreeMap;
 
@@ -10,13 +10,13 @@ use crate::snmp::index::{Name, Template};
 use crate::story::Place;
 use fencelab_devices::Power;
 
-/// Everything.
+/// Everything that was learnt about an SNMP device.
 #[derive(Debug)]
 pub(crate) struct Found {
-    /// How the plugs are called.
+    /// The form of the plugs' names.
     pub(crate) name: Name,
     pub(crate) plugs: Vec<Plug>,
-    /// Objects that report power, the one that agents believe first.
+    /// The objects that report power. The one that agents use comes first.
     pub(crate) status: Vec<Status>,
     pub(crate) control: Control,
     pub(crate) off: Timing,
@@ -26,34 +26,34 @@ pub(crate) struct Found {
     pub(crate) notes: Vec<Note>,
 }
 
-/// From an order to its truth.
+/// The measured delay of one kind of order, and the value that is shown meanwhile.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Timing {
     pub(crate) delay: Delay,
-    /// What stands in the first status object on the way, if it is always the same.
+    /// The value of the first status object during the change, if it is always the same.
     pub(crate) on_the_way: Option<String>,
 }
 
-/// A plug.
+/// A plug of a learnt SNMP device.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct Plug {
     pub(crate) name: String,
     pub(crate) numbers: Vec<u32>,
-    /// At the start of the first recording; on if it was not recorded.
+    /// Its power at the start of the first recording, or on if that is unknown.
     pub(crate) power: Power,
     pub(crate) power_told: bool,
 }
 
-/// Where something stands: in an object of its own, or in its part of a text.
+/// The location of each plug's value: an object of its own, or a part of a text.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct Spot {
-    /// Of the object and, if `parted`, of the part behind it.
+    /// The template of the object and, if `parted`, of the number of the part after it.
     pub(crate) template: Template,
     pub(crate) parted: bool,
 }
 
 impl Spot {
-    /// The object (and part) of a plug.
+    /// Returns the field of the plug with these numbers.
     pub(crate) fn field(&self, numbers: &[u32]) -> Option<crate::snmp::read::Field> {
         let mut arcs = self.template.instance(numbers)?;
         let part = if self.parted { Some(arcs.pop()?) } else { None };
@@ -61,7 +61,7 @@ impl Spot {
     }
 }
 
-/// An object that reports power.
+/// A learnt object that reports power, with its codes.
 #[derive(Clone, Debug)]
 pub(crate) struct Status {
     pub(crate) spot: Spot,
@@ -73,12 +73,12 @@ pub(crate) struct Status {
     /// Why it is not certain.
     pub(crate) doubt: String,
     pub(crate) places: Vec<Place>,
-    /// It has no place for a plug: it is about this one only.
+    /// The only plug that it is about, if its identifier has no arc for the plug.
     pub(crate) only: Option<String>,
 }
 
 impl Status {
-    /// What a value says.
+    /// Returns the power that a value stands for.
     pub(crate) fn reads(&self, value: &str) -> Option<Power> {
         match value {
             value if value == self.on => Some(Power::On),
@@ -88,20 +88,20 @@ impl Status {
     }
 }
 
-/// The object that takes orders.
+/// The learnt object that takes orders, with the value for each.
 #[derive(Clone, Debug)]
 pub(crate) struct Control {
     pub(crate) spot: Spot,
     pub(crate) orders: BTreeMap<Does, Vec<(String, Place)>>,
-    /// Values that were taken and whose effect is not known.
+    /// The values that were accepted and whose effect is unknown.
     pub(crate) accepts: Vec<(String, Place)>,
-    /// What stands there when it is read, if it does not report power.
+    /// What it returns when it is read, if it does not report power.
     pub(crate) value: Option<Readback>,
     pub(crate) certainty: Certainty,
     pub(crate) doubt: String,
 }
 
-/// What is read from the object that takes orders.
+/// The value that the control object returns when it is read.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) enum Readback {
     /// What was written last.

@@ -1,50 +1,50 @@
-//! Where a plug stands in the objects that are about it, and with what arithmetic.
+//! Finds which arcs of an object's identifier depend on the plug, and with what offset.
 
 use std::fmt::Write as _;
 
 use crate::snmp::table::Table;
 
-/// One arc of an object's identifier.
+/// One arc of an identifier's template: a constant, or a number of the plug's name.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Arc {
     Fixed(u32),
-    /// The `k`-th number in the plug's name (from 0), and what is added to it.
+    /// The `k`-th number in the plug's name, from 0, plus an offset.
     Number {
         k: usize,
         offset: i64,
     },
 }
 
-/// An identifier with places for the plug.
+/// An object identifier with placeholders for the numbers of a plug.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct Template {
     pub(crate) arcs: Vec<Arc>,
 }
 
-/// A template, and what speaks against it.
+/// A template that fits the recordings, with the doubts about it.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct Fit {
     pub(crate) template: Template,
-    /// More than one plug shows the same; so nothing is assumed.
+    /// Whether several plugs confirm it, so that nothing is assumed.
     pub(crate) certain: bool,
     pub(crate) doubts: Vec<String>,
 }
 
-/// Why there is no template, in words.
+/// A sentence that says why no template fits.
 pub(crate) type NoFit = String;
 
-/// A plug's name: its numbers and the text around them.
+/// A plug's name, split into its numbers and the text around them.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) struct Name {
     pub(crate) numbers: Vec<u32>,
-    /// One more than the numbers.
+    /// The texts around the numbers, of which there is one more than numbers.
     pub(crate) around: Vec<String>,
-    /// How many digits a number is written with, at least.
+    /// The minimum number of digits of each number.
     widths: Vec<usize>,
 }
 
 impl Name {
-    /// Takes a name apart as the placeholders of `device.toml` do: every run of digits is a number.
+    /// Splits a name as the placeholders of `device.toml` do: every run of digits is a number.
     pub(crate) fn of(name: &str) -> Self {
         let mut numbers = Vec::new();
         let mut around = vec![String::new()];
@@ -68,12 +68,12 @@ impl Name {
         Self { numbers, around, widths }
     }
 
-    /// Only numbers and separators: what stands for an index itself.
+    /// Returns whether the name has only numbers and separators, so that it is an index itself.
     pub(crate) fn is_plain(&self) -> bool {
         !self.numbers.is_empty() && self.around.iter().all(|text| !text.chars().any(char::is_alphanumeric))
     }
 
-    /// The same with other numbers.
+    /// Returns the same name with other numbers.
     pub(crate) fn with(&self, numbers: &[u32]) -> String {
         let mut name = self.around.first().cloned().unwrap_or_default();
         for ((number, text), width) in numbers.iter().zip(self.around.iter().skip(1)).zip(&self.widths) {
@@ -84,12 +84,12 @@ impl Name {
 }
 
 impl Template {
-    /// The identifier of a plug with these numbers.
+    /// Returns the identifier for the plug with these numbers.
     pub(crate) fn instance(&self, numbers: &[u32]) -> Option<Vec<u32>> {
         self.arcs.iter().map(|arc| arc.of(numbers)).collect()
     }
 
-    /// The numbers that an identifier tells; those it does not tell are `None`.
+    /// Returns the plug's numbers in an identifier. Those without an arc are `None`.
     pub(crate) fn read(&self, arcs: &[u32], count: usize) -> Option<Vec<Option<u32>>> {
         if arcs.len() != self.arcs.len() {
             return None;
@@ -112,17 +112,17 @@ impl Template {
         Some(numbers)
     }
 
-    /// The first arc that depends on the plug.
+    /// Returns the index of the first arc that depends on the plug.
     pub(crate) fn first_place(&self) -> Option<usize> {
         self.arcs.iter().position(|arc| matches!(arc, Arc::Number { .. }))
     }
 
-    /// Whether the `k`-th number has a place.
+    /// Returns whether any arc depends on the `k`-th number.
     pub(crate) fn places(&self, k: usize) -> bool {
         self.arcs.iter().any(|arc| matches!(arc, Arc::Number { k: other, .. } if *other == k))
     }
 
-    /// As `device.toml` writes it; `plain` if the plug's name is one number.
+    /// Formats the template for `device.toml`. `plain` is set if the plug's name is one number.
     pub(crate) fn text(&self, plain: bool) -> String {
         let arcs = self.arcs.iter().map(|arc| match *arc {
             Arc::Fixed(number) => number.to_string(),
@@ -133,14 +133,14 @@ impl Template {
         arcs.collect::<Vec<_>>().join(".")
     }
 
-    /// As a sentence has it.
+    /// Formats the template for a sentence.
     pub(crate) fn words(&self) -> String {
         self.text(!self.places(1) && !self.places(2))
     }
 }
 
 impl Arc {
-    /// The number, if it does not depend on the plug.
+    /// Returns the value of the arc, if it does not depend on the plug.
     pub(crate) fn fixed(&self) -> Option<u32> {
         match self {
             Self::Fixed(number) => Some(*number),
@@ -148,7 +148,7 @@ impl Arc {
         }
     }
 
-    /// Some arcs as `device.toml` writes them.
+    /// Formats arcs for `device.toml`.
     pub(crate) fn text_of(arcs: &[Self]) -> String {
         Template { arcs: arcs.to_vec() }.text(false)
     }
@@ -161,8 +161,8 @@ impl Arc {
     }
 }
 
-/// Finds the template that fits all pairs of a plug's numbers and an identifier. `sure_last`: the last arc is known to depend
-/// on the plug (the place in a string).
+/// Finds the template that fits all pairs of a plug's numbers and an identifier. `sure_last` is set if the
+/// last arc is known to depend on the plug, as the position in a string does.
 pub(crate) fn fit(pairs: &[(Vec<u32>, Vec<u32>)], table: &Table, sure_last: bool) -> Result<Fit, NoFit> {
     let Some((numbers, arcs)) = pairs.first() else { return Err("no object is about a plug".to_owned()) };
     if pairs.iter().any(|(n, a)| n.len() != numbers.len() || a.len() != arcs.len()) {
@@ -191,9 +191,10 @@ pub(crate) fn fit(pairs: &[(Vec<u32>, Vec<u32>)], table: &Table, sure_last: bool
     Ok(fitting.fit)
 }
 
+/// The state of the search for a template.
 struct Fitting<'a> {
     pairs: &'a [(Vec<u32>, Vec<u32>)],
-    /// Of the first pair.
+    /// The identifier of the first pair.
     arcs: &'a [u32],
     table: &'a Table,
     sure_last: bool,
@@ -201,7 +202,7 @@ struct Fitting<'a> {
 }
 
 impl Fitting<'_> {
-    /// Arcs that differ from plug to plug must be explained by a number of the name.
+    /// Explains each arc that differs between plugs by a number of the name.
     fn varying(&mut self) -> Result<(), NoFit> {
         for (at, first) in self.arcs.iter().enumerate() {
             if self.pairs.iter().all(|(_, arcs)| arcs.get(at) == Some(first)) {
@@ -210,7 +211,8 @@ impl Fitting<'_> {
             let count = self.pairs.first().map_or(0, |(numbers, _)| numbers.len());
             let mut fitting: Vec<(usize, i64)> =
                 (0..count).filter_map(|k| Some((k, self.offset(at, k)?))).collect();
-            // A number that has no place yet, then one that is meant as it is; else they stand in the name's order.
+            // Prefer a number that has no arc yet, then one without an offset, and then the order in the
+            // name.
             fitting.sort_by_key(|(k, offset)| (self.fit.template.places(*k), *offset != 0));
             let Some((k, offset)) = fitting.first().copied() else {
                 return Err(format!("arc {} differs from plug to plug, but by no fixed arithmetic", at + 1));
@@ -225,7 +227,8 @@ impl Fitting<'_> {
         Ok(())
     }
 
-    /// A number that is the same in all recorded plugs: only the table can tell where it stands.
+    /// Finds the arc for a number that is the same in all recorded plugs. Only the other rows of the table
+    /// can show it.
     fn constant(&mut self, k: usize, number: u32) -> Result<(), NoFit> {
         let last = self.arcs.len().saturating_sub(1);
         if self.sure_last && matches!(self.fit.template.arcs.last(), Some(Arc::Fixed(_))) {
@@ -234,7 +237,7 @@ impl Fitting<'_> {
             return Ok(());
         }
         let free = |at: &usize| matches!(self.fit.template.arcs.get(*at), Some(Arc::Fixed(_)));
-        // An index has few arcs, and the enterprise's own are none of them.
+        // An index has few arcs, and those up to the enterprise number are not among them.
         let places: Vec<usize> =
             (self.arcs.len().saturating_sub(6).max(7)..self.arcs.len()).rev().filter(free).collect();
         let rows = |at: usize| self.table.siblings(self.arcs, at).len();
@@ -242,7 +245,7 @@ impl Fitting<'_> {
             places.iter().copied().filter(|at| self.arcs.get(*at) == Some(&number)).collect();
         let has_place = self.fit.template.first_place().is_some();
         if has_place {
-            // A bank: the same in all recorded plugs, but there are others in the table.
+            // This may be a bank: it is the same in all recorded plugs, but the table has others.
             match equal.iter().copied().filter(|at| rows(*at) > 1).collect::<Vec<_>>().as_slice() {
                 [at, ..] => {
                     self.set(*at, k, 0);
@@ -261,7 +264,7 @@ impl Fitting<'_> {
                 "no arc is the plug's number {number}, and one plug does not tell an arithmetic"
             ));
         };
-        // Rows to the right of it: that would be the index by the rules of tables, only with an offset.
+        // An arc further right that varies would be the table's index, with an offset. Then two arcs fit.
         if let Some(right) = places.iter().copied().find(|right| *right > at && rows(*right) > 1) {
             return Err(format!(
                 "one plug was recorded, and two places fit: arc {} is its number, arc {} is the table's index",
@@ -279,12 +282,12 @@ impl Fitting<'_> {
         Ok(())
     }
 
-    /// Whether an arc is the last, or followed by the 0 of a scalar only.
+    /// Returns whether an arc is the last one, apart from the 0 of a scalar.
     fn is_end(&self, at: usize) -> bool {
         self.arcs.get(at + 1..).is_some_and(|rest| rest.iter().all(|arc| *arc == 0) && rest.len() < 2)
     }
 
-    /// What is added to number `k` in every pair to make the arc, if it is the same in all.
+    /// Returns the offset from number `k` to the arc, if it is the same in all pairs.
     fn offset(&self, at: usize, k: usize) -> Option<i64> {
         let offset = |(numbers, arcs): &(Vec<u32>, Vec<u32>)| {
             Some(i64::from(*arcs.get(at)?) - i64::from(*numbers.get(k)?))
@@ -401,7 +404,7 @@ mod tests {
         let rows = ["1.3.6.1.4.1.9.1.2", "1.3.6.1.4.1.9.3.0", "1.3.6.1.4.1.9.3.1", "1.3.6.1.4.1.9.3.2"];
         let error = fitted(&[("3", "1.3.6.1.4.1.9.3.2")], &table(&rows)).unwrap_err();
         assert!(error.contains("two places fit"), "{error}");
-        // Nothing else recorded: the end is taken, with a doubt.
+        // Nothing else was recorded, so the last arc is taken, with a doubt.
         let fit = fitted(&[("3", "1.3.6.1.4.1.9.2.3")], &table(&[])).unwrap();
         assert_eq!((fit.template.text(true), fit.doubts.len()), ("1.3.6.1.4.1.9.2.{plug}".to_owned(), 1));
         assert!(fitted(&[("3", "1.3.6.1.4.1.9.2.7")], &table(&[])).is_err());

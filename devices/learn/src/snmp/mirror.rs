@@ -1,4 +1,5 @@
-//! Other objects that show the same power: tables of other MIBs, read-backs.
+//! Finds further objects that show the same power, such as tables of other MIBs and control objects that can
+//! be read.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -14,10 +15,10 @@ use crate::snmp::status::is_state;
 use crate::story::Place;
 use fencelab_devices::Power;
 
-/// A snapshot of fewer rows of each power could be chance.
+/// The minimum number of rows with each power in a single walk. With fewer, a match could be chance.
 const ROWS_MIN: usize = 2;
 
-/// All columns besides the first that show the power of every plug.
+/// Returns all columns besides the first that show the power of every plug.
 pub(crate) fn mirrors(
     read: &Read,
     naming: &Naming,
@@ -70,7 +71,8 @@ pub(crate) fn mirrors(
     mirrors
 }
 
-/// Where the plug's place is not known, every other object that its actions asked for and that follows it.
+/// Returns the other objects that follow one plug and that its actions asked for. It is used if the plug's
+/// arc is unknown.
 fn of_one(
     read: &Read,
     shown: &ShownByPlug,
@@ -114,7 +116,7 @@ fn mirror(read: &Read, naming: &Naming, shown: &ShownByPlug, plugs: &[Plug], spo
     if fields.len() < plugs.len() {
         return None;
     }
-    // What the recorded actions say.
+    // The evidence from the recorded actions.
     let mut codes: Option<(String, String)> = None;
     let mut places: Vec<Place> = Vec::new();
     for (plug, values) in shown {
@@ -135,7 +137,7 @@ fn mirror(read: &Read, naming: &Naming, shown: &ShownByPlug, plugs: &[Plug], spo
         codes = Some((on.clone(), off.clone()));
         places.extend([a.clone(), b.clone()]);
     }
-    // What all rows of the first look say.
+    // The evidence from all rows as they were first read.
     let mut rows: HashMap<Power, BTreeMap<String, usize>> = HashMap::new();
     for (plug, field) in fields.iter().filter(|(plug, _)| plug.power_told) {
         let seen = read.table.objects.get(&field.object)?;
@@ -167,7 +169,7 @@ fn mirror(read: &Read, naming: &Naming, shown: &ShownByPlug, plugs: &[Plug], spo
     Some(Status { spot, on, off, also: vec![], certainty, doubt, places, only: None })
 }
 
-/// What else changed, and is in no column of plugs.
+/// Adds notes about other objects that changed and are in no column of plugs.
 pub(crate) fn unexplained(
     shown: &ShownByPlug,
     status: &[Status],

@@ -1,22 +1,22 @@
-//! Texts that carry one entry a plug: `1,1,0,1`.
+//! Splits texts that have one entry for each plug, such as `1,1,0,1`.
 
 use std::collections::BTreeSet;
 
 use fencelab_wire::snmp::Value;
 
-/// Longer lists, and lists of longer words or of more kinds of words, are prose.
+/// The limits of a list. A text with more parts, longer words or more distinct words is prose.
 const PARTS_MAX: usize = 512;
 const WORD_MAX: usize = 8;
 const WORDS_MAX: usize = 5;
 
-/// A text that is a list.
+/// A text value that was split into a list.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct List {
     pub(crate) separator: String,
     pub(crate) parts: Vec<String>,
 }
 
-/// Takes a value apart if it is a list.
+/// Splits a value if it is a list.
 pub(crate) fn split(value: &Value) -> Option<List> {
     let Value::OctetString(bytes) = value else { return None };
     let text = std::str::from_utf8(bytes).ok()?;

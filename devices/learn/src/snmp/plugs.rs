@@ -1,4 +1,4 @@
-//! Which plugs there are: those of the recordings, and the other rows of their table.
+//! Finds the plugs of an SNMP device: those in the recordings, and the other rows of their table.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,24 +13,24 @@ use crate::snmp::table::common;
 use crate::story::Place;
 use fencelab_devices::Power;
 
-/// A table with more rows is none of plugs.
+/// The maximum number of rows in a table of plugs.
 const PLUGS_MAX: usize = 4096;
 
-/// Rows of one column, as the numbers of the plugs that they are about.
+/// The rows of one column, as the numbers of the plugs that they may stand for.
 struct Rows {
-    /// Where they were seen, in words.
+    /// The name of the column, for notes.
     column: String,
-    /// The column of the status object itself.
+    /// Whether it is the column of the status object.
     own: bool,
-    /// How much the column shares with it.
+    /// The number of arcs that it shares with the status object.
     near: usize,
     numbers: BTreeSet<Vec<u32>>,
 }
 
-/// Status values of rows that are no plugs.
+/// The status values of rows that are not plugs.
 pub(crate) type NoPlugs = Vec<(String, Place)>;
 
-/// All plugs, in the order of their numbers, and values of rows that are none.
+/// Returns all plugs in the order of their numbers, and the values of the rows that are not plugs.
 pub(crate) fn plugs(
     read: &Read,
     naming: &Naming,
@@ -44,7 +44,8 @@ pub(crate) fn plugs(
     for (plug, fields) in known() {
         let name = naming.canonical(plug);
         let own = naming.numbers(plug);
-        // Another object than its own was asked for: it is no plug of this kind, or none at all.
+        // The action asked for another object than this plug's. So it is a plug of another kind, or none at
+        // all.
         let asked: Vec<&Field> =
             fields.iter().filter(|(_, values)| values.asked).map(|(field, _)| field).collect();
         let whole = own.len() == shape.numbers.len() && Name::of(&name).with(&own) == name;
@@ -93,7 +94,8 @@ pub(crate) fn plugs(
     let mut absent: BTreeMap<String, (usize, Place)> = BTreeMap::new();
     let plug = |(row, name): (Vec<u32>, String)| {
         let first = status.spot.field(&row).and_then(|field| first(read, &field));
-        // A row that shows neither on nor off is no plug, unless it was acted on: an outlet that is not there, say.
+        // A row that shows neither on nor off, such as a missing outlet, is not a plug unless an action was
+        // about it.
         if let Some((shown, place)) = first
             && status.reads(&shown).is_none()
             && !numbers.contains_key(&row)
@@ -113,7 +115,7 @@ pub(crate) fn plugs(
     (plugs, absent.into_iter().map(|(shown, (_, place))| (shown, place)).collect())
 }
 
-/// How the plugs are called: plainly if any is, else as most of them are.
+/// Returns the form of the plugs' names: plain numbers if any name is plain, or else the most common form.
 fn shape(names: impl Iterator<Item = String>) -> Name {
     let mut shapes: BTreeMap<Vec<String>, (usize, Name)> = BTreeMap::new();
     for name in names.map(|name| Name::of(&name)) {
@@ -123,7 +125,7 @@ fn shape(names: impl Iterator<Item = String>) -> Name {
     best.map_or_else(|| Name::of(""), |(_, name)| name)
 }
 
-/// The first value of a field.
+/// Returns the first value of a field.
 pub(crate) fn first(read: &Read, field: &crate::snmp::read::Field) -> Option<(String, Place)> {
     let seen = read.table.objects.get(&field.object)?;
     let value = match field.part {
@@ -133,7 +135,8 @@ pub(crate) fn first(read: &Read, field: &crate::snmp::read::Field) -> Option<(St
     Some((value, seen.place.clone()))
 }
 
-/// The column that tells which plugs there are: the status object's own if it was walked, else its nearest neighbour.
+/// Returns the column that lists the plugs: that of the status object if it was walked, or else its nearest
+/// neighbour.
 fn best(read: &Read, naming: &Naming, status: &Status, known: &BTreeMap<Vec<u32>, String>) -> Option<Rows> {
     if let Some(named) = by_name(read, naming, status, known) {
         return Some(named);
@@ -143,13 +146,13 @@ fn best(read: &Read, naming: &Naming, status: &Status, known: &BTreeMap<Vec<u32>
     found.retain(|rows| {
         known.keys().all(|plug| rows.numbers.contains(plug)) && rows.numbers.len() > known.len()
     });
-    // Columns of one table have the same rows; of those that were not walked to their end some are missing.
+    // All columns of a table have the same rows, but one that was not walked to its end lacks some.
     found.retain(|rows| rows.numbers.len() <= PLUGS_MAX);
     let table = status.spot.template.first_place().unwrap_or_default().saturating_sub(1);
     found.into_iter().max_by_key(|rows| (rows.near.min(table), rows.numbers.len(), rows.own))
 }
 
-/// Numbers that an identifier does not tell are the same in all plugs.
+/// Completes a plug's numbers. Those that are not in the identifier are the same for all plugs.
 fn filled(read: Vec<Option<u32>>, known: &BTreeMap<Vec<u32>, String>) -> Option<Vec<u32>> {
     let model = known.keys().next()?;
     let number = |(k, number): (usize, Option<u32>)| number.or_else(|| model.get(k).copied());
@@ -194,7 +197,7 @@ fn in_texts(read: &Read, status: &Status, known: &BTreeMap<Vec<u32>, String>) ->
     vec![Rows { column: format!("the text in {object}"), own: true, near: 0, numbers }]
 }
 
-/// Plugs whose names stand in the table: all rows of that column that are named alike.
+/// Returns the plugs whose names are in the table: all rows of that column whose names have the same form.
 fn by_name(
     read: &Read,
     naming: &Naming,
@@ -211,7 +214,7 @@ fn by_name(
     let column =
         rows.values().next().and_then(|arcs| arcs.split_last()).map(|(_, prefix)| prefix.to_vec())?;
     let names = rows.keys().map(|text| Name::of(text)).filter(|name| name.around == shape);
-    // A number without a place in the object cannot be another one.
+    // A number that has no arc in the object cannot differ between plugs.
     let reachable = |name: &Name| {
         name.numbers
             .iter()
@@ -224,7 +227,7 @@ fn by_name(
     Some(Rows { column, own: false, near: 0, numbers })
 }
 
-/// The power of each plug when the recordings began.
+/// Sets the power that each plug had when the recordings began.
 pub(crate) fn powers(read: &Read, status: &Status, plugs: &mut [Plug], notes: &mut Vec<Note>) {
     let mut silent = Vec::new();
     for plug in plugs {

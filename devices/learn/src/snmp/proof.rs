@@ -1,4 +1,4 @@
-//! Every recorded request is put to the learnt device again, in virtual time.
+//! Checks an SNMP device against the recordings by sending every request again, in virtual time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -22,12 +22,13 @@ use fencelab_devices::protocol::snmp::described::{Cell, Content, Object, Row, Sn
 use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{Credentials, Device, Power};
 
-/// The learnt device itself.
+/// Loads the draft as a device.
 pub(crate) fn spec(written: &Written) -> Result<Arc<DeviceSpec>, LearnError> {
     let file = Path::new("device.toml");
     let parsed = DeviceSpec::parse(file, &written.bare, Path::new(".")).map_err(LearnError::Broken)?;
     let mut spec = DeviceSpec::clone(&parsed);
-    // The recorded objects are no file yet: they take the place that the file would have, before what is built in.
+    // The recorded objects are not in a file yet. They get the precedence that the file would have, above the
+    // built-in objects.
     for face in &mut spec.faces {
         let Some(mut with) = face.of::<SnmpFace>().cloned() else { continue };
         let (described, builtin): (Vec<Row>, Vec<Row>) =
@@ -45,7 +46,8 @@ pub(crate) fn spec(written: &Written) -> Result<Arc<DeviceSpec>, LearnError> {
     Ok(Arc::new(spec))
 }
 
-/// Asks again, and compares. Each recording begins with the powers that it first shows.
+/// Sends the recorded requests, and compares the answers. Each recording starts with the powers that it first
+/// shows.
 pub(crate) fn prove(spec: &Arc<DeviceSpec>, read: &Read, transcripts: &[Named]) -> Result<Proof, LearnError> {
     let face = spec.endpoint::<SnmpFace>();
     let by_community =
@@ -76,7 +78,7 @@ pub(crate) fn prove(spec: &Arc<DeviceSpec>, read: &Read, transcripts: &[Named]) 
     Ok(proof)
 }
 
-/// What was not compared.
+/// The counts of the SNMP answers that were not compared, by reason.
 #[derive(Default)]
 struct Excluded {
     clocks: usize,
@@ -108,11 +110,12 @@ impl Excluded {
     }
 }
 
+/// The comparison of one SNMP recording with an emulated device.
 struct Replay<'a> {
     device: Device,
-    /// The face that speaks SNMP.
+    /// The index of the SNMP endpoint.
     index: usize,
-    /// The version for what was not asked in version 1.
+    /// The version for requests that were not recorded in version 1.
     version: Version,
     objects: Objects<'a>,
     read: &'a Read,
@@ -122,8 +125,8 @@ struct Replay<'a> {
 }
 
 impl Replay<'_> {
-    /// Puts every plug into the power that this recording first shows. An order that comes before any look is given to change
-    /// something.
+    /// Gives every plug the power that this recording first shows. An order before any reading is presumed to
+    /// change the power.
     fn start(&mut self, transcript: &Transcript) {
         let mut settled: BTreeMap<usize, Power> = BTreeMap::new();
         let mut sets = BTreeSet::new();
@@ -158,7 +161,7 @@ impl Replay<'_> {
         let mut unheard = BTreeSet::new();
         // v3 answers as v2c does.
         let mut versions: BTreeMap<u32, Version> = BTreeMap::new();
-        // Sessions whose community was never allowed to write. The draft is asked as somebody who may.
+        // The sessions whose community was never allowed to write. The draft is asked with one that is.
         let mut readers = BTreeSet::new();
         for (index, event) in transcript.events.iter().enumerate() {
             let place = Place { file: Arc::clone(self.name), line: index + 2 };
@@ -174,7 +177,7 @@ impl Replay<'_> {
                     versions.insert(event.session, Version::V1);
                 }
             }
-            // It was read once already.
+            // The transcript has already been parsed once without an error.
             let Ok(Some((side, pdu))) = read::pdu(event) else { continue };
             let key = (event.session, pdu.request_id);
             match side {
@@ -205,7 +208,7 @@ impl Replay<'_> {
         self.excluded.unanswered += asked.len();
     }
 
-    /// What a walk tells without its questions: each object is asked for.
+    /// Checks a walk that was imported without its requests, by asking for each object.
     fn told(&mut self, at: Duration, place: &Place, pdu: &Pdu) {
         for binding in pdu.bindings.iter().filter(|binding| !binding.value.is_exception()) {
             let request = Pdu::new(PduKind::Get, pdu.request_id, vec![Binding::ask(binding.object.clone())]);
@@ -241,7 +244,7 @@ impl Replay<'_> {
         });
     }
 
-    /// Whether an order is not taken as recorded, or a settled plug shows another power.
+    /// Returns whether an order is not accepted as recorded, or a plug at rest shows another power.
     fn misleads(&self, request: &Pdu, recorded: &Pdu, learnt: Option<&Pdu>) -> bool {
         if request.kind == PduKind::Set {
             return learnt.is_none_or(|learnt| learnt.error.is_ok() != recorded.error.is_ok());
@@ -269,7 +272,7 @@ impl Replay<'_> {
         })
     }
 
-    /// Values that no description can foresee: clocks and counters, and what changed by itself.
+    /// Returns whether no description can predict a value: a clock, a counter, or one that changed by itself.
     fn is_volatile(&mut self, object: &Oid, recorded: &Value, learnt: &Value) -> bool {
         if std::mem::discriminant(recorded) != std::mem::discriminant(learnt) {
             return false;
@@ -289,11 +292,11 @@ impl Replay<'_> {
     }
 }
 
-/// What the described objects say about plugs.
+/// A view of the described objects that maps values to plugs.
 struct Objects<'a>(&'a SnmpFace);
 
 impl Objects<'_> {
-    /// The described object that an instance belongs to, with its plugs.
+    /// Returns the described object of an instance, with its plugs.
     fn described(&self, instance: &Oid) -> Option<(&Object, &[usize])> {
         match &self.0.table.row(self.0.table.find(instance)?)?.cell {
             Cell::Described { object, plugs, .. } => Some((self.0.objects.get(*object)?, plugs)),
@@ -301,7 +304,7 @@ impl Objects<'_> {
         }
     }
 
-    /// The powers that a value shows.
+    /// Returns the powers that a value shows.
     fn shows(&self, binding: &Binding) -> Vec<(usize, Power)> {
         let Some((object, plugs)) = self.described(&binding.object) else { return Vec::new() };
         let power = |is_on: bool, is_off: bool| match (is_on, is_off) {
@@ -324,7 +327,7 @@ impl Objects<'_> {
         }
     }
 
-    /// The order that a written value is.
+    /// Returns the order that a written value gives.
     fn orders(&self, binding: &Binding) -> Option<(usize, Command)> {
         let (object, plugs) = self.described(&binding.object)?;
         let (_, command) = object.orders.iter().find(|(value, _)| *value == binding.value)?;
@@ -332,7 +335,7 @@ impl Objects<'_> {
     }
 }
 
-/// A PDU in a line.
+/// Formats a PDU in one line.
 fn words(pdu: &Pdu) -> String {
     if !pdu.error.is_ok() && pdu.kind == PduKind::Response {
         return format!("{} at {}", pdu.error, pdu.index);

@@ -1,4 +1,4 @@
-//! SNMP transcripts as a story of fields: an object, or one part of a text that carries a list.
+//! Parses SNMP transcripts into the common model of exchanges.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -13,25 +13,26 @@ use crate::snmp::table::{Seen, Table};
 use crate::story;
 use crate::story::{Exchange, Place, Recording, Story};
 
-/// What a plug's power can stand in: an object, or a part of one (`1,1,0,…`), counted from 0.
+/// An SNMP object, or one part of a text such as `1,1,0`, that may hold a plug's power. Parts are counted
+/// from 0.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) struct Field {
     pub(crate) object: Oid,
     pub(crate) part: Option<u32>,
 }
 
-/// Who spoke: the distinct ways in which sessions were opened.
+/// The versions, communities, users and contexts that appear in the recordings.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Access {
     pub(crate) versions: BTreeSet<String>,
-    /// Number of the community → whether anything was written with it.
+    /// Whether anything was written with each community, by its number.
     pub(crate) communities: BTreeMap<u64, bool>,
-    /// User's name, authentication, privacy.
+    /// The name, authentication protocol and privacy protocol of each user.
     pub(crate) users: BTreeSet<(String, Option<String>, Option<String>)>,
     pub(crate) contexts: BTreeSet<String>,
 }
 
-/// Everything that was read.
+/// The parsed SNMP transcripts.
 #[derive(Debug, Default)]
 pub(crate) struct Read {
     pub(crate) story: Story<Field>,
@@ -45,7 +46,7 @@ pub(crate) struct Read {
     pub(crate) refused: Vec<(Oid, String, String, Place)>,
 }
 
-/// How a value stands in codes, rules and notes.
+/// Formats a value for codes, rules and notes.
 pub(crate) fn code(value: &Value) -> String {
     match value {
         Value::OctetString(bytes) => match std::str::from_utf8(bytes) {
@@ -69,7 +70,7 @@ pub(crate) fn read(transcripts: &[Named]) -> Result<Read, LearnError> {
     Ok(read)
 }
 
-/// The PDU of an event, with who says it. Traps and what could not be decrypted tell nothing here.
+/// Returns the PDU of an event and its sender. Traps and messages that could not be decrypted are skipped.
 pub(crate) fn pdu(event: &Event) -> Result<Option<(Side, Pdu)>, String> {
     let Kind::Say { from, body: Body::Object { protocol, value } } = &event.kind else { return Ok(None) };
     if protocol != "snmp" {
@@ -81,17 +82,18 @@ pub(crate) fn pdu(event: &Event) -> Result<Option<(Side, Pdu)>, String> {
     }
 }
 
-/// Whether a value is one that a description can have.
+/// Returns whether a description can hold this value.
 fn is_plain(value: &Value) -> bool {
     let odd = matches!(value, Value::Null | Value::Opaque(_) | Value::Unknown(..));
     !odd && !value.is_exception()
 }
 
-/// Whether an `open` says that only the device was heard.
+/// Returns whether an `open` event says that only the device's side was recorded.
 pub(crate) fn is_unheard(details: &fencelab_transcript::Map) -> bool {
     details.contains_key("unheard")
 }
 
+/// The parser of one SNMP transcript.
 struct Reader<'a> {
     read: &'a mut Read,
     name: &'a Arc<str>,
@@ -101,13 +103,13 @@ struct Reader<'a> {
     asked: BTreeMap<(u32, i32), usize>,
     exchanges: Vec<Exchange<Field>>,
     requests: Vec<Pdu>,
-    /// The newest value of every object in this recording, the number of writes when it was seen, and how often it has
-    /// changed since the last of them.
+    /// For each object in this recording: its newest value, the number of writes at that time, and the number
+    /// of changes since the last write.
     newest: HashMap<Oid, (Value, u32, u32)>,
     writes: u32,
-    /// Session → the number of its community.
+    /// The number of each session's community.
     community: BTreeMap<u32, u64>,
-    /// Sessions of which only the device was heard: walks that come from a text.
+    /// The sessions without requests, which are walks that were imported from text.
     unheard: BTreeSet<u32>,
 }
 
@@ -166,7 +168,7 @@ impl<'a> Reader<'a> {
 
     fn request(&mut self, event: &Event, place: Place, pdu: Pdu) {
         let key = (event.session, pdu.request_id);
-        // The same again is a repetition: the first one is what counts.
+        // This is a retransmission, and only the first request counts.
         let repeated = self.asked.get(&key).is_some_and(|index| self.requests.get(*index) == Some(&pdu));
         if repeated {
             return;
@@ -186,7 +188,7 @@ impl<'a> Reader<'a> {
         self.requests.push(pdu);
     }
 
-    /// The fields that a Set writes: of a list only the parts that it changes.
+    /// Returns the fields that a Set writes. In a list, these are only the parts that it changes.
     fn written(&self, pdu: &Pdu) -> Vec<(Field, String)> {
         let mut wrote = Vec::new();
         for binding in pdu.bindings.iter().filter(|binding| is_plain(&binding.value)) {
@@ -211,7 +213,7 @@ impl<'a> Reader<'a> {
     fn answer(&mut self, event: &Event, place: &Place, pdu: &Pdu) {
         let asked = self.asked.remove(&(event.session, pdu.request_id));
         if asked.is_none() && self.unheard.contains(&event.session) {
-            // As if it had been walked: what was asked is not told, and does not matter.
+            // Treat it as a step of a walk. The request is unknown, and is not needed.
             self.request(event, place.clone(), Pdu::new(PduKind::GetNext, pdu.request_id, Vec::new()));
             self.asked.remove(&(event.session, pdu.request_id));
         }
@@ -234,7 +236,7 @@ impl<'a> Reader<'a> {
             }
             return;
         }
-        // A community that nothing was ever answered to is none of the device's.
+        // A community that never got an answer is not one of the device's.
         if let Some(number) = self.community.get(&event.session) {
             *self.read.access.communities.entry(*number).or_default() |= set;
         }
@@ -281,7 +283,8 @@ impl<'a> Reader<'a> {
             });
             seen.drifted |= !known && seen.first != binding.value;
             seen.changed |= seen.first != binding.value;
-            // After an order a state may pass through another one; without an order it stays.
+            // After an order, a state may pass through an intermediate value. Without an order it stays the
+            // same.
             seen.restless |= changes > if self.writes == 0 { 0 } else { 2 };
         }
     }

@@ -1,4 +1,4 @@
-//! The object that an agent asks for a plug's power, and its codes.
+//! Finds the object that an agent reads for a plug's power, and its codes.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -15,16 +15,16 @@ use crate::snmp::index::{Arc, Fit, Template};
 use crate::snmp::read::{Field, Read};
 use fencelab_devices::Power;
 
-/// A field that follows a plug.
+/// A field that follows a plug's power, and may be its status object.
 struct Follower {
     plug: String,
     field: Field,
     follows: Follows,
-    /// Its codes are those that the orders have.
+    /// Whether its codes are the same as those of the orders.
     like_orders: bool,
 }
 
-/// The first status object, and how the plugs are named.
+/// Finds the main status object, and how the plugs are numbered.
 pub(crate) fn primary(
     read: &Read,
     shown: &ShownByPlug,
@@ -77,7 +77,8 @@ fn first(follows: &Follows) -> crate::story::Place {
     places.min().cloned().unwrap_or_else(|| crate::story::Place { file: "".into(), line: 0 })
 }
 
-/// All fields that follow a plug; `asked`: only those that its actions asked for by name.
+/// Returns all fields that follow a plug. With `asked`, returns only those that its actions asked for by
+/// name.
 fn followers(read: &Read, shown: &ShownByPlug, orders: &[Order<Field>], asked: bool) -> Vec<Follower> {
     let mut written: HashMap<&str, BTreeSet<&str>> = HashMap::new();
     for order in orders {
@@ -95,7 +96,7 @@ fn followers(read: &Read, shown: &ShownByPlug, orders: &[Order<Field>], asked: b
             followers.push(Follower { plug: plug.clone(), field: field.clone(), follows, like_orders });
         }
     }
-    // Of a list only its parts: the whole text follows every plug.
+    // In a list only the parts count, because the whole text follows every plug.
     let object = |follower: &Follower| (follower.plug.clone(), follower.field.object.clone());
     let parted: BTreeSet<(String, Oid)> =
         followers.iter().filter(|follower| follower.field.part.is_some()).map(object).collect();
@@ -107,7 +108,7 @@ fn followers(read: &Read, shown: &ShownByPlug, orders: &[Order<Field>], asked: b
     followers
 }
 
-/// Whether a field is of a kind that can stand for a state: counters and clocks are not.
+/// Returns whether a field has a type that can hold a state. Counters and clocks cannot.
 fn is_code(read: &Read, field: &Field) -> bool {
     read.table.objects.get(&field.object).is_some_and(|seen| {
         matches!(&seen.first, Value::Integer(_) | Value::Gauge32(_))
@@ -115,12 +116,13 @@ fn is_code(read: &Read, field: &Field) -> bool {
     })
 }
 
-/// The same, and it does not move by itself.
+/// Returns whether a field can hold a state and does not change by itself.
 pub(crate) fn is_state(read: &Read, field: &Field) -> bool {
     is_code(read, field) && read.table.objects.get(&field.object).is_some_and(|seen| !seen.restless)
 }
 
-/// What each other plug could have in the place of the base: its own followers, else what its actions asked for.
+/// Returns each other plug's candidates for the role of `base`: the fields that follow it, or else those that
+/// its actions asked for.
 fn candidates(followers: &[Follower], shown: &ShownByPlug, base: &Follower) -> BTreeMap<String, Vec<Field>> {
     let mut own: BTreeMap<&String, Vec<Field>> = BTreeMap::new();
     for follower in followers {
@@ -144,7 +146,7 @@ fn candidates(followers: &[Follower], shown: &ShownByPlug, base: &Follower) -> B
         .collect()
 }
 
-/// The codes, over all plugs.
+/// Collects the codes for on and off over all plugs.
 fn describe(
     base: &Follower,
     followers: &[Follower],
@@ -190,7 +192,7 @@ fn describe(
         if values.on.contains_key(&off) || values.off.contains_key(&on) {
             doubts.push(format!("plug {plug} was once reported the other way round"));
         }
-        // A script that does not wait reads the old state after its order, and means the new one.
+        // A script that does not wait reads the old state after its order, but its mark means the new one.
         if let Some(place) = values.maybe_on.get(&off).or_else(|| values.maybe_off.get(&on)) {
             doubts.push(format!(
                 "plug {plug} showed the same before the order, at {place}: if the command did not wait until the plug had \
@@ -238,7 +240,7 @@ fn note(status: &Status, fit: &Fit, naming: &Naming, notes: &mut Vec<Note>) {
     }
 }
 
-/// Says what of the plug with the most to tell was read.
+/// Returns the error that no status was found, about the plug with the most readings.
 fn no_status(read: &Read, shown: &ShownByPlug) -> LearnError {
     let looks = Looks::of(&read.story);
     let seen: Vec<(&String, [usize; 2])> = shown.keys().map(|plug| (plug, looks.seen(plug))).collect();

@@ -1,4 +1,4 @@
-//! Every object that was seen, with its first value, and the columns in which objects stand.
+//! Collects every object that was seen, and groups the objects into columns.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,30 +6,31 @@ use fencelab_wire::snmp::{Oid, Value};
 
 use crate::story::Place;
 
-/// The arcs up to and with the enterprise's number (1.3.6.1.4.1.N): columns that share no more have nothing in common.
+/// The number of arcs up to and including the enterprise number (1.3.6.1.4.1.N). Columns that share no more
+/// are unrelated.
 const ENTERPRISE: usize = 7;
 
-/// All objects that were seen.
+/// All SNMP objects that appear in the recordings.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Table {
     pub(crate) objects: BTreeMap<Oid, Seen>,
 }
 
-/// One object.
+/// The first value of a recorded object, and how it changed.
 #[derive(Clone, Debug)]
 pub(crate) struct Seen {
     /// Its first value.
     pub(crate) first: Value,
     pub(crate) place: Place,
-    /// It had other values later.
+    /// Whether it had other values later.
     pub(crate) changed: bool,
-    /// It had another value although no order was given in between.
+    /// Whether it changed although no order was given in between.
     pub(crate) restless: bool,
-    /// A later recording began with another value.
+    /// Whether a later recording began with another value.
     pub(crate) drifted: bool,
 }
 
-/// Objects that differ only in their index: all have the prefix and so many arcs behind it.
+/// A column of an SNMP table: objects with the same prefix and indexes of the same length.
 #[derive(Clone, Debug)]
 pub(crate) struct Column {
     pub(crate) prefix: Vec<u32>,
@@ -37,8 +38,8 @@ pub(crate) struct Column {
 }
 
 impl Table {
-    /// The numbers that stand in place `at` of an object like `arcs`, everything to its right being the same: of the column
-    /// that stands nearest to it.
+    /// Returns the values of arc `at` in the column that is most like `arcs`, among the objects whose later
+    /// arcs are the same.
     pub(crate) fn siblings(&self, arcs: &[u32], at: usize) -> BTreeSet<u32> {
         let (Some(own), Some(rest)) = (arcs.get(at), arcs.get(at + 1..)) else { return BTreeSet::new() };
         let mut groups: BTreeMap<&[u32], BTreeSet<u32>> = BTreeMap::new();
@@ -60,8 +61,8 @@ impl Table {
             .unwrap_or_default()
     }
 
-    /// The columns whose index has `length` arcs of which those in `fixed` are given (counted from the first arc of the
-    /// index), with all their rows.
+    /// Returns the columns whose index has `length` arcs, with their rows. `fixed` gives the values of some
+    /// arcs, by their position in the index.
     pub(crate) fn columns(&self, length: usize, fixed: &[(usize, u32)]) -> Vec<Column> {
         let mut columns: BTreeMap<&[u32], BTreeSet<Vec<u32>>> = BTreeMap::new();
         for object in self.objects.keys() {
@@ -78,7 +79,7 @@ impl Table {
         columns.into_iter().map(|(prefix, tails)| Column { prefix: prefix.to_vec(), tails }).collect()
     }
 
-    /// The column of texts (one arc of index) that holds all of these values.
+    /// Finds a column of texts, with an index of one arc, that holds all of these values.
     pub(crate) fn column_of_texts(&self, wanted: &BTreeSet<&str>) -> Option<BTreeMap<String, Vec<u32>>> {
         let mut columns: BTreeMap<&[u32], BTreeMap<String, Vec<u32>>> = BTreeMap::new();
         for (object, seen) in &self.objects {
@@ -87,7 +88,8 @@ impl Table {
                 continue;
             };
             let Ok(text) = std::str::from_utf8(bytes) else { continue };
-            // Of two rows with one name, agents take the first or the last; neither is told.
+            // If two rows have the same name, agents take the first or the last. The recording does not say
+            // which.
             columns
                 .entry(prefix)
                 .or_default()
@@ -99,7 +101,7 @@ impl Table {
     }
 }
 
-/// How many arcs two objects share from the left.
+/// Returns the number of leading arcs that two objects share.
 pub(crate) fn common(a: &[u32], b: &[u32]) -> usize {
     a.iter().zip(b).take_while(|(a, b)| a == b).count()
 }

@@ -1,4 +1,4 @@
-//! From an order to its truth, and what is shown on the way.
+//! Measures the delay of SNMP orders, and the value that is shown meanwhile.
 
 use crate::follow;
 use crate::follow::Does;
@@ -10,7 +10,7 @@ use crate::snmp::read::{Field, Read};
 use crate::timing;
 use fencelab_devices::Power;
 
-/// The bounds of the delay of orders to `power`, and what was chosen.
+/// Returns the bounds on the delay of orders to `power`, and notes the value that was chosen.
 pub(crate) fn timing(
     read: &Read,
     naming: &Naming,

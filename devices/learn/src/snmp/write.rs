@@ -1,4 +1,4 @@
-//! What was found, as a `device.toml` and a table of recorded objects.
+//! Writes a learnt SNMP device as a `device.toml` and a table of recorded objects.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -19,17 +19,18 @@ use crate::timing;
 use fencelab_devices::Power;
 use fencelab_devices::duration;
 
-/// The texts.
+/// The texts of an SNMP device's draft.
 pub(crate) struct Written {
     pub(crate) toml: String,
-    /// Without the names of files, for there are none yet.
+    /// The description without the names of files, which do not exist yet.
     pub(crate) bare: String,
     pub(crate) recorded: String,
     pub(crate) entries: Vec<Binding>,
 }
 
 pub(crate) fn write(read: &Read, found: &Found, transcripts: &[Named], options: &Options) -> Written {
-    // What the device answers is told by the described objects; the rest stays as it was first seen.
+    // The described objects get their values from the emulation. All others keep the value that was first
+    // seen.
     let entries: Vec<Binding> = read
         .table
         .objects
@@ -45,6 +46,7 @@ pub(crate) fn write(read: &Read, found: &Found, transcripts: &[Named], options: 
     }
 }
 
+/// The writer of an SNMP device's draft.
 struct Writer<'a> {
     read: &'a Read,
     found: &'a Found,
@@ -114,7 +116,7 @@ impl Writer<'_> {
                 "# Versions that were seen: {seen}. Whether the device speaks others is not known."
             );
         }
-        // A community that nothing was written with may be one that cannot write; which one it was is masked.
+        // A community that never wrote anything may be read-only. Its name is masked in the recording.
         let reading = access.communities.values().filter(|wrote| !**wrote).count();
         if access.communities.len() > 1 && reading > 0 {
             text.push_str(
@@ -127,7 +129,7 @@ impl Writer<'_> {
                 .users
                 .iter()
                 .map(|(name, auth, privacy)| {
-                    // The first user is the lab's own in the emulation, whatever it was called.
+                    // The first user becomes the lab's own user, whatever its recorded name.
                     let own = access.users.first().is_some_and(|(first, ..)| first == name);
                     let name = if own { "lab" } else { name };
                     let part = |key: &str, value: &Option<String>| {
@@ -236,7 +238,7 @@ impl Writer<'_> {
         orders(text, kind, control);
     }
 
-    /// Objects that were written and stand for no plug.
+    /// Writes the objects that were written to and belong to no plug.
     fn writable(&self, text: &mut String) {
         let spots = || self.found.status.iter().map(|status| &status.spot).chain([&self.found.control.spot]);
         let described: BTreeSet<Oid> = (self.found.plugs.iter())
@@ -264,7 +266,7 @@ impl Writer<'_> {
         let kind = self.kind(&status.spot);
         let mut states: Vec<(String, &str, &String, &Place)> = Vec::new();
         let mut known = BTreeSet::new();
-        // A value of another type than the object has is no state of it: it was damaged on its way.
+        // A value of another type than the object's is not a state. It was damaged in transit.
         for (code, power, place) in status.also.iter().filter(|(code, ..)| fits(kind, code)) {
             states.push((
                 format!("{power}-{code}"),
@@ -305,7 +307,7 @@ impl Writer<'_> {
         }
     }
 
-    /// Whether the plugs are called by one number.
+    /// Returns whether the name of each plug is one number.
     fn is_plain(&self) -> bool {
         self.found.name.numbers.len() == 1 && self.found.name.around.iter().all(String::is_empty)
     }
@@ -319,10 +321,10 @@ impl Writer<'_> {
     }
 }
 
-/// The name template and power of plugs that are counted from 1 and all alike.
+/// Returns the name pattern and the power of the plugs, if they are numbered from 1 and all alike.
 fn counted(plugs: &[Plug], name: &Name) -> Option<(String, Power)> {
     let power = plugs.first()?.power;
-    // The last number counts; those before it must be the same in all.
+    // The last number counts up. Those before it must be the same in all plugs.
     let (_, fixed) = name.numbers.split_last()?;
     for (plug, number) in plugs.iter().zip(1..) {
         let wanted: Vec<u32> = fixed.iter().copied().chain([number]).collect();
@@ -366,7 +368,7 @@ fn orders(text: &mut String, kind: &str, control: &Control) {
     }
 }
 
-/// The word for a value's type.
+/// Returns the name of a value's type in `device.toml`.
 fn kind_of(value: &Value) -> &'static str {
     match value {
         Value::Integer(_) => "integer",
@@ -384,7 +386,7 @@ fn kind_of(value: &Value) -> &'static str {
     }
 }
 
-/// Whether a value can stand in an object of this type.
+/// Returns whether an object of this type can hold a value.
 fn fits(kind: &str, code: &str) -> bool {
     match kind {
         "integer" => code.parse::<i64>().is_ok(),

@@ -1,4 +1,4 @@
-//! One client of SSH: its login, its channel, its line of the console.
+//! Handles one SSH client: its login, its channel, and its connection to the console.
 
 use std::borrow::Cow;
 use std::net::SocketAddr;
@@ -14,15 +14,15 @@ use crate::ssh::list::{self, Item, Stream};
 use crate::stream::{Pump, Running};
 use fencelab_devices::protocol::console::session::NOT_FOUND;
 
-/// The one question of keyboard-interactive.
+/// The only prompt of keyboard-interactive authentication.
 const QUESTION: &[(Cow<'static, str>, bool)] = &[(Cow::Borrowed("Password: "), false)];
 
-/// How one may log in.
+/// Returns the supported authentication methods.
 pub(super) fn methods() -> MethodSet {
     MethodSet::from(&[MethodKind::Password, MethodKind::KeyboardInteractive][..])
 }
 
-/// A client in its present state.
+/// The server's state for one SSH client.
 pub(super) struct Client {
     pump: Arc<Pump>,
     peer: SocketAddr,
@@ -30,12 +30,12 @@ pub(super) struct Client {
     /// Whether it is at the console.
     presence: watch::Sender<bool>,
     user: String,
-    /// Wrong passwords.
+    /// The number of wrong passwords.
     wrong: u32,
-    /// The one channel.
+    /// The connection's only channel.
     channel: Option<ChannelId>,
     line: Option<Line>,
-    /// Whether a terminal was asked for: it ends lines with CR and LF.
+    /// Whether the client has asked for a terminal, which ends lines with CR LF.
     has_terminal: bool,
 }
 
@@ -50,7 +50,7 @@ impl Client {
         Self { pump, peer, manners, presence, user, wrong: 0, channel: None, line: None, has_terminal: false }
     }
 
-    /// Whether a user comes in with this password.
+    /// Checks a user's password.
     async fn judge(&mut self, user: &str, password: &str) -> Result<Auth, Error> {
         if self.wrong >= self.manners.tries {
             return Err(Error::Disconnect);
@@ -66,8 +66,8 @@ impl Client {
         Ok(Auth::Accept)
     }
 
-    /// A shell, or a command in place of it (RFC 4254, 6.5). A command that is a shell leads to the console as well, and so does
-    /// any where the device carries out no single commands.
+    /// Starts a shell, or a command instead of it (RFC 4254, 6.5). A command that is a shell opens the
+    /// console, and so does any command if the device does not run single commands.
     fn open(&mut self, channel: ChannelId, wanted: &Wanted, session: &mut Session) -> Result<(), Error> {
         if self.channel != Some(channel) || self.line.is_some() {
             return session.channel_failure(channel);
@@ -98,7 +98,7 @@ impl Client {
     }
 }
 
-/// Not so, but there are other ways, and other passwords.
+/// Rejects an attempt, and lets the client try another method or password.
 fn refused() -> Auth {
     Auth::Reject { proceed_with_methods: Some(methods()), partial_success: false }
 }
@@ -163,7 +163,7 @@ impl Handler for Client {
     }
 
     async fn channel_eof(&mut self, channel: ChannelId, _: &mut Session) -> Result<(), Error> {
-        // Who says nothing more still hears what is due.
+        // A client that has closed its input still gets the output that is due.
         if self.channel == Some(channel)
             && let Some(line) = &self.line
         {
@@ -253,7 +253,7 @@ impl Handler for Client {
     }
 }
 
-/// A line of the console; the device learns when it is gone.
+/// A connection to the console. Dropping it tells the device that the client has left.
 struct Line {
     pump: Arc<Pump>,
     peer: SocketAddr,
@@ -261,7 +261,7 @@ struct Line {
 
 impl Line {
     async fn hear(&self, bytes: &[u8]) {
-        // Whoever was hung up says nothing any more; and no bytes would be the end.
+        // A client that was disconnected sends nothing more, and empty bytes would end the stream.
         if !bytes.is_empty() && self.pump.is_open(self.peer) {
             self.pump.hear(self.peer, bytes).await;
         }
@@ -269,7 +269,7 @@ impl Line {
 }
 
 impl Line {
-    /// Nothing more will be typed.
+    /// Signals the end of input.
     fn finish(&self) {
         if self.pump.is_open(self.peer) {
             self.pump.finish(self.peer);
@@ -285,7 +285,7 @@ impl Drop for Line {
     }
 }
 
-/// Somebody is at the console as long as this lives.
+/// A guard that marks the client as being at the console while it lives.
 struct Presence(watch::Sender<bool>);
 
 impl Presence {
@@ -301,11 +301,11 @@ impl Drop for Presence {
     }
 }
 
-/// How the device speaks to a client. What is sent after the client has gone is lost.
+/// The sender of the device's output to an SSH channel. Output after the client has left is lost.
 struct Speech {
     session: Handle,
     channel: ChannelId,
-    /// Lines end with LF alone, as those of a program that writes to no terminal.
+    /// Whether lines end with LF alone, as for a program that does not write to a terminal.
     is_plain: bool,
     _presence: Presence,
 }
@@ -324,7 +324,7 @@ impl Speech {
                 continue;
             }
             let Running { output, status } = pump.carry_out(peer, &user, &item.command);
-            // What a shell says of an unknown command is an error.
+            // A shell writes its message about an unknown command to standard error.
             self.speak(output, if status == Some(NOT_FOUND) { item.errors } else { item.output }).await;
             let Some(status) = status else { return self.end(None).await };
             last = status;
@@ -332,7 +332,7 @@ impl Speech {
         self.end(Some(last)).await;
     }
 
-    /// Says what the device says, to the end.
+    /// Forwards the device's output until it ends.
     async fn speak(&self, mut output: mpsc::UnboundedReceiver<Vec<u8>>, to: Stream) {
         while let Some(piece) = output.recv().await.filter(|piece| !piece.is_empty()) {
             let piece = if self.is_plain { without_cr(&piece) } else { piece };
@@ -356,7 +356,7 @@ impl Speech {
 /// The kind of extended data that is a program's standard error (RFC 4254, 5.2).
 const STDERR: u32 = 1;
 
-/// Each CR LF as LF.
+/// Replaces each CR LF by LF.
 fn without_cr(piece: &[u8]) -> Vec<u8> {
     let next = piece.iter().skip(1).map(Some).chain([None]);
     piece.iter().zip(next).filter(|pair| *pair != (&b'\r', Some(&b'\n'))).map(|(byte, _)| *byte).collect()

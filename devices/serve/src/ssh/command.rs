@@ -1,23 +1,23 @@
-//! What a client wants with `ssh HOST COMMAND`: a shell, or one command of the device.
+//! Decides whether `ssh HOST COMMAND` asks for a shell or for one command of the device.
 
-/// Programs that ask for commands when nothing else is said.
+/// The programs that read commands interactively when they have no arguments.
 const SHELLS: [&str; 8] = ["sh", "bash", "dash", "ash", "ksh", "zsh", "csh", "tcsh"];
-/// Programs that run what stands behind them.
+/// The programs that run their arguments as a command.
 const STARTERS: [&str; 5] = ["exec", "env", "sudo", "command", "nice"];
-/// A shell within a shell within a shell is a mistake at some depth.
+/// The maximum depth of nested shells.
 const DEPTH: usize = 8;
 
-/// What is wanted.
+/// The thing that an SSH client asks to run.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) enum Wanted {
-    /// Somewhere to type commands.
+    /// An interactive shell.
     Shell,
     /// This command.
     Command(String),
 }
 
 impl Wanted {
-    /// Reads a command line as a shell would (POSIX.1, 2.2), as far as it matters here.
+    /// Parses a command line as a shell would (POSIX.1, 2.2), as far as it matters here.
     pub(super) fn by(line: &str) -> Self {
         let mut line = line.trim().to_owned();
         for _ in 0..DEPTH {
@@ -31,7 +31,7 @@ impl Wanted {
             }
             let mut options = rest.clone().take_while(|word| word.starts_with('-'));
             if !options.any(|word| !word.starts_with("--") && word.ends_with('c')) {
-                // With the name of a file it would run that, which no device has.
+                // With a file name the shell would run that script, which no device has.
                 let has_file = rest.any(|word| !word.starts_with('-'));
                 return if has_file { Self::Command(line) } else { Self::Shell };
             }
@@ -41,19 +41,19 @@ impl Wanted {
     }
 }
 
-/// What stands before the program: `NAME=value`, `env`, `exec`, and the like.
+/// Returns whether a word may precede the program, such as `NAME=value`, `env` or `exec`.
 fn is_prefix(word: &str) -> bool {
     let is_name =
         |name: &str| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
     STARTERS.contains(&name(word)) || word.split_once('=').is_some_and(|(variable, _)| is_name(variable))
 }
 
-/// A program without its folder.
+/// Returns the name of a program without its directory.
 fn name(program: &str) -> &str {
     program.rsplit('/').next().unwrap_or(program)
 }
 
-/// The words of a command line without their quotes.
+/// Splits a command line into words, and removes their quotes.
 fn words(line: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut word = None::<String>;

@@ -1,8 +1,9 @@
-//! Several commands in one line, as scripts send them: `virsh destroy vm1 >/dev/null && sleep 1; virsh start vm1`.
+//! Parses several commands in one line, as scripts send them: `virsh destroy vm1 >/dev/null && sleep 1; virsh
+//! start vm1`.
 
 use std::time::Duration;
 
-/// Where text goes.
+/// The destination of a command's output.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Stream {
     Output,

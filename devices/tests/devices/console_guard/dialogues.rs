@@ -1,4 +1,5 @@
-//! Random dialogues from each console's own vocabulary, with slips: no plug outside the reservation ever moves.
+//! Checks with random dialogues, built from each console's commands and with typing errors, that no plug
+//! outside the reservation is ever switched.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,7 +41,7 @@ fn plausible(pattern: &str) -> String {
     pattern.replace(".*", &format!("{words}?")).replace(".+", words).replace("(?i", "(?-u)(?i")
 }
 
-/// A careless client.
+/// A generator of random console input that makes mistakes.
 struct Client<'a> {
     folder: &'a ConsoleFolder,
     random: TestRunner,

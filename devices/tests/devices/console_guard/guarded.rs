@@ -8,6 +8,7 @@ use fencelab_devices::{Carrier, Command, Credentials, DeviceLogin, DeviceSpec};
 
 use crate::support::terminal::{Terminal, s};
 
+/// A console session in which all input passes through the guard's classifier.
 pub(super) struct Guarded {
     pub(super) terminal: Terminal,
     screen: Box<dyn Screen>,

@@ -32,7 +32,7 @@ fn values_that_were_taken_or_refused_are_said() {
     let learned = learn(&[pdu.tape.cut("odd.jsonl")], &Options::default()).unwrap();
     notes(&learned, Certainty::Unknown, "orders", "accepts 4");
     notes(&learned, Certainty::Unknown, "orders", "was refused (bad-value)");
-    // The error is not the emulation's own: the proof says so and nobody has to believe it.
+    // The emulation gives another error than the recorded one, and the check reports that.
     assert_eq!(learned.proof.differences.len(), 1);
     assert!(learned.proof.differences[0].to_string().starts_with("odd.jsonl:"));
 }
@@ -56,7 +56,7 @@ fn an_off_alone_presumes_what_it_found() {
     notes(&learned, Certainty::Likely, "status", "was not confirmed");
 }
 
-/// Its recordings say that off and on are the other way round, and nothing in either proves the contrary.
+/// Such recordings suggest that off and on are swapped, and nothing in them proves otherwise.
 #[test]
 fn a_command_that_does_not_wait_is_doubted() {
     let status = format!("{STATUS}.3");

@@ -80,7 +80,7 @@ fn an_index_that_begins_at_zero() {
         switch(&mut tape, action, 3, code);
     }
     let one = tape.cut("three.jsonl");
-    // Plug 3 alone: its number and its index both fit. The description has this plug only, and says so.
+    // With plug 3 alone, both its number and its index fit. The draft has only this plug, and says so.
     let alone = learned(std::slice::from_ref(&one));
     notes(&alone, Certainty::Unknown, "plugs", "two places fit");
     assert_eq!(alone.spec.plant.plugs.len(), 1);
@@ -173,7 +173,7 @@ fn a_second_table_that_shows_the_same_follows() {
         pdu.tape.put(&format!("{STATUS}.{plug}"), if on { 1 } else { 2 });
         pdu.tape.put(&format!("{mirror}.{plug}"), if on { 5 } else { 6 });
         pdu.tape.put(&format!("{CONTROL}.{plug}"), 4);
-        // A column that only looks like it.
+        // A column that only seems to follow the power.
         pdu.tape.put(&format!("1.3.6.1.4.1.99.1.9.8.{plug}"), if on && plug != 4 { 5 } else { 6 });
     }
     pdu.tape.walk("1.3.6.1.4.1.99");

@@ -37,7 +37,7 @@ fn one_file_an_action_teaches_as_much_as_one_for_all() {
 
 #[test]
 fn without_marks_of_what_was_there_before_an_off_and_an_on_are_enough() {
-    // As two files of `record -- fence_…`: no status before, none after.
+    // Like two files of `record -- fence_…`, with no status before or after.
     let mut pdu = Pdu8::new();
     pdu.switch("off", 3);
     let off = pdu.tape.cut("off.jsonl");
@@ -51,7 +51,7 @@ fn without_marks_of_what_was_there_before_an_off_and_an_on_are_enough() {
     );
 }
 
-/// The recording with another `open`.
+/// Returns the recording with these details in its `open` event.
 fn opened(details: serde_json::Value) -> Vec<Named> {
     let mut whole = whole();
     let serde_json::Value::Object(details) = details else { panic!("an object") };
@@ -92,7 +92,7 @@ fn users_are_described_with_their_protocols() {
 
 #[test]
 fn lines_are_in_order_where_times_are_equal() {
-    // A device without delay in a world without time: everything happens at once.
+    // The device has no delay, and all events have the same time.
     let mut pdu = Pdu8::new();
     pdu.delay = 0;
     for plug in [3, 5] {
@@ -132,7 +132,7 @@ fn what_an_imported_walk_tells_is_known_without_its_questions() {
     assert_eq!(learned.spec.plant.plugs[6].1, Power::Off, "as the walk has it");
     assert!(!learned.notes.iter().any(|note| note.about == "power"), "{:#?}", learned.notes);
     assert!(learned.toml.contains("kind = \"imported\""), "{}", learned.toml);
-    // The same without `unheard` is an answer to nothing, and tells nothing.
+    // Without `unheard`, the same event is an answer without a request, and is ignored.
     let mut pdu = Pdu8::new();
     pdu.switch("off", 3);
     pdu.switch("on", 3);

@@ -1,4 +1,4 @@
-//! What is no device that can be learnt is refused, with what to record.
+//! Checks that unusable recordings are refused with a hint on what to record.
 
 use fencelab_learn::{LearnError, Named, Options, learn};
 

@@ -1,4 +1,4 @@
-//! Recordings made by hand: a small device that says what it is told to say, and a tape of what was said.
+//! Builds synthetic SNMP recordings for the tests of the learner.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Map, Mark, Si
 use fencelab_wire::snmp::{Binding, Body, ErrorStatus, Oid, Pdu, PduKind, Value, body};
 use serde_json::json;
 
-/// A table of objects, and a tape.
+/// A builder of an SNMP recording, with the table of objects that answers its requests.
 pub(crate) struct Tape {
     pub(crate) objects: BTreeMap<Oid, Value>,
     events: Vec<Event>,
@@ -66,7 +66,7 @@ impl Tape {
         );
     }
 
-    /// Writes; what that does to the objects is the test's business.
+    /// Records a Set. The test itself changes the objects that it affects.
     pub(crate) fn set(&mut self, object: &str, value: impl Into<i64>) {
         let binding = Binding { object: oid(object), value: Value::Integer(value.into()) };
         self.exchange(PduKind::Set, binding.clone(), Ok(binding));
@@ -82,7 +82,7 @@ impl Tape {
         self.exchange(PduKind::Set, binding, Err(ErrorStatus::BAD_VALUE));
     }
 
-    /// Walks everything below.
+    /// Records a walk of a subtree.
     pub(crate) fn walk(&mut self, root: &str) {
         let root = oid(root);
         let mut at = root.clone();
@@ -132,10 +132,11 @@ pub(crate) fn oid(text: &str) -> Oid {
     text.parse().unwrap()
 }
 
-/// A PDU with a status column (1 on, 2 off) at 9.5.4.N, orders at 9.3.4.N, names at 9.5.2.N.
+/// A recorded PDU of 8 outlets, with status (1 on, 2 off) at 9.5.4.N, orders at 9.3.4.N, and names at
+/// 9.5.2.N.
 pub(crate) struct Pdu8 {
     pub(crate) tape: Tape,
-    /// From order to truth.
+    /// The delay from an order to the change of power, in milliseconds.
     pub(crate) delay: u64,
     pub(crate) status: String,
     pub(crate) control: String,
@@ -155,7 +156,7 @@ impl Pdu8 {
         Pdu8 { tape, delay: 1500, status: STATUS.to_owned(), control: CONTROL.to_owned() }
     }
 
-    /// As a fence agent switches: look, order, look until it is so.
+    /// Records what a fence agent does: read the state, give the order, and poll until it is done.
     pub(crate) fn switch(&mut self, action: &str, plug: u32) {
         let name = plug.to_string();
         let status = format!("{}.{plug}", self.status);

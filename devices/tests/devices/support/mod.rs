@@ -1,4 +1,4 @@
-//! A client in virtual time before a device: no socket, no clock.
+//! Shared test helpers: an emulated BMC and an IPMI client that talks to it in virtual time.
 
 #[path = "../../../../stack/wire/tests/support/corpus.rs"]
 pub(crate) mod corpus;
@@ -16,12 +16,12 @@ use fencelab_wire::ipmi::{NetFn, Request, Response};
 pub(crate) const LANPLUS: Interface = Interface::LanPlus { cipher: Some(3) };
 pub(crate) const LAN: Interface = Interface::Lan { auth: None };
 
-/// A `device.toml` of a BMC whose `[face.ipmi]` ends with `face`.
+/// Returns the `device.toml` of a BMC whose `[face.ipmi]` ends with `face`.
 pub(crate) fn toml(face: &str) -> String {
     toml_with(r#"{ name = "system" }"#, face)
 }
 
-/// The same with these plugs.
+/// Like `toml`, with these plugs.
 pub(crate) fn toml_with(plugs: &str, face: &str) -> String {
     format!(
         r#"format = "1.0"
@@ -55,11 +55,11 @@ pub(crate) fn peer() -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], 40_000))
 }
 
-/// A client's view of a device.
+/// An emulated BMC with an IPMI client and a virtual clock.
 pub(crate) struct Bench {
     pub(crate) device: Device,
     pub(crate) now: Duration,
-    /// The controller behind the BMC that is asked in the next session.
+    /// The address of the controller behind the BMC that the next session talks to.
     pub(crate) target: Option<u8>,
     client: Client,
     random: u64,
@@ -78,7 +78,7 @@ impl Bench {
         self.device.set_faults(Fault::parse_all(expression).unwrap_or_else(|error| panic!("{error}")));
     }
 
-    /// Sends one datagram and waits up to `patience` for something that brings the client on.
+    /// Sends one datagram, and waits up to `patience` for an answer that the client can use.
     fn exchange(&mut self, bytes: &[u8], patience: Duration) -> Option<Result<Progress, Refused>> {
         let until = self.now + patience;
         self.device.handle(self.now, 0, peer(), bytes);
@@ -102,7 +102,7 @@ impl Bench {
         }
     }
 
-    /// Opens a session; `None`: silence at some step.
+    /// Opens a session. Returns `None` if any step gets no answer.
     pub(crate) fn open(&mut self, interface: Interface) -> Option<Result<(), Refused>> {
         self.client = client(interface, self.target);
         let mut random = self.random;
@@ -118,7 +118,7 @@ impl Bench {
         }
     }
 
-    /// Asks in the open session, once, waiting `patience`.
+    /// Sends one request in the open session, and waits up to `patience` for the answer.
     pub(crate) fn ask_within(&mut self, request: &Request, patience: Duration) -> Option<Response> {
         let mut random = self.random;
         let bytes = self.client.request(request, &mut |buffer| fill(&mut random, buffer));
@@ -133,12 +133,12 @@ impl Bench {
         self.ask_within(&Request::new(NetFn(netfn), command, data), ms(1000))
     }
 
-    /// Chassis Control; the completion code.
+    /// Sends Chassis Control, and returns the completion code.
     pub(crate) fn control(&mut self, value: u8) -> Option<u8> {
         self.ask(0, 2, &[value]).map(|response| response.completion.0)
     }
 
-    /// Get Chassis Status: the completion code, or the power.
+    /// Sends Get Chassis Status, and returns the power or the completion code.
     pub(crate) fn status(&mut self) -> Option<Result<Power, u8>> {
         let response = self.ask(0, 1, &[])?;
         if !response.completion.is_ok() {
@@ -170,7 +170,7 @@ fn client(interface: Interface, target: Option<u8>) -> Client {
     Client::new(Config { target, ..Config::new(user, password, interface) })
 }
 
-/// Enough for session ids and nonces of a test.
+/// Fills a buffer with bytes that are random enough for the session ids and nonces of a test.
 fn fill(state: &mut u64, buffer: &mut [u8]) {
     for byte in buffer {
         *state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);

@@ -1,4 +1,4 @@
-//! An emulated PDU and a manager that asks it by hand-made PDUs, in virtual time.
+//! Shared test helpers: an emulated power strip and an SNMP manager that talks to it in virtual time.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -8,7 +8,7 @@ use std::time::Duration;
 use fencelab_devices::{Credentials, Device, DeviceSpec, Fault, Power};
 use fencelab_wire::snmp::{Binding, Body, ErrorStatus, Message, Oid, Pdu, PduKind, Value, Version};
 
-/// APC's outlets as the agents of the field know them: what shows, what orders, and the names.
+/// The columns of APC's outlets that existing agents use: status, control and names.
 pub(crate) const STATUS: &str = "1.3.6.1.4.1.318.1.1.12.3.5.1.1.4";
 pub(crate) const COMMAND: &str = "1.3.6.1.4.1.318.1.1.12.3.3.1.1.4";
 pub(crate) const NAMES: &str = "1.3.6.1.4.1.318.1.1.12.3.5.1.1.2";
@@ -52,7 +52,7 @@ orders  = { on = 1, off = 2, cycle = 3 }
 accepts = [7]
 "#;
 
-/// A `device.toml` with these lines below `[face.snmp]` and these tables behind it.
+/// Returns a `device.toml` with these lines in `[face.snmp]`, followed by these tables.
 pub(crate) fn toml(plugs: &str, face: &str, tables: &str) -> String {
     format!(
         r#"format = "1.0"
@@ -74,7 +74,7 @@ pub(crate) fn parse(text: &str) -> Result<Arc<DeviceSpec>, fencelab_devices::Err
     DeviceSpec::parse(Path::new("device.toml"), text, Path::new("."))
 }
 
-/// A PDU of 24 outlets.
+/// Returns a power strip with 24 outlets.
 pub(crate) fn pdu(face: &str, tables: &str) -> Arc<DeviceSpec> {
     parse(&toml("{ count = 24 }", face, &format!("{OBJECTS}{tables}")))
         .unwrap_or_else(|error| panic!("{error}"))
@@ -92,12 +92,12 @@ pub(crate) fn oid(text: &str) -> Oid {
     text.parse().unwrap()
 }
 
-/// The instance of a column.
+/// Returns an instance of a column.
 pub(crate) fn at(column: &str, instance: u32) -> Oid {
     oid(&format!("{column}.{instance}"))
 }
 
-/// Asks a device in v1 or v2c.
+/// An emulated device with an SNMP manager for v1 and v2c, and a virtual clock.
 pub(crate) struct Asker {
     pub(crate) device: Device,
     pub(crate) now: Duration,
@@ -137,7 +137,7 @@ impl Asker {
         Message::Community { version: self.version, community, body: Body::Pdu(pdu) }.emit()
     }
 
-    /// All datagrams that come back within `patience`, with their times.
+    /// Sends a datagram, and returns all answers within `patience` with their times.
     pub(crate) fn raw(&mut self, datagram: &[u8], patience: Duration) -> Vec<(Duration, Vec<u8>)> {
         let until = self.now + patience;
         self.device.handle(self.now, 0, peer(), datagram);
@@ -152,7 +152,7 @@ impl Asker {
         }
     }
 
-    /// The answer to a PDU as it is; `None`: silence for a second.
+    /// Sends a PDU unchanged, and returns the answer, or `None` after a second of silence.
     pub(crate) fn send(&mut self, pdu: Pdu) -> Option<Pdu> {
         let datagram = self.datagram(pdu);
         let id = self.id;
@@ -171,13 +171,13 @@ impl Asker {
         self.send(Pdu::new(kind, 0, bindings)).expect("an answer")
     }
 
-    /// One Get: the value (which may be an exception), or the error.
+    /// Sends one Get, and returns the value, which may be an exception, or the error.
     pub(crate) fn get(&mut self, object: &str) -> Result<Value, ErrorStatus> {
         let answer = self.ask(PduKind::Get, &[oid(object)]);
         if answer.error.is_ok() { Ok(answer.bindings[0].value.clone()) } else { Err(answer.error) }
     }
 
-    /// One Set; the error.
+    /// Sends one Set, and returns its error status.
     pub(crate) fn set(&mut self, object: &Oid, value: Value) -> ErrorStatus {
         self.set_all(&[(object.clone(), value)]).error
     }
@@ -188,12 +188,12 @@ impl Asker {
         self.send(Pdu::new(PduKind::Set, 0, bindings.collect())).expect("an answer")
     }
 
-    /// Orders a plug of [`OBJECTS`]; the error.
+    /// Sends an order for a plug of [`OBJECTS`], and returns its error status.
     pub(crate) fn order(&mut self, plug: u32, code: i64) -> ErrorStatus {
         self.set(&at(COMMAND, plug), Value::Integer(code))
     }
 
-    /// The state of a plug of [`OBJECTS`], as it is shown.
+    /// Returns the reported state of a plug of [`OBJECTS`].
     pub(crate) fn state(&mut self, plug: u32) -> Result<Value, ErrorStatus> {
         self.get(&format!("{STATUS}.{plug}"))
     }
@@ -208,7 +208,7 @@ impl Asker {
         self.device.advance(self.now);
     }
 
-    /// A walk by GetNext, to the end of the view.
+    /// Walks by GetNext to the end of the view.
     pub(crate) fn walk(&mut self, from: &str) -> Vec<(Oid, Value)> {
         let mut name = oid(from);
         let mut all = Vec::new();

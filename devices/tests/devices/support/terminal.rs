@@ -1,4 +1,4 @@
-//! Somebody at a terminal before a console, in virtual time.
+//! Shared test helper: a terminal that is connected to an emulated console in virtual time.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ pub(crate) fn peer(number: u16) -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], 40_000 + number))
 }
 
-/// Somebody at a terminal.
+/// An emulated console with a client and a virtual clock.
 pub(crate) struct Terminal {
     pub(crate) device: Device,
     pub(crate) now: Duration,
