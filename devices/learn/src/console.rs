@@ -2,12 +2,12 @@
 //! switch a plug.
 
 mod answers;
-mod found;
+mod model;
 mod proof;
 mod read;
-mod shape;
 mod steps;
 mod tables;
+mod template;
 mod timing;
 mod write;
 
@@ -15,10 +15,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use self::answers::Answers;
-use self::found::{Command, Does, Found, Login, Mode, PLUG, Powers};
+use self::model::{Command, Does, Found, Login, Mode, PLUG, Powers};
 use self::read::Read;
-use self::shape::{Fill, Piece};
 use self::steps::Steps;
+use self::template::{Fill, Piece};
 use crate::device::{Learned, Named, Options, Proof};
 use crate::error::LearnError;
 use crate::note::{Certainty, Note};

@@ -3,7 +3,7 @@
 //! During a successful off or on, an agent repeats one request until its answer changes: that request reads the state. The order is
 //! the request in between that no other action makes. All other requests get their recorded answer.
 
-pub(crate) mod heard;
+pub(crate) mod exchange;
 mod plugs;
 mod write;
 
@@ -16,7 +16,7 @@ use crate::description;
 use crate::device::{Learned, Named, Options, Proof};
 use crate::difference::Difference;
 use crate::error::LearnError;
-use crate::http::heard::{Asker, Heard, Recording};
+use crate::http::exchange::{Asker, Heard, Recording};
 use crate::note::{Certainty, Note};
 use crate::story::{Act, Wish, acts};
 use fencelab_devices::HttpFace;

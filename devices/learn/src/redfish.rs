@@ -2,7 +2,7 @@
 //!
 //! The specification says which requests switch and which report, so marks are not needed here.
 
-mod heard;
+mod exchange;
 mod proof;
 
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ use crate::description;
 use crate::device::{Learned, Named, Options, Proof};
 use crate::error::LearnError;
 use crate::follow::Delay;
-use crate::http::heard::Recording;
+use crate::http::exchange::Recording;
 use crate::note::{Certainty, Note};
 use crate::timing;
 use fencelab_devices::RedfishFace;

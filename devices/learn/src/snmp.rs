@@ -3,9 +3,9 @@
 
 mod columns;
 mod control;
-mod found;
 mod index;
 mod mirror;
+mod model;
 mod parts;
 mod plugs;
 mod proof;
@@ -20,8 +20,8 @@ use std::sync::Arc;
 
 use fencelab_wire::snmp::Oid;
 
-use self::found::{Found, Plug, Spot};
 use self::index::Name;
+use self::model::{Found, Plug, Spot};
 use self::read::{Field, Read};
 use crate::device::{Learned, Named, Options, Proof, RECORDED};
 use crate::error::LearnError;

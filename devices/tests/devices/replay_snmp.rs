@@ -293,7 +293,7 @@ fn a_wrong_community_is_not_answered() {
     assert_eq!(partner.device.divergences(), []);
 }
 
-/// A recorded request with its answer, and the login that it used.
+/// A recorded request with its answer, its line and its version.
 struct Turn {
     line: usize,
     version: Version,

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::console::found::{Powers, Table};
+use crate::console::model::{Powers, Table};
 use crate::console::read::{Read, split};
-use crate::console::shape;
-use crate::console::shape::{Instance, Part, Piece};
 use crate::console::steps::{Steps, Typed};
 use crate::console::tables;
+use crate::console::template;
+use crate::console::template::{Instance, Part, Piece};
 use crate::note::{Certainty, Note};
 use crate::story::Place;
 use fencelab_devices::Power;
@@ -127,7 +127,7 @@ impl<'a> Answers<'a> {
         let rows = tables::find(&welcome, &self.plugs, Some(words));
         found.extend(rows.into_iter().map(|rows| (None, rows)));
         for (index, answer) in self.all.iter().enumerate() {
-            if !answer.first.pattern.contains(crate::console::found::PLUG) {
+            if !answer.first.pattern.contains(crate::console::model::PLUG) {
                 let rows = tables::find(&answer.instances(), &self.plugs, Some(words));
                 found.extend(rows.into_iter().map(|rows| (Some(index), rows)));
             }
@@ -251,7 +251,7 @@ impl<'a> Answers<'a> {
         let mut at = 0;
         for part in &answer.parts {
             let told = match part {
-                Part::Line(line) if own => lines.get(at).and_then(|said| shape::shown(line, plug, said)),
+                Part::Line(line) if own => lines.get(at).and_then(|said| template::shown(line, plug, said)),
                 Part::Row(table) if own => {
                     let table = self.tables.get(*table)?;
                     lines
@@ -327,7 +327,7 @@ fn explain(instances: &[Instance<'_>], single: bool) -> (Vec<Part>, Option<usize
                 Some((Instance { unnamed: single, ..instance.clone() }, *lines.get(index)?))
             })
             .collect();
-        let (line, explained) = shape::line(&lines);
+        let (line, explained) = template::line(&lines);
         if !explained {
             let first = lines.first().map(|(_, line)| line);
             let differs = split.iter().position(|lines| lines.get(index) != first);

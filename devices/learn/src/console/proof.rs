@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use fencelab_transcript::redact::PLACEHOLDER;
 
-use crate::console::found::Powers;
+use crate::console::model::Powers;
 use crate::console::read::{Read, Step, Visit};
 use crate::device::Proof;
 use crate::difference::Difference;

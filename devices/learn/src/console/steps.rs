@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::console::found::{Does, PLUG};
+use crate::console::model::{Does, PLUG};
 use crate::console::read::{Read, Step, split};
-use crate::console::shape;
+use crate::console::template;
 use crate::error::LearnError;
 use crate::story::{Act, Wish};
 use fencelab_devices::Power;
@@ -60,7 +60,7 @@ pub(super) fn steps(read: &Read, screens: bool) -> Result<Steps<'_>, LearnError>
     let all = || read.visits.iter().flat_map(|visit| visit.steps.iter().map(move |step| (visit.file, step)));
     let names = |(file, step): &(usize, &Step)| {
         let plug = act(read, *file, step).and_then(|act| act.plug.as_deref());
-        plug.is_some_and(|plug| shape::has(&step.typed, plug))
+        plug.is_some_and(|plug| template::has(&step.typed, plug))
     };
     let single = plugs.is_empty() || (plugs.len() == 1 && !all().any(|step| names(&step)));
     if plugs.is_empty() {
@@ -90,7 +90,7 @@ impl General {
 
     fn pattern(&self, at: usize, text: &str, plug: Option<&str>) -> String {
         let alone = self.0.get(&(at, text.to_owned())).is_none_or(|plugs| plugs.len() < 2);
-        plug.filter(|_| alone).map_or_else(|| text.to_owned(), |plug| shape::pattern(text, plug))
+        plug.filter(|_| alone).map_or_else(|| text.to_owned(), |plug| template::pattern(text, plug))
     }
 }
 

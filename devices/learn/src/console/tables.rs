@@ -1,8 +1,8 @@
 //! Finds lists of plugs in answers. The row of a known plug shows the layout, and the neighbouring rows are
 //! read in the same way.
 
-use crate::console::shape;
-use crate::console::shape::{Instance, Piece};
+use crate::console::template;
+use crate::console::template::{Instance, Piece};
 use fencelab_devices::Power;
 
 /// The layout of a known plug's row: where its name and its power are.
@@ -75,7 +75,7 @@ fn words_of(line: &str) -> Vec<(usize, &str)> {
 impl Anchor {
     fn new(line: usize, text: &str, plug: &str, at: usize, on: &str, off: &str) -> Option<Self> {
         let words = words_of(text);
-        let (name, (_, word)) = words.iter().enumerate().find(|(_, (_, word))| shape::has(word, plug))?;
+        let (name, (_, word)) = words.iter().enumerate().find(|(_, (_, word))| template::has(word, plug))?;
         let inside = word.find(plug)?;
         let before = word.get(..inside).unwrap_or_default().to_owned();
         let end = word.get(inside + plug.len()..).and_then(|rest| rest.chars().next());
@@ -137,7 +137,7 @@ fn by_contrast(instances: &[Instance<'_>], plug: &str) -> Option<Anchor> {
     for on in of(Power::On) {
         for off in of(Power::Off).filter(|off| off.len() == on.len()) {
             for (line, (a, b)) in on.iter().zip(&off).enumerate().filter(|(_, (a, b))| a != b) {
-                let pieces = shape::contrast(a, b);
+                let pieces = template::contrast(a, b);
                 let mut at = 0;
                 for piece in &pieces {
                     match piece {

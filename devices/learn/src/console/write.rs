@@ -2,9 +2,9 @@
 
 use std::fmt::Write as _;
 
-use crate::console::found::{Command, Found, Mode, PLUG, Table};
+use crate::console::model::{Command, Found, Mode, PLUG, Table};
 use crate::console::read::Read;
-use crate::console::shape::{Fill, Line, Part, Piece};
+use crate::console::template::{Fill, Line, Part, Piece};
 use crate::description;
 use crate::description::{list, quoted};
 use crate::device::{Named, Options};

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use super::{Marked, plug_of};
 use crate::error::LearnError;
 use crate::follow::Delay;
-use crate::http::heard::Heard;
+use crate::http::exchange::Heard;
 use crate::note::{Certainty, Note};
 use crate::story::Wish;
 use fencelab_devices::Power;

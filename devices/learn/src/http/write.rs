@@ -9,7 +9,7 @@ use super::Marked;
 use super::plugs::{Plug, content, tokens};
 use crate::description::{list, quoted};
 use crate::follow::Delay;
-use crate::http::heard::Heard;
+use crate::http::exchange::Heard;
 use crate::note::{Certainty, Note};
 use crate::timing;
 use fencelab_devices::Power;

@@ -8,7 +8,7 @@ use fencelab_wire::ipmi::Completion;
 use crate::follow;
 use crate::follow::Delay;
 use crate::ipmi::read::Recording;
-use crate::story::{Act, Exchange, Place, Recording as Told, Story, Wish};
+use crate::story::{self, Act, Exchange, Place, Story, Wish};
 use fencelab_devices::Power;
 use fencelab_devices::protocol::ipmi::commands::CommandId;
 
@@ -172,7 +172,7 @@ impl History {
 struct Teller<'a> {
     recording: &'a Recording,
     history: &'a mut History,
-    told: Told<Field>,
+    told: story::Recording<Field>,
     known: Option<Power>,
     /// The order whose effect is being watched.
     last: Option<usize>,
@@ -183,7 +183,7 @@ struct Teller<'a> {
 
 impl<'a> Teller<'a> {
     fn new(recording: &'a Recording, history: &'a mut History) -> Self {
-        let told = Told { acts: Vec::new(), exchanges: Vec::new() };
+        let told = story::Recording { acts: Vec::new(), exchanges: Vec::new() };
         Self { recording, history, told, known: None, last: None, start: None, silent: Vec::new() }
     }
 
@@ -228,7 +228,8 @@ impl<'a> Teller<'a> {
                 exchange.accepted = done;
             }
         }
-        let told = std::mem::replace(&mut self.told, Told { acts: Vec::new(), exchanges: Vec::new() });
+        let told =
+            std::mem::replace(&mut self.told, story::Recording { acts: Vec::new(), exchanges: Vec::new() });
         self.history.story.push(told);
         self.history.starts.push(self.start);
     }

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::device::Proof;
 use crate::difference::Difference;
-use crate::http::heard::{Asker, Heard, Recording};
+use crate::http::exchange::{Asker, Heard, Recording};
 use fencelab_devices::RedfishFace;
 use fencelab_devices::protocol::redfish::system_address;
 use fencelab_devices::spec::DeviceSpec;

@@ -7,8 +7,8 @@ use crate::follow::{Does, Order};
 use crate::note::{Certainty, Note};
 use crate::snmp::columns;
 use crate::snmp::columns::Naming;
-use crate::snmp::found::{Control, Plug, Readback, Spot, Status};
 use crate::snmp::index::{Arc, Fit, Template};
+use crate::snmp::model::{Control, Plug, Readback, Spot, Status};
 use crate::snmp::read::{Field, Read};
 use crate::story::{Place, Wish};
 

@@ -10,8 +10,8 @@ use crate::note::{Certainty, Note};
 use crate::snmp::ShownByPlug;
 use crate::snmp::columns;
 use crate::snmp::columns::Naming;
-use crate::snmp::found::{Spot, Status};
 use crate::snmp::index::{Arc, Fit, Template};
+use crate::snmp::model::{Spot, Status};
 use crate::snmp::read::{Field, Read};
 use fencelab_devices::Power;
 

@@ -4,7 +4,7 @@ use crate::follow;
 use crate::follow::Does;
 use crate::note::{Certainty, Note};
 use crate::snmp::columns::Naming;
-use crate::snmp::found::{Control, Status, Timing};
+use crate::snmp::model::{Control, Status, Timing};
 use crate::snmp::plugs::NoPlugs;
 use crate::snmp::read::{Field, Read};
 use crate::timing;

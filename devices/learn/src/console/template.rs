@@ -1,7 +1,7 @@
 //! Finds the template of several answers: the text that stays the same, and the parts that depend on the
 //! plug.
 
-use crate::console::found::{PLUG, Powers};
+use crate::console::model::{PLUG, Powers};
 use fencelab_devices::Power;
 
 /// A part of an answer's template: a line, or rows of a table.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::console::shape::{Line, Part};
+use crate::console::template::{Line, Part};
 use crate::follow::Delay;
 use crate::note::Note;
 use crate::story::Place;

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::http::heard::Heard;
+use crate::http::exchange::Heard;
 use fencelab_devices::protocol::redfish::described::RESETS;
 use fencelab_devices::{Command, Power};
 
