@@ -43,7 +43,7 @@ fn get(object: Oid) -> Pdu {
 }
 
 #[test]
-fn of_the_network() {
+fn faults_of_the_network() {
     let mut bench = faulty("drop@from-device,status");
     assert_eq!(bench.send(get(at(STATUS, 1))), None);
     assert_eq!(bench.order(1, 2), ErrorStatus::NO_ERROR, "only status is lost");
@@ -71,7 +71,7 @@ fn set(object: Oid, code: i64) -> Pdu {
 }
 
 #[test]
-fn of_power() {
+fn faults_of_power() {
     let mut bench = faulty("not-done@off");
     assert_eq!(bench.order(1, 2), ErrorStatus::NO_ERROR);
     bench.sleep(ms(60_000));
@@ -96,7 +96,7 @@ fn of_power() {
 }
 
 #[test]
-fn of_status() {
+fn faults_of_status() {
     let value = |fault: &str| faulty(fault).state(1);
     assert_eq!(value("state(off)"), Ok(Value::Integer(2)));
     assert_eq!(value("state-unknown"), Ok(Value::Integer(4)));
@@ -121,7 +121,7 @@ fn of_status() {
 }
 
 #[test]
-fn of_answers() {
+fn faults_of_answers() {
     let mut bench = faulty("error(gen-err)");
     assert_eq!(bench.state(1), Err(ErrorStatus::GEN_ERR));
     assert_eq!(bench.order(1, 2), ErrorStatus::GEN_ERR);
@@ -156,7 +156,7 @@ fn of_answers() {
 }
 
 #[test]
-fn of_errors_with_a_body() {
+fn faults_of_errors_with_a_body() {
     for version in [Version::V1, Version::V2c] {
         let mut bench = faulty("error-with-body(gen-err)").version(version);
         let answer = bench.ask(PduKind::Get, &[at(STATUS, 1), at(STATUS, 2)]);
@@ -176,7 +176,7 @@ fn of_errors_with_a_body() {
 }
 
 #[test]
-fn of_what_status_says() {
+fn faults_of_what_status_says() {
     for number in [0_i64, 1, 2, 3, 100, 255, 65_535, 2_147_483_647, -1, -2_147_483_648, 4_294_967_297] {
         let mut bench = faulty(&format!("value({number})"));
         assert_eq!(bench.state(1), Ok(Value::Integer(number)));
@@ -203,7 +203,7 @@ fn string_device(plugs: &str, fault: &str) -> Asker {
 }
 
 #[test]
-fn of_strings_of_all_plugs() {
+fn faults_of_strings_of_all_plugs() {
     let shown = |fault: &str| {
         let mut bench = string_device("{ count = 3 }", fault);
         bench.device.plant_mut().set(ms(0), "2", Power::Off);
@@ -221,7 +221,7 @@ fn of_strings_of_all_plugs() {
 }
 
 #[test]
-fn of_answers_that_end_early_or_go_on() {
+fn faults_of_answers_that_end_early_or_go_on() {
     let bindings = |fault: &str, objects: &[Oid]| {
         let answer = faulty(fault).ask(PduKind::Get, objects);
         assert!(answer.error.is_ok());
@@ -259,7 +259,7 @@ fn of_answers_that_end_early_or_go_on() {
 
 /// The checkers read plug 1 from the wire, and take a number that is a documented code for that state.
 #[test]
-fn of_claims() {
+fn claims_are_read_from_the_wire() {
     let claimed = |mut bench: Asker, object: &str| {
         bench.device.record();
         let _ = bench.get(object);
@@ -297,7 +297,7 @@ fn of_claims() {
 }
 
 #[test]
-fn of_one_exchange() {
+fn faults_of_one_exchange() {
     let mut bench = faulty("value(2)@exchange=3");
     assert_eq!(bench.get(SYS_DESCR), Ok(Value::text("ACME PDU")));
     assert_eq!(bench.state(1), Ok(Value::Integer(1)));
@@ -312,7 +312,7 @@ fn of_one_exchange() {
 }
 
 #[test]
-fn of_sessions_without_any() {
+fn faults_of_sessions_without_any() {
     let mut bench = faulty("refuse@first=1");
     assert_eq!(bench.send(get(at(STATUS, 1))), None);
     assert_eq!(bench.state(1), Ok(Value::Integer(1)));
@@ -394,7 +394,7 @@ impl Asker3 {
 }
 
 #[test]
-fn of_sessions_in_v3() {
+fn faults_of_sessions_in_v3() {
     let mut bench = Asker3::new("");
     assert_eq!(bench.state(), Some(Ok(Value::Integer(1))));
     assert_eq!(bench.state(), Some(Ok(Value::Integer(1))));
