@@ -1,5 +1,5 @@
-//! SNMP datagrams read twice: by `snmp-parser` and by our own decoder. What is recorded and imported must be what both
-//! understand, so neither's mistake becomes knowledge about a device.
+//! Decodes each SNMP datagram twice, with `snmp-parser` and with our own decoder. Only what both agree on is
+//! recorded or imported, so a bug in either is never mistaken for behaviour of a device.
 //!
 //! | reading | result |
 //! | --- | --- |
@@ -8,21 +8,22 @@
 //! | only one reads it | refused, with the other's reason, but for the blind spots below |
 //! | neither reads it | refused, with both reasons |
 //!
-//! A refused datagram is not lost: it stands in the transcript as it was (`hex`), with these words as `why`.
+//! A rejected datagram is not lost: the transcript keeps its bytes as `hex`, with the reason as `why`.
 //!
 //! # Blind spots of snmp-parser 0.11
-//! What it can't read although RFC 1157, 3412 or 3416 has it, or the field sends it, is taken as our own decoder reads it:
-//! * negative numbers in the places of request ids, errors, indexes and v1 traps (they are 32-bit integers there), and
-//!   message ids, sizes and times of v3;
+//! `snmp-parser` cannot read the following, although RFC 1157, 3412 or 3416 allows it or real devices send
+//! it. In these cases our own decoder decides:
+//! * negative request ids, errors, indexes and fields of v1 traps (all are 32-bit integers), and negative
+//!   message ids, sizes and times in v3;
 //! * communities and names of users that are not UTF-8;
 //! * counters, gauges and ticks that an old agent encodes as negative numbers, or with more than 32 bits;
 //! * addresses (`IpAddress`) of another length than 4, and integers of more than 32 bits;
-//! * context-specific values beside the three exceptions;
-//! * kinds of PDU beside those of RFC 3416, and GetBulk and the later ones in a v1 message.
+//! * context-specific values other than the three exceptions;
+//! * kinds of PDU that RFC 3416 does not define, and GetBulk and later kinds in a v1 message.
 //!
-//! What it reads without telling it apart is compared as far as it tells: a value without content (an empty string, number or
-//! object identifier is all the same to it), NSAP addresses (tag 0x45, which it takes for NULL), and what stands behind the
-//! end of a value or message.
+//! Where `snmp-parser` loses a distinction, only what it keeps is compared: values without content (it treats
+//! an empty string, number and object identifier alike), NSAP addresses (tag 0x45, which it reads as NULL),
+//! and bytes after the end of a value or message.
 
 use fencelab_wire::snmp::value::tag;
 use fencelab_wire::snmp::{
@@ -34,10 +35,10 @@ use snmp_parser::{
     SnmpPdu, SnmpTrapPdu, SnmpV3Message, SnmpVariable, VarBindValue, parse_snmp_generic_message,
 };
 
-/// Reads a datagram both ways.
+/// Decodes a datagram with both decoders.
 ///
 /// # Errors
-/// Why it is not taken: who reads what in it.
+/// The decoders reject it or disagree. The text says what each of them read.
 pub fn decode(datagram: &[u8]) -> Result<Message, String> {
     let ours = Message::parse(datagram);
     let theirs = parse_snmp_generic_message(datagram);
@@ -61,7 +62,7 @@ pub fn decode(datagram: &[u8]) -> Result<Message, String> {
     }
 }
 
-/// What snmp-parser can't read in a message that our own decoder has read; see the module's list.
+/// Returns the feature of a message that snmp-parser cannot read, if it has one. The module lists them.
 pub fn blind_spot(message: &Message) -> Option<&'static str> {
     let of_body = |body: &Body, is_v1: bool| match body {
         Body::Pdu(pdu) => of_pdu(pdu, is_v1),
@@ -115,7 +116,8 @@ fn of_bindings(bindings: &[Binding]) -> Option<&'static str> {
         Value::Unknown(tag, _) if tag & 0xc0 == 0x80 || tag & 0xc0 == 0xc0 => {
             Some("a value that is no exception")
         }
-        // An old agent's 4 bytes with the highest bit set: ours are read as the unsigned number that was meant.
+        // An old agent sent 4 bytes with the highest bit set. Our decoder reads the unsigned number that was
+        // meant.
         Value::Counter32(number) | Value::Gauge32(number) | Value::TimeTicks(number)
             if *number > i32::MAX.cast_unsigned() =>
         {
@@ -128,13 +130,14 @@ fn of_bindings(bindings: &[Binding]) -> Option<&'static str> {
     })
 }
 
-/// Where two readings part.
+/// The first difference between the results of the two decoders.
 struct Difference {
     what: String,
     theirs: String,
     ours: String,
 }
 
+/// The result of comparing one part of a message.
 type Same = Result<(), Difference>;
 
 fn same<T: PartialEq + std::fmt::Debug>(what: &str, theirs: T, ours: T) -> Same {
@@ -164,7 +167,7 @@ fn message(theirs: &SnmpGenericMessage<'_>, ours: &Message) -> Same {
 
 fn of_community(theirs: &SnmpMessage<'_>, community: &[u8], ours: &Body) -> Same {
     if theirs.community.as_bytes() != community {
-        // Neither of them may be written.
+        // Neither community may appear in the message about a difference.
         let hidden = || String::from("another one");
         return Err(Difference { what: "the community".into(), theirs: hidden(), ours: hidden() });
     }
@@ -321,7 +324,7 @@ fn value(theirs: &ObjectSyntax<'_>, ours: &Value) -> bool {
         | (ObjectSyntax::Gauge32(theirs), Value::Gauge32(ours))
         | (ObjectSyntax::TimeTicks(theirs), Value::TimeTicks(ours)) => theirs == ours,
         (ObjectSyntax::Counter64(theirs), Value::Counter64(ours)) => theirs == ours,
-        // Our own reader keeps contents that are not quite what they should be as they came.
+        // Our decoder keeps malformed contents unchanged.
         (ObjectSyntax::UInteger32(theirs), Value::Unknown(0x47, bytes))
         | (ObjectSyntax::Counter32(theirs), Value::Unknown(tag::COUNTER32, bytes))
         | (ObjectSyntax::Gauge32(theirs), Value::Unknown(tag::GAUGE32, bytes))
@@ -354,7 +357,7 @@ fn any(theirs: &Any<'_>, tag: u8, ours: &[u8]) -> bool {
     theirs.data == ours && (u32::from(tag & 0x1f) == number || tag & 0x1f == 0x1f && number >= 0x1f)
 }
 
-/// Whether a value has no content.
+/// Returns whether a value has no content.
 fn is_empty(value: &Value) -> bool {
     match value {
         Value::OctetString(bytes) | Value::Unknown(_, bytes) => bytes.is_empty(),
@@ -389,7 +392,8 @@ fn oid(what: &str, theirs: &asn1_rs::Oid<'_>, ours: &Oid) -> Same {
     same(what, theirs, plain)
 }
 
-/// The numbers in an object identifier's content, seven bits a byte; a last one that is cut off is not counted.
+/// Returns the sub-identifiers in the content of an object identifier (seven bits per byte). A truncated last
+/// one is ignored.
 fn arcs(content: &[u8]) -> Vec<u64> {
     let mut arcs = Vec::new();
     let mut arc = 0_u64;
@@ -419,7 +423,7 @@ fn words(message: &Message) -> String {
     }
 }
 
-/// snmp-parser's reason without the bytes it stopped at, which may hold the community.
+/// Returns snmp-parser's error without the bytes at which it stopped, because they may contain the community.
 fn refusal<E: std::fmt::Debug>(error: &snmp_parser::asn1_rs::nom::Err<E>) -> String {
     use snmp_parser::asn1_rs::nom::Err;
     match error {

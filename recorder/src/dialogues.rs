@@ -1,4 +1,4 @@
-//! From the bytes of streams to events: turns of many sessions at once, in the order of time.
+//! Converts the bytes of concurrent streams into transcript events: turns, in chronological order.
 
 mod dialogue;
 mod echo;
@@ -19,34 +19,35 @@ pub(crate) use echo::is_shown;
 pub use echo::unechoed_warning;
 use queue::{Queue, Times};
 
-/// A side that has said nothing more for so long waits: its turn is over (FORMAT.md, 3). It also bounds how long others' turns
-/// wait for one that began before them.
+/// The silence after which a side's turn is over (FORMAT.md, 3). It also limits how long an unfinished turn
+/// delays the turns of other streams.
 pub const WAITS: Duration = Duration::from_secs(10);
 
-/// What is heard of one stream.
+/// Something that happened on one stream; the input of [`Dialogues`].
 #[derive(Clone, Debug)]
 pub enum Said {
-    /// It begins; the details of its `open`. With `error` among them nothing follows.
+    /// The stream begins, with the details of its `open`. If they include `error`, nothing follows.
     Begins(Map),
-    /// Somebody gave a secret beside the stream, which may be said in it, too.
+    /// A secret was given outside the stream, and may also occur in it.
     Secret(Secret),
-    /// The next that the agent says is a secret, up to the end of its line.
+    /// The agent's next input is a secret, up to the end of its line.
     SecretDue,
-    /// The device shows what is typed, so that a line that it does not show is a secret.
+    /// The device echoes input, so a line that it does not echo is a secret.
     Echoes,
-    /// This side said something that is not known; what there is to say about it.
+    /// This side sent bytes that are unknown, with an optional note about them.
     Lost(Side, Option<String>),
-    /// Bytes as they went over it.
+    /// Bytes exactly as this side sent them.
     Bytes(Side, Vec<u8>),
-    /// Something beside what is said, in words, which ends a turn.
+    /// A note that is not part of the dialogue. It ends the turn.
     Note(String),
-    /// Whoever speaks waits: the turn is over.
+    /// The speaker is waiting, so its turn is over.
     Waits,
-    /// It is ended by this side; what else there is to say about that.
+    /// This side ends the stream, with extra fields for the `close`.
     Ends(Side, Map),
 }
 
-/// Hears all streams of one recording. A stream is known by a number of the caller's choice, which is never used again.
+/// The converter from all streams of one recording to events in chronological order. The caller identifies
+/// each stream by a number, which it must not reuse.
 #[derive(Debug)]
 pub struct Dialogues {
     link: Streams,
@@ -55,16 +56,16 @@ pub struct Dialogues {
     /// The number of the last session in the transcript.
     last: u32,
     waiting: Queue,
-    /// When the earliest event of each stream began that is still to come.
+    /// For each stream, the start of its earliest event that is not complete yet.
     begun: Times,
-    /// When each stream was last heard, as long as its turn is not over.
+    /// For each stream with an unfinished turn, the time of its last bytes.
     heard: Times,
     /// The secrets that the streams have shown since the caller last took them.
     found: Vec<scan::Secret>,
 }
 
 impl Dialogues {
-    /// Nobody speaks yet. The secrets are masked wherever they stand.
+    /// Creates a converter without streams. The given secrets are masked wherever they occur.
     pub fn new(link: &Streams, secrets: &Scan) -> Self {
         let redactor = Redactor::new(secrets.clone());
         Self {
@@ -79,7 +80,7 @@ impl Dialogues {
         }
     }
 
-    /// Hears something of a stream. Time must not go back.
+    /// Handles one event of a stream. Time must not go back.
     pub fn hear(&mut self, at: Duration, stream: u64, said: Said) {
         if let Said::Begins(details) = said {
             self.begin(at, stream, details);
@@ -99,13 +100,14 @@ impl Dialogues {
         self.heard.set(stream, dialogue.map(Dialogue::heard));
     }
 
-    /// Something beside all streams.
+    /// Adds an event that belongs to no stream.
     pub fn note(&mut self, event: Event) {
         self.waiting.push(event);
     }
 
-    /// What can be written: all before which nothing will come any more.
+    /// Removes and returns the events that can be written, because no earlier event can arrive any more.
     pub fn ready(&mut self, now: Duration) -> Vec<Event> {
+        // End the turns that have been silent too long, or one idle stream would delay all others.
         while let Some((heard, stream)) = self.heard.first()
             && now.saturating_sub(heard) >= WAITS
         {
@@ -119,9 +121,9 @@ impl Dialogues {
         self.waiting.take(self.begun.first().map(|(until, _)| until))
     }
 
-    /// What is left. Streams that have not ended stay open.
+    /// Returns all remaining events. Streams that have not ended get no `close`.
     pub fn end(&mut self) -> Vec<Event> {
-        // Those that began first come first.
+        // Sort by session, so that events with equal times have a fixed order.
         let mut left: Vec<&mut Dialogue> = self.of.values_mut().collect();
         left.sort_by_key(|dialogue| dialogue.session());
         for dialogue in left {

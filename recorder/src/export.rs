@@ -1,4 +1,4 @@
-//! Transcripts into what the field's tools read.
+//! Exports transcripts in the formats of other tools.
 
 pub mod pcapng;
 pub mod snmprec;

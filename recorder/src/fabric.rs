@@ -1,6 +1,7 @@
-//! What a cluster said, counted and measured; and the load that it was.
+//! Statistics and the message load of recorded cluster traffic.
 //!
-//! All of it is read from a transcript that [`import::fabric`](crate::import::fabric) made, so a saved one serves as well.
+//! Both are computed from a transcript that [`import::fabric`](crate::import::fabric) made, so they also work
+//! on a saved one.
 
 mod load;
 mod statistics;

@@ -1,4 +1,4 @@
-//! Captures that people have, into transcripts.
+//! Imports packet captures, logs and other existing recordings as transcripts.
 
 pub mod console;
 mod dialogue;

@@ -1,20 +1,21 @@
-//! Passwords that an agent sends in a line with other words, without being asked: no prompt shows them.
+//! Finds passwords that an agent sends inside a command, where no prompt reveals them.
 
 use std::ops::Range;
 
 use fencelab_transcript::Side;
 
-/// How a NETIO greets; what follows is `login USER PASSWORD` (KSHELL).
+/// The greeting of a NETIO (KSHELL), after which the client sends `login USER PASSWORD`.
 const KSHELL: &[u8] = b"100 HELLO ";
 
-/// Knows such lines. A line is looked at as far as it comes in one piece, as programs send it.
+/// A detector of login commands that contain a password. It examines each piece by itself, because programs
+/// send such a line at once.
 #[derive(Debug, Default)]
 pub(crate) struct InLine {
     is_kshell: bool,
 }
 
 impl InLine {
-    /// Where in what somebody says a password stands.
+    /// Returns the range of a password in the bytes that one side sent.
     pub(crate) fn secret(&mut self, from: Side, bytes: &[u8]) -> Option<Range<usize>> {
         if from == Side::Device {
             self.is_kshell |= find(bytes, KSHELL).is_some();
@@ -24,7 +25,7 @@ impl InLine {
     }
 }
 
-/// `login USER PASSWORD`.
+/// Finds the password in `login USER PASSWORD`.
 fn kshell(bytes: &[u8]) -> Option<Range<usize>> {
     let user = b"login ".len();
     let behind = bytes.strip_prefix(b"login ")?;
@@ -33,7 +34,7 @@ fn kshell(bytes: &[u8]) -> Option<Range<usize>> {
     (start < end).then_some(start..end)
 }
 
-/// `<LOGIN USER_LOGIN = "USER" PASSWORD = "PASSWORD">` (HPE, RIBCL).
+/// Finds the password in `<LOGIN USER_LOGIN = "USER" PASSWORD = "PASSWORD">` (HPE's RIBCL).
 fn ribcl(bytes: &[u8]) -> Option<Range<usize>> {
     let login = find(bytes, b"<LOGIN ")?;
     let word = login + find(bytes.get(login..)?, b"PASSWORD")?;

@@ -1,12 +1,13 @@
-//! Live proxies, importers and exporters: traffic into transcripts and back.
+//! Records, imports and exports transcripts of the traffic between fence agents and devices.
 //!
-//! * [`link`] says how a device is spoken to; all that is special about a protocol stands there.
-//! * [`proxy`] stands between any client and any device, relays every datagram and every byte of a stream as it is, and
-//!   listens; [`listen`] makes events of datagrams, [`dialogues`] of streams; [`run`] runs a command against it and marks what it did.
-//! * [`import`] reads captures that people have.
-//! * [`fabric`] counts and measures what a cluster said, and reads back its load.
-//! * [`export`] writes captures that the field's tools read.
-//! * [`tape`] is where a recording goes: redacted, checked for secrets, and written at once.
+//! * [`link`] describes a device's protocol and credentials. All protocol-specific code is there.
+//! * [`proxy`] relays datagrams and streams unchanged between clients and a device, and records them.
+//!   [`listen`] converts datagrams into events, and [`dialogues`] does so for streams. [`run`] runs a command
+//!   against the proxy and marks what it did.
+//! * [`import`] converts existing captures and logs into transcripts.
+//! * [`fabric`] computes the statistics and the load of recorded cluster traffic.
+//! * [`export`] writes transcripts in the formats of other tools.
+//! * [`tape`] redacts each event, checks it for secrets and writes it at once.
 
 pub mod decode;
 pub mod dialogues;

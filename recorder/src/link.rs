@@ -1,5 +1,5 @@
-//! A link: how a device is spoken to, and with which credentials. All that the recorder knows of a protocol stands in
-//! this module, one file a protocol; everything else is the same for all of them.
+//! Links: the protocol of a device together with its credentials. All that the recorder knows about a
+//! protocol is in this module, with one file for each. The rest of the crate is the same for all protocols.
 
 mod arcs;
 pub mod console;
@@ -17,29 +17,29 @@ use serde_json::Value;
 pub use console::Streams;
 pub use datagrams::{DatagramProtocol, Datagrams, Session, Taps};
 
-/// What a protocol tells of itself, whatever carries it.
+/// A protocol that the recorder supports: its names, ports and secrets.
 pub trait Protocol: fmt::Debug + Send + Sync {
-    /// The header's `link.protocol`.
+    /// Returns the header's `link.protocol`.
     fn name(&self) -> &'static str;
 
-    /// As people write it.
+    /// Returns the name as it is written in prose.
     fn spelling(&self) -> &'static str;
 
-    /// The header's `link.transport`.
+    /// Returns the header's `link.transport`.
     fn transport(&self) -> &'static str {
         "udp"
     }
 
-    /// The device's well-known ports, the usual one first.
+    /// Returns the device's well-known ports, the usual one first.
     fn ports(&self) -> &'static [u16];
 
-    /// What is masked wherever it occurs, by the names that stand in a header's `redacted`. The header stands in the file
-    /// before the first word, so it names what *would* be masked, and nothing has to be rewritten: what is written
-    /// stays, even if the program is killed.
+    /// Returns the names of the secrets that are always masked, for a header's `redacted`. The header is
+    /// written before any event, so it lists what *would* be masked. It never needs rewriting, and the file
+    /// stays valid if the program is killed.
     fn redacted(&self) -> &'static [&'static str];
 }
 
-/// A protocol and the credentials that may be seen in it: all that a recording needs.
+/// A protocol with the credentials that may occur in it. A recording needs nothing else.
 #[derive(Clone)]
 pub struct Link {
     protocol: &'static dyn Protocol,
@@ -48,17 +48,17 @@ pub struct Link {
     knows_credentials: bool,
 }
 
-/// What goes over a link.
+/// Whether a link carries datagrams or streams, with the settings for that kind.
 #[derive(Clone)]
 pub enum Carries {
-    /// Datagrams, which a listener understands.
+    /// Datagrams, which are decoded into messages.
     Datagrams(Datagrams),
-    /// A stream, which people understand.
+    /// Byte streams, which are recorded as text.
     Streams(Streams),
 }
 
 impl Link {
-    /// A link of datagrams, and the secrets that must not be written.
+    /// Creates a datagram link with the secrets that must not be written.
     #[must_use]
     pub fn of_datagrams(datagrams: Datagrams, secrets: Scan) -> Self {
         Self::new(datagrams.protocol(), Carries::Datagrams(datagrams), secrets)
@@ -69,30 +69,30 @@ impl Link {
         Self { protocol, carries, secrets, knows_credentials }
     }
 
-    /// The protocol.
+    /// Returns the protocol.
     pub fn protocol(&self) -> &'static dyn Protocol {
         self.protocol
     }
 
-    /// What goes over it.
+    /// Returns whether the link carries datagrams or streams.
     pub fn carries(&self) -> &Carries {
         &self.carries
     }
 
-    /// The secrets of the credentials, to be scanned for.
+    /// Returns the secrets of the credentials, which are searched for in every event.
     pub fn secrets(&self) -> &Scan {
         &self.secrets
     }
 
-    /// The same link with more secrets to be scanned for.
+    /// Adds a secret to search for.
     #[must_use]
     pub fn with_secret(mut self, name: &str, secret: impl AsRef<[u8]>) -> Self {
         self.secrets = self.secrets.with(name, secret);
         self
     }
 
-    /// Masks the secrets of the credentials in a form that only this protocol has, and answers their names as they stand in a
-    /// header's `redacted`.
+    /// Masks secrets in encodings that only this protocol has, and returns their names for a header's
+    /// `redacted`.
     pub(crate) fn clean(&self, body: &mut Value) -> Vec<&'static str> {
         match &self.carries {
             Carries::Datagrams(datagrams) => datagrams.clean(body),
@@ -100,12 +100,12 @@ impl Link {
         }
     }
 
-    /// Whether any credentials were given.
+    /// Returns whether any credentials were given.
     pub fn knows_credentials(&self) -> bool {
         self.knows_credentials
     }
 
-    /// As it stands in a header; without a port the usual one.
+    /// Returns the header's `link`. Without `port`, it has the usual one.
     pub fn info(&self, port: Option<u16>) -> LinkInfo {
         let port = port.or_else(|| self.protocol.ports().first().copied());
         LinkInfo::new(self.protocol.name(), self.protocol.transport(), port)
@@ -121,7 +121,7 @@ impl fmt::Debug for Link {
     }
 }
 
-/// The protocols that are known, in the order of their names.
+/// Returns the supported protocols, sorted by name.
 pub fn protocols() -> &'static [&'static dyn Protocol] {
     &[
         &web::HTTP,
@@ -137,7 +137,7 @@ pub fn protocols() -> &'static [&'static dyn Protocol] {
     ]
 }
 
-/// The protocol of this name, as a header has it.
+/// Returns the protocol with this name in a header.
 pub fn protocol(name: &str) -> Option<&'static dyn Protocol> {
     protocols().iter().copied().find(|protocol| protocol.name() == name)
 }

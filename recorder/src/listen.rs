@@ -1,4 +1,5 @@
-//! From datagrams to events: a listener of the wire for each client, and session numbers unique in the transcript.
+//! Converts datagrams into events, with one tap for each client and session numbers that are unique in the
+//! transcript.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::Hash;
@@ -10,7 +11,8 @@ use fencelab_wire::tap::{Direction, Seen, Tap};
 
 use crate::link::{Datagrams, Taps};
 
-/// Listens to one device and all that speak to it, in one recording. Clients are told apart by `C`.
+/// The converter from the datagrams between one device and all its clients to events. `C` identifies a
+/// client.
 pub struct Listeners<C> {
     link: Datagrams,
     taps: Taps,
@@ -24,7 +26,7 @@ pub struct Listeners<C> {
 const SECRETS_MAX: usize = 256;
 
 impl<C: Eq + Hash> Listeners<C> {
-    /// Knows what listens to a link, with its credentials.
+    /// Creates a converter for a link and its credentials.
     pub fn new(link: &Datagrams) -> Self {
         let of = HashMap::new();
         let numbers = Sessions::default();
@@ -32,7 +34,7 @@ impl<C: Eq + Hash> Listeners<C> {
         Self { link: link.clone(), taps: link.taps(), of, numbers, redacted, secrets: Vec::new() }
     }
 
-    /// What one datagram says, as events; at least one. Any bytes may come.
+    /// Converts one datagram into at least one event. It accepts any bytes.
     pub fn observe(&mut self, client: C, at: Duration, direction: Direction, datagram: &[u8]) -> Vec<Event> {
         let Self { link, taps, of, numbers, redacted, secrets } = self;
         let secret = link.protocol().clear_secret(datagram);
@@ -51,18 +53,18 @@ impl<C: Eq + Hash> Listeners<C> {
         &self.secrets
     }
 
-    /// Forgets a client: what it says from now on belongs to new sessions.
+    /// Forgets a client, so that its later datagrams belong to new sessions.
     pub fn forget(&mut self, client: &C) {
         self.of.remove(client);
     }
 
-    /// What has been masked so far, by the names that stand in a header's `redacted`.
+    /// Returns the names of the secrets that have been masked so far, for a header's `redacted`.
     pub fn redacted(&self) -> impl Iterator<Item = &'static str> {
         self.redacted.iter().copied()
     }
 }
 
-/// What becomes of one datagram, and what the listeners share.
+/// The events of the current datagram, and the state that all clients share.
 struct Recording<'a> {
     at: Duration,
     link: &'a Datagrams,
@@ -71,7 +73,7 @@ struct Recording<'a> {
     events: Vec<Event>,
 }
 
-/// Hands out session numbers, from 1.
+/// A source of session numbers, starting at 1.
 #[derive(Debug, Default)]
 struct Sessions {
     last: u32,
@@ -84,17 +86,18 @@ impl Sessions {
     }
 }
 
-/// Sessions remembered at a time; of more, those that began first are forgotten.
+/// The number of sessions that are remembered. Beyond it, the oldest are forgotten.
 const SESSIONS_MAX: usize = 4096;
 
-/// Listens to one client and one device.
+/// The tap and the sessions of one client.
 #[derive(Debug)]
 struct Listener {
     tap: Box<dyn Tap>,
-    /// By the tap's number.
+    /// The sessions by the number that the tap gave them.
     sessions: BTreeMap<u32, Session>,
 }
 
+/// The state of one session of a tap.
 #[derive(Clone, Copy, Debug)]
 struct Session {
     /// Its number in the transcript.
@@ -102,6 +105,7 @@ struct Session {
     stage: Stage,
 }
 
+/// The phase of a session.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum Stage {
     SettingUp,
@@ -120,7 +124,8 @@ impl Listener {
             Seen::Open { session, details } => {
                 let mut known = self.session(session, recording.numbers);
                 if known.stage != Stage::SettingUp {
-                    // It was taken for one whose start was not heard: this is another.
+                    // This number already belongs to a session whose start was not captured, so the new one
+                    // needs another.
                     known.number = recording.numbers.next();
                 }
                 self.sessions.insert(session, Session { stage: Stage::Open, ..known });
@@ -135,6 +140,7 @@ impl Listener {
             Seen::Opaque { session, from_device, bytes, why } => {
                 let known = self.sessions.get(&session).filter(|known| known.stage == Stage::Open);
                 let number = known.map_or(0, |known| known.number);
+                // The tap could not decode these bytes, so the protocol must locate the secrets in them.
                 let mut masked = Bytes::from(bytes.as_slice());
                 for (range, name) in recording.link.protocol().secrets(&bytes) {
                     if masked.mask(range) {
@@ -154,7 +160,7 @@ impl Listener {
         }
     }
 
-    /// A session of the tap, new if need be.
+    /// Returns a session of the tap, and creates it if necessary.
     fn session(&mut self, session: u32, numbers: &mut Sessions) -> Session {
         if self.sessions.len() >= SESSIONS_MAX && !self.sessions.contains_key(&session) {
             self.sessions.pop_first();
@@ -163,8 +169,9 @@ impl Listener {
         *self.sessions.entry(session).or_insert_with(new)
     }
 
-    /// The number under which something is said. Only what sets a session up is said before it is open;
-    /// a session whose set-up was not heard is opened here. What comes after its end is outside any.
+    /// Returns the transcript's session number for a message. Only setup messages precede the `open`, so any
+    /// other message opens a session whose setup was not captured. Messages after the `close` belong to no
+    /// session.
     fn speaking(&mut self, session: u32, sets_up: bool, recording: &mut Recording<'_>) -> u32 {
         if session == 0 {
             return 0;
@@ -185,7 +192,7 @@ impl Listener {
     }
 }
 
-/// The side that spoke.
+/// Returns the side that sent a message.
 pub(crate) fn side(from_device: bool) -> Side {
     if from_device { Side::Device } else { Side::Agent }
 }

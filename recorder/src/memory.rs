@@ -7,7 +7,7 @@ use nix::sys::resource::{Resource, getrlimit};
 /// The number of items between two measurements.
 const INTERVAL: u64 = 1024;
 
-/// A share of the memory that was free when it was created.
+/// A budget of memory: a share of what was free when the budget was created.
 #[derive(Clone, Copy, Debug)]
 pub struct Room {
     /// The size to which the process may grow.
@@ -40,31 +40,32 @@ impl Room {
         !self.is_full
     }
 
-    /// Returns whether the room is used up.
+    /// Returns whether the budget is used up.
     #[must_use]
     pub fn is_full(self) -> bool {
         self.is_full
     }
 }
 
-/// The data that this process has written to. The allocator reserves far more than that at once.
+/// Returns the size of the data that this process has written to. The allocator reserves far more than that
+/// at once.
 fn size() -> Option<u64> {
     in_kilobytes(&fs::read_to_string("/proc/self/status").ok()?, "RssAnon:")
 }
 
-/// What the system has left (proc_meminfo(5)).
+/// Returns the memory that the system has left (proc_meminfo(5)).
 fn available() -> Option<u64> {
     in_kilobytes(&fs::read_to_string("/proc/meminfo").ok()?, "MemAvailable:")
 }
 
-/// What the process's control group has left, where there is one with a limit: a container.
+/// Returns the memory that the process's control group has left, if it has a limit, as in a container.
 fn of_group() -> Option<u64> {
     let read = |name: &str| fs::read_to_string(format!("/sys/fs/cgroup/{name}")).ok();
     // Cached files do not count, because the kernel frees them on demand.
     number(&read("memory.max")?, "")?.checked_sub(number(&read("memory.stat")?, "anon ")?)
 }
 
-/// What is left of `ulimit -v` or `ulimit -d`.
+/// Returns what is left of `ulimit -v` or `ulimit -d`.
 fn of_limit(resource: Resource, usage: &str) -> Option<u64> {
     let (limit, _) = getrlimit(resource).ok()?;
     let used = in_kilobytes(&fs::read_to_string("/proc/self/status").ok()?, usage)?;

@@ -1,20 +1,20 @@
-//! Where clients find what stands in the place of a device.
+//! The address or path at which clients reach a proxy or an emulated device.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 
-/// Where clients find a proxy, or an emulated device.
+/// The socket address or terminal path at which clients reach a proxy or an emulated device.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Place {
     /// At a socket.
     Address(SocketAddr),
-    /// At a pseudo-terminal, in the place of a serial port.
+    /// At a pseudo-terminal that stands in for a serial port.
     Path(PathBuf),
 }
 
 impl Place {
-    /// An unspecified listening address is found at loopback.
+    /// Converts a listening address. An unspecified address becomes loopback.
     pub(crate) fn of(address: SocketAddr) -> Self {
         let ip = match address.ip() {
             IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
@@ -24,7 +24,7 @@ impl Place {
         Self::Address(SocketAddr::new(ip, address.port()))
     }
 
-    /// The address, unless it is a path.
+    /// Returns the address, unless this is a path.
     #[must_use]
     pub fn address(&self) -> Option<SocketAddr> {
         match self {
@@ -33,7 +33,7 @@ impl Place {
         }
     }
 
-    /// The words with `{host}` and `{port}`, or `{path}`, replaced wherever they stand in them.
+    /// Returns the words with `{host}` and `{port}`, or `{path}`, replaced.
     #[must_use]
     pub fn filled_in(&self, words: &[String]) -> Vec<String> {
         let fill = |word: &String| match self {

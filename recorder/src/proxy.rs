@@ -1,9 +1,9 @@
-//! A live relay between clients and one device, that listens.
+//! A live proxy that relays between clients and one device, and records the traffic.
 //!
-//! Every datagram and every byte of a stream is passed on as it is, so errors, timing and refusals are the device's own;
-//! there is no second session table to get out of step. (SSH and TLS can't be listened to: they are ended on both sides. HTTP
-//! gets other names in `Host` and in links.) What relays does nothing else: the round trip must stay short. Another thread
-//! follows the sessions, decrypts, redacts and writes.
+//! Every datagram and every byte of a stream is passed on unchanged, so errors, timing and refusals are the
+//! device's own, and there is no second session table that could diverge. There are two exceptions: SSH and
+//! TLS are terminated on both sides, and HTTP gets other names in `Host` and in links. The relay does nothing
+//! else, to keep the round trip short. A separate thread follows the sessions, decrypts, redacts and writes.
 
 mod datagrams;
 mod scribe;
@@ -32,21 +32,22 @@ use scribe::Scribe;
 pub use streams::ssh::fuzz::take as fuzz_ssh;
 use streams::{Clients, Exchange};
 
-/// How long what relays streams may take to stop.
+/// The time that the stream relay may take to stop.
 const STOP: Duration = Duration::from_secs(2);
 
-/// Datagrams, or pieces of streams, that wait to be written. When as many wait, the relay waits too: nothing is lost in it,
-/// and what comes meanwhile waits with the kernel.
+/// The most datagrams or pieces of streams that wait to be written. When the queue is full, the relay blocks:
+/// it loses nothing, and new data waits in the kernel.
 const QUEUE_MAX: usize = 65_536;
 
-/// How much the proxy keeps.
+/// The limits on the clients that a proxy keeps and waits for.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Limits {
-    /// Addresses of clients of a link of datagrams at a time; for one more, the one silent for longest is forgotten.
+    /// The most datagram clients at a time. For a new one, the client that has been silent longest is
+    /// forgotten.
     pub clients_max: usize,
-    /// Such a client silent for longer than this is forgotten. Streams end by themselves.
+    /// The silence after which a datagram client is forgotten. Streams end by themselves.
     pub idle: Duration,
-    /// How long the end of a command waits for its connections to end.
+    /// The time to wait for a command's connections to close after the command has ended.
     pub settle: Duration,
 }
 
@@ -57,26 +58,26 @@ impl Default for Limits {
     }
 }
 
-/// What a recording amounted to.
+/// The totals and warnings of a finished recording.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Summary {
-    /// Clients that came, whether they said anything or not.
+    /// The number of clients, including those that sent nothing.
     pub clients: u64,
-    /// Why the device could not be reached, the last time that this happened.
+    /// The last reason why the device could not be reached.
     pub unreachable: Option<String>,
-    /// Datagrams from clients to the device; turns of streams.
+    /// The number of datagrams or turns from clients to the device.
     pub to_device: u64,
-    /// Datagrams from the device to clients; turns of streams.
+    /// The number of datagrams or turns from the device to clients.
     pub from_device: u64,
     /// Events written.
     pub events: u64,
-    /// Events of which everything said had to be masked, since a secret was left in them.
+    /// The number of events that had to be masked completely, because a secret was left in them.
     pub masked: u64,
-    /// Why requests may have gone past the proxy, each reason once.
+    /// The distinct reasons why requests may have bypassed the proxy.
     pub warnings: Vec<String>,
 }
 
-/// Where the device is, and how it is named in HTTP and TLS.
+/// The address of the device, and its name in HTTP and TLS.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct DeviceAddress {
     /// Where the proxy connects.
@@ -93,8 +94,8 @@ impl From<SocketAddr> for DeviceAddress {
     }
 }
 
-/// A running proxy. Dropped without [`finish`](Self::finish), it stops, and what was relayed before
-/// is still written.
+/// A running proxy. If it is dropped without [`finish`](Self::finish), it stops and still writes what it has
+/// relayed.
 pub struct Proxy {
     place: Place,
     started: Instant,
@@ -104,14 +105,14 @@ pub struct Proxy {
     scribe: Mutex<Option<JoinHandle<Result<Summary, fencelab_transcript::Error>>>>,
 }
 
-/// What relays.
+/// The handle of the thread or runtime that relays.
 enum Relaying {
-    /// The thread ends when the other end of this is closed.
+    /// The thread ends when this socket is closed.
     Datagrams(UnixStream, JoinHandle<()>),
     Streams(tokio::runtime::Runtime, Arc<Clients>),
 }
 
-/// What the relay tells the scribe.
+/// A message from the relay to the thread that writes the transcript.
 enum Note {
     Datagram {
         at: Instant,
@@ -127,9 +128,9 @@ enum Note {
     Unreachable {
         why: String,
     },
-    /// Requests may go past the proxy, for this reason.
+    /// Requests may bypass the proxy, for this reason.
     Warning(String),
-    /// Something of a stream.
+    /// An event of a stream.
     Stream {
         at: Instant,
         stream: u64,
@@ -143,8 +144,8 @@ enum Note {
 }
 
 impl Proxy {
-    /// Starts relaying what comes to `listen` (port 0: the kernel chooses) to `device`, and
-    /// recording it to `tape`. With the link's credentials encrypted sessions are recorded in the clear.
+    /// Starts relaying from `listen` to `device`, and recording to `tape`. With port 0, the kernel chooses a
+    /// port. With the link's credentials, encrypted sessions are recorded in plain text.
     ///
     /// # Errors
     /// The address cannot be bound, the threads cannot be started, or the link is a serial line.
@@ -157,7 +158,7 @@ impl Proxy {
         Self::start_limited(listen, device, link, tape, Limits::default())
     }
 
-    /// The same with limits other than the default.
+    /// Starts a proxy like [`Proxy::start`], with other limits.
     ///
     /// # Errors
     /// As [`Proxy::start`].
@@ -180,10 +181,12 @@ impl Proxy {
         })
     }
 
-    /// Starts relaying between a serial port and a pseudo-terminal, which is opened for whoever wants to speak to the device.
+    /// Starts relaying between a serial port and a new pseudo-terminal, which clients open instead of the
+    /// port.
     ///
     /// # Errors
-    /// The port cannot be opened or set, there are no more pseudo-terminals, or the link is no serial line.
+    /// The port cannot be opened or configured, no pseudo-terminal is available, or the link is not a serial
+    /// line.
     pub fn at_port(port: &Path, link: Link, tape: Tape) -> io::Result<Self> {
         Self::begin(link, tape, Limits::default().settle, |carries, notes| match carries {
             Carries::Streams(Streams { carrier: Carrier::Serial(line), .. }) => {
@@ -218,24 +221,25 @@ impl Proxy {
         })
     }
 
-    /// Where clients reach the proxy.
+    /// Returns where clients reach the proxy.
     pub fn place(&self) -> &Place {
         &self.place
     }
 
-    /// The time since the start, as it stands in the transcript.
+    /// Returns the time since the start, as the transcript counts it.
     pub fn now(&self) -> Duration {
         self.started.elapsed()
     }
 
-    /// Puts a mark into the transcript, in its order with what was relayed before.
+    /// Adds a mark to the transcript, after everything that has been relayed so far.
     pub fn mark(&self, mark: Mark) {
-        // The scribe lives until `finish`; if it has failed, `finish` says so.
+        // The writer lives until `finish`, which reports any failure.
         let _ = self.notes.send(Note::Mark { at: Instant::now(), mark: Box::new(mark) });
     }
 
-    /// Waits until the connections of clients that have ended are ended here, too: what they said last is then before the
-    /// next mark. Others may stay; it does not wait for long. On datagrams there is nothing to wait for.
+    /// Waits briefly until all connections are closed, so that the last bytes of clients that have exited
+    /// come before the next mark. Connections that stay open only cost the time limit. With datagrams it
+    /// returns at once.
     pub fn settle(&self) {
         let clients = match &*taken(&self.relaying) {
             Some(Relaying::Streams(_, clients)) => Arc::clone(clients),
@@ -244,8 +248,8 @@ impl Proxy {
         clients.wait_until_gone(self.settle_limit);
     }
 
-    /// Stops relaying, writes what is left, and tells what it amounted to; a second time there is nothing to tell. A command
-    /// may still run against it: it finds nobody.
+    /// Stops relaying, writes the remaining events and returns the totals. A second call has nothing to
+    /// report. A command that is still running can no longer reach the proxy.
     ///
     /// # Errors
     /// The first event that could not be written, if any.
@@ -259,7 +263,7 @@ impl Proxy {
         match relaying {
             Some(Relaying::Datagrams(stop, relay)) => {
                 drop(stop);
-                // A panic of the relay has been printed by its thread; what it relayed is still written.
+                // If the relay panicked, its thread has printed that. What it relayed is still written.
                 let _ = relay.join();
             }
             Some(Relaying::Streams(runtime, clients)) => {
@@ -283,7 +287,8 @@ impl Drop for Proxy {
     }
 }
 
-/// Nobody panics while holding one of these; what is in it would be good all the same.
+/// Locks a mutex and ignores poisoning. No thread panics while it holds one, and the data would be valid
+/// anyway.
 fn taken<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -21,8 +21,8 @@ pub struct Run {
 }
 
 impl Run {
-    /// What the command does is read from its arguments. One without arguments gets its options on standard input, as fence
-    /// agents do: these are read too, unless standard input is a terminal.
+    /// Reads the action and the plug from a command's arguments. A command without arguments gets its options
+    /// on standard input, as fence agents do, so that is read too unless it is a terminal.
     pub fn new(command: &[String]) -> Self {
         let input = if command.len() == 1 { Input::take() } else { None };
         let intent = match input.as_ref().and_then(Input::text) {
@@ -32,7 +32,7 @@ impl Run {
         Self { command: command.to_vec(), input, intent }
     }
 
-    /// The same command, of which somebody says what it does. What is not said stays as it was read.
+    /// Overrides the action and the plug with those that `intent` has.
     #[must_use]
     pub fn with(mut self, intent: Intent) -> Self {
         self.intent.action = intent.action.or(self.intent.action);
@@ -40,13 +40,14 @@ impl Run {
         self
     }
 
-    /// What the command does.
+    /// Returns the command's action and plug.
     pub fn intent(&self) -> &Intent {
         &self.intent
     }
 
-    /// Runs the command with `{host}` and `{port}`, or `{path}`, in its arguments and options replaced by the proxy's, marks its
-    /// begin and end with action, plug and exit code, and waits for it. Its output goes where ours goes.
+    /// Runs the command and waits for it. `{host}` and `{port}`, or `{path}`, in its arguments and options
+    /// are replaced by the proxy's. Its begin and end are marked with action, plug and exit code. It inherits
+    /// our output.
     ///
     /// # Errors
     /// The command cannot be started.
@@ -76,7 +77,7 @@ impl Run {
 }
 
 impl Intent {
-    /// A mark of the begin or the end of this.
+    /// Returns the mark for the begin or the end of the command.
     pub fn mark(&self, phase: &str) -> Mark {
         Mark { action: self.action.clone(), plug: self.plug.clone(), ..Mark::new(phase) }
     }
@@ -90,7 +91,7 @@ pub fn run(command: &[String], proxy: &Proxy) -> io::Result<ExitStatus> {
     Run { command: command.to_vec(), input: None, intent: Intent::of(command) }.against(proxy)
 }
 
-/// The exit code as a shell has it: 128 and the signal if the command was killed.
+/// Returns the exit code as a shell reports it: 128 plus the signal if the command was killed.
 pub fn exit_code(status: ExitStatus) -> Option<i32> {
     use std::os::unix::process::ExitStatusExt;
     status.code().or_else(|| status.signal().map(|signal| 128 + signal))

@@ -1,4 +1,4 @@
-//! Where a recording goes: redacted, checked for secrets, and written event by event.
+//! Writes a recording event by event, after redacting each event and checking it for secrets.
 
 use std::fs::File;
 use std::io::{self, BufWriter, IntoInnerError, Write};
@@ -19,11 +19,12 @@ use crate::link;
 /// until the file has doubled, so that many logins do not take quadratic time.
 const REREAD_BYTES: u64 = 4 << 20;
 
-/// A transcript that is being written.
+/// A transcript writer that keeps secrets out of the file.
 ///
-/// Each event is masked, then checked for what secrets are left, then written and flushed. An event that still holds one is not
-/// lost: all that was said in it is masked instead. If a secret becomes known late and the file has it already, the file is
-/// replaced by one without it. The same happens at the end of a line in which a secret was typed key by key.
+/// Each event is masked, checked for remaining secrets, written and flushed. An event that still holds a
+/// secret is not dropped; its whole content is masked instead. If a secret becomes known after the file
+/// already contains it, the file is replaced by a masked copy. The same happens at the end of a line in which
+/// a secret was typed key by key.
 pub struct Tape {
     writer: Writer<Box<dyn Write + Send>>,
     redactor: Redactor,
@@ -45,13 +46,13 @@ pub struct Tape {
 }
 
 impl Tape {
-    /// Starts a new file; a file that is there already is never overwritten.
+    /// Starts a new file. An existing file is never overwritten.
     ///
     /// If the header's `redacted` is empty, it becomes what its link's protocol
     /// [masks](crate::link::Protocol::redacted).
     ///
     /// # Errors
-    /// The file is there or cannot be written, or the header holds a secret.
+    /// The file exists or cannot be written, or the header holds a secret.
     pub fn create(path: &Path, header: Header, secrets: Scan) -> Result<Self, Error> {
         let file = File::options().write(true).create_new(true).open(path);
         let file = file.map_err(|source| Error::Io { doing: "create", path: PathBuf::from(path), source })?;
@@ -62,7 +63,7 @@ impl Tape {
         Ok(tape)
     }
 
-    /// Starts a file in the place of one that may be there. The old one stays if the new one cannot be started.
+    /// Starts a file that replaces any existing one. The old file stays if the new one cannot be started.
     ///
     /// # Errors
     /// The file cannot be written, or the header holds a secret.
@@ -70,14 +71,14 @@ impl Tape {
         Self::late(path, true, Arc::new(AtomicBool::new(true)), header, secrets)
     }
 
-    /// Starts a file as soon as the device says something. Without a word of it there is nothing to keep: no file is made, and one
-    /// that is there is left as it is. With `overwrite` it is replaced.
+    /// Creates the file only when the device first sends something. If it never does, no file is created and
+    /// an existing one stays. An existing file is replaced only with `overwrite`.
     ///
     /// # Errors
-    /// The file is there and is not to be replaced, it cannot be written, or the header holds a secret.
+    /// The file exists and `overwrite` is false, it cannot be written, or the header holds a secret.
     pub fn once_answered(path: &Path, overwrite: bool, header: Header, secrets: Scan) -> Result<Self, Error> {
         let cannot = |source| Error::Io { doing: "create", path: PathBuf::from(path), source };
-        // What would fail with the first answer fails before the first question.
+        // Check the path now, so that an error is reported before any traffic.
         if overwrite && path.exists() {
             File::options().write(true).open(path).map_err(cannot)?;
         } else {
@@ -105,8 +106,8 @@ impl Tape {
         Ok(tape)
     }
 
-    /// The same to any destination. It should not buffer: each event is one write and one flush. What has been written to it
-    /// stays, also if it turns out to be a secret.
+    /// Writes to any destination, which should not buffer: each event is one write and one flush. Unlike in a
+    /// file, text that later turns out to be a secret cannot be removed.
     ///
     /// # Errors
     /// The header cannot be written or holds a secret.
@@ -147,6 +148,7 @@ impl Tape {
         if matches!(event.kind, Kind::Say { from: Side::Device, .. }) {
             self.is_started.store(true, Ordering::Relaxed);
         }
+        // Learn first, because the event may itself reveal the secret that must be masked in it.
         self.redactor.learn(&event);
         self.masked += u64::from(self.redactor.clean(&mut event));
         self.writer.write(&event)?;
@@ -176,6 +178,7 @@ impl Tape {
         Ok(())
     }
 
+    /// Looks for secrets in complete lines, which may be spread over several events.
     fn search(&mut self, lines: &[JoinedLine]) {
         let mut parts = SecretParts::default();
         for line in lines {
@@ -185,6 +188,7 @@ impl Tape {
         self.has_spread_secret |= !parts.is_empty();
     }
 
+    /// Rewrites the file if it contains a secret that was unknown when it was written.
     fn mask_earlier(&mut self, is_last: bool) -> Result<(), Error> {
         let known = self.redactor.scan().secrets().len();
         let is_due =
@@ -197,6 +201,7 @@ impl Tape {
         }
         self.reread += size;
         if let Some(parts) = self.secrets_in(&path, is_last)? {
+            // Write a masked copy and rename it over the file, so that a crash leaves a complete transcript.
             let mut reader = Reader::open(&path)?;
             let file = AtomicFile::create(&path, atomic::SHARED).map_err(cannot)?;
             let mut writer = Writer::new(BufWriter::new(file), reader.header())?;
@@ -211,6 +216,7 @@ impl Tape {
                 writer.add(&event)?;
             }
             let file = writer.into_inner().into_inner().map_err(IntoInnerError::into_error);
+            // Later events are appended to the new file.
             *self.writer.get_mut() = Box::new(file.and_then(AtomicFile::commit).map_err(cannot)?);
             self.removed += removed;
         }
@@ -218,7 +224,8 @@ impl Tape {
         Ok(())
     }
 
-    /// Returns nothing if the file holds no secret, and else the parts of those that are spread over several events.
+    /// Returns `None` if the file holds no secret, and otherwise the parts of the secrets that are spread
+    /// over several events.
     fn secrets_in(&self, path: &Path, is_last: bool) -> Result<Option<SecretParts>, Error> {
         let mut joiner = LineJoiner::default();
         let mut parts = SecretParts::default();
@@ -239,12 +246,12 @@ impl Tape {
         Ok((is_found || !parts.is_empty()).then_some(parts))
     }
 
-    /// The number of events written, header not counted.
+    /// Returns the number of events in the file.
     pub fn events(&self) -> u64 {
         self.events - self.removed
     }
 
-    /// The number of events of which everything said had to be masked.
+    /// Returns the number of events that had to be masked completely.
     pub fn masked(&self) -> u64 {
         self.masked
     }
@@ -258,7 +265,7 @@ impl Drop for Tape {
     }
 }
 
-/// A file that begins with the first answer; what was written before is held until then.
+/// A file that is created with the device's first answer. Earlier output is buffered until then.
 struct LateFile {
     path: PathBuf,
     overwrite: bool,
@@ -295,12 +302,12 @@ impl Write for LateFile {
     }
 }
 
-/// The wall clock now, to the microsecond, as the header's `captured` wants it.
+/// Returns the current time in the format of the header's `captured`.
 pub fn captured_now() -> String {
     captured(jiff::Timestamp::now())
 }
 
-/// A time as the header's `captured` wants it: RFC 3339 in UTC, cut to the microsecond.
+/// Formats a time for the header's `captured`: RFC 3339 in UTC, truncated to microseconds.
 pub(crate) fn captured(time: jiff::Timestamp) -> String {
     let micros = jiff::Timestamp::from_microsecond(time.as_microsecond());
     micros.unwrap_or(time).to_string()
@@ -315,6 +322,7 @@ mod tests {
 
     use super::*;
 
+    /// A buffer that a test can read while the writer owns a clone.
     #[derive(Clone, Default)]
     struct Shared(Arc<Mutex<Vec<u8>>>);
 

@@ -1,7 +1,7 @@
-//! Walking a live device into a transcript: every object below some roots, one after the other.
+//! Walks the subtrees of a live SNMP device, and records the walk as a transcript.
 //!
-//! What is recorded is the dialogue itself, as a proxy would have heard it, between two marks of the action `walk`. A device
-//! that goes in rings, goes backwards, never ends or falls silent ends the walk of that subtree, with a warning.
+//! The transcript has the dialogue as a proxy would record it, between two marks of the action `walk`. If a
+//! device loops, goes backwards, never ends or falls silent, the walk of that subtree ends with a warning.
 
 mod course;
 mod private;
@@ -20,34 +20,36 @@ use crate::{Link, Tape, link};
 use course::{Course, Question};
 pub use private::LeftOut;
 
-/// How to walk.
+/// The settings of a live walk.
 #[derive(Clone, Debug)]
 pub struct Walk {
     /// Version, and community or user.
     pub login: manager::Config,
-    /// The subtrees, in the order in which they are walked; without one it is 1.3.6.1.
+    /// The subtrees in the order of the walk. An empty list means 1.3.6.1.
     pub roots: Vec<Oid>,
     /// How long an answer may take.
     pub timeout: Duration,
-    /// How often a question without an answer is asked again.
+    /// The number of times that an unanswered request is repeated.
     pub retries: u32,
-    /// Objects for each question, where the version has GetBulk; 0 asks for one at a time.
+    /// The number of objects in each GetBulk, if the version has it. With 0, objects are requested one at a
+    /// time.
     pub repetitions: u16,
-    /// Objects after which a walk ends.
+    /// The number of objects after which the walk ends.
     pub objects_max: u64,
-    /// Whether to go on where the device names an object that stands before the last one.
+    /// Whether to continue when the device returns an object out of order.
     pub any_order: bool,
 }
 
 impl Walk {
-    /// 25 objects at a time, 2 s and 3 retries for each answer, a million objects.
+    /// Returns the defaults: 25 objects per request, a timeout of 2 s, 3 retries and at most a million
+    /// objects.
     pub fn new(login: manager::Config, roots: Vec<Oid>) -> Self {
         let timeout = Duration::from_secs(2);
         let retries = 3;
         Self { login, roots, timeout, retries, repetitions: 25, objects_max: 1_000_000, any_order: false }
     }
 
-    /// The link that hears this login, and keeps its secrets out of the transcript.
+    /// Returns the link that decodes this login's traffic and keeps its secrets out of the transcript.
     pub fn link(&self) -> Link {
         link::snmp::link(self.credentials())
     }
@@ -59,7 +61,7 @@ impl Walk {
     }
 }
 
-/// Where a walk stands.
+/// The progress of a running walk.
 #[derive(Clone, Copy, Debug)]
 pub struct Standing<'a> {
     /// Objects read so far.
@@ -68,16 +70,16 @@ pub struct Standing<'a> {
     pub at: &'a Oid,
 }
 
-/// What a walk amounted to.
+/// The result of a finished walk.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Walked {
     /// Objects read.
     pub objects: u64,
-    /// Whether it was ended from outside, before all was read.
+    /// Whether the caller stopped the walk before its end.
     pub is_cancelled: bool,
-    /// What was odd, and where; for a person.
+    /// Warnings for the user about odd behaviour of the device.
     pub warnings: Vec<String>,
-    /// What is private to the device, and was left out since nobody asked for it.
+    /// The private subtrees that were skipped, because they were not requested explicitly.
     pub left_out: Vec<LeftOut>,
 }
 
@@ -92,15 +94,15 @@ pub enum WalkError {
         "{target} does not answer; check its address, that SNMP is enabled there, and the community or user"
     )]
     Silent {
-        /// Who was asked.
+        /// The device.
         target: Target,
     },
     /// The device refuses the user.
     #[error("{target} refuses: {refused}")]
     Refused {
-        /// Who was asked.
+        /// The device.
         target: Target,
-        /// What it says.
+        /// The device's reason.
         refused: Refused,
     },
     /// The login lacks something.
@@ -111,11 +113,11 @@ pub enum WalkError {
     Tape(#[from] fencelab_transcript::Error),
 }
 
-/// Walks a device into a tape. `progress` is told after each answer, and answers whether to go on.
+/// Walks a device and records it. `progress` is called after each response, and returns whether to continue.
 ///
 /// # Errors
-/// The device cannot be reached, never answers or refuses the user, or the tape cannot be written. What was heard until then
-/// is on the tape.
+/// The device cannot be reached, never answers or refuses the user, or the transcript cannot be written. The
+/// traffic until then has been recorded.
 pub fn live(
     walk: &Walk,
     target: &Target,
@@ -139,13 +141,14 @@ pub fn live(
     walked
 }
 
-/// What writes down what is said.
+/// The state for converting the walk's datagrams into events.
 struct Heard {
     /// The only client is the walk.
     listeners: Listeners<()>,
     start: Duration,
 }
 
+/// A walk in progress, with its connection to the device and its recording.
 struct Dialogue<'a> {
     walk: &'a Walk,
     target: &'a Target,
@@ -178,7 +181,7 @@ impl Dialogue<'_> {
                     }
                 }
                 Some(_) => {}
-                // Some devices choke on long answers; most that are silent are not there at all.
+                // Some devices fail on long responses, but most silent devices are simply absent.
                 None if !has_answered && course.ask_for_one() => {}
                 None if course.ask_less() => {}
                 None if has_answered => goes_on = course.give_up("the device is silent from here on"),
@@ -188,7 +191,7 @@ impl Dialogue<'_> {
         Ok(walked(course, false))
     }
 
-    /// In v3 this asks for the engine first, if it is not known.
+    /// Returns the datagram for a request. In v3, an unknown engine is discovered first.
     fn ask(&mut self, question: &Question) -> Vec<u8> {
         let bindings = vec![Binding::ask(question.object.clone())];
         let now = self.world.now();
@@ -200,7 +203,7 @@ impl Dialogue<'_> {
         }
     }
 
-    /// Says something until something comes of it; nothing if the device stays silent.
+    /// Sends a datagram, with retries, until there is a result. Returns `None` if the device stays silent.
     fn exchange(&mut self, datagram: Vec<u8>) -> Result<Option<Progress>, WalkError> {
         let mut next = Some(datagram);
         for _ in 0..=self.walk.retries {
@@ -229,7 +232,7 @@ impl Dialogue<'_> {
     fn say(&mut self, datagram: &[u8]) -> Result<(), WalkError> {
         self.record(Direction::ToDevice, datagram)?;
         match self.datagrams.send(datagram) {
-            // The echo of an earlier one: the device may come back.
+            // The error belongs to an earlier datagram, and the device may come back.
             Ok(()) | Err(LinkError::Refused { .. }) => Ok(()),
             Err(error) => Err(error.into()),
         }

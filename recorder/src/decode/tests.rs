@@ -1,11 +1,11 @@
-//! The comparison of two readings.
+//! Tests of the comparison between the two SNMP decoders.
 
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::{ErrorStatus, PduKind};
 
 use super::*;
 
-/// Messages that differ in one thing each, from the first of their version.
+/// Returns messages that each differ in one field from the first message of their version.
 fn variants() -> Vec<Message> {
     let pdu = |object: [u32; 3], value| {
         Pdu::new(PduKind::Response, 7, vec![Binding { object: Oid::from(object), value }])

@@ -1,4 +1,4 @@
-//! What is said in one stream, into its events.
+//! Converts the bytes of one stream into events, and masks the secrets typed in it.
 
 use std::time::Duration;
 
@@ -15,12 +15,12 @@ use super::echo::{Echo, Step, unechoed_note};
 use crate::in_line::InLine;
 use crate::link::console::Carrier;
 
-/// One stream.
+/// The state of one stream: its unfinished turn, telnet options and echo detection.
 #[derive(Debug)]
 pub(super) struct Dialogue {
     turns: Turns,
     telnet: Option<Listener>,
-    /// Whether messages of HTTP are said, and not lines.
+    /// Whether the stream carries HTTP messages instead of lines.
     is_web: bool,
     in_line: InLine,
     echo: Echo,
@@ -28,7 +28,7 @@ pub(super) struct Dialogue {
     unechoed: usize,
     /// Whether telnet's option ECHO was on when the agent spoke last.
     was_echo_on: Option<bool>,
-    /// Not written yet: what is negotiated is part of it.
+    /// The `open` event, which is held back because it lists the negotiated options.
     open: Option<(Duration, Map)>,
     heard: Duration,
 }
@@ -44,17 +44,17 @@ impl Dialogue {
         Self { turns, telnet, is_web, in_line, echo, unechoed: 0, was_echo_on: None, open, heard: at }
     }
 
-    /// The session's number.
+    /// Returns the number of the session.
     pub(super) fn session(&self) -> u32 {
         self.turns.session()
     }
 
-    /// When it was last heard.
+    /// Returns when the stream last carried bytes.
     pub(super) fn heard(&self) -> Duration {
         self.heard
     }
 
-    /// What is over by what is heard now.
+    /// Handles an event of the stream, and returns the transcript events that it completes.
     pub(super) fn hear(&mut self, at: Duration, said: Said) -> Vec<Event> {
         match said {
             Said::Secret(secret) => self.turns.know("password", secret.expose()),
@@ -77,7 +77,7 @@ impl Dialogue {
         Vec::new()
     }
 
-    /// Something beside what is said, which ends a turn.
+    /// Ends the turn and adds a note after it.
     fn note(&mut self, at: Duration, words: String) -> Vec<Event> {
         let note = Event::mark(at, self.session(), Mark::new(Mark::NOTE)).with("text", words);
         let mut events = self.pause();
@@ -85,6 +85,7 @@ impl Dialogue {
         events
     }
 
+    /// Handles bytes of one side, and returns the events that they complete.
     fn say(&mut self, at: Duration, side: Side, bytes: &[u8]) -> Vec<Event> {
         self.heard = at;
         if self.is_web {
@@ -97,6 +98,8 @@ impl Dialogue {
             return Vec::new();
         }
         let mut events = Vec::new();
+        // Three things reveal a password here: telnet's ECHO option, a known login command, or a missing
+        // echo.
         if side == Side::Agent && self.is_hidden_by_telnet() {
             events = self.settle();
             self.turns.expect_secret();
@@ -106,7 +109,7 @@ impl Dialogue {
                 let (before, rest) = text.split_at(secret.start);
                 let (secret, behind) = rest.split_at(secret.len());
                 self.turns.know("password", secret);
-                // What stands there now is not what the device will show.
+                // The masked line differs from the device's echo, so it must bypass the echo detection.
                 let mut steps = self.echo.settle();
                 steps.push(Step::Say(at, side, [before, PLACEHOLDER.as_bytes(), behind].concat()));
                 steps
@@ -117,14 +120,15 @@ impl Dialogue {
         if events.is_empty() { events } else { self.opened(events) }
     }
 
-    /// Whether the device has taken over the echo since the agent spoke last: without one of its own, that is how it keeps the
-    /// client from showing a password (RFC 857).
+    /// Returns whether the device has enabled the ECHO option since the agent's last input. A device that
+    /// then echoes nothing hides a password in this way (RFC 857).
     fn is_hidden_by_telnet(&mut self) -> bool {
         let Some(telnet) = &self.telnet else { return false };
         let is_on = telnet.in_force(true).any(|opt| opt == Opt::ECHO);
         self.was_echo_on.replace(is_on) == Some(false) && is_on
     }
 
+    /// Applies the steps of the echo detection, and returns the events that they complete.
     fn take(&mut self, steps: Vec<Step>) -> Vec<Event> {
         let mut events = Vec::new();
         for step in steps {
@@ -145,7 +149,7 @@ impl Dialogue {
         self.take(steps)
     }
 
-    /// Nobody has said anything for long.
+    /// Ends the turn after a long silence, without waiting for more echoes.
     pub(super) fn give_up(&mut self) -> Vec<Event> {
         let steps = self.echo.give_up();
         let mut events = self.take(steps);
@@ -167,7 +171,7 @@ impl Dialogue {
         self.turns.take_secrets()
     }
 
-    /// The turn that is being said, as far as it has been.
+    /// Returns the unfinished turn as far as it has arrived.
     pub(super) fn flush(&mut self) -> Vec<Event> {
         let mut events = self.settle();
         events.extend(self.turns.flush());
@@ -175,7 +179,7 @@ impl Dialogue {
         self.opened(events)
     }
 
-    /// With the `open` in front that is still to be written.
+    /// Puts the `open` event before `events`, if it has not been written yet.
     fn opened(&mut self, events: Vec<Event>) -> Vec<Event> {
         let Some((at, mut details)) = self.open.take() else { return events };
         if let Some(telnet) = &self.telnet {
@@ -190,7 +194,7 @@ impl Dialogue {
         [Event::open(at, self.turns.session(), details)].into_iter().chain(events).collect()
     }
 
-    /// The time of the earliest event that is still to come.
+    /// Returns the start of the earliest event that is not complete yet.
     pub(super) fn since(&self) -> Option<Duration> {
         let open = self.open.as_ref().map(|(at, _)| *at);
         open.or_else(|| self.turns.since()).or_else(|| self.echo.since())

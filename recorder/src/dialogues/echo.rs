@@ -15,21 +15,21 @@ use fencelab_transcript::{Event, Mark, Side};
 use held::HeldBytes;
 use waiting::{COMPARED_MAX, TypedLine, WaitingLines};
 
-/// The size of the end of a line that is kept, of the agent and of the device.
+/// The number of bytes that are kept from the end of a line, for both sides.
 const LINE_MAX: usize = 1024;
 /// If more than this is held back, the lines that still wait for their echo count as not echoed.
 const HELD_MAX: usize = 64 << 20;
-/// What is shown in the place of a character that must not be read.
+/// The characters that devices echo instead of a hidden character.
 const MASKS: [char; 3] = ['*', '\u{2022}', '\u{25cf}'];
 /// The text of the note about masked lines, before their number.
 const NOTE: &str = "typed lines that are masked because the device did not echo them: ";
 
-/// Holds back what is typed until it is known whether the device echoes it.
+/// A filter that holds back typed input until it is known whether the device echoes it.
 #[derive(Debug, Default)]
 pub(super) struct Echo {
     /// Whether the device has echoed anything.
     is_known: bool,
-    /// The prompts at which it has done so. What is typed there is a command, even if it is not echoed.
+    /// The prompts at which it has echoed. Input there is a command, even if it is not echoed.
     prompts: HashSet<Vec<u8>>,
     /// The device's unfinished line.
     line: Vec<u8>,
@@ -46,16 +46,16 @@ pub(super) struct Echo {
     recent: Vec<u8>,
 }
 
-/// The signs that the device echoes the lines of a paste, which may have been sent before its first prompt.
+/// The evidence that the device echoes pasted lines, which may have been sent before its first prompt.
 #[derive(Debug, Default)]
 struct EarlyPaste {
-    /// The number of lines with which a line of the device has ended. One may be a coincidence.
+    /// The number of device lines that ended in a pasted line. A single one may be a coincidence.
     echoes: usize,
     /// Whether the device has asked for a password.
     has_asked: bool,
 }
 
-/// What the device has sent since a line was typed while no other one was waiting.
+/// The device's output since a line was typed while no other line was waiting.
 #[derive(Debug, Default)]
 struct Reply {
     /// The prompt at which that line was typed.
@@ -64,11 +64,11 @@ struct Reply {
     recent: Vec<u8>,
     /// Where that line begins in what the agent has sent.
     start: usize,
-    /// The words of the device's first line, once it is complete.
+    /// The visible text of the device's first line, once that line is complete.
     first: Option<String>,
     /// Its unfinished line.
     line: Vec<u8>,
-    /// The end of the words of its complete lines. A terminal may break an echo into several lines.
+    /// The end of the visible text of its complete lines. A terminal may break an echo into several lines.
     words: String,
 }
 
@@ -107,12 +107,12 @@ pub fn unechoed_warning(events: &[Event]) -> Option<String> {
     Some(format!("{lines}; if a command is missing, record again and wait for the prompt before each line"))
 }
 
-/// What to do with what was heard.
+/// An instruction from the echo detection to its caller.
 #[derive(Debug, Eq, PartialEq)]
 pub(super) enum Step {
-    /// It is said.
+    /// Record these bytes.
     Say(Duration, Side, Vec<u8>),
-    /// What the agent says next is a secret, up to the end of its line.
+    /// The agent's next input is a secret, up to the end of its line.
     Secret,
     /// A line of the agent has been replaced by the placeholder.
     Masked,
@@ -127,12 +127,12 @@ impl Echo {
         }
     }
 
-    /// Returns when the first of what is held back was said.
+    /// Returns the time of the oldest bytes that are held back.
     pub(super) fn since(&self) -> Option<Duration> {
         self.held.since()
     }
 
-    /// Takes what one side says.
+    /// Handles bytes of one side, and returns the steps for those that can now be released.
     pub(super) fn hear(&mut self, at: Duration, side: Side, bytes: &[u8]) -> Vec<Step> {
         match side {
             Side::Agent => self.typed(bytes),
@@ -152,7 +152,7 @@ impl Echo {
         self.settle()
     }
 
-    /// Decides about all lines, because nobody says anything more for now.
+    /// Decides about all lines, because both sides have paused.
     pub(super) fn settle(&mut self) -> Vec<Step> {
         self.decide_all();
         self.held.release(None)
@@ -164,17 +164,20 @@ impl Echo {
         self.paste = None;
     }
 
-    /// Decides about a line whose echo has not come.
+    /// Decides whether a line whose echo has not come is a secret, and masks it if so.
     fn missed(&mut self, line: &TypedLine) {
         let is_first = line.start == self.reply.start;
         let reply = self.reply.first.clone().unwrap_or_else(|| words(&self.reply.line));
         let is_secret = match line.text.as_str() {
             // Without an answer, nothing says whether it would have been echoed.
             _ if !self.is_known || line.answers == self.answers => false,
+            // The line has been passed on already.
             _ if line.start < self.held.released() => false,
+            // The device has echoed at this prompt before, so the line is a command.
             _ if is_first && self.prompts.contains(&self.reply.prompt) && !self.reply.follows_question() => {
                 false
             }
+            // The device answered with asterisks or the like, as it does for a password.
             text if is_first && is_masks(&reply) => !is_masks(text) && !text.is_empty(),
             // Its echo has begun.
             text if is_first
@@ -218,8 +221,10 @@ impl Echo {
             .is_some_and(|paste| paste.echoes > 0 || self.waiting.first().is_some_and(has_begun))
     }
 
+    /// Splits the agent's bytes into lines that wait for their echo.
     fn typed(&mut self, bytes: &[u8]) {
         let is_answered = self.reply.first.is_some() || !self.reply.line.is_empty();
+        // New input means that the earlier lines have had their chance to be echoed, unless this is a paste.
         if self.is_turn_over() || !self.is_known && is_answered && !self.may_echo_paste() {
             self.decide_all();
         }
@@ -253,6 +258,7 @@ impl Echo {
         }
     }
 
+    /// Searches the device's bytes for the echoes of the waiting lines.
     fn answered(&mut self, bytes: &[u8]) {
         self.answers += 1;
         for part in bytes.split_inclusive(|byte| *byte == b'\n') {
@@ -262,6 +268,7 @@ impl Echo {
                     paste.has_asked |= Prompts::new().asks(&self.reply.line);
                 }
                 self.compare(part.ends_with(b"\n"));
+                // One match may be chance. Two, or one and a password prompt, show that the device echoes.
                 if self.paste.as_ref().is_some_and(|paste| paste.echoes + usize::from(paste.has_asked) > 1) {
                     self.expect();
                 }
@@ -287,6 +294,7 @@ impl Echo {
         let first =
             oldest.filter(|line| is_first_line && line.start == self.reply.start && !line.text.is_empty());
         let is_alone = first.is_some_and(|line| shown == line.text);
+        // The usual case: the reply begins with the echo of the oldest line.
         if first.is_some_and(|line| shown.starts_with(&line.text)) {
             if self.waiting.pop().is_none() {
                 self.typing = None;
@@ -300,6 +308,7 @@ impl Echo {
                 self.expect();
             }
         } else if is_complete && !shown.is_empty() {
+            // The echo of a pasted line follows a prompt or other output, so compare the end of the line.
             self.reply.words.push_str(&shown);
             keep_end(&mut self.reply.words);
             let waiting = self.waiting.len();
@@ -337,7 +346,7 @@ fn keep_end(text: &mut String) {
     text.drain(..starts.find(|at| text.is_char_boundary(*at)).unwrap_or_default());
 }
 
-/// What can be read of a line: without blanks, control characters, and what moves the cursor.
+/// Returns the visible text of a line, without blanks, control characters and cursor movements.
 fn words(line: &[u8]) -> String {
     let text = String::from_utf8_lossy(line).to_lowercase();
     let mut parts = text.split("\u{1b}[");
@@ -354,7 +363,7 @@ mod tests {
 
     use Side::{Agent, Device};
 
-    /// What is said, with `<` before each secret line.
+    /// Returns the text of a dialogue, with `<` before each secret line.
     fn told(known: bool, said: &[(Side, &str)]) -> String {
         let mut echo = Echo::default();
         if known {
@@ -396,7 +405,7 @@ mod tests {
             &[(Agent, "\x1b[A\r"), (Device, "status\r\n> ")],
             &[(Agent, "status\r"), (Device, "3: on\r\n> status\r\n> ")],
             &[(Agent, "exit\r")],
-            // At this prompt it has shown what was typed.
+            // The device has echoed at this prompt before.
             &[(Device, "> "), (Agent, "st\r"), (Device, "st\r\n> "), (Agent, "quit\r"), (Device, "bye\r\n")],
         ] {
             assert!(!told(true, said).contains('<'), "{said:?}");

@@ -1,14 +1,14 @@
-//! Events in the order of time, as soon as nothing will come before them any more.
+//! Orders events by time, and releases each when no earlier one can arrive any more.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use fencelab_transcript::Event;
 
-/// What is over, but may have to wait for what began before it.
+/// A queue of complete events that wait for unfinished events that began earlier.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
-    /// By their times; those of the same time as they came.
+    /// Sorted by time, and then by order of arrival.
     waiting: BTreeMap<(Duration, u64), Event>,
     next: u64,
 }
@@ -23,14 +23,14 @@ impl Queue {
         events.into_iter().for_each(|event| self.push(event));
     }
 
-    /// Everything before this time; without one, everything.
+    /// Removes and returns the events before `until`, or all events if it is `None`.
     pub(super) fn take(&mut self, until: Option<Duration>) -> Vec<Event> {
         let later = until.map_or_else(BTreeMap::new, |until| self.waiting.split_off(&(until, 0)));
         std::mem::replace(&mut self.waiting, later).into_values().collect()
     }
 }
 
-/// One time of each stream, the earliest of which is known at once.
+/// A map from streams to times that finds the earliest time quickly.
 #[derive(Debug, Default)]
 pub(super) struct Times {
     of: HashMap<u64, Duration>,

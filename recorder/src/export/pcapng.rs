@@ -1,9 +1,10 @@
-//! A transcript of datagrams as pcapng, in the clear, for tshark, Wireshark and whoever reads captures.
+//! Exports a transcript of datagrams as unencrypted pcapng, for tshark, Wireshark and similar tools.
 //!
-//! The packets are made up: IPv4 on loopback addresses, the device at 127.0.0.2 with its protocol's usual port, each
-//! session's client at 127.0.0.1 with a port of its own. What was said is not: every message of the transcript is
-//! there, a redacted byte as zero, in the datagram that its [protocol](crate::link::DatagramProtocol::datagram) makes of it, and
-//! what was not understood as the datagram it was. `open`, `close` and marks are comments of the packet that follows.
+//! The IP and UDP headers are synthetic: the device is 127.0.0.2 with its protocol's usual port, and each
+//! session's client is 127.0.0.1 with its own port. The contents are real. Every message of the transcript is
+//! encoded by its [protocol](crate::link::DatagramProtocol::datagram), with zero for each redacted byte, and
+//! datagrams that were not understood are exported unchanged. `open`, `close` and marks become comments of
+//! the next packet.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -25,17 +26,17 @@ use crate::link::{DatagramProtocol, Session, datagrams};
 
 /// The device in the exported packets.
 const DEVICE: [u8; 4] = [127, 0, 0, 2];
-/// The client, with the port of what is outside any session; session n has this port plus n.
+/// The client, with the port for messages outside any session. Session n uses this port plus n.
 const AGENT: ([u8; 4], u16) = ([127, 0, 0, 1], 49_152);
-/// Ports from [`AGENT`]'s up to the last there is.
+/// The number of ports from that of [`AGENT`] to the highest one.
 const PORTS: u32 = 16_384;
 
-/// What was exported.
+/// The result of an export to pcapng.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Exported {
     /// Packets written.
     pub packets: u64,
-    /// What could not be exported, and where; for a person.
+    /// Warnings for the user about events that could not be exported.
     pub warnings: Vec<String>,
 }
 
@@ -59,7 +60,7 @@ fn known() -> String {
 /// Writes a transcript as pcapng.
 ///
 /// # Errors
-/// It is of a protocol that knows no datagrams, or cannot be written.
+/// The transcript's protocol does not use datagrams, or the output cannot be written.
 pub fn export(transcript: &Transcript, to: impl Write) -> Result<Exported, ExportError> {
     let protocol = &transcript.header.link.protocol;
     let Some(protocol) = datagrams::protocol(protocol) else {
@@ -77,13 +78,14 @@ pub fn export(transcript: &Transcript, to: impl Write) -> Result<Exported, Expor
     exporter.finish()
 }
 
+/// The state of an export in progress.
 struct Exporter<'a, W: Write> {
     protocol: &'static dyn DatagramProtocol,
     /// The details of each session's `open`.
     opens: HashMap<u32, &'a Map>,
     writer: PcapNgWriter<W>,
     start: Duration,
-    /// Of events that are no packets, for the packet that follows.
+    /// The events that are not packets. They become comments of the next packet.
     comments: Vec<String>,
     /// The last packet, held back for comments that may follow it.
     last: Option<EnhancedPacketBlock<'static>>,
@@ -145,7 +147,7 @@ impl<'a, W: Write> Exporter<'a, W> {
         }
     }
 
-    /// The UDP payload of what was said.
+    /// Returns the UDP payload for the body of an event.
     fn payload(&self, session: u32, body: &Body) -> Result<Vec<u8>, String> {
         match body {
             Body::Text(text) => Ok(text.as_bytes().into()),
@@ -191,7 +193,7 @@ impl<'a, W: Write> Exporter<'a, W> {
         Ok(())
     }
 
-    /// What stands after the last packet becomes comments of that one.
+    /// Adds the events after the last packet to its comments, and writes it.
     fn finish(mut self) -> Result<Exported, ExportError> {
         let comments = std::mem::take(&mut self.comments);
         match &mut self.last {
@@ -218,7 +220,7 @@ fn comment<'a>(text: String) -> EnhancedPacketOption<'a> {
     EnhancedPacketOption::Common(CommonOption::Comment(Cow::Owned(text)))
 }
 
-/// An event as its line in a transcript.
+/// Returns an event's line in a transcript.
 fn words(event: &Event) -> String {
     let header = Header::new(Default::default(), Default::default());
     let text = Transcript { header, events: vec![event.clone()] }.canonical();

@@ -1,4 +1,5 @@
-//! A transcript of SNMP as `.snmprec`, the format of snmpsim: what each object held when it was last read.
+//! Exports an SNMP transcript as `.snmprec`, the format of snmpsim, with the last value read from each
+//! object.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,14 +10,14 @@ use fencelab_wire::snmp::{self, Oid, PduKind, Value, body};
 
 use crate::link::snmp::BODY;
 
-/// What was exported.
+/// The result of an export to `.snmprec`.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Exported {
-    /// The file: one line an object, in the order of a walk.
+    /// The contents of the file: one line for each object, in the order of a walk.
     pub text: String,
-    /// How many objects there are.
+    /// The number of objects.
     pub objects: usize,
-    /// What could not be exported, and where; for a person.
+    /// Warnings for the user about values that could not be exported.
     pub warnings: Vec<String>,
 }
 
@@ -28,9 +29,9 @@ pub enum ExportError {
     Protocol(String),
 }
 
-/// Collects the last value that the device gave of each object, in a response without error to a question. Traps and informs
-/// are left out: they tell what was so when they were sent, often of objects that cannot be read. So are answers to a Set,
-/// which only repeat what was asked for.
+/// Collects the last value of each object from the device's successful responses. Traps and informs are
+/// ignored, because they show a past state, often of objects that cannot be read. So are responses to a Set,
+/// which only repeat the request.
 ///
 /// # Errors
 /// The transcript is not of SNMP.
@@ -79,14 +80,14 @@ pub fn export(transcript: &Transcript) -> Result<Exported, ExportError> {
     Ok(Exported { text: walk::to_snmprec(&entries), objects: entries.len(), warnings })
 }
 
-/// Whether something of a value was masked: `["1.3.6.1","hex","00xx"]`.
+/// Returns whether part of a value was masked, as in `["1.3.6.1","hex","00xx"]`.
 fn is_redacted(body: &serde_json::Value, place: usize) -> bool {
     let Some(list) = body.get("vars").and_then(|vars| vars.get(place)) else { return false };
     let text = |at: usize| list.get(at).and_then(serde_json::Value::as_str).unwrap_or_default();
     text(2).contains(PLACEHOLDER) || text(1) != "string" && text(2).contains("xx")
 }
 
-/// Why a value has no line in a snmprec file.
+/// Returns why a snmprec file cannot represent a value, if it cannot.
 fn inexpressible(value: &Value) -> Option<String> {
     match value {
         Value::Unknown(tag, _) => Some(format!("snmprec has no type for the tag 0x{tag:02x}")),

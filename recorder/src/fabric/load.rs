@@ -1,4 +1,4 @@
-//! What a cluster had to carry: every message to all, when, from whom, how long.
+//! Extracts the load of a cluster: the time, sender and size of each multicast message.
 
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, HashMap};
@@ -6,19 +6,21 @@ use std::collections::{BTreeMap, HashMap};
 use fencelab_transcript::{Body, Event, Kind, Transcript};
 use serde_json::Value;
 
-/// A message that a node told all others.
+/// A message that one node sent to all others.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Message {
-    /// When it was sent first, in seconds from the transcript's start.
+    /// When it was first sent, in seconds from the start of the transcript.
     pub seconds: f64,
-    /// The node that made it.
+    /// The node that created it.
     pub node: u32,
-    /// The length of its contents, without totem's header; of a message in fragments, all that was captured.
+    /// The length of its contents without totem's header. For a fragmented message, the sum of the captured
+    /// fragments.
     pub bytes: usize,
 }
 
-/// The load of a transcript of corosync, in the order of time. A message counts once, however many nodes it was sent to, and
-/// not again when it is sent again or recovered on a new ring. A transcript of anything else has none, nor has what is encrypted.
+/// Returns the messages of a corosync transcript in chronological order. Each counts once, even if it was
+/// sent to several nodes, retransmitted, or recovered on a new ring. Encrypted traffic and other protocols
+/// have no load.
 pub fn load(transcript: &Transcript) -> Vec<Message> {
     load_of_events(transcript.events.iter())
 }
@@ -29,15 +31,15 @@ pub fn load_of_events(events: impl Iterator<Item = impl Borrow<Event>>) -> Vec<M
     events.filter_map(|event| known.message(event.borrow())).collect()
 }
 
-/// The messages that were there already.
+/// A filter that remembers which messages have been counted.
 #[derive(Default)]
 pub(super) struct Known {
-    /// By ring; and those without a number apart.
+    /// The message numbers of each ring. Messages without a number are kept separately.
     rings: HashMap<(Option<String>, bool), Numbers>,
 }
 
 impl Known {
-    /// The message that an event is, if it was not there before.
+    /// Returns the message in an event, unless it has been counted before.
     pub(super) fn message(&mut self, event: &Event) -> Option<Message> {
         let Kind::Say { body: Body::Object { protocol, value }, .. } = &event.kind else { return None };
         let number = |field: &str| value.get(field).and_then(Value::as_u64);
@@ -54,15 +56,15 @@ impl Known {
     }
 }
 
-/// A set of numbers. Those of a ring's messages follow one another, so it stays small.
+/// A set of numbers, stored as ranges. The messages of a ring are numbered consecutively, so it stays small.
 #[derive(Default)]
 struct Numbers {
-    /// The first and the last number of each row without a gap.
+    /// The first and the last number of each range.
     rows: BTreeMap<u64, u64>,
 }
 
 impl Numbers {
-    /// Answers whether the number is new.
+    /// Adds a number, and returns whether it is new.
     fn insert(&mut self, number: u64) -> bool {
         let before = self.rows.range(..=number).next_back().map(|(first, last)| (*first, *last));
         if before.is_some_and(|(_, last)| number <= last) {

@@ -1,4 +1,4 @@
-//! Counts and times of a transcript of a cluster.
+//! Counts the packets and measures the times in a transcript of cluster traffic.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -10,59 +10,60 @@ use serde_json::Value;
 use super::load::Known;
 use super::times::{Measured, Times};
 
-/// What the nodes told each other.
+/// The totals of the multicast messages of totem.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Messages {
-    /// How many different ones.
+    /// The number of distinct messages.
     pub count: usize,
     /// The length of their contents.
     pub bytes: usize,
-    /// How many of them in a second, over the whole transcript.
+    /// Messages per second, averaged over the transcript.
     pub per_second: f64,
 }
 
-/// All that can be counted and measured in a transcript of corosync, InfiniBand or RoCE.
+/// The counts and times of a transcript of corosync, InfiniBand or RoCE.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Statistics {
     /// From the first event to the last.
     pub duration: Duration,
-    /// How many packets of each kind: `totem token`, `knet ping`, `infiniband RC Send Only`, `cm ConnectRequest`,
-    /// `mad SubnAdm Get PathRecord`, `malformed` …
+    /// The number of packets of each kind, such as `totem token`, `knet ping`, `infiniband RC Send Only`, `cm
+    /// ConnectRequest`, `mad SubnAdm Get PathRecord` or `malformed`.
     pub kinds: BTreeMap<String, u64>,
-    /// Time between two tokens that a node is given, for each node; one that is sent again does not count.
+    /// For each node, the time between two tokens that it receives. Retransmitted tokens do not count.
     pub rotations: BTreeMap<u32, Times>,
-    /// What is told to all (totem).
+    /// The multicast messages of totem.
     pub messages: Messages,
-    /// Messages to all that were sent again.
+    /// Multicast messages that were retransmitted.
     pub retransmitted: u64,
-    /// Messages to all that went to the same node through several sockets at once.
+    /// Multicast messages that went to the same node through several sockets at once.
     pub copies: u64,
-    /// Numbers in tokens' lists of what somebody misses.
+    /// Entries in the retransmit lists of tokens.
     pub asked_again: u64,
     /// Tokens that were sent again.
     pub tokens_again: u64,
-    /// Rings that were formed, and other changes, in words, with their time.
+    /// The time and description of each new ring and other change of membership.
     pub membership: Vec<(Duration, String)>,
     /// From a ping of knet to its pong, for each link.
     pub pongs: BTreeMap<u64, Times>,
-    /// Pings that nobody answered.
+    /// Pings without a pong.
     pub unanswered: u64,
-    /// What acknowledges say: `ACK`, `RNR NAK`, `NAK PSN sequence error` …
+    /// The number of acknowledgments of each kind, such as `ACK`, `RNR NAK` or `NAK PSN sequence error`.
     pub acknowledges: BTreeMap<String, u64>,
     /// Packets of connections that were sent again.
     pub repeated: u64,
-    /// Packets of connections that are missing, by their sequence numbers: lost before the place of the capture, or not captured.
+    /// Gaps in the sequence numbers of connections, in packets. They were lost before the capture point, or
+    /// not captured.
     pub missing: u64,
-    /// Packets with a mark of congestion. Notifications of it (CNP) are among the kinds.
+    /// Packets with a congestion mark. Congestion notifications (CNP) are counted in `kinds`.
     pub congested: u64,
     /// Connections: `ready`, `ends`, `rejected`; multicast groups: `joins`, `joins once more`, `leaves`.
     pub changes: BTreeMap<String, u64>,
-    /// Datagrams for each queue pair (UD; none of management).
+    /// The number of UD datagrams for each queue pair, without management datagrams.
     pub datagrams: BTreeMap<String, u64>,
 }
 
 impl Statistics {
-    /// Of a transcript; of one of another link, `None`.
+    /// Computes the statistics of a transcript. Returns `None` if it is not cluster traffic.
     pub fn of(transcript: &Transcript) -> Option<Self> {
         let mut counter = Counter::new(&transcript.header)?;
         transcript.events.iter().for_each(|event| counter.take(event));
@@ -131,13 +132,13 @@ impl Statistics {
         }
     }
 
-    /// How many packets there were.
+    /// Returns the total number of packets.
     pub fn packets(&self) -> u64 {
         self.kinds.values().sum()
     }
 }
 
-/// Counts and measures event by event, so that nobody needs the whole transcript.
+/// A builder of [`Statistics`] that takes one event at a time, so the transcript need not be in memory.
 pub struct Counter {
     all: Statistics,
     seen: Seen,
@@ -145,7 +146,7 @@ pub struct Counter {
 }
 
 impl Counter {
-    /// For a transcript with this header; for one of another link, `None`.
+    /// Creates a counter for a transcript with this header. Returns `None` if it is not cluster traffic.
     pub fn new(header: &Header) -> Option<Self> {
         let is_known = ["corosync", "infiniband"].contains(&header.link.protocol.as_str());
         is_known.then(|| Self { all: Statistics::default(), seen: Seen::default(), load: Known::default() })
@@ -167,7 +168,7 @@ impl Counter {
         }
     }
 
-    /// All that was counted and measured.
+    /// Returns the statistics of all events so far.
     pub fn end(self) -> Statistics {
         let Self { mut all, seen, .. } = self;
         all.unanswered = seen.pings.saturating_sub(seen.answered);
@@ -181,7 +182,7 @@ impl Counter {
     }
 }
 
-/// What is collected on the way.
+/// The intermediate measurements from which the statistics are computed.
 #[derive(Default)]
 struct Seen {
     last_token: BTreeMap<u32, Duration>,
@@ -203,7 +204,7 @@ fn times<K: Copy + Ord>(all: &BTreeMap<K, Measured>) -> BTreeMap<K, Times> {
     all.iter().filter_map(|(key, measured)| Some((*key, measured.times()?))).collect()
 }
 
-/// For a person: one thing a line.
+/// Formats one figure per line.
 impl Display for Statistics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{} packets in {:.3} s", self.packets(), self.duration.as_secs_f64())?;

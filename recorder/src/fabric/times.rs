@@ -1,22 +1,22 @@
-//! How long something took, many times.
+//! Distributions of measured durations.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// A distribution of times.
+/// The percentiles and the maximum of a set of durations.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub struct Times {
-    /// How many there were.
+    /// The number of durations.
     pub count: usize,
-    /// Half of them took no longer.
+    /// The median.
     pub p50: Duration,
-    /// 99 of 100 took no longer.
+    /// The 99th percentile.
     pub p99: Duration,
     /// The longest.
     pub max: Duration,
 }
 
-/// Times that were measured, and how often each. Most come again and again, so that a day of them has room.
+/// A count of how often each duration was measured. Most values repeat, so a whole day fits into memory.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Measured(BTreeMap<Duration, usize>);
 
@@ -25,7 +25,8 @@ impl Measured {
         *self.0.entry(time).or_default() += 1;
     }
 
-    /// `None` if there are none. A percentile is the nearest rank: a time that was measured.
+    /// Returns the percentiles by nearest rank, so each is a measured value. Returns `None` if nothing was
+    /// measured.
     pub(super) fn times(&self) -> Option<Times> {
         let (max, _) = self.0.last_key_value()?;
         let count: usize = self.0.values().sum();

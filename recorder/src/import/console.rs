@@ -1,7 +1,8 @@
-//! Sessions at a console that people have as files: typescripts, casts, the logs of fence agents and of pexpect.
+//! Imports console sessions from files: typescripts, asciinema casts, and the logs of fence agents, PuTTY and
+//! pexpect.
 //!
-//! Each format is read by a function of its own from bytes to a `Session`; what follows is the same for
-//! all. A damaged file gives what can be read, and says where the rest is.
+//! Each format has its own function that parses bytes into a `Session`; the later steps are shared. A damaged
+//! file yields what can be read, and warnings that locate the rest.
 
 mod agent_log;
 mod cast;
@@ -33,7 +34,7 @@ pub use source::Source;
 use transcript::transcript;
 pub(super) use typescript::is_timing;
 
-/// What a command that was recorded speaks to its device.
+/// Returns the protocol that a recorded command uses to reach its device.
 fn protocol_of(command: &str) -> Option<&'static dyn Protocol> {
     Some(match client::program(command)? {
         "telnet" => &link::console::Telnet,
@@ -44,7 +45,7 @@ fn protocol_of(command: &str) -> Option<&'static dyn Protocol> {
     })
 }
 
-/// The formats that are known.
+/// A file format of console recordings.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Format {
     /// A typescript of script(1).
@@ -57,12 +58,12 @@ pub enum Format {
     Putty,
     /// A recording of a relay: `TIME client|server 0xHEX`.
     Relayed,
-    /// A log of pexpect. It has nothing to be recognised by.
+    /// A log of pexpect. It cannot be detected from its contents.
     Pexpect,
 }
 
 impl Format {
-    /// The format of these bytes, if it is one that can be recognised.
+    /// Detects the format of a file from its contents.
     pub fn of(bytes: &[u8]) -> Option<Self> {
         if typescript::is_typescript(bytes) {
             Some(Self::Script)
@@ -80,53 +81,53 @@ impl Format {
     }
 }
 
-/// How to read a session.
+/// The options for importing a console session.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// The format; without one it is told by the bytes.
+    /// The format. `None` detects it from the contents.
     pub format: Option<Format>,
-    /// What carried it: one of [`link::console`]; without it the recorded command tells.
+    /// The protocol, one of [`link::console`]. `None` derives it from the recorded command.
     pub protocol: Option<&'static dyn Protocol>,
-    /// The device's port, if it is not the usual one; in a packet capture, which one to look for.
+    /// The device's port, if it is not the usual one. In a packet capture, the port to look for.
     pub port: Option<u16>,
-    /// The secrets that must not be written. What is typed after a prompt for a password never is.
+    /// The secrets that must not be written. Input at a password prompt is always masked.
     pub secrets: Scan,
-    /// What asks for a secret in it.
+    /// The prompts that ask for a secret.
     pub prompts: Prompts,
-    /// The device, as the transcript's header shall name it.
+    /// The identity of the device, for the transcript's header.
     pub device: Option<DeviceIdentity>,
     /// The program, as the header's `by`.
     pub by: Option<String>,
 }
 
-/// The files of a recording, by their names.
+/// The paths of the files of one recording.
 #[derive(Clone, Debug)]
 pub struct Files {
-    /// What was written to the terminal, or all of it.
+    /// The terminal's output, or the whole recording.
     pub file: PathBuf,
-    /// What came when: the timing file of script.
+    /// The timing file of script(1).
     pub timing: Option<PathBuf>,
-    /// What was typed or sent, where it stands in a file of its own.
+    /// The input, if it is in a separate file.
     pub input: Option<PathBuf>,
 }
 
-/// The same, as they were read.
+/// The contents of the files of one recording.
 #[derive(Clone, Copy, Debug)]
 pub struct Sources<'a> {
-    /// What was written to the terminal, or all of it.
+    /// The terminal's output, or the whole recording.
     pub file: Source<'a>,
-    /// What came when.
+    /// The timing file of script(1).
     pub timing: Option<Source<'a>>,
-    /// What was typed or sent.
+    /// The input, if it is in a separate file.
     pub input: Option<Source<'a>>,
 }
 
-/// What a recording held.
+/// The result of importing a console recording.
 #[derive(Clone, Debug)]
 pub struct Imported {
     /// One transcript for each protocol; nearly always one.
     pub transcripts: Vec<Transcript>,
-    /// What could not be read or told, and where; for a person.
+    /// Warnings for the user about what could not be read or determined, with positions.
     pub warnings: Vec<String>,
 }
 
@@ -141,26 +142,26 @@ pub enum ImportError {
         /// The system's reason.
         source: std::io::Error,
     },
-    /// It is in no format that is known.
+    /// The format is unknown.
     #[error("{file}:1:1: {reason}")]
     Unknown {
         /// The file.
         file: String,
-        /// What it seems to be, and how to mend it.
+        /// What the file seems to be, with a hint.
         reason: &'static str,
     },
     /// It is in a known format that cannot be read.
     #[error("{0}")]
     Unreadable(String),
-    /// Nothing was said in it.
+    /// The file contains no dialogue.
     #[error("{file}: nothing is said in it{}", first(.warnings))]
     Nothing {
         /// The file.
         file: String,
-        /// What else was met.
+        /// The warnings from reading it.
         warnings: Vec<String>,
     },
-    /// It does not tell what carried the console.
+    /// The protocol cannot be determined from the file.
     #[error(
         "{file}: nothing in it tells how the device was spoken to; say so by --link telnet, ssh, serial or raw"
     )]
@@ -177,7 +178,7 @@ fn first(warnings: &[String]) -> String {
 /// Imports the files of a recording.
 ///
 /// # Errors
-/// One cannot be read, is in no known format, or holds no dialogue.
+/// A file cannot be read, has an unknown format, or holds no dialogue.
 pub fn import_file(files: &Files, options: &Options) -> Result<Imported, ImportError> {
     let read = |path: &PathBuf| {
         let name = path.display().to_string();
@@ -197,10 +198,10 @@ pub fn import_file(files: &Files, options: &Options) -> Result<Imported, ImportE
     import(&Sources { file: source(&file), timing, input }, options)
 }
 
-/// Imports what was read already.
+/// Imports a recording whose files are already in memory.
 ///
 /// # Errors
-/// As [`import_file`], but for reading.
+/// As [`import_file`], except that nothing is read from disk.
 pub fn import(sources: &Sources<'_>, options: &Options) -> Result<Imported, ImportError> {
     let texts = [Some(sources.file), sources.timing, sources.input]
         .map(|source| source.map_or_else(Default::default, |source| to_utf8(source.bytes)));
@@ -261,7 +262,7 @@ pub fn import(sources: &Sources<'_>, options: &Options) -> Result<Imported, Impo
     let mut sessions: Vec<Session> = sessions
         .into_iter()
         .flat_map(|session| match agent_log::on_terminal(&session) {
-            // An agent ran there with --verbose: its log has the password in the clear.
+            // An agent ran in this terminal with --verbose, so its log shows the password.
             Some(log) if matches!(format, Format::Script | Format::Asciicast) => {
                 agent_log::read(Source { bytes: &log, ..file }, &options.prompts, &mut warnings)
             }
@@ -277,7 +278,7 @@ pub fn import(sources: &Sources<'_>, options: &Options) -> Result<Imported, Impo
     if sessions.is_empty() {
         return Err(ImportError::Nothing { file: file.name.into(), warnings });
     }
-    // Text is all that these files have, whatever carried it.
+    // These files contain only text, whatever the protocol was.
     let streams = Streams { carrier: Carrier::Raw, prompts: options.prompts.clone() };
     let mut by_protocol: BTreeMap<&str, (&'static dyn Protocol, Vec<Session>)> = BTreeMap::new();
     for session in sessions {

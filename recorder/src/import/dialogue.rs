@@ -1,4 +1,4 @@
-//! Which datagrams belong together, and who of the two is the device.
+//! Groups the datagrams of a capture by device, and decides which end of each flow is the device.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io;
@@ -11,18 +11,18 @@ use super::spool::{Slot, Spool};
 use super::udp::Udp;
 use crate::link::DatagramProtocol;
 
-/// A datagram of the link's protocol. One of these per packet is all that stays in memory.
+/// The index entry of one datagram of the link's protocol. Nothing else about a packet stays in memory.
 pub(super) struct Heard {
     /// Microseconds since 1970.
     pub(super) micros: u64,
     pub(super) slot: Slot,
-    /// The number of the pair of addresses, which stands for the client.
+    /// The number of the flow (pair of addresses), which identifies the client.
     pub(super) flow: u32,
     pub(super) direction: Direction,
 }
 
-/// Picks the datagrams of a protocol out of all: those of a given port, else those between two addresses that once have
-/// said something in it.
+/// A filter for the datagrams of one protocol: those of a given port, or else those of flows in which the
+/// protocol was recognised at least once.
 pub(super) struct Picker {
     protocol: &'static dyn DatagramProtocol,
     port: Option<u16>,
@@ -30,7 +30,7 @@ pub(super) struct Picker {
     flows: Vec<Flow>,
 }
 
-/// All that two addresses said to each other.
+/// All datagrams between two addresses.
 struct Flow {
     /// The sender and the receiver of the first datagram.
     ends: (SocketAddr, SocketAddr),
@@ -77,10 +77,10 @@ impl Picker {
         Ok(true)
     }
 
-    /// The dialogues: each device with all that was said to and by it, in the order of time.
+    /// Returns each device with the datagrams to and from it, in chronological order.
     ///
-    /// A device calls its clients unasked from a port of its own: such a call belongs to the device that is asked at the same
-    /// address, if there is just one.
+    /// A device sends notifications from a separate port. They are assigned to the device that is queried at
+    /// the same IP address, if there is exactly one.
     pub(super) fn dialogues(self) -> BTreeMap<SocketAddr, Vec<Heard>> {
         let mut dialogues: BTreeMap<SocketAddr, Vec<Heard>> = BTreeMap::new();
         let mut calls = Vec::new();
@@ -109,8 +109,8 @@ impl Picker {
 }
 
 impl Flow {
-    /// Who of the two is the device: the one with the protocol's port, or the other one of a client's port; else what is said
-    /// tells; else the one that did not speak first.
+    /// Returns the end that is the device. Known ports decide first (the protocol's or a client's), then the
+    /// contents. Otherwise it is the end that did not send first.
     fn device(&self, protocol: &dyn DatagramProtocol, port: Option<u16>) -> SocketAddr {
         let (a, b) = self.ends;
         let is_client = |end: SocketAddr| protocol.client_ports().contains(&end.port());
@@ -124,7 +124,7 @@ impl Flow {
         if is_a { a } else { b }
     }
 
-    /// Whether the device calls here, unasked.
+    /// Returns whether this flow carries the device's notifications.
     fn is_call(&self, protocol: &dyn DatagramProtocol, device: SocketAddr) -> bool {
         let (from, to) = self.ends;
         let client = if to == device { from } else { to };

@@ -1,11 +1,11 @@
-//! Captures of a cluster's own traffic: corosync (knet and totem), InfiniBand and RoCE.
+//! Imports captures of a cluster's own traffic: corosync (knet and totem), InfiniBand and RoCE.
 //!
-//! A transcript has two sides, a cluster many nodes: a session is all that two nodes, or the members of a multicast group, say to
-//! each other, and its `open` names both ends. What nodes tell each other is never kept, only its length and time: it holds the
-//! cluster's configuration with the passwords in it.
+//! A transcript has two sides, but a cluster has many nodes. A session is therefore the traffic between two
+//! nodes or within a multicast group, and its `open` names both ends. Only the length and time of a payload
+//! are kept, because payloads contain the cluster's configuration with its passwords.
 //!
-//! A capture may be of a day, and larger than the memory. A [`Capture`] is therefore read more than once: first to learn which nodes
-//! there are, then to tell event by event what they say. What is remembered on the way is limited.
+//! A capture may cover a day and exceed the memory. A [`Capture`] is therefore read more than once: first to
+//! find the nodes, then to emit the events one by one. The state that is kept meanwhile is bounded.
 
 mod corosync;
 mod infiniband;
@@ -29,7 +29,7 @@ use crate::tape;
 use packets::Packets;
 use sessions::Events;
 
-/// What a cluster's nodes speak.
+/// A protocol family of cluster traffic.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Fabric {
     /// Corosync 3: knet and totem.
@@ -39,7 +39,7 @@ pub enum Fabric {
 }
 
 impl Fabric {
-    /// As it is written.
+    /// Returns the name as it is written in prose.
     pub fn spelling(self) -> &'static str {
         match self {
             Self::Corosync => "corosync",
@@ -47,7 +47,7 @@ impl Fabric {
         }
     }
 
-    /// What never stands in a transcript of it.
+    /// Returns the names of what its transcripts never contain.
     fn redacted(self) -> &'static [&'static str] {
         match self {
             Self::Corosync => &["totem.contents"],
@@ -56,40 +56,40 @@ impl Fabric {
     }
 }
 
-/// How to read a capture.
+/// The options for importing a capture of cluster traffic.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// What to look for.
+    /// The protocol family to look for.
     pub fabric: Fabric,
-    /// The UDP port: all that goes to it is corosync's, or RoCE's. Without it corosync is recognised on any port, and
-    /// what is encrypted on its usual ones; RoCE has its own.
+    /// The UDP port whose traffic is all taken as corosync or RoCE. Without it, plain corosync is recognised
+    /// on any port, encrypted corosync on its usual ports, and RoCE on its own.
     pub port: Option<u16>,
-    /// What the transcript's header shall name; a capture does not tell.
+    /// The identity for the transcript's header, which a capture does not contain.
     pub device: Option<DeviceIdentity>,
     /// The program, as the header's `by`.
     pub by: Option<String>,
 }
 
 impl Options {
-    /// Looks for this, and nothing else is known.
+    /// Returns the default options for a protocol family.
     pub fn new(fabric: Fabric) -> Self {
         Self { fabric, port: None, device: None, by: None }
     }
 }
 
-/// What a capture held.
+/// The result of importing a capture of cluster traffic.
 #[derive(Clone, Debug)]
 pub struct Imported {
-    /// All that was said.
+    /// The transcript of all traffic.
     pub transcript: Transcript,
-    /// What could not be read or understood, and where; for a person.
+    /// Warnings for the user about what could not be read or understood.
     pub warnings: Vec<String>,
 }
 
 /// Imports a file into memory; see [`Capture`] for one that may be large.
 ///
 /// # Errors
-/// It cannot be read, is no capture, or holds nothing of it.
+/// The file cannot be read, is not a capture, or has no traffic of the chosen family.
 pub fn import_file(path: &Path, options: &Options) -> Result<Imported, ImportError> {
     let name = path.display().to_string();
     let file = File::open(path).map_err(|source| ImportError::Read { file: name.clone(), source })?;
@@ -98,7 +98,7 @@ pub fn import_file(path: &Path, options: &Options) -> Result<Imported, ImportErr
     if is_file { whole(Capture::new(&name, file, options)?) } else { import(&name, file, options) }
 }
 
-/// Imports any source into memory; `name` stands for it in errors and in the header's provenance.
+/// Imports any source into memory. `name` identifies it in errors and in the header's provenance.
 ///
 /// # Errors
 /// As [`import_file`].
@@ -129,7 +129,7 @@ fn whole(capture: Capture<impl Read + Seek>) -> Result<Imported, ImportError> {
     Ok(Imported { transcript: Transcript { header, events }, warnings })
 }
 
-/// A capture that was looked through, and can now be told event by event, in nearly constant memory.
+/// A capture that has been surveyed and can now be converted event by event, in nearly constant memory.
 pub struct Capture<R> {
     /// The first line of its transcript.
     pub header: Header,
@@ -139,21 +139,21 @@ pub struct Capture<R> {
     left_out: LeftOut,
 }
 
-/// What a capture tells, one after the other.
+/// One item of the output of a [`Capture`].
 #[derive(Clone, Debug)]
 #[expect(clippy::large_enum_variant, reason = "nearly all are events, and only one is there at a time")]
 pub enum Heard {
     /// The next event of the transcript.
     Event(Event),
-    /// What could not be read or understood, and where; for a person.
+    /// A warning for the user about what could not be read or understood.
     Warning(String),
 }
 
 impl<R: Read + Seek> Capture<R> {
-    /// Looks through a capture, from its beginning; `name` stands for it in errors and in the header's provenance.
+    /// Surveys a capture from its beginning. `name` identifies it in errors and in the header's provenance.
     ///
     /// # Errors
-    /// It cannot be read, is no capture, or holds nothing of what is looked for.
+    /// The source cannot be read, is not a capture, or has no traffic of the chosen family.
     pub fn new(name: &str, source: R, options: &Options) -> Result<Self, ImportError> {
         let mut packets = Packets::new(source);
         let survey = match options.fabric {
@@ -186,7 +186,7 @@ impl<R: Read + Seek> Capture<R> {
     /// Hands all events and warnings to `each`, until it fails.
     ///
     /// # Errors
-    /// Those of `each`.
+    /// The first error of `each`.
     pub fn tell<E>(self, mut each: impl FnMut(Heard) -> Result<(), E>) -> Result<(), E> {
         let Self { name, mut packets, known, left_out, .. } = self;
         let mut warnings = std::mem::take(&mut packets.warnings);
@@ -214,30 +214,30 @@ impl<R: Read + Seek> Capture<R> {
     }
 }
 
-/// What a capture holds, after it was looked through.
+/// The result of the first pass over a capture.
 struct Survey {
     /// The time of the first event, since 1970.
     start: Duration,
-    /// `None`: there is nothing of what was looked for.
+    /// `None` if the capture has no traffic of the chosen family.
     link: Option<LinkInfo>,
     left_out: LeftOut,
     known: Box<dyn Known>,
 }
 
-/// What has to be known of all packets before the first is told.
+/// The facts about a whole capture that are needed before its first packet can be converted.
 trait Known {
     fn speaker(&self) -> Box<dyn Speaker + '_>;
 }
 
-/// Makes events of packets.
+/// A converter from packets to events.
 trait Speaker {
     fn hear(&mut self, packet: &Packet<'_>, warnings: &mut Vec<String>);
 
-    /// The events that nobody has taken yet.
+    /// Returns the queue of events that have not been taken yet.
     fn events(&mut self) -> &mut Events;
 }
 
-/// What was not read: how often, and where first, for each reason.
+/// The packets that were skipped: for each reason, their count and the number of the first.
 #[derive(Clone, Debug, Default)]
 struct LeftOut(BTreeMap<String, (u64, u64)>);
 
@@ -246,7 +246,7 @@ impl LeftOut {
         self.0.entry(reason.into()).or_insert((0, number)).0 += 1;
     }
 
-    /// Each reason in words.
+    /// Returns one warning for each reason.
     fn warnings(&self) -> Vec<String> {
         let all = self.0.iter();
         all.map(|(reason, (count, first))| {
@@ -256,7 +256,7 @@ impl LeftOut {
         .collect()
     }
 
-    /// All of it as a remark at the end, so that the transcript says so, too.
+    /// Returns a final note, so that the transcript also records what was skipped.
     fn note(&self, at: Duration) -> Option<Event> {
         if self.0.is_empty() {
             return None;

@@ -1,7 +1,7 @@
-//! The packets of a pcap or pcapng file, as far as it can be read.
+//! Reads the packets of a pcap or pcapng file, up to the first damage.
 //!
-//! Only what leads to the packets is read. Comments, names, secrets and reserved fields are for others, and nothing in them can
-//! keep a capture from being imported.
+//! Only the fields that are needed to find the packets are read. Comments, names, secrets and reserved fields
+//! are ignored, so they can never prevent an import.
 
 mod bytes;
 mod pcap;
@@ -18,11 +18,11 @@ use fencelab_transcript::whole::packed;
 pub(super) struct Packet<'a> {
     /// Its number in the file, from 1, as tools show it.
     pub(super) number: u64,
-    /// Since 1970.
+    /// The capture time since 1970.
     pub(super) time: Duration,
     /// The link-layer header's type, as tcpdump.org numbers them.
     pub(super) link: u32,
-    /// What was captured of it.
+    /// The captured bytes.
     pub(super) data: &'a [u8],
     /// Its length on the wire.
     pub(super) length: usize,
@@ -31,17 +31,17 @@ pub(super) struct Packet<'a> {
 /// A packet longer than this is a sign of damage; tools write at most 256 KiB.
 const PACKET_BYTES_MAX: u32 = 1 << 20;
 
-/// What else these bytes seem to be.
+/// Describes what a file that is not a capture seems to be.
 pub(super) fn other(bytes: &[u8]) -> Option<&'static str> {
     let is_transcript = bytes.starts_with(b"{\"");
     packed(bytes).or(is_transcript.then_some("it looks like a transcript already"))
 }
 
-/// Hands each packet to `each`, in order, until it breaks off. A file that is damaged or cut off gives what comes before,
-/// and a warning that says where.
+/// Hands each packet to `each` in order, until it returns a break. A damaged or truncated file yields the
+/// packets before the damage, and a warning with the position.
 ///
 /// # Errors
-/// It is no capture at all: the reason.
+/// The source is not a capture.
 pub(super) fn read(
     mut source: impl Read,
     warnings: &mut Vec<String>,

@@ -1,4 +1,4 @@
-//! HTTP archives (HAR 1.2), as browsers and proxies save what was said in HTTP.
+//! Imports HTTP archives (HAR 1.2), in which browsers and proxies save HTTP traffic.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,29 +18,29 @@ use crate::link::console::Carrier;
 use crate::link::web::{HTTP, HTTPS, REDFISH, Web};
 use crate::link::{Protocol, Streams};
 
-/// Header fields that are about the way and not about what is said; lengths are written anew.
+/// The header fields that describe the transfer and not the content. Lengths are recomputed.
 const OF_THE_WAY: [&str; 3] = ["content-encoding", "content-length", "transfer-encoding"];
 
-/// What an archive held.
+/// The result of importing an HTTP archive.
 #[derive(Clone, Debug)]
 pub struct Imported {
     /// One transcript for each server, by its name.
     pub dialogues: BTreeMap<String, Transcript>,
-    /// What could not be read; for a person.
+    /// Warnings for the user about what could not be read.
     pub warnings: Vec<String>,
 }
 
-/// Whether these bytes are an archive: a JSON object that begins with its log.
+/// Returns whether these bytes are an archive: a JSON object that begins with `log`.
 pub fn is_archive(bytes: &[u8]) -> bool {
     let start = bytes.get(..bytes.len().min(256)).unwrap_or_default();
     let text: String = String::from_utf8_lossy(start).split_whitespace().collect();
     text.starts_with("{\"log\":{")
 }
 
-/// Reads an archive; `name` stands for it in errors and in the header's provenance.
+/// Imports an archive. `name` identifies it in errors and in the header's provenance.
 ///
 /// # Errors
-/// It is no archive, or nothing was said in it: why, with the name.
+/// The bytes are not an archive, or it has no requests.
 pub fn import(name: &str, bytes: &[u8], options: &Options) -> Result<Imported, String> {
     let archive: Value = serde_json::from_slice(&to_utf8(bytes)).map_err(|error| {
         format!("{name}:{}:{}: this is no whole HAR file: {error}", error.line(), error.column())
@@ -92,7 +92,7 @@ pub fn import(name: &str, bytes: &[u8], options: &Options) -> Result<Imported, S
     Ok(Imported { dialogues, warnings })
 }
 
-/// What a server speaks, by what it was asked for.
+/// Guesses a server's protocol from the requests to it.
 fn protocol(entries: &[Entry]) -> &'static Web {
     let is_redfish = entries.iter().any(|entry| entry.request.target.starts_with("/redfish/v1"));
     match entries.first() {
@@ -102,9 +102,9 @@ fn protocol(entries: &[Entry]) -> &'static Web {
     }
 }
 
-/// Who was asked.
+/// The server to which a request went.
 struct Server {
-    /// With the port, if it is not the usual one.
+    /// Its host name, with the port if that is not the usual one.
     name: String,
     port: u16,
     is_encrypted: bool,
@@ -114,10 +114,10 @@ struct Server {
 struct Entry {
     server: Server,
     at: jiff::Timestamp,
-    /// Until the answer was there.
+    /// The time until the response arrived.
     took: Duration,
     request: Request,
-    /// `None`: there was none.
+    /// `None` if there was no response.
     response: Option<Response>,
     lacks_content: bool,
     /// The secrets of the parts of the entry that are not kept: the login in the address, and the lists of cookies.
@@ -160,7 +160,7 @@ impl Entry {
         })
     }
 
-    /// As a connection of its own.
+    /// Converts the entry into a session of its own.
     fn session(self, start: jiff::Timestamp) -> Session {
         let opened = Duration::try_from(self.at.duration_since(start)).unwrap_or_default();
         let mut session = Session {
@@ -181,7 +181,7 @@ impl Entry {
     }
 }
 
-/// Who is asked, and for what. Neither a login in the address nor the part that only browsers read is kept.
+/// Splits a URL into the server and the request target. A login and a fragment are dropped.
 fn address(url: &str) -> Option<(Server, String)> {
     let (scheme, rest) = url.split_once("://")?;
     let is_encrypted = match scheme.to_ascii_lowercase().as_str() {

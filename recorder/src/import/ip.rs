@@ -1,4 +1,4 @@
-//! From a captured packet to what its IP packet carries.
+//! Finds the IP packet and its payload in a captured packet.
 
 use std::net::IpAddr;
 
@@ -6,25 +6,25 @@ use etherparse::{EtherType, IpEcn, LaxNetSlice, LaxSlicedPacket, TransportSlice,
 
 use super::link_layer;
 
-/// An IP packet that is no fragment.
+/// An unfragmented IP packet.
 pub(super) struct Packet<'a> {
     pub(super) from: IpAddr,
     pub(super) to: IpAddr,
     pub(super) transport: Option<TransportSlice<'a>>,
-    /// How many bytes at its end were not captured, by its own length.
+    /// The number of bytes at its end that were not captured, according to its length field.
     pub(super) missing: usize,
-    /// Whether a switch has marked it: it had to wait there (RFC 3168).
+    /// Whether a switch has set the congestion mark (RFC 3168).
     pub(super) is_congested: bool,
 }
 
-/// What else a packet may be.
+/// The reason why a captured packet is not used.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Other {
     /// A fragment of an IP packet.
     Fragment,
-    /// Behind a link-layer header of this type, which is not known here.
+    /// Its link-layer header has this unsupported type.
     Link(u32),
-    /// Not of the transport that is looked for, or cut off before its ports.
+    /// It has another transport protocol, or is cut off before its ports.
     Else,
 }
 
@@ -53,7 +53,8 @@ pub(super) fn packet(link: u32, packet: &[u8]) -> Result<Packet<'_>, Other> {
         link::RAW | link::RAW_BSD | link::RAW_OPENBSD | link::IPV4 | link::IPV6 => {
             LaxSlicedPacket::from_ip(packet).ok()
         }
-        // Four bytes of address family, whose order and values differ between systems; IP says itself what it is.
+        // Skip the four bytes of address family, whose order and values differ between systems. The IP header
+        // has the version.
         link::NULL | link::LOOP => packet.get(4..).and_then(|ip| LaxSlicedPacket::from_ip(ip).ok()),
         link::LINUX_SLL => behind(packet, 14, 16),
         link::LINUX_SLL2 => behind(packet, 0, 20),
@@ -93,7 +94,7 @@ pub(super) fn packet(link: u32, packet: &[u8]) -> Result<Packet<'_>, Other> {
     Ok(Packet { from, to, transport: sliced.transport, missing, is_congested })
 }
 
-/// A header of fixed length with the EtherType somewhere in it.
+/// Parses the packet after a link-layer header of fixed length that contains the EtherType.
 fn behind(packet: &[u8], ether_type_at: usize, header_length: usize) -> Option<LaxSlicedPacket<'_>> {
     let kind: [u8; 2] = packet.get(ether_type_at..ether_type_at + 2)?.try_into().ok()?;
     let kind = EtherType(u16::from_be_bytes(kind));

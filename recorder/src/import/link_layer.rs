@@ -1,4 +1,4 @@
-//! Headers that stand around others: ERF's, IPoIB's, and InfiniBand's around IPoIB.
+//! Removes encapsulating headers: those of ERF, of IPoIB, and of InfiniBand around IPoIB.
 
 use fencelab_wire::infiniband::{Packet, packet};
 use fencelab_wire::ipoib::{self, Ipoib};
@@ -7,7 +7,7 @@ use super::ip::{Other, link};
 
 /// The record types of ERF that are read (ERF types reference, section 2).
 mod erf {
-    /// Plain, and with a color or a hash of the card in place of the count of lost packets.
+    /// Plain Ethernet, and the variants that have a colour or a hash instead of the loss counter.
     pub(super) const ETHERNET: [u8; 4] = [2, 11, 16, 20];
     pub(super) const INFINIBAND: u8 = 21;
     pub(super) const IP: [u8; 2] = [22, 23];
@@ -19,8 +19,8 @@ mod erf {
     pub(super) const PADDING: usize = 2;
 }
 
-/// Takes the header of ERF off: the type of what is in the record, as tcpdump.org numbers it, and its bytes.
-/// Other types of links are left as they are.
+/// Removes an ERF header, and returns the link type (as tcpdump.org numbers it) and the bytes of the record.
+/// Other link types are returned unchanged.
 pub(super) fn unpacked(link: u32, packet: &[u8]) -> Result<(u32, &[u8]), Other> {
     if link != link::ERF {
         return Ok((link, packet));
@@ -41,11 +41,11 @@ pub(super) fn unpacked(link: u32, packet: &[u8]) -> Result<(u32, &[u8]), Other> 
         erf::INFINIBAND => (link::INFINIBAND, rest),
         _ => return Err(Other::Link(link::ERF)),
     };
-    // A record is filled up to a multiple of eight bytes.
+    // A record is padded to a multiple of eight bytes.
     Ok((link, rest.get(..on_wire).unwrap_or(rest)))
 }
 
-/// The IP packet, if it stands in headers that only fabrics have; all else is left as it is.
+/// Returns the IP packet inside the headers of a fabric. Other packets are returned unchanged.
 pub(super) fn ip(link: u32, packet: &[u8]) -> Result<(u32, &[u8]), Other> {
     match unpacked(link, packet)? {
         (link::INFINIBAND, packet) => {
@@ -54,7 +54,7 @@ pub(super) fn ip(link: u32, packet: &[u8]) -> Result<(u32, &[u8]), Other> {
             if header.ether_type == ipoib::ARP { Err(Other::Else) } else { Ok((link::RAW, inside)) }
         }
         (link::IPOIB, packet) => {
-            // Some tools write the 40 bytes before it, too, that a datagram's receiver is given for a GRH.
+            // Some tools also write the 40 bytes that the receiver of a datagram reserves for a GRH.
             let behind = || packet.get(packet::GRH..).and_then(Ipoib::recognise);
             let (header, inside) = Ipoib::recognise(packet).or_else(behind).ok_or(Other::Else)?;
             if header.ether_type == ipoib::ARP { Err(Other::Else) } else { Ok((link::RAW, inside)) }
@@ -63,7 +63,7 @@ pub(super) fn ip(link: u32, packet: &[u8]) -> Result<(u32, &[u8]), Other> {
     }
 }
 
-/// What a packet of InfiniBand carries.
+/// Returns the payload of an InfiniBand packet.
 pub(super) fn in_infiniband(bytes: &[u8]) -> Option<&[u8]> {
     let packet = Packet::parse(bytes).ok()?;
     let packet::Body::Transport(grh, transport) = &packet.body else { return None };

@@ -9,35 +9,35 @@ use fencelab_transcript::encoding::decode;
 use fencelab_transcript::scan::Scan;
 use serde_json::Value;
 
-/// Where the resources of every service stand.
+/// The root path of every Redfish service.
 const ROOT: &str = "/redfish/v1";
-/// What files of DMTF say beside the resource.
+/// The copyright property that DMTF's files add to each resource.
 const COPYRIGHT: &str = "@Redfish.Copyright";
 
-/// A service as it stood when it was asked for everything.
+/// A snapshot of all resources of a Redfish service.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Mockup {
     /// Resources by their address, which has no slash at its end.
     pub resources: BTreeMap<String, Value>,
-    /// Whose work it is, as its files say.
+    /// The copyright notice in its files.
     pub credit: Option<String>,
-    /// What a person should know.
+    /// Warnings for the user.
     pub warnings: Vec<String>,
 }
 
-/// Why nothing could be read.
+/// Why a mockup could not be read.
 #[derive(Debug, thiserror::Error)]
 pub enum MockupError {
-    /// The folder or the archive.
+    /// The folder or the archive cannot be read.
     #[error("{0}")]
     Unreadable(#[from] std::io::Error),
-    /// It is no archive that can be read.
+    /// The file is not a readable ZIP archive.
     #[error("the archive cannot be read: {0}")]
     Archive(#[from] zip::result::ZipError),
     /// No resource is the root of a service.
     #[error("there is no Redfish service in it: no index.json says that it is a ServiceRoot")]
     NoService,
-    /// There are several, for example in DMTF's own bundle.
+    /// There are several services, for example in DMTF's own bundle.
     #[error("there are {} Redfish services in it; unpack it, and import one of these folders: {}", .0.len(), .0.join(", "))]
     Several(Vec<String>),
     /// The check after masking failed.
@@ -51,7 +51,8 @@ pub enum MockupError {
 /// Reads a folder or an archive. The given secrets are masked, and so are those that the resources name.
 ///
 /// # Errors
-/// It cannot be read, or does not hold one service. Single files that are no JSON are only told.
+/// The mockup cannot be read, or does not hold exactly one service. A file that is not JSON only causes a
+/// warning.
 pub fn read(path: &Path, secrets: &Scan) -> Result<Mockup, MockupError> {
     let mut files = BTreeMap::new();
     let mut mockup = Mockup::default();
@@ -78,14 +79,14 @@ pub fn read(path: &Path, secrets: &Scan) -> Result<Mockup, MockupError> {
         let Some(place) = name.strip_prefix(base.as_str()).filter(|_| value.is_object()) else { continue };
         let place = place.strip_suffix("index.json").unwrap_or(place).trim_matches('/');
         let place = format!("{ROOT}/{place}").trim_end_matches('/').to_owned();
-        // The resource knows better than a file system what it is called.
+        // The address in the resource is more reliable than the name of its file.
         let own = value.get("@odata.id").and_then(Value::as_str).map(|own| own.trim_end_matches('/'));
         let address = own.filter(|own| own.starts_with(ROOT) && !own.contains('#')).unwrap_or(&place);
         if is_root(value) && place != ROOT && address == ROOT {
             continue;
         }
         let mut resource = value.clone();
-        // A service never says this of itself.
+        // A real service does not send this property.
         let credit = resource.as_object_mut().and_then(|resource| resource.shift_remove(COPYRIGHT));
         let credit = credit.as_ref().and_then(Value::as_str).map(str::to_owned);
         mockup.credit = mockup.credit.take().or(credit);
@@ -146,7 +147,7 @@ fn mask_values(value: &mut Value, masker: &Masker, finder: Finder<'_>) {
     }
 }
 
-/// A word about links that lead nowhere: whoever made the mockup has left something out.
+/// Returns a warning about links to resources that the mockup lacks.
 fn missing(resources: &BTreeMap<String, Value>) -> Option<String> {
     fn links<'a>(value: &'a Value, found: &mut BTreeSet<&'a str>) {
         match value {

@@ -78,7 +78,7 @@ fn check_count(files: usize) -> Result<(), MockupError> {
     Ok(())
 }
 
-/// How much of the limits the files so far have used.
+/// The amounts that the files read so far count against the limits.
 #[derive(Default)]
 struct Usage {
     bytes: u64,

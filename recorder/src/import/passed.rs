@@ -1,4 +1,4 @@
-//! What a capture held beside that which is looked for, told once for each kind.
+//! Counts the skipped and truncated packets of a capture, and summarises them in warnings.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use super::ip::Other;
 /// The number of truncated packets that get a warning each. A short snap length truncates all of them.
 const NAMED_MAX: usize = 20;
 
-/// The packets of a capture, counted, and what was the matter with some of them.
+/// The count of a capture's packets, and of each problem with them.
 #[derive(Default)]
 pub(super) struct Passed {
     packets: u64,
@@ -19,7 +19,7 @@ pub(super) struct Passed {
     short: Several,
 }
 
-/// Packets with which the same is the matter.
+/// The number of packets that have one problem, and the first of them.
 #[derive(Default)]
 struct Several {
     count: u64,
@@ -36,12 +36,12 @@ impl Several {
 }
 
 impl Passed {
-    /// A packet was taken.
+    /// Counts a packet that was used.
     pub(super) fn count(&mut self) {
         self.packets += 1;
     }
 
-    /// A packet was taken without its last bytes, which were not captured.
+    /// Counts a packet that was used although its last bytes were not captured.
     pub(super) fn cut(&mut self, number: u64, missing: usize) {
         if self.cut.len() < NAMED_MAX {
             self.cut.push((number, missing));
@@ -50,7 +50,7 @@ impl Passed {
         }
     }
 
-    /// A packet is left out.
+    /// Counts a packet that was skipped.
     pub(super) fn leave(&mut self, packet: &Packet<'_>, other: Other) {
         self.packets += 1;
         match other {
@@ -61,12 +61,12 @@ impl Passed {
         }
     }
 
-    /// How many packets there were.
+    /// Returns the number of packets.
     pub(super) fn packets(&self) -> u64 {
         self.packets
     }
 
-    /// What a person should know.
+    /// Returns the warnings for the user.
     pub(super) fn warnings(self) -> Vec<String> {
         let mut warnings = Vec::new();
         for (number, missing) in self.cut {

@@ -1,4 +1,4 @@
-//! Packet captures (pcap and pcapng).
+//! Imports datagram protocols from packet captures (pcap and pcapng).
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -22,43 +22,44 @@ use crate::listen::Listeners;
 use crate::memory::Room;
 use crate::{Link, tape};
 
-/// How to read a capture.
+/// The options for importing a packet capture.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// What to look for, and the credentials that may be in it; without the right one, what is encrypted stays opaque.
+    /// The protocol to look for, with the credentials. Without the right ones, encrypted messages stay
+    /// opaque.
     pub link: Link,
     /// The device's UDP port. Without one, the link's protocol is recognised by its bytes on any port.
     pub port: Option<u16>,
-    /// The device, as the transcript's header shall name it; a capture does not tell.
+    /// The identity for the transcript's header, which a capture does not contain.
     pub device: Option<DeviceIdentity>,
     /// The program, as the header's `by`.
     pub by: Option<String>,
 }
 
 impl Options {
-    /// Looks for a link, and nothing else is known.
+    /// Returns the default options for a link.
     pub fn new(link: Link) -> Self {
         Self { link, port: None, device: None, by: None }
     }
 }
 
-/// What a capture held.
+/// The result of importing a packet capture.
 #[derive(Clone, Debug)]
 pub struct Imported<D = Dialogue> {
     /// One dialogue for each device, in the order of their addresses.
     pub dialogues: Vec<D>,
-    /// What could not be read or understood, and where; for a person.
+    /// Warnings for the user about what could not be read or understood.
     pub warnings: Vec<String>,
     /// Whether there are datagrams that a login might decrypt, and none was given.
     pub needs_login: bool,
 }
 
-/// All that was said to and by one device.
+/// The transcript of the traffic to and from one device.
 #[derive(Clone, Debug)]
 pub struct Dialogue {
     /// The device's address in the capture.
     pub device: SocketAddr,
-    /// What was said.
+    /// The traffic.
     pub transcript: Transcript,
 }
 
@@ -93,10 +94,10 @@ pub enum ImportError {
     Streams {
         /// The file.
         file: String,
-        /// What was looked for.
+        /// The protocol that was looked for.
         spelling: &'static str,
     },
-    /// It holds more than there is room for.
+    /// The capture does not fit into memory.
     #[error(
         "{file} is too large to be imported at once: there is not enough memory for more than its first {packets} packets; cut it into \
          parts, for example with `editcap -c {packets} {file} part.pcap`, and import each"
@@ -112,11 +113,11 @@ pub enum ImportError {
     Nothing {
         /// The file.
         file: String,
-        /// What was looked for.
+        /// The protocol that was looked for.
         spelling: &'static str,
         /// How many packets were read.
         packets: u64,
-        /// What else was met.
+        /// The warnings from reading it.
         warnings: Vec<String>,
     },
 }
@@ -128,14 +129,14 @@ fn list(warnings: &[String]) -> String {
 /// Imports a file.
 ///
 /// # Errors
-/// It cannot be read, is no capture, or holds nothing of the link.
+/// The file cannot be read, is not a capture, or has no traffic of the link's protocol.
 pub fn import_file(path: &Path, options: &Options) -> Result<Imported, ImportError> {
     let name = path.display().to_string();
     let file = File::open(path).map_err(|source| ImportError::Read { file: name.clone(), source })?;
     import(&name, file, options)
 }
 
-/// Imports any source; `name` stands for it in errors and in the header's provenance.
+/// Imports any source. `name` identifies it in errors and in the header's provenance.
 ///
 /// # Errors
 /// As [`import_file`].
@@ -232,7 +233,7 @@ fn header(file: &str, device: SocketAddr, heard: &[Heard], options: &Options) ->
     }
 }
 
-/// The dialogue of one device, whose events are decoded when they are asked for.
+/// The dialogue of one device, whose events are decoded on demand.
 pub struct Spooled {
     /// The device's address in the capture.
     pub device: SocketAddr,
@@ -250,7 +251,7 @@ impl Spooled {
     /// Hands each event to `each`, and returns the names of the secrets that were masked.
     ///
     /// # Errors
-    /// The first one of `each`, or the temporary file cannot be read.
+    /// The first error of `each`, or the temporary file cannot be read.
     pub fn for_each<E: From<ImportError>>(
         &self,
         mut each: impl FnMut(Event) -> Result<(), E>,

@@ -1,11 +1,11 @@
-//! What a file is, by its bytes.
+//! Detects the format of a file from its contents.
 
 use fencelab_transcript::encoding::{to_utf8, with_line_feeds};
 use fencelab_wire::snmp::walk;
 
 use super::{console, frames, har};
 
-/// The kinds of files that can be imported.
+/// A kind of file that can be imported.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Kind {
     /// A packet capture: pcap or pcapng.
@@ -14,11 +14,11 @@ pub enum Kind {
     Walk,
     /// A session at a console.
     Console(console::Format),
-    /// What was said in HTTP, as browsers save it.
+    /// An HTTP archive (HAR), as browsers save it.
     Archive,
 }
 
-/// The first bytes of captures: pcapng, and pcap with micro- and nanoseconds in either order of bytes.
+/// The first bytes of captures: pcapng, and pcap with micro- or nanoseconds in either byte order.
 const MAGIC: [[u8; 4]; 5] = [
     [0x0a, 0x0d, 0x0d, 0x0a],
     [0xa1, 0xb2, 0xc3, 0xd4],
@@ -27,10 +27,10 @@ const MAGIC: [[u8; 4]; 5] = [
     [0x4d, 0x3c, 0xb2, 0xa1],
 ];
 
-/// What these bytes are.
+/// Detects the kind of a file.
 ///
 /// # Errors
-/// It is none of the kinds that can be recognised: what it seems to be, and how to mend it.
+/// The kind is unknown. The text says what the file seems to be, with a hint.
 pub fn recognise(bytes: &[u8]) -> Result<Kind, &'static str> {
     if MAGIC.iter().any(|magic| bytes.starts_with(magic)) {
         return Ok(Kind::Capture);
@@ -45,7 +45,7 @@ pub fn recognise(bytes: &[u8]) -> Result<Kind, &'static str> {
     if walk::read(bytes).is_likely() { Ok(Kind::Walk) } else { Err(reason(bytes)) }
 }
 
-/// Why these bytes are nothing that is known.
+/// Describes why a file was not recognised.
 pub(super) fn reason(bytes: &[u8]) -> &'static str {
     if bytes.is_empty() {
         return "the file is empty";

@@ -7,14 +7,14 @@ use tempfile::SpooledTempFile;
 /// A capture of the usual size needs no temporary file.
 const IN_MEMORY: usize = 4 << 20;
 
-/// The place of one datagram in a spool.
+/// The position of one datagram in a spool.
 #[derive(Clone, Copy, Eq, Ord, PartialEq, PartialOrd)]
 pub(super) struct Slot {
     offset: u64,
     length: usize,
 }
 
-/// Its file has no name, so no password in it outlives the process.
+/// Temporary storage for datagrams. Its file has no name, so no password in it outlives the process.
 pub(super) struct Spool {
     file: BufWriter<SpooledTempFile>,
     size: u64,

@@ -1,5 +1,4 @@
-//! TCP out of a packet capture: what each side of a connection said, in its order, whatever the network and the capture did
-//! to the packets.
+//! Reassembles TCP connections from a packet capture, however the packets were reordered, duplicated or lost.
 
 mod connection;
 mod half;

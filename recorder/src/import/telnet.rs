@@ -1,4 +1,4 @@
-//! Consoles in packet captures: telnet, and what else is spoken over bare TCP.
+//! Imports console sessions from packet captures: telnet and raw TCP.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -28,14 +28,14 @@ const PORT: u16 = 23;
 /// Imports a file.
 ///
 /// # Errors
-/// It cannot be read, is no capture, or holds no telnet.
+/// The file cannot be read, is not a capture, or holds no telnet.
 pub fn import_file(path: &Path, options: &Options) -> Result<Imported, ImportError> {
     let name = path.display().to_string();
     let file = File::open(path).map_err(|source| ImportError::Read { file: name.clone(), source })?;
     import(&name, file, options)
 }
 
-/// Imports any source; `name` stands for it in errors and in the header's provenance.
+/// Imports any source. `name` identifies it in errors and in the header's provenance.
 ///
 /// # Errors
 /// As [`import_file`].
@@ -50,7 +50,7 @@ pub fn import(name: &str, source: impl Read, options: &Options) -> Result<Import
             Ok((from, to, segment)) => {
                 passed.count();
                 let connection = connections.take((packet.time, packet.number), (from, to), &segment);
-                // What else goes through a network may be much more than the telnet in it.
+                // The other traffic of a network may be much larger than the telnet in it.
                 if let Some(connection) = connection.filter(|connection| connection.is_settled())
                     && !is_wanted(connection, options.port, &mut Vec::new())
                 {
@@ -85,7 +85,7 @@ pub fn import(name: &str, source: impl Read, options: &Options) -> Result<Import
             .iter()
             .map(|connection| session(connection, device, start, options, &mut warnings))
             .collect();
-        // A bare console has no telnet in it, and 0xff is a byte like others.
+        // A raw console has no telnet commands, so 0xff is an ordinary byte.
         let is_telnet =
             device.port() == PORT || connections.iter().flat_map(Connection::halves).any(negotiates);
         let (protocol, carrier): (&'static dyn Protocol, _) =
@@ -97,7 +97,8 @@ pub fn import(name: &str, source: impl Read, options: &Options) -> Result<Import
     Ok(Imported { dialogues, warnings, needs_login: false })
 }
 
-/// Whether a connection is to be imported: one of the given port, else one of the usual port, or in which telnet is spoken.
+/// Returns whether to import a connection. It must use the given port or, without one, the usual port or
+/// telnet negotiation.
 fn is_wanted(connection: &Connection, port: Option<u16>, warnings: &mut Vec<String>) -> bool {
     let is_named = connection.has_port(port.unwrap_or(PORT));
     if is_named && connection.halves().iter().any(|half| begins_with(half, b"SSH-")) {
@@ -114,17 +115,17 @@ fn begins_with(half: &Half, words: &[u8]) -> bool {
     half.captured().next().is_some_and(|bytes| bytes.starts_with(words))
 }
 
-/// Whether a side begins with a command of telnet about an option.
+/// Returns whether a side begins by negotiating a telnet option.
 fn negotiates_first(half: &Half) -> bool {
     half.captured().next().is_some_and(|bytes| matches!(bytes, [IAC, SB..=254, _, ..]))
 }
 
-/// Whether a side says anything about an option, anywhere.
+/// Returns whether a side negotiates a telnet option anywhere.
 fn negotiates(half: &Half) -> bool {
     half.captured().any(|bytes| bytes.windows(2).any(|pair| matches!(pair, [IAC, SB..=254])))
 }
 
-/// What was said in a connection, telnet's own bytes among it.
+/// Converts a connection into a session. The bytes still include telnet's commands.
 fn session(
     connection: &Connection,
     device: SocketAddr,
@@ -183,7 +184,7 @@ fn session(
         }
     }
     if let Some((time, by_device)) = ends.ended {
-        // The other side may have more to say when the first one ends.
+        // The other side may still send after the first one has closed.
         let by = if by_device { Side::Device } else { Side::Agent };
         session.push(since(time).max(last), What::Closed(by));
     }

@@ -1,4 +1,4 @@
-//! From a captured packet to the UDP datagram in it.
+//! Finds the UDP datagram in a captured packet.
 
 use std::net::SocketAddr;
 
@@ -11,7 +11,7 @@ pub(super) struct Udp<'a> {
     pub(super) from: SocketAddr,
     pub(super) to: SocketAddr,
     pub(super) payload: &'a [u8],
-    /// How many bytes of the payload were not captured.
+    /// The number of bytes of the payload that were not captured.
     pub(super) missing: usize,
 }
 

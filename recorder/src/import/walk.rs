@@ -1,7 +1,8 @@
-//! Walks as text: `.snmprec` files of snmpsim, and the output of net-snmp's `snmpwalk`.
+//! Imports SNMP walks from text: `.snmprec` files of snmpsim, and the output of net-snmp's `snmpwalk`.
 //!
-//! A walk tells what stood in each object, but not how it was asked for. The transcript does not invent that: between two
-//! marks of the action `walk` the device says what it holds, up to [`OBJECTS`] objects a turn, all at the start.
+//! A walk has the value of each object but not the requests, and the transcript does not invent them. It
+//! contains only messages of the device, with up to [`OBJECTS`] objects each, all at time zero and between
+//! two marks of the action `walk`.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -20,23 +21,24 @@ use crate::link::Protocol as _;
 use crate::link::snmp::{BODY, Snmp, heard_community};
 use crate::walk::LeftOut;
 
-/// Objects in a turn.
+/// The most objects in one turn.
 pub const OBJECTS: usize = 25;
 
-/// Bytes of the values in a turn. Written down, a byte may take six characters, and a line of a transcript has at most 16 MiB.
+/// The most bytes of values in one turn. A byte may take six characters in a transcript, whose lines have at
+/// most 16 MiB.
 const TURN_BYTES: usize = 2 << 20;
 
-/// Warnings about single lines that are given in full; of more only the number is told.
+/// The number of warnings about single lines that are shown in full. The rest are only counted.
 const WARNINGS_MAX: usize = 200;
 
 /// snmpCommunityName of SNMP-COMMUNITY-MIB.
 const COMMUNITY_NAME: [u32; 11] = [1, 3, 6, 1, 6, 3, 18, 1, 1, 1, 2];
 
-/// What is said of lines with names of MIBs that are not known.
+/// The warning about lines with names from an unknown MIB.
 const UNKNOWN: &str = "have names of a MIB that is not known here, and are skipped; walk with `snmpwalk -On`, so that the objects \
                        stand there as numbers, or translate the names with `snmptranslate -On`";
 
-/// The two ways in which walks are written down.
+/// A text format of SNMP walks.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Format {
     /// snmpsim's: `OID|TAG|VALUE`.
@@ -45,34 +47,34 @@ pub enum Format {
     Snmpwalk,
 }
 
-/// How to read a walk.
+/// The options for importing a walk.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Whose secrets are masked wherever they stand in the walk.
+    /// The link whose secrets are masked wherever they occur in the walk.
     pub link: Link,
-    /// The format; without one it is told by the bytes.
+    /// The format. `None` detects it from the contents.
     pub format: Option<Format>,
-    /// The device, as the transcript's header shall name it; a walk does not tell.
+    /// The identity for the transcript's header, which a walk does not contain.
     pub device: Option<DeviceIdentity>,
     /// The program, as the header's `by`.
     pub by: Option<String>,
 }
 
 impl Options {
-    /// Masks the secrets of this link, and nothing else is known.
+    /// Returns the default options, which mask the secrets of this link.
     pub fn new(link: Link) -> Self {
         Self { link, format: None, device: None, by: None }
     }
 }
 
-/// What a walk held.
+/// The result of importing a walk.
 #[derive(Clone, Debug)]
 pub struct Imported {
-    /// What the device said.
+    /// The transcript with the device's objects.
     pub transcript: Transcript,
-    /// How many objects it has.
+    /// The number of objects.
     pub objects: usize,
-    /// Lines that could not be understood or only guessed, with their numbers; for a person.
+    /// Warnings for the user about lines that were skipped or guessed, with their numbers.
     pub warnings: Vec<String>,
 }
 
@@ -99,7 +101,7 @@ pub enum ImportError {
         /// The length of its value.
         size: usize,
     },
-    /// There is not one object in it.
+    /// The file contains no object.
     #[error("{file} holds no object that can be read; a line is `OID|TAG|VALUE` (snmprec) or `OID = TYPE: VALUE` (snmpwalk){}", first(.warnings))]
     Nothing {
         /// The file.
@@ -113,7 +115,7 @@ fn first(warnings: &[String]) -> String {
     warnings.first().map(|warning| format!("; {warning}")).unwrap_or_default()
 }
 
-/// The number of objects that a device reports in the marked walks of a transcript; 0 if there is no walk in it.
+/// Returns the number of objects in the marked walks of a transcript, or 0 if it has no walk.
 #[must_use]
 pub fn objects(transcript: &Transcript) -> usize {
     let mut is_walk = false;
@@ -144,7 +146,7 @@ pub fn import_file(path: &Path, options: &Options) -> Result<Imported, ImportErr
     import_named(&name, &short, &bytes, options)
 }
 
-/// Imports what was read already; `name` stands for it in errors and in the header's provenance.
+/// Imports a walk from memory. `name` identifies it in errors and in the header's provenance.
 ///
 /// # Errors
 /// As [`import_file`].
@@ -159,7 +161,7 @@ fn import_named(name: &str, short: &str, bytes: &[u8], options: &Options) -> Res
         Some(Format::Snmprec) => walk::snmprec(bytes),
         Some(Format::Snmpwalk) => walk::snmpwalk(bytes),
     };
-    // A MIB that is not known makes most lines wrong in the same way: that is told once.
+    // An unknown MIB makes most lines fail in the same way, so that gets one warning.
     skipped.retain(|skipped| unknown.binary_search(&skipped.line).is_err());
     let mut warnings: Vec<String> = skipped
         .iter()
@@ -222,7 +224,7 @@ fn leave_out_private(entries: &mut Vec<Entry>, writable: &mut BTreeSet<Oid>) -> 
     notes
 }
 
-/// The length of a value, where it has any.
+/// Returns the length of a value, or 0 if its type has none.
 fn size(entry: &Entry) -> usize {
     match &entry.value {
         Value::OctetString(bytes) | Value::Opaque(bytes) | Value::Unknown(_, bytes) => bytes.len(),

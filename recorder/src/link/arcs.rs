@@ -1,21 +1,21 @@
-//! Secrets in object identifiers: an index that is a string stands there as numbers (RFC 2578, 7.7), and some tables of
-//! devices have the community itself as their index.
+//! Masks secrets in object identifiers. A string index is encoded there as numbers (RFC 2578, 7.7), and some
+//! tables use the community as their index.
 
 use fencelab_transcript::scan::SHORTEST;
 use serde_json::Value;
 
-/// A secret as it stands in an object identifier.
+/// A secret in the form that it has inside an object identifier.
 #[derive(Clone)]
 pub(super) struct Arcs {
-    /// `.112.117.98.`
+    /// Its bytes as numbers, such as `.112.117.98.`.
     numbers: String,
-    /// As long, of the letter x.
+    /// The replacement: the letter x, equally often and in the same form.
     mask: String,
     name: &'static str,
 }
 
 impl Arcs {
-    /// Nothing of a secret that is too short to be looked for inside of something longer.
+    /// Returns `None` if the secret is too short to be searched for inside other data.
     pub(super) fn new(name: &'static str, secret: &[u8]) -> Option<Self> {
         let joined = |numbers: &mut dyn Iterator<Item = u8>| {
             numbers.fold(String::from("."), |text, number| format!("{text}{number}."))
@@ -28,8 +28,8 @@ impl Arcs {
     }
 }
 
-/// Masks secrets in the object identifiers of a body, and answers the names of those that were there. What is left is still a
-/// body: each number becomes 120, an x.
+/// Masks secrets in the object identifiers of a body, and returns the names of those found. The body stays
+/// valid, because each number becomes 120, the letter x.
 pub(super) fn mask(secrets: &[Arcs], body: &mut Value) -> Vec<&'static str> {
     let mut found = Vec::new();
     let bindings = body.get_mut("vars").and_then(Value::as_array_mut);

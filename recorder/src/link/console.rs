@@ -1,4 +1,4 @@
-//! Consoles: devices that talk to people, over telnet, over SSH, or over TCP as it is.
+//! Links to text consoles over telnet, SSH, raw TCP or a serial line.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -10,19 +10,19 @@ use fencelab_wire::serial::Line;
 
 use super::{Carries, Link, Protocol};
 
-/// What `redacted` calls what is known, and what is typed at a prompt for it.
+/// The name in `redacted` for given passwords and for input at a password prompt.
 const REDACTED: &[&str] = &["password"];
 
-/// A login at a console. All of it may be unknown: what is typed at a prompt for a password is masked anyway.
+/// The credentials for a console. All are optional, because input at a password prompt is masked anyway.
 #[derive(Clone, Debug, Default)]
 pub struct Login {
     /// The user.
     pub user: Option<String>,
-    /// The password; with an identity, the passphrase of that.
+    /// The password, or the passphrase of the identity if there is one.
     pub password: Option<Secret>,
-    /// The file of a private key, by which the proxy logs in over SSH in the place of a client that shows one.
+    /// The private key with which the proxy logs in over SSH when a client uses a key.
     pub identity: Option<PathBuf>,
-    /// Words at the end of a prompt of this device that asks for a secret, beside the usual ones.
+    /// The end of an additional prompt with which this device asks for a secret.
     pub prompt: Option<String>,
 }
 
@@ -34,7 +34,7 @@ pub struct Telnet;
 #[derive(Clone, Copy, Debug)]
 pub struct Ssh;
 
-/// Characters over TCP, and nothing else: terminal servers.
+/// Raw TCP, as terminal servers offer it.
 #[derive(Clone, Copy, Debug)]
 pub struct Raw;
 
@@ -42,51 +42,51 @@ pub struct Raw;
 #[derive(Clone, Copy, Debug)]
 pub struct Serial;
 
-/// A link of streams: what carries them, and what asks for secrets in them.
+/// The settings of a link that carries streams.
 #[derive(Clone, Debug)]
 pub struct Streams {
-    /// What carries them.
+    /// The transport of the streams.
     pub carrier: Carrier,
     /// Which prompts ask for a secret.
     pub prompts: Prompts,
 }
 
-/// What carries a stream.
+/// The transport of a stream.
 #[derive(Clone)]
 pub enum Carrier {
-    /// HTTP as it is.
+    /// Plain HTTP.
     Http,
-    /// HTTP inside TLS, which has two ends and is ended on both sides.
+    /// HTTP inside TLS, which the proxy terminates on both sides.
     Https,
-    /// They are all that there is.
+    /// Raw TCP.
     Raw,
-    /// Telnet's own bytes are among them.
+    /// Telnet, whose commands are mixed with the data.
     Telnet,
-    /// SSH, which has two ends and is ended on both sides; with the key by which the proxy logs in.
+    /// SSH, which the proxy terminates on both sides, with the key for the proxy's login.
     Ssh(Option<Identity>),
-    /// A serial line that is set so.
+    /// A serial line with these settings.
     Serial(Line),
 }
 
-/// Who the proxy logs in as when a client shows a key.
+/// The private key with which the proxy logs in when a client uses a key.
 pub type Identity = std::sync::Arc<fencelab_link::live::PrivateKey>;
 
-/// A link over telnet to a device with these logins.
+/// Returns a telnet link with these logins.
 pub fn telnet(logins: &[Login]) -> Link {
     link(&Telnet, Carrier::Telnet, logins)
 }
 
-/// A link over TCP as it is to a device with these logins.
+/// Returns a raw TCP link with these logins.
 pub fn raw(logins: &[Login]) -> Link {
     link(&Raw, Carrier::Raw, logins)
 }
 
-/// A link over a serial line, set so, to a device with these logins.
+/// Returns a serial link with these settings and logins.
 pub fn serial(line: Line, logins: &[Login]) -> Link {
     link(&Serial, Carrier::Serial(line), logins)
 }
 
-/// A link over SSH to a device with these logins.
+/// Returns an SSH link with these logins.
 ///
 /// # Errors
 /// The file of a key cannot be read, or its passphrase is wrong.
@@ -107,7 +107,7 @@ fn link(protocol: &'static dyn Protocol, carrier: Carrier, logins: &[Login]) -> 
     Link::new(protocol, Carries::Streams(Streams { carrier, prompts }), secrets(logins))
 }
 
-/// What must not be written of these logins.
+/// Returns the secrets of these logins.
 pub(super) fn secrets(logins: &[Login]) -> Scan {
     let passwords = logins.iter().filter_map(|login| login.password.as_ref());
     passwords.fold(Scan::new(), |scan, password| scan.with("password", password.expose()))

@@ -1,4 +1,4 @@
-//! Links of datagrams: what the recorder has to know of a protocol, and what listens to it.
+//! Links that carry datagrams: what the recorder needs from such a protocol, and the taps that decode it.
 
 use std::fmt;
 use std::ops::Range;
@@ -11,20 +11,20 @@ use serde_json::Value;
 
 use super::{Protocol, ipmi, snmp};
 
-/// What the recorder has to know of a protocol of datagrams, whatever the device.
+/// A datagram protocol that the recorder can recognise, mask and export, independent of any device.
 pub trait DatagramProtocol: Protocol {
-    /// The client's well-known ports, at which devices call it unasked.
+    /// Returns the client's well-known ports, to which devices send notifications.
     fn client_ports(&self) -> &'static [u16] {
         &[]
     }
 
-    /// Whether a datagram is of this protocol, by its bytes.
+    /// Returns whether the bytes of a datagram belong to this protocol.
     fn is_spoken(&self, datagram: &[u8]) -> bool;
 
-    /// Which way a datagram must go, by what it says; nothing if it does not tell.
+    /// Returns the direction that a datagram's contents imply, if they imply one.
     fn direction(&self, datagram: &[u8]) -> Option<Direction>;
 
-    /// What must not be kept of a datagram that is not understood as a whole: where it stands, and its name among
+    /// Returns the ranges that must be masked in a datagram that cannot be decoded, each with its name in
     /// [`redacted`](Protocol::redacted).
     fn secrets(&self, datagram: &[u8]) -> Vec<(Range<usize>, &'static str)> {
         let _ = datagram;
@@ -37,29 +37,29 @@ pub trait DatagramProtocol: Protocol {
         None
     }
 
-    /// The datagram that says a message of a transcript in the clear; what was masked is zero.
+    /// Encodes a message of a transcript as an unencrypted datagram. Masked bytes become zero.
     ///
     /// # Errors
-    /// It is no such message: why.
+    /// The value is not a message of this protocol.
     fn datagram(&self, session: &Session<'_>, body: &str, value: &Value) -> Result<Vec<u8>, String>;
 
-    /// Whether a message goes to one of [`client_ports`](Self::client_ports).
+    /// Returns whether a message goes to one of [`client_ports`](Self::client_ports).
     fn is_unasked(&self, body: &str, value: &Value) -> bool {
         let _ = (body, value);
         false
     }
 }
 
-/// A session of a transcript, as far as its messages need it.
+/// The facts about a session that are needed to encode its messages.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Session<'a> {
-    /// Its number; 0 = outside any.
+    /// Its number, or 0 outside any session.
     pub number: u32,
     /// The details of its `open`, if there was one.
     pub details: Option<&'a Map>,
 }
 
-/// A protocol of datagrams and what listens to it.
+/// The settings of a datagram link: its protocol and a factory for its taps.
 #[derive(Clone)]
 pub struct Datagrams {
     protocol: &'static dyn DatagramProtocol,
@@ -67,14 +67,14 @@ pub struct Datagrams {
     clean: Option<Arc<Clean>>,
 }
 
-/// Makes the listeners of one recording, one for each client.
+/// A factory for the taps of one recording, one for each client.
 pub type Taps = Box<dyn FnMut() -> Box<dyn Tap> + Send>;
 
-/// Masks what the scan cannot find in a body, and answers the names of what was there.
+/// A function that masks secrets in a body that the general scan cannot find, and returns their names.
 pub(super) type Clean = dyn Fn(&mut Value) -> Vec<&'static str> + Send + Sync;
 
 impl Datagrams {
-    /// A protocol, and what makes its listeners.
+    /// Creates the settings from a protocol and a factory for its taps.
     pub fn new(
         protocol: &'static dyn DatagramProtocol,
         taps: impl Fn() -> Taps + Send + Sync + 'static,
@@ -82,17 +82,17 @@ impl Datagrams {
         Self { protocol, taps: Arc::new(taps), clean: None }
     }
 
-    /// The same with what masks secrets in a form that only this protocol has.
+    /// Adds a function that masks secrets in encodings that only this protocol has.
     pub(super) fn cleaned_by(self, clean: Option<Arc<Clean>>) -> Self {
         Self { clean, ..self }
     }
 
-    /// The protocol.
+    /// Returns the protocol.
     pub fn protocol(&self) -> &'static dyn DatagramProtocol {
         self.protocol
     }
 
-    /// The listeners of one recording: they may share what they have heard.
+    /// Returns the factory for the taps of one recording. They may share state.
     pub fn taps(&self) -> Taps {
         (self.taps)()
     }
@@ -108,12 +108,12 @@ impl fmt::Debug for Datagrams {
     }
 }
 
-/// The protocols of datagrams that are known, in the order of their names.
+/// Returns the supported datagram protocols, sorted by name.
 pub fn protocols() -> &'static [&'static dyn DatagramProtocol] {
     &[&ipmi::Ipmi, &snmp::Snmp]
 }
 
-/// The one of this name, as a header has it.
+/// Returns the datagram protocol with this name in a header.
 pub fn protocol(name: &str) -> Option<&'static dyn DatagramProtocol> {
     protocols().iter().copied().find(|protocol| protocol.name() == name)
 }

@@ -14,7 +14,7 @@ use super::{DatagramProtocol, Datagrams, Link, Protocol, Session, Taps};
 #[derive(Clone, Copy, Debug)]
 pub struct Ipmi;
 
-/// A link to a BMC with these logins: with the right one, encrypted sessions are recorded in the clear.
+/// Returns a link to a BMC. With the right credentials, encrypted sessions are recorded in plain text.
 pub fn link(credentials: Vec<Credential>) -> Link {
     let secrets = credentials.iter().fold(Scan::new(), |scan, credential| {
         let scan = scan.with("password", credential.password.expose());
@@ -50,7 +50,7 @@ impl Protocol for Ipmi {
 }
 
 impl DatagramProtocol for Ipmi {
-    /// RMCP with ASF or IPMI in it.
+    /// Accepts RMCP that carries ASF or IPMI.
     fn is_spoken(&self, datagram: &[u8]) -> bool {
         match datagram {
             [6, 0, _, class, rest @ ..] => match class & 0x9f {
@@ -62,7 +62,7 @@ impl DatagramProtocol for Ipmi {
         }
     }
 
-    /// By the network function or the payload's type; nothing if it is encrypted.
+    /// Decides by the network function or the payload type. Returns `None` for an encrypted packet.
     fn direction(&self, datagram: &[u8]) -> Option<Direction> {
         let by = |request: bool| Some(if request { Direction::ToDevice } else { Direction::FromDevice });
         let message = match *datagram.get(3)? & 0x1f {
@@ -98,7 +98,7 @@ fn message(session: u32, value: &Value) -> Result<Vec<u8>, String> {
     if message.len() <= 255 {
         return Ok(session::Packet { id: session, ..session::Packet::sessionless(&message) }.emit());
     }
-    // Longer than IPMI 1.5 can say: RMCP+, not encrypted.
+    // The message is too long for IPMI 1.5, so use unencrypted RMCP+.
     let plain = rmcpplus::Packet::sessionless(rmcpplus::PayloadType::Ipmi, &message);
     Ok(rmcpplus::Packet { id: session, ..plain }.emit())
 }

@@ -18,33 +18,35 @@ use super::datagrams::Clean;
 use super::{DatagramProtocol, Datagrams, Link, Protocol, Session, Taps};
 use crate::decode::decode;
 
-/// The body of what is said in SNMP (FORMAT.md, 6.5).
+/// The name of an SNMP body in a transcript (FORMAT.md, 6.5).
 pub const BODY: &str = "snmp";
 
-/// What `redacted` calls a community.
+/// The name of a community in `redacted`.
 const COMMUNITY: &str = "snmp.community";
 /// The length of the longest community that is searched for without having been given.
 const COMMUNITY_BYTES_MAX: usize = 255;
-/// What `redacted` calls a passphrase of SNMPv3.
+/// The name of an SNMPv3 passphrase in `redacted`.
 const PASSPHRASE: &str = "password";
-/// What `redacted` calls the authentication parameters of SNMPv3, from which a passphrase can be searched for at leisure.
+/// The name in `redacted` of SNMPv3's authentication parameters, which allow an offline search for the
+/// passphrase.
 const AUTHENTICATION: &str = "usm.authentication";
 
-/// What stands in an export in the place of the community.
+/// The community in exported datagrams.
 const PLACEHOLDER: &str = "redacted";
 
 /// SNMP over UDP.
 #[derive(Clone, Copy, Debug)]
 pub struct Snmp;
 
-/// A link to a device with these communities and users: with a user's passphrases, what is encrypted is recorded in the clear.
+/// Returns a link with these communities and users. With a user's passphrases, encrypted messages are
+/// recorded in plain text.
 pub fn link(credentials: Vec<Credential>) -> Link {
     let named = named(&credentials);
     let secrets = named.iter().fold(Scan::new(), |scan, (name, secret)| scan.with(*name, secret.expose()));
     Link::of_datagrams(datagrams(credentials), secrets)
 }
 
-/// What listens with these communities and users.
+/// Returns the datagram settings for these communities and users.
 pub fn datagrams(credentials: Vec<Credential>) -> Datagrams {
     let named = named(&credentials);
     let arcs: Vec<Arcs> =
@@ -61,14 +63,15 @@ pub fn datagrams(credentials: Vec<Credential>) -> Datagrams {
     Datagrams::new(&Snmp, taps).cleaned_by(clean)
 }
 
-/// Returns a community that nobody gave as a secret to search for. Short ones and the two defaults would match ordinary text.
+/// Turns a community that was only observed into a secret to search for. Short ones and the two defaults are
+/// exempt, because they would match ordinary text.
 pub(crate) fn heard_community(community: &[u8]) -> Option<scan::Secret> {
     let is_default = [&b"public"[..], b"private"].iter().any(|word| community.eq_ignore_ascii_case(word));
     (!is_default && (SHORTEST..=COMMUNITY_BYTES_MAX).contains(&community.len()))
         .then(|| scan::Secret { name: COMMUNITY.to_owned(), value: community.to_vec() })
 }
 
-/// The secrets of these credentials.
+/// Returns the secrets of these credentials with their names.
 fn named(credentials: &[Credential]) -> Vec<Named> {
     let of = |credential: &Credential| -> Vec<Named> {
         match credential {
@@ -79,8 +82,8 @@ fn named(credentials: &[Credential]) -> Vec<Named> {
     credentials.iter().flat_map(of).collect()
 }
 
-/// A listener that numbers communities in the order in which they appear in the recording (FORMAT.md, 6.6), not only among
-/// those of its own client, and says of what cannot be read what either decoder makes of it.
+/// An SNMP tap that numbers communities across the whole recording (FORMAT.md, 6.6) instead of for each
+/// client. For a datagram that cannot be decoded, it reports the results of both decoders.
 #[derive(Debug)]
 struct Ear {
     tap: Tap,
@@ -121,7 +124,7 @@ impl Ear {
     fn number(&self, datagram: &[u8]) -> Option<usize> {
         let Start { rest, .. } = start(datagram)?;
         let community = rest.get(community(rest)?)?;
-        // Nobody panics while holding it; what is in it would be good all the same.
+        // No thread panics while it holds the lock, and the data would be valid anyway.
         let mut heard = self.heard.lock().unwrap_or_else(PoisonError::into_inner);
         let known = heard.iter().position(|known| known.expose() == community);
         let position = known.unwrap_or_else(|| {
@@ -134,7 +137,7 @@ impl Ear {
     }
 }
 
-/// A secret and what `redacted` calls it.
+/// A secret with its name in `redacted`.
 type Named = (&'static str, Secret);
 
 impl Protocol for Snmp {
@@ -161,7 +164,8 @@ impl DatagramProtocol for Snmp {
         &[162]
     }
 
-    /// A sequence that begins with a version, and behind it a community and a PDU, or v3's header.
+    /// Accepts a sequence that begins with a version, followed by a community and a PDU or by the header of
+    /// v3.
     fn is_spoken(&self, datagram: &[u8]) -> bool {
         let Some(Start { version, rest, .. }) = start(datagram) else { return false };
         match (version, tlv(rest)) {
@@ -174,7 +178,7 @@ impl DatagramProtocol for Snmp {
         }
     }
 
-    /// By the kind of PDU. What is encrypted shows only whether an answer is wanted.
+    /// Decides by the kind of PDU. An encrypted message shows only whether it expects a response.
     fn direction(&self, datagram: &[u8]) -> Option<Direction> {
         let Ok(parsed) = Message::parse_prefix(datagram) else { return None };
         let to_device = match parsed.message.body() {
@@ -192,7 +196,7 @@ impl DatagramProtocol for Snmp {
         Some(if to_device { Direction::ToDevice } else { Direction::FromDevice })
     }
 
-    /// The community or the authentication parameters, also of a message that is broken behind them.
+    /// Finds the community or the authentication parameters, even if the rest of the message is malformed.
     fn secrets(&self, datagram: &[u8]) -> Vec<(Range<usize>, &'static str)> {
         let Some(Start { version, rest, at }) = start(datagram) else { return Vec::new() };
         let found = if version == 3 { authentication(rest) } else { community(rest) };
@@ -205,8 +209,8 @@ impl DatagramProtocol for Snmp {
         heard_community(rest.get(community(rest)?)?)
     }
 
-    /// In the version of its session, else as v2c, with a placeholder as community; what is said in v3 without authentication
-    /// and encryption.
+    /// Uses the session's version, or else v2c, with a placeholder as the community. Messages of v3 get no
+    /// authentication or encryption.
     fn datagram(&self, session: &Session<'_>, body: &str, value: &Value) -> Result<Vec<u8>, String> {
         if body != BODY {
             return Err(format!("`{body}` is not known in a datagram"));
@@ -236,7 +240,7 @@ impl DatagramProtocol for Snmp {
     }
 }
 
-/// A message of v3 without security, of the session's user.
+/// Returns a v3 message of the session's user without any security.
 fn plain(details: Option<&Map>, body: Body, context: Vec<u8>) -> V3Message {
     let text = |name: &str| details.and_then(|details| details.get(name)).and_then(Value::as_str);
     let engine_id = text("engine").and_then(|hex| hex.parse::<fencelab_transcript::Bytes>().ok());
@@ -259,7 +263,7 @@ fn plain(details: Option<&Map>, body: Body, context: Vec<u8>) -> V3Message {
     }
 }
 
-/// How a message begins: its version, what stands behind that, and where.
+/// The start of a message: its version, and the bytes after that with their offset.
 struct Start<'a> {
     version: u8,
     rest: &'a [u8],
@@ -281,7 +285,8 @@ fn community(rest: &[u8]) -> Option<Range<usize>> {
     Some(community.start..community.end)
 }
 
-/// Behind the header stand, in an octet string, a sequence of engine id, boots, time, user and the authentication parameters.
+/// Finds the authentication parameters. After the header comes an octet string with a sequence of engine id,
+/// boots, time, user and these parameters.
 fn authentication(rest: &[u8]) -> Option<Range<usize>> {
     let mut at = tlv(rest)?.end;
     for tag in [0x04, 0x30] {
@@ -294,7 +299,7 @@ fn authentication(rest: &[u8]) -> Option<Range<usize>> {
     Some(at + parameters.start..at + parameters.end)
 }
 
-/// A tag and where its contents stand; contents that are cut off end with the bytes.
+/// A BER tag and the range of its contents. Truncated contents end with the input.
 struct Tlv {
     tag: u8,
     start: usize,
@@ -376,7 +381,7 @@ mod tests {
         {
             let datagram = message(version, PduKind::Get);
             let place = datagram.windows(secret.len()).position(|window| window == secret).unwrap();
-            // Until the whole secret is there, all of it that is there is masked.
+            // If the datagram ends within the secret, the part that is present is masked.
             for length in place..=datagram.len() {
                 let end = (place + secret.len()).min(length);
                 let found = Snmp.secrets(&datagram[..length]);

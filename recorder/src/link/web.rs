@@ -1,11 +1,12 @@
-//! HTTP: devices that are spoken to like web servers, plain or inside TLS.
+//! Links to devices that use HTTP, with or without TLS.
 
 use fencelab_transcript::turns::Prompts;
 
 use super::console::{Carrier, Login};
 use super::{Carries, Link, Protocol, Streams, console};
 
-/// What `redacted` calls what is masked. It is recognised by the names that stand before it, known or not.
+/// The names in `redacted`. These secrets are recognised by their field names, even if their values were not
+/// given.
 const REDACTED: &[&str] = &["password", "token"];
 
 /// A protocol over HTTP.
@@ -17,7 +18,7 @@ pub struct Web {
     ports: &'static [u16],
 }
 
-/// HTTP as it is.
+/// Plain HTTP.
 pub const HTTP: Web = Web { name: "http", spelling: "HTTP", is_encrypted: false, ports: &[80] };
 
 /// HTTP inside TLS.
@@ -29,7 +30,7 @@ pub const REDFISH: Web = Web { name: "redfish", spelling: "Redfish", is_encrypte
 /// A stream inside TLS, such as RIBCL. Its secrets are recognised by their names, as in HTTP.
 pub const TLS: Web = Web { name: "tls", spelling: "TLS", is_encrypted: true, ports: &[443] };
 
-/// A link to a device with these logins.
+/// Returns a link over this protocol with these logins.
 #[must_use]
 pub fn link(web: &'static Web, logins: &[Login]) -> Link {
     let carrier = if web.is_encrypted { Carrier::Https } else { Carrier::Http };

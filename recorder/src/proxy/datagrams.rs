@@ -1,4 +1,4 @@
-//! The thread that passes datagrams on, and does nothing else.
+//! The thread that relays datagrams and does nothing else.
 
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
@@ -12,35 +12,36 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
 use super::{Limits, Note};
 
-/// No datagram is longer.
+/// The largest size of a datagram.
 const DATAGRAM_BYTES_MAX: usize = 65_536;
 
-/// How long the relay keeps looking after a datagram before it goes to sleep. In a dialogue with a quick device the next one
-/// comes within this time, and being woken would take longer than passing it on.
+/// The time for which the relay polls after a datagram before it sleeps. With a fast device the next datagram
+/// arrives within this time, and waking up would take longer than relaying it.
 const LOOK: Duration = Duration::from_micros(200);
 
-/// How long it keeps looking at most before it asks the kernel for everything, the order to stop included.
+/// The longest time of polling before the relay checks all sockets, including the one that stops it.
 const LOOK_MAX: Duration = Duration::from_millis(20);
 
-/// Clients heard within this time are looked at while awake; the others are left to the kernel.
+/// Only clients that were active within this time are polled. The kernel watches the others.
 const LIVELY: Duration = Duration::from_millis(5);
 
-/// One client address: its own socket to the device, so that the device tells clients apart.
+/// One client, with its own socket to the device so that the device can distinguish clients.
 struct Client {
     number: u64,
     address: SocketAddr,
     upstream: UdpSocket,
-    /// When it or the device's answer to it was last heard.
+    /// The time of the last datagram from or to this client.
     heard: Instant,
 }
 
-/// Whether a socket had something.
+/// Whether a socket had a datagram to relay.
 #[derive(PartialEq, Eq)]
 enum Passed {
     Nothing,
     Something,
 }
 
+/// The relay between the listening socket and the device, with its table of clients.
 pub(super) struct Relay {
     socket: UdpSocket,
     device: SocketAddr,
@@ -51,7 +52,7 @@ pub(super) struct Relay {
     clients: Vec<Client>,
     clients_seen: u64,
     buffer: Vec<u8>,
-    /// Zero where there is a single processor, which the client and the device need more.
+    /// The polling time. It is zero on a single processor, which the client and the device need more.
     look: Duration,
 }
 
@@ -71,7 +72,7 @@ impl Relay {
         Ok(Self { socket, device, limits, notes, stopped, clients, clients_seen: 0, buffer, look })
     }
 
-    /// Relays until the other end of `stopped` is closed, or the kernel refuses to wait.
+    /// Relays until the other end of `stopped` is closed, or waiting fails.
     pub(super) fn run(mut self) -> io::Result<()> {
         loop {
             let woken = Instant::now();
@@ -110,26 +111,26 @@ impl Relay {
         let (length, from) = match self.socket.recv_from(&mut self.buffer) {
             Ok(received) => received,
             Err(error) if error.kind() == ErrorKind::WouldBlock => return Passed::Nothing,
-            // That of an earlier send to a client that is gone; the socket is still good.
+            // The error belongs to an earlier send to a client that has gone. The socket still works.
             Err(_) => return Passed::Something,
         };
         let Some(client) = self.client(from, at) else { return Passed::Something };
         let (Some(client), Some(datagram)) = (self.clients.get_mut(client), self.buffer.get(..length)) else {
             return Passed::Something;
         };
-        // The device may be down and come back: the client finds out by silence, as it would directly.
+        // The device may be down and come back. The client sees silence, as it would without the proxy.
         if let Err(error) = client.upstream.send(datagram) {
             let _ = self.notes.send(unreachable(&error));
         }
         client.heard = at;
         let client = client.number;
         let direction = Direction::ToDevice;
-        // The scribe lives as long as the proxy.
+        // The writer lives as long as the proxy.
         let _ = self.notes.send(Note::Datagram { at, client, direction, bytes: datagram.to_vec() });
         Passed::Something
     }
 
-    /// The place of the client at this address; a new one gets a socket of its own.
+    /// Returns the index of the client at this address. A new client gets its own socket.
     fn client(&mut self, address: SocketAddr, now: Instant) -> Option<usize> {
         if let Some(known) = self.clients.iter().position(|client| client.address == address) {
             return Some(known);
@@ -148,7 +149,7 @@ impl Relay {
         Some(self.clients.len() - 1)
     }
 
-    /// Forgets the client silent for longest while there is no room for one more.
+    /// Forgets the clients that have been silent longest until there is room for a new one.
     fn make_room(&mut self) {
         while self.clients.len() >= self.limits.clients_max.max(1) {
             let oldest = self.clients.iter().enumerate().min_by_key(|(_, client)| client.heard);
@@ -171,7 +172,7 @@ impl Relay {
         });
     }
 
-    /// Sleeps until a datagram is there, or until it is time to look who has been silent. Answers whether to stop.
+    /// Sleeps until a datagram arrives or idle clients are due to expire. Returns whether to stop.
     fn wait(&mut self) -> io::Result<bool> {
         let sweep = (self.limits.idle / 2).max(Duration::from_millis(10));
         let timeout = PollTimeout::try_from(sweep).unwrap_or(PollTimeout::MAX);
@@ -204,7 +205,7 @@ fn pass_to_client(
     let length = match client.upstream.recv(buffer) {
         Ok(length) => length,
         Err(error) if error.kind() == ErrorKind::WouldBlock => return Passed::Nothing,
-        // The echo of an earlier send (port unreachable): the next answer may come.
+        // The error belongs to an earlier send (port unreachable). An answer may still come.
         Err(error) => {
             let _ = notes.send(unreachable(&error));
             return Passed::Something;
@@ -217,7 +218,7 @@ fn pass_to_client(
     client.heard = at;
     let client = client.number;
     let direction = Direction::FromDevice;
-    // The scribe lives as long as the proxy.
+    // The writer lives as long as the proxy.
     let _ = notes.send(Note::Datagram { at, client, direction, bytes: datagram.to_vec() });
     Passed::Something
 }
@@ -226,7 +227,7 @@ fn unreachable(error: &io::Error) -> Note {
     Note::Unreachable { why: format!("the device cannot be reached: {error}") }
 }
 
-/// A socket of which the device hears, and nobody else.
+/// Returns a socket that is connected to the device, so that it receives from nobody else.
 fn upstream(device: SocketAddr) -> io::Result<UdpSocket> {
     let any: IpAddr =
         if device.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };

@@ -1,4 +1,4 @@
-//! The thread that follows the sessions and writes.
+//! The thread that converts relayed traffic into events and writes them.
 
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
@@ -12,17 +12,17 @@ use crate::link::Carries;
 use crate::listen::Listeners;
 use crate::{Link, Tape};
 
-/// How long the scribe lets datagrams gather in a busy dialogue before it writes them. While it does, the
-/// relay need not wake it, which would cost more than relaying. It is all that a killed program can lose.
+/// The time for which datagrams are batched in a busy dialogue. Meanwhile the relay need not wake the writer,
+/// which would cost more than relaying. A killed program loses at most this much.
 const GATHER: Duration = Duration::from_millis(2);
 
-/// How often it looks who waits while nothing is said.
+/// The interval at which silent streams are checked for turns that have timed out.
 const LOOK: Duration = Duration::from_secs(WAITS.as_secs() / 4);
 
 /// The number of different warnings that are kept.
 const WARNINGS_MAX: usize = 16;
 
-/// Follows the sessions and writes.
+/// The writer that converts the relay's messages into events of a transcript.
 pub(super) struct Scribe {
     tape: Tape,
     started: Instant,
@@ -31,7 +31,7 @@ pub(super) struct Scribe {
     failed: Option<fencelab_transcript::Error>,
 }
 
-/// What follows the sessions.
+/// The converter for the link's kind of traffic.
 enum Ears {
     Datagrams(Listeners<u64>),
     Streams(Box<Dialogues>),
@@ -46,9 +46,9 @@ impl Scribe {
         Self { tape, started, ears, summary: Summary::default(), failed: None }
     }
 
-    /// Writes until it is told to finish. After an error it goes on: the next event may fit.
+    /// Writes until it is asked to finish. It continues after an error, because the next event may succeed.
     pub(super) fn write(mut self, heard: &Receiver<Note>) -> Result<Summary, fencelab_transcript::Error> {
-        // The first note of a burst wakes the scribe; those that follow find it awake.
+        // The first message of a burst wakes the writer, and the rest find it awake.
         'dialogue: loop {
             let mut next = match heard.recv_timeout(LOOK) {
                 Ok(note) => Some(note),
@@ -77,7 +77,7 @@ impl Scribe {
         self.failed.map_or(Ok(summary), Err)
     }
 
-    /// Writes one note; answers whether more may come.
+    /// Handles one message of the relay, and returns whether more may come.
     fn note(&mut self, note: Note) -> bool {
         match (note, &mut self.ears) {
             (Note::Finish, _) => return false,
@@ -89,7 +89,7 @@ impl Scribe {
                 }
             }
             (Note::Datagram { at, client, direction, bytes }, Ears::Datagrams(listeners)) => {
-                // They are numbered in the order in which they came.
+                // Clients are numbered in their order of arrival.
                 self.summary.clients = self.summary.clients.max(client);
                 match direction {
                     Direction::ToDevice => self.summary.to_device += 1,
@@ -125,7 +125,7 @@ impl Scribe {
                     }
                 }
             }
-            // What relays is of the same kind as what listens.
+            // The relay and the converter are always of the same kind.
             (Note::Datagram { .. } | Note::Gone { .. } | Note::Stream { .. }, _) => {}
         }
         true

@@ -1,8 +1,8 @@
-//! A serial line: a pseudo-terminal for clients in front of the real port.
+//! Relays a serial line. Clients open a pseudo-terminal instead of the real port.
 //!
-//! The line itself has no beginning and no end. A session is what is said from when somebody opens the terminal until nobody has
-//! it open and the line is silent. What the device says while nobody is there is a session in which it speaks alone: the client
-//! has not heard it, for a terminal that is opened anew shows nothing old.
+//! A serial line has no connections. A session lasts from when a client opens the terminal until no client
+//! has it open and the line is silent. Output of the device without a client forms a session of its own,
+//! because a client that opens the terminal later does not see it.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -19,20 +19,21 @@ use tokio::time::MissedTickBehavior;
 
 use super::streams::{Client, Exchange, Line};
 
-/// How long the line must be silent after the last client has gone. Less than the end of a command is waited for.
+/// The silence that ends a session after the last client has gone. It is shorter than the wait at the end of
+/// a command.
 const SILENCE: Duration = Duration::from_millis(300);
 
-/// How often a client's settings are looked at; the kernel does not tell when they change. At 115,200 bits a second so many
-/// bytes fit into this time that a boot loader's first line is still whole.
+/// The interval at which a client's settings are polled, because the kernel does not report changes. At
+/// 115,200 bit/s it is short enough to keep a boot loader's first line intact.
 const LOOK: Duration = Duration::from_millis(5);
 
-/// What is read at once.
+/// The most bytes that are read at once.
 const PIECE: usize = 4096;
 
-/// Bytes that may wait for one end before the other is listened to no more.
+/// The number of bytes queued for one end at which reading from the other end pauses.
 const WAITING_MAX: usize = 16_384;
 
-/// Opens the port and the terminal, and starts to relay; answers where the terminal is.
+/// Opens the port and the terminal, starts relaying, and returns the path of the terminal.
 pub(super) fn start(port: &Path, line: serial::Line, exchange: Exchange) -> io::Result<(PathBuf, Runtime)> {
     let target = Target::new(port.display().to_string(), 0);
     let real = SerialPort::open(&target, &line).map_err(|error| io::Error::other(error.to_string()))?;
@@ -50,10 +51,11 @@ pub(super) fn start(port: &Path, line: serial::Line, exchange: Exchange) -> io::
     Ok((path, runtime))
 }
 
+/// The relay between the pseudo-terminal and the serial port.
 struct Relay {
     pty: Pty,
     port: AsyncFd<SerialPort>,
-    /// How the port is set.
+    /// The current settings of the port.
     line: serial::Line,
     exchange: Exchange,
     /// Whether anybody has the terminal open.
@@ -63,11 +65,12 @@ struct Relay {
     to_client: Vec<u8>,
 }
 
+/// The session that is being recorded on the line.
 struct Session {
     line: Line,
-    /// Whether it was a client who began it.
+    /// Whether a client began it.
     of_client: bool,
-    /// Those who wait for the end of a command wait for its last words.
+    /// Counts as a connected client, so that the end of a command waits for the session's last bytes.
     _client: Client,
 }
 
@@ -78,7 +81,7 @@ impl Relay {
         self.end(Side::Device);
     }
 
-    /// Passes on both ways whatever comes, until one end is broken.
+    /// Relays in both directions until one end fails.
     async fn relay(&mut self) -> io::Result<std::convert::Infallible> {
         let mut buffer = vec![0; PIECE];
         let mut look = tokio::time::interval(LOOK);
@@ -134,7 +137,7 @@ impl Relay {
         }
     }
 
-    /// The session, which begins if there is none.
+    /// Returns the current session, and begins one if there is none.
     fn session(&mut self, of_client: bool) -> &Session {
         let line = &self.line;
         let exchange = &self.exchange;
@@ -144,14 +147,14 @@ impl Relay {
         })
     }
 
-    /// It ends, if there is one; in one that no client began the device has had the last word.
+    /// Ends the current session, if any. A session that no client began is closed by the device.
     fn end(&mut self, by: Side) {
         if let Some(session) = self.session.take() {
             session.line.close(if session.of_client { by } else { Side::Device }, Map::new());
         }
     }
 
-    /// A client that sets the terminal to another speed means the port.
+    /// Applies the speed that a client has set on the terminal to the real port.
     fn follow_speed(&mut self) {
         let Some(speed) = self.pty.speed().filter(|speed| *speed != self.line.speed) else { return };
         let line = serial::Line { speed, ..self.line };
@@ -168,7 +171,7 @@ impl Relay {
     }
 }
 
-/// Waits until the device says something. That it can say no more is an error.
+/// Waits for bytes from the device. The end of the input is an error.
 async fn read(port: &AsyncFd<SerialPort>, buffer: &mut [u8]) -> io::Result<usize> {
     loop {
         let mut ready = port.readable().await?;
@@ -180,7 +183,7 @@ async fn read(port: &AsyncFd<SerialPort>, buffer: &mut [u8]) -> io::Result<usize
     }
 }
 
-/// Waits until the device takes bytes, and says how many it took.
+/// Waits until the device accepts bytes, and returns their number.
 async fn write(port: &AsyncFd<SerialPort>, bytes: &[u8]) -> io::Result<usize> {
     loop {
         let mut ready = port.writable().await?;

@@ -1,4 +1,4 @@
-//! Streams: a task for each client, with a connection of its own to the device.
+//! Relays streams. Each client gets a task and its own connection to the device.
 
 mod http;
 mod line;
@@ -22,10 +22,10 @@ use crate::link::console::Carrier;
 
 /// Threads for all streams.
 const THREADS: usize = 2;
-/// How long the listener rests where it cannot accept.
+/// The pause after a failure to accept a connection.
 const BREATH: Duration = Duration::from_millis(10);
 
-/// Starts to relay what comes to `listen`; answers where that is.
+/// Starts relaying the connections to `listen`, and returns the bound address.
 pub(super) fn start(
     listen: SocketAddr,
     device: DeviceAddress,
@@ -52,7 +52,7 @@ pub(super) fn start(
     Ok((address, runtime))
 }
 
-/// Accepts clients, for ever.
+/// Accepts clients until the runtime stops.
 async fn accept(
     listener: tokio::net::TcpListener,
     device: DeviceAddress,
@@ -73,22 +73,22 @@ async fn accept(
     }
 }
 
-/// One client, to its end.
+/// Connects one client to the device, and relays until the end.
 async fn serve(client: TcpStream, device: DeviceAddress, carrier: Carrier, exchange: Exchange) {
     let _client = exchange.welcome();
     let upstream = match TcpStream::connect(device.socket).await {
         Ok(upstream) => upstream,
         Err(error) => {
-            // The client's connection cannot be refused any more; that it ends at once is the next best.
+            // It is too late to refuse the connection, so close it at once.
             tracing::debug!("cannot reach {}: {error}", device.socket);
             return exchange.refuse(Map::new(), format!("the device cannot be reached: {error}"));
         }
     };
     for socket in [&client, &upstream] {
-        // A key must not wait for the next one.
+        // A keystroke must not wait for the next one.
         let _ = socket.set_nodelay(true);
-        // Telnet marks a byte as urgent to have the other side look up (Synch). It is a byte of the stream all the same, and the
-        // kernel would keep it from us.
+        // Telnet's Synch marks one byte as urgent. It is still part of the stream, but by default the kernel
+        // would remove it.
         let _ = rustix::net::sockopt::set_socket_oobinline(socket, true);
     }
     match carrier {

@@ -1,4 +1,4 @@
-//! Options that a command gets on standard input: they are read to mark what it does, and passed on.
+//! Reads the options that a command gets on standard input, in order to mark its action, and passes them on.
 
 use std::io::{self, Read, Write};
 use std::os::fd::AsFd;
@@ -10,14 +10,14 @@ use nix::sys::stat::{SFlag, fstat};
 
 use crate::Place;
 
-/// How long the end of the options is waited for. Whoever pipes them has them ready; a pipe that stays open for another reason
-/// must not keep the command from starting.
+/// The time to wait for the end of the options. Piped options arrive at once, and a pipe that stays open for
+/// another reason must not keep the command from starting.
 const PATIENCE: Duration = Duration::from_millis(500);
 
 /// Options are shorter than this.
 const BYTES_MAX: usize = 65_536;
 
-/// What stood on standard input before the command was started.
+/// The bytes that were on standard input before the command started.
 #[derive(Debug)]
 pub(super) struct Input {
     read: Vec<u8>,
@@ -26,7 +26,7 @@ pub(super) struct Input {
 }
 
 impl Input {
-    /// Takes what stands on standard input, if that is a pipe or a file.
+    /// Reads standard input, if it is a pipe or a file.
     pub(super) fn take() -> Option<Self> {
         let stdin = io::stdin();
         let kind = SFlag::from_bits_truncate(fstat(&stdin).ok()?.st_mode) & SFlag::S_IFMT;
@@ -49,16 +49,17 @@ impl Input {
         input
     }
 
-    /// The options, if they are all there.
+    /// Returns the options, if they are complete.
     pub(super) fn text(&self) -> Option<&str> {
         std::str::from_utf8(&self.read).ok().filter(|text| self.is_whole && !text.trim().is_empty())
     }
 
-    /// Gives the command what was read, with `{host}` and `{port}` replaced by the place, and whatever is still to come.
+    /// Sends the command the bytes read so far, with `{host}` and `{port}` replaced, and then the rest of
+    /// standard input.
     pub(super) fn pass_on(self, mut to: ChildStdin, place: &Place) {
         let filled = self.text().map(|text| place.filled_in(&[text.to_owned()]).concat().into_bytes());
         let bytes = filled.unwrap_or(self.read);
-        // A thread of its own, which nobody waits for: a command need not read its input, and the input need not end.
+        // The thread is detached, because the command may never read its input and the input may never end.
         std::thread::spawn(move || {
             let passed = to.write_all(&bytes);
             if passed.is_ok() && !self.is_whole {

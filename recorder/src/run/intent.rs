@@ -1,6 +1,6 @@
-//! What a command line says it does to which plug.
+//! Derives the action and the plug from a command line.
 
-/// Actions as people write them, and as they stand in a mark.
+/// The spellings of actions, each with its name in a mark.
 const ACTIONS: [(&str, &str); 17] = [
     ("cycle", "cycle"),
     ("diag", "diag"),
@@ -24,7 +24,8 @@ const ACTIONS: [(&str, &str); 17] = [
 /// Actions that switch a plug.
 const SWITCHING: [&str; 5] = ["off", "on", "reboot", "cycle", "reset"];
 
-/// The tools of net-snmp, and what they do. Only the device knows which plug that concerns, and whether it switches it.
+/// The tools of net-snmp with their actions. Only the device knows which plug a request concerns, and whether
+/// it switches it.
 const SNMP_TOOLS: [(&str, &str); 8] = [
     ("snmpget", "get"),
     ("snmpgetnext", "get"),
@@ -38,7 +39,7 @@ const SNMP_TOOLS: [(&str, &str); 8] = [
 
 const SHELLS: [&str; 5] = ["sh", "bash", "dash", "ksh", "zsh"];
 
-/// The action of a command, and the plug that it concerns, as they stand in the marks of a transcript.
+/// The action of a command and the plug that it concerns, for the marks of a transcript.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Intent {
     /// The action: `off`, `on`, `reboot`, `status` …
@@ -50,8 +51,9 @@ pub struct Intent {
 impl Intent {
     /// Reads a command line: the program and its arguments.
     ///
-    /// Fence agents, ipmitool and the tools of net-snmp are known, also behind `sudo`, `env` and the like. Of any other program
-    /// the usual spellings are understood: `--action=off --plug=3`, `-o off -n 3`, `power off`, `off 3`.
+    /// Fence agents, ipmitool and the tools of net-snmp are recognised, also after wrappers such as `sudo`
+    /// and `env`. For other programs the usual spellings are understood: `--action=off --plug=3`, `-o off -n
+    /// 3`, `power off`, `off 3`.
     pub fn of(command: &[String]) -> Self {
         let words = words(command);
         let known = words.iter().enumerate().find_map(|(at, word)| Some((tool(word)?, at)));
@@ -89,8 +91,8 @@ impl Intent {
         }
     }
 
-    /// Whether nothing says what was done to which plug, although a plug may have been switched. A device that `has_plugs`
-    /// has more than one.
+    /// Returns whether a plug may have been switched although the action or the plug is unknown. `has_plugs`
+    /// means that the device has more than one.
     pub fn is_unclear(&self, has_plugs: bool) -> bool {
         match self.action.as_deref() {
             None | Some("set") => true,
@@ -124,6 +126,7 @@ impl Intent {
     }
 }
 
+/// A family of programs whose command line is understood.
 enum Tool {
     FenceAgent,
     Ipmitool,
@@ -142,7 +145,7 @@ fn tool(word: &str) -> Option<Tool> {
     SNMP_TOOLS.iter().find(|(tool, _)| *tool == name).map(|(_, action)| Tool::Snmp(action))
 }
 
-/// The words of a command; of a shell's `-c` those of its script.
+/// Returns the words of a command, or those of the script if it is a shell with `-c`.
 fn words(command: &[String]) -> Vec<&str> {
     let name = command.first().map(|program| program.rsplit('/').next().unwrap_or(program));
     match command {
@@ -159,7 +162,7 @@ fn action(word: &str) -> Option<String> {
     ACTIONS.iter().find(|(spelling, _)| *spelling == word).map(|(_, action)| String::from(*action))
 }
 
-/// Whether the word may be the value of the option before it: `--timeout 5`.
+/// Returns whether a word may be the value of the option before it, as in `--timeout 5`.
 fn is_value(args: &[&str], at: usize) -> bool {
     let before = at.checked_sub(1).and_then(|before| args.get(before));
     before.is_some_and(|before| {
@@ -167,7 +170,8 @@ fn is_value(args: &[&str], at: usize) -> bool {
     })
 }
 
-/// The values of an option: `-o V`, `-oV`, `--action V`, `--action=V`, `action=V`.
+/// Returns the values of an option in any of the forms `-o V`, `-oV`, `--action V`, `--action=V` and
+/// `action=V`.
 fn values<'a>(args: &[&'a str], short: Option<char>, long: &str) -> Vec<&'a str> {
     let mut found = Vec::new();
     let mut args = args.iter();

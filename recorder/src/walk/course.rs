@@ -1,46 +1,47 @@
-//! The course of a walk: what to ask next, and when to stop. It knows no time and no network.
+//! Decides what a walk requests next and when it stops, without any I/O or clock.
 
 use std::collections::HashSet;
 
 use super::private::LeftOut;
 use fencelab_wire::snmp::{Binding, ErrorStatus, Oid, Pdu, PduKind, Value};
 
-/// Where a walk stands.
+/// The position of a walk in its subtrees.
 #[derive(Debug)]
 pub(super) struct Course {
     /// The subtrees that are left, the last one first.
     left: Vec<Oid>,
     root: Oid,
-    /// The object behind which to ask on.
+    /// The object after which the next request continues.
     at: Oid,
     /// Whether anything was found below `root`.
     found: bool,
-    /// What was read, of a device whose objects may come in any order: it has ended when one comes again.
+    /// The objects read so far, if the device may return them in any order. The subtree ends when one
+    /// repeats.
     seen: Option<HashSet<Oid>>,
-    /// Whether `root` itself is being asked for, since nothing stands below it.
+    /// Whether `root` itself is being requested, because it has no objects below it.
     exactly: bool,
-    /// Objects for each question; 0 = one by GetNext.
+    /// The number of objects in each request. 0 means one, by GetNext.
     repetitions: u16,
     pub(super) objects: u64,
     pub(super) objects_max: u64,
     pub(super) warnings: Vec<String>,
-    /// What is left out below `root`.
+    /// The private subtrees below `root`.
     to_leave_out: Vec<LeftOut>,
-    /// What was there and was left out.
+    /// The private subtrees that the device has and that were skipped.
     pub(super) left_out: Vec<LeftOut>,
 }
 
-/// What to ask.
+/// The next request of a walk.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Question {
     pub(super) kind: PduKind,
     pub(super) object: Oid,
-    /// Of a GetBulk.
+    /// The repetitions of a GetBulk.
     pub(super) repetitions: u16,
 }
 
 impl Course {
-    /// Over these subtrees; `repetitions` 0 asks for one object at a time.
+    /// Starts a walk of these subtrees. With `repetitions` 0, it requests one object at a time.
     pub(super) fn new(roots: &[Oid], repetitions: u16, objects_max: u64) -> Self {
         let mut left: Vec<Oid> = roots.iter().rev().cloned().collect();
         let root = left.pop().unwrap_or_else(|| Oid::from([1, 3, 6, 1]));
@@ -60,22 +61,22 @@ impl Course {
         }
     }
 
-    /// Goes on where the device names an object that stands before the last one.
+    /// Makes the walk continue when the device returns an object out of order.
     pub(super) fn in_any_order(self) -> Self {
         Self { seen: Some(HashSet::new()), ..self }
     }
 
-    /// What must not be recorded of the next answer.
+    /// Returns the subtrees that must not be recorded from the next response.
     pub(super) fn to_leave_out(&self) -> &[LeftOut] {
         &self.to_leave_out
     }
 
-    /// The last object that was seen, or the root.
+    /// Returns the last object that was seen, or the root.
     pub(super) fn at(&self) -> &Oid {
         &self.at
     }
 
-    /// The question to ask now.
+    /// Returns the next request.
     pub(super) fn question(&self) -> Question {
         let kind = match (self.exactly, self.repetitions) {
             (true, _) => PduKind::Get,
@@ -85,18 +86,18 @@ impl Course {
         Question { kind, object: self.at.clone(), repetitions: self.repetitions }
     }
 
-    /// Asks for less at a time; answers whether that was possible.
+    /// Halves the number of objects in a request. Returns whether that changed anything.
     pub(super) fn ask_less(&mut self) -> bool {
         let less = self.repetitions / 2;
         std::mem::replace(&mut self.repetitions, less) != less
     }
 
-    /// Asks for one object at a time; answers whether it was more before.
+    /// Switches to one object at a time. Returns whether it was more before.
     pub(super) fn ask_for_one(&mut self) -> bool {
         std::mem::replace(&mut self.repetitions, 0) > 0
     }
 
-    /// Takes an answer; answers whether the walk goes on.
+    /// Handles a response, and returns whether the walk continues.
     pub(super) fn hear(&mut self, answer: &Pdu) -> bool {
         if answer.error != ErrorStatus::NO_ERROR {
             return self.refused(answer.error);
@@ -113,6 +114,7 @@ impl Course {
             if *value == Value::EndOfMibView || value.is_exception() || !object.starts_with(&self.root) {
                 return self.end_of_subtree();
             }
+            // A device that repeats an object or goes backwards would keep the walk going endlessly.
             let is_known = match &mut self.seen {
                 Some(seen) => !seen.insert(object.clone()),
                 None => *object <= self.at && (self.found || *object != self.at),
@@ -133,6 +135,7 @@ impl Course {
             }
             self.found = true;
             if let Some(left_out) = self.to_leave_out.iter().find(|it| object.starts_with(&it.root)) {
+                // Jump past the private subtree, and ignore the rest of this response.
                 self.at = left_out.end();
                 self.left_out.push(left_out.clone());
                 return true;
@@ -159,13 +162,13 @@ impl Course {
         }
     }
 
-    /// Gives the subtree up, for a reason outside the answers; answers whether another one is left.
+    /// Abandons the subtree for an external reason. Returns whether another one is left.
     pub(super) fn give_up(&mut self, why: &str) -> bool {
         self.warn(why);
         self.next_subtree()
     }
 
-    /// A root may be an object itself; then nothing stands below it.
+    /// Ends the subtree. If it was empty, the root may itself be an object, so that is requested first.
     fn end_of_subtree(&mut self) -> bool {
         if self.found || self.exactly {
             return self.next_subtree();

@@ -1,5 +1,5 @@
-//! Subtrees that a walk leaves out unless they are asked for: they say nothing about plugs, but what runs on the device, with
-//! passwords among the arguments.
+//! The subtrees that a walk skips unless they are requested explicitly. They are irrelevant to plugs, and
+//! list the device's processes, whose arguments may include passwords.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use fencelab_transcript::{Body, Event, Kind};
 use fencelab_wire::snmp::Oid;
 use serde_json::Value;
 
-/// The subtrees, and what stands in them.
+/// The subtrees, each with a description of its contents.
 const SUBTREES: [(&[u32], &str); 5] = [
     // hrSWRunTable of HOST-RESOURCES-MIB.
     (&[1, 3, 6, 1, 2, 1, 25, 4, 2], "the processes of the device and their arguments"),
@@ -19,23 +19,24 @@ const SUBTREES: [(&[u32], &str); 5] = [
     (&[1, 3, 6, 1, 6, 3, 18, 1, 1], "the communities that the device accepts"),
 ];
 
-/// A subtree that was left out.
+/// A private subtree that a walk skips.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct LeftOut {
     /// The subtree.
     pub root: Oid,
-    /// What stands in it.
+    /// A description of its contents.
     pub what: &'static str,
 }
 
 impl LeftOut {
-    /// What a walk of `root` leaves out: nothing that was asked for by itself.
+    /// Returns the subtrees that a walk of `root` skips. A subtree that is requested explicitly is not among
+    /// them.
     pub(crate) fn of(root: &Oid) -> Vec<Self> {
         let subtrees = SUBTREES.map(|(arcs, what)| Self { root: Oid::from(arcs), what });
         subtrees.into_iter().filter(|left_out| !root.starts_with(&left_out.root)).collect()
     }
 
-    /// The object from which to ask for what follows.
+    /// Returns the object from which the walk continues after this subtree.
     pub(super) fn end(&self) -> Oid {
         let mut arcs = self.root.as_arcs().to_vec();
         if let Some(last) = arcs.last_mut() {
@@ -51,7 +52,7 @@ impl fmt::Display for LeftOut {
     }
 }
 
-/// Takes the objects of these subtrees out of an answer: one that asks for many objects at once may run into them.
+/// Removes the objects of these subtrees from a response, because a GetBulk may run into them.
 pub(super) fn take_out(left_out: &[LeftOut], event: &mut Event) {
     let Kind::Say { body: Body::Object { value, .. }, .. } = &mut event.kind else { return };
     let Some(Value::Array(bindings)) = value.get_mut("vars") else { return };

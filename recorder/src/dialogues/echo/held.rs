@@ -1,4 +1,4 @@
-//! What is held back until it is known which lines of it are secrets.
+//! Holds back the bytes of a stream until it is known which typed lines are secrets.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -8,9 +8,11 @@ use fencelab_transcript::redact::PLACEHOLDER;
 
 use super::Step;
 
-/// Each secret is searched in all that follows. Further lines are masked only where they were typed, so that the time stays linear.
+/// The number of secrets that are searched for in all later bytes. Further lines are masked only where they
+/// were typed, so that the time stays linear.
 const SECRETS_MAX: usize = 64;
 
+/// The bytes of both sides that have not been released yet, with the positions of the secrets among them.
 #[derive(Debug, Default)]
 pub(super) struct HeldBytes {
     pieces: VecDeque<(Duration, Side, Vec<u8>)>,

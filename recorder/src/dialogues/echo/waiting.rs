@@ -14,7 +14,7 @@ pub(super) struct TypedLine {
     pub(super) start: usize,
     /// The number of pieces that the device had sent before it.
     pub(super) answers: usize,
-    /// What can be read of it.
+    /// Its visible text.
     pub(super) text: String,
 }
 
@@ -79,7 +79,8 @@ impl WaitingLines {
         self.lines.remove(&start)
     }
 
-    /// Removes the longest line with which the device's words end. Returns a line that the device has thereby gone past.
+    /// Removes the longest line with which the device's text ends. Returns an older line if the device has
+    /// now clearly skipped it.
     pub(super) fn echoed(&mut self, words: &str) -> Option<TypedLine> {
         let mut ends =
             self.lengths.keys().rev().filter_map(|length| words.get(words.len().checked_sub(*length)?..));

@@ -1,9 +1,10 @@
-//! What ClusterLabs' fence agents write with `--verbose`, also into `--debug-file` (seen of fence-agents 4.12.1): records
-//! `DATE TIME,MS LEVEL: WORDS`, of which `Running command: …` begins a session, and `Sent: …` and `Received: …` hold what was
-//! said, over as many lines as it has. Older versions write the words alone, and pacemaker puts all of it into its own log.
+//! Reads the logs that ClusterLabs' fence agents write with `--verbose` or into `--debug-file` (as observed
+//! in fence-agents 4.12.1). A record is `DATE TIME,MS LEVEL: TEXT` and may span several lines. `Running
+//! command: …` begins a session, and `Sent: …` and `Received: …` hold the dialogue. Older versions write only
+//! the text, and pacemaker wraps each line in its own log.
 //!
-//! The log has gaps, and they are told. An agent reads the answer to the user's name without logging it, and what the device
-//! said before the agent gave up is not there. The password stands in it in the clear.
+//! The log has gaps, which the transcript marks: an agent does not log the reply to the user name, nor the
+//! device's last output before the agent gives up. The log contains the password in plain text.
 
 mod records;
 mod wrapped;
@@ -20,7 +21,7 @@ use super::source::{Source, lines};
 use records::{Says, records};
 pub(super) use wrapped::unwrap;
 
-/// Whether this is such a log: there is a record in it of what was run, sent or received.
+/// Returns whether this is an agent's log, which has a record of something that was run, sent or received.
 pub(super) fn is_agent_log(bytes: &[u8]) -> bool {
     let unwrapped = unwrap(bytes);
     let bytes = unwrapped.as_deref().unwrap_or(bytes);
@@ -36,12 +37,12 @@ pub(super) fn is_agent_log(bytes: &[u8]) -> bool {
             Says::Else(_) => {}
         }
     }
-    // Without stamps a single such line may well be a device's.
+    // Without timestamps, a single such line may well come from a device.
     let has_stamps = records.first().is_some_and(|first| first.time != DateTime::ZERO);
     if has_stamps { run || sent || received } else { sent && (run || received) }
 }
 
-/// Such a log out of what a terminal showed, which ends its lines in CR LF.
+/// Extracts an agent's log from terminal output, whose lines end in CR LF.
 pub(super) fn on_terminal(session: &Session) -> Option<Vec<u8>> {
     let said = session.events.iter().filter_map(|event| match &event.what {
         What::Said(Side::Device, bytes) => Some(bytes.as_slice()),
@@ -72,7 +73,8 @@ fn without_added_returns(bytes: &[u8]) -> Option<Vec<u8>> {
     Some(text)
 }
 
-/// Reads a log: one session for each command that was run. What is wrong goes to `warnings`, with its place.
+/// Parses a log into one session for each command that was run. Problems are added to `warnings` with their
+/// position.
 pub(super) fn read(source: Source<'_>, prompts: &Prompts, warnings: &mut Vec<String>) -> Vec<Session> {
     let restored = without_added_returns(source.bytes);
     let source = Source { bytes: restored.as_deref().unwrap_or(source.bytes), ..source };
@@ -92,7 +94,7 @@ pub(super) fn read(source: Source<'_>, prompts: &Prompts, warnings: &mut Vec<Str
     let mut now = Duration::ZERO;
     let mut reader: Option<Reader<'_>> = None;
     for record in &records {
-        // The clock is the wall's, and local: it may be set, or go back in autumn.
+        // The timestamps are local wall-clock time, which jumps when the clock is set or summer time ends.
         let since = start.map(|start| record.time.duration_since(start)).unwrap_or_default();
         now = now.max(Duration::try_from(since).unwrap_or_default());
         if let Says::Run(command) = record.says(source.bytes) {
@@ -118,17 +120,18 @@ pub(super) fn read(source: Source<'_>, prompts: &Prompts, warnings: &mut Vec<Str
     sessions
 }
 
-/// Reads the records of one session.
+/// A builder of one session from the records of a log.
 struct Reader<'a> {
     session: Session,
     prompts: &'a Prompts,
-    /// The client is telnet, and has not been heard yet: its commands are not for the device.
+    /// Whether the client is telnet and has not printed anything yet. Until then, input is for telnet and not
+    /// for the device.
     before_telnet: bool,
-    /// What the agent sent since the device's last words, each with its place among the events.
+    /// What the agent has sent since the device's last output, each with its index among the events.
     sent: Vec<(usize, Vec<u8>)>,
-    /// The device's last words ask for a name: the agent is logging in.
+    /// Whether the device's last output asked for a user name, so the agent is logging in.
     login: bool,
-    /// The last line of the first words that were received: by them the device asks for a name.
+    /// The last line of the device's first output, which is its prompt for the user name.
     first_prompt: Option<Vec<u8>>,
 }
 
@@ -175,9 +178,9 @@ impl<'a> Reader<'a> {
         self.session.say(at, Side::Device, bytes);
     }
 
-    /// Of several lines that were sent with nothing received between them, the first is the user's name, and the last the
-    /// password: the agent saw the prompt for it, and did not log it. Unless that prompt comes only now: then the last is the
-    /// name once more, with another end of line.
+    /// Finds the password among several lines that were sent with nothing received between them. The first is
+    /// the user name and the last is the password, whose prompt the agent saw but did not log. If that prompt
+    /// comes only now, the last line is the user name again, with another line ending.
     fn find_password(&mut self, prompt_comes: bool) {
         let lines = self.sent.iter().filter(|(_, line)| !line.trim_ascii().is_empty());
         if let (Some((at, _)), false) = (lines.skip(1).last(), prompt_comes) {
@@ -186,7 +189,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The agent says why it gave up.
+    /// Handles the record in which the agent explains why it gave up.
     fn failed(&mut self, at: Duration, words: &[u8]) {
         let words = String::from_utf8_lossy(words);
         let first = words.lines().next().unwrap_or_default().trim();
@@ -207,12 +210,13 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// What pexpect raises; more follows that holds what was not logged, in a form that is no dialogue.
+/// Returns whether this is an exception of pexpect. The text after it has the unlogged output, but not as a
+/// dialogue.
 fn gave_up(words: &[u8]) -> bool {
     words.starts_with(b"Timeout exceeded") || words.starts_with(b"End Of File (EOF)")
 }
 
-/// The port of telnet's command `open HOST -PORT`.
+/// Returns the port in telnet's command `open HOST -PORT`.
 fn port(command: &[u8]) -> Option<u16> {
     let words = std::str::from_utf8(command).ok()?.trim().strip_prefix("open ")?;
     words.split_whitespace().nth(1)?.trim_start_matches('-').parse().ok()
@@ -227,7 +231,7 @@ mod tests {
     use super::super::session::tests::told;
     use super::*;
 
-    /// Records in the layout of the agents, one second after the other.
+    /// Returns a log in the agents' layout, with one record per second.
     fn log(records: &[&str]) -> String {
         let line = |(second, record): (usize, &&str)| {
             let level = if record.starts_with("Running") { "INFO" } else { "DEBUG" };

@@ -12,7 +12,7 @@ use serde_json::{Deserializer, Value};
 use super::session::{Session, What};
 use super::source::{Source, find, later, lines, seconds};
 
-/// The version of a cast, if it is one.
+/// Returns the version of a cast, or `None` if this is not a cast.
 pub(super) fn version(bytes: &[u8]) -> Option<u64> {
     if !bytes.trim_ascii_start().starts_with(b"{") {
         return None;
@@ -23,11 +23,11 @@ pub(super) fn version(bytes: &[u8]) -> Option<u64> {
             header.get("width").is_some() || header.get("term").is_some() || header.get("stdout").is_some();
         return of(header).filter(|_| is_cast);
     }
-    // A damaged one of version 1 has no object that could be read as a whole.
+    // A damaged cast of version 1 cannot be parsed as a whole object.
     (find(bytes, b"\"stdout\"").is_some() && find(bytes, b"\"version\"").is_some()).then_some(1)
 }
 
-/// Reads a cast of this version. What is wrong goes to `warnings`, with its place.
+/// Parses a cast of this version. Problems are added to `warnings` with their position.
 ///
 /// # Errors
 /// The version is not known.
@@ -50,7 +50,7 @@ pub(super) fn read(source: Source<'_>, version: u64, warnings: &mut Vec<String>)
     Ok(session)
 }
 
-/// What the header tells.
+/// Creates a session from the header.
 fn begin(header: Option<&Value>) -> Session {
     let get = |name: &str| header.and_then(|header| header.get(name));
     let command = get("command").or_else(|| get("title")).and_then(Value::as_str).map(str::to_owned);
@@ -59,7 +59,7 @@ fn begin(header: Option<&Value>) -> Session {
     Session { began, command, ..Session::default() }
 }
 
-/// Version 1. Frame by frame, so that a damaged file gives what comes before the damage.
+/// Parses version 1 frame by frame, so that a damaged file yields the frames before the damage.
 fn first(source: Source<'_>, warnings: &mut Vec<String>) -> Session {
     let mut session = begin(serde_json::from_slice::<Value>(source.bytes).ok().as_ref());
     let mut now = Duration::ZERO;
@@ -110,14 +110,14 @@ fn frames(bytes: &[u8]) -> Option<usize> {
     (rest.get(list) == Some(&b'[')).then_some(behind + list + 1)
 }
 
-/// What the times of events are counted from.
+/// The point from which the time of an event is counted.
 #[derive(Clone, Copy)]
 enum Times {
     SinceStart,
     SinceLast,
 }
 
-/// Versions 2 and 3.
+/// Parses versions 2 and 3.
 fn later_ones(source: Source<'_>, times: Times, warnings: &mut Vec<String>) -> Session {
     let mut lines = lines(source.bytes).filter(|(_, line)| !line.trim_ascii().is_empty());
     let header = lines.next().and_then(|(_, line)| serde_json::from_slice::<Value>(line).ok());
@@ -140,7 +140,7 @@ fn later_ones(source: Source<'_>, times: Times, warnings: &mut Vec<String>) -> S
                 continue;
             }
         };
-        // Of two writers a little may overtake.
+        // With two writers, events may be slightly out of order.
         now = now.max(time);
         match code.as_str() {
             "o" => session.say(now, Side::Device, text.as_bytes()),
@@ -161,7 +161,7 @@ fn later_ones(source: Source<'_>, times: Times, warnings: &mut Vec<String>) -> S
     session
 }
 
-/// An error of serde_json without its own place, which is one in a part of the file.
+/// Describes an error of serde_json without its position, which refers to only a part of the file.
 fn reason(error: &serde_json::Error) -> String {
     let text = error.to_string();
     text.split_once(" at line ").map_or(text.clone(), |(what, _)| what.to_owned())

@@ -1,5 +1,5 @@
-//! The words of the program that stood between a person and the device: telnet(1) and ssh(1) speak for themselves before they
-//! carry anything. They are no part of the dialogue, and they hold addresses.
+//! Removes the messages of telnet(1) and ssh(1) from a recorded session. They are not part of the dialogue
+//! with the device, and they contain addresses.
 
 use fencelab_transcript::Side;
 use fencelab_transcript::turns::Prompts;
@@ -8,16 +8,16 @@ use super::own_words::{is_farewell, is_greeting};
 use super::session::{Session, What};
 use super::source::find;
 
-/// Telnet's last words before it carries what is said.
+/// The last message of telnet before it starts relaying.
 const ESCAPE: &[u8] = b"Escape character is ";
-/// How it asks for commands of its own.
+/// Telnet's prompt for its own commands.
 const TELNET: &str = "telnet> ";
-/// It speaks no longer than this before.
+/// The number of initial bytes that are searched for the client's messages.
 const FIRST_BYTES: usize = 4096;
-/// How ssh asks about a key that it does not know.
+/// Part of ssh's question about an unknown host key.
 const UNKNOWN_KEY: &[u8] = b"continue connecting";
 
-/// Takes the words of the client out of a session; says in words what was taken out.
+/// Removes the client's messages from a session, and returns a description of what was removed.
 pub(super) fn take_out(session: &mut Session, prompts: &Prompts) -> Option<&'static str> {
     let command = session.command.clone().unwrap_or_default();
     session.port = session.port.or_else(|| port(&command));
@@ -36,7 +36,7 @@ pub(super) fn take_out(session: &mut Session, prompts: &Prompts) -> Option<&'sta
     }
 }
 
-/// Takes out the lines that ssh says before the device speaks.
+/// Removes the lines that ssh prints before the device's output.
 fn greetings(session: &mut Session) -> bool {
     let mut own = 0;
     let mut at = 0;
@@ -53,7 +53,7 @@ fn greetings(session: &mut Session) -> bool {
     own > 0
 }
 
-/// Takes out the last lines that a client says: the session is over then.
+/// Removes the lines that a client prints when the session ends.
 fn farewells(session: &mut Session) -> bool {
     let last = session.events.iter_mut().rev().find_map(|event| match &mut event.what {
         What::Said(Side::Device, bytes) => Some((event.at, bytes)),
@@ -65,7 +65,7 @@ fn farewells(session: &mut Session) -> bool {
         let text = bytes.trim_ascii_end();
         let begin = text.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
         let line = String::from_utf8_lossy(text.get(begin..).unwrap_or_default());
-        // Whoever ends the session by hand does so at telnet's own prompt.
+        // A user who ends the session by hand does so at telnet's own prompt.
         let is_own = line.starts_with(TELNET);
         if !is_own && !is_farewell(&line) {
             break;
@@ -77,7 +77,7 @@ fn farewells(session: &mut Session) -> bool {
     by.map(|by| session.push(at, What::Closed(by))).is_some()
 }
 
-/// The first words of the device's side.
+/// Returns the first bytes of the device's side.
 fn first(session: &Session) -> Vec<u8> {
     let mut first = Vec::new();
     for event in &session.events {
@@ -91,7 +91,7 @@ fn first(session: &Session) -> Vec<u8> {
     first
 }
 
-/// The program that speaks to the device, of a command.
+/// Returns the client program in a command line.
 pub(super) fn program(command: &str) -> Option<&str> {
     // It need not be the first word: `sudo -u x ssh …`, `sshpass -e ssh …`.
     let names = command.split_whitespace().map(|word| word.rsplit('/').next().unwrap_or(word));
@@ -99,7 +99,7 @@ pub(super) fn program(command: &str) -> Option<&str> {
     names.into_iter().find(|name| known.contains(name))
 }
 
-/// The device's port, as it stands in a command.
+/// Returns the device's port in a command line.
 fn port(command: &str) -> Option<u16> {
     let mut words = command.split_whitespace();
     match program(command)? {
@@ -116,7 +116,7 @@ fn port(command: &str) -> Option<u16> {
 
 fn telnet(session: &mut Session, is_telnet: bool) -> bool {
     let first = first(session);
-    // A recording may be cut off within them.
+    // The recording may be cut off within telnet's messages.
     let begins = |words: &[u8]| first.starts_with(words) || !first.is_empty() && words.starts_with(&first);
     let speaks = begins(TELNET.as_bytes()) || begins(b"Trying ");
     let end = find(&first, ESCAPE).filter(|_| speaks).and_then(|at| {
@@ -138,7 +138,7 @@ fn telnet(session: &mut Session, is_telnet: bool) -> bool {
     true
 }
 
-/// Drops so many bytes of what the device said first, and what the agent said before its last.
+/// Drops the device's first `count` bytes, and the agent's input before the last of them.
 fn drop_device(session: &mut Session, count: usize) {
     let mut left = count;
     session.events.retain_mut(|event| match &mut event.what {
@@ -154,12 +154,13 @@ fn drop_device(session: &mut Session, count: usize) {
     });
 }
 
-/// ssh asks for a password, or about a key, as often as it likes; the device speaks only afterwards.
+/// Removes ssh's own login dialogue. It may ask several times for a password or about a key, and the device's
+/// output begins only after that.
 fn ssh(session: &mut Session, prompts: &Prompts) -> bool {
     let mut line: Vec<u8> = Vec::new();
     let mut answering = false;
     let mut typed: Vec<u8> = Vec::new();
-    // Behind which event, and how many bytes of it, the login is over.
+    // The end of the login: the index of an event, and the number of its bytes.
     let mut over: Option<(usize, usize)> = None;
     let mut secrets = Vec::new();
     for (index, event) in session.events.iter().enumerate() {
@@ -172,6 +173,7 @@ fn ssh(session: &mut Session, prompts: &Prompts) -> bool {
             }
             What::Said(Side::Agent, bytes) => {
                 let is_key = find(&line, UNKNOWN_KEY).is_some();
+                // Input that answers no question of ssh is meant for the device, so the login is over.
                 if !answering && !is_key && !prompts.asks(&line) {
                     break;
                 }
@@ -199,6 +201,7 @@ fn ssh(session: &mut Session, prompts: &Prompts) -> bool {
     }
     rest.retain(|event| !matches!(&event.what, What::Said(_, bytes) if bytes.is_empty()));
     session.events = rest;
+    // The passwords leave the session, but must still be masked if the device shows them later.
     session.secrets.extend(secrets.into_iter().filter(|secret| !secret.is_empty()));
     // ssh ends the line of its prompt.
     let next = session.events.iter_mut().find_map(|event| match &mut event.what {

@@ -1,17 +1,19 @@
-//! Secrets in what a device echoed, where the agent's own words are not in the file: nobody can tell an echo from the device's
-//! words there, so all that stands behind a prompt for a password is masked, up to the end of the line.
+//! Masks passwords that a device may have echoed, in files that lack the agent's input. An echo cannot be
+//! distinguished from other output there, so everything after a password prompt is masked up to the end of
+//! the line.
 
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_transcript::turns::Prompts;
 
-/// What terminals show in the place of a typed character; it shows a length, but so does the recording's time.
+/// What terminals show instead of a typed character. This reveals the length, but so do the times of the
+/// recording.
 const MASKS: [u8; 3] = [b'*', b' ', 0x08];
-/// So much of a line is looked at, from its end.
+/// The number of bytes at the end of a line that are checked for a prompt.
 const LINE_BYTES_MAX: usize = 256;
-/// What prompts end in.
+/// The characters in which prompts end.
 const ENDS: [u8; 3] = *b":>?";
 
-/// Passes on what a device said, in any cuts.
+/// A filter that masks the rest of the line after a password prompt, however the output is split.
 #[derive(Debug, Default)]
 pub(super) struct Hidden {
     prompts: Prompts,
@@ -19,29 +21,30 @@ pub(super) struct Hidden {
     state: State,
 }
 
+/// The position within the current line.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 enum State {
     /// No prompt in this line.
     #[default]
     Open,
-    /// Behind a prompt.
+    /// After a prompt.
     Behind,
-    /// Behind it, and masked already.
+    /// After a prompt, and the placeholder has been written.
     Masked,
 }
 
 impl Hidden {
-    /// Nothing was said yet.
+    /// Creates a filter that is at the start of a line.
     pub(super) fn new(prompts: Prompts) -> Self {
         Self { prompts, ..Self::default() }
     }
 
-    /// The device waited: if its last line is a prompt, what comes next is an answer.
+    /// Notes that the device paused. If its last line is a prompt, the next bytes are the answer.
     pub(super) fn wait(&mut self) {
         self.look();
     }
 
-    /// What may be shown of these bytes.
+    /// Returns the part of these bytes that may be shown.
     pub(super) fn pass(&mut self, bytes: &[u8]) -> Vec<u8> {
         let mut shown = Vec::with_capacity(bytes.len());
         for &byte in bytes {
@@ -58,7 +61,7 @@ impl Hidden {
                         self.look();
                     }
                 }
-                // It waited within its prompt.
+                // The device paused in the middle of its prompt.
                 (State::Behind, byte) if MASKS.contains(&byte) || self.is_end(byte) => {
                     self.line.push(byte);
                     shown.push(byte);
@@ -73,7 +76,7 @@ impl Hidden {
         shown
     }
 
-    /// Whether this byte ends a prompt that has no end yet.
+    /// Returns whether this byte completes an unfinished prompt.
     fn is_end(&self, byte: u8) -> bool {
         let last = self.line.trim_ascii_end().last();
         ENDS.contains(&byte) && last.is_none_or(|last| !ENDS.contains(last))

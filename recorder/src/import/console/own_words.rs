@@ -1,6 +1,6 @@
-//! What telnet(1), ssh(1) and PuTTY say themselves: data for telling it from the words of the device.
+//! The messages of telnet(1), ssh(1) and PuTTY, by which their output is distinguished from the device's.
 
-/// What the lines have in them that ssh and PuTTY say before the device speaks.
+/// Parts of the lines that ssh and PuTTY print before the device's output.
 const GREETINGS: [&str; 35] = [
     "The authenticity of host",
     "key fingerprint is",
@@ -39,7 +39,7 @@ const GREETINGS: [&str; 35] = [
     "banner message from server",
 ];
 
-/// How the last lines of telnet and ssh begin.
+/// The beginnings of the last lines that telnet and ssh print.
 const FAREWELLS: [&str; 6] = [
     "Connection closed by foreign host.",
     "Connection closed.",
@@ -49,12 +49,12 @@ const FAREWELLS: [&str; 6] = [
     "client_loop: ",
 ];
 
-/// Whether ssh or PuTTY says this line before the device speaks.
+/// Returns whether ssh or PuTTY prints this line before the device's output.
 pub(super) fn is_greeting(line: &str) -> bool {
     GREETINGS.iter().any(|words| line.contains(words))
 }
 
-/// Whether a client says this line at the end.
+/// Returns whether a client prints this line at the end of a session.
 pub(super) fn is_farewell(line: &str) -> bool {
     let line = line.trim();
     let names_host = line.starts_with("Connection to ") || line.starts_with("Shared connection to ");

@@ -1,8 +1,8 @@
-//! Logs of pexpect: `logfile_read` and `logfile_send` in two files, or `logfile`, where both directions stand in one as they
-//! came. None of them has times, and nothing in them says who speaks.
+//! Reads logs of pexpect: `logfile_read` and `logfile_send` as two files, or `logfile`, which mixes both
+//! directions. None of them has times or names the sender.
 //!
-//! What was sent is found by its echo, and by the prompts for passwords, which are not echoed. Where that does not tell, it is
-//! told so, with its place.
+//! The sent lines are located by their echo, and passwords by their prompts. If that fails, a warning gives
+//! the position.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use fencelab_transcript::turns::Prompts;
 use super::session::{Session, What};
 use super::source::{Source, find, lines};
 
-/// Reads what was received, and what was sent. What is uncertain goes to `warnings`, with its place.
+/// Merges the received and the sent file into a session. Doubts are added to `warnings` with their position.
 pub(super) fn two(
     read: Source<'_>,
     sent: Source<'_>,
@@ -51,7 +51,7 @@ pub(super) fn two(
     session
 }
 
-/// The lines that were typed, with their ends: a terminal sends CR, a program LF or both.
+/// Splits input into lines with their endings: a terminal sends CR, a program LF or both.
 fn typed_lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     let mut rest = bytes;
     std::iter::from_fn(move || {
@@ -64,7 +64,7 @@ fn typed_lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
-/// Where a line is echoed.
+/// Finds the echo of a line.
 fn echo(bytes: &[u8], line: &[u8]) -> Option<usize> {
     let mut from = 0;
     loop {
@@ -77,12 +77,12 @@ fn echo(bytes: &[u8], line: &[u8]) -> Option<usize> {
     }
 }
 
-/// A line up to a byte of it, as far as a prompt may be long.
+/// Returns the part of a line before `end`, limited to the length of a prompt.
 fn line(bytes: &[u8], begin: usize, end: usize) -> &[u8] {
     bytes.get(begin.max(end.saturating_sub(256))..=end).unwrap_or_default()
 }
 
-/// Where the first prompt for a secret ends, with the blanks behind it.
+/// Finds the end of the first prompt for a secret, including the blanks after it.
 fn secret_prompt(bytes: &[u8], prompts: &Prompts) -> Option<usize> {
     let mut begin = 0;
     for (at, byte) in bytes.iter().enumerate() {
@@ -98,14 +98,14 @@ fn secret_prompt(bytes: &[u8], prompts: &Prompts) -> Option<usize> {
     None
 }
 
-/// Reads both directions out of one file. What is uncertain goes to `warnings`, with its place.
+/// Splits one file into both directions. Doubts are added to `warnings` with their position.
 pub(super) fn one(log: Source<'_>, prompts: &Prompts, warnings: &mut Vec<String>) -> Session {
     let mut session = Session {
         hears_agent: true,
         unheard: Some("the sides were told apart by echoes and line ends; there are no times".into()),
         ..Session::default()
     };
-    // What comes through a terminal ends its lines in CR LF; what pexpect sends, in LF alone.
+    // Lines from a terminal end in CR LF, and those that pexpect sends in LF alone.
     let is_terminal = find(log.bytes, b"\r\n").is_some();
     for (at, line) in lines(log.bytes) {
         let end = at + line.len() + 1;
@@ -139,7 +139,7 @@ pub(super) fn one(log: Source<'_>, prompts: &Prompts, warnings: &mut Vec<String>
     session
 }
 
-/// Where in a line that which was sent begins.
+/// Finds where the sent text begins in a line.
 fn typed(line: &[u8], behind: &[u8], is_bare: bool, prompts: &Prompts) -> Option<usize> {
     // A secret is not echoed.
     if let Some(prompt) = secret_prompt(line, prompts) {
@@ -147,7 +147,7 @@ fn typed(line: &[u8], behind: &[u8], is_bare: bool, prompts: &Prompts) -> Option
     }
     let echo = behind.split(|byte| matches!(byte, b'\r' | b'\n')).next().unwrap_or_default();
     let before = line.strip_suffix(echo).filter(|_| !echo.is_empty())?;
-    // Also a device may say the same line twice; but not behind a prompt.
+    // A device may also print the same line twice, but not after a prompt.
     let is_prompt = before.trim_ascii_end().last().is_some_and(|byte| b":>?#$%]".contains(byte));
     (is_bare || is_prompt).then_some(before.len())
 }

@@ -1,5 +1,5 @@
-//! Logs of PuTTY: what the terminal showed, behind a line with the time for each session that was appended. What was typed
-//! stands there only where it was echoed.
+//! Reads logs of PuTTY: the terminal's output, with a dated header line before each appended session. Input
+//! appears only where it was echoed.
 
 use std::time::Duration;
 
@@ -8,15 +8,15 @@ use fencelab_transcript::Side;
 use super::session::Session;
 use super::source::{Source, lines};
 
-/// What stands before and behind the words of such a line.
+/// The start of a header line.
 const RULE: &[u8] = b"=~=~=~=~=~=~=~=~=~=~=~= PuTTY log ";
 
-/// Whether this is such a log.
+/// Returns whether this is a log of PuTTY.
 pub(super) fn is_log(bytes: &[u8]) -> bool {
     bytes.trim_ascii_start().starts_with(RULE)
 }
 
-/// The sessions of a log.
+/// Parses a log into its sessions.
 pub(super) fn read(source: Source<'_>) -> Vec<Session> {
     let mut sessions: Vec<(Session, Vec<u8>)> = Vec::new();
     for (at, line) in lines(source.bytes) {
@@ -29,7 +29,7 @@ pub(super) fn read(source: Source<'_>) -> Vec<Session> {
         }
     }
     let session = |(mut session, said): (Session, Vec<u8>)| {
-        // With SSH it is PuTTY that asks for the name; otherwise nothing tells what carried the session.
+        // With SSH, PuTTY itself asks for the user name. Otherwise nothing reveals the protocol.
         let is_ssh = [&b"login as: "[..], b"Using username "].iter().any(|words| said.starts_with(words));
         session.command = Some(if is_ssh { "plink" } else { "telnet" }.into());
         session.say(Duration::ZERO, Side::Device, &said);

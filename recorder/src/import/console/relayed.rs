@@ -1,5 +1,5 @@
-//! Recordings of a relay between a client and a device, as the tests of ClusterLabs' fence agents have them: lines of
-//! `TIME client|server 0xHEX`, and perhaps the same as text behind a `#`.
+//! Reads the relay recordings that the tests of ClusterLabs' fence agents use. Each line is `TIME
+//! client|server 0xHEX`, optionally followed by `#` and the same bytes as text.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use fencelab_wire::telnet::command::{IAC, SB};
 use super::session::Session;
 use super::source::{Source, lines, seconds};
 
-/// Whether this is such a recording.
+/// Returns whether this is a relay recording.
 pub(super) fn is_recording(bytes: &[u8]) -> bool {
     lines(bytes)
         .map(|(_, line)| line)
@@ -18,7 +18,7 @@ pub(super) fn is_recording(bytes: &[u8]) -> bool {
         .is_some_and(|line| said(line).is_some())
 }
 
-/// Reads a recording. What is wrong goes to `warnings`, with its place.
+/// Parses a recording. Problems are added to `warnings` with their position.
 pub(super) fn read(source: Source<'_>, warnings: &mut Vec<String>) -> Session {
     let mut session = Session { hears_agent: true, ..Session::default() };
     let mut now = Duration::ZERO;
@@ -37,12 +37,12 @@ pub(super) fn read(source: Source<'_>, warnings: &mut Vec<String>) -> Session {
         let text = if is_telnet { telnet.hear(side == Side::Device, &bytes) } else { bytes };
         session.say(now, side, &text);
     }
-    // A console over bare TCP is what nc speaks to.
+    // The command `nc` stands for a console over raw TCP.
     session.command = Some(if is_telnet { "telnet" } else { "nc" }.into());
     session
 }
 
-/// What a line holds.
+/// Parses a line into its time, side and bytes.
 fn said(line: &[u8]) -> Option<(Duration, Side, Vec<u8>)> {
     let line = std::str::from_utf8(line).ok()?;
     let mut words = line.split_whitespace();

@@ -1,49 +1,50 @@
-//! One session at a console as a file tells it: what was said, when, and by whom, before it is put into turns.
+//! The common form into which all console formats are parsed, before the bytes are grouped into turns.
 
 use std::time::Duration;
 
 use fencelab_transcript::Side;
 
-/// A session.
+/// One console session as a file records it.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in super::super) struct Session {
     /// The wall clock at the start of the file, if it was written down.
     pub(in super::super) began: Option<jiff::Timestamp>,
-    /// When the session was opened; like all times since the start of the file.
+    /// When the session was opened. All times count from the start of the file.
     pub(in super::super) opened: Duration,
     /// What happened, in the order of time.
     pub(in super::super) events: Vec<Happened>,
-    /// The words of the command that was recorded; they may hold a secret, and are only looked at.
+    /// The recorded command line. It may contain a secret, so it is never written.
     pub(in super::super) command: Option<String>,
     /// The device's port, if it is known.
     pub(in super::super) port: Option<u16>,
-    /// What the file does not hold, in words.
+    /// A description of what the file lacks.
     pub(in super::super) unheard: Option<String>,
-    /// Why there was no session after all, in words.
+    /// Why the session failed to start.
     pub(in super::super) error: Option<String>,
-    /// Whether what the agent said is in the file. If not, its passwords may yet stand in what the device echoed.
+    /// Whether the file contains the agent's input. If not, the device's echo may still contain its
+    /// passwords.
     pub(in super::super) hears_agent: bool,
-    /// Secrets that the file itself shows to be some.
+    /// The secrets that were identified in the file itself.
     pub(in super::super) secrets: Vec<Vec<u8>>,
 }
 
-/// Something that happened, so long after the start of the file.
+/// An event of a session, with its time since the start of the file.
 #[derive(Clone, Debug, PartialEq)]
 pub(in super::super) struct Happened {
     pub(in super::super) at: Duration,
     pub(in super::super) what: What,
 }
 
-/// What happened.
+/// The content of an event of a session.
 #[derive(Clone, Debug, PartialEq)]
 pub(in super::super) enum What {
-    /// A side said something.
+    /// A side sent these bytes.
     Said(Side, Vec<u8>),
-    /// The next that the agent says is a secret, up to the end of its line.
+    /// The agent's next input is a secret, up to the end of its line.
     SecretDue,
-    /// A side said something that the file does not hold; what there is to say about it.
+    /// A side sent bytes that the file lacks, with an optional note about them.
     Lost(Side, Option<String>),
-    /// Something beside the dialogue, in words.
+    /// A note that is not part of the dialogue.
     Note(String),
     /// A side ended the session.
     Closed(Side),
@@ -54,14 +55,14 @@ impl Session {
         self.events.push(Happened { at, what });
     }
 
-    /// A side said something, if it is not nothing.
+    /// Adds bytes of one side, unless they are empty.
     pub(in super::super) fn say(&mut self, at: Duration, from: Side, bytes: &[u8]) {
         if !bytes.is_empty() {
             self.push(at, What::Said(from, bytes.to_vec()));
         }
     }
 
-    /// Whether anything was said in it.
+    /// Returns whether neither side sent anything.
     pub(in super::super) fn is_silent(&self) -> bool {
         !self.events.iter().any(|event| matches!(event.what, What::Said(..)))
     }
@@ -71,7 +72,7 @@ impl Session {
 pub(super) mod tests {
     use super::*;
 
-    /// All that a side said.
+    /// Returns everything that one side sent.
     pub(in super::super) fn said(session: &Session, side: Side) -> String {
         let bytes = |event: &Happened| match &event.what {
             What::Said(from, bytes) if *from == side => bytes.clone(),
@@ -80,8 +81,8 @@ pub(super) mod tests {
         String::from_utf8(session.events.iter().flat_map(bytes).collect()).unwrap()
     }
 
-    /// What happened, in one letter each and its words: `d` the device, `a` the agent, `s` a secret is due, `l` something was lost,
-    /// `n` a note, `c` a close.
+    /// Describes each event by a letter and its text: `d` the device, `a` the agent, `s` a secret is due, `l`
+    /// something was lost, `n` a note, `c` a close.
     pub(in super::super) fn told(session: &Session) -> Vec<(u64, String)> {
         let words = |event: &Happened| match &event.what {
             What::Said(side, bytes) => format!("{}:{}", &side.name()[..1], bytes.escape_ascii()),

@@ -1,4 +1,4 @@
-//! Sessions that were begun at a shell: of what the terminal showed, only what the device said belongs to them.
+//! Finds the device sessions in a recording of a shell, and drops the shell's own output.
 
 use std::time::Duration;
 
@@ -8,14 +8,14 @@ use super::client::program;
 use super::own_words::is_farewell;
 use super::session::{Happened, Session, What};
 
-/// What shells put before a command.
+/// The characters in which shell prompts end.
 const PROMPT_ENDS: [char; 5] = ['$', '#', '%', '>', '\u{276f}'];
-/// A shorter one tells nothing.
+/// A shorter prompt is too ambiguous to recognise.
 const PROMPT_CHARS_MIN: usize = 4;
-/// What may stand before the client's name in a command.
+/// The wrappers that may precede the client's name in a command.
 const BEFORE: [&str; 6] = ["sudo", "sshpass", "env", "exec", "time", "command"];
 
-/// A session within what the terminal showed, in bytes of it.
+/// The location of one session in the terminal's output, in bytes.
 #[derive(Debug)]
 struct Found {
     command: String,
@@ -23,7 +23,7 @@ struct Found {
     end: usize,
 }
 
-/// The sessions that were begun at a shell, if this is a recording of one.
+/// Returns the sessions that were started from a shell, or `None` if this is no recording of a shell.
 pub(super) fn sessions(session: &Session) -> Option<Vec<Session>> {
     if session.command.as_deref().and_then(program).is_some() {
         return None;
@@ -38,7 +38,7 @@ pub(super) fn sessions(session: &Session) -> Option<Vec<Session>> {
     (!found.is_empty()).then(|| found.into_iter().map(|found| part(session, found)).collect())
 }
 
-/// Looks for the commands of clients, and for their ends.
+/// Finds the commands that start clients, and where each client ends.
 fn find(shown: &[u8]) -> Vec<Found> {
     let mut found: Vec<Found> = Vec::new();
     // The prompt of the shell, while a client runs.
@@ -67,7 +67,7 @@ fn find(shown: &[u8]) -> Vec<Found> {
     found
 }
 
-/// The prompt of a shell, and the command of a client behind it.
+/// Splits a line into a shell prompt and the client command after it.
 fn command(line: &str) -> Option<(&str, &str)> {
     line.char_indices().filter(|(_, c)| PROMPT_ENDS.contains(c)).find_map(|(at, c)| {
         let (prompt, behind) = line.split_at_checked(at + c.len_utf8())?;
@@ -79,7 +79,7 @@ fn command(line: &str) -> Option<(&str, &str)> {
     })
 }
 
-/// A line as it stands on the terminal: without what colours it, and without what was taken back.
+/// Returns a line as the terminal shows it, without colours and erased characters.
 fn plain(line: &[u8]) -> String {
     let mut plain = String::new();
     let text = String::from_utf8_lossy(line);
@@ -100,7 +100,7 @@ fn plain(line: &[u8]) -> String {
     plain
 }
 
-/// What belongs to one of them.
+/// Extracts one session from the recording.
 fn part(session: &Session, found: Found) -> Session {
     let Found { command, begin, end } = found;
     let mut part =

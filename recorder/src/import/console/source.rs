@@ -1,18 +1,18 @@
-//! A file as it was read, and places in it.
+//! The contents of an input file, and positions in it.
 
 use std::time::Duration;
 
-/// What stands in a file.
+/// The name and the contents of an input file.
 #[derive(Clone, Copy, Debug)]
 pub struct Source<'a> {
-    /// Its name, for people.
+    /// The name, for messages.
     pub name: &'a str,
-    /// What stands in it.
+    /// The contents.
     pub bytes: &'a [u8],
 }
 
 impl Source<'_> {
-    /// `name:line:column` of a byte, the column in bytes.
+    /// Returns `name:line:column` for a byte offset. The column counts bytes.
     pub(super) fn place(&self, offset: usize) -> String {
         let before = self.bytes.get(..offset).unwrap_or(self.bytes);
         let line = before.iter().filter(|byte| **byte == b'\n').count() + 1;
@@ -21,7 +21,7 @@ impl Source<'_> {
     }
 }
 
-/// The lines of a file, each with the offset at which it begins and without its line feed.
+/// Returns the lines of a file without their line feeds, each with its offset.
 pub(super) fn lines(bytes: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
     bytes.split_inclusive(|byte| *byte == b'\n').scan(0, |next, line| {
         let at = *next;
@@ -33,17 +33,17 @@ pub(super) fn lines(bytes: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
 /// The longest time that a transcript can hold; anything longer in a file is damage.
 const SECONDS_MAX: f64 = 1e9;
 
-/// A time in seconds, if it is one that can be.
+/// Converts seconds to a duration, if a transcript can hold it.
 pub(super) fn seconds(number: f64) -> Option<Duration> {
     (number < SECONDS_MAX).then(|| Duration::try_from_secs_f64(number).ok())?
 }
 
-/// Two times together, if that can be.
+/// Adds two durations, if a transcript can hold the sum.
 pub(super) fn later(now: Duration, by: Duration) -> Option<Duration> {
     now.checked_add(by).filter(|sum| sum.as_secs_f64() < SECONDS_MAX)
 }
 
-/// Where these bytes begin in others.
+/// Returns the offset of `needle` in `bytes`.
 pub(super) fn find(bytes: &[u8], needle: &[u8]) -> Option<usize> {
     bytes.windows(needle.len()).position(|window| window == needle)
 }

@@ -1,4 +1,4 @@
-//! Sessions into a transcript.
+//! Converts parsed console sessions into a transcript.
 
 use std::time::Duration;
 
@@ -14,12 +14,13 @@ use crate::dialogues::{Dialogues, Said, is_shown};
 use crate::link::{Protocol, Streams};
 use crate::tape;
 
-/// Where the agent is not heard, a device that says nothing for so long waits for it: its turn is over.
+/// The silence that ends a turn of the device in files that lack the agent's input.
 const WAIT: Duration = Duration::from_millis(500);
-/// The latest time that a transcript can hold, in whole seconds; what is later comes of a damaged file.
+/// The latest time that a transcript can hold, in whole seconds. A later one comes from a damaged file.
 const LATEST: Duration = Duration::from_secs(999_999_999);
 
-/// The transcript of all sessions of one device; `file` is where they come from, and `streams` what their bytes are.
+/// Returns the transcript of all sessions of one device. `file` names their source, and `streams` describes
+/// their protocol.
 pub(in super::super) fn transcript(
     file: &str,
     protocol: &'static dyn Protocol,
@@ -71,7 +72,7 @@ pub(in super::super) fn partly_masked(
     Transcript { header, events }
 }
 
-/// What is heard of a session, and when.
+/// Returns the stream events of a session with their times.
 fn said(session: Session, prompts: &Prompts) -> impl Iterator<Item = (Duration, Said)> + use<> {
     let details = [("error", session.error), ("unheard", session.unheard)];
     let details: Map =

@@ -1,8 +1,9 @@
 //! Typescripts of script(1) of util-linux, with or without a timing file (script(1) and scriptreplay(1) of util-linux 2.38).
 //!
-//! A typescript is a line `Script started on …`, what was written to the terminal (and, of `--log-io`, what was typed), and a
-//! line `Script done on …`. The timing file says how many bytes came when: in the classic format `DELAY BYTES`, in the
-//! advanced one `O DELAY BYTES` for output, `I DELAY BYTES` for input, `S DELAY SIGNAL` and `H DELAY NAME VALUE`.
+//! A typescript consists of a line `Script started on …`, the terminal's output (with `--log-io`, also its
+//! input), and a line `Script done on …`. The timing file gives the size and delay of each piece. Its classic
+//! format is `DELAY BYTES`. Its advanced format has `O DELAY BYTES` for output, `I DELAY BYTES` for input, `S
+//! DELAY SIGNAL` and `H DELAY NAME VALUE`.
 
 mod entry;
 mod marks;
@@ -20,28 +21,28 @@ use entry::Entry;
 use marks::is_first;
 use script::Script;
 
-/// The files of one recording.
+/// The files that script(1) wrote for one recording.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Files<'a> {
-    /// What was written to the terminal (`--log-out`), or that and what was typed (`--log-io`).
+    /// The output (`--log-out`), or output and input together (`--log-io`).
     pub(super) log: Source<'a>,
-    /// What was typed (`--log-in`).
+    /// The input (`--log-in`).
     pub(super) typed: Option<Source<'a>>,
-    /// What came when (`--log-timing`).
+    /// The timing file (`--log-timing`).
     pub(super) timing: Option<Source<'a>>,
 }
 
-/// Whether this is a typescript.
+/// Returns whether this is a typescript.
 pub(super) fn is_typescript(bytes: &[u8]) -> bool {
     is_first(bytes.split(|byte| *byte == b'\n').next().unwrap_or_default())
 }
 
-/// Whether this is a timing file of the advanced format, which is easily mistaken for the typescript.
+/// Returns whether this is a timing file of the advanced format, which is easily mistaken for the typescript.
 pub(in super::super) fn is_timing(bytes: &[u8]) -> bool {
     bytes.starts_with(b"H 0.000000 ")
 }
 
-/// Reads a typescript. What is wrong goes to `warnings`, with its place.
+/// Parses a typescript. Problems are added to `warnings` with their position.
 pub(super) fn read(files: &Files<'_>, prompts: &Prompts, warnings: &mut Vec<String>) -> Session {
     let log = Script::of(files.log, warnings);
     let mut session = Session { began: log.began(), command: log.command(), ..Session::default() };
@@ -65,7 +66,7 @@ pub(super) fn read(files: &Files<'_>, prompts: &Prompts, warnings: &mut Vec<Stri
     session
 }
 
-/// Follows the timing file.
+/// Splits the recording into events as the timing file describes.
 fn timed(
     timing: Source<'_>,
     (mut log, mut typed): (Script<'_>, Option<Script<'_>>),
@@ -140,7 +141,7 @@ fn timed(
             session.hears_agent |= side == Side::Agent;
         }
     }
-    // What was typed stands where the device shows it, or asks for it.
+    // The input is placed where the device echoes it or asks for it.
     let typed = typed.map_or(&[][..], |typed| typed.rest);
     let [log, typed] = [log.rest, typed].map(|bytes| Source { name: timing.name, bytes });
     for event in pexpect::two(log, typed, prompts, &mut Vec::new()).events {
@@ -148,7 +149,7 @@ fn timed(
     }
 }
 
-/// What the headers of an advanced timing file say about the files.
+/// The file names in the headers of an advanced timing file.
 #[derive(Default)]
 struct Names {
     input: Option<String>,
@@ -171,13 +172,13 @@ impl Names {
         }
     }
 
-    /// Whether both directions are in one file (`--log-io`).
+    /// Returns whether both directions are in one file (`--log-io`).
     fn one_file(&self) -> bool {
         self.input.is_some() && self.input == self.output
     }
 }
 
-/// The name of a file without the folders of somebody else's machine.
+/// Returns a file's name without its folders, which belong to another machine.
 fn base_name(path: &str) -> String {
     path.rsplit('/').next().unwrap_or(path).to_owned()
 }

@@ -1,4 +1,4 @@
-//! Corosync 3 in packets.
+//! Imports the traffic of corosync 3 from a capture.
 
 mod datagram;
 mod flows;
@@ -30,11 +30,11 @@ struct Datagram<'a> {
     from: SocketAddr,
     to: SocketAddr,
     payload: &'a [u8],
-    /// How many bytes of it were not captured.
+    /// The number of its bytes that were not captured.
     missing: usize,
 }
 
-/// What is known of a capture.
+/// The facts about a corosync capture that the first passes have found.
 struct Known {
     flows: Flows,
     nodes: Nodes,
@@ -48,10 +48,10 @@ impl super::Known for Known {
     }
 }
 
-/// Looks through a capture: where corosync is spoken, then by whom.
+/// Surveys a capture: first for the flows that carry corosync, then for the nodes.
 ///
 /// # Errors
-/// It is no capture: the reason.
+/// The source is not a capture.
 pub(super) fn survey(packets: &mut Packets<impl Read + Seek>, port: Option<u16>) -> Result<Survey, String> {
     let mut flows = Flows::new(port);
     packets.read(|packet| flows.learn(packet))?;
@@ -73,10 +73,10 @@ pub(super) fn survey(packets: &mut Packets<impl Read + Seek>, port: Option<u16>)
     Ok(Survey { start: start.unwrap_or_default(), link: transport.link(), left_out, known: Box::new(known) })
 }
 
-/// How the nodes speak.
+/// The evidence about which transport and port the nodes use.
 #[derive(Default)]
 struct Transport {
-    /// How many datagrams went to each port.
+    /// The number of datagrams that went to each port.
     ports: BTreeMap<u16, u64>,
     knet: bool,
     totem: bool,
@@ -96,19 +96,19 @@ impl Transport {
     }
 }
 
-/// The sessions of nodes; an end is the address where a node listens.
+/// The sessions between nodes. An end is the address at which a node listens.
 type Conversations<'a> = Sessions<'a, End>;
 
 /// An end of a session.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 enum End {
-    /// All nodes that speak to a multicast group.
+    /// All nodes that send to a multicast group.
     All,
     /// A node, or a multicast group.
     At(SocketAddr),
 }
 
-/// What a session's `open` says of its ends.
+/// Returns the details about both ends for a session's `open`.
 fn details(nodes: &Nodes, agent: End, device: End) -> Map {
     let name = |end: End| match end {
         End::All => "all nodes".to_owned(),

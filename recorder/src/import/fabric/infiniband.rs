@@ -1,4 +1,4 @@
-//! InfiniBand and RoCE in packets.
+//! Imports InfiniBand and RoCE traffic from a capture.
 
 mod ends;
 mod frame;
@@ -18,7 +18,7 @@ use ends::Gids;
 use frame::Carrier;
 use said::Speaking;
 
-/// What is known of a capture.
+/// The facts about an InfiniBand capture that the first pass has found.
 struct Known {
     /// The UDP port of RoCE.
     port: u16,
@@ -31,10 +31,10 @@ impl super::Known for Known {
     }
 }
 
-/// Looks through a capture: what carries InfiniBand's transport, and the global identifiers of its ports.
+/// Surveys a capture for the carrier of InfiniBand's transport and the global identifiers of the ports.
 ///
 /// # Errors
-/// It is no capture: the reason.
+/// The source is not a capture.
 pub(super) fn survey(packets: &mut Packets<impl Read + Seek>, port: Option<u16>) -> Result<Survey, String> {
     let port = port.unwrap_or(roce::PORT);
     let mut left_out = LeftOut::default();

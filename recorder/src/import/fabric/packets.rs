@@ -1,16 +1,16 @@
-//! A capture that is read more than once.
+//! Reads the packets of a capture repeatedly.
 
 use std::io::{Read, Seek};
 use std::ops::ControlFlow;
 
 use super::super::frames::{self, Packet};
 
-/// The packets of a capture. Each time the same are read: a capture that is still being written grows meanwhile.
+/// A capture that yields the same packets in every pass, even if the file is still growing.
 pub(super) struct Packets<R> {
     source: R,
-    /// How many there were the first time.
+    /// The number of packets in the first pass.
     pub(super) count: Option<u64>,
-    /// What was wrong with the file the first time.
+    /// The warnings of the first pass.
     pub(super) warnings: Vec<String>,
 }
 
@@ -22,7 +22,7 @@ impl<R: Read + Seek> Packets<R> {
     /// Hands each packet to `each`, from the first on.
     ///
     /// # Errors
-    /// It is no capture at all, or not any more: the reason.
+    /// The source is not a capture, or has stopped being one.
     pub(super) fn read(&mut self, mut each: impl FnMut(&Packet<'_>)) -> Result<(), String> {
         self.read_while(|packet| {
             each(packet);
@@ -30,7 +30,7 @@ impl<R: Read + Seek> Packets<R> {
         })
     }
 
-    /// The same, until `each` breaks off.
+    /// Hands each packet to `each` until it returns a break.
     pub(super) fn read_while(
         &mut self,
         mut each: impl FnMut(&Packet<'_>) -> ControlFlow<()>,
@@ -66,7 +66,7 @@ mod tests {
 
     use super::*;
 
-    /// A capture of packets without a byte.
+    /// Returns a capture of empty packets.
     fn capture(packets: usize) -> Vec<u8> {
         let header = [0xd4, 0xc3, 0xb2, 0xa1, 2, 0, 4, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 4, 0, 1, 0, 0, 0];
         [&header[..], &vec![0; 16 * packets]].concat()

@@ -3,14 +3,14 @@
 use std::collections::HashMap;
 use std::hash::Hash;
 
-/// So many entries are remembered at the least, and twice as many at most. A busy ring of 16 nodes has some hundred messages under
-/// way at a time, each to 15 others.
+/// The least number of entries that are remembered; the most is twice that. A busy ring of 16 nodes has a few
+/// hundred messages in flight, each to 15 others.
 pub(super) const REMEMBERED: usize = 1 << 15;
 
-/// The entries that were made or used last.
+/// A bounded map that keeps the most recently created or used entries.
 pub(super) struct Recent<K, V> {
     new: HashMap<K, V>,
-    /// What was new before.
+    /// The previous generation of entries.
     old: HashMap<K, V>,
 }
 
@@ -35,7 +35,7 @@ impl<K: Eq + Hash, V> Recent<K, V> {
         self.new.entry(key).insert_entry(value).into_mut()
     }
 
-    /// The entry of this key; an empty one if there is none.
+    /// Returns the entry of this key, and creates an empty one if there is none.
     pub(super) fn entry(&mut self, key: K) -> &mut V
     where
         V: Default,

@@ -1,4 +1,4 @@
-//! Events of pairs: who says what to whom, as sessions with two sides.
+//! Arranges the traffic of many nodes into sessions with two sides each.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -6,22 +6,22 @@ use std::time::Duration;
 use fencelab_transcript::{Body, Event, Kind, Map, Mark, Side};
 use serde_json::Value;
 
-/// The latest time that a transcript can hold; what is later comes of a damaged file.
+/// The latest time that a transcript can hold. A later one comes from a damaged file.
 const LATEST: Duration = Duration::from_secs(999_999_999);
 
-/// So many events wait, since what comes later may still change them: the fragments of a message.
+/// The number of events that are held back, because later fragments of a message may still change them.
 pub(super) const WAITING: usize = 4096;
 
-/// The last events, in their order.
+/// A queue of the most recent events, which can still be changed.
 #[derive(Default)]
 pub(super) struct Events {
     waiting: VecDeque<Event>,
-    /// How many were taken.
+    /// The number of events that have been taken.
     taken: usize,
 }
 
 impl Events {
-    /// Answers the place of the event.
+    /// Adds an event, and returns its index.
     fn push(&mut self, event: Event) -> usize {
         self.waiting.push_back(event);
         self.taken + self.waiting.len() - 1
@@ -32,7 +32,7 @@ impl Events {
         self.take(self.waiting.len().saturating_sub(WAITING))
     }
 
-    /// Takes all events, since nothing comes any more.
+    /// Takes all events at the end of the capture.
     pub(super) fn rest(&mut self) -> impl Iterator<Item = Event> {
         self.take(self.waiting.len())
     }
@@ -42,7 +42,7 @@ impl Events {
         self.waiting.drain(..count)
     }
 
-    /// The object of an event that was said, as long as it waits.
+    /// Returns the object of the event with this index, while it is still in the queue.
     pub(super) fn object(&mut self, place: usize) -> Option<&mut Map> {
         match &mut self.waiting.get_mut(place.checked_sub(self.taken)?)?.kind {
             Kind::Say { body: Body::Object { value, .. }, .. } => value.as_object_mut(),
@@ -51,13 +51,13 @@ impl Events {
     }
 }
 
-/// The sessions of a transcript under construction; `E` is an end of one.
+/// The sessions of a transcript under construction. `E` identifies one end of a session.
 pub(super) struct Sessions<'a, E> {
     start: Option<Duration>,
     last: Duration,
-    /// The ends of each, the agent's first.
+    /// The number of each session by its ends, the agent's first.
     numbers: BTreeMap<(E, E), u32>,
-    /// What is known of a session's ends.
+    /// Returns the details about both ends for an `open`.
     details: Box<dyn Fn(E, E) -> Map + 'a>,
     pub(super) events: Events,
 }
@@ -73,7 +73,7 @@ impl<'a, E: Copy + Ord> Sessions<'a, E> {
         }
     }
 
-    /// Seconds since the first event; time never goes back.
+    /// Returns the time since the first event. It never goes back.
     fn at(&mut self, time: Duration) -> Duration {
         let start = *self.start.get_or_insert(time);
         let micros = |time: Duration| u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
@@ -82,8 +82,8 @@ impl<'a, E: Copy + Ord> Sessions<'a, E> {
         self.last
     }
 
-    /// Says something from one end to another; the place of the event. `is_group`: the other end is a multicast group, so
-    /// that all who speak are agents. Between two, the lesser end is the agent.
+    /// Adds a message from one end to another, and returns the index of its event. If `is_group`, the
+    /// receiver is a multicast group and every sender is an agent. Otherwise the lower end is the agent.
     pub(super) fn say(
         &mut self,
         time: Duration,
@@ -101,7 +101,7 @@ impl<'a, E: Copy + Ord> Sessions<'a, E> {
         self.put(time, ends, side, protocol, value)
     }
 
-    /// The same, where the sides are known.
+    /// Adds a message whose sides are already known.
     pub(super) fn put(
         &mut self,
         time: Duration,
@@ -119,7 +119,7 @@ impl<'a, E: Copy + Ord> Sessions<'a, E> {
         self.events.push(Event::say_object(at, session, side, protocol, value))
     }
 
-    /// A remark of something that concerns all.
+    /// Adds a note that belongs to no session.
     pub(super) fn note(&mut self, time: Duration, text: String, more: Map) {
         let at = self.at(time);
         let mut note = Event::mark(at, 0, Mark::new(Mark::NOTE)).with("text", text);

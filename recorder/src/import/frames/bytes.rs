@@ -1,8 +1,8 @@
-//! Numbers in either order of bytes, and a file that is read from front to back.
+//! Helpers for reading capture files: numbers in either byte order, and a reader that counts its position.
 
 use std::io::{self, Read};
 
-/// The order of bytes in which the machine that captured wrote its numbers.
+/// The byte order of the machine that wrote a capture.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Order {
     Big,
@@ -10,29 +10,29 @@ pub(super) enum Order {
 }
 
 impl Order {
-    /// The number of two bytes at this place.
+    /// Reads a 16-bit number at an offset.
     pub(super) fn short(self, bytes: &[u8], at: usize) -> Option<u16> {
         let bytes = *bytes.get(at..)?.first_chunk()?;
         Some(if self == Self::Big { u16::from_be_bytes(bytes) } else { u16::from_le_bytes(bytes) })
     }
 
-    /// The number of four bytes at this place.
+    /// Reads a 32-bit number at an offset.
     pub(super) fn word(self, bytes: &[u8], at: usize) -> Option<u32> {
         let bytes = *bytes.get(at..)?.first_chunk()?;
         Some(if self == Self::Big { u32::from_be_bytes(bytes) } else { u32::from_le_bytes(bytes) })
     }
 
-    /// The number of eight bytes at this place.
+    /// Reads a 64-bit number at an offset.
     pub(super) fn long(self, bytes: &[u8], at: usize) -> Option<u64> {
         let bytes = *bytes.get(at..)?.first_chunk()?;
         Some(if self == Self::Big { u64::from_be_bytes(bytes) } else { u64::from_le_bytes(bytes) })
     }
 }
 
-/// A file that knows how far it was read.
+/// A reader that tracks its offset in the file.
 pub(super) struct Source<R> {
     reader: R,
-    /// How many bytes were read.
+    /// The number of bytes read so far.
     pub(super) offset: u64,
 }
 
@@ -41,8 +41,8 @@ impl<R: Read> Source<R> {
         Self { reader, offset: 0 }
     }
 
-    /// Puts the next bytes into the buffer in place of what is there; answers how many there were, which is fewer than wanted at
-    /// the end of the file only.
+    /// Replaces the contents of `buffer` with the next `length` bytes, and returns their number. It is
+    /// smaller only at the end of the file.
     pub(super) fn read(&mut self, length: u32, buffer: &mut Vec<u8>) -> io::Result<usize> {
         buffer.clear();
         let read = self.reader.by_ref().take(length.into()).read_to_end(buffer)?;
@@ -50,7 +50,7 @@ impl<R: Read> Source<R> {
         Ok(read)
     }
 
-    /// The same, but fewer bytes are an error.
+    /// Reads exactly `length` bytes, or fails.
     pub(super) fn read_all(&mut self, length: u32, buffer: &mut Vec<u8>) -> Result<(), String> {
         match self.read(length, buffer) {
             Ok(read) if length_of(read) == u64::from(length) => Ok(()),
@@ -59,7 +59,7 @@ impl<R: Read> Source<R> {
         }
     }
 
-    /// Passes over bytes without keeping them.
+    /// Skips bytes without storing them.
     pub(super) fn skip(&mut self, length: u32) -> Result<(), String> {
         let wanted = u64::from(length);
         match io::copy(&mut self.reader.by_ref().take(wanted), &mut io::sink()) {

@@ -1,4 +1,4 @@
-//! pcap: a header, and a record for each packet.
+//! Reads pcap files, which consist of a header and one record for each packet.
 
 use std::io::Read;
 use std::ops::ControlFlow;
@@ -7,11 +7,11 @@ use std::time::Duration;
 use super::bytes::{Order, Source};
 use super::{PACKET_BYTES_MAX, Packet, damaged};
 
-/// The bytes of the file's header, and of each record's.
+/// The sizes of the file's header and of each record's header.
 const HEADER: u32 = 24;
 const RECORD: u32 = 16;
 
-/// The first number of a file, and how many nanoseconds the fractions of its times count.
+/// The magic numbers, each with the unit of its time fractions in nanoseconds.
 const MAGIC: [(u32, u64); 2] = [(0xa1b2_c3d4, 1_000), (0xa1b2_3c4d, 1)];
 
 pub(super) fn read(
@@ -29,7 +29,8 @@ pub(super) fn read(
         })
         .ok_or("it does not begin like one")?;
     let link = order.word(&header, 20).ok_or("it ends within its header")?;
-    // The upper half says how many bytes of checksum stand behind each frame. A packet knows its own length.
+    // The upper half gives the size of the checksum after each frame. It is ignored, because a packet states
+    // its own length.
     let link = link & 0xffff;
     let mut number = 0;
     let mut data = Vec::new();
@@ -61,7 +62,7 @@ struct Record {
     length: u32,
 }
 
-/// The next packet, whose bytes are put into `data`; none at the end of the file.
+/// Reads the next packet into `data`. Returns `None` at the end of the file.
 fn record(
     source: &mut Source<impl Read>,
     order: Order,

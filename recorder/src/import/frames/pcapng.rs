@@ -1,4 +1,4 @@
-//! pcapng: blocks of many types, of which four lead to the packets.
+//! Reads pcapng files. Only four of their many block types are needed to find the packets.
 
 use std::io::Read;
 use std::ops::ControlFlow;
@@ -7,13 +7,13 @@ use std::time::Duration;
 use super::bytes::{Order, Source};
 use super::{PACKET_BYTES_MAX, Packet, damaged};
 
-/// The type of the block with which a section begins; it reads the same in both orders of bytes.
+/// The type of the block that begins a section. It is the same in both byte orders.
 pub(super) const MAGIC: [u8; 4] = [0x0a, 0x0d, 0x0d, 0x0a];
 
 /// The types of blocks that are read.
 mod kind {
     pub(super) const INTERFACE: u32 = 1;
-    /// Of old tools.
+    /// The obsolete packet block of old tools.
     pub(super) const PACKET: u32 = 2;
     pub(super) const SIMPLE_PACKET: u32 = 3;
     pub(super) const ENHANCED_PACKET: u32 = 6;
@@ -26,29 +26,29 @@ mod option {
     pub(super) const OFFSET: u16 = 14;
 }
 
-/// What follows the type of a section's block in the order of bytes of the section.
+/// The byte-order magic in a section's header.
 const BYTE_ORDER: u32 = 0x1a2b_3c4d;
 
-/// Type and length before a block's contents, and the length once more behind them.
+/// The size of a block's framing: type and length before the contents, and the length again after them.
 const FRAME: u32 = 12;
 
-/// Where packets were captured.
+/// A network interface on which packets were captured.
 struct Interface {
     link: u32,
     snap_length: u32,
     clock: Clock,
 }
 
-/// How an interface counts its time.
+/// The unit and the origin of an interface's timestamps.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 struct Clock {
-    /// The first bit: whether a unit is a power of 1/2 or of 1/10 of a second; the rest: which.
+    /// The highest bit chooses powers of 1/2 or of 1/10 of a second, and the other bits are the exponent.
     resolution: u8,
     /// Seconds to be added.
     offset: i64,
 }
 
-/// What is known at a place of the file.
+/// A reader of blocks, with the state of the current section.
 struct Reader<R> {
     source: Source<R>,
     order: Order,
@@ -92,7 +92,8 @@ pub(super) fn read(
 }
 
 impl<R: Read> Reader<R> {
-    /// Reads the next block, and answers its type; none at the end of the file. Of a block that is of no use here nothing is kept.
+    /// Reads the next block and returns its type, or `None` at the end of the file. The contents of unneeded
+    /// blocks are skipped.
     fn next(&mut self) -> Result<Option<u32>, String> {
         if self.source.read(8, &mut self.block).map_err(|error| error.to_string())? == 0 {
             return Ok(None);
@@ -100,7 +101,7 @@ impl<R: Read> Reader<R> {
         let head = std::mem::take(&mut self.block);
         let mut before = 8;
         if head.starts_with(&MAGIC) {
-            // The section says in which order of bytes its own length is.
+            // A section's header declares the byte order of its own length.
             let mut order = Vec::new();
             self.source.read_all(4, &mut order)?;
             before += 4;
@@ -133,13 +134,13 @@ impl<R: Read> Reader<R> {
         Ok(Some(kind))
     }
 
-    /// The packet in the last block, if it is one.
+    /// Returns the packet in the last block, if it has one.
     fn packet(&mut self, kind: u32, number: u64, last: Duration) -> Result<Option<Packet<'_>>, String> {
         const SHORT: &str = "it is too short or too long for what it should hold";
         let order = self.order;
         let word = |at| order.word(&self.block, at).ok_or(SHORT);
         let short = |at| order.short(&self.block, at).ok_or(SHORT);
-        // The interface, where the time stands, where the data begins, and the lengths captured and on the wire.
+        // The interface, the offsets of the time and the data, and the lengths as captured and on the wire.
         let (interface, time_at, data_at, captured, length) = match kind {
             kind::INTERFACE => {
                 let interface = Interface {
@@ -152,7 +153,7 @@ impl<R: Read> Reader<R> {
             }
             kind::ENHANCED_PACKET => (word(0)?, Some(4), 20, word(12)?, word(16)?),
             kind::PACKET => (short(0)?.into(), Some(4), 20, word(12)?, word(16)?),
-            // It has no time; that of the packet before is the best guess.
+            // This block has no time, so that of the previous packet is the best guess.
             kind::SIMPLE_PACKET => {
                 let most = self.interfaces.first().map(|first| first.snap_length).filter(|most| *most > 0);
                 let length = word(0)?;
@@ -174,7 +175,7 @@ impl<R: Read> Reader<R> {
 }
 
 impl Clock {
-    /// Microseconds, unless the options of the interface say something else.
+    /// Reads the options of an interface. The default unit is microseconds.
     fn read(order: Order, mut options: &[u8]) -> Self {
         let mut clock = Self { resolution: 6, offset: 0 };
         while let (Some(code), Some(length)) = (order.short(options, 0), order.short(options, 2)) {
@@ -191,7 +192,7 @@ impl Clock {
         clock
     }
 
-    /// The time since 1970, to the nanosecond.
+    /// Converts a timestamp to the time since 1970, to the nanosecond.
     fn time(self, units: u64) -> Duration {
         const NANOS: u128 = 1_000_000_000;
         let power = u32::from(self.resolution & 0x7f);
@@ -199,7 +200,7 @@ impl Clock {
         let nanos = if self.resolution & 0x80 != 0 {
             (units * NANOS).checked_shr(power).unwrap_or(0)
         } else {
-            // A unit so small that it has no number here makes all times zero.
+            // A unit that is too small to represent makes all times zero.
             10_u128.checked_pow(power).map_or(0, |unit| units * NANOS / unit)
         };
         let seconds = i128::try_from(nanos / NANOS).unwrap_or(i128::MAX).saturating_add(self.offset.into());
@@ -227,7 +228,7 @@ mod tests {
             let expected = if resolution == 0 { Duration::from_secs(1_700_000_000) } else { time };
             assert_eq!(clock.time(units), expected, "{resolution:#x}");
         }
-        // Picoseconds since 1970 have no room in 64 bits: the interface says where its count begins.
+        // Picoseconds since 1970 do not fit into 64 bits, so the interface declares an offset.
         let clock = Clock { resolution: 12, offset: 1_700_000_000 };
         assert_eq!(clock.time(500_000_000_000), time);
         assert_eq!(Clock { resolution: 127, offset: 0 }.time(u64::MAX), Duration::ZERO);

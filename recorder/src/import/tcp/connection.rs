@@ -1,4 +1,4 @@
-//! Which segments belong to one connection, and who of the two is the device.
+//! Groups TCP segments into connections, and decides which end is the device.
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
@@ -6,36 +6,37 @@ use std::time::Duration;
 
 use super::{At, Half, Segment};
 
-/// After so many segments what a connection begins with does not change any more, however the network has mixed them.
+/// The number of segments after which the beginning of a connection is taken as final, despite any
+/// reordering.
 const SETTLED: usize = 100;
 
-/// All that two ends said in one connection.
+/// The captured data of both directions of one TCP connection.
 #[derive(Clone, Debug)]
 pub(in super::super) struct Connection {
-    /// Who sent the first captured segment, and who got it.
+    /// The sender and the receiver of the first captured segment.
     ends: [SocketAddr; 2],
     /// What each of them sent.
     halves: [Half; 2],
-    /// Which of them asked for the connection, if that was captured.
+    /// The end that opened the connection, if its SYN was captured.
     caller: Option<usize>,
-    /// Whether the other one agreed, or there was more than the asking.
+    /// Whether the other end accepted, or anything else followed the SYN.
     answered: bool,
     /// When its first segment was captured.
     pub(in super::super) began: Duration,
-    /// When it was first said that it ends, and which end said so.
+    /// When the connection was first closed, and by which end.
     ended: Option<(Duration, usize)>,
     segments: usize,
 }
 
-/// A connection as seen from the device.
+/// A view of a connection in which the ends are identified as device and client.
 #[derive(Clone, Debug)]
 pub(in super::super) struct Ends<'a> {
     pub(in super::super) device: SocketAddr,
     pub(in super::super) from_device: &'a Half,
     pub(in super::super) from_client: &'a Half,
-    /// When it was first said that it ends, and whether the device said so.
+    /// When the connection was first closed, and whether the device closed it.
     pub(in super::super) ended: Option<(Duration, bool)>,
-    /// Nothing but the two ports tells who the device is.
+    /// Whether the device was guessed from the port numbers alone.
     pub(in super::super) guessed: bool,
 }
 
@@ -45,29 +46,29 @@ impl Connection {
         Self { ends: [from, to], halves, caller: None, answered: false, began, ended: None, segments: 0 }
     }
 
-    /// Whether one of the ends has this port.
+    /// Returns whether one of the ends has this port.
     pub(in super::super) fn has_port(&self, port: u16) -> bool {
         self.ends.iter().any(|end| end.port() == port)
     }
 
-    /// Both ends, for people.
+    /// Describes both ends for a message.
     pub(in super::super) fn names(&self) -> String {
         let [a, b] = self.ends;
         format!("{a} and {b}")
     }
 
-    /// What each end sent.
+    /// Returns what each end sent.
     pub(in super::super) fn halves(&self) -> &[Half; 2] {
         &self.halves
     }
 
-    /// Whether more was captured than that one end asked for it.
+    /// Returns whether more than the opening SYN was captured.
     pub(in super::super) fn is_answered(&self) -> bool {
         self.answered
     }
 
-    /// Who the device is: who has this port, else who did not ask for the connection, else who has the lower port, as servers
-    /// do.
+    /// Identifies the device: the end with this port, else the end that did not open the connection, else the
+    /// end with the lower port, as servers have.
     pub(in super::super) fn ends(&self, port: u16) -> Ends<'_> {
         let [a, b] = self.ends;
         let (device, guessed) = match (a.port() == port, b.port() == port, self.caller) {
@@ -83,12 +84,12 @@ impl Connection {
         Ends { device, from_device, from_client, ended, guessed }
     }
 
-    /// Whether it has just become certain what it begins with.
+    /// Returns whether the beginning of the connection has just become final.
     pub(in super::super) fn is_settled(&self) -> bool {
         self.segments == SETTLED
     }
 
-    /// Keeps nothing but its beginning from now on.
+    /// Discards everything but the beginning, now and later.
     pub(in super::super) fn forget(&mut self) {
         self.halves.iter_mut().for_each(Half::forget);
     }
@@ -98,7 +99,7 @@ impl Connection {
         let [first, second] = &mut self.halves;
         let (ours, theirs) = if from == 0 { (first, second) } else { (second, first) };
         if segment.syn {
-            // Who asks does not acknowledge.
+            // Only the opening SYN has no acknowledgment.
             self.caller.get_or_insert(if segment.ack.is_none() { from } else { 1 - from.min(1) });
         }
         ours.sent(at, segment);
@@ -112,7 +113,7 @@ impl Connection {
     }
 }
 
-/// The connections of a capture.
+/// The TCP connections of a capture.
 #[derive(Default)]
 pub(in super::super) struct Connections {
     all: Vec<Connection>,
@@ -121,7 +122,7 @@ pub(in super::super) struct Connections {
 }
 
 impl Connections {
-    /// Takes a segment; answers its connection.
+    /// Adds a segment, and returns its connection.
     pub(in super::super) fn take(
         &mut self,
         at: At,
@@ -145,14 +146,14 @@ impl Connections {
         Some(connection)
     }
 
-    /// All of them, in the order in which they began.
+    /// Returns all connections in the order in which they began.
     pub(in super::super) fn all(self) -> Vec<Connection> {
         self.all
     }
 }
 
 impl Connection {
-    /// Which of the two ends this is.
+    /// Returns the index of the end with this address.
     fn end(&self, address: SocketAddr) -> usize {
         usize::from(self.ends.first() != Some(&address))
     }

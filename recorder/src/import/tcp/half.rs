@@ -1,43 +1,45 @@
-//! One direction of a connection: its segments put into the order of the stream.
+//! Reassembles one direction of a TCP connection from its segments.
 //!
-//! Nothing is decided before the whole capture was read: a byte that was ever captured is found, and only what never was is a
-//! gap. Of a byte that was captured more than once the first copy counts, as it does for most receivers.
+//! Nothing is decided before the whole capture has been read, so only bytes that were never captured form a
+//! gap. If a byte was captured more than once, the first copy counts, as it does for most receivers.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Segment;
 
-/// One direction.
+/// The captured data of one direction of a TCP connection.
 #[derive(Clone, Debug, Default)]
 pub(in super::super) struct Half {
-    /// The sequence number that offsets are counted from: the last one seen, and its offset.
+    /// The last sequence number seen, with its offset. Other offsets are computed relative to it.
     last: Option<(u32, i64)>,
-    /// What the other side acknowledged before anything of this one was captured: the offsets are counted from there.
+    /// The other side's first acknowledgment, if it came before any segment of this side. Offsets then count
+    /// from it.
     acked: Option<u32>,
     /// Where the stream begins, if its SYN was captured.
     begin: Option<i64>,
-    /// Where it must at least have ended: behind what was sent and what was acknowledged.
+    /// The offset that the stream has at least reached, judging by segments and acknowledgments.
     sent: i64,
-    /// Where its FIN stands.
+    /// The offset of its FIN.
     end: Option<i64>,
-    /// What was captured, by its offset; nothing overlaps.
+    /// The captured parts by their offset. They do not overlap.
     parts: BTreeMap<i64, Part>,
-    /// Packets that say something else in a place that was captured before.
+    /// The numbers of the packets whose bytes differ from an earlier copy.
     contradictions: Vec<u64>,
-    /// Nobody needs more of it than its beginning.
+    /// Whether only the beginning is kept.
     is_forgotten: bool,
 }
 
+/// A run of captured bytes from one segment.
 #[derive(Clone, Debug)]
 struct Part {
     at: At,
-    /// What the sender acknowledged with it.
+    /// The acknowledgment number of that segment.
     ack: Option<u32>,
     bytes: Vec<u8>,
 }
 
-/// When a packet was captured, and its number: two packets may have the same time.
+/// The time and the number of a packet. The number orders packets with the same time.
 pub(in super::super) type At = (Duration, u64);
 
 impl Part {
@@ -46,23 +48,23 @@ impl Part {
     }
 }
 
-/// What a side said, piece by piece.
+/// A piece of a reassembled stream: bytes or a gap.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(in super::super) enum Piece {
-    /// Bytes, which the receiver had at this time.
+    /// Bytes, with the time at which the receiver had them.
     Said(At, Vec<u8>),
-    /// So many bytes were not captured.
+    /// A gap of this number of bytes, which were not captured.
     Missing(At, u64),
 }
 
-/// A piece, and what tells its place among those of the other side.
+/// A piece with the facts that order it among the pieces of the other direction.
 #[derive(Clone, Debug)]
 pub(super) struct Placed {
-    /// Where it begins in its stream.
+    /// Its offset in its stream.
     pub(super) start: i64,
-    /// The sequence number before which the sender had all of the other side.
+    /// The acknowledgment number, before which the sender had received everything.
     pub(super) ack: Option<u32>,
-    /// When it was said at the latest, if anything tells.
+    /// The latest time at which it can have been sent, if that is known.
     pub(super) until: Option<At>,
     pub(super) piece: Piece,
 }
@@ -79,13 +81,14 @@ impl Piece {
 }
 
 impl Half {
-    /// The side of this half sent a segment.
+    /// Adds a segment that this side sent.
     pub(super) fn sent(&mut self, at: At, segment: &Segment<'_>) {
         let Segment { seq, syn, fin, rst, payload, missing, .. } = *segment;
         // The sequence number of a reset may be anything, and what it carries is no part of the stream (RFC 9293, 3.10.7).
         if rst {
             return;
         }
+        // A SYN uses one sequence number, so its data begins at the next one.
         let start = self.offset(seq).saturating_add(i64::from(syn));
         self.last = Some((seq, start.saturating_sub(i64::from(syn))));
         if syn {
@@ -99,7 +102,7 @@ impl Half {
         self.keep(start, (at, segment.ack), payload);
     }
 
-    /// The other side has all before this sequence number.
+    /// Notes that the other side has received everything before this sequence number.
     pub(super) fn acknowledged(&mut self, ack: u32) {
         if self.last.is_none() {
             self.acked.get_or_insert(ack);
@@ -107,7 +110,7 @@ impl Half {
         self.sent = self.sent.max(self.offset(ack));
     }
 
-    /// Whether a SYN with this sequence number begins another stream than this one.
+    /// Returns whether a SYN with this sequence number begins a different stream.
     pub(super) fn is_another(&self, seq: u32) -> bool {
         match (self.begin, self.last) {
             (Some(begin), _) => self.offset(seq).saturating_add(1) != begin,
@@ -115,36 +118,38 @@ impl Half {
         }
     }
 
-    /// Whether its beginning was captured.
+    /// Returns whether the beginning of the stream was captured.
     pub(in super::super) fn has_begin(&self) -> bool {
         self.begin.is_some()
     }
 
-    /// The packets that contradict earlier ones.
+    /// Returns the numbers of the packets that contradict earlier ones.
     pub(in super::super) fn contradictions(&self) -> &[u64] {
         &self.contradictions
     }
 
-    /// What was captured of the stream, in its order, as the packets had it.
+    /// Returns the captured parts in stream order.
     pub(in super::super) fn captured(&self) -> impl Iterator<Item = &[u8]> {
         self.parts.values().map(|part| part.bytes.as_slice())
     }
 
-    /// How many bytes from this offset on the other side had when it acknowledged so.
+    /// Returns the number of bytes from `offset` on that the other side had received when it sent `ack`.
     pub(super) fn had(&self, offset: i64, ack: Option<u32>) -> u64 {
         ack.and_then(|ack| gap(offset, self.offset(ack))).unwrap_or_default()
     }
 
-    /// All that was said, in its order.
+    /// Returns the bytes and gaps of the stream in order.
     pub(super) fn placed(&self) -> Vec<Placed> {
         let mut pieces = Vec::new();
         let missing = |at, start, bytes| Piece::Missing(at, bytes).placed(start, None);
         let first = self.parts.keys().next().copied();
+        // Without a SYN, an early acknowledgment (offset 0) may show that bytes before the first captured one
+        // are missing.
         let acked = self.acked.map(|_| first.unwrap_or_default().min(0));
         let mut next = self.begin.or(acked).or(first);
         let mut now = At::default();
         for (&offset, part) in &self.parts {
-            // A receiver has a byte when it has all before it.
+            // A receiver can use a byte only when all earlier bytes have arrived.
             now = now.max(part.at);
             if let Some((next, gap)) = next.and_then(|next| Some((next, gap(next, offset)?))) {
                 pieces.push(missing(now, next, gap));
@@ -163,29 +168,32 @@ impl Half {
         pieces
     }
 
-    /// The offset of a sequence number; they wrap, and no two that are seen one after the other are 2 GiB apart.
+    /// Converts a sequence number to an offset. Sequence numbers wrap, but two consecutive ones are never 2
+    /// GiB apart.
     fn offset(&self, seq: u32) -> i64 {
         let (last, offset) = self.last.unwrap_or((self.acked.unwrap_or(seq), 0));
         offset.saturating_add(i64::from(seq.wrapping_sub(last).cast_signed()))
     }
 
-    /// Keeps nothing but the beginning of what was captured, from now on.
+    /// Discards everything but the first captured part, now and later.
     pub(super) fn forget(&mut self) {
         let first = self.parts.pop_first();
         self.parts = first.into_iter().collect();
         self.is_forgotten = true;
     }
 
-    /// Keeps what of these bytes is new.
+    /// Stores those of the bytes that have not been captured before.
     fn keep(&mut self, start: i64, (at, ack): (At, Option<u32>), bytes: &[u8]) {
         if self.is_forgotten {
             return;
         }
-        // Nothing stands before the beginning.
+        // Ignore bytes before the beginning of the stream.
         let early = self.begin.and_then(|begin| gap(start, begin)).unwrap_or_default();
         let early = usize::try_from(early).unwrap_or(usize::MAX).min(bytes.len());
         let mut next = start.saturating_add(length(early));
         let mut rest = bytes.get(early..).unwrap_or_default();
+        // Alternate between ranges that are stored already, which are only compared, and holes, which are
+        // filled.
         while !rest.is_empty() {
             let before =
                 self.parts.range(..=next).next_back().filter(|(offset, part)| part.end(**offset) > next);
@@ -195,7 +203,8 @@ impl Half {
             });
             let taken = match known {
                 Some((length, agrees)) => {
-                    // One byte before the end is how some hosts ask whether the other is still there (RFC 9293, 3.8.4).
+                    // Some hosts repeat the last sequence number with an arbitrary byte as a keep-alive (RFC
+                    // 9293, 3.8.4).
                     if !agrees && bytes.len() > 1 && self.contradictions.last() != Some(&at.1) {
                         self.contradictions.push(at.1);
                     }
@@ -223,7 +232,7 @@ fn distance(from: i64, to: i64) -> usize {
     usize::try_from(to.saturating_sub(from)).unwrap_or_default()
 }
 
-/// How many bytes lie between two offsets, if the second is behind the first.
+/// Returns the number of bytes between two offsets, if the second is greater.
 fn gap(from: i64, to: i64) -> Option<u64> {
     u64::try_from(to.saturating_sub(from)).ok().filter(|gap| *gap > 0)
 }
@@ -248,7 +257,7 @@ mod tests {
         Piece::Said((seconds(time), time + 1), text.as_bytes().to_vec())
     }
 
-    /// A stream of segments (sequence number, text), one a second.
+    /// Returns a stream of these segments (sequence number, text), one per second.
     fn heard(syn: Option<u32>, segments: &[(u32, &str)]) -> Half {
         let mut half = Half::default();
         if let Some(seq) = syn {
@@ -284,7 +293,7 @@ mod tests {
         let half = heard(Some(9), &[(12, "c"), (15, "fg")]);
         let gap = |time, bytes| Piece::Missing((seconds(time), time + 1), bytes);
         assert_eq!(half.pieces(), [gap(1, 2), said(1, "c"), gap(2, 2), said(2, "fg")]);
-        // What comes before the first segment of a capture that began late is not known to be anything.
+        // If the capture began late, nothing is known about the bytes before its first segment.
         let mut half = heard(None, &[(12, "c"), (15, "fg")]);
         assert_eq!(half.pieces(), [said(1, "c"), gap(2, 2), said(2, "fg")]);
         half.acknowledged(18);
@@ -314,7 +323,8 @@ mod tests {
     }
 
     proptest! {
-        /// However a stream is cut, doubled, overlapped and shuffled, and wherever its numbers begin.
+        /// The stream is recovered however it is split, duplicated, overlapped and shuffled, from any initial
+        /// sequence number.
         #[test]
         fn any_order_gives_the_stream(
             stream in proptest::collection::vec(any::<u8>(), 1..60),

@@ -1,7 +1,8 @@
-//! The two directions of a connection as one dialogue.
+//! Merges the two directions of a TCP connection into one dialogue.
 //!
-//! The times of a capture do not tell when a byte that was not captured was said. The acknowledgments do: who acknowledges a byte
-//! has it before what they say now. Where they leave it open, the time decides.
+//! Capture times cannot place bytes that were not captured, but acknowledgments can: a side that acknowledges
+//! a byte received it before it sent that segment. Where acknowledgments leave the order open, the time
+//! decides.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -12,13 +13,14 @@ use super::Piece;
 use super::connection::Ends;
 use super::half::Placed;
 
-/// All that was said, in its order. The times do not go back.
+/// Returns the pieces of both directions in the order of the dialogue. The times never go back.
 pub(in super::super) fn in_order(ends: &Ends<'_>) -> Vec<(Duration, Side, Piece)> {
     let mut device = VecDeque::from(ends.from_device.placed());
     let mut client = VecDeque::from(ends.from_client.placed());
     let mut order = Vec::new();
     let mut now = Duration::ZERO;
     loop {
+        // The piece that goes first cannot be later than the next piece of either side.
         let until = device.front().into_iter().chain(client.front()).filter_map(|placed| placed.until).min();
         let side = match (device.front(), client.front()) {
             (Some(ours), Some(theirs)) => first(ends, ours, theirs),
@@ -41,7 +43,7 @@ pub(in super::super) fn in_order(ends: &Ends<'_>) -> Vec<(Duration, Side, Piece)
     }
 }
 
-/// Who speaks first.
+/// Returns the side whose next piece was sent first.
 fn first(ends: &Ends<'_>, device: &Placed, client: &Placed) -> Side {
     let client_had_it = ends.from_device.had(device.start, client.ack) > 0;
     let device_had_it = ends.from_client.had(client.start, device.ack) > 0;
@@ -51,7 +53,8 @@ fn first(ends: &Ends<'_>, device: &Placed, client: &Placed) -> Side {
 }
 
 impl Placed {
-    /// Several answers may be missing in one gap: it is parted behind what the other side had when it spoke.
+    /// Splits a gap after the `known` bytes that the other side had when it sent its next piece. One gap may
+    /// hide several answers.
     fn split(self, known: u64) -> (Piece, Option<Self>) {
         match self.piece {
             Piece::Missing(at, bytes) if known > 0 && known < bytes => {

@@ -1,4 +1,4 @@
-//! From a captured packet to the TCP segment in it.
+//! Finds the TCP segment in a captured packet.
 
 use std::net::SocketAddr;
 
@@ -16,11 +16,11 @@ pub(in super::super) struct Segment<'a> {
     pub(in super::super) fin: bool,
     pub(in super::super) rst: bool,
     pub(in super::super) payload: &'a [u8],
-    /// How many bytes at the payload's end were not captured.
+    /// The number of bytes at the end of the payload that were not captured.
     pub(in super::super) missing: usize,
 }
 
-/// Finds the segment in a packet, and who sent it to whom.
+/// Returns the segment in a packet, with its sender and receiver.
 pub(in super::super) fn segment(
     link: u32,
     packet: &[u8],

@@ -16,14 +16,14 @@ use super::line::Line;
 /// The most bytes that are read at once.
 const PIECE: usize = 16_384;
 
-/// The connection to one side.
+/// The connection to one side, with or without TLS.
 pub(super) trait Connection {
     /// Returns the next bytes, or none at the end. Nothing is lost if it is cancelled.
     async fn receive(&mut self) -> Vec<u8>;
 
     async fn send(&mut self, bytes: &[u8]) -> io::Result<()>;
 
-    /// Says that nothing more is sent. Returns whether the other side may still answer.
+    /// Closes the sending direction. Returns whether the other side may still answer.
     async fn finish(&mut self) -> bool;
 }
 
@@ -93,7 +93,7 @@ async fn pass<C: Connection>(outputs: Vec<Output>, client: &mut C, device: &mut 
                 line.says(Side::Device, &bytes);
                 client.send(&bytes).await
             }
-            // The device has not said this, so it is not recorded.
+            // The device did not send this, so it is not recorded.
             Output::Continue => client.send(Response::CONTINUE).await,
             Output::Problem(problem) => {
                 line.warn(warning(&problem));

@@ -1,4 +1,5 @@
-//! What the scribe is told of one stream, and who is at the console.
+//! The handles through which relay tasks report their streams to the writer, and the count of connected
+//! clients.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::SyncSender;
@@ -11,7 +12,7 @@ use fencelab_wire::Secret;
 use super::super::Note;
 use crate::dialogues::Said;
 
-/// Makes the lines of one proxy.
+/// A factory for the stream recorders of one proxy.
 #[derive(Clone)]
 pub(in crate::proxy) struct Exchange {
     notes: SyncSender<Note>,
@@ -19,7 +20,7 @@ pub(in crate::proxy) struct Exchange {
     clients: Arc<Clients>,
 }
 
-/// How many clients are connected, and how many were.
+/// The number of clients that are connected now, and the total so far.
 #[derive(Default)]
 pub(in crate::proxy) struct Clients {
     count: Mutex<usize>,
@@ -27,10 +28,10 @@ pub(in crate::proxy) struct Clients {
     left: Condvar,
 }
 
-/// A client is connected as long as this lives.
+/// A guard that counts one client as connected while it lives.
 pub(in crate::proxy) struct Client(Arc<Clients>);
 
-/// One stream, from its beginning to its end.
+/// The handle that records one stream from its beginning to its end.
 pub(in crate::proxy) struct Line {
     notes: SyncSender<Note>,
     stream: u64,
@@ -45,14 +46,14 @@ impl Exchange {
         &self.clients
     }
 
-    /// A client comes.
+    /// Counts a new client.
     pub(in crate::proxy) fn welcome(&self) -> Client {
         *self.clients.count() += 1;
         self.clients.seen.fetch_add(1, Ordering::Relaxed);
         Client(Arc::clone(&self.clients))
     }
 
-    /// A stream begins.
+    /// Begins recording a stream.
     pub(in crate::proxy) fn open(&self, details: Map) -> Line {
         let stream = self.next.fetch_add(1, Ordering::Relaxed);
         let line = Line { notes: self.notes.clone(), stream };
@@ -60,7 +61,7 @@ impl Exchange {
         line
     }
 
-    /// A stream does not come about.
+    /// Records a stream that could not be opened.
     pub(super) fn refuse(&self, mut details: Map, why: String) {
         details.insert("error".to_owned(), why.into());
         self.open(details);
@@ -68,45 +69,45 @@ impl Exchange {
 }
 
 impl Line {
-    /// Somebody says something. It is to be told before it is passed on, so that no answer comes before it.
+    /// Records bytes of one side. Call it before passing them on, so that no answer is recorded before them.
     pub(in crate::proxy) fn says(&self, side: Side, bytes: &[u8]) {
         self.tell(Said::Bytes(side, bytes.to_vec()));
     }
 
-    /// The client gave a secret beside the stream.
+    /// Reports a secret that the client gave outside the stream.
     pub(super) fn knows(&self, secret: Secret) {
         self.tell(Said::Secret(secret));
     }
 
-    /// Something happens beside what is said; in words.
+    /// Records a note that is not part of the dialogue.
     pub(in crate::proxy) fn note(&self, words: String) {
         self.tell(Said::Note(words));
     }
 
-    /// Tells the user that the recording may not be complete.
+    /// Warns the user that the recording may be incomplete.
     pub(super) fn warn(&self, warning: String) {
-        // The scribe lives as long as the proxy.
+        // The writer lives as long as the proxy.
         let _ = self.notes.send(Note::Warning(warning));
     }
 
-    /// It is ended.
+    /// Records the end of the stream.
     pub(in crate::proxy) fn close(self, by: Side, more: Map) {
         self.tell(Said::Ends(by, more));
     }
 
     fn tell(&self, said: Said) {
-        // The scribe lives as long as the proxy.
+        // The writer lives as long as the proxy.
         let _ = self.notes.send(Note::Stream { at: Instant::now(), stream: self.stream, said });
     }
 }
 
 impl Clients {
-    /// How many have come so far.
+    /// Returns the number of clients so far.
     pub(in crate::proxy) fn seen(&self) -> u64 {
         self.seen.load(Ordering::Relaxed)
     }
 
-    /// Waits until nobody is connected, but not for longer than this.
+    /// Waits until no client is connected, for at most `patience`.
     pub(in crate::proxy) fn wait_until_gone(&self, patience: Duration) {
         let waited = self.left.wait_timeout_while(self.count(), patience, |count| *count > 0);
         drop(waited);

@@ -1,4 +1,4 @@
-//! Passes bytes on as they are.
+//! Relays a TCP connection byte for byte.
 
 use std::io;
 
@@ -10,20 +10,20 @@ use tokio::sync::OnceCell;
 
 use super::line::Line;
 
-/// What is read at once.
+/// The most bytes that are read at once.
 const PIECE: usize = 16_384;
 
-/// Passes on both ways whatever comes, until both sides have ended or one is broken, and tells the line what was said.
+/// Relays and records both directions until both sides have closed or one fails.
 ///
-/// An end is passed on like the bytes before it: who has said all may still listen.
+/// A half-close is passed on like data, because a side that has finished sending may still receive.
 pub(super) async fn relay(client: TcpStream, device: TcpStream, line: Line) {
     let (from_client, to_client) = client.into_split();
     let (from_device, to_device) = device.into_split();
-    // Who ends first ends the session.
+    // The side that closes first is recorded as ending the session.
     let ended = OnceCell::new();
     let there = pass(from_client, to_device, Side::Agent, &line, &ended);
     let back = pass(from_device, to_client, Side::Device, &line, &ended);
-    // That one side is broken ends the other, too.
+    // A failure of one side also ends the other.
     let _ = tokio::try_join!(there, back);
     let by = ended.get().copied().unwrap_or(Side::Device);
     line.close(by, Map::new());
@@ -40,7 +40,7 @@ async fn pass(
     loop {
         let read = read(&from, &mut buffer).await;
         let Ok(length @ 1..) = read else {
-            // Nothing is lost if it is known already.
+            // It does no harm if the end has been reported already.
             let _ = ended.set(side);
             read?;
             return to.shutdown().await;
@@ -54,8 +54,8 @@ async fn pass(
     }
 }
 
-/// Waits for bytes. `AsyncRead` would take a short piece for the last one that is there, and wait for more to come; but a piece
-/// also ends before a byte that is marked as urgent.
+/// Waits for bytes. `AsyncRead` assumes that a short read has drained the socket and waits for new data, but
+/// a read also stops before an urgent byte.
 async fn read(from: &OwnedReadHalf, buffer: &mut [u8]) -> io::Result<usize> {
     loop {
         from.readable().await?;

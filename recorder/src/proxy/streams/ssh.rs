@@ -102,7 +102,7 @@ fn pass(
     Ok(())
 }
 
-/// The connection to one side.
+/// The socket and the SSH transport of one side.
 struct End {
     socket: TcpStream,
     transport: Transport,
@@ -119,7 +119,7 @@ impl End {
             read = reader.read_buf(input), if has_room => if read? == 0 {
                 return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the connection was closed"));
             },
-            // After a failed write there may still be last words to read, and reading reports the end.
+            // After a failed write there may still be messages to read, and reading reports the end.
             written = writer.write(output), if !output.is_empty() => drop(output.drain(..written.unwrap_or(output.len()))),
             else => std::future::pending().await,
         }

@@ -1,5 +1,5 @@
-//! HTTPS. Nobody can listen to TLS, so it is ended on both sides: the client sees a certificate of the lab, and the device a client
-//! that does not ask for any.
+//! Relays HTTPS. TLS cannot be observed passively, so it is terminated on both sides: the client sees a
+//! certificate of the lab, and the device's certificate is not checked.
 
 use std::io;
 use std::time::Duration;
@@ -14,12 +14,12 @@ use tokio::time::timeout;
 use super::http::{self, Connection};
 use super::line::Exchange;
 
-/// What is read at once: a record of TLS.
+/// The most bytes that are read at once, which is one TLS record.
 const PIECE: usize = 16_384;
-/// How long either side may take until both can encrypt.
+/// The time that each side has for its handshake.
 const HANDSHAKE: Duration = Duration::from_secs(20);
 
-/// What the client of an old device sees, because it may insist on an old version.
+/// The TLS settings for the client of an old device, because such a client may insist on an old version.
 const OLD: OldServer = OldServer { version: OldVersion::Tls12, rsa_bits: 2048 };
 
 /// Relays one connection to its end. `name` is the device's host name.
@@ -68,7 +68,7 @@ async fn connect(device: TcpStream, name: Option<&str>) -> io::Result<(End, bool
     old.await.map(|end| (end, true)).map_err(|error| io::Error::other(format!("{refusal}; {error}")))
 }
 
-/// The connection to one side.
+/// The socket and the TLS session of one side.
 struct End {
     socket: TcpStream,
     tls: Box<dyn Session>,

@@ -6,9 +6,9 @@ use jiff::civil::DateTime;
 
 use super::super::source::lines;
 
-/// `2026-11-27 18:55:28,798`.
+/// The length of a timestamp such as `2026-11-27 18:55:28,798`.
 const STAMP: usize = 23;
-/// What the records begin with of agents that write no stamps.
+/// The beginnings of records in logs without timestamps.
 const BARE: [&str; 8] = [
     "Running command: ",
     "Sent: ",
@@ -23,15 +23,15 @@ const LEVELS: [&str; 5] = ["DEBUG", "INFO", "WARNING", "ERROR", "CRITICAL"];
 
 /// A record of the log.
 pub(super) struct Record {
-    /// Where it begins.
+    /// Its offset in the file.
     pub(super) at: usize,
-    /// Where its words stand.
+    /// The range of its text.
     words: Range<usize>,
     pub(super) time: DateTime,
     pub(super) level: &'static str,
 }
 
-/// What a record says.
+/// The meaning of a record.
 pub(super) enum Says<'a> {
     Run(&'a [u8]),
     Sent(&'a [u8]),
@@ -54,12 +54,12 @@ impl Record {
     }
 }
 
-/// The records of a log. A line that does not begin one belongs to the one before.
+/// Splits a log into records. A line that does not begin a record belongs to the previous one.
 pub(super) fn records(bytes: &[u8]) -> Vec<Record> {
     let mut records: Vec<Record> = Vec::new();
     let end_last = |records: &mut Vec<Record>, end: usize| {
         if let Some(last) = records.last_mut() {
-            // The line feed at its end is the log's own.
+            // The last line feed belongs to the log, not to the dialogue.
             let end = if end > 0 && bytes.get(end - 1) == Some(&b'\n') { end - 1 } else { end };
             last.words.end = end.max(last.words.start);
         }
@@ -72,13 +72,13 @@ pub(super) fn records(bytes: &[u8]) -> Vec<Record> {
             records.push(Record { at, words: at + words..at + words, time, level });
         }
     }
-    // A log that is cut off within a stamp does not have half of it in what was said.
+    // If the log is cut off within a timestamp, that fragment is not part of the dialogue.
     let end = lines(bytes).last().filter(|(_, line)| begins_a_stamp(line)).map_or(bytes.len(), |(at, _)| at);
     end_last(&mut records, end);
     records
 }
 
-/// Whether this is the beginning of a stamp and a level, and nothing more.
+/// Returns whether a line is only a truncated timestamp and level.
 fn begins_a_stamp(line: &[u8]) -> bool {
     const FORM: &[u8] = b"0000-00-00 00:00:00,000 ";
     let (stamp, level) = line.split_at(line.len().min(FORM.len()));
@@ -87,7 +87,7 @@ fn begins_a_stamp(line: &[u8]) -> bool {
     !stamp.is_empty() && stamp.iter().zip(FORM).all(fits) && LEVELS.iter().any(is_level)
 }
 
-/// The same of a line without a stamp: `DEBUG:root:WORDS`, or the words alone.
+/// Parses the start of a record without a timestamp: `DEBUG:root:TEXT`, or the text alone.
 fn begin_bare(line: &[u8]) -> Option<(DateTime, &'static str, usize)> {
     let named = |level: &'static str| {
         let words = line.strip_prefix(level.as_bytes())?.strip_prefix(b":root:")?;
@@ -99,7 +99,7 @@ fn begin_bare(line: &[u8]) -> Option<(DateTime, &'static str, usize)> {
     BARE.iter().any(|words| line.starts_with(words.as_bytes())).then_some((DateTime::ZERO, "DEBUG", 0))
 }
 
-/// Time and level of the record that this line begins, and where its words do.
+/// Parses the start of a record, and returns its time, its level and the offset of its text.
 fn begin(line: &[u8]) -> Option<(DateTime, &'static str, usize)> {
     let stamp = std::str::from_utf8(line.get(..STAMP)?).ok()?;
     if stamp.as_bytes().get(STAMP - 4) != Some(&b',') {

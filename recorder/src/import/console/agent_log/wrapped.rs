@@ -1,12 +1,12 @@
-//! What agents wrote within the log of a cluster: pacemaker logs each line of their standard error as
-//! `… fence_apc[5678] stderr: [ LINE ]`, and its older versions as `… fence_apc:5678 [ LINE ]`.
+//! Extracts the output of agents from a cluster's log. Pacemaker logs each line of their standard error as `…
+//! fence_apc[5678] stderr: [ LINE ]`, and older versions as `… fence_apc:5678 [ LINE ]`.
 
 use super::super::source::lines;
 
-/// What pacemaker puts between the run of an agent and its line.
+/// The labels that pacemaker puts between the agent's process and its line.
 const LABELS: [&[u8]; 4] = [b" stderr:", b" error output", b" stdout:", b" output"];
 
-/// The lines of all agents out of such a log, those of each run together. Nothing if there are none.
+/// Returns the lines of all agents in a cluster's log, grouped by run, or `None` if there are none.
 pub(in super::super) fn unwrap(bytes: &[u8]) -> Option<Vec<u8>> {
     let mut runs: Vec<(&[u8], Vec<u8>)> = Vec::new();
     for (_, line) in lines(bytes) {
@@ -23,7 +23,7 @@ pub(in super::super) fn unwrap(bytes: &[u8]) -> Option<Vec<u8>> {
     (!all.is_empty()).then_some(all)
 }
 
-/// Which run of which agent wrote a line, and the line.
+/// Splits a line of the cluster's log into the agent's run and the agent's line.
 fn wrapped(line: &[u8]) -> Option<(&[u8], &[u8])> {
     let line = line.strip_suffix(b"\r").unwrap_or(line).strip_suffix(b" ]")?;
     let begin = line.windows(6).position(|window| window == b"fence_")?;

@@ -1,4 +1,4 @@
-//! Lines of a timing file.
+//! Parses the lines of a timing file of script(1).
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ pub(super) enum Entry<'a> {
 }
 
 impl<'a> Entry<'a> {
-    /// The entry, and how long after the last one it was.
+    /// Parses a line into its entry and the delay since the previous one.
     pub(super) fn parse(line: &'a [u8]) -> Option<(Self, Duration)> {
         let line = std::str::from_utf8(line).ok()?.trim_end();
         let (first, rest) = line.split_once(' ')?;

@@ -1,22 +1,24 @@
-//! The first and the last line of what script(1) writes, in any language: the words are translated, the time is not always.
+//! Recognises the first and the last line that script(1) writes, in any language. The text is translated, and
+//! the time sometimes is.
 
-/// How the lines begin in English, whatever follows.
+/// The start of the first line in English.
 pub(super) const STARTED: &[u8] = b"Script started on ";
 const DONE: &[u8] = b"Script done on ";
-/// How they begin in the languages into which util-linux is translated, in lower case.
+/// The word for "script" in the translations of util-linux, in lower case.
 const WORDS: [&str; 8] = ["script", "skript", "skrypt", "скрипт", "сценарій", "脚本", "指令稿", "スクリプト"];
 
-/// Whether a line is the first one.
+/// Returns whether this is the first line of a typescript.
 pub(super) fn is_first(line: &[u8]) -> bool {
     line.starts_with(STARTED) || is_mark(line)
 }
 
-/// Whether a line is the last one.
+/// Returns whether this is the last line of a typescript.
 pub(super) fn is_last(line: &[u8]) -> bool {
     line.starts_with(DONE) || is_mark(line)
 }
 
-/// Either has a time, and either begins with the word for a script, or ends in brackets: `[COMMAND="ssh pdu" TERM="xterm"]`.
+/// Returns whether a line has a time, and begins with the word for "script" or ends in brackets such as
+/// `[COMMAND="ssh pdu" TERM="xterm"]`.
 fn is_mark(line: &[u8]) -> bool {
     let line = String::from_utf8_lossy(line).trim_end().to_lowercase();
     let Some(time) = clock(&line) else { return false };
@@ -29,7 +31,7 @@ fn is_mark(line: &[u8]) -> bool {
     has_names || WORDS.iter().any(|word| line.starts_with(word))
 }
 
-/// Where a time of day stands: `21:22:34`.
+/// Finds a time of day such as `21:22:34`.
 fn clock(line: &str) -> Option<usize> {
     let is_clock = |window: &[u8]| {
         let form = |(place, byte): (usize, &u8)| {

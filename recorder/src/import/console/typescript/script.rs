@@ -1,21 +1,21 @@
-//! A file of script(1): its first line, what was recorded, its last line.
+//! Splits a file of script(1) into its first line, the recorded bytes and its last line.
 
 use super::super::source::{Source, lines};
 use super::marks::{STARTED, is_first, is_last};
 
-/// What script wrote into one file.
+/// One file of script(1), with a cursor in its recorded bytes.
 pub(super) struct Script<'a> {
     source: Source<'a>,
-    /// The words behind `Script started on`.
+    /// The text after `Script started on`.
     header: &'a str,
-    /// What was recorded, as far as it was not taken yet.
+    /// The recorded bytes that have not been consumed.
     pub(super) rest: &'a [u8],
-    /// The offset of what was not taken yet.
+    /// The offset of `rest` in the file.
     at: usize,
 }
 
 impl<'a> Script<'a> {
-    /// Takes a file apart. What is wrong goes to `warnings`.
+    /// Splits a file into its parts. Problems are added to `warnings`.
     pub(super) fn of(source: Source<'a>, warnings: &mut Vec<String>) -> Self {
         let whole = source.bytes;
         let first = whole.split(|byte| *byte == b'\n').next().unwrap_or_default();
@@ -52,26 +52,27 @@ impl<'a> Script<'a> {
         Self { source, header: std::str::from_utf8(header).unwrap_or_default(), rest, at }
     }
 
-    /// The file's name.
+    /// Returns the name of the file.
     pub(super) fn name(&self) -> &'a str {
         self.source.name
     }
 
-    /// The place of what was not taken yet.
+    /// Returns the position of the cursor, for messages.
     pub(super) fn place(&self) -> String {
         self.source.place(self.at)
     }
 
-    /// When the recording began.
+    /// Returns when the recording began.
     pub(super) fn began(&self) -> Option<jiff::Timestamp> {
-        // In older versions in words of the locale; these are not understood. Around it may be words, too.
+        // Older versions write the date in the locale's words, which are not parsed. Other text may surround
+        // the date.
         let words = self.header.split(" [").next()?;
         let digit = words.find(|c: char| c.is_ascii_digit())?;
         let mut words = words.get(digit..)?.split_whitespace();
         format!("{} {}", words.next()?, words.next()?).parse().ok()
     }
 
-    /// The command that was recorded.
+    /// Returns the recorded command.
     pub(super) fn command(&self) -> Option<String> {
         let (_, behind) = self.header.split_once("COMMAND=\"")?;
         // The command itself may have quotes.
@@ -80,7 +81,7 @@ impl<'a> Script<'a> {
         behind.get(..end).map(str::to_owned)
     }
 
-    /// The next bytes, and how many there were not.
+    /// Consumes `count` bytes. Returns them, and the number that the file was too short for.
     pub(super) fn take(&mut self, count: usize) -> (&'a [u8], usize) {
         let (taken, rest) = self.rest.split_at(count.min(self.rest.len()));
         self.rest = rest;
@@ -89,7 +90,7 @@ impl<'a> Script<'a> {
     }
 }
 
-/// Where a second recording begins.
+/// Finds the start of a second, appended recording.
 fn find_again(bytes: &[u8]) -> Option<usize> {
     let mut lines = lines(bytes).peekable();
     while let Some((_, line)) = lines.next() {

@@ -1,21 +1,21 @@
-//! What a datagram is, by its bytes.
+//! Classifies and parses one datagram of corosync.
 
 use fencelab_wire::corosync::knet::Body;
 use fencelab_wire::corosync::{Knet, Malformed, Totem, totem};
 
-/// What a datagram says.
+/// The parsed content of a corosync datagram.
 pub(super) enum Said {
     /// A packet of knet.
     Knet(Knet),
     /// A message of totem without knet: the transports `udp` and `udpu`.
     Totem(Totem),
-    /// Nothing that could be read without the cluster's key.
+    /// A datagram that cannot be read without the cluster's key.
     Encrypted,
-    /// It begins like one of them, and does not go on so.
+    /// A datagram that begins like knet or totem, but is invalid.
     Malformed(Malformed),
 }
 
-/// Whether these bytes show by themselves that corosync is spoken here: a message of totem, or knet's heartbeat.
+/// Returns whether these bytes alone prove corosync traffic: they are a totem message or a knet heartbeat.
 pub(super) fn is_spoken(bytes: &[u8]) -> bool {
     let is_totem = |bytes: &[u8]| Totem::parse(bytes).is_ok_and(|totem| totem.version == totem::VERSION);
     is_totem(bytes)
@@ -26,16 +26,17 @@ pub(super) fn is_spoken(bytes: &[u8]) -> bool {
             })
 }
 
-/// Reads a datagram. `expected`: corosync speaks here, so whatever it is, it is corosync's.
+/// Parses a datagram. `expected` means that its flow is known to carry corosync, so any content is taken as
+/// corosync's.
 ///
 /// # Errors
-/// It is not corosync's: why.
+/// The datagram is not corosync's.
 pub(super) fn said(bytes: &[u8], expected: bool) -> Result<Said, &'static str> {
-    // What is encrypted begins like anything; a header of totem has too many zeros to look like chance.
+    // Ciphertext can begin with any bytes, but a totem header has too many zeros to occur by chance.
     if totem::order(bytes).is_some() && !looks_encrypted(bytes) {
         return Ok(Totem::parse(bytes).map_or_else(Said::Malformed, Said::Totem));
     }
-    // For the same reason a packet has to be knet's beyond doubt.
+    // For the same reason, a packet counts as knet only if there is no doubt.
     if Knet::is_spoken(bytes) {
         return Ok(Knet::parse(bytes).map_or_else(Said::Malformed, Said::Knet));
     }
@@ -57,14 +58,14 @@ pub(super) fn said(bytes: &[u8], expected: bool) -> Result<Said, &'static str> {
     })
 }
 
-/// Corosync 1 and 2 have a number that tells the order of bytes at another place.
+/// Returns whether this is corosync 1 or 2, which have the byte order mark at another offset.
 fn is_old(bytes: &[u8]) -> bool {
     matches!(bytes, [0..=5, 0..=2, 0x22, 0xff, ..] | [0..=5, 0..=2, 0xff, 0x22, ..])
 }
 
-/// Whether bytes look like chance, as what is encrypted does: libknet's packets begin with a random salt.
+/// Returns whether bytes look random, as ciphertext does. The packets of libknet begin with a random salt.
 fn looks_encrypted(bytes: &[u8]) -> bool {
-    /// Salt, one block of the cipher, the shortest code of authentication.
+    /// The salt, one cipher block and the shortest authentication code.
     const SHORTEST: usize = 16 + 16 + 16;
     // Of 32 random bytes 30 differ on average, and fewer than 24 once in many millions.
     const LOOKED_AT: usize = 32;
@@ -72,7 +73,7 @@ fn looks_encrypted(bytes: &[u8]) -> bool {
     bytes.len() >= SHORTEST && different(bytes.get(..LOOKED_AT).unwrap_or(bytes)) >= DIFFERENT
 }
 
-/// How many different bytes there are.
+/// Returns the number of distinct byte values.
 pub(super) fn different(bytes: &[u8]) -> usize {
     let mut is_there = [false; 256];
     for byte in bytes {

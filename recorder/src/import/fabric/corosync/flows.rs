@@ -1,4 +1,4 @@
-//! Which packets of a capture are corosync's.
+//! Decides which packets of a capture belong to corosync.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -12,7 +12,7 @@ use super::super::super::udp::{self, Udp};
 use super::Datagram;
 use super::datagram::{self, Said};
 
-/// Two addresses, the lesser first, and the port that is spoken to.
+/// Two addresses, the lower one first, and the destination port.
 type Flow = (IpAddr, IpAddr, u16);
 
 fn flow(from: SocketAddr, to: SocketAddr) -> Flow {
@@ -21,11 +21,11 @@ fn flow(from: SocketAddr, to: SocketAddr) -> Flow {
     (a.min(b), a.max(b), to.port())
 }
 
-/// Between whom corosync is spoken.
+/// The flows of a capture that carry corosync.
 pub(super) struct Flows {
-    /// The port that was named.
+    /// The port that the user gave.
     port: Option<u16>,
-    /// Where it is spoken in the clear, with the first packet that shows it.
+    /// The flows with unencrypted corosync, each with the first packet that proves it.
     spoken: BTreeMap<Flow, u64>,
 }
 
@@ -34,7 +34,7 @@ impl Flows {
         Self { port, spoken: BTreeMap::new() }
     }
 
-    /// Looks whether corosync is spoken in the clear here.
+    /// Remembers the packet's flow if the packet is unencrypted corosync.
     pub(super) fn learn(&mut self, packet: &Packet<'_>) {
         let Ok(Udp { from, to, payload, .. }) = udp::udp(packet.link, packet.data) else { return };
         let flow = flow(from, to);
@@ -46,16 +46,16 @@ impl Flows {
         }
     }
 
-    /// Reads a packet, after all were looked at.
+    /// Parses a packet. All packets must have been passed to `learn` before.
     ///
     /// # Errors
-    /// It is not corosync's: why.
+    /// The packet is not corosync's.
     pub(super) fn read<'a>(&self, packet: &Packet<'a>) -> Result<(Datagram<'a>, Said), Cow<'static, str>> {
         let Udp { from, to, payload, missing } = udp::udp(packet.link, packet.data)
             .map_err(|other| reason(other, packet.data.len() < packet.length))?;
         let spoken = self.spoken.get(&flow(from, to));
         let usual = (PORT - 1..PORT + LINKS_MAX).contains(&to.port());
-        // On other ports nothing that comes before tells what it is.
+        // On other ports, packets before the first proof may belong to another protocol.
         let is_begun = spoken.is_some_and(|first| *first <= packet.number);
         if !self.port.map_or(usual || is_begun, |port| port == to.port()) {
             return Err("UDP of another port, and not corosync's".into());
@@ -65,7 +65,7 @@ impl Flows {
     }
 }
 
-/// Why a packet has no datagram that could be read.
+/// Describes why a packet has no readable datagram.
 fn reason(other: Other, cut: bool) -> Cow<'static, str> {
     match other {
         Other::Fragment => "fragment of an IP packet".into(),

@@ -1,4 +1,4 @@
-//! Rings that come and go, told in remarks.
+//! Follows the membership of totem rings, and describes each change in a note.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,10 +6,10 @@ use fencelab_transcript::Map;
 use fencelab_wire::corosync::totem::{CommitToken, Join, RingId, Token};
 use serde_json::json;
 
-/// What is known of the rings.
+/// The rings and their members, as far as the capture has shown them.
 #[derive(Debug, Default)]
 pub(super) struct Membership {
-    /// The members of rings that were made while somebody listened.
+    /// The members of the rings that were formed during the capture.
     committed: BTreeMap<RingId, Vec<u32>>,
     /// Rings whose token was seen.
     seen: BTreeSet<RingId>,
@@ -19,7 +19,7 @@ pub(super) struct Membership {
     asking: BTreeSet<u32>,
 }
 
-/// A remark: its words, and the same for programs.
+/// A note about a change: its text, and the same facts as fields.
 pub(super) type Remark = (String, Map);
 
 impl Membership {
@@ -27,7 +27,7 @@ impl Membership {
         self.committed.insert(commit.ring, commit.members.clone());
     }
 
-    /// Each node's first join after a ring was made is worth a word.
+    /// Returns a note for each node's first join message since the last ring was formed.
     pub(super) fn join(&mut self, join: &Join) -> Option<Remark> {
         if !self.asking.insert(join.from) {
             return None;
@@ -46,7 +46,7 @@ impl Membership {
         Some((text, map(&json!({"membership": if leaves { "leave" } else { "join" }, "node": join.from}))))
     }
 
-    /// The first token of a ring: it is made.
+    /// Returns a note for the first token of a ring, which shows that the ring has formed.
     pub(super) fn token(&mut self, token: &Token) -> Option<Remark> {
         if !self.seen.insert(token.ring) {
             return None;

@@ -1,4 +1,4 @@
-//! Which node is where.
+//! Maps network addresses to corosync node ids.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
@@ -12,7 +12,7 @@ use super::datagram::Said;
 #[derive(Debug, Default)]
 pub(super) struct Nodes {
     listening: BTreeSet<SocketAddr>,
-    /// Who sends from an address.
+    /// The node that sends from each address.
     senders: BTreeMap<SocketAddr, u32>,
 }
 
@@ -24,7 +24,7 @@ impl Nodes {
         }
     }
 
-    /// Whether an address is all nodes'.
+    /// Returns whether an address reaches all nodes.
     pub(super) fn is_group(address: SocketAddr) -> bool {
         match address.ip() {
             IpAddr::V4(ip) => ip.is_multicast() || ip.is_broadcast(),
@@ -32,7 +32,7 @@ impl Nodes {
         }
     }
 
-    /// The node that listens or sends at an address.
+    /// Returns the node that listens or sends at an address.
     pub(super) fn node_at(&self, address: SocketAddr) -> Option<u32> {
         self.senders.get(&address).copied().or_else(|| {
             let mut there: Vec<u32> = self
@@ -47,7 +47,8 @@ impl Nodes {
         })
     }
 
-    /// Where the sender of a datagram listens: with the transport `udpu` it sends from ports of its own, too.
+    /// Returns the address at which the sender of a datagram listens. With the transport `udpu`, it also
+    /// sends from other ports.
     pub(super) fn listens_at(&self, from: SocketAddr) -> SocketAddr {
         if self.listening.contains(&from) {
             return from;
@@ -62,13 +63,14 @@ impl Nodes {
     }
 }
 
-/// The node that sent this, where it says so: a message that is sent again keeps the name of who made it.
+/// Returns the node that sent a datagram, if the datagram shows that. A retransmitted message keeps the id of
+/// its originator.
 fn sender(said: &Said) -> Option<u32> {
     match said {
         Said::Knet(knet) => Some(knet.node.into()),
         Said::Totem(totem) => match &totem.body {
             Body::Token(_) | Body::CommitToken(_) | Body::MergeDetect(_) => Some(totem.node),
-            // One that leaves gives the name 0.
+            // A node that is leaving uses the id 0.
             Body::Join(join) => Some(join.from),
             Body::HoldCancel(_) => Some(totem.node),
             Body::Mcast(_) | Body::Unknown(..) => None,

@@ -1,4 +1,4 @@
-//! What nodes say, as events at the level of who looks after a cluster.
+//! Converts corosync datagrams into events, with the detail that a cluster administrator needs.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -17,18 +17,18 @@ use super::membership::Membership;
 use super::nodes::Nodes;
 use super::{Conversations, Datagram, End, Known, details};
 
-/// Makes events of datagrams, one for each.
+/// The converter from corosync datagrams to events, one for each.
 pub(super) struct Speaking<'a> {
     known: &'a Known,
     sessions: Conversations<'a>,
     membership: Membership,
-    /// Tokens by ring, number and the node that gets them, with its addresses to which they went.
+    /// The addresses to which each token went, by ring, sequence number and receiving node.
     tokens: Recent<(RingId, u32, Option<u32>), Vec<SocketAddr>>,
-    /// Messages by ring, number and who gets them, with the addresses that sent them.
+    /// The addresses that sent each message, by ring, sequence number and receiver.
     messages: Recent<(RingId, u32, SocketAddr), Vec<SocketAddr>>,
-    /// When a ping was sent, by its asker's clock.
+    /// When each ping was captured, by its addresses and the sender's timestamp in it.
     pings: Recent<(SocketAddr, SocketAddr, [u8; 16]), Duration>,
-    /// Messages of which fragments may come: the event by sender, receiver and number.
+    /// The event of each message that awaits more fragments, by sender, receiver and sequence number.
     fragments: Recent<(SocketAddr, SocketAddr, u16), usize>,
 }
 
@@ -101,7 +101,7 @@ impl<'a> Speaking<'a> {
                         let place = self.totem(datagram, &totem, true);
                         return self.fragmented(place, key, header.fragments);
                     }
-                    // A list that goes on in the next fragment; it is not put together.
+                    // The list continues in the next fragment, and is not reassembled.
                     Some(Err(Malformed::Short { .. })) if header.fragments > 1 && datagram.missing == 0 => {}
                     Some(Err(error)) => return self.malformed(datagram, error, warnings),
                     None => {}
@@ -142,7 +142,7 @@ impl<'a> Speaking<'a> {
         self.say(datagram, "knet", value);
     }
 
-    /// Of a message in fragments the first is the event; the others lengthen it.
+    /// Remembers the event of a message's first fragment, so that later fragments can add to its length.
     fn fragmented(&mut self, place: usize, key: (SocketAddr, SocketAddr, u16), fragments: u8) {
         self.fragments.remove(&key);
         if fragments > 1
@@ -165,7 +165,8 @@ impl<'a> Speaking<'a> {
         }
     }
 
-    /// The node that a message is for. Without knet the field of the header is not set, and holds anything.
+    /// Returns the node that a message is addressed to. Without knet, that field of the header is
+    /// uninitialised.
     fn receiver(&self, datagram: &Datagram<'_>, totem: &Totem, over_knet: bool) -> Option<u32> {
         if over_knet && totem.target != 0 {
             return Some(totem.target);
@@ -182,7 +183,7 @@ impl<'a> Speaking<'a> {
                 put(&mut value, "to", to);
                 remark = self.membership.token(token);
                 passed(&mut value, token);
-                // Over several active links a token comes once by each.
+                // With several active links, a token arrives once on each.
                 let addresses = self.tokens.entry((token.ring, token.token_seq, to));
                 if addresses.contains(&datagram.to) {
                     value["retransmit"] = true.into();
@@ -235,7 +236,8 @@ impl<'a> Speaking<'a> {
         let sender = self.known.nodes.node_at(datagram.from).filter(|sender| *sender != totem.node);
         put(value, "by", sender);
         let senders = self.messages.entry((mcast.ring, mcast.seq, datagram.to));
-        // One that goes out through several sockets of its maker at once was not missed by anybody.
+        // A message that its originator sends through several sockets at once is a copy, not a
+        // retransmission.
         let is_copy = sender.is_none() && !senders.is_empty() && !senders.contains(&datagram.from);
         if is_copy {
             value["copy"] = true.into();
@@ -270,7 +272,7 @@ fn put(value: &mut Value, field: &str, number: Option<u32>) {
     }
 }
 
-/// Whole microseconds, as seconds.
+/// Converts a duration to seconds, in whole microseconds.
 fn seconds(time: Duration) -> Value {
     let micros = u32::try_from(time.as_micros()).unwrap_or(u32::MAX);
     (f64::from(micros) / 1e6).into()

@@ -1,5 +1,5 @@
-//! Where packets of knet are signed and not encrypted, a code of authentication stands at the end of each. How long it is, only the
-//! cluster's configuration says (`crypto_hash`); here the packets tell it.
+//! Infers the length of the authentication code that ends each signed but unencrypted knet packet. Only the
+//! cluster's configuration states it (`crypto_hash`), so it is deduced from the packets.
 
 use std::collections::BTreeMap;
 
@@ -8,19 +8,19 @@ use fencelab_wire::corosync::knet::Body;
 use super::Datagram;
 use super::datagram::{Said, different};
 
-/// What the methods give: MD5, SHA-1, SHA-256, SHA-384, SHA-512.
+/// The lengths for MD5, SHA-1, SHA-256, SHA-384 and SHA-512.
 const LENGTHS: [usize; 5] = [16, 20, 32, 48, 64];
 
-/// With fewer messages chance could decide.
+/// With fewer messages, the result could be chance.
 const MESSAGES_MIN: u64 = 4;
 
-/// What the packets tell of their signatures.
+/// The evidence about the length of the signatures in a capture.
 #[derive(Default)]
 pub(super) struct Signature {
-    /// How many pings and pongs have so many bytes behind them, where nothing else stands.
+    /// The number of pings and pongs with each number of trailing bytes. Only a signature can follow them.
     behind: BTreeMap<usize, u64>,
     messages: u64,
-    /// For each of [`LENGTHS`]: how many messages end as if by chance.
+    /// For each of [`LENGTHS`], the number of messages whose end looks random.
     by_chance: [u64; LENGTHS.len()],
 }
 
@@ -42,7 +42,7 @@ impl Signature {
         }
     }
 
-    /// The length of each packet's signature; 0 if they are not signed.
+    /// Returns the length of each packet's signature, or 0 if they are not signed.
     pub(super) fn length(&self) -> usize {
         if let Some((length, _)) = self.behind.iter().max_by_key(|(_, count)| **count) {
             return if LENGTHS.contains(length) { *length } else { 0 };
@@ -55,7 +55,7 @@ impl Signature {
     }
 }
 
-/// Whether the last bytes look like chance: of so many, hardly any is there twice.
+/// Returns whether the last `length` bytes look random, which means that hardly any value repeats.
 fn ends_by_chance(bytes: &[u8], length: usize) -> bool {
     let Some(end) = bytes.len().checked_sub(length).and_then(|start| bytes.get(start..)) else {
         return false;

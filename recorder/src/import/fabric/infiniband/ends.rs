@@ -1,4 +1,4 @@
-//! Who speaks to whom.
+//! Identifies the sender and the receiver of an InfiniBand or RoCE packet.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};
@@ -8,7 +8,7 @@ use fencelab_wire::infiniband::{Grh, Lrh, MULTICAST_LID, PERMISSIVE_LID, is_mult
 /// An end of a session.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub(super) enum End {
-    /// All ports that speak to a multicast group.
+    /// All ports that send to a multicast group.
     All,
     /// A port by its local identifier, or a group.
     Lid(u16),
@@ -18,7 +18,7 @@ pub(super) enum End {
     Ip(IpAddr),
 }
 
-/// Who sent a packet, and who it is for.
+/// The sender and the receiver of a packet.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Ends {
     pub(super) from: End,
@@ -30,7 +30,8 @@ pub(super) struct Ends {
 }
 
 impl Ends {
-    /// In the fabric ports are known by their local identifiers, groups by their global ones if the packet has them.
+    /// Returns the ends of a native packet. Ports are named by their local identifiers, and groups by their
+    /// global ones if the packet has them.
     pub(super) fn of_fabric(lrh: &Lrh, grh: Option<&Grh>) -> Self {
         let group = grh.map(|grh| grh.dgid).filter(is_multicast);
         let multicast_lid = (MULTICAST_LID..PERMISSIVE_LID).contains(&lrh.dlid);
@@ -55,7 +56,7 @@ impl Ends {
 /// Global identifiers of ports by their local ones.
 pub(super) type Gids = BTreeMap<u16, [u8; 16]>;
 
-/// A global identifier as it is written.
+/// Formats a global identifier.
 pub(super) fn gid(gid: [u8; 16]) -> String {
     let ip = Ipv6Addr::from(gid);
     ip.to_ipv4_mapped().map_or_else(|| ip.to_string(), |ip| format!("::ffff:{ip}"))

@@ -1,4 +1,4 @@
-//! Where InfiniBand's transport stands in a captured packet.
+//! Locates InfiniBand's transport layer in a captured packet.
 
 use etherparse::TransportSlice;
 use fencelab_wire::infiniband::packet::{Body, GRH};
@@ -9,10 +9,10 @@ use super::super::super::ip::{self, Other, link};
 use super::super::super::link_layer;
 use super::ends::{End, Ends};
 
-/// What carries it.
+/// The network that carries InfiniBand's transport layer.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Carrier {
-    /// The fabric itself.
+    /// Native InfiniBand.
     Fabric,
     /// Ethernet.
     RoceV1,
@@ -21,7 +21,7 @@ pub(super) enum Carrier {
 }
 
 impl Carrier {
-    /// As the header's `transport` names it.
+    /// Returns the value for the header's `transport`.
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Fabric => "infiniband",
@@ -30,7 +30,7 @@ impl Carrier {
         }
     }
 
-    /// The name of the body.
+    /// Returns the name of the body in a transcript.
     pub(super) fn body(self) -> &'static str {
         match self {
             Self::Fabric => "infiniband",
@@ -39,21 +39,21 @@ impl Carrier {
     }
 }
 
-/// The transport that was found.
+/// The transport layer of one packet, with its carrier and ends.
 pub(super) struct Frame {
     pub(super) ends: Ends,
     pub(super) carrier: Carrier,
     pub(super) said: Result<Transport, Malformed>,
     pub(super) captured: usize,
     pub(super) missing: usize,
-    /// Whether IP says that it had to wait in a switch. (InfiniBand's own transport says it itself.)
+    /// Whether the IP header has a congestion mark. InfiniBand's transport layer has its own marks.
     pub(super) is_congested: bool,
 }
 
-/// Finds it in a packet; RoCE v2 is what goes to this port.
+/// Finds the transport layer in a packet. UDP datagrams to `port` are taken as RoCE v2.
 ///
 /// # Errors
-/// There is none: why.
+/// The packet has none.
 pub(super) fn find(packet: &Packet<'_>, port: u16) -> Result<Frame, String> {
     let (link, bytes) =
         link_layer::unpacked(packet.link, packet.data).map_err(|other| reason(other, packet))?;
@@ -84,7 +84,7 @@ pub(super) fn find(packet: &Packet<'_>, port: u16) -> Result<Frame, String> {
     }
 }
 
-/// Why a packet is none that could be read.
+/// Describes why a packet cannot be read.
 fn reason(other: Other, packet: &Packet<'_>) -> String {
     match other {
         Other::Fragment => "fragment of an IP packet".into(),
@@ -96,7 +96,7 @@ fn reason(other: Other, packet: &Packet<'_>) -> String {
 
 fn fabric(bytes: &[u8]) -> Result<Frame, String> {
     let captured = bytes.len();
-    // A packet that ends within its headers is told as such, with the ends if LRH is there.
+    // A packet that ends within its headers is reported as truncated, with its ends if it has an LRH.
     let lids = |place: usize| {
         bytes.get(place..place + 2).map_or(0, |two| u16::from(two[0]) << 8 | u16::from(two[1]))
     };
@@ -129,7 +129,7 @@ fn fabric(bytes: &[u8]) -> Result<Frame, String> {
     }
 }
 
-/// What follows the EtherType of RoCE v1.
+/// Returns the bytes after the EtherType of RoCE v1.
 fn roce_v1(link: u32, bytes: &[u8]) -> Option<&[u8]> {
     const TAGS: [u16; 2] = [0x8100, 0x88a8];
     let number = |place: usize| Some(u16::from_be_bytes([*bytes.get(place)?, *bytes.get(place + 1)?]));

@@ -1,4 +1,5 @@
-//! Management datagrams: connections that come and go, members of multicast groups, and all others by name.
+//! Describes management datagrams: connection setup and teardown, multicast membership, and all others by
+//! name.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -12,14 +13,14 @@ use serde_json::{Value, json};
 use super::ends::gid;
 use super::said::qp;
 
-/// What a datagram tells.
+/// The description of one management datagram.
 pub(super) struct Told {
     /// The name of the body.
     pub(super) protocol: &'static str,
     pub(super) value: Value,
-    /// What concerns all, in words and for programs.
+    /// A note for the whole transcript: its text, and the same facts as fields.
     pub(super) remark: Option<(String, Map)>,
-    /// Queue pairs that begin anew.
+    /// The queue pairs whose sequence numbers restart.
     pub(super) anew: Vec<U24>,
 }
 
@@ -29,20 +30,20 @@ impl Told {
     }
 }
 
-/// What is remembered of them.
+/// The connections and multicast memberships that management datagrams have shown.
 #[derive(Debug, Default)]
 pub(super) struct Management {
-    /// Queue pairs by the number that their end gave the connection.
+    /// The queue pairs by the communication id that their end chose.
     queue_pairs: BTreeMap<u32, U24>,
-    /// Who has joined which group.
+    /// The memberships of ports in multicast groups.
     members: HashSet<([u8; 16], [u8; 16])>,
 }
 
 impl Management {
-    /// What a datagram tells.
+    /// Describes a datagram, and updates the state.
     ///
     /// # Errors
-    /// It is of a kind that is read here, and cut short.
+    /// The datagram is of a supported kind, but truncated.
     pub(super) fn value(&mut self, mad: &Mad) -> Result<Told, Malformed> {
         let header = &mad.header;
         if header.class == Class::Communication && !matches!(Kind::from(header.attribute), Kind::Unknown(_)) {
@@ -56,7 +57,7 @@ impl Management {
             "attribute": attribute,
             "transaction": format!("{:#x}", header.transaction),
         });
-        // In directed routes the first bit tells the direction.
+        // With directed routing, the first bit gives the direction.
         let status =
             if header.class == Class::SubnetDirected { header.status & 0x7fff } else { header.status };
         if status != 0 {
@@ -148,7 +149,7 @@ impl Management {
         Ok(Told { remark, anew, ..Told::new("cm", value) })
     }
 
-    /// The queue pairs of a connection, as far as they are known.
+    /// Names the queue pairs of a connection, as far as they are known.
     fn named(&self, ids: &Ids) -> String {
         let name = |id: u32| {
             let known = self.queue_pairs.get(&id);
@@ -158,7 +159,7 @@ impl Management {
     }
 }
 
-/// The global identifiers that a request for a connection names, with the local ones.
+/// Returns the pairs of local and global identifiers in a connection request.
 pub(super) fn gids(mad: &Mad) -> Vec<(u16, [u8; 16])> {
     let is_request =
         mad.header.class == Class::Communication && Kind::from(mad.header.attribute) == Kind::ConnectRequest;

@@ -1,4 +1,4 @@
-//! The sequence numbers of connections: what comes again, and what is missing.
+//! Follows the packet sequence numbers (PSN) of connections to find repeated and missing packets.
 
 use std::collections::HashMap;
 
@@ -9,26 +9,26 @@ use super::ends::End;
 /// Sequence numbers have 24 bits.
 const ALL: u32 = 1 << 24;
 
-/// What a sequence number tells.
+/// How a sequence number relates to the earlier ones of its connection.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Tells {
     /// It is the next one, or the first that is seen.
     Next,
-    /// It was there before.
+    /// It has occurred before.
     Again,
-    /// So many before it are missing.
+    /// This number of packets before it is missing.
     Gap(u32),
 }
 
-/// The requests of each connection and direction.
+/// The sequence state of the requests of each connection and direction.
 #[derive(Debug, Default)]
 pub(super) struct Sequences {
     next: HashMap<(End, End, U24), (u32, bool)>,
 }
 
 impl Sequences {
-    /// Takes a packet of a connection. A request to read takes as many numbers as its answer has packets, which nobody but the
-    /// two ends knows: behind one nothing is taken for missing.
+    /// Classifies a packet of a connection. A read request uses one number for each packet of its response,
+    /// and only the two ends know how many that is. No gap is therefore reported after one.
     pub(super) fn take(&mut self, (from, to): (End, End), bth: &Bth) -> Tells {
         let connected = matches!(bth.opcode.service, Service::Rc | Service::Uc | Service::Xrc);
         if !connected || bth.opcode.is_response() {
@@ -55,7 +55,7 @@ impl Sequences {
         tells
     }
 
-    /// This queue pair begins anew.
+    /// Restarts the sequence of a queue pair.
     pub(super) fn forget(&mut self, qp: U24) {
         self.next.retain(|(_, _, it), _| *it != qp);
     }

@@ -1,4 +1,4 @@
-//! What ports say, as events.
+//! Converts InfiniBand and RoCE packets into events.
 
 use etherparse::{LaxNetSlice, LaxSlicedPacket, TransportSlice};
 use fencelab_transcript::{Map, Side};
@@ -17,7 +17,7 @@ use super::frame::{self, Frame};
 use super::management::Management;
 use super::psn::{Sequences, Tells};
 
-/// Makes events of packets, one for each.
+/// The converter from InfiniBand packets to events, one for each.
 pub(super) struct Speaking<'a> {
     port: u16,
     sessions: Sessions<'a, End>,
@@ -25,7 +25,7 @@ pub(super) struct Speaking<'a> {
     management: Management,
 }
 
-/// Whether this is a management datagram.
+/// Returns whether this is a management datagram.
 pub(super) fn is_managed(transport: &Transport) -> bool {
     let opcode = transport.bth.opcode;
     QUEUE_PAIRS.contains(&transport.bth.destination.0)
@@ -82,7 +82,8 @@ impl<'a> Speaking<'a> {
         }
     }
 
-    /// `answers`: of two that have the same identifier the device is who answers.
+    /// Adds the event for a packet. If both ends have the same identifier, the one that `answers` is the
+    /// device.
     fn say(
         &mut self,
         packet: &Packet<'_>,
@@ -121,7 +122,7 @@ impl<'a> Speaking<'a> {
         self.say(packet, frame, "malformed", value, None);
     }
 
-    /// A packet that is no management.
+    /// Describes a packet that is not a management datagram.
     fn sent(&mut self, frame: &Frame, transport: &Transport) -> Value {
         let bth = &transport.bth;
         let mut value = json!({"op": bth.opcode.to_string()});
@@ -164,12 +165,12 @@ impl<'a> Speaking<'a> {
     }
 }
 
-/// A queue pair as it is written.
+/// Formats the number of a queue pair.
 pub(super) fn qp(qp: U24) -> Value {
     format!("{:#08x}", qp.0).into()
 }
 
-/// What IP there is in a message that is sent.
+/// Describes the IP packet in a Send message, if there is one.
 fn carries(transport: &Transport) -> Option<String> {
     use Operation as O;
     let sent = [O::SendFirst, O::SendOnly].contains(&transport.bth.opcode.operation);
@@ -197,7 +198,7 @@ fn carries(transport: &Transport) -> Option<String> {
     Some(ends + &inside)
 }
 
-/// What a session's `open` says of its ends.
+/// Returns the details about both ends for a session's `open`.
 fn details(gids: &Gids, agent: End, device: End) -> Map {
     let name = |end: End| match end {
         End::All => "all ports".to_owned(),

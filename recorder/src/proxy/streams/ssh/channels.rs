@@ -18,6 +18,7 @@ pub(super) struct Channels {
     open: Vec<Channel>,
 }
 
+/// The state of one channel, and its recording once a shell or a command runs.
 #[derive(Default)]
 struct Channel {
     /// Its numbers at the client and at the device.

@@ -1,4 +1,4 @@
-//! What the fuzz target of the SSH transport does with its input. The tests here replay its corpus.
+//! The body of the fuzz target for the SSH transport. The tests here replay its corpus.
 //!
 //! The lowest bit of the first byte chooses our role, and the next two bits choose how the rest reaches the transport. Random bytes
 //! alone would never get past the framing, and never past the key exchange.

@@ -1,4 +1,4 @@
-//! The login of a client (RFC 4252, RFC 4256). The device decides on it.
+//! Relays the login of a client (RFC 4252, RFC 4256). The device accepts or refuses it.
 //!
 //! A signature is valid for one connection only, so it cannot be passed on: the recorder signs with its own key instead.
 
@@ -16,7 +16,7 @@ use crate::link::console::Identity;
 
 const INTERACTIVE: &str = "keyboard-interactive";
 
-/// What happens to a message.
+/// The relay's decision about one message.
 pub(super) enum Handling {
     Pass,
     Drop,
@@ -26,7 +26,7 @@ pub(super) enum Handling {
     Answer(Message),
 }
 
-/// What is known about the login.
+/// The state of a client's login, as far as its messages have shown it.
 #[derive(Default)]
 pub(super) struct Login {
     /// The user and the method, for the `open` of each session.
@@ -46,7 +46,7 @@ impl Login {
         Self { identity, ..Self::default() }
     }
 
-    /// Takes a message of the client. `session_id` is that of the connection to the device.
+    /// Handles a message of the client. `session_id` is that of the connection to the device.
     pub(super) fn client_sends(&mut self, message: &[u8], session_id: &[u8]) -> io::Result<Handling> {
         let mut fields = Fields(message);
         match fields.byte()? {
@@ -64,7 +64,7 @@ impl Login {
         Ok(Handling::Pass)
     }
 
-    /// Takes a message of the device.
+    /// Handles a message of the device.
     pub(super) fn device_sends(&mut self, message: &[u8]) -> io::Result<Handling> {
         let mut fields = Fields(message);
         match fields.byte()? {

@@ -31,7 +31,7 @@ pub(super) fn invalid(reason: impl Into<String>) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, reason.into())
 }
 
-/// The fields of a message that have not been read yet.
+/// A reader for the remaining fields of an SSH message.
 pub(super) struct Fields<'a>(pub(super) &'a [u8]);
 
 impl<'a> Fields<'a> {
@@ -61,7 +61,7 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// A message, or the input of a hash, that is being written.
+/// A builder for an SSH message or for the input of a hash.
 #[derive(Clone, Default)]
 pub(super) struct Message(pub(super) Vec<u8>);
 

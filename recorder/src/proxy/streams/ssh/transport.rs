@@ -22,7 +22,7 @@ const GREETING_MAX: usize = 64 << 10;
 /// The number of messages that may wait for a key exchange.
 const HELD_MAX: usize = 16_384;
 
-/// Which end this is.
+/// The role of this end of the connection.
 #[derive(Clone, Copy, Eq, PartialEq)]
 pub(super) enum Role {
     Client,
@@ -35,6 +35,7 @@ impl Role {
     }
 }
 
+/// The progress of the version and key exchanges.
 #[derive(Default)]
 enum State {
     /// The version of the peer is due.
@@ -48,7 +49,7 @@ enum State {
     Ready,
 }
 
-/// One end of a connection. It must not be used after an error.
+/// One end of an SSH connection. It must not be used after an error.
 pub(super) struct Transport {
     /// The bytes from the peer that have not been processed.
     pub(super) input: Vec<u8>,
@@ -113,6 +114,8 @@ impl Transport {
             match fields.byte()? {
                 kind @ KEXINIT..=KEX_LAST => self.state = self.exchange_keys(kind, &message)?,
                 _ if self.is_established() => return Ok(Some(message)),
+                // Strict key exchange forbids these before the keys exist, because inserting one would shift
+                // the sequence numbers.
                 IGNORE | UNIMPLEMENTED | DEBUG if !self.is_strict => {}
                 DISCONNECT => {
                     fields.number()?;
@@ -149,6 +152,7 @@ impl Transport {
     fn exchange_keys(&mut self, kind: u8, message: &[u8]) -> io::Result<State> {
         match (std::mem::take(&mut self.state), kind) {
             (State::Offered(ours), KEXINIT) => self.begin(&ours, message),
+            // The peer wants new keys, and we have yet to send our offer.
             (State::Ready, KEXINIT) => self.offer().and_then(|ours| self.begin(&ours, message)),
             (State::Exchanging(exchange), _) => self.proceed(exchange, message),
             (State::Switching(protection), NEWKEYS) => {
@@ -159,11 +163,13 @@ impl Transport {
         }
     }
 
+    /// Starts a key exchange when both offers are known.
     fn begin(&mut self, ours: &[u8], theirs: &[u8]) -> io::Result<State> {
         let versions = self.role.client_first(VERSION, &self.peer_version);
         let exchange = KeyExchange::new(self.role, versions, self.role.client_first(ours, theirs))?;
         if !self.is_established() {
             self.is_strict = exchange.chosen.is_strict;
+            // In strict mode the offer must be the peer's very first packet.
             if self.is_strict && self.incoming.sequence != 1 {
                 return Err(invalid("a packet arrived before the offer of algorithms"));
             }
@@ -180,6 +186,7 @@ impl Transport {
         Ok(State::Exchanging(Box::new(exchange)))
     }
 
+    /// Handles one message of a running key exchange, and switches our keys when it completes.
     fn proceed(&mut self, mut exchange: Box<KeyExchange>, message: &[u8]) -> io::Result<State> {
         if std::mem::take(&mut exchange.chosen.is_guessed_wrong) {
             return Ok(State::Exchanging(exchange));
@@ -189,10 +196,13 @@ impl Transport {
             self.write(&answer.0)?;
         }
         let Some(agreed) = agreed else { return Ok(State::Exchanging(exchange)) };
+        // The hash of the first exchange remains the session id when keys are exchanged again (RFC 4253,
+        // 7.2).
         if self.session_id.is_empty() {
             self.session_id.clone_from(&agreed.hash);
         }
         self.write(&[NEWKEYS])?;
+        // Each direction switches at its own NEWKEYS: ours now, and the peer's when its message arrives.
         switch(&mut self.outgoing, exchange.protection(&agreed, &self.session_id, true)?, self.is_strict);
         std::mem::take(&mut self.held).iter().try_for_each(|message| self.write(message))?;
         exchange.protection(&agreed, &self.session_id, false).map(State::Switching)
@@ -203,6 +213,7 @@ impl Transport {
     }
 }
 
+/// Switches one direction to new keys. Strict key exchange also restarts its sequence numbers.
 fn switch(packets: &mut Packets, protection: Protection, is_strict: bool) {
     packets.protection = protection;
     if is_strict {

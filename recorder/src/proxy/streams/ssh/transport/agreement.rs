@@ -12,7 +12,7 @@ use russh::kex::dh::groups::{
 
 use super::super::message::{invalid, mpint};
 
-/// What the secret is computed in.
+/// The curve or modular group in which the shared secret is computed.
 #[derive(Clone, Copy)]
 pub(super) enum Group {
     Curve(&'static agreement::Algorithm),
@@ -64,13 +64,14 @@ fn no_key<E>(_: E) -> io::Error {
     io::Error::other("the system provides no random numbers")
 }
 
-/// Our part of one agreement.
+/// Our ephemeral key pair for one key exchange.
 pub(super) struct Ephemeral {
-    /// What the peer gets.
+    /// The public value, which the peer gets.
     pub(super) public: Vec<u8>,
     private: Private,
 }
 
+/// The private half of an ephemeral key pair.
 enum Private {
     Curve(EphemeralPrivateKey),
     P521(p521::SecretKey),

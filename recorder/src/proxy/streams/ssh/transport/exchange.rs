@@ -26,14 +26,14 @@ pub(super) struct KeyExchange {
     ephemeral: Option<Ephemeral>,
 }
 
-/// The result of a key exchange.
+/// The shared secret and the exchange hash that a key exchange produces.
 pub(super) struct Agreed {
     secret: Vec<u8>,
     pub(super) hash: Vec<u8>,
 }
 
 impl KeyExchange {
-    /// Of each pair, the client's comes first.
+    /// Starts an exchange. In both arrays, the client's item comes first.
     pub(super) fn new(role: Role, versions: [&[u8]; 2], offers: [&[u8]; 2]) -> io::Result<Self> {
         let chosen = Chosen::new(offers[0], offers[1])?;
         let prologue = versions.into_iter().chain(offers).fold(Message::default(), Message::string);
@@ -58,6 +58,8 @@ impl KeyExchange {
     pub(super) fn receive(&mut self, message: &[u8]) -> io::Result<(Option<Message>, Option<Agreed>)> {
         let mut fields = Fields(message);
         let (init, reply) = self.numbers();
+        // Without an ephemeral key the group is still being negotiated (RFC 4419). With one, the public
+        // values are exchanged.
         match (self.role, self.ephemeral.take(), fields.byte()?) {
             (Role::Server, None, GROUP_REQUEST) => {
                 let sizes = fields.bytes(12)?;
@@ -106,6 +108,8 @@ impl KeyExchange {
         let start = Message::default().string(&agreed.secret).bytes(&agreed.hash);
         let hash = |rest: &[u8]| digest(self.chosen.method.1, &start.clone().bytes(rest).0);
         let direction = u8::from(sends == (self.role == Role::Server));
+        // The letters A, C and E derive the client's IV, cipher key and MAC key, and B, D and F the server's.
+        // A key that is too short is extended by hashing what exists so far (RFC 4253, 7.2).
         let keys = [b'A', b'C', b'E'].map(|letter| -> Key {
             let mut key = hash(&[&[letter + direction], session_id].concat()).as_ref().to_vec();
             while key.len() < size_of::<Key>() {
@@ -128,6 +132,7 @@ impl KeyExchange {
         Ok(())
     }
 
+    /// Computes the shared secret and the exchange hash, which the server signs.
     fn agree(&self, host: &[u8], ours: Ephemeral, theirs: &[u8]) -> io::Result<Agreed> {
         let [client, server] = self.role.client_first(&ours.public, theirs);
         let hashed = self.prologue.clone().string(host).bytes(&self.group.0).string(client).string(server);

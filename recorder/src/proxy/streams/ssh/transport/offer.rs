@@ -35,7 +35,7 @@ fn names<T>(table: &[(&str, T)]) -> String {
     table.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(",")
 }
 
-/// The result of two offers.
+/// The algorithms that were chosen from the two offers.
 pub(super) struct Chosen {
     pub(super) method: Method,
     pub(super) signature: String,

@@ -46,10 +46,10 @@ const TAG: usize = 16;
 
 /// Key material that is long enough for every algorithm.
 pub(super) type Key = [u8; 64];
-/// Encrypts or decrypts the next blocks.
+/// A function that encrypts or decrypts the next blocks.
 type Blocks = Box<dyn FnMut(&mut [u8]) + Send>;
 
-/// How packets are protected.
+/// The cipher and the MAC that protect packets, with their state.
 #[derive(Default)]
 pub(super) enum Protection {
     #[default]
@@ -129,7 +129,7 @@ fn next_nonce(nonce: &mut [u8; 12]) -> Nonce {
     current
 }
 
-/// One direction of a connection.
+/// The encoder or decoder for the packets of one direction.
 #[derive(Default)]
 pub(super) struct Packets {
     pub(super) protection: Protection,
