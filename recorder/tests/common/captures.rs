@@ -1,4 +1,4 @@
-//! Imports and exports captures of IPMI.
+//! Helpers that import and export captures of IPMI.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -24,7 +24,7 @@ pub(crate) fn load(path: &Path, credentials: Vec<Credential>) -> (SocketAddr, Tr
     only(import_file(path, &with(credentials)).unwrap())
 }
 
-/// (netfn, command, completion) of each IPMI message.
+/// The network function, command and completion code of each IPMI message.
 pub(crate) type Commands = Vec<(u64, u64, Option<u64>)>;
 
 pub(crate) fn commands(transcript: &Transcript) -> Commands {
@@ -48,7 +48,7 @@ pub(crate) fn exported(transcript: &Transcript, directory: &Path) -> PathBuf {
     path
 }
 
-/// Who said which bytes, in order, without the sessions.
+/// Returns the sender and the body of each message in order, without the sessions.
 pub(crate) fn payloads(transcript: &Transcript) -> Vec<(Side, Body)> {
     let say = |kind: &Kind| match kind {
         Kind::Say { from, body } => Some((*from, body.clone())),

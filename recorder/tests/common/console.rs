@@ -1,4 +1,4 @@
-//! A console that is a shell script, what is said at it, and the person who says it.
+//! A console that is a shell script, its expected dialogue, and a simulated user who types at it.
 
 use std::process::Command;
 
@@ -14,7 +14,7 @@ printf '\\nWelcome %s\\n> ' \"$user\"; read line; printf 'outlet 1 on\\n> '; rea
 ";
 pub(crate) const PASSWORD: &str = "s3cr3t-Zebra";
 
-/// What the console says and what is typed, as a transcript has it.
+/// The expected dialogue with the console, as a transcript has it.
 const DIALOGUE: [(Side, &str); 9] = [
     (Side::Device, "login: "),
     (Side::Agent, "lab\r"),
@@ -27,7 +27,7 @@ const DIALOGUE: [(Side, &str); 9] = [
     (Side::Device, "quit\r\n"),
 ];
 
-/// What was said, turn by turn, with the turns of one side that nothing stands between as one.
+/// Returns the text of each turn. Consecutive turns of one side are joined.
 pub(crate) fn said(transcript: &Transcript) -> Vec<(Side, String)> {
     let mut said: Vec<(Side, String)> = Vec::new();
     for event in &transcript.events {
@@ -44,7 +44,7 @@ pub(crate) fn dialogue() -> Vec<(Side, String)> {
     DIALOGUE.iter().map(|(side, text)| (*side, (*text).to_owned())).collect()
 }
 
-/// A person at a terminal, at which this command runs.
+/// Runs a command on a terminal, and types the user's part of the dialogue.
 pub(crate) fn person(command: &mut Command) {
     let program = command.get_program().to_string_lossy().into_owned();
     let mut with_terminal = Command::new(command.get_program());

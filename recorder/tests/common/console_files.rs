@@ -1,4 +1,4 @@
-//! Reads imported sessions at a console.
+//! Helpers that inspect imported console sessions.
 
 use fencelab_recorder::import::console::{Imported, Options};
 use fencelab_recorder::link::console::Serial;
@@ -15,7 +15,7 @@ pub(crate) fn only(imported: &Imported) -> &Transcript {
     transcript
 }
 
-/// All that the device said.
+/// Returns all text that the device sent.
 pub(crate) fn by_device(said: &[(Side, String)]) -> String {
     said.iter().filter(|(side, _)| *side == Side::Device).map(|(_, text)| text.as_str()).collect()
 }

@@ -1,4 +1,4 @@
-//! Imports captures of corosync and InfiniBand.
+//! Helpers that import captures of corosync and InfiniBand.
 
 use std::path::Path;
 

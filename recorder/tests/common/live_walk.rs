@@ -1,4 +1,4 @@
-//! Walks a device and checks the transcript.
+//! A helper that walks a device and checks the transcript.
 
 use fencelab_link::{Target, World};
 use fencelab_recorder::Tape;
@@ -23,7 +23,7 @@ pub(crate) fn community(version: Version) -> Config {
     Config { version, community, user: None, level: Level::NoAuthNoPriv, context }
 }
 
-/// Walks; answers what came of it, and what is on the tape.
+/// Runs a walk, and returns its result and its transcript.
 pub(crate) fn walk(
     walk: &Walk,
     target: &Target,

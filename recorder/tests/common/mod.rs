@@ -1,4 +1,4 @@
-//! What the tests share: logins, a tape in memory, and packets.
+//! Helpers that the tests share: logins, a recording in memory, and packets.
 
 #![allow(dead_code, reason = "each of the two test programs uses its own part")]
 
@@ -96,13 +96,13 @@ pub(crate) fn assert_clean(name: &str, transcript: &Transcript, link: &Link) {
     assert_eq!(errors, [""; 0], "{}", transcript.canonical());
 }
 
-/// A link of SNMP that knows these communities.
+/// Returns an SNMP link with these communities.
 pub(crate) fn communities(names: &[&str]) -> Link {
     let known = names.iter().map(|name| snmp::tap::Credential::Community(Secret::from(*name)));
     link::snmp::link(known.collect())
 }
 
-/// The lines that tshark prints about a file.
+/// Returns the lines that tshark prints for a file.
 pub(crate) fn tshark(file: &Path, args: &[&str]) -> Vec<String> {
     let output = Command::new("tshark").arg("-r").arg(file).args(args).output();
     let output =
@@ -111,7 +111,7 @@ pub(crate) fn tshark(file: &Path, args: &[&str]) -> Vec<String> {
     String::from_utf8(output.stdout).unwrap().lines().map(String::from).collect()
 }
 
-/// A pcap file of datagrams between IPv4 addresses, a millisecond apart.
+/// Returns a pcap file of datagrams between IPv4 addresses, a millisecond apart.
 pub(crate) fn capture(datagrams: &[(SocketAddr, SocketAddr, Vec<u8>)]) -> Vec<u8> {
     let octets = |address: &SocketAddr| match address.ip() {
         IpAddr::V4(ip) => ip.octets(),

@@ -1,4 +1,4 @@
-//! Packets of captures, put behind other headers.
+//! Helpers that read captures and wrap their packets in other headers.
 
 use std::io::Cursor;
 use std::path::Path;
@@ -18,10 +18,10 @@ pub(crate) mod link {
     pub(crate) const SLL2: u32 = 276;
 }
 
-/// Time, bytes, and the length that the packet had on the wire.
+/// A captured packet: its time, its bytes, and its length on the wire.
 pub(crate) type Packet = (Duration, Vec<u8>, usize);
 
-/// The packets of a capture.
+/// Reads the packets of a capture.
 pub(crate) fn read(path: &Path) -> Vec<Packet> {
     let bytes = std::fs::read(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     let mut reader = PcapReader::new(Cursor::new(bytes)).unwrap();
@@ -33,7 +33,7 @@ pub(crate) fn read(path: &Path) -> Vec<Packet> {
     packets
 }
 
-/// A capture of them.
+/// Returns a capture of these packets.
 pub(crate) fn write(link: u32, packets: &[Packet]) -> Vec<u8> {
     let header = PcapHeader { datalink: DataLink::from(link), ..Default::default() };
     let mut bytes = Vec::new();
@@ -45,13 +45,13 @@ pub(crate) fn write(link: u32, packets: &[Packet]) -> Vec<u8> {
     bytes
 }
 
-/// Each packet with other bytes.
+/// Returns the packets with `change` applied to the bytes of each.
 pub(crate) fn changed(packets: &[Packet], change: impl Fn(&[u8]) -> Vec<u8>) -> Vec<Packet> {
     let all = packets.iter().map(|(time, data, _)| (*time, change(data)));
     all.map(|(time, data)| (time, data.clone(), data.len())).collect()
 }
 
-/// The IPv4 packet of an Ethernet frame, without what fills the frame up.
+/// Returns the IPv4 packet of an Ethernet frame, without the frame's padding.
 pub(crate) fn ip(frame: &[u8]) -> &[u8] {
     assert_eq!(frame[12..14], [8, 0]);
     let length = usize::from(u16::from_be_bytes([frame[16], frame[17]]));
@@ -71,12 +71,12 @@ pub(crate) fn ipoib(ip: &[u8]) -> Vec<u8> {
     [&[8, 0, 0, 0][..], ip].concat()
 }
 
-/// With the room for a GRH that tshark wants before it.
+/// Wraps a packet in IPoIB, after the space for a GRH that tshark expects.
 pub(crate) fn ipoib_with_grh(ip: &[u8]) -> Vec<u8> {
     [&[0; 40][..], &ipoib(ip)].concat()
 }
 
-/// A record of ERF.
+/// Returns an ERF record.
 pub(crate) fn erf(kind: u8, before: &[u8], inside: &[u8]) -> Vec<u8> {
     let filled = (16 + before.len() + inside.len()).next_multiple_of(8);
     let mut record = vec![0; 8];
@@ -90,12 +90,12 @@ pub(crate) fn erf(kind: u8, before: &[u8], inside: &[u8]) -> Vec<u8> {
     record
 }
 
-/// The packets of a capture of RoCE v2, from BTH to ICRC.
+/// Returns the packets of a RoCE v2 capture, from BTH to ICRC.
 pub(crate) fn transports(path: &Path) -> Vec<Packet> {
     changed(&read(path), |frame| ip(frame)[28..].to_vec())
 }
 
-/// A packet of InfiniBand between two LIDs, of what stands between BTH and ICRC.
+/// Wraps a transport layer (BTH to ICRC) in a native InfiniBand packet between two LIDs.
 pub(crate) fn in_fabric(from: u8, to: u8, inside: &[u8]) -> Vec<u8> {
     let mut bytes = vec![0, 2, 0, to];
     bytes.extend(u16::try_from((8 + inside.len()) / 4).unwrap().to_be_bytes());
@@ -106,12 +106,12 @@ pub(crate) fn in_fabric(from: u8, to: u8, inside: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// A datagram of IPoIB with LRH, BTH and DETH.
+/// Wraps an IP packet in IPoIB, LRH, BTH and DETH.
 pub(crate) fn fabric(ip: &[u8]) -> Vec<u8> {
     let mut payload = ipoib(ip);
     let pad = payload.len().next_multiple_of(4) - payload.len();
     payload.resize(payload.len() + pad, 0);
-    // The lesser address is LID 1, the other LID 2.
+    // The lower address is LID 1, and the other LID 2.
     let (from, to) = if ip[12..16] < ip[16..20] { (1, 2) } else { (2, 1) };
     let mut inside = vec![0x64, u8::try_from(pad).unwrap() << 4, 0xff, 0xff, 0, 0, 4, to, 0, 0, 0, 1];
     inside.extend([0, 0, 0x0b, 0x1b, 0, 0, 4, from]);
@@ -121,7 +121,7 @@ pub(crate) fn fabric(ip: &[u8]) -> Vec<u8> {
     in_fabric(from, to, &inside)
 }
 
-/// A datagram of UDP over IPv4.
+/// Returns a UDP datagram over IPv4.
 pub(crate) fn udp(from: [u8; 4], to: [u8; 4], port: u16, payload: &[u8]) -> Vec<u8> {
     let mut packet = Vec::new();
     etherparse::PacketBuilder::ipv4(from, to, 64).udp(port, port).write(&mut packet, payload).unwrap();

@@ -1,4 +1,4 @@
-//! What is said in SNMP, as a transcript and as tshark has it.
+//! Summarises SNMP messages from a transcript and from tshark, so that they can be compared.
 
 use std::path::Path;
 
@@ -7,7 +7,8 @@ use fencelab_wire::snmp::{self, PduKind, Value, body};
 
 use super::tshark;
 
-/// What is said in a datagram: the side, the PDU's number, id, error, the objects, and the values of each type in their order.
+/// The summary of one SNMP message: its side, PDU type, id, error, objects, and the values of each type in
+/// order.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) struct Said {
     pub(crate) from_device: bool,
@@ -37,7 +38,7 @@ pub(crate) fn said(transcript: &Transcript) -> Vec<Said> {
             let snmp::Body::Pdu(pdu) = body else { panic!("a trap") };
             let typed = |value: &Value| match value {
                 Value::Integer(number) => Some(("snmp.value.int", number.to_string())),
-                // tshark's word for a value without octets.
+                // This is how tshark shows a value without octets.
                 Value::OctetString(octets) if octets.is_empty() => {
                     Some(("snmp.value.octets", "<MISSING>".to_owned()))
                 }

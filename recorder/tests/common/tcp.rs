@@ -1,4 +1,4 @@
-//! Packet captures of TCP, made by hand.
+//! Builds packet captures of TCP connections.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use etherparse::{IpHeaders, PacketBuilder, PacketBuilderStep};
 use pcap_file::pcap::{PcapHeader, PcapPacket, PcapWriter};
 
-/// One packet: who to whom, and the segment.
+/// One TCP segment with its direction.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Packet {
     pub(crate) to_device: bool,
@@ -14,11 +14,11 @@ pub(crate) struct Packet {
     pub(crate) ack: Option<u32>,
     pub(crate) flags: &'static str,
     pub(crate) payload: Vec<u8>,
-    /// How many bytes of its end are not captured.
+    /// The number of bytes at its end that are not captured.
     pub(crate) cut: usize,
 }
 
-/// A connection whose packets are written by hand, a millisecond apart.
+/// A builder of the packets of one TCP connection, a millisecond apart.
 #[derive(Clone, Debug)]
 pub(crate) struct Tcp {
     pub(crate) client: SocketAddr,
@@ -34,7 +34,7 @@ impl Tcp {
         Self { client: client.parse().unwrap(), device: device.parse().unwrap(), packets: Vec::new(), next }
     }
 
-    /// The three packets that open it.
+    /// Adds the three packets of the handshake.
     pub(crate) fn open(mut self) -> Self {
         let [client, device] = self.next;
         self.push(Packet { to_device: true, seq: client, flags: "S", ..Packet::default() });
@@ -49,7 +49,7 @@ impl Tcp {
         self
     }
 
-    /// One side says something.
+    /// Adds a segment with data.
     pub(crate) fn say(mut self, to_device: bool, payload: &[u8]) -> Self {
         let packet = self.next_packet(to_device, payload);
         self.push(packet);
@@ -64,20 +64,20 @@ impl Tcp {
         self.say(false, payload)
     }
 
-    /// One side says something, and the capture loses it.
+    /// Advances the sequence number as if a segment was sent but not captured.
     pub(crate) fn lost(mut self, to_device: bool, payload: &[u8]) -> Self {
         self.next_packet(to_device, payload);
         self
     }
 
-    /// One side says something, of which the capture cuts off the end.
+    /// Adds a segment whose last `cut` bytes are not captured.
     pub(crate) fn cut(mut self, to_device: bool, payload: &[u8], cut: usize) -> Self {
         let packet = self.next_packet(to_device, payload);
         self.push(Packet { cut, ..packet });
         self
     }
 
-    /// One side says that it ends, or that there is nothing.
+    /// Adds a segment that closes or resets the connection.
     pub(crate) fn end(mut self, to_device: bool, flags: &'static str) -> Self {
         let packet = self.next_packet(to_device, b"");
         self.push(Packet { flags, ..packet });
@@ -99,7 +99,7 @@ impl Tcp {
         Packet { to_device, seq, ack, flags: "", payload: payload.to_vec(), cut: 0 }
     }
 
-    /// The bytes of the packets on raw IP, each with its length on the wire.
+    /// Encodes a packet as raw IP, and returns it with its length on the wire.
     fn emit(&self, packet: &Packet) -> (Vec<u8>, usize) {
         let (from, to) =
             if packet.to_device { (self.client, self.device) } else { (self.device, self.client) };
@@ -132,7 +132,7 @@ impl Tcp {
     }
 }
 
-/// A pcap file of connections, their packets in turn.
+/// Returns a pcap file in which the packets of these connections alternate.
 pub(crate) fn pcap(connections: &[Tcp]) -> Vec<u8> {
     let header = PcapHeader { datalink: pcap_file::DataLink::RAW, ..Default::default() };
     let mut bytes = Vec::new();

@@ -1,4 +1,4 @@
-//! Builds and imports captures of consoles.
+//! Helpers that import captures of consoles.
 
 use fencelab_recorder::import::console::Options;
 use fencelab_recorder::import::pcap::Imported;

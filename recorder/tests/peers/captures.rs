@@ -8,8 +8,8 @@ use fencelab_transcript::Body;
 use crate::common::captures::{Commands, commands, exported, load, payloads};
 use crate::common::{assert_clean, ipmi, logins, tshark};
 
-/// What tshark dissects of each IPMI message. Its dissector of group extensions (netfn 0x2c to 0x2f) gives up
-/// on a response that is only a completion code, and shows its bytes as they are: these are read here.
+/// Returns what tshark dissects of each IPMI message. Its dissector for group extensions (netfn 0x2c to 0x2f)
+/// fails on a response that has only a completion code and shows the raw bytes, which are parsed here.
 fn tshark_commands(file: &Path, port: u16) -> Commands {
     let decode = format!("udp.port=={port},rmcp");
     let mut args =

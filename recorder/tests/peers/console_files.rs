@@ -12,6 +12,7 @@ use fencelab_transcript::scan::Scan;
 use crate::common::console::{CONSOLE, PASSWORD, assert_canonical, dialogue, person, said};
 use crate::common::console_files::{by_device, only, serial};
 
+/// A temporary folder in which a console session is recorded.
 struct Recorded {
     folder: tempfile::TempDir,
 }
@@ -27,7 +28,7 @@ impl Recorded {
         self.folder.path().join(name)
     }
 
-    /// A person at a terminal under this program.
+    /// Types the dialogue at a terminal that this program records.
     fn by(&self, program: &str, args: &[&str]) {
         let mut command = Command::new(program);
         person(command.args(args).current_dir(self.folder.path()));
@@ -66,7 +67,7 @@ fn script_with_what_was_typed() {
         .by("script", &["--quiet", "--log-io", "io", "--log-timing", "both", "--command", "sh console.sh"]);
     let imported = recorded.import("io", Some("both"), None, &serial());
     assert_eq!((said(only(&imported)), imported.warnings), (dialogue(), Vec::new()));
-    // What was typed is not named.
+    // The file with the input is not given.
     let imported = recorded.import("out", Some("timing"), None, &serial());
     assert_eq!(
         imported.warnings,

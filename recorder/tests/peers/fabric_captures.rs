@@ -16,10 +16,10 @@ use crate::common::tshark;
 
 const ROCE: &str = "infiniband/softroce-rping.pcap";
 
-/// Only in further captures: records of ERF, with IPoIB and management datagrams of other classes.
+/// An optional extra capture: ERF records with IPoIB and management datagrams of other classes.
 const IB: &str = "infiniband/softroce-demo-infiniband.pcap";
 
-/// The bodies of this protocol.
+/// Returns the bodies of this protocol.
 fn said<'a>(transcript: &'a Transcript, name: &'a str) -> impl Iterator<Item = &'a Value> {
     transcript.events.iter().filter_map(move |event| match &event.kind {
         Kind::Say { body: Body::Object { protocol, value }, .. } if protocol == name => Some(value),
@@ -27,7 +27,8 @@ fn said<'a>(transcript: &'a Transcript, name: &'a str) -> impl Iterator<Item = &
     })
 }
 
-/// How many packets pass each filter of tshark. It starts slowly, so it is asked once for all filters.
+/// Returns the number of packets that pass each filter of tshark. It starts slowly, so one call has all
+/// filters.
 fn counts(file: &Path, filters: &[&str]) -> Vec<u64> {
     let lines = tshark(file, &["-q", "-z", &format!("io,stat,0,{}", filters.join(","))]);
     // `| 0.000 <> 7.576 | FRAMES | BYTES | FRAMES | BYTES |`
@@ -35,7 +36,7 @@ fn counts(file: &Path, filters: &[&str]) -> Vec<u64> {
     row.split('|').skip(2).step_by(2).filter_map(|cell| cell.trim().parse().ok()).collect()
 }
 
-/// Our counts, and tshark's: it has no dissector of corosync 3, so its filters look at the bytes.
+/// Compares our counts with tshark's. It has no dissector for corosync 3, so its filters match raw bytes.
 fn assert_counts(file: &str, kinds: &[(&str, &str)]) {
     let filters: Vec<&str> = kinds.iter().map(|(_, filter)| *filter).chain(["udp"]).collect();
     for path in captures::named(file) {
@@ -90,7 +91,7 @@ fn totem_over_udp_is_counted_as_tshark_counts_it() {
     );
 }
 
-/// Four bytes of tshark's hex, least significant first.
+/// Reads a little-endian 32-bit number from tshark's hex.
 fn number(hex: &str, place: usize) -> u64 {
     let bytes = &hex[place * 2..place * 2 + 8];
     u32::from_str_radix(bytes, 16).unwrap().swap_bytes().into()
@@ -175,7 +176,8 @@ fn what_nodes_tell_each_other_is_never_kept() {
     }
 }
 
-/// What tshark's dissector shows of each packet of InfiniBand's transport: numbers as our bodies have them.
+/// Returns the fields that tshark dissects from each packet of InfiniBand's transport, with numbers in our
+/// notation.
 fn dissected(file: &Path) -> Vec<Vec<String>> {
     let mut args = vec!["-Y", "infiniband.bth", "-T", "fields", "-E", "occurrence=f"];
     args.extend(FIELDS.iter().flat_map(|field| ["-e", field]));
@@ -201,7 +203,7 @@ fn hex(text: &str) -> u64 {
     u64::from_str_radix(text.trim_start_matches("0x"), 16).unwrap()
 }
 
-/// Asserts that each packet is told as tshark tells it.
+/// Asserts that we describe each packet as tshark does.
 fn assert_dissected(imported: &Imported, body: &str, theirs: &[Vec<String>]) {
     let ours: Vec<(&str, &Value)> = imported
         .transcript
@@ -277,7 +279,7 @@ fn each_packet_of_roce_is_what_tshark_shows_of_it() {
     assert_dissected(&imported, "roce", &theirs);
     let seen = statistics(&imported.transcript);
     assert_eq!((seen.changes["connection ready"], seen.repeated, seen.missing), (1, 0, 0));
-    // What is read is an acknowledgement, too: both have a message sequence number.
+    // A read response is also an acknowledgment: both have a message sequence number.
     let acknowledged = theirs.iter().filter(|fields| !fields[4].is_empty()).count() as u64;
     assert!(acknowledged > 0);
     assert_eq!(seen.acknowledges["ACK"], acknowledged);
@@ -315,7 +317,7 @@ fn the_same_packets_are_the_same_behind_every_header() {
     let transports = packets::transports(&path);
 
     let fabric = packets::changed(&transports, |inside| packets::in_fabric(1, 2, inside));
-    // Not every tshark reads packets of InfiniBand without records.
+    // Some versions of tshark read InfiniBand packets only inside ERF records.
     assert_dissected(
         &of(&packets::write(link::INFINIBAND, &fabric), Fabric::InfiniBand),
         "infiniband",
@@ -364,8 +366,8 @@ fn corosync_is_the_same_behind_every_header() {
             let imported = of(&bytes, Fabric::Corosync);
             assert_eq!(imported.warnings, [""; 0], "{file} {link}");
             assert_eq!(imported.transcript, expected, "{file} {link}");
-            // tshark asks for 40 bytes before IPoIB's header, which tcpdump.org does not, and not every one reads
-            // InfiniBand without records.
+            // Unlike tcpdump.org, tshark expects 40 bytes before IPoIB's header, and some versions read
+            // InfiniBand only inside ERF records.
             if !only_ours {
                 let theirs = tshark(saved(&bytes).path(), &["-Y", "udp.port == 5405"]);
                 assert_eq!(theirs.len(), packets.len(), "{file} {link}");

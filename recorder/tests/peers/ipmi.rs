@@ -11,7 +11,7 @@ use serde_json::Value;
 const USER: &str = IpmiSim::LOGIN.0;
 const PASSWORD: &str = "s3cr3t-Zebra";
 
-/// One recording of several commands.
+/// A proxy in front of ipmi_sim that records several commands.
 struct Recording {
     sim: IpmiSim,
     proxy: Proxy,
@@ -55,7 +55,7 @@ impl Recording {
     }
 }
 
-/// What was said in IPMI, as (side, netfn, command, completion, data).
+/// Returns each IPMI message as (side, netfn, command, completion, data).
 fn said(transcript: &Transcript) -> Vec<(Side, u64, u64, Option<u64>, String)> {
     let message = |kind: &Kind| match kind {
         Kind::Say { from, body: Body::Object { protocol, value } } if protocol == "ipmi" => {

@@ -44,7 +44,7 @@ fn snmpd_walked_by_us_says_what_it_says_to_snmpwalk() {
         level: Level::AuthPriv,
         context: String::new(),
     };
-    // What does not move while it is read.
+    // These objects do not change during the walk.
     let roots = ["1.3.6.1.2.1.1.9.1.2", "1.3.6.1.2.1.1.9.1.3", "1.3.6.1.2.1.1.5.0"];
     let mut theirs = BTreeMap::new();
     for root in roots {

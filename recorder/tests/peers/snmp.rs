@@ -23,7 +23,7 @@ const PRIVACY: &str = "priv-Gnu-22";
 /// rPDUOutletControlOutletCommand of APC's PowerNet-MIB, outlet 3, and its sysObjectID.
 const OUTLET: &str = "1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.3";
 
-/// One recording of several commands.
+/// A proxy in front of snmpd that records several commands.
 struct Recording {
     snmpd: Snmpd,
     proxy: Proxy,
@@ -69,7 +69,7 @@ impl Recording {
         self.folder.path().join("t.jsonl")
     }
 
-    /// Runs one of net-snmp's tools against the proxy; `{peer}` is the proxy. Answers what it printed.
+    /// Runs one of net-snmp's tools against the proxy, and returns its output. `{peer}` stands for the proxy.
     fn tool(&self, line: &str) -> String {
         let peer = format!("udp:{}", self.proxy.place().address().unwrap());
         let words: Vec<String> = line.split_whitespace().map(|word| word.replace("{peer}", &peer)).collect();
@@ -107,7 +107,7 @@ fn pdu(event: &Event) -> Option<(Side, Pdu)> {
     }
 }
 
-/// What the device said of each object, the last time.
+/// Returns the last value that the device reported for each object.
 fn values(transcript: &Transcript) -> BTreeMap<Oid, Value> {
     let responses = transcript.events.iter().filter_map(pdu).filter(|(from, _)| *from == Side::Device);
     let bindings = responses
@@ -129,7 +129,7 @@ fn opened(transcript: &Transcript) -> Vec<Json> {
     transcript.events.iter().filter_map(open).collect()
 }
 
-/// Every login that net-snmp's tools take, with what `open` must say of it.
+/// Returns every login that net-snmp's tools accept, with the details that `open` must have for it.
 fn logins() -> Vec<(String, &'static str, Option<&'static str>)> {
     let v3 = |user: &str, rest: &str| format!("-v3 -u {user} -A {AUTH} {rest}");
     vec![
@@ -150,7 +150,7 @@ fn what_the_tools_print_is_in_the_transcript_in_every_version() {
             recording.tool(&format!("snmpget {login} {{peer}} .1.3.6.1.2.1.1.1.0 .1.3.6.1.2.1.1.2.0"));
         recording.tool(&format!("snmpset {login} {{peer}} .{OUTLET} i 2"));
         printed += &recording.tool(&format!("snmpget {login} {{peer}} .{OUTLET}"));
-        // Nothing in here moves between two readings.
+        // Nothing in this subtree changes between two readings.
         printed += &recording.tool(&format!("snmpwalk {login} {{peer}} .1.3.6.1.2.1.1.9.1.2"));
         if version != "1" {
             printed += &recording.tool(&format!("snmpbulkwalk {login} {{peer}} .1.3.6.1.2.1.1.9.1.3"));
@@ -194,7 +194,7 @@ fn without_the_keys_it_is_relayed_all_the_same_and_nothing_is_given_away() {
         for event in opaque {
             assert!(event.extra.contains_key("why"), "{event:?}");
         }
-        // Not even the authentication codes, from which the passphrase could be searched for.
+        // Even the authentication codes are absent, because they would allow a search for the passphrase.
         let text = transcript.canonical();
         assert!(text.contains("xxxxxxxxxxxxxxxxxxxxxxxx"), "{text}");
     }

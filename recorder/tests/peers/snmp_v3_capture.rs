@@ -1,5 +1,5 @@
-//! Captures of SNMPv3 between net-snmp's tools and snmpd, and of notifications: imported with the users' keys, without them and
-//! with wrong ones, and held against what tshark decrypts.
+//! Captures of SNMPv3 between net-snmp's tools and snmpd, and of notifications. They are imported with the
+//! right keys, without keys and with wrong ones, and compared with what tshark decrypts.
 
 use std::net::{SocketAddr, UdpSocket};
 use std::process::Command;
@@ -20,13 +20,14 @@ use crate::common::{assert_clean, capture};
 const AUTH: &str = "auth-Okapi-1";
 const PRIVACY: &str = "priv-Gnu-22";
 
-/// Where the capture says that they were.
+/// The addresses that the capture gives to both ends.
 const CLIENT: &str = "10.0.0.9:4000";
 const DEVICE: &str = "10.0.0.5:161";
 
+/// Datagrams, each with its sender and receiver.
 type Datagrams = Vec<(SocketAddr, SocketAddr, Vec<u8>)>;
 
-/// Runs one of net-snmp's tools against a device and keeps what was said.
+/// Runs one of net-snmp's tools against a device, and returns its output and the datagrams.
 fn overheard(device: SocketAddr, line: &str) -> (String, Datagrams) {
     let front = UdpSocket::bind("127.0.0.1:0").unwrap();
     let back = UdpSocket::bind("127.0.0.1:0").unwrap();
@@ -59,14 +60,16 @@ fn overheard(device: SocketAddr, line: &str) -> (String, Datagrams) {
     let ran = fencelab_peers::run(&mut command);
     assert_eq!(ran.code, Some(0), "{line}: {}", ran.text());
     done.send(()).unwrap();
-    // Anything wakes the relay, which then sees that it is over.
+    // Any datagram wakes the relay, which then notices that it must stop.
     end.send_to(b"", end.local_addr().unwrap()).unwrap();
     (ran.stdout, relay.join().unwrap())
 }
 
-/// A user's name, net-snmp's words and ours for the protocols, and tshark's.
+/// A test user: the name, the protocols in net-snmp's spelling and as our values, and their spelling for
+/// tshark.
 type Known = (&'static str, Named<AuthProtocol>, Named<PrivProtocol>, (&'static str, &'static str));
 
+/// A protocol with its name in net-snmp.
 type Named<P> = (&'static str, P);
 
 const USERS: [Known; 3] = [
@@ -135,7 +138,7 @@ fn with_the_keys_everything_is_in_the_clear_and_tshark_decrypts_the_same() {
             assert_clean(name, &transcript, &users(AUTH, PRIVACY));
             let says = transcript.events.iter().filter(|event| matches!(event.kind, Kind::Say { .. }));
             assert_eq!(says.count(), datagrams.len(), "nothing is lost");
-            // The engine is asked for in the clear.
+            // The engine discovery is not encrypted.
             assert_eq!(opaque(&transcript), datagrams.len() - 2, "{text}");
             assert!(warnings.iter().any(|warning| warning.contains("password")), "{warnings:?}");
             assert!(transcript.header.redacted.contains(&"usm.authentication".to_owned()), "{text}");

@@ -1,4 +1,4 @@
-//! Consoles out of packet captures, compared with what tshark sees.
+//! Imports of consoles from packet captures, compared with what tshark sees.
 
 use fencelab_peers::captures;
 use fencelab_recorder::import::console::Options;
@@ -12,7 +12,7 @@ use crate::common::tshark;
 /// What is typed in our own capture.
 const PASSWORD: &str = "s3cret-w0rd";
 
-/// Each capture of one connection; `telnet.data` is what tshark leaves of it without telnet's own bytes.
+/// Checks each capture of one connection. `telnet.data` is tshark's data without telnet's commands.
 #[test]
 fn recorded_sessions_are_read_as_tshark_reads_them() {
     for path in captures::all("telnet") {
@@ -27,7 +27,7 @@ fn recorded_sessions_are_read_as_tshark_reads_them() {
             let (to, text) = line.split_once('\t').unwrap();
             theirs[usize::from(to != port.to_string())] += text;
         }
-        // tshark shows line ends as escapes with commas between lines: words are what can be compared.
+        // tshark shows line ends as escapes and puts commas between lines, so only words can be compared.
         let words = |text: &str| -> Vec<String> {
             let text = text.replace("\\r", " ").replace("\\n", " ").replace("\\000", " ");
             text.split(|it: char| !it.is_alphanumeric())
@@ -42,7 +42,7 @@ fn recorded_sessions_are_read_as_tshark_reads_them() {
     }
 }
 
-/// The two directions of a capture as tshark puts them together.
+/// Returns the two directions of a capture as tshark reassembles them.
 fn tshark_streams(bytes: &[u8]) -> [Vec<u8>; 2] {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), bytes).unwrap();
@@ -74,7 +74,8 @@ fn streams(transcript: &Transcript) -> [Vec<u8>; 2] {
     streams
 }
 
-/// A bare console on a port of its own, so that every byte counts.
+/// Returns a raw console connection with its packets in this order. It uses its own port, so every byte is
+/// data.
 fn scrambled(texts: &[(bool, String)], order: &[usize]) -> Tcp {
     let mut tcp = Tcp::new(CLIENT, "10.0.0.5:2002").open();
     for (to_device, text) in texts {

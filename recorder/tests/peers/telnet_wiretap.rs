@@ -1,4 +1,5 @@
-//! A person at a real telnet client before a real telnetd: as the packets have it, and as the person's terminal has it.
+//! A session between a real telnet client and a real telnetd, imported from the packets and from the user's
+//! terminal.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
@@ -15,10 +16,10 @@ use fencelab_recorder::import::console::{self, Files, Options};
 use fencelab_recorder::import::telnet;
 use fencelab_transcript::{Side, Transcript};
 
-/// What passed: whether to the device, and the bytes.
+/// A relayed piece: whether it went to the device, and its bytes.
 type Heard = (bool, Vec<u8>);
 
-/// A telnetd before a console, and a wiretap in front of it that writes down each piece that passes: who sent it, and what.
+/// Starts a telnetd for a console, and a relay in front of it that logs each piece with its sender.
 fn tapped(folder: &Path) -> (SocketAddr, JoinHandle<Vec<Heard>>) {
     let script = folder.join("console.sh");
     std::fs::write(&script, format!("#!/bin/sh\n{CONSOLE}")).unwrap();
@@ -64,8 +65,8 @@ fn tapped(folder: &Path) -> (SocketAddr, JoinHandle<Vec<Heard>>) {
     (address, tap)
 }
 
-/// What was said; telnetd hangs up when its program ends, and what that said last, the ninth turn, may be lost.
-/// telnetd pads with NUL, which does nothing (RFC 854, "The NVT printer and keyboard").
+/// Returns the turns without the NUL bytes with which telnetd pads (RFC 854, "The NVT printer and keyboard").
+/// The ninth turn may be lost, because telnetd hangs up when its program ends.
 fn without_padding(transcript: &Transcript) -> Vec<(Side, String)> {
     said(transcript)
         .into_iter()
@@ -96,7 +97,7 @@ fn a_real_client_and_a_real_server_as_the_wire_and_the_terminal_have_them() {
     let sent: Vec<u8> =
         pieces.iter().filter(|(to_device, _)| *to_device).flat_map(|(_, bytes)| bytes.clone()).collect();
     assert!(sent.contains(&0xff), "they negotiate");
-    // At the terminal, where the client speaks, too.
+    // At the terminal, which also shows the client's own messages.
     let path = |name: &str| folder.path().join(name);
     let files = Files { file: path("out"), timing: Some(path("timing")), input: Some(path("in")) };
     let typed = console::import_file(&files, &Options::default()).unwrap();

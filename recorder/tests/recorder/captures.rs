@@ -53,7 +53,7 @@ fn a_damaged_capture_gives_what_could_be_read_and_says_where_it_ends() {
     assert_eq!(warnings.len(), 1);
     assert!(warnings[0].starts_with(&end), "{warnings:?}");
 
-    // A length that cannot be, in the middle: the header of the third packet.
+    // Put an impossible length into the header of the third packet.
     let mut damaged = bytes.clone();
     let third = (0..2)
         .fold(24, |at, _| at + 16 + u32::from_le_bytes(bytes[at + 8..at + 12].try_into().unwrap()) as usize);

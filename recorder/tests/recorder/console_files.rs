@@ -60,12 +60,12 @@ fn a_password_within_a_line_is_masked_alone() {
         (Side::Device, "login lab ********\r\n250 OK\r\n"),
     ];
     assert_eq!(said(only(&imported)), expected.map(|(side, text)| (side, text.to_owned())));
-    // One that is too short to be looked for elsewhere.
+    // This secret is too short to be searched for elsewhere.
     let short = read(cast.as_bytes(), &Options::default()).unwrap();
     assert_eq!(said(only(&short))[1].1, "login lab ********\r\n");
 }
 
-/// A file of each format that can be damaged.
+/// Returns a sample file of each format, to be damaged.
 fn samples() -> Vec<(&'static str, Format)> {
     vec![
         (
@@ -152,7 +152,7 @@ proptest! {
     }
 }
 
-/// The kinds are told apart by content, also through the door of the program.
+/// The formats are detected from the contents, also by the general `recognise`.
 #[test]
 fn the_samples_are_recognised() {
     for (sample, format) in samples() {

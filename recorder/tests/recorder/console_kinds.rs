@@ -1,4 +1,4 @@
-//! Files of consoles as people have them: only what the device and the agent said is kept, and no password.
+//! Realistic console recordings: only the dialogue of the device and the agent is kept, and no password.
 
 use std::path::{Path, PathBuf};
 
@@ -11,7 +11,7 @@ fn path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recorder/consoles").join(name)
 }
 
-/// Imports a file of the folder `consoles` as it is recognised.
+/// Imports a file of the folder `consoles` in its detected format.
 fn import(file: &str, timing: Option<&str>, input: Option<&str>, options: &Options) -> Imported {
     assert!(recognise(&std::fs::read(path(file)).unwrap()).is_ok(), "{file}");
     let files = Files { file: path(file), timing: timing.map(path), input: input.map(path) };
@@ -20,7 +20,7 @@ fn import(file: &str, timing: Option<&str>, input: Option<&str>, options: &Optio
     imported
 }
 
-/// All that was said in the one transcript, and what carried it.
+/// Returns the protocol and the whole text of the only transcript.
 fn whole(imported: &Imported) -> (&str, String) {
     let [transcript] = imported.transcripts.as_slice() else {
         panic!("{} transcripts", imported.transcripts.len())
@@ -95,7 +95,7 @@ fn an_agent_s_log_is_known_whatever_it_is_taken_for() {
     }
 }
 
-/// The log of an agent as other programs keep it.
+/// An agent's log is also recognised inside the output of other programs.
 #[test]
 fn an_agent_s_log_is_known_wherever_it_stands() {
     let log = std::fs::read_to_string(path("agent-4.0.log")).unwrap();

@@ -1,5 +1,5 @@
-//! Two decoders of SNMP: they agree on every datagram of the captures, on frozen samples and on any message that can be
-//! said; where one of them can't read something, it is known what that is.
+//! The two SNMP decoders agree on every datagram of the captures, on frozen samples and on any valid message.
+//! Where one of them cannot read something, that case is a known one.
 
 use fencelab_peers::captures;
 use fencelab_recorder::decode::{blind_spot, decode};
@@ -21,7 +21,8 @@ fn tlv(tag: u8, contents: &[u8]) -> Vec<u8> {
     [&[tag, u8::try_from(contents.len()).unwrap()], contents].concat()
 }
 
-/// A v2c response 7 to community `public` with one object, 1.3.6.1.2.1, and these bytes as its value.
+/// Returns a v2c response for the community `public`, with one object, 1.3.6.1.2.1, and these bytes as its id
+/// and value.
 fn response(id: &[u8], value: &[u8]) -> Vec<u8> {
     let binding = tlv(0x30, &[&bytes("06052b06010201"), value].concat());
     let pdu = [&tlv(2, id), &bytes("020100 020100")[..], &tlv(0x30, &binding)].concat();
@@ -136,7 +137,7 @@ fn what_snmp_parser_cannot_read_is_known_and_not_lost() {
 
 #[test]
 fn where_they_disagree_nothing_is_taken_and_the_reason_names_both_and_no_secret() {
-    // A value that ends inside an object identifier's number: snmp-parser reads what is there.
+    // This value ends inside a sub-identifier, and snmp-parser reads the part that is present.
     let object = bytes("3082000b 3009 060581b4010281 0500");
     let pdu = [&bytes("020107 020100 020100")[..], &object].concat();
     let datagram = tlv(0x30, &[&bytes("020101 04067075626c6963"), &tlv(0xa2, &pdu)[..]].concat());
@@ -154,7 +155,7 @@ fn where_they_disagree_nothing_is_taken_and_the_reason_names_both_and_no_secret(
 
 #[test]
 fn a_datagram_that_both_read_but_not_alike_is_refused() {
-    // snmp-parser takes whatever has the number of NULL's tag for NULL, and a string that is put together of parts for one.
+    // snmp-parser reads any tag with the number of NULL as NULL, and a constructed string as a plain one.
     for value in ["6500", "2403 040161"] {
         let datagram = response(&[7], &bytes(value));
         let what = "the value of 1.3.6.1.2.1";
@@ -172,7 +173,7 @@ fn oid() -> impl Strategy<Value = Oid> {
         .prop_map(|(first, second, rest)| Oid::new([vec![first, second], rest].concat()))
 }
 
-/// Mostly as it should be: what is negative only our own decoder reads.
+/// Generates mostly valid numbers. Only our own decoder reads the negative ones.
 fn number() -> impl Strategy<Value = i32> {
     prop_oneof![9 => 0..i32::MAX, 1 => any::<i32>()]
 }

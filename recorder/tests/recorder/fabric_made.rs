@@ -1,4 +1,4 @@
-//! Captures of clusters that are made by hand: losses, refusals, what is encrypted, cut or broken.
+//! Synthetic captures of clusters with losses, refusals, and encrypted, truncated or malformed packets.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ const NODES: [[u8; 4]; 3] = [[10, 0, 0, 1], [10, 0, 0, 2], [10, 0, 0, 3]];
 const GROUP: [u8; 4] = [239, 192, 0, 1];
 const RING: RingId = RingId { rep: 1, seq: 9 };
 
-/// Packets a millisecond apart.
+/// Returns the packets with times a millisecond apart.
 fn paced(packets: Vec<Vec<u8>>) -> Vec<Packet> {
     let numbered = (0..).zip(packets);
     numbered.map(|(at, data)| (Duration::from_millis(at), data.clone(), data.len())).collect()
@@ -77,10 +77,10 @@ fn losses_show_in_tokens_and_in_what_is_sent_again() {
         sent(1, NODES[2], &token(2, 2, &[])),
         sent(0, GROUP, &mcast(1, 6, b"first")),
         sent(2, NODES[0], &token(3, 3, &[6])),
-        // Node 2 has it, and sends it to all in the place of node 1.
+        // Node 2 has the message, and retransmits it for node 1.
         sent(1, GROUP, &mcast(1, 6, b"first")),
         sent(0, NODES[1], &token(1, 4, &[])),
-        // It was not seen to go on, so it is passed again.
+        // Node 1 has not seen the token move on, so it passes it again.
         sent(0, NODES[1], &token(1, 4, &[])),
         sent(2, GROUP, &mcast(3, 7, b"second one")),
         sent(1, NODES[2], &token(2, 5, &[])),
@@ -111,7 +111,7 @@ fn losses_show_in_tokens_and_in_what_is_sent_again() {
     );
 }
 
-/// Bytes that look like chance and are the same in each run.
+/// Returns bytes that look random and are the same in each run.
 fn chance(length: usize, seed: u64) -> Vec<u8> {
     let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
     let mut next = || {
@@ -153,7 +153,7 @@ fn signatures_are_no_part_of_what_is_said() {
                 let packet = udp(ends[0], ends[1], 5405, &payload);
                 (*time, packet.clone(), packet.len())
             });
-            // The second byte is the type, and the highest bit of it tells knet's own packets.
+            // The second byte is the type, whose highest bit marks knet's own packets.
             let wanted: Vec<Packet> = again.filter(|(_, packet, _)| has_pings || packet[29] < 0x80).collect();
             of(&wanted, Fabric::Corosync).transcript
         };
@@ -168,9 +168,9 @@ fn signatures_are_no_part_of_what_is_said() {
 fn what_is_not_corosyncs_is_counted_and_left_out() {
     let mut packets = vec![sent(0, NODES[1], &token(1, 1, &[]))];
     packets.push(udp(NODES[0], NODES[1], 53, b"a question"));
-    // The same place where corosync is spoken, and nothing of the kind.
+    // A datagram in corosync's flow that is not corosync.
     packets.push(sent(0, NODES[1], b"hello"));
-    // Corosync 2 has no magic number, but tells the order of bytes.
+    // Corosync 2 has no magic number, but a byte order mark.
     packets.push(udp(NODES[0], NODES[2], 5405, &[0, 2, 0x22, 0xff, 1, 0, 0, 0, 9, 9]));
     let mut tcp = Vec::new();
     etherparse::PacketBuilder::ipv4(NODES[0], NODES[1], 9).tcp(1, 2, 3, 4).write(&mut tcp, &[]).unwrap();
@@ -242,7 +242,7 @@ fn every_datagram_cut_at_every_byte_is_told() {
             assert_canonical(&imported.transcript);
             let seen = statistics(&imported);
             assert_eq!(seen.packets(), all.len() as u64, "{file}: each one is told");
-            // At the least each one that ends within a header.
+            // At least each packet that ends within a header is reported.
             let malformed = seen.kinds["malformed"];
             assert!(malformed > 13 * some.len() as u64, "{file}: {malformed}");
             let named =
@@ -260,7 +260,8 @@ fn every_datagram_cut_at_every_byte_is_told() {
     }
 }
 
-/// A packet of RoCE v2 of a connection: operation, queue pair, number, what follows BTH.
+/// Returns a RoCE v2 packet of a connection from its opcode, queue pair, sequence number and the bytes after
+/// the BTH.
 fn roce(from: usize, to: usize, opcode: u8, qp: u8, psn: u32, behind: &[u8]) -> Vec<u8> {
     let mut bytes = vec![opcode, 0, 0xff, 0xff, 0, 0, 0, qp, 0];
     bytes.extend(&psn.to_be_bytes()[1..]);
@@ -269,7 +270,7 @@ fn roce(from: usize, to: usize, opcode: u8, qp: u8, psn: u32, behind: &[u8]) -> 
     udp(NODES[from], NODES[to], 4791, &bytes)
 }
 
-/// A management datagram in RoCE v2.
+/// Returns a management datagram in RoCE v2.
 fn managed(from: usize, to: usize, header: [u8; 4], attribute: u16, data: &[u8]) -> Vec<u8> {
     let mut behind = vec![0x80, 1, 0, 0, 0, 0, 0, 1];
     behind.extend(header);
@@ -287,7 +288,7 @@ fn refusals_losses_and_congestion_of_connections_are_counted() {
         roce(0, 1, 4, 17, 0xff_fffe, b"abcd"),
         roce(1, 0, 17, 18, 0xff_fffe, &[0x1f, 0, 0, 1]),
         roce(0, 1, 4, 17, 0xff_ffff, b"abcd"),
-        // No buffer, and sent again.
+        // The receiver has no buffer, so the packet is sent again.
         roce(1, 0, 17, 18, 0xff_ffff, &[0x2e, 0, 0, 1]),
         roce(0, 1, 4, 17, 0xff_ffff, b"abcd"),
         // Two are missing.
@@ -385,12 +386,12 @@ fn every_packet_of_the_fabric_cut_at_every_byte_is_told() {
     let left: u64 = left.values().map(|count| count.as_u64().unwrap()).sum();
     assert_eq!(seen.packets() + left, all.len() as u64, "nothing is lost");
     assert!(seen.kinds["malformed"] >= 8 * whole.len() as u64);
-    // Within the record's own header nobody knows what it is.
+    // A packet that ends within the record's own header has no known type.
     assert_eq!(left, 16 * whole.len() as u64);
 }
 
 proptest! {
-    /// Any bytes behind any header: nothing panics, and each packet is told or left out.
+    /// With any bytes after any header, nothing panics and each packet is reported or skipped.
     #[test]
     fn any_packets(
         link in prop::sample::select(vec![0, 1, 101, 113, 197, 242, 247, 276, 9]),

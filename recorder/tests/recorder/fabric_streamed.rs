@@ -1,4 +1,4 @@
-//! Captures of clusters that are told event by event, as those larger than the memory are.
+//! Captures of clusters that are converted event by event, as those larger than the memory must be.
 
 use std::cell::Cell;
 use std::io::{Cursor, Read, Seek, SeekFrom};
@@ -49,7 +49,7 @@ fn a_file_that_is_written_event_by_event_is_the_transcript() {
     }
 }
 
-/// A source that tells how far it was read.
+/// A source that reports how far it has been read.
 struct Followed(Cursor<Vec<u8>>, Rc<Cell<u64>>);
 
 impl Read for Followed {
@@ -66,12 +66,12 @@ impl Seek for Followed {
     }
 }
 
-/// The payload of a packet's UDP.
+/// Returns the UDP payload of a packet.
 fn payload((_, frame, _): &Packet) -> &[u8] {
     &packets::ip(frame)[28..]
 }
 
-/// The two first fragments of a message, and a ping.
+/// Returns the first two fragments of a message, and a ping.
 fn fragments() -> (Packet, Packet, Packet) {
     let all = packets::read(&captures::own(KNET));
     let data =

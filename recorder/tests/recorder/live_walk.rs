@@ -1,4 +1,4 @@
-//! Walks devices in memory that misbehave.
+//! Walks of misbehaving devices in memory.
 
 use std::cell::RefCell;
 use std::net::SocketAddr;
@@ -15,9 +15,10 @@ use fencelab_wire::snmp::{Binding, Body, ErrorStatus, Message, Oid, Pdu, PduKind
 use crate::common::live_walk::{community, oid, walk};
 use crate::common::{Shared, header};
 
+/// A function that answers a request, or ignores it.
 type Answer = Box<dyn FnMut(&Pdu) -> Option<Pdu>>;
 
-/// A device in memory that answers as a function says.
+/// An SNMP device in memory whose responses come from a function.
 struct Device {
     answer: Answer,
     out: Vec<(SocketAddr, Vec<u8>)>,
@@ -57,7 +58,7 @@ fn emulated(
     walk(&order, &Target::new("pdu", 161), &mut world)
 }
 
-/// The objects behind one, each arc counted up.
+/// Returns a response with the next `count` objects, made by incrementing an arc.
 fn following(pdu: &Pdu, count: u32) -> Pdu {
     let object = &pdu.bindings[0].object;
     let start = object.as_arcs().get(4).copied().unwrap_or(0);
@@ -87,7 +88,7 @@ fn a_device_that_goes_in_a_ring_or_never_ends_is_left() {
 
 #[test]
 fn silence_is_asked_again_then_for_less_then_given_up() {
-    // A device that is well at first, and later only answers short questions, and those at the second time.
+    // This device works at first. Later it answers only short requests, and only at the second attempt.
     let mut asked = 0;
     let (walked, _) = emulated(Version::V2c, move |pdu| {
         asked += 1;

@@ -1,4 +1,4 @@
-//! The proxy as a relay: byte for byte, whatever comes, for many clients, and the recording beside it.
+//! The proxy relays any datagrams byte for byte, for many clients, and records them.
 
 use std::collections::HashSet;
 use std::net::{SocketAddr, UdpSocket};
@@ -27,7 +27,7 @@ fn start(device: &UdpSocket, limits: Limits) -> (Shared, Proxy) {
     (shared, proxy)
 }
 
-/// Sends from a client through the proxy and back, and checks both ways. Answers who the device saw.
+/// Sends a datagram through the proxy and one back, and checks both. Returns the sender that the device saw.
 fn round(client: &UdpSocket, proxy: &Proxy, device: &UdpSocket, there: &[u8], back: &[u8]) -> SocketAddr {
     let mut buffer = vec![0; 65_536];
     client.send_to(there, proxy.place().address().unwrap()).unwrap();
@@ -106,7 +106,7 @@ fn a_silent_client_is_forgotten() {
         device.recv_from(&mut [0; 1]).unwrap().1
     };
     let first = source(&silent);
-    // The other one keeps the clock going: no sleep, just traffic for well over the limit.
+    // The other client keeps the relay busy for well over the limit, so no sleep is needed.
     let until = proxy.now() + idle * 20;
     while proxy.now() < until {
         source(&other);

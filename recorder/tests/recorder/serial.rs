@@ -11,7 +11,7 @@ use rustix::termios::{OptionalActions, tcgetattr, tcsetattr};
 
 use crate::common::tape;
 
-/// A device that speaks first, as with its boot log, must already be heard at the client's speed.
+/// Output that a device sends first, such as its boot log, must already be read at the client's speed.
 #[test]
 fn the_port_follows_the_client_before_anybody_says_anything() {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();

@@ -101,7 +101,7 @@ fn communities_are_counted_over_all_clients_of_a_device() {
 #[test]
 fn what_the_decoders_do_not_read_alike_is_kept_as_it_was_with_both_readings() {
     let ends = (address("10.0.0.8:1"), address("10.0.0.5:161"));
-    // Bytes behind the message; and an object identifier that ends inside of a number.
+    // Trailing bytes, and an object identifier that ends inside a sub-identifier.
     let trailing = [common::get(1), b"junk".to_vec()].concat();
     let mut unended = common::get(2);
     let last = unended.windows(4).position(|bytes| bytes == [1, 1, 3, 0]).unwrap() + 3;
@@ -125,7 +125,7 @@ fn a_device_with_a_port_of_its_own_is_known_by_what_is_said_or_by_its_port() {
     let client = address("10.0.0.9:4000");
     let device = address("10.0.0.4:1161");
     let other = address("10.0.0.5:161");
-    // The capture began late: the answer is all there is of one, and speaks first in it.
+    // The capture began late, so one flow has only a response, and the device sends first in it.
     let capture = common::capture(&[
         (device, client, common::response(1)),
         (client, other, common::get(2)),

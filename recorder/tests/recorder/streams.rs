@@ -1,4 +1,4 @@
-//! The proxy of streams: byte for byte, whatever comes, for many clients, and the turns beside it.
+//! The proxy relays any streams byte for byte, for many clients, and records their turns.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
@@ -23,7 +23,7 @@ fn anywhere() -> SocketAddr {
     "127.0.0.1:0".parse().unwrap()
 }
 
-/// A device that treats one client after the other, or all at once, until as many have come.
+/// Starts a device that serves this number of clients with `treat`.
 fn device(clients: usize, treat: fn(TcpStream)) -> (SocketAddr, JoinHandle<()>) {
     let listener = TcpListener::bind(anywhere()).unwrap();
     let address = listener.local_addr().unwrap();
@@ -52,7 +52,7 @@ fn start(link: &Link, device: SocketAddr) -> (Shared, Proxy) {
     (shared, Proxy::start(anywhere(), device, link.clone(), tape).unwrap())
 }
 
-/// Once nobody is connected any more.
+/// Waits until no client is connected, and finishes the recording.
 fn finish(shared: &Shared, proxy: Proxy, link: &Link) -> (Transcript, Summary) {
     let summary = proxy.finish().unwrap();
     let text = shared.text();
@@ -96,7 +96,7 @@ fn closes(events: &[Event]) -> Vec<Side> {
 
 #[test]
 fn every_byte_is_passed_on_and_telnets_own_are_no_text() {
-    // WILL ECHO; a byte 255, and CR NUL; all bytes there are.
+    // WILL ECHO, an escaped byte 255, CR NUL, and then every byte value.
     const HELLO: &[u8] = b"\xff\xfb\x01login: ";
     const ALL: &[u8] = b"\xff\xfd\x01lab\r\0\xff\xff";
     let (address, serving) = device(1, |mut client| {
@@ -162,7 +162,7 @@ fn console(mut client: TcpStream) {
     }
 }
 
-/// Types like a person: the next key when the last one is on the screen.
+/// Types like a person, who waits for the echo of each key.
 fn type_in(client: &mut TcpStream, text: &str, echo: fn(u8) -> u8) {
     for key in text.bytes() {
         client.write_all(&[key]).unwrap();
@@ -247,7 +247,7 @@ fn two_hundred_clients_at_once_each_have_their_own_session() {
 
 #[test]
 fn who_hangs_up_in_the_middle_is_gone_for_the_other_too() {
-    // The device hears of it, and the client does.
+    // Both the device and the client notice it.
     let (address, serving) = device(1, |mut client| {
         client.write_all(b"Password: ").unwrap();
         assert_eq!(rest(&mut client), b"s3cr");

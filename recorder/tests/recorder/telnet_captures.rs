@@ -1,4 +1,4 @@
-//! Consoles out of packet captures, whatever the network and the capture did.
+//! Imports of consoles from packet captures with lost, reordered and duplicated packets.
 
 use std::path::Path;
 
@@ -15,7 +15,7 @@ use crate::common::telnet_captures::{CLIENT, of, only};
 
 const DEVICE: &str = "10.0.0.5:23";
 
-/// What happened in all sessions, in short.
+/// Returns a short description of each event.
 fn told(transcript: &Transcript) -> Vec<String> {
     let event = |event: &fencelab_transcript::Event| match &event.kind {
         Kind::Open(details) => format!("{} open {}", event.session, serde_json::to_string(details).unwrap()),
@@ -101,7 +101,7 @@ fn retransmissions_order_and_what_was_lost() {
     assert_eq!(imported.warnings.len(), 2, "{:?}", imported.warnings);
 }
 
-/// What a login becomes when something of it is not in the capture.
+/// Returns the import of a login after `change` has removed a part of its capture.
 fn login(change: impl Fn(Tcp) -> Tcp) -> String {
     let login = change(Tcp::new(CLIENT, DEVICE).open().device(b"login: ").agent(b"lab\r\n"));
     let rest =
@@ -247,7 +247,7 @@ proptest! {
     }
 }
 
-/// Captures of other tools, each with something in it that does not matter here.
+/// Captures of other tools, each with an unusual field that is irrelevant to the import.
 #[test]
 fn what_stands_beside_the_packets_keeps_no_capture_from_being_imported() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/files");
