@@ -1,5 +1,5 @@
-//! What the fuzz target of IPMI does with its input (a dialogue, see `input.rs`), shared with the test that
-//! replays the corpus.
+//! The body of the IPMI fuzz target, which the test of its corpus shares. An input is a dialogue (see
+//! `input.rs`).
 
 #[path = "input.rs"]
 pub(crate) mod input;
@@ -22,7 +22,7 @@ pub(crate) const USER: &str = "lab";
 /// The user's password.
 pub(crate) const PASSWORD: &str = "fencelab";
 
-/// The BMC that listens: it takes everything that it can.
+/// Returns the BMC under test, with every feature enabled.
 pub(crate) fn bmc() -> Server {
     let user = |name: &str, password: &str| server::User {
         name: name.to_owned(),
@@ -38,19 +38,19 @@ pub(crate) fn bmc() -> Server {
     }))
 }
 
-/// How the agents that listen log in.
+/// The kinds of session of the clients under test.
 pub(crate) const INTERFACES: [Interface; 3] = [
     Interface::Lan { auth: None },
     Interface::LanPlus { cipher: None },
     Interface::LanPlus { cipher: Some(17) },
 ];
 
-/// An agent that logs in as the lab's user.
+/// Returns a client that logs in as the lab's user.
 pub(crate) fn agent(interface: Interface) -> Client {
     Client::new(client::Config::new(USER, PASSWORD, interface))
 }
 
-/// Hands the input to everything that reads bytes from outside; it must not panic, nor lose a byte.
+/// Feeds the input to every parser of external bytes. None may panic or lose a byte.
 pub(crate) fn take(input: &[u8]) {
     let peer = SocketAddr::from((Ipv4Addr::LOCALHOST, 623));
     let mut bmc = bmc();
@@ -88,7 +88,7 @@ pub(crate) fn take(input: &[u8]) {
     }
 }
 
-/// Records that a device stores.
+/// Parses the input as the records that a device stores.
 fn records(input: &[u8]) {
     if let Ok(record) = sdr::Record::parse(input) {
         assert_eq!(record.emit(), input);

@@ -1,5 +1,5 @@
-//! What the fuzz target of cluster fabrics does with its input (a dialogue, see `input.rs`), shared with the test that replays
-//! the corpus.
+//! The body of the fuzz target for cluster fabrics, which the test of its corpus shares. An input is a
+//! dialogue (see `input.rs`).
 
 #[path = "input.rs"]
 #[allow(dead_code, reason = "nothing here needs random bytes")]
@@ -14,7 +14,7 @@ use fencelab_wire::infiniband::{Packet, Transport, roce};
 use fencelab_wire::ipoib::Ipoib;
 use input::dialogue;
 
-/// Reads bytes as everything that they may be; whatever can be read is written again as it was.
+/// Parses bytes as every kind of packet, and checks that whatever parses is emitted unchanged.
 fn read(bytes: &[u8]) {
     if let Ok(packet) = Knet::parse(bytes) {
         assert_eq!(packet.emit(), bytes);
@@ -79,7 +79,7 @@ fn management(bytes: &[u8]) {
     }
 }
 
-/// Hands the input to everything that reads bytes from outside; it must not panic, nor lose a byte.
+/// Feeds the input to every parser of external bytes. None may panic or lose a byte.
 pub(crate) fn take(input: &[u8]) {
     for (_, bytes) in dialogue(input) {
         read(bytes);

@@ -1,10 +1,10 @@
-//! An input of a fuzz target is a dialogue: datagrams, each with two bytes before it, least significant first:
-//! bits 14:0 its length, bit 15 set if the device sent it. What is left over at the end is a datagram too, so
-//! that every input means something.
+//! Splits the input of a fuzz target into a dialogue of datagrams. Each is preceded by two bytes in
+//! little-endian order: bits 14:0 are its length, and bit 15 is set if the device sent it. Leftover bytes at
+//! the end are also a datagram, so every input is valid.
 
 use fencelab_wire::tap::Direction;
 
-/// Random bytes that are the same in each run, so that a recorded login is valid in a replay.
+/// Returns a "random" source that is the same in each run, so that a recorded login is valid in a replay.
 pub(crate) fn counting() -> impl FnMut(&mut [u8]) {
     let mut next = 0_u8;
     move |bytes| {
@@ -15,7 +15,7 @@ pub(crate) fn counting() -> impl FnMut(&mut [u8]) {
     }
 }
 
-/// The datagrams of an input, each with its direction.
+/// Returns the datagrams of an input, each with its direction.
 pub(crate) fn dialogue(mut input: &[u8]) -> Vec<(Direction, &[u8])> {
     let mut datagrams = Vec::new();
     while let Some((header, rest)) = input.split_first_chunk::<2>() {

@@ -1,5 +1,5 @@
-//! What the fuzz target of SNMP does with its input (a dialogue, see `input.rs`; also a walk as text), shared with
-//! the test that replays the corpus.
+//! The body of the SNMP fuzz target, which the test of its corpus shares. An input is read as a dialogue (see
+//! `input.rs`) and as the text of a walk.
 
 #[path = "input.rs"]
 pub(crate) mod input;
@@ -21,7 +21,7 @@ use input::{counting, dialogue};
 /// The lab's community, and the passphrase of its user.
 pub(crate) const PASSWORD: &str = "fencelab";
 
-/// The lab's user. Its keys are costly, so it is made once.
+/// Returns the lab's user. Its keys are expensive, so it is created once.
 pub(crate) fn user() -> User {
     static USER: LazyLock<User> = LazyLock::new(|| {
         let auth = Some((AuthProtocol::Sha1, PASSWORD.into()));
@@ -30,7 +30,7 @@ pub(crate) fn user() -> User {
     USER.clone()
 }
 
-/// An agent that takes everything that it can.
+/// Returns the agent under test, with every feature enabled.
 pub(crate) fn device() -> Agent {
     Agent::new(Arc::new(agent::Config {
         versions: Version::ALL.into(),
@@ -41,7 +41,7 @@ pub(crate) fn device() -> Agent {
     }))
 }
 
-/// How those ask who listen.
+/// Returns the logins of the managers under test.
 pub(crate) fn logins() -> Vec<manager::Config> {
     let old = |version| manager::Config {
         version,
@@ -55,12 +55,12 @@ pub(crate) fn logins() -> Vec<manager::Config> {
     [old(Version::V1), old(Version::V2c)].into_iter().chain(levels).collect()
 }
 
-/// What is asked.
+/// Returns the objects that the managers request.
 pub(crate) fn bindings() -> Vec<Binding> {
     vec![Binding::ask(Oid::from([1, 3, 6, 1, 2, 1, 1, 2, 0]))]
 }
 
-/// Hands the input to everything that reads bytes from outside; it must not panic, nor lose a byte.
+/// Feeds the input to every parser of external bytes. None may panic or lose a byte.
 pub(crate) fn take(input: &[u8]) {
     texts(input);
     let mut device = device();
@@ -84,7 +84,7 @@ pub(crate) fn take(input: &[u8]) {
             }
         } else {
             for (manager, random) in &mut managers {
-                // Whatever it says to it.
+                // The result does not matter.
                 let _ = manager.receive(now, datagram, random);
             }
         }
@@ -99,7 +99,7 @@ pub(crate) fn take(input: &[u8]) {
     }
 }
 
-/// A datagram as a message: read, emitted, told, broken.
+/// Parses a datagram, and emits, describes and distorts the message.
 fn message(datagram: &[u8]) {
     let Ok(parsed) = Message::parse_prefix(datagram) else { return };
     assert!(parsed.length <= datagram.len() && parsed.auth.end <= datagram.len());
@@ -109,15 +109,15 @@ fn message(datagram: &[u8]) {
         assert_eq!(from_json(&to_json(body, b"")).map(|(body, _)| body).as_ref(), Ok(body));
     }
     for distortion in Distortion::ALL {
-        // Read or refused, never a panic.
+        // It may be parsed or rejected, but must not cause a panic.
         let _ = Message::parse_prefix(&distortion.apply(datagram));
     }
-    // What is read in the strange encoding is what was said.
+    // A harmless distortion must decode to the original message.
     let same = Message::parse(&Distortion::LongLengths.apply(&emitted));
     assert_eq!(same.as_ref(), Ok(&parsed.message));
 }
 
-/// The input as a walk.
+/// Parses the input as a walk.
 fn texts(input: &[u8]) {
     for Walk { entries, .. } in [snmprec(input), snmpwalk(input)] {
         assert!(entries.windows(2).all(|pair| pair[0].object < pair[1].object));
@@ -125,7 +125,7 @@ fn texts(input: &[u8]) {
     }
 }
 
-/// The answer of a device that says back what it is asked.
+/// Returns the response of a device that repeats the request's bindings.
 pub(crate) fn echo(pdu: &Pdu) -> Pdu {
     pdu.answer(pdu.bindings.clone())
 }

@@ -1,5 +1,5 @@
-//! What the fuzz target of telnet does with its input (a dialogue, see `input.rs`), shared with the test that replays
-//! the corpus.
+//! The body of the telnet fuzz target, which the test of its corpus shares. An input is a dialogue (see
+//! `input.rs`).
 
 #[path = "input.rs"]
 #[allow(dead_code, reason = "nothing here needs random bytes")]
@@ -12,12 +12,12 @@ use fencelab_wire::telnet::port_server::FromClient;
 use fencelab_wire::telnet::{ComPort, Config, Opt, PortServer, Received, Telnet};
 use input::dialogue;
 
-/// The device that listens: it also asks for the terminal, and lets a serial port be set.
+/// Returns the settings of the device under test. It also requests the terminal type and accepts COM-PORT.
 pub(crate) fn device() -> Config {
     Config { asks_for: vec![Opt::SGA, Opt::NAWS, Opt::TTYPE, Opt::COM_PORT], ..Config::device() }
 }
 
-/// A port server takes the bytes: the cuts do not matter, nor can anybody make it talk much.
+/// Feeds the bytes to a port server. Splitting them must not matter, and the replies must stay short.
 fn serve(pieces: &[&[u8]]) {
     let whole = |pieces: &[&[u8]]| {
         let mut server = PortServer::new(Line::default(), "lab");
@@ -36,7 +36,7 @@ fn serve(pieces: &[&[u8]]) {
     assert_eq!(whole(pieces), whole(&[&pieces.concat()]));
 }
 
-/// One end, and what came of all that it received.
+/// One end of a connection, with its input and results so far.
 struct End {
     telnet: Telnet,
     all: Received,
@@ -59,7 +59,7 @@ impl End {
         self.all.told.extend(told);
     }
 
-    /// The cuts did not matter, and nobody could make it talk much.
+    /// Checks that splitting the input did not matter, and that the replies stayed short.
     fn check(self, config: Config) {
         let mut whole = Self::new(config);
         whole.receive(&self.input);
@@ -69,7 +69,7 @@ impl End {
     }
 }
 
-/// Hands the input to everything that reads bytes from outside; it must not panic, nor lose a byte.
+/// Feeds the input to every parser of external bytes. None may panic or lose a byte.
 pub(crate) fn take(input: &[u8]) {
     let mut device = End::new(self::device());
     let mut client = End::new(Config::client());

@@ -1,11 +1,11 @@
-//! One line for a person about what a transcript's object says, whatever its protocol.
+//! Describes an object of a transcript in one readable line, whatever its protocol.
 
 use serde_json::Value;
 
 /// The names of the bodies that are understood here.
 pub const PROTOCOLS: [&str; 4] = ["ipmi", "rmcp+", "asf", "snmp"];
 
-/// What an object of a transcript says; of another protocol only its name.
+/// Describes an object of a transcript. For an unknown protocol it returns only the name.
 ///
 /// An object that cannot be read is described as such; nothing here fails.
 #[must_use]

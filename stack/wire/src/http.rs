@@ -1,8 +1,8 @@
-//! HTTP/1.1 without I/O (RFC 9110, RFC 9112). For a server, [`Requests`] takes bytes and gives requests, and a [`Response`] gives
-//! bytes; for a client, a [`Request`] gives bytes, and [`Responses`] takes them and gives answers.
+//! HTTP/1.1 without I/O (RFC 9110, RFC 9112). A server parses bytes with [`Requests`] and encodes a
+//! [`Response`]. A client encodes a [`Request`] and parses bytes with [`Responses`].
 //!
-//! Nobody can make it keep more than [`HEAD_LIMIT`] and [`BODY_LIMIT`] bytes; how long the other side may take is the caller's
-//! business.
+//! A peer cannot make the parsers hold more than [`HEAD_LIMIT`] and [`BODY_LIMIT`] bytes. Time limits are up
+//! to the caller.
 
 mod body;
 pub mod coding;

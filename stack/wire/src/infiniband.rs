@@ -1,4 +1,5 @@
-//! InfiniBand on the wire, and RoCE, which carries the same transport over Ethernet (v1) or UDP (v2).
+//! The wire formats of InfiniBand, and of RoCE, which carries the same transport over Ethernet (v1) or UDP
+//! (v2).
 //!
 //! "IBA" below is the *InfiniBand Architecture Specification, volume 1*; the chapters are those of release 1.3.
 //!
@@ -32,7 +33,7 @@ pub const PERMISSIVE_LID: u16 = 0xffff;
 /// The queue pair of all members of a multicast group (IBA 9.2.5).
 pub const MULTICAST_QP: U24 = U24(0xff_ffff);
 
-/// Whether this global identifier is a multicast group's (IBA 4.1.1).
+/// Returns whether a global identifier belongs to a multicast group (IBA 4.1.1).
 #[must_use]
 pub fn is_multicast(gid: &[u8; 16]) -> bool {
     gid[0] == 0xff

@@ -9,24 +9,25 @@ pub const ARP: u16 = 0x0806;
 /// IPv6.
 pub const IPV6: u16 = 0x86dd;
 
-/// The header.
+/// The IPoIB header.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Ipoib {
-    /// What follows, as an EtherType.
+    /// The EtherType of the payload.
     pub ether_type: u16,
     /// 0.
     pub reserved: u16,
 }
 
 impl Ipoib {
-    /// Splits the header off; `None` if there are fewer than four bytes.
+    /// Splits the header off. Returns `None` if there are fewer than four bytes.
     #[must_use]
     pub fn parse(bytes: &[u8]) -> Option<(Self, &[u8])> {
         let (&[a, b, c, d], rest) = bytes.split_first_chunk()?;
         Some((Self { ether_type: u16::from_be_bytes([a, b]), reserved: u16::from_be_bytes([c, d]) }, rest))
     }
 
-    /// The same, if it looks like one: a datagram's payload does not say what it is.
+    /// Splits the header off only if it is plausible, because a datagram does not declare its payload's
+    /// protocol.
     #[must_use]
     pub fn recognise(bytes: &[u8]) -> Option<(Self, &[u8])> {
         let (header, rest) = Self::parse(bytes)?;
@@ -41,7 +42,7 @@ impl Ipoib {
         (known && header.reserved == 0).then_some((header, rest))
     }
 
-    /// The four bytes.
+    /// Encodes the header.
     #[must_use]
     pub fn emit(self) -> [u8; HEADER] {
         let [a, b] = self.ether_type.to_be_bytes();

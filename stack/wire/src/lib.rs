@@ -1,8 +1,8 @@
 //! Sans-I/O codecs of the protocols that fencing devices speak, for both ends of the link.
 //!
-//! Nothing here opens a socket, reads a clock or draws a random number: bytes, the time and a source of
-//! random bytes are always the caller's. Any bytes may be parsed, never with a panic, and what was parsed
-//! is emitted again bit for bit.
+//! Nothing here opens a socket, reads a clock or draws a random number: the caller supplies the bytes, the
+//! time and a random source. The parsers accept any bytes without panicking, and what they parse is emitted
+//! again bit for bit.
 
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]

@@ -6,7 +6,7 @@
 /// The size of the longest tag, including the text before it.
 pub const TAG_LIMIT: usize = 16 << 10;
 
-/// One tag. It may hold a password, so it has no `Debug`.
+/// One XML tag of RIBCL with its attributes. It may hold a password, so it has no `Debug`.
 #[derive(Clone)]
 pub struct Tag {
     /// The name in upper case. It begins with `/` in an end tag, and with `?` in a declaration.

@@ -10,18 +10,18 @@ use std::fmt;
 pub struct Secret(Box<[u8]>);
 
 impl Secret {
-    /// Keeps these bytes.
+    /// Wraps these bytes.
     pub fn new(bytes: impl Into<Vec<u8>>) -> Self {
         Self(bytes.into().into_boxed_slice())
     }
 
-    /// The bytes themselves. Never print them.
+    /// Returns the bytes. Never print them.
     #[must_use]
     pub fn expose(&self) -> &[u8] {
         &self.0
     }
 
-    /// The first `N` bytes, padded with zero bytes.
+    /// Returns the first `N` bytes, padded with zeros.
     #[must_use]
     pub fn padded<const N: usize>(&self) -> [u8; N] {
         let mut padded = [0; N];
@@ -31,7 +31,7 @@ impl Secret {
         padded
     }
 
-    /// Whether there is nothing in it.
+    /// Returns whether it has no bytes.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()

@@ -1,4 +1,4 @@
-//! How a serial line is set, in the words of people: `9600`, `9600,8N1`, `115200,7E1,rtscts`.
+//! The settings of a serial line, and their usual notation: `9600`, `9600,8N1`, `115200,7E1,rtscts`.
 
 use std::{fmt, str::FromStr, time::Duration};
 
@@ -14,7 +14,7 @@ use std::{fmt, str::FromStr, time::Duration};
 /// ```
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Line {
-    /// Bits a second, at least 1.
+    /// Bits per second, at least 1.
     pub speed: u32,
     /// Data bits of a byte, 5 to 8.
     pub data_bits: u8,
@@ -22,7 +22,7 @@ pub struct Line {
     pub parity: Parity,
     /// Stop bits, 1 or 2.
     pub stop_bits: u8,
-    /// Who says when the other must wait.
+    /// The flow control.
     pub flow: Flow,
 }
 
@@ -32,16 +32,16 @@ pub enum Parity {
     /// None is sent.
     #[default]
     None,
-    /// The ones of byte and parity are odd in number.
+    /// The number of ones, including the parity bit, is odd.
     Odd,
-    /// They are even.
+    /// The number of ones is even.
     Even,
 }
 
-/// How the receiver holds the sender up.
+/// The flow control of a serial line, by which the receiver pauses the sender.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub enum Flow {
-    /// Not at all.
+    /// No flow control.
     #[default]
     None,
     /// By the characters XOFF and XON.
@@ -50,33 +50,34 @@ pub enum Flow {
     RtsCts,
 }
 
-/// What is wrong with written settings.
+/// An error in the notation of serial settings.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("`{0}` is no setting of a serial line; write a speed, as in 9600, or 9600,8N1, or 9600,8N1,rtscts")]
 pub struct LineError(String);
 
 impl Default for Line {
-    /// 9600 bits a second, 8 data bits, no parity, 1 stop bit, no flow control: what consoles have from their makers.
+    /// Returns the factory setting of most consoles: 9600 bit/s, 8 data bits, no parity, 1 stop bit and no
+    /// flow control.
     fn default() -> Self {
         Self { speed: 9600, data_bits: 8, parity: Parity::None, stop_bits: 1, flow: Flow::None }
     }
 }
 
 impl Line {
-    /// The bits of a byte on the wire: start, data, parity, stop.
+    /// Returns the number of bits on the wire for each byte: start, data, parity and stop.
     #[must_use]
     pub fn bits_per_byte(&self) -> u32 {
         1 + u32::from(self.data_bits) + u32::from(self.parity != Parity::None) + u32::from(self.stop_bits)
     }
 
-    /// How long so many bytes take.
+    /// Returns the time that this number of bytes takes.
     #[must_use]
     pub fn time_of(&self, bytes: usize) -> Duration {
         let bits = (bytes as u64).saturating_mul(u64::from(self.bits_per_byte()));
         Duration::from_nanos(bits.saturating_mul(1_000_000_000) / u64::from(self.speed.max(1)))
     }
 
-    /// Whether a byte that one end sends is the same byte at an end that is set so.
+    /// Returns whether bytes pass unchanged between an end with these settings and one with `other`.
     #[must_use]
     pub fn understands(&self, other: &Self) -> bool {
         (self.speed, self.data_bits, self.parity) == (other.speed, other.data_bits, other.parity)
@@ -106,7 +107,7 @@ impl FromStr for Line {
     }
 }
 
-/// `8N1`: data bits, parity, stop bits.
+/// Parses a frame such as `8N1`: data bits, parity and stop bits.
 fn frame(text: &str) -> Option<(u8, Parity, u8)> {
     let &[data, parity, stop] = text.as_bytes() else { return None };
     let data_bits = (b'5'..=b'8').contains(&data).then(|| data - b'0')?;

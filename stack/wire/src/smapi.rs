@@ -1,12 +1,12 @@
 //! The systems management API of z/VM (SMAPI), from the server's side. Numbers have four bytes in network order, and strings are
 //! preceded by their length.
 
-/// A request. It holds a password, so it has no `Debug`.
+/// A SMAPI request. It holds a password, so it has no `Debug`.
 #[derive(Clone)]
 pub struct Request {
     /// For example `Image_Status_Query`.
     pub function: String,
-    /// Who asks.
+    /// The user who makes the request.
     pub user: String,
     /// The user's password.
     pub password: String,

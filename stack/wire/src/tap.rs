@@ -1,8 +1,8 @@
-//! Listening between two ends of a link: what the listeners of all protocols have in common.
+//! The interface that the passive listeners of all protocols share.
 
 use serde_json::{Map, Value};
 
-/// Which way a datagram went.
+/// The direction of a datagram.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub enum Direction {
     /// From the client to the device.
@@ -11,36 +11,36 @@ pub enum Direction {
     FromDevice,
 }
 
-/// One thing that was said or happened.
+/// An event that a listener has observed: a message, or the start or end of a session.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Seen {
     /// A session was opened.
     Open {
         /// Number of the session, counted from 1 in the order of appearance.
         session: u32,
-        /// How, in terms of the link: FORMAT.md, the `open` of the protocol.
+        /// The details of the session, as FORMAT.md defines the protocol's `open`.
         details: Map<String, Value>,
     },
-    /// A message in the clear.
+    /// A decoded message in plain text.
     Say {
         /// The session; 0 = outside any.
         session: u32,
-        /// From the device.
+        /// Whether the device sent it.
         from_device: bool,
         /// The body's name in a transcript: `"ipmi"`, `"rmcp+"`, `"asf"`, `"snmp"`.
         protocol: &'static str,
-        /// As the transcript has it.
+        /// The message as a transcript's object.
         value: Value,
-        /// What was replaced by `xx` in it.
+        /// The names of the secrets that were replaced by `xx`.
         redacted: Vec<&'static str>,
-        /// It belongs to the set-up of its session, so it is said before the session is open.
+        /// Whether it is part of its session's setup, and so comes before `Open`.
         sets_up: bool,
     },
     /// A datagram that could not be understood or decrypted.
     Opaque {
         /// The session, as far as it is known; 0 = none.
         session: u32,
-        /// From the device.
+        /// Whether the device sent it.
         from_device: bool,
         /// The whole datagram.
         bytes: Vec<u8>,
@@ -58,7 +58,7 @@ pub enum Seen {
 
 /// A passive listener between one client and one device: it never sends.
 pub trait Tap: std::fmt::Debug + Send {
-    /// Takes one datagram: any bytes, never a panic, and nothing is lost: each datagram gives exactly one
-    /// [`Seen::Say`] or [`Seen::Opaque`], around it what it leads to.
+    /// Handles one datagram. It accepts any bytes and never panics. Each datagram yields exactly one
+    /// [`Seen::Say`] or [`Seen::Opaque`], surrounded by the session events that it causes.
     fn observe(&mut self, direction: Direction, datagram: &[u8]) -> Vec<Seen>;
 }

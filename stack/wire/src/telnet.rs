@@ -1,7 +1,8 @@
 //! Telnet, one end of a connection: RFC 854 and 855, options by the Q method of RFC 1143.
 //!
-//! Understood are BINARY (RFC 856), ECHO (RFC 857), SGA (RFC 858), TTYPE (RFC 1091), NAWS (RFC 1073) and, where the [`Config`]
-//! names it, COM-PORT (RFC 2217); every other option is known by its number and refused unless the [`Config`] names it.
+//! It implements BINARY (RFC 856), ECHO (RFC 857), SGA (RFC 858), TTYPE (RFC 1091), NAWS (RFC 1073) and, if
+//! the [`Config`] names it, COM-PORT (RFC 2217). Any other option is refused unless the [`Config`] names its
+//! number.
 //!
 //! | module | holds |
 //! | --- | --- |

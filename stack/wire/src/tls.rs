@@ -1,5 +1,6 @@
-//! TLS 1.2 and 1.3, as far as both ends must know it: the lab's certificates, and clients that take any. The protocol itself is
-//! `rustls`'. Each run of the program has an authority of its own, which signs the certificates of its devices.
+//! The TLS 1.2 and 1.3 settings that both ends share: the lab's certificates, and clients that accept any
+//! certificate. `rustls` implements the protocol. Each run of the program has its own authority, which signs
+//! the certificates of its devices.
 
 #[cfg_attr(not(feature = "old-tls"), path = "tls/no_old.rs")]
 pub mod old;
@@ -21,7 +22,7 @@ use rustls::{ClientConfig, DigitallySignedStruct, Error, ServerConfig, Signature
 
 pub use session::{Acceptor, Session, acceptor, connect};
 
-/// The newest version of TLS that an old device speaks.
+/// The newest version of TLS that an old device supports.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, serde::Deserialize)]
 pub enum OldVersion {
     /// TLS 1.0.
@@ -35,23 +36,24 @@ pub enum OldVersion {
     Tls12,
 }
 
-/// The TLS of an old device.
+/// The TLS settings of an old device.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, serde::Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct OldServer {
-    /// The newest version that it speaks.
+    /// The newest version that it supports.
     pub version: OldVersion,
     /// The size of its key.
     pub rsa_bits: u32,
 }
 
-/// What encrypts.
+/// Returns the provider of the cryptographic algorithms.
 #[must_use]
 pub fn provider() -> Arc<CryptoProvider> {
     #[expect(deprecated, reason = "it knows no post-quantum algorithms, which no fencing device has")]
     Arc::new(ring::default_provider())
 }
 
+/// A certificate authority with its key.
 type Authority = CertifiedIssuer<'static, KeyPair>;
 
 static AUTHORITY: LazyLock<Result<Authority, rcgen::Error>> = LazyLock::new(|| {
@@ -72,10 +74,10 @@ fn authority() -> io::Result<&'static Authority> {
     AUTHORITY.as_ref().map_err(io::Error::other)
 }
 
-/// The certificate of the authority that signs those of this run, as PEM, for clients that check them.
+/// Returns the certificate of this run's authority as PEM, for clients that verify servers.
 ///
 /// # Errors
-/// None can be made.
+/// No certificate can be created.
 pub fn authority_certificate() -> io::Result<String> {
     let code = BASE64.encode(authority()?.der());
     let lines: Vec<String> =
@@ -83,10 +85,10 @@ pub fn authority_certificate() -> io::Result<String> {
     Ok(format!("-----BEGIN CERTIFICATE-----\n{}\n-----END CERTIFICATE-----\n", lines.join("\n")))
 }
 
-/// A device of the lab at this address, with a certificate of its own.
+/// Returns the server configuration for a device at this address, with its own certificate.
 ///
 /// # Errors
-/// None can be made.
+/// No certificate can be created.
 fn server(address: IpAddr) -> io::Result<Arc<ServerConfig>> {
     let certified = || -> Result<_, rcgen::Error> {
         let mut params = CertificateParams::new(vec!["localhost".to_owned(), address.to_string()])?;
@@ -106,7 +108,7 @@ fn server(address: IpAddr) -> io::Result<Arc<ServerConfig>> {
     config.map(Arc::new).map_err(io::Error::other)
 }
 
-/// A client that does not ask who the server is.
+/// Returns a client configuration that does not verify the server.
 ///
 /// # Errors
 /// The library lacks an algorithm.
@@ -116,7 +118,8 @@ pub fn client_of_anybody() -> Result<ClientConfig, Error> {
     Ok(builder.dangerous().with_custom_certificate_verifier(anybody).with_no_client_auth())
 }
 
-/// Takes every certificate, also such as no library could read: BMCs sign their own, and keep them for ever.
+/// A verifier that accepts every certificate, even an unparsable one, because BMCs sign their own and never
+/// renew them.
 #[derive(Debug)]
 struct Anybody(Arc<CryptoProvider>);
 

@@ -43,7 +43,8 @@ pub mod result {
     pub const LIST: u8 = 253;
 }
 
-/// The function that signs requests or answers challenges, from the weakest to the strongest.
+/// The hash function that signs requests and answers challenges. The variants go from the weakest to the
+/// strongest.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub enum Hash {
     /// Nothing is signed, and there are no challenges.
@@ -82,7 +83,7 @@ impl Hash {
     }
 }
 
-/// A request.
+/// A request to fence_virtd.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Request {
     /// One of [`verb`].
@@ -141,7 +142,7 @@ impl Request {
     }
 }
 
-/// An entry of a list.
+/// A virtual machine in the daemon's answer to a list request.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Machine {
     /// Its name.

@@ -1,4 +1,4 @@
-//! Any bytes at all that reads IPMI: see `any_bytes.rs` one folder up, which `cargo test` replays.
+//! Fuzzes all IPMI parsers. The body is `any_bytes.rs` one folder up, which `cargo test` replays.
 #![no_main]
 
 #[path = "../any_bytes.rs"]

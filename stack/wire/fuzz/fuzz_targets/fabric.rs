@@ -1,4 +1,4 @@
-//! Any bytes at the codecs of cluster fabrics: see `fabric.rs` one folder up, which `cargo test` replays.
+//! Fuzzes the codecs of cluster fabrics. The body is `fabric.rs` one folder up, which `cargo test` replays.
 #![no_main]
 
 #[path = "../fabric.rs"]

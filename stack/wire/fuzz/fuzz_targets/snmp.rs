@@ -1,4 +1,5 @@
-//! Any bytes at all that reads SNMP, and walks as text: see `snmp.rs` one folder up, which `cargo test` replays.
+//! Fuzzes the parsers of SNMP messages and walks. The body is `snmp.rs` one folder up, which `cargo test`
+//! replays.
 #![no_main]
 
 #[path = "../snmp.rs"]

@@ -1,4 +1,5 @@
-//! Any bytes at both ends of a telnet connection: see `telnet.rs` one folder up, which `cargo test` replays.
+//! Fuzzes both ends of a telnet connection. The body is `telnet.rs` one folder up, which `cargo test`
+//! replays.
 #![no_main]
 
 #[path = "../telnet.rs"]

@@ -1,17 +1,17 @@
-//! One packet of knet, in the clear (`struct knet_header` of libknet 1.x, on-wire version 1).
+//! Unencrypted knet packets (`struct knet_header` of libknet 1.x, on-wire version 1).
 
 use super::{Malformed, Order};
 use crate::octets::{Field, Reader, Writer, named, row};
 
-/// The only on-wire version there is.
+/// The only on-wire version.
 pub const VERSION: u8 = 1;
-/// Bytes of the header that all packets have.
+/// The size of the header that all packets have.
 pub const HEADER: usize = 6;
-/// Bytes of a ping and of a pong.
+/// The size of a ping and of a pong.
 pub const PING: usize = 26;
 
 named! {
-    /// What a packet is.
+    /// The type of a knet packet.
     pub enum Kind: u8 {
         Data = 0x00 "data",
         HostInfo = 0x01 "host info",
@@ -23,19 +23,19 @@ named! {
 }
 
 row! {
-    /// What stands before the message.
+    /// The header before the message in a data packet.
     pub struct DataHeader {
-        /// Counts the messages of a sender; all fragments of one have the same.
+        /// The sender's message counter. All fragments of a message have the same value.
         pub seq: u16,
         /// The method of compression; 0: none.
         pub compress: u8,
         /// 0.
         pub pad: u8,
-        /// 1: for all nodes.
+        /// 1 if the message is for all nodes.
         pub bcast: u8,
-        /// How many fragments the message has.
+        /// The number of fragments of the message.
         pub fragments: u8,
-        /// Which of them this is, from 1; 0 if there is just one.
+        /// The number of this fragment, from 1, or 0 if there is only one.
         pub fragment: u8,
         /// The channel; corosync uses 0.
         pub channel: u8,
@@ -43,71 +43,72 @@ row! {
 }
 
 row! {
-    /// What a ping asks, and a pong gives back.
+    /// The fields of a ping, which the pong repeats.
     pub struct Ping {
         /// The link, from 0.
         pub link: u8,
-        /// The sender's clock, as its memory has it: only it can read it.
+        /// The sender's clock in its native layout, which only the sender can read.
         pub time: [u8; 16],
         /// The sender's count of messages.
         pub seq: u16,
-        /// 1: sent by the clock; 0: in between.
+        /// 1 if the ping was sent on schedule, 0 if it was sent in between.
         pub timed: u8,
     }
 }
 
 row! {
-    /// A probe of how long packets may be.
+    /// A probe for path MTU discovery.
     pub struct Pmtud {
         /// The link, from 0.
         pub link: u8,
-        /// The length of the probe with all headers, as the sender's memory has it.
+        /// The length of the probe with all headers, in the sender's byte order.
         pub size: [u8; 2],
     }
 }
 
 impl Pmtud {
-    /// The length that is tried; nearly all machines have the least significant byte first.
+    /// Returns the probed length. It assumes little-endian order, which nearly all machines use.
     #[must_use]
     pub fn bytes(&self) -> u16 {
         u16::from_le_bytes(self.size)
     }
 }
 
-/// What follows the header.
+/// The part of a knet packet after the header.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Body {
     /// A message or a part of one.
     Data(DataHeader, Vec<u8>),
-    /// Knet's own word about a link or host; of the same shape.
+    /// Knet's own information about a link or host, in the layout of a data packet.
     HostInfo(DataHeader, Vec<u8>),
-    /// With what follows it: an authentication code, if packets are signed and not encrypted.
+    /// A ping with its trailing bytes, which are an authentication code if packets are signed but not
+    /// encrypted.
     Ping(Ping, Vec<u8>),
-    /// The answer; as for a ping.
+    /// The answer to a ping, in the same layout.
     Pong(Ping, Vec<u8>),
-    /// With what fills it up.
+    /// A path MTU probe with its padding.
     Pmtud(Pmtud, Vec<u8>),
-    /// The answer.
+    /// The answer to a path MTU probe.
     PmtudReply(Pmtud, Vec<u8>),
     /// Another kind.
     Unknown(u8, Vec<u8>),
 }
 
-/// A packet.
+/// A knet packet.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Knet {
-    /// Who sent it.
+    /// The sender.
     pub node: u16,
-    /// The newest version that it speaks; 0 in libknet before 1.22.
+    /// The newest version that the sender supports, or 0 in libknet before 1.22.
     pub max_version: u8,
     /// 0.
     pub pad: u8,
-    /// What it says.
+    /// The content.
     pub body: Body,
 }
 
 impl Knet {
-    /// Whether these bytes can hardly be anything else. What is encrypted looks like nothing.
+    /// Returns whether these bytes are almost certainly a knet packet. Encrypted packets are not recognised.
     #[must_use]
     pub fn is_spoken(bytes: &[u8]) -> bool {
         let Ok(knet) = Self::parse(bytes) else { return false };
@@ -130,7 +131,7 @@ impl Knet {
     /// Reads a packet.
     ///
     /// # Errors
-    /// It is of another version, or cut short.
+    /// The packet has another version, or is truncated.
     pub fn parse(bytes: &[u8]) -> Result<Self, Malformed> {
         let mut reader = Reader::new("knet header", Order::Big, bytes);
         if reader.read::<u8>()? != VERSION {
@@ -170,8 +171,8 @@ impl Knet {
         Ok(Self { node, max_version, pad, body })
     }
 
-    /// The message in it, if it is the first part of one that is not compressed. Some versions of libknet put a checksum
-    /// before it.
+    /// Returns the message if this is its first fragment and it is not compressed. Some versions of libknet
+    /// put a checksum before it.
     #[must_use]
     pub fn message(&self) -> Option<&[u8]> {
         const CHECKSUM: usize = 4;
@@ -184,7 +185,7 @@ impl Knet {
         Some(if is_behind { behind } else { contents })
     }
 
-    /// What it is.
+    /// Returns the type of the packet.
     #[must_use]
     pub fn kind(&self) -> Kind {
         match &self.body {
@@ -198,7 +199,7 @@ impl Knet {
         }
     }
 
-    /// The bytes.
+    /// Encodes the packet.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let mut writer = Writer::new(Order::Big);

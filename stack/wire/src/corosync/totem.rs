@@ -1,4 +1,5 @@
-//! One message of totem, the ring of corosync 3 (`exec/totemsrp.c`, version 3 of `struct totem_message_header`).
+//! Messages of totem, the ring protocol of corosync 3 (`exec/totemsrp.c`, version 3 of `struct
+//! totem_message_header`).
 //!
 //! | module | holds |
 //! | --- | --- |
@@ -16,15 +17,15 @@ pub use mcast::Mcast;
 pub use membership::{Join, MergeDetect};
 pub use token::{CommitToken, HoldCancel, Token};
 
-/// The first two bytes of each message, in the sender's order of bytes: it tells that order (`TOTEM_MH_MAGIC`).
+/// The first two bytes of each message. They reveal the sender's byte order (`TOTEM_MH_MAGIC`).
 pub const MAGIC: u16 = 0xc070;
-/// The only version there is (`TOTEM_MH_VERSION`).
+/// The only version (`TOTEM_MH_VERSION`).
 pub const VERSION: u8 = 3;
 /// Bytes of the header.
 pub const HEADER: usize = 13;
 
 named! {
-    /// What a message is (`enum message_type`).
+    /// The type of a totem message (`enum message_type`).
     pub enum Kind: u8 {
         Token = 0 "token",
         Mcast = 1 "mcast",
@@ -36,7 +37,7 @@ named! {
 }
 
 row! {
-    /// A ring: the membership that its representative formed (`struct memb_ring_id`).
+    /// The identity of a ring, which is one membership of the cluster (`struct memb_ring_id`).
     pub struct RingId {
         /// The node that formed it.
         pub rep: u32,
@@ -45,51 +46,50 @@ row! {
     }
 }
 
-/// As corosync writes it: both numbers in hexadecimal.
+/// Formats it as corosync does, with both numbers in hexadecimal.
 impl std::fmt::Display for RingId {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{:x}.{:x}", self.rep, self.seq)
     }
 }
 
-/// What a message says.
+/// The part of a totem message after the header.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Body {
     /// The token.
     Token(Token),
-    /// A message to all.
+    /// A multicast message.
     Mcast(Mcast),
-    /// A ring makes itself known to others.
+    /// An announcement of a ring to other rings.
     MergeDetect(MergeDetect),
     /// A node asks for a new membership.
     Join(Join),
-    /// The token that makes a new ring.
+    /// The token that forms a new ring.
     CommitToken(CommitToken),
-    /// Who holds the token shall pass it on.
+    /// A request that the holder of the token pass it on.
     HoldCancel(HoldCancel),
-    /// Another kind, or another version, of which the layout is not known.
+    /// A message of another type or version, whose layout is unknown.
     Unknown(u8, Vec<u8>),
 }
 
-/// A message.
+/// A totem message.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Totem {
-    /// The sender's order of bytes.
+    /// The sender's byte order.
     pub order: Order,
     /// [`VERSION`].
     pub version: u8,
     /// For an mcast: 1 if it wraps one of an older ring, 2 if not.
     pub encapsulated: u8,
-    /// The node that made it. An mcast that another node sends again keeps it.
+    /// The originator. It stays the same when another node retransmits an mcast.
     pub node: u32,
-    /// The node that it is for; 0 where it is for all. With the transports `udp` and `udpu` it is not set: anything may stand
-    /// in a token.
+    /// The receiving node, or 0 for all. With the transports `udp` and `udpu` it is uninitialised in tokens.
     pub target: u32,
-    /// What it says.
+    /// The content.
     pub body: Body,
 }
 
-/// The order of bytes, if they begin with the magic number.
+/// Returns the byte order of a message, or `None` if it does not begin with the magic number.
 #[must_use]
 pub fn order(bytes: &[u8]) -> Option<Order> {
     match bytes {
@@ -103,7 +103,7 @@ impl Totem {
     /// Reads a message.
     ///
     /// # Errors
-    /// It does not begin with the magic number, or is cut short.
+    /// The bytes do not begin with the magic number, or are truncated.
     pub fn parse(bytes: &[u8]) -> Result<Self, Malformed> {
         const WHAT: &str = "totem header";
         let why = "it does not begin with the magic number 0xc070";
@@ -123,7 +123,7 @@ impl Totem {
         Ok(Self { order, version, encapsulated, node, target, body })
     }
 
-    /// What it is.
+    /// Returns the type of the message.
     #[must_use]
     pub fn kind(&self) -> Kind {
         match &self.body {
@@ -137,7 +137,7 @@ impl Totem {
         }
     }
 
-    /// The bytes.
+    /// Encodes the message.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let mut writer = Writer::new(self.order);

@@ -1,4 +1,4 @@
-//! The content of a message: how its end is told, and its bytes without the marks of their chunks.
+//! Reads the content of a message, whose end is given by a length or by chunks.
 
 use httparse::Status;
 
@@ -8,14 +8,14 @@ pub const HEADER_LIMIT: usize = 64;
 pub const HEAD_LIMIT: usize = 64 * 1024;
 /// The most bytes of the content of a message.
 pub const BODY_LIMIT: usize = 1024 * 1024;
-/// The most bytes of a line between two chunks: a length, and extensions that nobody uses.
+/// The most bytes of the line before a chunk, which has its length and any extensions.
 const LINE_LIMIT: usize = 1024;
 
-/// Why the rest of a connection can't be read.
+/// The reason why the rest of a connection cannot be parsed.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("{why} (HTTP status {status})")]
 pub struct Refused {
-    /// The status code of a server's last answer.
+    /// The status code with which a server should end the connection.
     pub status: u16,
     /// What is wrong.
     pub why: &'static str,
@@ -25,20 +25,21 @@ pub(super) const fn refused<T>(status: u16, why: &'static str) -> Result<T, Refu
     Err(Refused { status, why })
 }
 
-/// What is still to come of the content.
+/// The part of the content that is expected next.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Rest {
-    /// So many bytes.
+    /// This number of bytes.
     Bytes(usize),
     /// The length of the next chunk.
     Length,
-    /// A chunk of so many bytes.
+    /// A chunk of this size.
     Chunk(usize),
-    /// Header fields after the last chunk, which nobody reads.
+    /// The trailer fields after the last chunk, which are ignored.
     Trailer,
 }
 
-/// Takes what has come of the content; `None`: more has to come. Nothing more does when no bytes are left.
+/// Moves the next part of the content from `buffer` to `body`, and returns what is expected after it, or
+/// `None` if more input is needed. The content is complete when zero bytes are expected.
 pub(super) fn advance(buffer: &mut Vec<u8>, body: &mut Vec<u8>, rest: Rest) -> Result<Option<Rest>, Refused> {
     match rest {
         Rest::Bytes(length) if length <= buffer.len() => {

@@ -35,7 +35,7 @@ pub enum CodingError {
     TooLarge(usize),
 }
 
-/// One way to pack content.
+/// A compression of message content.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Coding {
     /// RFC 1952.
@@ -174,7 +174,7 @@ pub fn is_chunked(headers: &Headers) -> bool {
     names(headers, "transfer-encoding").last().is_some_and(|last| last.eq_ignore_ascii_case("chunked"))
 }
 
-/// Content that came in chunks.
+/// Chunked content after its chunks have been joined.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct JoinedChunks {
     /// The data of all chunks, including what has come of a chunk that is cut short.

@@ -1,17 +1,17 @@
-//! Requests and answers.
+//! HTTP requests, responses and their header fields.
 
-/// Header fields in their order. Upper and lower case are the same in their names.
+/// The header fields of a message in their order. Names are case-insensitive.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Headers(Vec<(String, String)>);
 
 impl Headers {
-    /// The first value of this name.
+    /// Returns the first value of this name.
     #[must_use]
     pub fn get(&self, name: &str) -> Option<&str> {
         self.all(name).next()
     }
 
-    /// Every value of this name.
+    /// Returns all values of this name.
     pub fn all(&self, name: &str) -> impl Iterator<Item = &str> {
         let fits = move |(known, _): &&(String, String)| known.eq_ignore_ascii_case(name);
         self.0.iter().filter(fits).map(|(_, value)| value.as_str())
@@ -27,7 +27,7 @@ impl Headers {
         self.0.push((name.into(), value.into()));
     }
 
-    /// Takes all fields of this name away.
+    /// Removes all fields of this name.
     pub fn remove(&mut self, name: &str) {
         self.0.retain(|(known, _)| !known.eq_ignore_ascii_case(name));
     }
@@ -50,7 +50,7 @@ impl Headers {
     }
 }
 
-/// What a client asks for.
+/// An HTTP request.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Request {
     /// `GET`, `POST` and so on.
@@ -61,31 +61,31 @@ pub struct Request {
     pub minor: u8,
     /// The header fields.
     pub headers: Headers,
-    /// The content, without the marks of its chunks.
+    /// The content, with its chunks joined.
     pub body: Vec<u8>,
 }
 
 impl Request {
-    /// A request of HTTP/1.1 without content.
+    /// Creates an HTTP/1.1 request without content.
     #[must_use]
     pub fn new(method: &str, target: impl Into<String>) -> Self {
         Self { method: method.to_owned(), target: target.into(), minor: 1, ..Self::default() }
     }
 
-    /// With one more header field.
+    /// Adds a header field.
     #[must_use]
     pub fn with(mut self, name: &str, value: impl Into<String>) -> Self {
         self.headers.push(name, value);
         self
     }
 
-    /// Whether the connection ends after the answer.
+    /// Returns whether the connection ends after the response.
     #[must_use]
     pub fn is_last(&self) -> bool {
         is_last(self.minor, &self.headers)
     }
 
-    /// As it is sent. The length of the content is added where there may be any.
+    /// Encodes the request. `Content-Length` is added if the request may have content.
     #[must_use]
     pub fn bytes(&self) -> Vec<u8> {
         let mut text = format!("{} {} HTTP/1.{}\r\n", self.method, self.target, self.minor);
@@ -95,7 +95,7 @@ impl Request {
     }
 }
 
-/// Whether the connection ends after the answer (RFC 9112, 9.3).
+/// Returns whether the connection ends after the response (RFC 9112, 9.3).
 fn is_last(minor: u8, headers: &Headers) -> bool {
     let says = |word: &str| {
         let mut words = headers.all("connection").flat_map(|value| value.split(','));
@@ -104,7 +104,7 @@ fn is_last(minor: u8, headers: &Headers) -> bool {
     says("close") || (minor == 0 && !says("keep-alive"))
 }
 
-/// What a server answers.
+/// An HTTP response.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Response {
     /// 0 for HTTP/1.0, 1 for HTTP/1.1.
@@ -118,30 +118,30 @@ pub struct Response {
 }
 
 impl Response {
-    /// An answer without content.
+    /// Creates a response without content.
     #[must_use]
     pub fn new(status: u16) -> Self {
         Self { minor: 1, status, headers: Headers::default(), body: Vec::new() }
     }
 
-    /// With one more header field.
+    /// Adds a header field.
     #[must_use]
     pub fn with(mut self, name: &str, value: impl Into<String>) -> Self {
         self.headers.push(name, value);
         self
     }
 
-    /// Whether the connection ends after it.
+    /// Returns whether the connection ends after this response.
     #[must_use]
     pub fn is_last(&self) -> bool {
         is_last(self.minor, &self.headers)
     }
 
-    /// As it is sent. The answer to a `HEAD` has the header fields of the answer to a `GET`, and no content.
+    /// Encodes the response. For a `HEAD` request (`to_head`), it has the same header fields but no content.
     #[must_use]
     pub fn bytes(&self, to_head: bool) -> Vec<u8> {
         let mut text = format!("HTTP/1.{} {} {}\r\n", self.minor, self.status, reason(self.status));
-        // These never have content, and say nothing of its length (RFC 9110, 8.6).
+        // These never have content or a length (RFC 9110, 8.6).
         let is_bare = is_bare(self.status);
         self.headers.write(&mut text, (!is_bare).then_some(self.body.len()));
         let mut bytes = text.into_bytes();
@@ -151,8 +151,8 @@ impl Response {
         bytes
     }
 
-    /// Returns it with its content in chunks of this size, but without [`Self::LAST_CHUNK`]. The sizes have leading zeros, as those of
-    /// real devices do.
+    /// Encodes the response with its content in chunks of this size, but without [`Self::LAST_CHUNK`]. The
+    /// sizes have leading zeros, as those of real devices do.
     #[must_use]
     pub fn chunks(&self, size: usize) -> Vec<u8> {
         let mut text =
@@ -172,12 +172,12 @@ impl Response {
     pub const LAST_CHUNK: &[u8] = b"0\r\n\r\n";
 }
 
-/// Whether an answer with this status never has content.
+/// Returns whether a response with this status never has content.
 pub(super) fn is_bare(status: u16) -> bool {
     status < 200 || matches!(status, 204 | 304)
 }
 
-/// The usual words for a status code (RFC 9110, 15; RFC 6585).
+/// Returns the usual reason phrase for a status code (RFC 9110, 15; RFC 6585).
 fn reason(status: u16) -> &'static str {
     match status {
         100 => "Continue",

@@ -1,11 +1,11 @@
-//! Requests out of the bytes of a connection.
+//! Parses requests from the bytes of a connection.
 
 use httparse::Status;
 
 use super::body::{Rest, advance, refused};
 use super::{BODY_LIMIT, HEAD_LIMIT, HEADER_LIMIT, Headers, Refused, Request};
 
-/// The requests of one connection.
+/// An incremental parser for the requests of one connection.
 #[derive(Clone, Debug, Default)]
 pub struct Requests {
     buffer: Vec<u8>,
@@ -14,15 +14,15 @@ pub struct Requests {
 }
 
 impl Requests {
-    /// Takes the next bytes of the connection.
+    /// Appends the next bytes of the connection.
     pub fn hear(&mut self, bytes: &[u8]) {
         self.buffer.extend_from_slice(bytes);
     }
 
-    /// The next request that has come whole.
+    /// Removes and returns the next complete request.
     ///
     /// # Errors
-    /// What comes is no HTTP, or too much. Nothing after it can be read.
+    /// The input is not HTTP or exceeds a limit. Nothing after it can be parsed.
     pub fn take(&mut self) -> Result<Option<Request>, Refused> {
         if self.begun.is_none() {
             let Some((request, length)) = head(&self.buffer)? else { return Ok(None) };
@@ -40,14 +40,14 @@ impl Requests {
         Ok(None)
     }
 
-    /// The request whose head has come and whose content has not.
+    /// Returns the request whose head has arrived but whose content has not.
     #[must_use]
     pub fn begun(&self) -> Option<&Request> {
         self.begun.as_ref().map(|(request, _)| request)
     }
 }
 
-/// A request without its content, and how many bytes it takes; `None`: more has to come.
+/// Parses a request's head and returns it with its size, or `None` if it is incomplete.
 fn head(buffer: &[u8]) -> Result<Option<(Request, usize)>, Refused> {
     let mut fields = [httparse::EMPTY_HEADER; HEADER_LIMIT];
     let mut parsed = httparse::Request::new(&mut fields);
@@ -72,7 +72,7 @@ fn head(buffer: &[u8]) -> Result<Option<(Request, usize)>, Refused> {
     Ok(Some((request, length)))
 }
 
-/// How the end of the content is told (RFC 9112, 6.3).
+/// Determines how the end of the content is marked (RFC 9112, 6.3).
 fn framing(headers: &Headers) -> Result<Rest, Refused> {
     let mut lengths = headers.all("content-length");
     let length = lengths.next();
@@ -87,7 +87,7 @@ fn framing(headers: &Headers) -> Result<Rest, Refused> {
             Err(_) => refused(400, "the length of the content is no number"),
         },
         (Some(coding), None) if coding.eq_ignore_ascii_case("chunked") => Ok(Rest::Length),
-        // Whoever reads one of them and whoever reads the other would see two different requests.
+        // Two parsers that each trust a different one of these fields would see different requests.
         (Some(_), Some(_)) => refused(400, "the content has a length and a transfer coding"),
         (Some(_), None) => refused(501, "only the transfer coding `chunked` is known"),
     }

@@ -1,4 +1,4 @@
-//! Answers out of the bytes of a connection.
+//! Parses responses from the bytes of a connection.
 
 use httparse::{ParserConfig, Status};
 
@@ -7,30 +7,32 @@ use super::coding::is_chunked;
 use super::message::is_bare;
 use super::{BODY_LIMIT, HEAD_LIMIT, HEADER_LIMIT, Refused, Response};
 
-/// The answers of one connection.
+/// An incremental parser for the responses of one connection.
 #[derive(Clone, Debug, Default)]
 pub struct Responses {
     buffer: Vec<u8>,
-    /// The answer whose content is still coming, and what that is; `None`: all until the server hangs up.
+    /// The response whose content is incomplete, and what is expected next. `None` means everything until the
+    /// server closes.
     begun: Option<(Response, Option<Rest>)>,
 }
 
 impl Responses {
-    /// Takes the next bytes of the connection.
+    /// Appends the next bytes of the connection.
     pub fn hear(&mut self, bytes: &[u8]) {
         self.buffer.extend_from_slice(bytes);
     }
 
-    /// Whether nothing has come of the next answer.
+    /// Returns whether no byte of the next response has arrived.
     #[must_use]
     pub fn is_silent(&self) -> bool {
         self.buffer.is_empty() && self.begun.is_none()
     }
 
-    /// The next answer that has come whole, to a request of this method. Provisional ones are passed over.
+    /// Removes and returns the next complete response to a request with this method. Provisional responses
+    /// are skipped.
     ///
     /// # Errors
-    /// What comes is no HTTP, or too much. Nothing after it can be read.
+    /// The input is not HTTP or exceeds a limit. Nothing after it can be parsed.
     pub fn take(&mut self, method: &str) -> Result<Option<Response>, Refused> {
         while self.begun.is_none() {
             let Some((response, length)) = head(&self.buffer)? else { return Ok(None) };
@@ -55,8 +57,8 @@ impl Responses {
         Ok(None)
     }
 
-    /// What the server has hung up on: an answer whose content ends there, or was cut short. The second value says whether it
-    /// is whole.
+    /// Returns the response that was in progress when the server closed the connection, and whether it is
+    /// complete.
     pub fn take_last(&mut self) -> Option<(Response, bool)> {
         let (mut response, rest) = self.begun.take()?;
         if !matches!(rest, Some(Rest::Length | Rest::Trailer)) {
@@ -67,8 +69,8 @@ impl Responses {
     }
 }
 
-/// An answer without its content, and how many bytes it takes; `None`: more has to come. Devices are less strict than the
-/// specification, and what they say is clear all the same.
+/// Parses a response's head and returns it with its size, or `None` if it is incomplete. It is lenient,
+/// because devices deviate from the specification in harmless ways.
 fn head(buffer: &[u8]) -> Result<Option<(Response, usize)>, Refused> {
     let mut fields = [httparse::EMPTY_HEADER; HEADER_LIMIT];
     let mut parsed = httparse::Response::new(&mut fields);
@@ -92,7 +94,7 @@ fn head(buffer: &[u8]) -> Result<Option<(Response, usize)>, Refused> {
     Ok(Some((response, length)))
 }
 
-/// How the end of the content is told (RFC 9112, 6.3).
+/// Determines how the end of the content is marked (RFC 9112, 6.3).
 fn framing(response: &Response, method: &str) -> Result<Option<Rest>, Refused> {
     if method == "HEAD" || is_bare(response.status) {
         return Ok(Some(Rest::Bytes(0)));

@@ -9,7 +9,7 @@ use fencelab_secrets::{Masker, PLACEHOLDER};
 use super::Headers;
 use super::coding::{Codings, UNPACKED_LIMIT};
 
-/// What follows a name.
+/// The kind of credential that a named value holds.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Named {
     /// A password, a token or a cookie.
@@ -53,7 +53,8 @@ pub fn essence(content: &[u8]) -> Vec<u8> {
     essence
 }
 
-/// Returns what one side of a connection said, with packed content unpacked. Content that cannot be unpacked stays as it is.
+/// Returns the bytes of one side of a connection with compressed content unpacked. Content that cannot be
+/// unpacked stays as it is.
 #[must_use]
 pub fn unpacked(said: &[u8]) -> Vec<u8> {
     let (messages, rest) = split(said);

@@ -1,20 +1,20 @@
-//! What an acknowledge says: AETH (IBA 9.3.5, 9.7.5.2).
+//! The acknowledge extended transport header, AETH (IBA 9.3.5, 9.7.5.2).
 
 use super::U24;
 use crate::octets::{named, row};
 
 row! {
-    /// The header.
+    /// The acknowledge extended transport header.
     pub struct Aeth {
-        /// What it says; see [`Aeth::says`].
+        /// The encoded syndrome; see [`Aeth::says`].
         pub syndrome: u8,
-        /// How many messages the responder has completed.
+        /// The number of messages that the responder has completed.
         pub msn: U24,
     }
 }
 
 named! {
-    /// Why the responder refuses (IBA table 57).
+    /// The reason for a negative acknowledgment (IBA table 57).
     pub enum Nak: u8 {
         SequenceError = 0 "PSN sequence error",
         InvalidRequest = 1 "invalid request",
@@ -24,21 +24,21 @@ named! {
     }
 }
 
-/// The syndrome as a value.
+/// The decoded syndrome of an acknowledgment.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Says {
-    /// All is well; the code of how many more requests may be sent (31: no limit is set).
+    /// Success, with the code for the number of further requests that may be sent (31 means no limit).
     Ack(u8),
-    /// The receiver is not ready; the code of the time to wait (IBA table 45).
+    /// The receiver is not ready, with the code for the time to wait (IBA table 45).
     Rnr(u8),
-    /// It is refused.
+    /// The request is refused.
     Nak(Nak),
     /// A reserved value.
     Reserved(u8),
 }
 
 impl Aeth {
-    /// What it says. Bit 7 is reserved.
+    /// Decodes the syndrome. Bit 7 is reserved.
     #[must_use]
     pub fn says(&self) -> Says {
         let low = self.syndrome & 0x1f;
@@ -51,7 +51,7 @@ impl Aeth {
     }
 }
 
-/// As `ACK`, `RNR NAK`, `NAK PSN sequence error`.
+/// Formats it like `ACK`, `RNR NAK` or `NAK PSN sequence error`.
 impl std::fmt::Display for Says {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {

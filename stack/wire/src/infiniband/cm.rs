@@ -1,13 +1,13 @@
-//! How connections come about and end: the messages of communication management (IBA 12.6 to 12.11).
+//! The messages of communication management, which set up and tear down connections (IBA 12.6 to 12.11).
 //!
-//! Each is the data of a [`Mad`](super::mad::Mad) of the class *Communication*, and its attribute tells which. What is behind the
-//! fields (alternate paths, private data) is kept as it is.
+//! Each is the data of a [`Mad`](super::mad::Mad) of the class *Communication*, whose attribute gives the
+//! type. The bytes after the known fields (alternate paths, private data) are preserved.
 
 use super::{Malformed, U24};
 use crate::octets::{Field, Order, Reader, Writer, named, row};
 
 named! {
-    /// Which message it is (IBA table 99).
+    /// The type of a communication management message (IBA table 99).
     pub enum Kind: u16 {
         ConnectRequest = 0x0010 "ConnectRequest",
         MessageReceived = 0x0011 "MsgRcptAck",
@@ -24,7 +24,7 @@ named! {
 }
 
 named! {
-    /// Why a connection is refused (IBA 12.6.7.2); only those that people meet.
+    /// The reason for rejecting a connection (IBA 12.6.7.2). Only the common ones have names.
     pub enum Reason: u16 {
         NoQp = 1 "no QP available",
         NoResources = 3 "no resources available",
@@ -44,27 +44,27 @@ named! {
 }
 
 row! {
-    /// ConnectRequest, up to the primary path.
+    /// A request for a connection (REQ), up to the primary path.
     pub struct ConnectRequest {
         /// The sender's number of the connection.
         pub local: u32,
         /// 0.
         pub reserved: u32,
-        /// What is asked for.
+        /// The requested service.
         pub service: u64,
         /// The sender's adapter.
         pub guid: u64,
         /// 0.
         pub reserved2: u32,
-        /// Of the sender.
+        /// The sender's queue key.
         pub q_key: u32,
         /// The sender's queue pair.
         pub qp: U24,
-        /// How many RDMA reads at once it can answer.
+        /// The number of concurrent RDMA reads that it can answer.
         pub responder_resources: u8,
         /// End-to-end context.
         pub eec: U24,
-        /// How many RDMA reads at once it will ask for.
+        /// The number of concurrent RDMA reads that it will request.
         pub initiator_depth: u8,
         /// End-to-end context.
         pub remote_eec: U24,
@@ -92,13 +92,13 @@ row! {
 }
 
 row! {
-    /// ConnectReply.
+    /// The reply that accepts a connection (REP).
     pub struct ConnectReply {
         /// The sender's number of the connection.
         pub local: u32,
         /// The receiver's.
         pub remote: u32,
-        /// Of the sender.
+        /// The sender's queue key.
         pub q_key: u32,
         /// The sender's queue pair.
         pub qp: U24,
@@ -112,9 +112,9 @@ row! {
         pub psn: U24,
         /// 0.
         pub reserved3: u8,
-        /// How many RDMA reads at once it can answer.
+        /// The number of concurrent RDMA reads that it can answer.
         pub responder_resources: u8,
-        /// How many RDMA reads at once it will ask for.
+        /// The number of concurrent RDMA reads that it will request.
         pub initiator_depth: u8,
         /// Delay of acknowledges (bits 7:3), failover (2:1), flow control (0).
         pub timing: u8,
@@ -126,7 +126,7 @@ row! {
 }
 
 row! {
-    /// What many messages are but for their private data: the numbers of the connection at both ends.
+    /// The numbers of a connection at both ends. Many messages have nothing else but private data.
     pub struct Ids {
         /// The sender's.
         pub local: u32,
@@ -136,21 +136,21 @@ row! {
 }
 
 row! {
-    /// Reject.
+    /// The rejection of a connection (REJ).
     pub struct Reject {
         /// The numbers of the connection.
         pub ids: Ids,
         /// Which message is refused (bits 7:6).
         pub message: u8,
-        /// Length of what is told beside the reason (bits 7:1).
+        /// The length of the additional information (bits 7:1).
         pub length: u8,
-        /// Why.
+        /// The reason.
         pub reason: Reason,
     }
 }
 
 row! {
-    /// MRA: the message has come, and its answer takes a while.
+    /// A notice that a message has arrived and its answer will be late (MRA).
     pub struct MessageReceived {
         /// The numbers of the connection.
         pub ids: Ids,
@@ -162,7 +162,7 @@ row! {
 }
 
 row! {
-    /// DisconnectRequest.
+    /// A request to close a connection (DREQ).
     pub struct DisconnectRequest {
         /// The numbers of the connection.
         pub ids: Ids,
@@ -174,7 +174,7 @@ row! {
 }
 
 row! {
-    /// SIDR_REQ: which queue pair serves datagrams of a service?
+    /// A request for the queue pair that serves a service's datagrams (`SIDR_REQ`).
     pub struct ServiceRequest {
         /// The sender's number.
         pub request: u32,
@@ -188,13 +188,13 @@ row! {
 }
 
 row! {
-    /// SIDR_REP.
+    /// The reply that names a service's queue pair (`SIDR_REP`).
     pub struct ServiceReply {
-        /// The asker's number.
+        /// The number of the request.
         pub request: u32,
-        /// 0: it is served.
+        /// 0 if the service exists.
         pub status: u8,
-        /// Length of what is told beside.
+        /// The length of the additional information.
         pub length: u8,
         /// 0.
         pub reserved: u16,
@@ -204,12 +204,12 @@ row! {
         pub reserved2: u8,
         /// The service.
         pub service: u64,
-        /// To speak to it.
+        /// The queue key for sending to it.
         pub q_key: u32,
     }
 }
 
-/// What a message says.
+/// The known fields of a communication management message.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Body {
     /// ConnectRequest.
@@ -228,16 +228,16 @@ pub enum Body {
     ServiceReply(ServiceReply),
     /// ReadyToUse, DisconnectReply, LoadAlternatePath, AlternatePathResponse.
     Ids(Kind, Ids),
-    /// One that is not known.
+    /// An unknown type.
     Unknown(u16),
 }
 
-/// A message.
+/// A communication management message.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Message {
-    /// What it says.
+    /// The known fields.
     pub body: Body,
-    /// What is behind the fields: private data, alternate paths.
+    /// The bytes after them: private data and alternate paths.
     pub rest: Vec<u8>,
 }
 
@@ -245,7 +245,7 @@ impl Message {
     /// Reads the data of a MAD with this attribute.
     ///
     /// # Errors
-    /// It is cut short.
+    /// The data is truncated.
     pub fn parse(attribute: u16, data: &[u8]) -> Result<Self, Malformed> {
         let mut reader = Reader::new("CM message", Order::Big, data);
         let reader = &mut reader;
@@ -263,7 +263,7 @@ impl Message {
         Ok(Self { body, rest: reader.rest().to_vec() })
     }
 
-    /// Which it is.
+    /// Returns the type of the message.
     #[must_use]
     pub fn kind(&self) -> Kind {
         match &self.body {
@@ -279,7 +279,7 @@ impl Message {
         }
     }
 
-    /// The data of the MAD.
+    /// Encodes the message as the data of a MAD.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let mut writer = Writer::new(Order::Big);

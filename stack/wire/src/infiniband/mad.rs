@@ -1,4 +1,4 @@
-//! Management datagrams: the header that all have (IBA 13.4.2).
+//! Management datagrams (MADs) and their common header (IBA 13.4.2).
 
 use super::Malformed;
 use crate::octets::{Order, Reader, Writer, named, row};
@@ -11,7 +11,7 @@ pub const LENGTH: usize = 256;
 pub const QUEUE_PAIRS: [u32; 2] = [0, 1];
 
 named! {
-    /// Whose it is (IBA table 114).
+    /// The management class of a datagram (IBA table 114).
     pub enum Class: u8 {
         Subnet = 0x01 "Subn",
         SubnetAdministration = 0x03 "SubnAdm",
@@ -25,7 +25,7 @@ named! {
 }
 
 named! {
-    /// What is asked or answered (IBA tables 115, 192).
+    /// The method of a management datagram (IBA tables 115, 192).
     pub enum Method: u8 {
         Get = 0x01 "Get",
         Set = 0x02 "Set",
@@ -46,42 +46,42 @@ named! {
 }
 
 row! {
-    /// The header.
+    /// The common header of all management datagrams.
     pub struct Header {
         /// 1.
         pub base_version: u8,
-        /// Whose it is.
+        /// The management class.
         pub class: Class,
         /// The version of the class.
         pub class_version: u8,
-        /// What is asked or answered.
+        /// The method.
         pub method: Method,
-        /// 0, or what is the matter; in directed routes its first bit tells the direction.
+        /// 0, or an error. With directed routing, its first bit gives the direction.
         pub status: u16,
-        /// For the class.
+        /// A field whose meaning depends on the class.
         pub specific: u16,
-        /// Ties an answer to what asked for it.
+        /// Ties a response to its request.
         pub transaction: u64,
-        /// What it is about.
+        /// The attribute that the datagram concerns.
         pub attribute: u16,
         /// 0.
         pub reserved: u16,
-        /// More about what.
+        /// The attribute modifier.
         pub modifier: u32,
     }
 }
 
-/// A datagram.
+/// A management datagram.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Mad {
     /// The header.
     pub header: Header,
-    /// What follows, 232 bytes if it is whole.
+    /// The data after the header, 232 bytes if it is complete.
     pub data: Vec<u8>,
 }
 
 impl Mad {
-    /// Reads one, which may be cut after its header.
+    /// Parses a datagram, which may be truncated after its header.
     ///
     /// # Errors
     /// It ends within the header.
@@ -90,7 +90,7 @@ impl Mad {
         Ok(Self { header: reader.read()?, data: reader.rest().to_vec() })
     }
 
-    /// The bytes.
+    /// Encodes the datagram.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let mut writer = Writer::new(Order::Big);
@@ -100,7 +100,7 @@ impl Mad {
     }
 }
 
-/// The name of an attribute of subnet management and administration (IBA tables 126, 187).
+/// Returns the name of an attribute of subnet management or administration (IBA tables 126, 187).
 #[must_use]
 pub fn attribute(class: Class, attribute: u16) -> Option<&'static str> {
     let name = match (class, attribute) {

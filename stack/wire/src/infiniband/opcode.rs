@@ -1,8 +1,8 @@
-//! What a packet of the transport is: the first byte of BTH (IBA 9.2.1, table 35).
+//! The opcode, which is the first byte of the BTH and gives the type of a packet (IBA 9.2.1, table 35).
 
 use crate::octets::{Field, Malformed, Reader, Writer};
 
-/// The kind of connection: bits 7:5.
+/// The transport service of a packet: bits 7:5 of the opcode.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub enum Service {
     /// `0`: reliable connection.
@@ -13,7 +13,7 @@ pub enum Service {
     Rd,
     /// `3`: unreliable datagram.
     Ud,
-    /// `4`: of which RoCE v2 uses one, the congestion notification (annex A17).
+    /// `4`: RoCE v2 uses one opcode of this range, the congestion notification (annex A17).
     Cnp,
     /// `5`: extended reliable connection (annex A14).
     Xrc,
@@ -21,7 +21,7 @@ pub enum Service {
     Unknown(u8),
 }
 
-/// What is done: bits 4:0.
+/// The operation of a packet: bits 4:0 of the opcode.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 #[allow(missing_docs, reason = "their names say it")]
 pub enum Operation {
@@ -91,12 +91,12 @@ const SERVICES: [(Service, &str); 6] = [
     (Service::Xrc, "XRC"),
 ];
 
-/// The byte as a value.
+/// A decoded opcode.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub struct Opcode {
-    /// The kind of connection.
+    /// The transport service.
     pub service: Service,
-    /// What is done.
+    /// The operation.
     pub operation: Operation,
 }
 
@@ -104,14 +104,14 @@ impl Opcode {
     /// Congestion notification of RoCE v2 (annex A17, 17.9.3).
     pub const CNP: u8 = 0x81;
 
-    /// Whether the responder says it: acknowledges and what was read.
+    /// Returns whether the responder sends it: an acknowledgment or a read response.
     #[must_use]
     pub fn is_response(self) -> bool {
         self.is_read_response()
             || matches!(self.operation, Operation::Acknowledge | Operation::AtomicAcknowledge)
     }
 
-    /// Whether it carries what was read.
+    /// Returns whether it is a response to an RDMA read.
     #[must_use]
     pub fn is_read_response(self) -> bool {
         matches!(
@@ -137,7 +137,7 @@ impl From<u8> for Opcode {
     }
 }
 
-/// Values beyond the bits that they have are cut.
+/// Values that do not fit their bits are truncated.
 impl From<Opcode> for u8 {
     fn from(opcode: Opcode) -> Self {
         let known =
@@ -154,7 +154,7 @@ impl From<Opcode> for u8 {
     }
 }
 
-/// As `RC Send Only`.
+/// Formats it like `RC Send Only`.
 impl std::fmt::Display for Opcode {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         if u8::from(*self) == Self::CNP {

@@ -1,4 +1,4 @@
-//! A packet of the fabric (IBA 5.2): local and global route headers, what follows them, VCRC.
+//! Native InfiniBand packets (IBA 5.2): the local and global route headers, the content and the VCRC.
 
 use super::{Malformed, Transport, U24};
 use crate::octets::{Field, Order, Reader, Writer, row};
@@ -13,7 +13,7 @@ row! {
         pub lane: u8,
         /// Service level (bits 7:4), what follows (bits 1:0).
         pub level: u8,
-        /// The port that it is for.
+        /// The destination port.
         pub dlid: u16,
         /// Words of four bytes from here to the ICRC (bits 10:0).
         pub length: u16,
@@ -23,13 +23,13 @@ row! {
 }
 
 impl Lrh {
-    /// The length from the header's first byte to the ICRC's last, as it says.
+    /// Returns the length from the header's first byte to the ICRC's last, as the header states it.
     #[must_use]
     pub fn bytes(&self) -> usize {
         usize::from(self.length & 0x7ff) * 4
     }
 
-    /// What follows: 0 raw, 1 IPv6, 2 BTH, 3 GRH and BTH.
+    /// Returns the type of the next header: 0 raw, 1 IPv6, 2 BTH, 3 GRH and BTH.
     #[must_use]
     pub fn next(&self) -> u8 {
         self.level & 3
@@ -43,13 +43,13 @@ row! {
         pub first: u32,
         /// Bytes that follow it, up to the ICRC.
         pub length: u16,
-        /// What follows; 0x1b is BTH.
+        /// The type of the next header; 0x1b is BTH.
         pub next: u8,
-        /// How many routers it may pass.
+        /// The number of routers that it may pass.
         pub hops: u8,
-        /// Who sent it.
+        /// The sender.
         pub sgid: [u8; 16],
-        /// Who it is for.
+        /// The receiver.
         pub dgid: [u8; 16],
     }
 }
@@ -58,12 +58,12 @@ impl Grh {
     /// Reads the 40 bytes.
     ///
     /// # Errors
-    /// There are fewer.
+    /// There are fewer than 40 bytes.
     pub fn parse(bytes: &[u8]) -> Result<Self, Malformed> {
         Reader::new("GRH", Order::Big, bytes).read()
     }
 
-    /// The 40 bytes.
+    /// Encodes the header.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let mut writer = Writer::new(Order::Big);
@@ -72,28 +72,28 @@ impl Grh {
     }
 }
 
-/// What follows the local route header.
+/// The part of a packet after the local route header.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Body {
     /// InfiniBand's own transport.
     Transport(Option<Grh>, Box<Transport>),
-    /// A raw packet, of an EtherType or IPv6; it is not read.
+    /// A raw packet with an EtherType or IPv6, which is not parsed.
     Raw(Vec<u8>),
 }
 
-/// A packet as it stands on the link.
+/// A native InfiniBand packet as it appears on the link.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Packet {
-    /// From which port to which.
+    /// The local route header.
     pub lrh: Lrh,
-    /// What it carries.
+    /// The content.
     pub body: Body,
-    /// The VCRC, and whatever a capture has behind it.
+    /// The VCRC, and any captured bytes after it.
     pub trailer: Vec<u8>,
 }
 
 impl Packet {
-    /// Reads what was captured of a packet.
+    /// Parses a packet, which may be truncated.
     ///
     /// # Errors
     /// It ends within its headers.
@@ -118,13 +118,13 @@ impl Packet {
         Ok(Self { lrh, body, trailer: trailer.to_vec() })
     }
 
-    /// How many bytes were not captured, up to the ICRC.
+    /// Returns the number of bytes up to the ICRC that were not captured.
     #[must_use]
     pub fn missing(&self, captured: usize) -> usize {
         self.lrh.bytes().saturating_sub(captured)
     }
 
-    /// The bytes.
+    /// Encodes the packet.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let mut writer = Writer::new(Order::Big);
@@ -142,7 +142,7 @@ impl Packet {
         writer.out
     }
 
-    /// The queue pair that it is for.
+    /// Returns the destination queue pair.
     #[must_use]
     pub fn destination(&self) -> Option<U24> {
         match &self.body {

@@ -1,4 +1,4 @@
-//! RDMA over converged Ethernet: the transport of InfiniBand behind other headers.
+//! RDMA over Converged Ethernet (RoCE), which carries InfiniBand's transport after other headers.
 
 use super::packet::GRH;
 use super::{Grh, Malformed, Transport};
@@ -10,8 +10,8 @@ pub const ETHER_TYPE: u16 = 0x8915;
 /// `next` of a GRH that BTH follows.
 pub const NEXT_BTH: u8 = 0x1b;
 
-/// Reads version 1: GRH and the transport. `whole`: the frame was captured to its end; what fills a short frame up is left out
-/// by the length that GRH says.
+/// Parses the GRH and the transport of version 1. `whole` means that the frame was captured to its end. The
+/// padding of a short frame is dropped according to the GRH's length.
 ///
 /// # Errors
 /// It ends within its headers, or no BTH follows GRH.
@@ -29,7 +29,7 @@ pub fn parse_v1(bytes: &[u8], whole: bool) -> Result<(Grh, Transport), Malformed
     Ok((grh, Transport::parse(inside, whole)?))
 }
 
-/// Version 1 as bytes.
+/// Encodes a packet of version 1.
 #[must_use]
 pub fn emit_v1(grh: &Grh, transport: &Transport) -> Vec<u8> {
     [grh.emit(), transport.emit()].concat()

@@ -7,7 +7,7 @@ use crate::octets::{Order, Reader, Writer, row};
 pub const MC_MEMBER_RECORD: u16 = 0x0038;
 
 row! {
-    /// What stands between a MAD's header and the record.
+    /// The subnet administration header between a MAD's header and the record.
     pub struct Header {
         /// RMPP: version, type, flags and status, two words.
         pub rmpp: [u8; 12],
@@ -17,7 +17,7 @@ row! {
         pub offset: u16,
         /// 0.
         pub reserved: u16,
-        /// Which fields of the record count.
+        /// The fields of the record that are valid.
         pub mask: u64,
     }
 }
@@ -45,19 +45,19 @@ row! {
         pub lifetime: u8,
         /// Service level, flow label, hop limit.
         pub level: u32,
-        /// Scope (bits 7:4), and as what it joins: full (bit 0), non-member (1), send only (2).
+        /// The scope (bits 7:4) and the join state: full (bit 0), non-member (1), send only (2).
         pub join: u8,
     }
 }
 
-/// The record of a MAD's data, with what stands before and behind it.
+/// The data of a MAD about a member of a multicast group.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Membership {
-    /// Before.
+    /// The header before the record.
     pub header: Header,
     /// The record.
     pub record: McMemberRecord,
-    /// Behind.
+    /// The bytes after the record.
     pub rest: Vec<u8>,
 }
 
@@ -65,7 +65,7 @@ impl Membership {
     /// Reads the data of a MAD about [`MC_MEMBER_RECORD`].
     ///
     /// # Errors
-    /// It is cut short.
+    /// The data is truncated.
     pub fn parse(data: &[u8]) -> Result<Self, Malformed> {
         let mut reader = Reader::new("SA header", Order::Big, data);
         let header = reader.read()?;
@@ -73,7 +73,7 @@ impl Membership {
         Ok(Self { header, record: reader.read()?, rest: reader.rest().to_vec() })
     }
 
-    /// The bytes.
+    /// Encodes the data.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let mut writer = Writer::new(Order::Big);

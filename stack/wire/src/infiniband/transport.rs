@@ -1,4 +1,5 @@
-//! BTH and what follows it: the headers that its opcode asks for, the payload, the ICRC (IBA 9.2 to 9.3, table 35).
+//! The transport layer: the BTH, the extended headers that its opcode requires, the payload and the ICRC (IBA
+//! 9.2 to 9.3, table 35).
 
 use super::aeth::Aeth;
 use super::{Malformed, Opcode, Operation, Service, U24};
@@ -10,7 +11,7 @@ const ICRC: usize = 4;
 row! {
     /// Base transport header, 12 bytes.
     pub struct Bth {
-        /// What it is.
+        /// The type of the packet.
         pub opcode: Opcode,
         /// Solicited event (bit 7), migration (bit 6), pad count (bits 5:4), version (bits 3:0).
         pub flags: u8,
@@ -18,7 +19,7 @@ row! {
         pub p_key: u16,
         /// Congestion: FECN (bit 7) and BECN (bit 6).
         pub congestion: u8,
-        /// The queue pair that it is for.
+        /// The destination queue pair.
         pub destination: U24,
         /// Whether an acknowledge is asked for (bit 7).
         pub acknowledge: u8,
@@ -28,19 +29,19 @@ row! {
 }
 
 impl Bth {
-    /// Bytes that fill the payload up to a multiple of four.
+    /// Returns the number of bytes that pad the payload to a multiple of four.
     #[must_use]
     pub fn pad(&self) -> usize {
         usize::from(self.flags >> 4 & 3)
     }
 
-    /// Whether an acknowledge is asked for.
+    /// Returns whether an acknowledgment is requested.
     #[must_use]
     pub fn asks(&self) -> bool {
         self.acknowledge & 0x80 != 0
     }
 
-    /// Whether a switch on the way was congested.
+    /// Returns whether a switch on the path was congested.
     #[must_use]
     pub fn is_congested(&self) -> bool {
         self.congestion & 0x80 != 0
@@ -50,7 +51,7 @@ impl Bth {
 row! {
     /// Datagram extended transport header.
     pub struct Deth {
-        /// What the receiver must know to be spoken to.
+        /// The queue key, which must match the receiver's.
         pub q_key: u32,
         /// 0.
         pub reserved: u8,
@@ -85,7 +86,7 @@ row! {
     }
 }
 
-/// The headers between BTH and payload, each of which is there or not by the opcode.
+/// The extended headers between BTH and payload. The opcode decides which are present.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub struct Extended {
     /// RDETH: reserved byte and end-to-end context.
@@ -100,11 +101,11 @@ pub struct Extended {
     pub atomic: Option<AtomicEth>,
     /// AETH.
     pub aeth: Option<Aeth>,
-    /// AtomicAckETH: what stood there before.
+    /// AtomicAckETH: the previous value in the memory.
     pub atomic_ack: Option<u64>,
     /// ImmDt: four bytes that are delivered with the message.
     pub immediate: Option<u32>,
-    /// IETH: the key that is taken back.
+    /// IETH: the key that is invalidated.
     pub invalidate: Option<u32>,
 }
 
@@ -167,21 +168,21 @@ fn put(writer: &mut Writer, field: Option<&impl Field>) {
     }
 }
 
-/// From BTH to ICRC.
+/// The transport layer of a packet, from BTH to ICRC.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Transport {
-    /// What it is, and for whom.
+    /// The base transport header.
     pub bth: Bth,
-    /// What the opcode asks for.
+    /// The extended headers.
     pub extended: Extended,
-    /// What is carried, with the bytes that fill it up.
+    /// The payload with its padding.
     pub payload: Vec<u8>,
-    /// The check over all that does not change on the way; `None` if the capture ends before it.
+    /// The checksum over the fields that do not change in transit, or `None` if the capture ends before it.
     pub icrc: Option<[u8; ICRC]>,
 }
 
 impl Transport {
-    /// Reads what was captured; `whole`: that is all there was, with the ICRC at its end.
+    /// Parses the captured bytes. `whole` means that they are complete and end in the ICRC.
     ///
     /// # Errors
     /// It ends within the headers, or is whole and too short for its ICRC.
@@ -203,7 +204,7 @@ impl Transport {
         Ok(Self { bth, extended, payload, icrc })
     }
 
-    /// Bytes before the payload.
+    /// Returns the size of the headers before the payload.
     #[must_use]
     pub fn header_length(&self) -> usize {
         let mut writer = Writer::new(Order::Big);
@@ -212,14 +213,14 @@ impl Transport {
         writer.out.len()
     }
 
-    /// What is carried, without what fills it up.
+    /// Returns the payload without its padding.
     #[must_use]
     pub fn carried(&self) -> &[u8] {
         let pad = if self.icrc.is_some() { self.bth.pad() } else { 0 };
         self.payload.get(..self.payload.len().saturating_sub(pad)).unwrap_or_default()
     }
 
-    /// The bytes.
+    /// Encodes the transport layer.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let mut writer = Writer::new(Order::Big);

@@ -18,7 +18,7 @@ pub struct Asf {
     pub iana: u32,
     /// [`PING`], [`PONG`] or another.
     pub kind: u8,
-    /// Ties a pong to its ping; 0xff asks for no answer to be tied.
+    /// Ties a pong to its ping. 0xff means that no answer needs to be matched.
     pub tag: u8,
     /// 0.
     pub reserved: u8,
@@ -29,13 +29,13 @@ pub struct Asf {
 }
 
 impl Asf {
-    /// A presence ping.
+    /// Returns a presence ping.
     #[must_use]
     pub fn ping(tag: u8) -> Self {
         Self { iana: IANA, kind: PING, tag, reserved: 0, data: Vec::new(), rest: Vec::new() }
     }
 
-    /// The pong of a BMC that speaks IPMI (and ASF 1.0) and nothing else.
+    /// Returns the pong of a BMC that supports only IPMI and ASF 1.0.
     #[must_use]
     pub fn pong(tag: u8) -> Self {
         let mut data = Vec::with_capacity(16);
@@ -46,7 +46,7 @@ impl Asf {
         Self { iana: IANA, kind: PONG, tag, reserved: 0, data, rest: Vec::new() }
     }
 
-    /// Reads a whole datagram; `None` if it is not ASF or is cut short.
+    /// Parses a whole datagram. Returns `None` if it is not ASF or is truncated.
     #[must_use]
     pub fn parse(datagram: &[u8]) -> Option<Self> {
         let (header, body) = Rmcp::parse(datagram)?;
@@ -60,7 +60,7 @@ impl Asf {
         Some(Self { iana, kind, tag, reserved, data: data.to_vec(), rest: rest.to_vec() })
     }
 
-    /// The whole datagram; data beyond 255 bytes are cut.
+    /// Encodes the whole datagram. Data beyond 255 bytes is dropped.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let length = u8::try_from(self.data.len()).unwrap_or(u8::MAX);
@@ -73,13 +73,13 @@ impl Asf {
         out
     }
 
-    /// Whether [`Asf::to_json`] shows all of it.
+    /// Returns whether [`Asf::to_json`] preserves all of it.
     #[must_use]
     pub fn is_plain(&self) -> bool {
         self.iana == IANA && self.reserved == 0 && self.rest.is_empty()
     }
 
-    /// The message that a transcript's `"asf"` object stands for; `None` if it is none.
+    /// Parses a transcript's `"asf"` object.
     #[must_use]
     pub fn from_json(value: &Value) -> Option<Self> {
         let kind = match value.get("type")?.as_str()? {
@@ -92,7 +92,7 @@ impl Asf {
         Some(Self { iana: IANA, kind, tag, reserved: 0, data, rest: Vec::new() })
     }
 
-    /// As a transcript's `"asf"` object has it: `{"type":"ping","tag":0,"data":""}`.
+    /// Returns the transcript's `"asf"` object: `{"type":"ping","tag":0,"data":""}`.
     #[must_use]
     pub fn to_json(&self) -> Value {
         let kind = match self.kind {

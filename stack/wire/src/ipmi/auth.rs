@@ -5,7 +5,8 @@ use md5::{Digest, Md5};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// How each message of an IPMI v1.5 session is authenticated; `RmcpPlus` in its place marks an RMCP+ header.
+/// The authentication type of the messages of an IPMI v1.5 session. The value `RmcpPlus` marks an RMCP+
+/// header instead.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AuthType {
@@ -27,7 +28,7 @@ pub enum AuthType {
 }
 
 impl AuthType {
-    /// The bit that stands for it in Get Channel Authentication Capabilities (IPMI 2.0 §22.13).
+    /// Returns its bit in Get Channel Authentication Capabilities (IPMI 2.0 §22.13).
     #[must_use]
     pub fn capability_bit(self) -> u8 {
         match u8::from(self) {
@@ -79,9 +80,9 @@ impl fmt::Display for AuthType {
     }
 }
 
-/// The 16-byte authentication code over one message (IPMI 2.0 §22.17.1): MD5 of password, session id,
-/// message, session sequence number, password; or the password itself. `None` for a type that has no code
-/// here (none, MD2, OEM).
+/// Computes the 16-byte authentication code of a message (IPMI 2.0 §22.17.1). It is the password itself, or
+/// the MD5 of password, session id, message, session sequence number and password again. Returns `None` for
+/// the types none, MD2 and OEM.
 #[must_use]
 pub fn code(auth: AuthType, password: &Secret, id: u32, sequence: u32, message: &[u8]) -> Option<[u8; 16]> {
     let password = password.padded::<16>();

@@ -1,5 +1,6 @@
-//! Send Message (IPMI 2.0 §22.7): a request for another controller on the BMC's bus (IPMB), inside a request to the BMC.
-//! The BMC first confirms that it has passed the request on; the answer of the other controller follows in a message of its own.
+//! Send Message (IPMI 2.0 §22.7), which wraps a request for another controller on the BMC's bus (IPMB). The
+//! BMC first confirms that it has forwarded the request, and the other controller's response follows as a
+//! separate message.
 
 use super::{Body, Completion, LanMessage, NetFn, Request};
 use crate::ipmi::command::number::SEND_MESSAGE;
@@ -7,22 +8,22 @@ use crate::ipmi::command::number::SEND_MESSAGE;
 /// The channel of the primary IPMB (IPMI 2.0 table 6-1).
 pub const PRIMARY_IPMB: u8 = 0;
 
-/// Bits 7:6 of the first byte: the BMC shall hand the answer back to whoever asked.
+/// Bits 7:6 of the first byte: the BMC must return the response to the requester.
 const TRACK: u8 = 0x40;
 
-/// What a BMC is asked to pass on.
+/// A request that a BMC is asked to forward to another controller.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Carried {
-    /// The channel on which the other controller is.
+    /// The channel of the other controller.
     pub channel: u8,
-    /// Whether the answer shall come back.
+    /// Whether the response must be returned.
     pub is_tracked: bool,
     /// The request, with the address of the other controller.
     pub message: LanMessage,
 }
 
 impl Carried {
-    /// Whether this request asks the BMC to pass something on.
+    /// Returns whether a request asks the BMC to forward a message.
     #[must_use]
     pub fn is_in(request: &Request) -> bool {
         (request.netfn, request.command) == (NetFn::APP, SEND_MESSAGE)
@@ -31,14 +32,14 @@ impl Carried {
     /// Reads the data of Send Message.
     ///
     /// # Errors
-    /// The completion code with which a BMC refuses data that hold no message.
+    /// The data holds no message. The error is the completion code with which a BMC refuses it.
     pub fn parse(data: &[u8]) -> Result<Self, Completion> {
         let (&first, message) = data.split_first().ok_or(Completion::LENGTH_INVALID)?;
         let message = LanMessage::parse(message).map_err(|_| Completion::INVALID_FIELD)?;
         Ok(Self { channel: first & 0x0f, is_tracked: first & 0xc0 == TRACK, message })
     }
 
-    /// The request to the BMC.
+    /// Returns the Send Message request for the BMC.
     #[must_use]
     pub fn request(&self) -> Request {
         let mut data = vec![self.channel & 0x0f | if self.is_tracked { TRACK } else { 0 }];
@@ -47,14 +48,16 @@ impl Carried {
     }
 }
 
-/// ipmitool passes a request on over two controllers at most. More of them in one datagram is an attempt to keep a reader busy.
+/// The deepest nesting that is followed. ipmitool bridges over at most two controllers, so more is an attempt
+/// to keep a parser busy.
 const DEPTH_MAX: usize = 2;
 
-/// Channel, addresses, network function, sequence number, command and checksum: what stands before the data of a carried message.
+/// The size of what precedes the data of a bridged message: channel, addresses, network function, sequence
+/// number, command and checksum.
 const HEADER: usize = 7;
 
-/// The request that the last controller gets, and the place in `request`'s data where its own data begin; `None`: this request
-/// carries none.
+/// Returns the request that the last controller gets, and the offset of its data within `request`'s data.
+/// Returns `None` if nothing is bridged.
 #[must_use]
 pub fn innermost(request: &Request) -> Option<(Request, usize)> {
     let mut found: Option<(Request, usize)> = None;
@@ -78,7 +81,7 @@ mod tests {
     use super::{Carried, innermost};
     use crate::ipmi::{Completion, LanMessage, NetFn, Request};
 
-    /// What ipmitool 1.8.19 sends for `-t 0x82 -b 0 chassis power status`.
+    /// The bytes are those that ipmitool 1.8.19 sends for `-t 0x82 -b 0 chassis power status`.
     #[test]
     fn a_request_of_ipmitool_is_read_and_written_again() {
         let data = [0x40, 0x82, 0x00, 0x7e, 0x81, 0x1c, 0x01, 0x62];
@@ -89,7 +92,7 @@ mod tests {
         assert_eq!(carried.request().data, data);
     }
 
-    /// As ipmitool does with `-T` and `-B`; a third envelope stays closed.
+    /// ipmitool nests two requests with `-T` and `-B`. A third level is not unwrapped.
     #[test]
     fn a_request_is_found_in_two_envelopes() {
         let envelope = |request: Request| {

@@ -1,7 +1,7 @@
 //! Cipher suites of RMCP+: which algorithms an id stands for (IPMI 2.0 §22.15.2, table 22-20), and the records
 //! in which Get Channel Cipher Suites lists them (§22.15.1).
 
-/// An enum of wire values in which unknown ones survive.
+/// Defines an enum of wire values that preserves unknown ones.
 macro_rules! algorithms {
     ($(#[$doc:meta])* $name:ident { $($(#[$vdoc:meta])* $variant:ident = $value:literal, $text:literal;)* }) => {
         $(#[$doc])*
@@ -42,7 +42,7 @@ macro_rules! algorithms {
 }
 
 algorithms! {
-    /// How the two ends prove that they know the password (IPMI 2.0 §13.28, table 13-17).
+    /// The algorithm by which both ends prove that they know the password (IPMI 2.0 §13.28, table 13-17).
     Authentication {
         /// 0: not at all.
         None = 0, "rakp-none";
@@ -56,7 +56,7 @@ algorithms! {
 }
 
 algorithms! {
-    /// How each message is protected against change (IPMI 2.0 §13.28.4, table 13-18).
+    /// The algorithm that protects each message against changes (IPMI 2.0 §13.28.4, table 13-18).
     Integrity {
         /// 0: not at all.
         None = 0, "none";
@@ -72,7 +72,7 @@ algorithms! {
 }
 
 algorithms! {
-    /// How each message is hidden (IPMI 2.0 §13.29, table 13-19).
+    /// The algorithm that encrypts each message (IPMI 2.0 §13.29, table 13-19).
     Confidentiality {
         /// 0: not at all.
         None = 0, "none";
@@ -85,7 +85,7 @@ algorithms! {
     }
 }
 
-/// The three algorithms of a session.
+/// A cipher suite: the three algorithms of an RMCP+ session.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub struct Suite {
     /// Authentication.
@@ -124,11 +124,12 @@ const TABLE: [(A, I, C); 20] = [
     (A::HmacSha256, I::HmacSha256, C::Xrc4_40),
 ];
 
-/// The ids that [`super::client`] chooses from, best first. BMCs list xRC4 without having it, so that has to be asked for.
+/// The ids that [`super::client`] chooses from, best first. xRC4 must be requested explicitly, because BMCs
+/// list it without supporting it.
 pub const SUPPORTED: [u8; 12] = [17, 3, 16, 2, 15, 1, 8, 12, 7, 11, 6, 0];
 
 impl Suite {
-    /// The algorithms of a standard id; `None` for an OEM or unknown one.
+    /// Returns the algorithms of a standard id, or `None` for an OEM or unknown one.
     #[must_use]
     pub fn from_id(id: u8) -> Option<Self> {
         TABLE.get(usize::from(id)).map(|&(authentication, integrity, confidentiality)| Self {
@@ -138,14 +139,14 @@ impl Suite {
         })
     }
 
-    /// The standard id of these algorithms; `None` for a combination that has none.
+    /// Returns the standard id of these algorithms, if they have one.
     #[must_use]
     pub fn id(self) -> Option<u8> {
         let wanted = (self.authentication, self.integrity, self.confidentiality);
         TABLE.iter().position(|&row| row == wanted).and_then(|id| u8::try_from(id).ok())
     }
 
-    /// Whether this crate has all three algorithms: all but unknown ones.
+    /// Returns whether this crate implements all three algorithms, as it does for all known ones.
     #[must_use]
     pub fn is_supported(self) -> bool {
         !matches!(self.authentication, A::Unknown(_))
@@ -153,7 +154,8 @@ impl Suite {
             && !matches!(self.confidentiality, C::Unknown(_))
     }
 
-    /// Appends the record of this suite (IPMI 2.0 §22.15.1): start byte, id, one tagged byte an algorithm.
+    /// Appends the record of this suite (IPMI 2.0 §22.15.1): start byte, id, and one tagged byte for each
+    /// algorithm.
     pub fn emit_record(self, id: u8, out: &mut Vec<u8>) {
         out.extend_from_slice(&[
             0xc0,
@@ -165,7 +167,8 @@ impl Suite {
     }
 }
 
-/// The ids in a list of cipher suite records, in their order; OEM records (0xC1) and stray bytes are skipped.
+/// Returns the ids in a list of cipher suite records, in order. OEM records (0xC1) and stray bytes are
+/// skipped.
 #[must_use]
 pub fn ids_in_records(records: &[u8]) -> Vec<u8> {
     let mut ids = Vec::new();

@@ -1,7 +1,7 @@
 //! The agent's side of a session: IPMI v1.5 or RMCP+, from the first datagram to Close Session.
 //!
-//! The client keeps no time: whoever drives it waits for an answer and, when none comes, sends
-//! [`Client::retransmit`] again or gives up.
+//! The client has no clock. The caller waits for each answer and, if none comes, sends the result of
+//! [`Client::retransmit`] or gives up.
 
 mod link;
 mod refused;
@@ -19,7 +19,7 @@ use super::{AuthType, Body, Completion, LanMessage, NetFn, Privilege, Request, R
 use crate::Secret;
 use link::Open;
 
-/// Which kind of session to open.
+/// The kind of session to open.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Interface {
     /// IPMI v1.5.
@@ -34,7 +34,7 @@ pub enum Interface {
     },
 }
 
-/// Who logs in, and how.
+/// The credentials and options of a client's session.
 #[derive(Clone, Debug)]
 pub struct Config {
     /// At most 16 bytes.
@@ -43,21 +43,22 @@ pub struct Config {
     pub password: Secret,
     /// The BMC's key, for two-key logins.
     pub kg: Option<Secret>,
-    /// The level that the session shall have.
+    /// The privilege level to request.
     pub privilege: Privilege,
-    /// Which kind of session.
+    /// The kind of session.
     pub interface: Interface,
     /// Ask for the user by name alone, not by name and level (IPMI 2.0 table 13-11, the level's bit 4).
     pub name_only_lookup: bool,
-    /// FreeIPMI's `opensesspriv`: ask Open Session for the wanted level instead of 0 ("the highest that
-    /// fits"). Some BMCs refuse 0, others refuse anything else, so that either may be needed.
+    /// Requests the wanted level in Open Session instead of 0 ("the highest that fits"), like FreeIPMI's
+    /// `opensesspriv`. Some BMCs refuse 0 and others refuse anything else.
     pub open_session_privilege: bool,
-    /// The address of another controller on the BMC's bus that requests are for; `None`: the BMC itself.
+    /// The address of another controller on the BMC's bus to which requests are bridged. `None` addresses the
+    /// BMC itself.
     pub target: Option<u8>,
 }
 
 impl Config {
-    /// A login as administrator, with the choices that work with most BMCs.
+    /// Returns a login as administrator, with the options that work with most BMCs.
     pub fn new(username: impl Into<String>, password: impl Into<Secret>, interface: Interface) -> Self {
         Self {
             username: username.into(),
@@ -72,22 +73,22 @@ impl Config {
     }
 }
 
-/// What became of a datagram.
+/// The result of handling one datagram in the client.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Progress {
     /// The session is not open yet: send this next.
     Send(Vec<u8>),
     /// The session is open at the level asked for; requests may be made.
     Established,
-    /// The answer to the request that was asked last.
+    /// The response to the last request.
     Answer(Response),
-    /// Not for us, a duplicate, or a wrong authentication code: go on waiting.
+    /// The datagram was not for us, a duplicate, or wrongly authenticated. Keep waiting.
     Ignored,
     /// The BMC has confirmed the close.
     Closed,
 }
 
-/// How far a session has come, and what is needed to take the next answer.
+/// The step of the session that the client is in, with the data needed to handle the next response.
 #[derive(Debug)]
 enum State {
     Idle,
@@ -103,7 +104,7 @@ enum State {
     Closing,
 }
 
-/// A RAKP 1 that was sent, and what is needed to take its answer.
+/// A RAKP 1 that was sent, with the data needed to check its response.
 #[derive(Clone, Debug)]
 struct Challenge {
     tag: u8,
@@ -111,28 +112,29 @@ struct Challenge {
     exchange: Box<Exchange>,
 }
 
-/// What was sent and not answered yet.
+/// The last transmission, which has not been answered yet.
 #[derive(Debug)]
 enum Outstanding {
     Nothing,
-    /// Outside a session: sent again as it was. The message, if it is one, is in the client's `asked`.
+    /// A datagram outside a session, which is retransmitted unchanged. Its message, if any, is in the
+    /// client's `asked`.
     Datagram(Vec<u8>),
-    /// In a session: wrapped again under a new number.
+    /// A message in a session, which is retransmitted with a new sequence number.
     Message,
 }
 
-/// One session.
+/// The client's state machine for one IPMI session.
 #[derive(Debug)]
 pub struct Client {
     config: Config,
     state: State,
     outstanding: Outstanding,
-    /// The IPMI message that was asked last.
+    /// The last IPMI request.
     asked: Option<LanMessage>,
-    /// What `asked` carries for another controller.
+    /// The request that `asked` bridges to another controller.
     carried: Option<LanMessage>,
     open: Option<Open>,
-    /// Session set-ups whose RAKP 2 is late: each may still come, and is good.
+    /// Earlier session setups whose RAKP 2 has not come. Each may still arrive, and is then accepted.
     late: Vec<Challenge>,
     /// The cipher suite that is used.
     suite: Option<u8>,
@@ -141,7 +143,7 @@ pub struct Client {
 }
 
 impl Client {
-    /// Nothing is sent yet.
+    /// Creates a client that has not sent anything.
     #[must_use]
     pub fn new(config: Config) -> Self {
         Self {
@@ -158,7 +160,7 @@ impl Client {
         }
     }
 
-    /// The first datagram: Get Channel Authentication Capabilities. Starts afresh if called again.
+    /// Returns the first datagram, Get Channel Authentication Capabilities. Calling it again starts over.
     pub fn start(&mut self, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
         let mut seeds = [0; 2];
         random(&mut seeds);
@@ -173,11 +175,13 @@ impl Client {
         self.ask_outside(cmd::GET_CHANNEL_AUTHENTICATION_CAPABILITIES, vec![channel, privilege])
     }
 
-    /// Takes one datagram: any bytes, never a panic.
+    /// Handles one datagram. It accepts any bytes and never panics.
     ///
     /// # Errors
-    /// The BMC refuses: the attempt is over, [`Client::start`] begins another; [`Client::close`] gives a datagram
-    /// if the BMC has opened a session and only refuses its level. An open session never ends so: the BMC's answer to a request, whatever its completion code, is a [`Progress::Answer`].
+    /// The BMC refuses the session. This attempt is over, and [`Client::start`] begins another. If the BMC
+    /// opened the session and only refused its level, [`Client::close`] still returns a datagram. An
+    /// established session never fails here: every response is a [`Progress::Answer`], whatever its
+    /// completion code.
     pub fn receive(
         &mut self,
         datagram: &[u8],
@@ -199,11 +203,11 @@ impl Client {
         }
     }
 
-    /// The datagram of a request. One request at a time: the answer to an earlier one is ignored from now on.
-    /// Empty before the session is open.
+    /// Returns the datagram for a request, or nothing before the session is open. Only one request is
+    /// outstanding at a time, so the response to an earlier one is now ignored.
     ///
-    /// With a [`Config::target`] the answer is that of the other controller, or the BMC's refusal to pass the request on, which
-    /// is an answer to [`SEND_MESSAGE`](super::command::number::SEND_MESSAGE).
+    /// With a [`Config::target`], the response is either the other controller's or the BMC's refusal to
+    /// forward the request, which answers [`SEND_MESSAGE`](super::command::number::SEND_MESSAGE).
     pub fn request(&mut self, request: &Request, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
         if !self.is_established() {
             return Vec::new();
@@ -217,11 +221,12 @@ impl Client {
         datagram
     }
 
-    /// What was sent last, once more: with a new session sequence number where the session has one. Empty if
+    /// Returns the last datagram again, with a new session sequence number where there is one. It is empty if
     /// nothing is outstanding.
     ///
-    /// RAKP 1 is not repeated at first: some BMCs draw a new random number for it, so that the answer to the first would be worthless,
-    /// and others ignore it. Another session is set up beside the first one, and whichever is answered is gone on with.
+    /// RAKP 1 is not repeated at first, because some BMCs then draw a new random number, which invalidates
+    /// their first response, and others ignore it. Instead, a second session is set up, and the client
+    /// continues with whichever is answered.
     pub fn retransmit(&mut self, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
         if matches!(self.state, State::Rakp1(_)) {
             return self.open_another(random);
@@ -233,9 +238,9 @@ impl Client {
         }
     }
 
-    /// When the outstanding question is one that some BMCs never answer and that can be done without (Get
-    /// Channel Cipher Suites): gives up on it at the second call and returns what to send next. Else `None`: it is worth
-    /// another try, for a datagram may be lost, and a BMC that can do without the list may not take the mandatory suite.
+    /// Gives up on Get Channel Cipher Suites, which some BMCs never answer, and returns the next datagram. It
+    /// does so only at the second call, because a datagram may have been lost and the BMC may not accept the
+    /// mandatory suite. Returns `None` at the first call and for any other request.
     pub fn skip(&mut self, random: &mut dyn FnMut(&mut [u8])) -> Option<Vec<u8>> {
         let State::CipherSuites { waited, .. } = &mut self.state else { return None };
         if !std::mem::replace(waited, true) {
@@ -247,7 +252,8 @@ impl Client {
         }
     }
 
-    /// The datagram of Close Session; [`Progress::Closed`] follows. Empty if there is no session to close.
+    /// Returns the datagram for Close Session, or nothing if there is no session. [`Progress::Closed`]
+    /// follows.
     pub fn close(&mut self, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
         let Some(open) = &self.open else { return Vec::new() };
         let data = open.bmc_id().to_le_bytes();
@@ -255,13 +261,14 @@ impl Client {
         self.ask_inside(Request::new(NetFn::APP, cmd::CLOSE_SESSION, data), random)
     }
 
-    /// Whether requests may be made.
+    /// Returns whether requests may be made.
     #[must_use]
     pub fn is_established(&self) -> bool {
         matches!(self.state, State::Established)
     }
 
-    /// What it waits for, for error texts: `"get channel authentication capabilities"`, `"rakp 2"` …
+    /// Names the awaited response for error messages, such as `"get channel authentication capabilities"` or
+    /// `"rakp 2"`.
     #[must_use]
     pub fn waits_for(&self) -> &'static str {
         match self.state {
@@ -279,13 +286,13 @@ impl Client {
         }
     }
 
-    /// The RMCP+ cipher suite in use, from Open Session on.
+    /// Returns the RMCP+ cipher suite, which is known from Open Session on.
     #[must_use]
     pub fn cipher_suite(&self) -> Option<u8> {
         self.suite
     }
 
-    /// The controller behind the BMC that requests are for.
+    /// Returns the controller behind the BMC to which requests are bridged.
     #[must_use]
     pub fn target(&self) -> Option<u8> {
         self.config.target
@@ -301,13 +308,13 @@ impl Client {
         self.tag
     }
 
-    /// Forgets the session and hands the reason on.
+    /// Forgets the session, and returns the reason.
     fn end(&mut self, refused: Refused) -> Refused {
         (self.state, self.outstanding, self.open) = (State::Idle, Outstanding::Nothing, None);
         refused
     }
 
-    /// Asks a command outside any session, under the header of IPMI v1.5.
+    /// Encodes a request outside any session, with an IPMI v1.5 header.
     fn ask_outside(&mut self, command: u8, data: Vec<u8>) -> Vec<u8> {
         let message = LanMessage::request(self.next_seq(), Request::new(NetFn::APP, command, data));
         let datagram = session::Packet::sessionless(&message.emit()).emit();
@@ -328,9 +335,9 @@ impl Client {
         datagram
     }
 
-    /// Asks for the level, now that the session is open.
+    /// Requests the privilege level, now that the session is open.
     fn ask_privilege(&mut self, random: &mut dyn FnMut(&mut [u8])) -> Progress {
-        // Callback is where such a session starts and stays (IPMI 2.0 §22.18 has no value for it).
+        // Such a session starts and stays at Callback, for which IPMI 2.0 §22.18 has no value.
         if self.config.privilege == Privilege::Callback {
             (self.state, self.outstanding) = (State::Established, Outstanding::Nothing);
             return Progress::Established;
@@ -342,7 +349,7 @@ impl Client {
         )
     }
 
-    /// The response, if the message answers what was asked last.
+    /// Returns the response in a message, if it answers the last request.
     fn answers(&self, message: LanMessage) -> Option<Response> {
         let asked = self.asked.as_ref()?;
         let Some(carried) = &self.carried else { return answer_to(asked, message) };
@@ -353,7 +360,8 @@ impl Client {
         if !response.completion.is_ok() {
             return Some(response);
         }
-        // The request was passed on. Most BMCs send the other controller's answer after this one, some put it inside.
+        // The BMC has forwarded the request. Most send the other controller's response separately, but some
+        // embed it here.
         let message = LanMessage::parse(&response.data).ok()?;
         if message.rs_addr == carried.rs_addr { answer_to(carried, message) } else { None }
     }
@@ -363,6 +371,7 @@ impl Client {
         self.answers(LanMessage::parse(packet.payload).ok()?)
     }
 
+    /// Advances the setup after a response outside any session.
     fn answered_outside(
         &mut self,
         response: &Response,
@@ -371,10 +380,11 @@ impl Client {
         let step = self.waits_for();
         if !response.completion.is_ok() {
             if matches!(self.state, State::CipherSuites { .. }) {
-                // It may have the list in a moment (IPMI 2.0, table 5-2, C0h).
+                // The BMC may have the list in a moment (IPMI 2.0, table 5-2, C0h).
                 if response.completion == Completion::NODE_BUSY {
                     return Ok(Progress::Ignored);
                 }
+                // The list is optional, because every BMC must support the mandatory suite.
                 return self.open_mandatory(random);
             }
             let completion = response.completion;
@@ -391,6 +401,8 @@ impl Client {
                         let auth = self.choose_auth(types)?;
                         Ok(Progress::Send(self.ask_challenge(auth)))
                     }
+                    // Bit 7 of the types announces the extended capabilities, and their bit 1 announces
+                    // RMCP+.
                     Interface::LanPlus { .. } if types & 0x80 == 0 || versions & 0x02 == 0 => {
                         Err(Refused::Version("RMCP+ (ipmi v2.0)"))
                     }
@@ -403,7 +415,7 @@ impl Client {
         }
     }
 
-    /// Takes a message of the open session.
+    /// Handles a datagram of the open session.
     fn heard_inside(&mut self, datagram: &[u8]) -> Result<Progress, Refused> {
         let message = self.open.as_mut().and_then(|open| open.unwrap(datagram));
         let Some(response) = message.and_then(|message| self.answers(message)) else {
@@ -428,6 +440,7 @@ impl Client {
         }
     }
 
+    /// Checks that the BMC has granted the requested privilege level.
     fn level_set(&self, response: &Response) -> Result<(), Refused> {
         let step = "set session privilege level";
         let completion = response.completion;
@@ -447,7 +460,7 @@ impl Client {
     }
 }
 
-/// The response in a message, if it answers this request.
+/// Returns the response in a message, if it answers this request.
 fn answer_to(asked: &LanMessage, message: LanMessage) -> Option<Response> {
     let (netfn, command, _) = asked.command();
     match message.body {

@@ -1,10 +1,10 @@
-//! Commands as values: what is asked, and what is answered, in both directions.
+//! Typed IPMI commands: the data of requests and responses, which can be both parsed and emitted.
 //!
-//! A module per network function, named as in IPMI 2.0. Each request names its answer ([`Command`]);
-//! one table below ties them to network function and command number, and everything that goes by
-//! number (printing, checking) goes through it.
+//! There is one module for each network function, named as in IPMI 2.0. Each request names its response type
+//! ([`Command`]). One table below ties them to their network function and command number, and all lookups by
+//! number (printing, checking) use it.
 
-/// Requests that say nothing beyond their name.
+/// Implements an empty `Display` for requests that have no parameters.
 macro_rules! silent {
     ($($name:ident),*) => {
         $(impl fmt::Display for $name {
@@ -30,7 +30,7 @@ pub mod transport;
 pub use super::layout::{Malformed, Payload};
 use super::message::{NetFn, Request};
 
-/// A request that knows its numbers and its answer.
+/// A request type with its network function, command number and response type.
 pub trait Command: Payload {
     /// The network function of the request (even).
     const NETFN: NetFn;
@@ -39,17 +39,17 @@ pub trait Command: Payload {
     /// The data of an answer whose completion code is 00h.
     type Answer: Payload;
 
-    /// This command as a request to LUN 0.
+    /// Returns this command as a request to LUN 0.
     fn request(&self) -> Request {
         Request { netfn: Self::NETFN, lun: 0, command: Self::COMMAND, data: self.emit() }
     }
 }
 
-/// What can be said of data by their numbers alone.
+/// The result of parsing a command's data, given only its numbers.
 pub(crate) struct Told {
-    /// One line for a person; empty if there is nothing to say beyond the name.
+    /// A one-line description, which is empty if there is nothing to add to the name.
     pub(crate) text: String,
-    /// The data written again: they equal what was read.
+    /// The data emitted again, which must equal the input.
     #[cfg_attr(not(test), allow(dead_code, reason = "only the identity tests compare it"))]
     pub(crate) again: Vec<u8>,
 }
@@ -70,7 +70,7 @@ macro_rules! commands {
         #[cfg(test)]
         pub(crate) const TABLE: &[(u8, u8)] = &[$((NetFn::$netfn.0, number::$command)),*];
 
-        /// Reads the data of a request; `None` for a command that is not in the table.
+        /// Parses and describes the data of a request. Returns `None` for a command that is not in the table.
         pub(crate) fn tell_request(netfn: u8, command: u8, data: &[u8]) -> Option<Result<Told, Malformed>> {
             match (NetFn(netfn), command) {
                 $((NetFn::$netfn, number::$command) => Some(told::<$request>(data)),)*
@@ -78,7 +78,8 @@ macro_rules! commands {
             }
         }
 
-        /// Reads the data of an answer with completion code 00h; `netfn` is the request's, even.
+        /// Parses and describes the data of a response with completion code 00h. `netfn` is the request's,
+        /// which is even.
         pub(crate) fn tell_answer(netfn: u8, command: u8, data: &[u8]) -> Option<Result<Told, Malformed>> {
             match (NetFn(netfn), command) {
                 $((NetFn::$netfn, number::$command) => Some(told::<$answer>(data)),)*

@@ -22,7 +22,7 @@ pub struct Digest {
 }
 
 impl Digest {
-    /// The first `length` bytes of `bytes`, at most 32.
+    /// Creates a digest from the first `length` bytes, at most 32.
     fn cut(bytes: &[u8], length: usize) -> Self {
         let mut digest = Self { bytes: [0; 32], length: length.min(bytes.len()).min(32) };
         for (to, from) in digest.bytes.iter_mut().zip(bytes) {
@@ -31,19 +31,19 @@ impl Digest {
         digest
     }
 
-    /// No bytes.
+    /// Returns an empty digest.
     #[must_use]
     pub fn empty() -> Self {
         Self { bytes: [0; 32], length: 0 }
     }
 
-    /// The bytes.
+    /// Returns the bytes.
     #[must_use]
     pub fn as_slice(&self) -> &[u8] {
         self.bytes.get(..self.length).unwrap_or(&[])
     }
 
-    /// Whether these are the bytes, in a time that does not depend on where they differ.
+    /// Compares the digest with these bytes in constant time.
     #[must_use]
     pub fn is(&self, other: &[u8]) -> bool {
         self.length == other.len()
@@ -58,7 +58,7 @@ impl fmt::Debug for Digest {
     }
 }
 
-/// One HMAC over several parts. A key of any length is allowed, so that making it cannot fail.
+/// Computes one HMAC over several parts. It cannot fail, because any key length is allowed.
 fn hmac_of<M: Mac + KeyInit>(key: &[u8], parts: &[&[u8]]) -> Digest {
     let Ok(mut mac) = <M as KeyInit>::new_from_slice(key) else { return Digest::empty() };
     for part in parts {
@@ -68,8 +68,8 @@ fn hmac_of<M: Mac + KeyInit>(key: &[u8], parts: &[&[u8]]) -> Digest {
     Digest::cut(&code, code.len())
 }
 
-/// The HMAC of an authentication algorithm over the parts, one after the other: 20, 16 or 32 bytes; empty for
-/// RAKP-none. `None` for an unknown algorithm.
+/// Computes the HMAC of an authentication algorithm over the concatenated parts: 20, 16 or 32 bytes, or none
+/// for RAKP-none. Returns `None` for an unknown algorithm.
 #[must_use]
 pub fn hmac(algorithm: Authentication, key: &[u8], parts: &[&[u8]]) -> Option<Digest> {
     match algorithm {
@@ -81,7 +81,7 @@ pub fn hmac(algorithm: Authentication, key: &[u8], parts: &[&[u8]]) -> Option<Di
     }
 }
 
-/// Bytes of a key exchange authentication code (RAKP 2 and 3).
+/// Returns the size of a key exchange authentication code (RAKP 2 and 3).
 #[must_use]
 pub fn code_length(algorithm: Authentication) -> usize {
     match algorithm {
@@ -92,7 +92,8 @@ pub fn code_length(algorithm: Authentication) -> usize {
     }
 }
 
-/// Bytes of the integrity check value of RAKP 4 (IPMI 2.0 §13.28.1, §13.28.1b, §13.28.2): the code, cut.
+/// Returns the size of RAKP 4's integrity check value, which is a truncated code (IPMI 2.0 §13.28.1,
+/// §13.28.1b, §13.28.2).
 #[must_use]
 pub fn check_value_length(algorithm: Authentication) -> usize {
     match algorithm {
@@ -102,14 +103,14 @@ pub fn check_value_length(algorithm: Authentication) -> usize {
     }
 }
 
-/// [`hmac()`], cut to the length of RAKP 4's integrity check value.
+/// Computes [`hmac()`] and truncates it to the size of RAKP 4's integrity check value.
 #[must_use]
 pub fn check_value(algorithm: Authentication, key: &[u8], parts: &[&[u8]]) -> Option<Digest> {
     let code = hmac(algorithm, key, parts)?;
     Some(Digest::cut(code.as_slice(), check_value_length(algorithm)))
 }
 
-/// Keyed integrity: the key's part of the work is done once a session.
+/// An integrity algorithm with its key, which is prepared once for the session.
 #[derive(Clone)]
 enum Signer {
     None,
@@ -119,6 +120,7 @@ enum Signer {
     Sha256(Hmac<Sha256>),
 }
 
+/// A confidentiality algorithm with its key.
 #[derive(Clone)]
 enum Cipher {
     Aes(Box<Aes128>),
@@ -139,21 +141,21 @@ impl fmt::Debug for Keys {
     }
 }
 
-/// Const_1 and Const_2 have 20 bytes with every algorithm (IPMI 2.0 §13.32, as the field implements it).
+/// Const_1 and Const_2 have 20 bytes with every algorithm (IPMI 2.0 §13.32, as real implementations read it).
 const CONSTANT_LENGTH: usize = 20;
-/// AES works on blocks of this many bytes; so long is the IV, too.
+/// The size of an AES block and of the IV.
 const BLOCK: usize = 16;
 
 impl Keys {
-    /// No integrity, no confidentiality.
+    /// Returns keys without integrity or confidentiality.
     #[must_use]
     pub fn none() -> Self {
         Self { signer: Signer::None, cipher: None }
     }
 
-    /// K1 and K2 from the session integrity key (IPMI 2.0 §13.32); the password is needed by MD5-128 alone.
-    /// `None` for algorithms that are unknown, or for integrity or confidentiality
-    /// without authentication, which would have no key.
+    /// Derives K1 and K2 from the session integrity key (IPMI 2.0 §13.32). Only MD5-128 needs the password.
+    /// Returns `None` for unknown algorithms, and for integrity or confidentiality without authentication,
+    /// which would have no key.
     #[must_use]
     pub fn derive(suite: Suite, sik: &[u8], password: &Secret) -> Option<Self> {
         let keyed = suite.authentication != Authentication::None;
@@ -177,19 +179,19 @@ impl Keys {
         Some(Self { signer, cipher })
     }
 
-    /// Whether messages carry an integrity code.
+    /// Returns whether messages carry an integrity code.
     #[must_use]
     pub fn has_integrity(&self) -> bool {
         !matches!(self.signer, Signer::None)
     }
 
-    /// Whether messages are encrypted.
+    /// Returns whether messages are encrypted.
     #[must_use]
     pub fn has_confidentiality(&self) -> bool {
         self.cipher.is_some()
     }
 
-    /// The integrity code over these bytes: 12 or 16 bytes, or none.
+    /// Computes the integrity code of these bytes: 12 or 16 bytes, or none.
     #[must_use]
     pub fn sign(&self, bytes: &[u8]) -> Digest {
         fn finish<M: Mac + Clone>(keyed: &M, bytes: &[u8], length: usize) -> Digest {
@@ -212,7 +214,7 @@ impl Keys {
         }
     }
 
-    /// Bytes that [`Keys::sign`] gives.
+    /// Returns the size of the result of [`Keys::sign`].
     #[must_use]
     pub fn signature_length(&self) -> usize {
         match self.signer {
@@ -241,8 +243,8 @@ impl Keys {
         mode.encrypt_blocks(blocks);
     }
 
-    /// The plaintext of a payload that starts with its IV. `None` if it is no whole number of blocks or the
-    /// padding is wrong. Without confidentiality the payload itself.
+    /// Decrypts a payload that starts with its IV. Returns `None` if it is not a whole number of blocks or
+    /// the padding is wrong. Without confidentiality, it returns the payload itself.
     #[must_use]
     pub fn decrypt(&self, payload: &[u8]) -> Option<Vec<u8>> {
         let cipher = match &self.cipher {
@@ -260,8 +262,8 @@ impl Keys {
         mode.decrypt_blocks(blocks);
         let pad = plain.pop()?;
         let length = plain.len().checked_sub(usize::from(pad))?;
-        // Some BMCs pad with a whole block; ipmi_sim and others do not number the pad bytes, so that only the
-        // length is trusted.
+        // Some BMCs pad with a whole block, and ipmi_sim and others do not number the pad bytes. So only the
+        // length is checked.
         if usize::from(pad) > BLOCK {
             return None;
         }

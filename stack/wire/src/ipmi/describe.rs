@@ -1,4 +1,4 @@
-//! One line for a person about what a transcript's object says: `Get Chassis Status → power on`.
+//! Describes IPMI messages in one readable line, such as `Get Chassis Status → power on`.
 
 use serde_json::Value;
 
@@ -12,7 +12,7 @@ use super::rakp::{Rakp1, Rakp2, Rakp34};
 use super::rmcpplus::{PayloadType, status_name};
 use crate::hex::{hex, unhex};
 
-/// What an object of a transcript says: `protocol` is `"ipmi"`, `"rmcp+"` or `"asf"`.
+/// Describes an object of a transcript. `protocol` is `"ipmi"`, `"rmcp+"` or `"asf"`.
 ///
 /// An object that cannot be read is described as such; nothing here fails.
 #[must_use]
@@ -41,7 +41,7 @@ pub fn describe(protocol: &str, value: &Value) -> String {
     }
 }
 
-/// What a message says, whichever way it goes.
+/// Describes a request or a response.
 #[must_use]
 pub fn describe_message(message: &LanMessage) -> String {
     match &message.body {
@@ -50,7 +50,7 @@ pub fn describe_message(message: &LanMessage) -> String {
     }
 }
 
-/// What is asked: `Chassis Control: power down`.
+/// Describes a request: `Chassis Control: power down`.
 #[must_use]
 pub fn describe_request(request: &Request) -> String {
     let netfn = request.netfn.request().0;
@@ -63,7 +63,7 @@ pub fn describe_request(request: &Request) -> String {
     if text.is_empty() { request.name().into_owned() } else { format!("{}: {text}", request.name()) }
 }
 
-/// What is answered: `Get Chassis Status → power on, last event: AC failed`.
+/// Describes a response: `Get Chassis Status → power on, last event: AC failed`.
 #[must_use]
 pub fn describe_response(response: &Response) -> String {
     let netfn = response.netfn.request().0;
@@ -88,7 +88,8 @@ fn told_text(told: Result<Told, Malformed>, data: &[u8]) -> String {
     }
 }
 
-/// The commands of sessions, which have no types here: their state machines are in server and client.
+/// Describes the request of a session command. These have no types, because the server and the client parse
+/// them directly.
 fn session_request(netfn: u8, number: u8, data: &[u8]) -> String {
     match (netfn, number, data) {
         (0x06, 0x38, [channel, level, ..]) => {
@@ -119,7 +120,7 @@ fn session_request(netfn: u8, number: u8, data: &[u8]) -> String {
 fn session_answer(netfn: u8, number: u8, data: &[u8]) -> String {
     match (netfn, number, data) {
         (0x06, 0x38, [channel, types, _, extended, ..]) => {
-            // The fourth byte tells the versions, if bit 7 of the second says so (IPMI 2.0, table 22-15).
+            // If bit 7 of the second byte is set, the fourth byte lists the versions (IPMI 2.0, table 22-15).
             let version = match (types & 0x80, extended & 0x03) {
                 (0, _) | (_, 0x01) => "1.5",
                 (_, 0x02) => "2.0",
@@ -150,7 +151,7 @@ fn text_of(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).trim_end_matches('\0').to_owned()
 }
 
-/// What a payload that sets a session up says. Authentication codes are not shown: they can be attacked.
+/// Describes a session setup payload. Authentication codes are omitted, because they allow an offline attack.
 pub(super) fn payload(kind: PayloadType, data: &[u8]) -> String {
     let refused = |status: u8| format!("{kind}: refused, 0x{status:02x}: {}", status_name(status));
     let known = match (kind, data) {

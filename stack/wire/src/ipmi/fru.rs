@@ -1,15 +1,15 @@
 //! The contents of a FRU inventory device (*IPMI Platform Management FRU Information Storage Definition*,
-//! v1.0 rev 1.3): a common header, and areas that say what the chassis, the board and the product are.
+//! v1.0 rev 1.3): a common header, and areas that describe the chassis, the board and the product.
 
 use super::layout::{Field, Malformed, Reader};
 use super::typed_text::TypedText;
 
-/// Zero minus the sum of the bytes: with it, they add up to zero (§8 and on).
+/// Returns the zero checksum, which makes the bytes add up to zero (§8 and later).
 pub fn checksum(bytes: &[u8]) -> u8 {
     bytes.iter().fold(0_u8, |sum, byte| sum.wrapping_sub(*byte))
 }
 
-/// Which area of the image.
+/// The type of an area in a FRU image.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Kind {
     /// Chassis info (§10): type; part number, serial number.
@@ -24,7 +24,8 @@ impl Kind {
     /// All, in the order in which the common header points to them.
     pub const ALL: [Self; 3] = [Self::Chassis, Self::Board, Self::Product];
 
-    /// Bytes between the area's length and its first text: chassis type, or language and (board) date.
+    /// Returns the number of bytes between the area's length and its first text: the chassis type, or the
+    /// language and a board's date.
     fn lead_length(self) -> usize {
         match self {
             Self::Chassis | Self::Product => 1,
@@ -32,7 +33,7 @@ impl Kind {
         }
     }
 
-    /// What the texts are called, in their order; more of them are the maker's own.
+    /// Returns the names of the standard texts in their order. Any further texts are the maker's own.
     pub fn field_names(self) -> &'static [&'static str] {
         match self {
             Self::Chassis => &["part number", "serial number"],
@@ -50,7 +51,7 @@ impl Kind {
     }
 }
 
-/// An area of texts.
+/// One area of a FRU image, which holds a list of texts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Area {
     /// Bits 3:0: format, 1.
@@ -61,12 +62,12 @@ pub struct Area {
     pub lead: Vec<u8>,
     /// The texts.
     pub texts: Vec<TypedText>,
-    /// What follows the last text as it stands: the end mark, filling, the checksum.
+    /// The raw bytes after the last text: the end mark, padding and the checksum.
     pub tail: Vec<u8>,
 }
 
 impl Area {
-    /// An area with these texts: filled up to 8 bytes and with its checksum.
+    /// Creates an area with these texts, padded to a multiple of 8 bytes and with its checksum.
     ///
     /// `lead` is cut or filled with zeros to the length that the kind has; texts that no longer fit into the
     /// longest area (2040 bytes) are left out.
@@ -90,10 +91,11 @@ impl Area {
         area
     }
 
-    /// Reads an area; `data` may go on behind it.
+    /// Parses the area at the start of `data`.
     ///
     /// # Errors
-    /// Shorter than its own length says, or than its lead. A wrong checksum is no error: see [`Area::is_sound`].
+    /// The data is shorter than its stated length or its lead. A wrong checksum is no error; see
+    /// [`Area::is_sound`].
     pub fn parse(kind: Kind, data: &[u8]) -> Result<Self, Malformed> {
         let mut outer = Reader::new("FRU area", data);
         let [version, length] = outer.clone().array()?;
@@ -115,7 +117,7 @@ impl Area {
         Ok(Self { version, length, lead, texts, tail })
     }
 
-    /// The bytes of the area.
+    /// Encodes the area.
     pub fn emit(&self) -> Vec<u8> {
         let mut out = vec![self.version, self.length];
         out.extend(&self.lead);
@@ -126,7 +128,7 @@ impl Area {
         out
     }
 
-    /// Whether the checksum is right.
+    /// Returns whether the checksum is right.
     pub fn is_sound(&self) -> bool {
         checksum(&self.emit()) == 0
     }
@@ -136,16 +138,16 @@ fn is_whole(text: &TypedText) -> bool {
     text.bytes.len() == usize::from(text.type_length & 0x3f)
 }
 
-/// A whole image: the common header (§8) and what it points to.
+/// A whole FRU image: the common header (§8) and the areas that it points to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Inventory {
-    /// The image as it stands; what the areas below do not cover survives here.
+    /// The raw image, which preserves the bytes that the areas do not cover.
     image: Vec<u8>,
     areas: Vec<(Kind, usize, Area)>,
 }
 
 impl Inventory {
-    /// An image with these areas, one behind the other.
+    /// Creates an image with these areas in sequence.
     ///
     /// An area that would begin beyond 2040 bytes is left out: the header cannot point to it.
     pub fn new(areas: Vec<(Kind, Area)>) -> Self {
@@ -187,7 +189,7 @@ impl Inventory {
         Ok(Self { image: image.to_vec(), areas })
     }
 
-    /// The bytes of the image.
+    /// Encodes the image.
     pub fn emit(&self) -> Vec<u8> {
         let mut image = self.image.clone();
         for (_, start, area) in &self.areas {
@@ -198,19 +200,19 @@ impl Inventory {
         image
     }
 
-    /// The area of this kind, if there is one.
+    /// Returns the area of this type, if there is one.
     pub fn area(&self, kind: Kind) -> Option<&Area> {
         self.areas.iter().find(|(of, ..)| *of == kind).map(|(.., area)| area)
     }
 
-    /// Whether the checksums of the common header and of all areas are right.
+    /// Returns whether the checksums of the common header and of all areas are right.
     pub fn is_sound(&self) -> bool {
         self.image.first_chunk::<8>().is_some_and(|header| checksum(header) == 0)
             && self.areas.iter().all(|(.., area)| area.is_sound())
     }
 }
 
-/// Where the common header holds the offset of this area.
+/// Returns the position of this area's offset in the common header.
 fn pointer(kind: Kind) -> usize {
     match kind {
         Kind::Chassis => 2,

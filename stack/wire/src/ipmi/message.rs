@@ -1,5 +1,5 @@
-//! The IPMI message as it goes over LAN (IPMI 2.0 §13.8, figure 13-4): two addresses, network function and
-//! LUN, sequence number, command, data, two checksums.
+//! IPMI messages over LAN (IPMI 2.0 §13.8, figure 13-4): two addresses, network function and LUN, sequence
+//! number, command, data and two checksums.
 
 mod json;
 
@@ -31,19 +31,19 @@ impl NetFn {
     /// OEM groups.
     pub const OEM: Self = Self(0x2e);
 
-    /// Whether it marks a response.
+    /// Returns whether it marks a response.
     #[must_use]
     pub fn is_response(self) -> bool {
         self.0 & 1 == 1
     }
 
-    /// The network function of the response to this request.
+    /// Returns the network function of the response to this request.
     #[must_use]
     pub fn response(self) -> Self {
         Self(self.0 | 1)
     }
 
-    /// The network function of the request to this response.
+    /// Returns the network function of the request for this response.
     #[must_use]
     pub fn request(self) -> Self {
         Self(self.0 & !1)
@@ -125,13 +125,14 @@ impl Completion {
         ("unspecified", Self::UNSPECIFIED),
     ];
 
-    /// Whether the command was carried out.
+    /// Returns whether the command was carried out.
     #[must_use]
     pub fn is_ok(self) -> bool {
         self == Self::OK
     }
 
-    /// The generic meaning (IPMI 2.0 table 5-2), in lower case; command-specific and OEM codes by kind only.
+    /// Returns the generic meaning in lower case (IPMI 2.0 table 5-2). For command-specific and OEM codes it
+    /// names only the range.
     #[must_use]
     pub fn meaning(self) -> &'static str {
         match self.0 {
@@ -173,7 +174,7 @@ impl fmt::Display for Completion {
     }
 }
 
-/// A request, apart from addresses and sequence number.
+/// An IPMI request without its addresses and sequence number.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
 pub struct Request {
     /// Network function (even).
@@ -187,12 +188,12 @@ pub struct Request {
 }
 
 impl Request {
-    /// A request to LUN 0.
+    /// Creates a request to LUN 0.
     pub fn new(netfn: NetFn, command: u8, data: impl Into<Vec<u8>>) -> Self {
         Self { netfn, lun: 0, command, data: data.into() }
     }
 
-    /// The response to this request with this completion code and data.
+    /// Returns the response to this request with this completion code and data.
     pub fn answer(&self, completion: Completion, data: impl Into<Vec<u8>>) -> Response {
         Response {
             netfn: self.netfn.response(),
@@ -204,7 +205,7 @@ impl Request {
     }
 }
 
-/// A response, apart from addresses and sequence number.
+/// An IPMI response without its addresses and sequence number.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
 pub struct Response {
     /// Network function (odd).
@@ -213,13 +214,13 @@ pub struct Response {
     pub lun: u8,
     /// The command answered.
     pub command: u8,
-    /// How it went.
+    /// The completion code.
     pub completion: Completion,
     /// Everything after the completion code.
     pub data: Vec<u8>,
 }
 
-/// Request or response; the network function's lowest bit tells.
+/// A request or a response, as the lowest bit of the network function decides.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
 pub enum Body {
     /// Even network function.
@@ -243,29 +244,29 @@ pub struct LanMessage {
     pub rq_lun: u8,
     /// Sequence number, 0 to 63, that ties a response to its request.
     pub seq: u8,
-    /// What is said.
+    /// The request or response.
     pub body: Body,
 }
 
-/// Why bytes are not an IPMI message.
+/// The reason why bytes are not an IPMI message.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum MessageError {
     /// Fewer bytes than the smallest message has.
     #[error("ipmi message of {0} bytes is too short")]
     Short(usize),
-    /// One of the two checksums does not fit.
+    /// One of the two checksums is wrong.
     #[error("ipmi message has a wrong {which} checksum: {found:#04x} instead of {expected:#04x}")]
     Checksum {
         /// `"header"` or `"body"`.
         which: &'static str,
-        /// The byte that stands there.
+        /// The checksum in the message.
         found: u8,
-        /// The byte that should.
+        /// The correct checksum.
         expected: u8,
     },
 }
 
-/// Two's complement of the sum (IPMI 2.0 §13.8).
+/// Returns the two's complement of the sum (IPMI 2.0 §13.8).
 fn checksum(bytes: &[u8]) -> u8 {
     bytes.iter().fold(0_u8, |sum, b| sum.wrapping_sub(*b))
 }
@@ -276,7 +277,7 @@ impl LanMessage {
     /// The software id of a remote console (IPMI 2.0 table 5-4).
     pub const CONSOLE: u8 = 0x81;
 
-    /// A request from a remote console to the BMC. `seq` is cut to six bits.
+    /// Creates a request from a remote console to the BMC. `seq` is truncated to six bits.
     #[must_use]
     pub fn request(seq: u8, request: Request) -> Self {
         Self {
@@ -288,7 +289,7 @@ impl LanMessage {
         }
     }
 
-    /// The message that answers this one, with the addresses as this one has them.
+    /// Returns the message that answers this one, with the same addresses.
     #[must_use]
     pub fn reply(&self, response: Response) -> Self {
         Self {
@@ -359,7 +360,7 @@ impl LanMessage {
         out.push(sum);
     }
 
-    /// The message's bytes, checksums included.
+    /// Encodes the message with its checksums.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let mut out = Vec::new();
@@ -367,7 +368,7 @@ impl LanMessage {
         out
     }
 
-    /// Network function, command and the responder's LUN, whichever way it goes.
+    /// Returns the network function, the command and the responder's LUN of a request or a response.
     #[must_use]
     pub fn command(&self) -> (NetFn, u8, u8) {
         match &self.body {
@@ -376,7 +377,7 @@ impl LanMessage {
         }
     }
 
-    /// The data after command or completion code.
+    /// Returns the data after the command or the completion code.
     #[must_use]
     pub fn data(&self) -> &[u8] {
         match &self.body {

@@ -2,7 +2,7 @@
 
 use super::cipher_suite::{Authentication, Confidentiality, Integrity, Suite};
 
-/// Length that an algorithm payload claims when it names an algorithm; 0 leaves the choice to the BMC.
+/// The length in an algorithm payload that names an algorithm. A length of 0 leaves the choice to the BMC.
 const ALGORITHM_LENGTH: u8 = 8;
 
 /// One eight-byte algorithm payload.
@@ -12,7 +12,7 @@ pub struct Algorithm {
     pub kind: u8,
     /// Reserved.
     pub reserved: [u8; 2],
-    /// 8, or 0 for "whatever the BMC likes".
+    /// 8, or 0 to leave the choice to the BMC.
     pub length: u8,
     /// The algorithm, in the low six bits.
     pub algorithm: u8,
@@ -21,13 +21,13 @@ pub struct Algorithm {
 }
 
 impl Algorithm {
-    /// A named algorithm.
+    /// Creates a payload that names an algorithm.
     #[must_use]
     pub fn new(kind: u8, algorithm: u8) -> Self {
         Self { kind, reserved: [0; 2], length: ALGORITHM_LENGTH, algorithm, reserved_after: [0; 3] }
     }
 
-    /// Whether the choice is left to the BMC.
+    /// Returns whether the choice is left to the BMC.
     #[must_use]
     pub fn is_any(self) -> bool {
         self.length == 0
@@ -60,7 +60,7 @@ impl From<Suite> for Algorithms {
 }
 
 impl Algorithms {
-    /// The suite they name, whatever is left to the BMC taken as its number says.
+    /// Returns the suite that the algorithm numbers name, even where the choice is left to the BMC.
     #[must_use]
     pub fn suite(&self) -> Suite {
         let [authentication, integrity, confidentiality] = self.0.map(|a| a.algorithm & 0x3f);
@@ -87,7 +87,7 @@ impl Algorithms {
     }
 }
 
-/// What the remote console proposes.
+/// An Open Session Request, in which the remote console proposes a level and algorithms.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Request {
     /// Ties the response to it.
@@ -96,16 +96,16 @@ pub struct Request {
     pub privilege: u8,
     /// Reserved.
     pub reserved: [u8; 2],
-    /// The console's session id: what the BMC will address its packets to.
+    /// The console's session id, to which the BMC will address its packets.
     pub console: u32,
-    /// What is proposed.
+    /// The proposed algorithms.
     pub algorithms: Algorithms,
     /// Bytes beyond the specification's.
     pub rest: Vec<u8>,
 }
 
 impl Request {
-    /// Reads a payload; `None` if it is cut short.
+    /// Parses a payload. Returns `None` if it is truncated.
     #[must_use]
     pub fn parse(payload: &[u8]) -> Option<Self> {
         let (&[tag, privilege, r1, r2], payload) = payload.split_first_chunk()?;
@@ -121,7 +121,7 @@ impl Request {
         })
     }
 
-    /// The payload.
+    /// Encodes the payload.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let [r1, r2] = self.reserved;
@@ -134,7 +134,7 @@ impl Request {
     }
 }
 
-/// What the BMC takes.
+/// An Open Session Response, in which the BMC accepts or refuses the proposal.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Response {
     /// That of the request.
@@ -147,15 +147,15 @@ pub struct Response {
     pub reserved: u8,
     /// The console's session id.
     pub console: u32,
-    /// The BMC's session id and the algorithms taken; absent if the status is an error.
+    /// The BMC's session id and the chosen algorithms. They are absent if the status is an error.
     pub accepted: Option<(u32, Algorithms)>,
     /// Bytes beyond the specification's.
     pub rest: Vec<u8>,
 }
 
 impl Response {
-    /// Reads a payload; `None` if it is cut short before the session id. ipmi_sim cuts refusals to two bytes:
-    /// they are read as if zero bytes followed, see [`Response::refusal`].
+    /// Parses a payload. Returns `None` if it ends before the session id. ipmi_sim truncates refusals to two
+    /// bytes, which are read as if zeros followed; see [`Response::refusal`].
     #[must_use]
     pub fn parse(payload: &[u8]) -> Option<Self> {
         let (&[tag, status, privilege, reserved], payload) = payload.split_first_chunk()?;
@@ -172,7 +172,8 @@ impl Response {
         Some(Self { tag, status, privilege, reserved, console, accepted, rest: rest.to_vec() })
     }
 
-    /// Tag and status of a refusal, however short it is; `None` if it is none.
+    /// Returns the tag and the status of a refusal, however short it is, or `None` if the payload is no
+    /// refusal.
     #[must_use]
     pub fn refusal(payload: &[u8]) -> Option<(u8, u8)> {
         match *payload {
@@ -181,7 +182,7 @@ impl Response {
         }
     }
 
-    /// The payload.
+    /// Encodes the payload.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let mut out = Vec::with_capacity(36 + self.rest.len());

@@ -6,7 +6,7 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
 
-/// What a user or a session may do.
+/// The privilege level of a user or a session.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub enum Privilege {
     /// 1: may only start a callback.
@@ -17,7 +17,7 @@ pub enum Privilege {
     Operator,
     /// 4: may do everything.
     Administrator,
-    /// 5: as the vendor says.
+    /// 5: defined by the vendor.
     Oem,
     /// Any other value; 0 asks for "no change" or "the highest that fits", 15 means "no access".
     Unknown(u8),
@@ -29,13 +29,13 @@ impl Privilege {
     /// 15: no access (IPMI 2.0 §22.26).
     pub const NONE: Self = Self::Unknown(15);
 
-    /// The level in the low four bits of a byte; the upper four are somebody else's.
+    /// Returns the level in the low four bits of a byte, and ignores the others.
     #[must_use]
     pub fn from_bits(byte: u8) -> Self {
         Self::from(byte & 0x0f)
     }
 
-    /// The name in lower case, as `device.toml` writes it; an unknown level as its number.
+    /// Returns the name in lower case, as in `device.toml`, or the number of an unknown level.
     #[must_use]
     pub fn name(self) -> String {
         self.to_string()
@@ -68,7 +68,7 @@ impl From<Privilege> for u8 {
     }
 }
 
-/// By the number on the wire; only the five named levels mean anything in a comparison.
+/// Orders by the number on the wire, which is meaningful only for the five named levels.
 impl Ord for Privilege {
     fn cmp(&self, other: &Self) -> Ordering {
         u8::from(*self).cmp(&u8::from(*other))
@@ -97,7 +97,7 @@ impl fmt::Display for Privilege {
 impl FromStr for Privilege {
     type Err = String;
 
-    /// Names in any case, `admin` for short.
+    /// Parses a name in any case. `admin` is accepted as an abbreviation.
     fn from_str(text: &str) -> Result<Self, String> {
         match text.to_ascii_lowercase().as_str() {
             "callback" => Ok(Self::Callback),
@@ -125,6 +125,7 @@ impl Serialize for Privilege {
 /// The name or the number.
 impl<'de> Deserialize<'de> for Privilege {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        /// A visitor that accepts a level by its name or its number.
         struct NameOrNumber;
         impl Visitor<'_> for NameOrNumber {
             type Value = Privilege;

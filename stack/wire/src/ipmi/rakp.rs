@@ -4,7 +4,7 @@ use super::cipher_suite::Authentication;
 use super::crypto::{self, Digest};
 use crate::Secret;
 
-/// RAKP message 1: the console names itself.
+/// RAKP message 1, in which the console names the user and sends its random number.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Rakp1 {
     /// Ties the answer to it.
@@ -13,9 +13,10 @@ pub struct Rakp1 {
     pub reserved: [u8; 3],
     /// The BMC's session id.
     pub bmc: u32,
-    /// R_M.
+    /// The console's random number, R_M.
     pub random: [u8; 16],
-    /// Low four bits: the level wanted; bit 4: look the user up by name alone. It enters all codes as it stands.
+    /// The wanted level in the low four bits, and in bit 4 whether to look the user up by name alone. The
+    /// whole byte enters all codes.
     pub role: u8,
     /// Reserved.
     pub reserved_after: [u8; 2],
@@ -29,7 +30,7 @@ pub struct Rakp1 {
 pub const NAME_ONLY: u8 = 0x10;
 
 impl Rakp1 {
-    /// Reads a payload; `None` if it is cut short. A name of more than 16 bytes is read as it is.
+    /// Parses a payload. Returns `None` if it is truncated. A name of more than 16 bytes is accepted.
     #[must_use]
     pub fn parse(payload: &[u8]) -> Option<Self> {
         let (&[tag, a, b, c], payload) = payload.split_first_chunk()?;
@@ -49,7 +50,7 @@ impl Rakp1 {
         })
     }
 
-    /// The payload; a name of more than 255 bytes is cut.
+    /// Encodes the payload. A name of more than 255 bytes is truncated.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let [a, b, c] = self.reserved;
@@ -69,7 +70,7 @@ impl Rakp1 {
     }
 }
 
-/// RAKP message 2 (the BMC's answer to 1): it proves that it knows the password.
+/// RAKP message 2, in which the BMC proves that it knows the password.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Rakp2 {
     /// That of RAKP 1.
@@ -87,7 +88,7 @@ pub struct Rakp2 {
 }
 
 impl Rakp2 {
-    /// Reads a payload; `None` if it is cut short before the session id.
+    /// Parses a payload. Returns `None` if it ends before the session id.
     #[must_use]
     pub fn parse(payload: &[u8]) -> Option<Self> {
         let (&[tag, status, a, b], payload) = payload.split_first_chunk()?;
@@ -104,7 +105,7 @@ impl Rakp2 {
         Some(Self { tag, status, reserved: [a, b], console, proof, code: code.to_vec() })
     }
 
-    /// The payload.
+    /// Encodes the payload.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let [a, b] = self.reserved;
@@ -120,7 +121,7 @@ impl Rakp2 {
     }
 }
 
-/// RAKP messages 3 and 4 share one shape: tag, status, the receiver's session id, a code.
+/// RAKP message 3 or 4. Both consist of a tag, a status, the receiver's session id and a code.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Rakp34 {
     /// Ties 4 to 3.
@@ -136,7 +137,7 @@ pub struct Rakp34 {
 }
 
 impl Rakp34 {
-    /// Reads a payload; `None` if it is cut short before the session id.
+    /// Parses a payload. Returns `None` if it ends before the session id.
     #[must_use]
     pub fn parse(payload: &[u8]) -> Option<Self> {
         let (&[tag, status, a, b], payload) = payload.split_first_chunk()?;
@@ -144,7 +145,7 @@ impl Rakp34 {
         Some(Self { tag, status, reserved: [a, b], id: u32::from_le_bytes(*id), code: code.to_vec() })
     }
 
-    /// The payload.
+    /// Encodes the payload.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let [a, b] = self.reserved;
@@ -156,7 +157,7 @@ impl Rakp34 {
     }
 }
 
-/// What both ends know after RAKP 2, and all codes are made of.
+/// The values that both ends know after RAKP 2, from which all codes and keys are computed.
 #[derive(Clone, Debug)]
 pub struct Exchange {
     /// RAKP-none or one of the HMACs.
@@ -182,7 +183,8 @@ impl Exchange {
         [u8::try_from(self.name.len()).unwrap_or(u8::MAX)]
     }
 
-    /// The code of RAKP 2: HMAC by K_uid over SID_M, SID_C, R_M, R_C, GUID_C, Role_M, ULength_M, UName_M.
+    /// Computes the code of RAKP 2: the HMAC by K_uid over SID_M, SID_C, R_M, R_C, GUID_C, Role_M, ULength_M,
+    /// UName_M.
     #[must_use]
     pub fn rakp2(&self, password: &Secret) -> Option<Digest> {
         crypto::hmac(
@@ -201,7 +203,7 @@ impl Exchange {
         )
     }
 
-    /// The code of RAKP 3: HMAC by K_uid over R_C, SID_M, Role_M, ULength_M, UName_M.
+    /// Computes the code of RAKP 3: the HMAC by K_uid over R_C, SID_M, Role_M, ULength_M, UName_M.
     #[must_use]
     pub fn rakp3(&self, password: &Secret) -> Option<Digest> {
         crypto::hmac(
@@ -211,7 +213,7 @@ impl Exchange {
         )
     }
 
-    /// The session integrity key: HMAC by K_g, or by K_uid where there is none, over R_M, R_C, Role_M,
+    /// Computes the session integrity key: the HMAC by K_g, or else by K_uid, over R_M, R_C, Role_M,
     /// ULength_M, UName_M.
     #[must_use]
     pub fn sik(&self, password: &Secret, kg: Option<&Secret>) -> Option<Digest> {
@@ -223,7 +225,8 @@ impl Exchange {
         )
     }
 
-    /// The integrity check value of RAKP 4: HMAC by the session integrity key over R_M, SID_C, GUID_C, cut.
+    /// Computes the integrity check value of RAKP 4: the truncated HMAC by the session integrity key over
+    /// R_M, SID_C, GUID_C.
     #[must_use]
     pub fn rakp4(&self, sik: &[u8]) -> Option<Digest> {
         crypto::check_value(self.algorithm, sik, &[&self.console_random, &self.bmc.to_le_bytes(), &self.guid])

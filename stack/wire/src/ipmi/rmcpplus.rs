@@ -5,7 +5,7 @@ use super::crypto::Keys;
 use super::rmcp;
 use std::fmt;
 
-/// What a packet carries: six bits (IPMI 2.0 table 13-16).
+/// The type of an RMCP+ payload, in six bits (IPMI 2.0 table 13-16).
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub enum PayloadType {
     /// 0x00: an IPMI message.
@@ -77,7 +77,7 @@ impl PayloadType {
         (Self::Rakp4, "rakp-4"),
     ];
 
-    /// The type of a name as [`fmt::Display`] writes it: `"rakp-1"`, `"0x1f"`.
+    /// Parses a name as [`fmt::Display`] writes it, such as `"rakp-1"` or `"0x1f"`.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
         if let Some((found, _)) = Self::NAMED.iter().find(|(_, known)| *known == name) {
@@ -106,7 +106,7 @@ const AUTHENTICATED: u8 = 0x40;
 /// The value of the next-header byte in the trailer.
 const NEXT_HEADER: u8 = 0x07;
 
-/// Vendor and kind of an OEM payload.
+/// The vendor and the payload id of an OEM payload.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub struct Oem {
     /// Enterprise number with its reserved byte.
@@ -115,10 +115,10 @@ pub struct Oem {
     pub id: u16,
 }
 
-/// An RMCP+ datagram after the RMCP header, as it came.
+/// An RMCP+ packet after the RMCP header, not yet verified or decrypted.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Packet<'a> {
-    /// What the payload is.
+    /// The type of the payload.
     pub kind: PayloadType,
     /// The payload is encrypted.
     pub encrypted: bool,
@@ -137,7 +137,7 @@ pub struct Packet<'a> {
 }
 
 impl<'a> Packet<'a> {
-    /// A packet outside any session.
+    /// Creates a packet outside any session.
     #[must_use]
     pub fn sessionless(kind: PayloadType, payload: &'a [u8]) -> Self {
         Self {
@@ -152,7 +152,7 @@ impl<'a> Packet<'a> {
         }
     }
 
-    /// Reads what follows the RMCP header. `None` if it is IPMI v1.5 or cut short.
+    /// Parses the bytes after the RMCP header. Returns `None` if they are IPMI v1.5 or truncated.
     #[must_use]
     pub fn parse(body: &'a [u8]) -> Option<Self> {
         let (&[AUTH_TYPE, kind], body) = body.split_first_chunk()? else { return None };
@@ -175,7 +175,7 @@ impl<'a> Packet<'a> {
         Some(Self { kind, encrypted, authenticated, oem, id, sequence, payload, trailer })
     }
 
-    /// Appends RMCP header and session header; the payload's length is what is given.
+    /// Appends the RMCP header and the session header for a payload of this length.
     fn emit_header(&self, length: usize, out: &mut Vec<u8>) {
         out.extend_from_slice(&rmcp::IPMI);
         let flags =
@@ -190,7 +190,8 @@ impl<'a> Packet<'a> {
         out.extend_from_slice(&u16::try_from(length).unwrap_or(u16::MAX).to_le_bytes());
     }
 
-    /// The whole datagram as it stands, RMCP header included; a payload beyond 65,535 bytes is cut.
+    /// Encodes the whole datagram unchanged, with its RMCP header. A payload beyond 65,535 bytes is
+    /// truncated.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let mut out = Vec::with_capacity(22 + self.payload.len() + self.trailer.len());
@@ -200,8 +201,8 @@ impl<'a> Packet<'a> {
         out
     }
 
-    /// The whole datagram with the payload encrypted and the trailer made by these keys; `encrypted` and
-    /// `authenticated` say what is done, as far as the keys can do it. `trailer` is not used.
+    /// Encodes the whole datagram, and encrypts and signs it as `encrypted` and `authenticated` request and
+    /// the keys allow. `trailer` is ignored.
     #[must_use]
     pub fn seal(mut self, keys: &Keys, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
         self.encrypted &= keys.has_confidentiality();
@@ -233,8 +234,8 @@ impl<'a> Packet<'a> {
     }
 }
 
-/// Whether the authentication code at the end of an RMCP+ datagram (with its RMCP header) is the one that these
-/// keys make. Keys without integrity prove nothing.
+/// Returns whether a whole RMCP+ datagram ends in the authentication code of these keys. Keys without
+/// integrity never match.
 #[must_use]
 pub fn is_signed_with(datagram: &[u8], keys: &Keys) -> bool {
     let Some(split) = datagram.len().checked_sub(keys.signature_length()) else { return false };
@@ -276,7 +277,7 @@ pub mod status {
     pub const ILLEGAL_PARAMETER: u8 = 0x12;
 }
 
-/// The name of an RMCP+ status code (IPMI 2.0 table 13-15), in lower case.
+/// Returns the name of an RMCP+ status code in lower case (IPMI 2.0 table 13-15).
 #[must_use]
 pub fn status_name(status: u8) -> &'static str {
     match status {

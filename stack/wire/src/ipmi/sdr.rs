@@ -12,7 +12,7 @@ pub use reading::{Analog, unit_name};
 pub use repository::Repository;
 
 layout! {
-    /// The part that all records share (§43, bytes 1–5).
+    /// The header that all sensor data records share (§43, bytes 1–5).
     pub struct Header {
         /// Given by the repository; it may change when the repository does.
         pub id: u16,
@@ -28,7 +28,7 @@ layout! {
 layout! {
     /// Full sensor record, type 01h (§43.1), from byte 6 on.
     pub struct Full {
-        /// Who owns the sensor: bits 7:1 slave address (bit 0 clear) or software id (bit 0 set).
+        /// The owner of the sensor: a slave address (bit 0 clear) or software id (bit 0 set) in bits 7:1.
         pub owner: u8,
         /// Bits 7:4: channel; bits 1:0: LUN.
         pub owner_lun: u8,
@@ -36,7 +36,7 @@ layout! {
         pub sensor: u8,
         /// What the sensor watches (table 43-13).
         pub entity: u8,
-        /// Which one of those.
+        /// The instance of that entity.
         pub entity_instance: u8,
         /// What is initialised at start.
         pub initialization: u8,
@@ -82,7 +82,7 @@ layout! {
         pub hysteresis: [u8; 2],
         /// Reserved bytes.
         pub reserved: [u8; 2],
-        /// The maker's.
+        /// Reserved for the maker.
         pub oem: u8,
         /// The sensor's name.
         pub name: TypedText,
@@ -90,7 +90,7 @@ layout! {
 }
 
 impl Full {
-    /// How a raw reading becomes a value.
+    /// Returns the formula that converts a raw reading to a value.
     pub fn analog(&self) -> Analog {
         Analog::new(self.units, self.linearization, self.factors)
     }
@@ -99,7 +99,7 @@ impl Full {
 layout! {
     /// Compact sensor record, type 02h (§43.2), from byte 6 on: sensors without values of their own.
     pub struct Compact {
-        /// Who owns the sensor.
+        /// The owner of the sensor.
         pub owner: u8,
         /// Bits 7:4: channel; bits 1:0: LUN.
         pub owner_lun: u8,
@@ -107,7 +107,7 @@ layout! {
         pub sensor: u8,
         /// What the sensor watches (table 43-13).
         pub entity: u8,
-        /// Which one of those.
+        /// The instance of that entity.
         pub entity_instance: u8,
         /// What is initialised at start.
         pub initialization: u8,
@@ -135,7 +135,7 @@ layout! {
         pub hysteresis: [u8; 2],
         /// Reserved bytes.
         pub reserved: [u8; 3],
-        /// The maker's.
+        /// Reserved for the maker.
         pub oem: u8,
         /// The sensor's name.
         pub name: TypedText,
@@ -161,9 +161,9 @@ layout! {
         pub modifier: u8,
         /// What it belongs to (table 43-13).
         pub entity: u8,
-        /// Which one of those.
+        /// The instance of that entity.
         pub entity_instance: u8,
-        /// The maker's.
+        /// Reserved for the maker.
         pub oem: u8,
         /// The device's name.
         pub name: TypedText,
@@ -185,16 +185,16 @@ layout! {
         pub reserved: [u8; 3],
         /// What it belongs to (table 43-13).
         pub entity: u8,
-        /// Which one of those.
+        /// The instance of that entity.
         pub entity_instance: u8,
-        /// The maker's.
+        /// Reserved for the maker.
         pub oem: u8,
         /// The controller's name.
         pub name: TypedText,
     }
 }
 
-/// The body of a record by its kind.
+/// The body of a sensor data record, by its type.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Body {
     /// Type 01h.
@@ -205,21 +205,21 @@ pub enum Body {
     FruLocator(FruLocator),
     /// Type 12h.
     ControllerLocator(ControllerLocator),
-    /// Any other type, or a body too short for its type; as it stands.
+    /// The raw bytes of any other type, or of a body that is too short for its type.
     Other(Vec<u8>),
 }
 
-/// One record.
+/// One sensor data record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
     /// Number, kind and length.
     pub header: Header,
-    /// What it says. The header's kind and length are not derived from it: see [`Record::new`].
+    /// The body. The header's kind and length do not follow it automatically; see [`Record::new`].
     pub body: Body,
 }
 
 impl Record {
-    /// A record whose header fits its body; `kind` counts only for [`Body::Other`].
+    /// Creates a record whose header fits its body. `kind` is used only for [`Body::Other`].
     pub fn new(id: u16, kind: u8, body: Body) -> Self {
         let kind = match body {
             Body::Full(_) => 0x01,
@@ -232,7 +232,7 @@ impl Record {
         Self { header: Header { id, version: 0x51, kind, length, rest: Vec::new() }, body }
     }
 
-    /// The name in the record, if its kind has one.
+    /// Returns the name in the record, if its type has one.
     pub fn name(&self) -> Option<String> {
         match &self.body {
             Body::Full(full) => Some(full.name.text()),

@@ -1,5 +1,5 @@
-//! The BMC's side of sessions (IPMI 2.0 §6 and §13). It knows no command but those that make, change and end
-//! a session; everything else is handed out as a [`Received::Command`] and answered through
+//! The BMC's side of sessions (IPMI 2.0 §6 and §13). It handles only the commands that open, change and close
+//! sessions. Every other command is returned as a [`Received::Command`] and answered through
 //! [`Server::respond`].
 
 mod config;
@@ -18,18 +18,19 @@ use std::sync::Arc;
 use std::time::Duration;
 use table::{Link, Stage, Table};
 
-/// What became of a datagram.
+/// The result of handling one datagram in the server.
 #[derive(Debug)]
 pub enum Received {
-    /// Nothing is to be sent: not for us, a replay, a wrong authentication code, an unknown session.
+    /// There is no reply. The datagram was not for us, a replay, wrongly authenticated, or for an unknown
+    /// session.
     Nothing,
-    /// Send these bytes back to where the datagram came from.
+    /// Send these bytes back to the sender of the datagram.
     Reply(Vec<u8>),
     /// A command that the BMC has to carry out. Hand its response to [`Server::respond`], now or later.
     Command {
-        /// Where the response belongs.
+        /// The token to pass to [`Server::respond`].
         ticket: Ticket,
-        /// What is asked.
+        /// The request.
         request: Request,
         /// The session's present privilege level; outside a session [`Privilege::HIGHEST`] (0).
         privilege: Privilege,
@@ -38,7 +39,7 @@ pub enum Received {
     },
 }
 
-/// Where a response belongs: session, addresses, sequence number.
+/// A token that routes a response to its request's session, addresses and sequence number.
 #[derive(Clone, Debug)]
 pub struct Ticket {
     rs_addr: u8,
@@ -48,14 +49,14 @@ pub struct Ticket {
     to: To,
 }
 
-/// How a response travels.
+/// The session or sessionless header in which a response is sent.
 #[derive(Clone, Copy, Debug)]
 enum To {
     /// Outside any session, under the header of IPMI v1.5.
     NobodyV15,
     /// Outside any session, under the header of RMCP+.
     NobodyV20,
-    /// In the session of this id; as the request, encrypted or not.
+    /// In the session with this id, and encrypted if the request was.
     Session { id: u32, encrypted: bool },
 }
 
@@ -65,29 +66,29 @@ impl Ticket {
         Self { rs_addr, rq_addr, rq_lun, seq, to }
     }
 
-    /// Where the answer of another controller belongs, for which the BMC was handed this message.
+    /// Returns the token for another controller's response to this bridged message.
     #[must_use]
     pub fn of_carried(&self, message: &LanMessage) -> Self {
         Self { rs_addr: message.rs_addr, seq: message.seq, ..self.clone() }
     }
 
-    /// The bytes of the message that answers.
+    /// Encodes the IPMI message for a response.
     fn message(&self, response: &Response) -> Vec<u8> {
         let &Self { rs_addr, rq_addr, rq_lun, seq, .. } = self;
         LanMessage { rs_addr, rq_addr, rq_lun, seq, body: Body::Response(response.clone()) }.emit()
     }
 }
 
-/// One BMC's sessions. Idle, it takes a few hundred bytes.
+/// The session layer of one BMC. It takes a few hundred bytes when idle.
 #[derive(Clone, Debug)]
 pub struct Server {
     config: Arc<Config>,
     table: Table,
-    /// What the last datagram asked, if it was a request.
+    /// The command in the last datagram, if that was a request.
     asked: Option<(NetFn, u8)>,
 }
 
-/// What is known while one datagram is handled.
+/// The time, sender and random source for the datagram that is being handled.
 struct Moment<'a> {
     now: Duration,
     peer: SocketAddr,
@@ -95,13 +96,14 @@ struct Moment<'a> {
 }
 
 impl Server {
-    /// No session yet.
+    /// Creates a server without sessions.
     #[must_use]
     pub fn new(config: Arc<Config>) -> Self {
         Self { config, table: Table::default(), asked: None }
     }
 
-    /// Takes one datagram: any bytes, never a panic. Sessions that were idle too long at `now` are ended first.
+    /// Handles one datagram. It accepts any bytes and never panics. Sessions that have been idle too long are
+    /// ended first.
     ///
     /// `now` is the time since the start of the run, `random` fills a buffer with random bytes.
     pub fn receive(
@@ -120,14 +122,14 @@ impl Server {
                 return self.receive_v20(&mut moment, datagram, &packet);
             }
         } else if let Some(packet) = session::Packet::parse(body) {
-            // The questions before a session come under this header even where no IPMI v1.5 session is allowed.
+            // The requests before a session use this header even if IPMI v1.5 sessions are disabled.
             return self.receive_v15(&mut moment, &packet);
         }
         Received::Nothing
     }
 
-    /// Wraps a command's response for the wire. Empty if its session has ended meanwhile: then nothing is to
-    /// be sent.
+    /// Returns the datagram for a command's response. It is empty if the session has ended meanwhile, and
+    /// then nothing must be sent.
     pub fn respond(
         &mut self,
         ticket: Ticket,
@@ -151,13 +153,13 @@ impl Server {
         }
     }
 
-    /// The command that the last datagram carried, also if it was answered here; `None`: it carried none.
+    /// Returns the command in the last datagram, even if the server answered it itself.
     #[must_use]
     pub fn asked(&self) -> Option<(NetFn, u8)> {
         self.asked
     }
 
-    /// The client's id of an RMCP+ session that is being set up under this id of the BMC's.
+    /// Returns the client's id for the half-open RMCP+ session with this BMC id.
     #[must_use]
     pub fn console_of(&self, id: u32) -> Option<u32> {
         self.table.half_open.iter().find(|half| half.id == id).and_then(|half| match &half.stage {
@@ -172,18 +174,18 @@ impl Server {
         self.table.drop_half(id);
     }
 
-    /// Ends all sessions without a word, as a rebooting BMC does.
+    /// Ends all sessions silently, as a rebooting BMC does.
     pub fn forget_sessions(&mut self) {
         self.table = Table::default();
     }
 
-    /// How many sessions are active; half-open ones are not counted.
+    /// Returns the number of active sessions. Half-open ones are not counted.
     #[must_use]
     pub fn sessions(&self) -> usize {
         self.table.active.len()
     }
 
-    /// The configuration it was made with.
+    /// Returns the configuration.
     #[must_use]
     pub fn config(&self) -> &Arc<Config> {
         &self.config
@@ -199,7 +201,8 @@ impl Server {
         }
     }
 
-    /// Takes a message that belongs to an active session: carries session commands out, hands others out.
+    /// Handles a message of an active session. Session commands are executed here, and others are returned to
+    /// the caller.
     fn message_in_session(
         &mut self,
         moment: &mut Moment<'_>,
@@ -227,7 +230,7 @@ impl Server {
         }
     }
 
-    /// Takes a message outside any session: only what sets one up, and Get System GUID, is carried out.
+    /// Handles a message outside any session, where only session setup and Get System GUID are allowed.
     fn message_outside(&mut self, moment: &mut Moment<'_>, message: LanMessage, to: To) -> Received {
         let ticket = Ticket::new(&message, to);
         let Body::Request(request) = message.body else { return Received::Nothing };

@@ -3,10 +3,10 @@
 use super::{AuthType, auth, rmcp};
 use crate::Secret;
 
-/// An IPMI v1.5 datagram after the RMCP header, as it came.
+/// An IPMI v1.5 packet after the RMCP header, not yet verified.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Packet<'a> {
-    /// Authentication type; [`AuthType::RmcpPlus`] never stands here.
+    /// The authentication type, which is never [`AuthType::RmcpPlus`].
     pub auth: AuthType,
     /// Session sequence number; 0 outside a session.
     pub sequence: u32,
@@ -21,7 +21,7 @@ pub struct Packet<'a> {
 }
 
 impl<'a> Packet<'a> {
-    /// Reads what follows the RMCP header. `None` if it is RMCP+ or cut short.
+    /// Parses the bytes after the RMCP header. Returns `None` if they are RMCP+ or truncated.
     #[must_use]
     pub fn parse(body: &'a [u8]) -> Option<Self> {
         let (&auth, body) = body.split_first()?;
@@ -44,7 +44,7 @@ impl<'a> Packet<'a> {
         Some(Self { auth, sequence, id, code, payload, rest })
     }
 
-    /// The whole datagram, RMCP header included; a payload beyond 255 bytes is cut.
+    /// Encodes the whole datagram with its RMCP header. A payload beyond 255 bytes is truncated.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let length = u8::try_from(self.payload.len()).unwrap_or(u8::MAX);
@@ -62,13 +62,13 @@ impl<'a> Packet<'a> {
         out
     }
 
-    /// A datagram outside any session.
+    /// Creates a packet outside any session.
     #[must_use]
     pub fn sessionless(payload: &'a [u8]) -> Self {
         Self { auth: AuthType::None, sequence: 0, id: 0, code: None, payload, rest: &[] }
     }
 
-    /// A datagram of a session, with its authentication code. `None` for a type that cannot be computed here.
+    /// Creates a packet of a session with its authentication code. Returns `None` for an unsupported type.
     #[must_use]
     pub fn signed(
         auth: AuthType,
@@ -84,8 +84,8 @@ impl<'a> Packet<'a> {
         Some(Self { auth, sequence, id, code, payload, rest: &[] })
     }
 
-    /// Whether the authentication code is the one that this password makes. A packet without authentication
-    /// has nothing to prove and is never proven.
+    /// Returns whether the authentication code matches this password. A packet without authentication never
+    /// matches.
     #[must_use]
     pub fn is_signed_with(&self, password: &Secret) -> bool {
         let expected = auth::code(self.auth, password, self.id, self.sequence, self.payload);

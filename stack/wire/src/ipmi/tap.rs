@@ -1,5 +1,5 @@
-//! A passive listener between a client and a BMC: follows the sessions, checks what can be checked, and says
-//! in the clear what was said, given the passwords. It never sends.
+//! A passive listener between a client and a BMC. It follows the sessions, verifies what it can, and decrypts
+//! the messages if it has the passwords. It never sends.
 
 mod redact;
 mod v15;
@@ -12,10 +12,10 @@ use crate::ipmi::command::number::{ACTIVATE_SESSION, CLOSE_SESSION};
 use crate::tap::{self, Direction, Seen};
 use watched::Watched;
 
-/// A login that may be seen on the wire.
+/// The credentials of a login that may occur in the traffic.
 #[derive(Clone, Debug)]
 pub struct Credential {
-    /// `None`: tried for every user.
+    /// The user. With `None`, the password is tried for every user.
     pub username: Option<String>,
     /// The password.
     pub password: Secret,
@@ -23,7 +23,7 @@ pub struct Credential {
     pub kg: Option<Secret>,
 }
 
-/// The listener.
+/// A passive listener that decodes the IPMI traffic between one client and one BMC.
 #[derive(Clone, Debug)]
 pub struct Tap {
     credentials: Vec<Credential>,
@@ -48,19 +48,19 @@ impl tap::Tap for Tap {
     }
 }
 
-/// Sessions that are kept in mind; beyond, ended ones are forgotten first, then the oldest.
+/// The number of sessions that are remembered. Beyond it, ended ones are forgotten first, then the oldest.
 const SESSIONS_MAX: usize = 256;
-/// Unanswered challenges that are kept in mind.
+/// The number of unanswered challenges that are remembered.
 const CHALLENGES_MAX: usize = 32;
 
 impl Tap {
-    /// Knows these logins.
+    /// Creates a listener with these credentials.
     #[must_use]
     pub fn new(credentials: Vec<Credential>) -> Self {
         Self { credentials, sessions: Vec::new(), challenged: Vec::new(), last: 0 }
     }
 
-    /// A new session.
+    /// Starts tracking a new session.
     fn watch(&mut self, make: impl FnOnce(u32) -> Watched) -> &mut Watched {
         if self.sessions.len() >= SESSIONS_MAX {
             let oldest = self.sessions.iter().position(|session| session.is_closed).unwrap_or(0);
@@ -72,7 +72,7 @@ impl Tap {
         &mut self.sessions[at]
     }
 
-    /// A session's message: said, with what it leads to.
+    /// Returns the event for a message of a session, followed by the events that it causes.
     fn say_message(&mut self, heard: Heard<'_>, session: u32, message: &LanMessage) -> Vec<Seen> {
         let community_asked = self.by_number(session).is_some_and(|watched| watched.asks_community(message));
         let (value, redacted) = redact::message(message, community_asked);
@@ -107,7 +107,7 @@ impl Tap {
     }
 }
 
-/// One datagram and its direction.
+/// One observed datagram and its direction.
 #[derive(Clone, Copy)]
 struct Heard<'a> {
     from_device: bool,
@@ -120,7 +120,7 @@ impl Heard<'_> {
         Seen::Opaque { session, from_device, bytes: datagram.to_vec(), why: why.to_owned() }
     }
 
-    /// A ping or pong, if it is nothing but that.
+    /// Returns the event for a plain ping or pong, and an opaque event for anything else.
     fn presence(self) -> Seen {
         match asf::Asf::parse(self.datagram) {
             Some(message) if message.is_plain() => Seen::Say {

@@ -2,7 +2,7 @@
 
 use super::layout::{Field, Malformed, Reader};
 
-/// How a text is coded: bits 7:6 of its type/length byte.
+/// The encoding of a text: bits 7:6 of its type/length byte.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Coding {
     /// `00`: Unicode in an SDR, binary or unspecified in a FRU area.
@@ -20,7 +20,7 @@ pub enum Coding {
 pub struct TypedText {
     /// Bits 7:6: [`Coding`]; bits 5:0: length in bytes (in an SDR bits 4:0, bit 5 reserved).
     pub type_length: u8,
-    /// The text as it stands.
+    /// The encoded text.
     pub bytes: Vec<u8>,
 }
 
@@ -28,7 +28,7 @@ impl TypedText {
     /// The type/length byte that ends the fields of a FRU area.
     pub const END: u8 = 0xc1;
 
-    /// A text in Latin-1: at most 31 bytes of it, which fit everywhere; other characters become `?`.
+    /// Encodes a text in Latin-1, truncated to the 31 bytes that fit everywhere. Other characters become `?`.
     ///
     /// A single character is padded with a space: its type/length byte would be the mark [`Self::END`].
     pub fn latin1(text: &str) -> Self {
@@ -39,7 +39,7 @@ impl TypedText {
         Self { type_length: 0xc0 | bytes.len() as u8, bytes }
     }
 
-    /// How it is coded.
+    /// Returns the encoding.
     pub fn coding(&self) -> Coding {
         match self.type_length >> 6 {
             0 => Coding::Raw,
@@ -49,7 +49,7 @@ impl TypedText {
         }
     }
 
-    /// The text for a person; raw bytes as hexadecimal digits.
+    /// Decodes the text. Raw bytes are shown as hexadecimal digits.
     pub fn text(&self) -> String {
         match self.coding() {
             Coding::Raw => crate::hex::hex(&self.bytes),

@@ -1,7 +1,7 @@
-//! The sliding window of session sequence numbers: each number is taken once, and only near the highest one
-//! so far (IPMI 2.0 §6.12).
+//! The sliding window of session sequence numbers (IPMI 2.0 §6.12). Each number is accepted once, and only
+//! near the highest one so far.
 
-/// How far a number may be from the highest one so far.
+/// The distances from the highest sequence number within which others are accepted.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Reach {
     /// Above.
@@ -15,21 +15,21 @@ pub(crate) const V15: Reach = Reach { ahead: 8, behind: 7 };
 /// RMCP+: a window of 32.
 pub(crate) const V20: Reach = Reach { ahead: 16, behind: 15 };
 
-/// Which numbers have come.
+/// A replay filter that remembers which recent sequence numbers have arrived.
 #[derive(Clone, Debug)]
 pub(crate) struct Window {
     highest: u32,
-    /// Bit n: highest − n has come (or is from before the session).
+    /// Bit n is set if the number highest − n has arrived, or is from before the session.
     seen: u32,
 }
 
 impl Window {
-    /// The first number to come is expected to be this one.
+    /// Creates a window that expects this number first.
     pub(crate) fn starting_at(first: u32) -> Self {
         Self { highest: first.wrapping_sub(1), seen: u32::MAX }
     }
 
-    /// Takes a number: true if it is new and near.
+    /// Records a number, and returns whether it is new and within reach.
     pub(crate) fn take(&mut self, number: u32, reach: Reach) -> bool {
         let ahead = number.wrapping_sub(self.highest);
         if (1..=reach.ahead).contains(&ahead) {

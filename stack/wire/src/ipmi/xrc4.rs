@@ -8,6 +8,7 @@ use rc4::{KeyInit, Rc4, StreamCipher};
 /// The key stream up to the offset has to be computed, so a peer must start a new one before this.
 const OFFSET_MAX: usize = 1 << 20;
 
+/// The xRC4 cipher with the key of one session.
 pub(super) struct Xrc4 {
     k2: [u8; 16],
     key_size: usize,

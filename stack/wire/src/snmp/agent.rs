@@ -1,5 +1,6 @@
-//! The security half of an SNMP agent: communities (RFC 1157, RFC 1901), message processing and the user-based security
-//! model (RFC 3412 §7, RFC 3414 §3.2 and §4). It knows no objects: whoever has them answers.
+//! The security layer of an SNMP agent: communities (RFC 1157, RFC 1901), message processing and the
+//! user-based security model (RFC 3412 §7, RFC 3414 §3.2 and §4). It has no objects, so the caller answers
+//! the requests.
 
 mod reply;
 mod request;
@@ -10,66 +11,68 @@ use crate::Secret;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-/// What an agent takes; shared by all that are configured alike.
+/// The versions, credentials and limits of an agent. Agents with the same settings share one value.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The versions it speaks.
+    /// The supported versions.
     pub versions: Vec<Version>,
-    /// Its communities; the position is the principal.
+    /// Its communities. A [`Principal`] names one by its index.
     pub communities: Vec<Secret>,
-    /// Its users; the position is the principal.
+    /// Its users. A [`Principal`] names one by its index.
     pub users: Vec<User>,
     /// snmpEngineID: 5 to 32 bytes (RFC 3411 §5).
     pub engine_id: Vec<u8>,
-    /// The longest datagram it takes and sends, at least 484 bytes (RFC 3411 §5, snmpEngineMaxMessageSize).
+    /// The size of the longest datagram that it accepts and sends, at least 484 bytes (RFC 3411 §5,
+    /// snmpEngineMaxMessageSize).
     pub max_size: usize,
 }
 
-/// Seconds that a message's time may be away from the engine's (RFC 3414 §2.2.3).
+/// The seconds by which a message's time may differ from the engine's (RFC 3414 §2.2.3).
 const WINDOW: u32 = 150;
 /// snmpEngineBoots that has reached its limit stays there, and no message is in the time window any more.
 const BOOTS_MAX: u32 = i32::MAX.cast_unsigned();
-/// Every engine must take messages of this many bytes.
+/// Every engine must accept messages of this size.
 const SIZE_MIN: usize = 484;
 
-/// Who asks.
+/// The community or user that made a request.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub enum Principal {
     /// The community at this position of [`Config::communities`].
     Community(usize),
-    /// The user at this position of [`Config::users`], at this level, which may be lower than what the user could.
+    /// The user at this index of [`Config::users`], with the request's level, which may be below the user's
+    /// highest.
     User(usize, Level),
 }
 
-/// What a datagram leads to.
+/// The result of handling one datagram in the agent.
 #[derive(Debug)]
 pub enum Received {
-    /// No answer, and why.
+    /// There is no reply, for this reason.
     Nothing(&'static str),
-    /// A report: of the engine's id, of the time, or of what is wrong.
+    /// Send this report of the engine's id, its time or an error.
     Reply(Vec<u8>),
     /// A request that may be answered.
     Request(Box<Request>),
 }
 
-/// A request and who makes it.
+/// An accepted request with its principal.
 #[derive(Clone, Debug)]
 pub struct Request {
-    /// To be given back with the answer.
+    /// The token to pass back with the response.
     pub ticket: Ticket,
-    /// What is asked.
+    /// The PDU.
     pub pdu: Pdu,
-    /// Who asks.
+    /// The community or user.
     pub principal: Principal,
-    /// In which version.
+    /// The version of the message.
     pub version: Version,
     /// The context's name; empty in v1 and v2c.
     pub context: Vec<u8>,
-    /// Bytes of the answer, at most.
+    /// The largest size of the response.
     pub max_size: usize,
 }
 
-/// Where an answer goes.
+/// A token with everything that is needed to encode the response to one request.
 #[derive(Clone, Debug)]
 pub struct Ticket {
     kind: PduKind,
@@ -78,6 +81,7 @@ pub struct Ticket {
     way: Way,
 }
 
+/// The security with which a response is sent: a community or a user.
 #[derive(Clone, Debug)]
 enum Way {
     /// The community's position.
@@ -85,7 +89,7 @@ enum Way {
     User(Box<Asked>),
 }
 
-/// What of a message of v3 its answer repeats.
+/// The fields of a v3 request that its response repeats.
 #[derive(Clone, Debug)]
 struct Asked {
     id: i32,
@@ -97,34 +101,35 @@ struct Asked {
     context: Vec<u8>,
 }
 
-/// An agent's engine in its present state. A clone costs little and shares the keys.
+/// The engine of an SNMP agent, with its boots, time and counters. A clone is cheap and shares the keys.
 #[derive(Clone, Debug)]
 pub struct Agent {
     config: Arc<Config>,
-    /// One place a user, made when the first message of v3 comes; a user's keys are made when they are first needed.
+    /// One slot for each user, allocated at the first v3 message. A user's keys are derived when they are
+    /// first needed.
     keys: OnceLock<Arc<[OnceLock<LocalKeys>]>>,
     boots: u32,
     started: Duration,
-    /// The next message's salt, drawn once and then counted.
+    /// The salt of the next message. It is random at first and then incremented.
     salt: Option<u64>,
     counts: [u32; Counter::ALL.len()],
 }
 
 impl Agent {
-    /// An engine that has booted once, at time zero.
+    /// Creates an engine that has booted once, at time zero.
     #[must_use]
     pub fn new(config: Arc<Config>) -> Self {
         let counts = [0; Counter::ALL.len()];
         Self { config, keys: OnceLock::new(), boots: 1, started: Duration::ZERO, salt: None, counts }
     }
 
-    /// What it takes.
+    /// Returns the configuration.
     #[must_use]
     pub fn config(&self) -> &Config {
         &self.config
     }
 
-    /// snmpEngineBoots.
+    /// Returns snmpEngineBoots.
     #[must_use]
     pub fn boots(&self) -> u32 {
         self.boots
@@ -135,27 +140,28 @@ impl Agent {
         self.boots = boots.min(BOOTS_MAX);
     }
 
-    /// snmpEngineTime: whole seconds since the engine started.
+    /// Returns snmpEngineTime, the whole seconds since the engine started.
     #[must_use]
     pub fn time(&self, now: Duration) -> u32 {
         let seconds = now.saturating_sub(self.started).as_secs();
         u32::try_from(seconds).unwrap_or(BOOTS_MAX).min(BOOTS_MAX)
     }
 
-    /// The engine starts anew: boots + 1, time 0, counters 0. Whoever speaks v3 has to learn the time again.
+    /// Restarts the engine: boots grows by 1, and the time and the counters become 0. Managers of v3 must
+    /// learn the time again.
     pub fn reboot(&mut self, now: Duration) {
         self.set_boots(self.boots.saturating_add(1));
         self.started = now;
         self.counts.fill(0);
     }
 
-    /// What it has counted since it started.
+    /// Returns the value of a counter since the start.
     #[must_use]
     pub fn count(&self, counter: Counter) -> u32 {
         self.counts.get(counter as usize).copied().unwrap_or_default()
     }
 
-    /// The counters as objects.
+    /// Returns all counters as objects.
     pub fn counters(&self) -> impl Iterator<Item = (Oid, u32)> + '_ {
         Counter::ALL.into_iter().map(|counter| (counter.oid(), self.count(counter)))
     }
@@ -170,7 +176,7 @@ impl Agent {
         }
     }
 
-    /// A user's keys for this engine.
+    /// Returns a user's keys for this engine.
     fn keys(&self, position: usize) -> Option<&LocalKeys> {
         let user = self.config.users.get(position)?;
         let places = self.keys.get_or_init(|| self.config.users.iter().map(|_| OnceLock::new()).collect());

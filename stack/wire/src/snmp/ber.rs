@@ -1,8 +1,8 @@
 //! The encoding rules of SNMP: BER (X.690) with definite lengths (RFC 3417, §8).
 //!
-//! [`Reader`] takes what the standard allows and what agents of the field send beside it: lengths in a longer
-//! form than needed, integers with needless leading bytes, unsigned numbers that look negative. [`mod@write`]
-//! holds the one canonical form, [`Distortion`] the malformed ones, for faults.
+//! [`Reader`] accepts what the standard allows and what real agents also send: overlong lengths, padded
+//! integers, and unsigned numbers that look negative. [`mod@write`] produces the canonical form, and
+//! [`Distortion`] produces malformed ones for faults.
 
 mod distortion;
 pub mod write;
@@ -12,11 +12,11 @@ pub use distortion::Distortion;
 use super::value::tag;
 use super::{Oid, Value};
 
-/// Bytes that are no SNMP message.
+/// An error in the encoding of an SNMP message, with its position.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("byte {at}: {what}: {problem}")]
 pub struct ParseError {
-    /// Where in the bytes, from 0.
+    /// The offset in the bytes, from 0.
     pub at: usize,
     /// What was being read.
     pub what: &'static str,
@@ -24,23 +24,23 @@ pub struct ParseError {
     pub problem: Problem,
 }
 
-/// What is wrong with bytes that were to be read.
+/// The kind of an encoding error.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum Problem {
     /// The bytes end too soon.
     #[error("cut short: {have} of {need} bytes are there")]
     CutShort {
-        /// Bytes there are.
+        /// The number of bytes available.
         have: usize,
-        /// Bytes there should be.
+        /// The number of bytes needed.
         need: usize,
     },
-    /// Another tag.
+    /// An unexpected tag.
     #[error("tag 0x{found:02x} in the place of 0x{wanted:02x}")]
     Tag {
-        /// The tag there is.
+        /// The tag that was found.
         found: u8,
-        /// The tag there should be.
+        /// The tag that was expected.
         wanted: u8,
     },
     /// A tag of this kind is not used here.
@@ -52,7 +52,7 @@ pub enum Problem {
     /// A length of the indefinite form.
     #[error("an indefinite length, which SNMP forbids")]
     Indefinite,
-    /// A length that is beyond all bounds.
+    /// A length with too many bytes.
     #[error("a length of {0} bytes cannot be meant")]
     LongLength(u8),
     /// Contents that the type cannot have.
@@ -61,50 +61,50 @@ pub enum Problem {
     /// More arcs than [`Oid::ARCS_MAX`], or an arc beyond 32 bits.
     #[error("an object identifier with more than 128 arcs, or an arc beyond 4294967295")]
     ObjectId,
-    /// A number that cannot stand there.
+    /// A number that is not allowed there.
     #[error("{0} cannot stand there")]
     Number(i64),
-    /// Bytes that belong to nothing.
+    /// Trailing bytes.
     #[error("{0} bytes too many")]
     TooMany(usize),
 }
 
-/// Reads tags, lengths and contents from the front of a slice; it never panics.
+/// A reader of BER tags, lengths and contents from the front of a slice. It never panics.
 #[derive(Clone, Debug)]
 pub struct Reader<'a> {
     left: &'a [u8],
     at: usize,
 }
 
-/// Bytes of a length, at most; more than any datagram needs.
+/// The most bytes of a length, which is more than any datagram needs.
 const LENGTH_BYTES_MAX: u8 = 8;
 
 impl<'a> Reader<'a> {
-    /// Begins at byte 0.
+    /// Creates a reader at offset 0.
     #[must_use]
     pub fn new(bytes: &'a [u8]) -> Self {
         Self { left: bytes, at: 0 }
     }
 
-    /// The next byte's place, counted from the beginning of the outermost bytes.
+    /// Returns the offset of the next byte from the start of the outermost input.
     #[must_use]
     pub fn at(&self) -> usize {
         self.at
     }
 
-    /// What was not read yet.
+    /// Returns the unread bytes.
     #[must_use]
     pub fn left(&self) -> &'a [u8] {
         self.left
     }
 
-    /// The next tag, if there is one.
+    /// Returns the next tag without consuming it.
     #[must_use]
     pub fn peek(&self) -> Option<u8> {
         self.left.first().copied()
     }
 
-    /// An error about the next byte.
+    /// Returns an error at the next byte.
     #[must_use]
     pub fn error(&self, what: &'static str, problem: Problem) -> ParseError {
         ParseError { at: self.at, what, problem }
@@ -137,11 +137,11 @@ impl<'a> Reader<'a> {
         Ok(usize::try_from(length).unwrap_or(usize::MAX))
     }
 
-    /// The next tag and what stands in it.
+    /// Reads the next tag, and returns it with a reader for its contents.
     ///
     /// # Errors
     ///
-    /// Bytes cut short, lengths of the indefinite form, tags of several bytes.
+    /// The bytes are truncated, the length is indefinite, or the tag has several bytes.
     pub fn any(&mut self, what: &'static str) -> Result<(u8, Reader<'a>), ParseError> {
         let tag = self.byte(what)?;
         if tag & 0x1f == 0x1f {
@@ -158,11 +158,11 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// What stands in the next tag, which must be this one.
+    /// Reads the contents of the next tag, which must be `wanted`.
     ///
     /// # Errors
     ///
-    /// As [`Reader::any`], and another tag.
+    /// As [`Reader::any`], or the tag differs.
     pub fn tagged(&mut self, what: &'static str, wanted: u8) -> Result<Reader<'a>, ParseError> {
         let at = self.at;
         match self.any(what)? {
@@ -171,7 +171,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// A `SEQUENCE`.
+    /// Reads a `SEQUENCE`.
     ///
     /// # Errors
     ///
@@ -180,7 +180,7 @@ impl<'a> Reader<'a> {
         self.tagged(what, tag::SEQUENCE)
     }
 
-    /// An `OCTET STRING`.
+    /// Reads an `OCTET STRING`.
     ///
     /// # Errors
     ///
@@ -189,48 +189,48 @@ impl<'a> Reader<'a> {
         self.tagged(what, tag::OCTET_STRING).map(|inner| inner.left)
     }
 
-    /// An `INTEGER` of at most 64 bits, however many bytes it takes up to eight.
+    /// Reads an `INTEGER` of one to eight bytes.
     ///
     /// # Errors
     ///
-    /// As [`Reader::tagged`], and other lengths.
+    /// As [`Reader::tagged`], or it has another length.
     pub fn integer(&mut self, what: &'static str) -> Result<i64, ParseError> {
         let inner = self.tagged(what, tag::INTEGER)?;
         integer(inner.left).ok_or_else(|| inner.error(what, Problem::Contents(inner.left.len())))
     }
 
-    /// An `INTEGER` of 32 bits.
+    /// Reads an `INTEGER` of 32 bits.
     ///
     /// # Errors
     ///
-    /// As [`Reader::integer`], and numbers that need more.
+    /// As [`Reader::integer`], or the number needs more bits.
     pub fn integer32(&mut self, what: &'static str) -> Result<i32, ParseError> {
         let at = self.at;
         let number = self.integer(what)?;
         i32::try_from(number).map_err(|_| ParseError { at, what, problem: Problem::Number(number) })
     }
 
-    /// An `OBJECT IDENTIFIER`.
+    /// Reads an `OBJECT IDENTIFIER`.
     ///
     /// # Errors
     ///
-    /// As [`Reader::tagged`], and what [`Oid`] cannot hold.
+    /// As [`Reader::tagged`], or an [`Oid`] cannot hold it.
     pub fn object_id(&mut self, what: &'static str) -> Result<Oid, ParseError> {
         let inner = self.tagged(what, tag::OBJECT_ID)?;
         object_id(inner.left).ok_or_else(|| inner.error(what, Problem::ObjectId))
     }
 
-    /// A value of any type.
+    /// Reads a value of any type.
     ///
     /// # Errors
     ///
-    /// As [`Reader::any`]; contents that a type cannot have make a [`Value::Unknown`].
+    /// As [`Reader::any`]. Invalid contents are no error, but a [`Value::Unknown`].
     pub fn value(&mut self, what: &'static str) -> Result<Value, ParseError> {
         let (tag, inner) = self.any(what)?;
         Ok(value(tag, inner.left))
     }
 
-    /// Nothing may be left.
+    /// Checks that all bytes have been read.
     ///
     /// # Errors
     ///
@@ -243,7 +243,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// The value of this tag and these contents; [`Value::Unknown`] if the contents cannot be that.
+/// Decodes a tag and its contents. Invalid contents become a [`Value::Unknown`].
 #[must_use]
 pub fn value(tag: u8, contents: &[u8]) -> Value {
     let known = match tag {
@@ -274,7 +274,7 @@ fn integer(contents: &[u8]) -> Option<i64> {
     Some(contents.iter().fold(sign, |number, byte| number << 8 | i64::from(*byte)))
 }
 
-/// At most nine bytes, a leading zero included, as a signed number.
+/// Decodes up to nine bytes, including a leading zero, as a signed number.
 fn unsigned(contents: &[u8]) -> Option<i128> {
     let first = *contents.first()?;
     if contents.len() > 9 {
@@ -284,7 +284,7 @@ fn unsigned(contents: &[u8]) -> Option<i128> {
     Some(contents.iter().fold(sign, |number, byte| number << 8 | i128::from(*byte)))
 }
 
-/// Old agents leave the leading zero out, and a large number looks negative: it is not meant so.
+/// Decodes an unsigned number. Old agents omit the leading zero, so a large number may look negative.
 fn unsigned32(contents: &[u8]) -> Option<u32> {
     let number = unsigned(contents)?;
     u32::try_from(number).ok().or_else(|| i32::try_from(number).ok().map(i32::cast_unsigned))

@@ -1,4 +1,5 @@
-//! What is said, as the `snmp` object of a transcript (FORMAT.md, 6.5). Lossless, both ways.
+//! Converts between PDUs and the `snmp` object of a transcript (FORMAT.md, 6.5), without loss in either
+//! direction.
 
 mod from_json;
 
@@ -7,7 +8,7 @@ use serde_json::{Map, Value as Json, json};
 use super::{Binding, Body, Pdu, PduKind, TrapV1, Value};
 use crate::hex::hex;
 
-/// An object that is no `snmp` body.
+/// An error in the `snmp` object of a transcript.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("`{field}` {why}")]
 pub struct BodyError {
@@ -17,7 +18,7 @@ pub struct BodyError {
     pub why: String,
 }
 
-/// The object of a transcript; `context` is only known in v3.
+/// Converts a PDU to a transcript's object. Only v3 has a `context`.
 #[must_use]
 pub fn to_json(body: &Body, context: &[u8]) -> Json {
     let mut map = Map::new();
@@ -64,7 +65,8 @@ fn put_trap(map: &mut Map<String, Json>, trap: &TrapV1) {
     map.insert("ticks".into(), trap.ticks.into());
 }
 
-/// `["1.3.6.1.2.1.1.3.0","ticks",4711]`; the object alone for no value.
+/// Converts a binding to a list such as `["1.3.6.1.2.1.1.3.0","ticks",4711]`, or to the object alone if it
+/// has no value.
 #[must_use]
 pub fn binding_to_json(binding: &Binding) -> Json {
     let mut list = vec![Json::from(binding.object.to_string())];
@@ -76,7 +78,7 @@ pub fn binding_to_json(binding: &Binding) -> Json {
     Json::Array(list)
 }
 
-/// A value's type and what follows it: `("ticks", Some(4711))`, `("end-of-mib-view", None)`.
+/// Converts a value to its type and its JSON: `("ticks", Some(4711))`, `("end-of-mib-view", None)`.
 #[must_use]
 pub fn value_to_json(value: &Value) -> (String, Option<Json>) {
     let (kind, value) = match value {
@@ -101,14 +103,14 @@ pub fn value_to_json(value: &Value) -> (String, Option<Json>) {
     (kind.into(), Some(value))
 }
 
-/// Octets that a person can read as they are: UTF-8 without control characters but tab and line ends.
+/// Returns octets as text if they are UTF-8 without control characters other than tabs and line ends.
 #[must_use]
 pub fn as_text(bytes: &[u8]) -> Option<&str> {
     let is_printable = |c: char| !c.is_control() || matches!(c, '\t' | '\n' | '\r');
     std::str::from_utf8(bytes).ok().filter(|text| text.chars().all(is_printable))
 }
 
-/// What an object of a transcript says, and in which context.
+/// Parses a transcript's object into a PDU and its context.
 ///
 /// Redacted bytes (`xx`) become 0.
 ///
@@ -119,7 +121,7 @@ pub fn from_json(json: &Json) -> Result<(Body, Vec<u8>), BodyError> {
     from_json::body(json)
 }
 
-/// What an element of `vars` says.
+/// Parses an element of `vars`.
 ///
 /// # Errors
 ///
@@ -128,7 +130,7 @@ pub fn binding_from_json(json: &Json) -> Result<Binding, BodyError> {
     from_json::binding("", json)
 }
 
-/// The value of a type and what follows it in a transcript, which may be nothing.
+/// Parses a value from its type and its optional JSON.
 ///
 /// # Errors
 ///

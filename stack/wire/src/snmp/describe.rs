@@ -1,11 +1,11 @@
-//! One line for a person about a PDU: `set ifAdminStatus.3 = 2`, `→ sysUpTime.0 = 4711 ticks`.
+//! Describes PDUs in one readable line, such as `set ifAdminStatus.3 = 2` or `→ sysUpTime.0 = 4711 ticks`.
 
 use serde_json::Value as Json;
 
 use super::{Binding, Body, Pdu, PduKind, TrapV1, Value, body, name};
 use crate::hex::hex;
 
-/// What the `snmp` object of a transcript says. An object that cannot be read is described as such.
+/// Describes the `snmp` object of a transcript. An object that cannot be parsed is described as such.
 #[must_use]
 pub fn describe(value: &Json) -> String {
     match body::from_json(value) {
@@ -17,7 +17,7 @@ pub fn describe(value: &Json) -> String {
     }
 }
 
-/// What is asked, answered or told.
+/// Describes a request, response or notification.
 #[must_use]
 pub fn describe_body(body: &Body) -> String {
     match body {
@@ -26,9 +26,9 @@ pub fn describe_body(body: &Body) -> String {
     }
 }
 
-/// Bindings that are told; of more, only how many there are.
+/// The number of bindings that are shown. The rest are only counted.
 const BINDINGS_MAX: usize = 4;
-/// Characters of a text, bytes of octets that are told.
+/// The number of characters or octets of a value that are shown.
 const TEXT_MAX: usize = 60;
 
 fn describe_pdu(pdu: &Pdu) -> String {
@@ -88,7 +88,7 @@ fn list(bindings: &[Binding], one: impl Fn(&Binding) -> String) -> String {
     told.join(", ")
 }
 
-/// A value as a person reads it: `2`, `"Outlet 3"`, `sysDescr.0`, `no such object`.
+/// Describes a value: `2`, `"Outlet 3"`, `sysDescr.0`, `no such object`.
 #[must_use]
 pub fn describe_value(value: &Value) -> String {
     match value {

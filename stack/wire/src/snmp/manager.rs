@@ -1,9 +1,9 @@
-//! The asking side of SNMP, as far as a manager needs it: communities, engine discovery, time synchronisation, and which
-//! datagrams are answers (RFC 1157, RFC 1901, RFC 3412 §7, RFC 3414 §3 and §4). One request at a time.
+//! The manager's side of SNMP: communities, engine discovery, time synchronisation, and the matching of
+//! responses (RFC 1157, RFC 1901, RFC 3412 §7, RFC 3414 §3 and §4). One request is outstanding at a time.
 //!
-//! An answer is believed only if it is of the version, the community or user, the level and the request that was made. What
-//! an engine says of its time is believed only if it is authentic; that it refuses, also if it is not, since an engine that
-//! does not know a user has no key for saying so.
+//! A response is accepted only if its version, community or user, level and request id match the request. An
+//! engine's time is trusted only in an authenticated message. A refusal is accepted without authentication,
+//! because an engine that does not know the user has no key for it.
 
 mod exchange;
 mod refused;
@@ -17,7 +17,7 @@ use crate::Secret;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// With which version, and as whom, is asked.
+/// The version and the credentials with which a manager makes requests.
 #[derive(Clone, Debug)]
 pub struct Config {
     /// The version.
@@ -33,10 +33,10 @@ pub struct Config {
 }
 
 impl Config {
-    /// Whether it has what its version and level need.
+    /// Checks that the configuration has what its version and level need.
     ///
     /// # Errors
-    /// What is missing.
+    /// Something is missing.
     pub fn check(&self) -> Result<(), ConfigError> {
         match (self.version, &self.community, &self.user) {
             (Version::V1 | Version::V2c, None, _) => Err(ConfigError::Community(self.version)),
@@ -49,47 +49,47 @@ impl Config {
     }
 }
 
-/// What a datagram has led to.
+/// The result of handling one datagram in the manager.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Progress {
-    /// This is to be sent now.
+    /// Send this datagram now.
     Send(Vec<u8>),
-    /// The engine is known: [`Manager::start`] has come to its end.
+    /// The engine is known, so the discovery that [`Manager::start`] began is complete.
     Ready,
-    /// The answer. It may say an error.
+    /// The response, which may carry an error status.
     Answer(Pdu),
-    /// It is nothing that was waited for, and why.
+    /// The datagram is not the awaited one, for this reason.
     Ignored(&'static str),
 }
 
-/// What is waited for.
+/// The request that awaits its response.
 #[derive(Clone, Debug)]
 struct Pending {
-    /// `None`: the engine's id alone.
+    /// The request, or `None` if only the engine's id is wanted.
     pdu: Option<Pdu>,
-    /// Of v3: every msgID it was sent under, the newest last.
+    /// In v3, every msgID with which it was sent, the newest last.
     message_ids: Vec<i32>,
-    /// Of v1 and v2c: the datagram.
+    /// In v1 and v2c, the datagram.
     sent: Vec<u8>,
-    /// It was sent again since the engine has another id; or another time.
+    /// Whether it has been sent again because the engine's id changed, or (in the next field) its time.
     is_rediscovered: bool,
     is_resynchronised: bool,
 }
 
-/// What is known of the engine that answers.
+/// The id, keys and clock of the agent's engine, as far as they are known.
 #[derive(Clone, Debug)]
 struct Engine {
     id: Vec<u8>,
     keys: Option<Arc<LocalKeys>>,
     boots: u32,
-    /// The highest time it has said with these boots, and when that was.
+    /// The highest time that it has reported with these boots, and when it did so.
     time: u32,
     at: Duration,
-    /// It has said so in an authentic message.
+    /// Whether that time came in an authenticated message.
     is_synchronised: bool,
 }
 
-/// One who asks one agent.
+/// The manager's state machine for requests to one agent.
 #[derive(Clone, Debug)]
 pub struct Manager {
     config: Config,
@@ -100,15 +100,15 @@ pub struct Manager {
     salt: Option<u64>,
 }
 
-/// Sendings of one request whose answers are still taken.
+/// The number of transmissions of one request whose responses are still accepted.
 const SENDINGS_MAX: usize = 64;
-/// The longest datagram that is taken: what fits into UDP.
+/// The size of the longest accepted datagram, which is the limit of UDP.
 const SIZE_MAX: i32 = 65507;
-/// Seconds that an answer may be behind the engine's time (RFC 3414 §2.2.3).
+/// The seconds by which a response may lag the engine's time (RFC 3414 §2.2.3).
 const WINDOW: u32 = 150;
 
 impl Manager {
-    /// Has not spoken yet.
+    /// Creates a manager that has not sent anything.
     ///
     /// # Errors
     /// The configuration lacks what its version and level need.
@@ -122,20 +122,21 @@ impl Manager {
         Ok(Self { config, engine, pending, request_id, message_id, salt })
     }
 
-    /// With which version, and as whom, is asked.
+    /// Returns the configuration.
     #[must_use]
     pub fn config(&self) -> &Config {
         &self.config
     }
 
-    /// snmpEngineID of the other side, once it is known. v1 and v2c have none.
+    /// Returns the agent's snmpEngineID once it is known. v1 and v2c have none.
     #[must_use]
     pub fn engine_id(&self) -> Option<&[u8]> {
         self.engine.as_ref().map(|engine| engine.id.as_slice())
     }
 
-    /// The datagram that asks for the engine's id; [`Progress::Ready`] ends it. `None`: there is nothing to ask, because of
-    /// the version or because it is known. Without it the first [`Manager::request`] does the same by itself.
+    /// Returns the datagram that discovers the engine's id; [`Progress::Ready`] follows. Returns `None` if
+    /// the version has no engine id or it is already known. This call is optional, because
+    /// [`Manager::request`] also discovers the engine.
     pub fn start(&mut self, random: &mut dyn FnMut(&mut [u8])) -> Option<Vec<u8>> {
         if self.config.version != Version::V3 || self.engine.is_some() {
             return None;
@@ -144,8 +145,8 @@ impl Manager {
         Some(self.send(Duration::ZERO, random))
     }
 
-    /// The datagram that asks this; [`Progress::Answer`] ends it. What was asked before is forgotten. If the engine's id is
-    /// not known yet, it is asked for first, and the request comes as [`Progress::Send`].
+    /// Returns the datagram for a request, and forgets any earlier one; [`Progress::Answer`] follows. If the
+    /// engine's id is unknown, this is the discovery, and the request itself follows as [`Progress::Send`].
     pub fn request(
         &mut self,
         now: Duration,
@@ -157,7 +158,7 @@ impl Manager {
         self.ask(now, Pdu::new(kind, request_id, bindings), random)
     }
 
-    /// The same for a GetBulk, which v1 does not have.
+    /// Returns the datagram for a GetBulk, like [`Manager::request`]. v1 has no GetBulk.
     pub fn bulk(
         &mut self,
         now: Duration,
@@ -175,12 +176,12 @@ impl Manager {
         self.send(now, random)
     }
 
-    /// What was not answered yet, once more: the same request. Empty if nothing is waited for.
+    /// Returns the datagram that repeats the unanswered request, or nothing if there is none.
     pub fn retransmit(&mut self, now: Duration, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
         if self.pending.is_none() { Vec::new() } else { self.send(now, random) }
     }
 
-    /// What is waited for, in words.
+    /// Describes the awaited response.
     #[must_use]
     pub fn waits_for(&self) -> &'static str {
         match (&self.pending, &self.engine, self.config.version) {
@@ -199,7 +200,7 @@ impl Pending {
     }
 }
 
-/// The next of a row of positive numbers that begins anywhere.
+/// Returns the next of a sequence of positive numbers that starts at a random one.
 fn next(last: &mut Option<i32>, random: &mut dyn FnMut(&mut [u8])) -> i32 {
     let number = match *last {
         Some(last) => last.checked_add(1).unwrap_or(1),

@@ -1,4 +1,4 @@
-//! Messages: what a datagram holds, from its first byte to its last.
+//! SNMP messages, each of which fills one datagram.
 
 mod emit;
 mod parse;
@@ -10,7 +10,7 @@ use std::str::FromStr;
 use super::{ParseError, Pdu, TrapV1};
 use crate::Secret;
 
-/// The version of a message.
+/// The SNMP version of a message.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub enum Version {
     /// RFC 1157, number 0.
@@ -25,7 +25,7 @@ impl Version {
     /// All of them.
     pub const ALL: [Self; 3] = [Self::V1, Self::V2c, Self::V3];
 
-    /// Its number on the wire.
+    /// Returns its number on the wire.
     #[must_use]
     pub fn number(self) -> i64 {
         match self {
@@ -35,7 +35,7 @@ impl Version {
         }
     }
 
-    /// `"1"`, `"2c"`, `"3"`.
+    /// Returns `"1"`, `"2c"` or `"3"`.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -52,7 +52,7 @@ impl fmt::Display for Version {
     }
 }
 
-/// A text that is no version.
+/// The error for a text that is not an SNMP version.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("{0:?} is no version of SNMP: it is one of 1, 2c, 3")]
 pub struct VersionError(pub String);
@@ -66,17 +66,17 @@ impl FromStr for Version {
     }
 }
 
-/// What a message is about.
+/// The PDU of a message: an ordinary one or a v1 trap.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Body {
-    /// All but v1's trap.
+    /// Any PDU except the trap of v1.
     Pdu(Pdu),
     /// v1's trap.
     TrapV1(TrapV1),
 }
 
 impl Body {
-    /// The PDU, if it is one.
+    /// Returns the PDU, unless this is a v1 trap.
     #[must_use]
     pub fn pdu(&self) -> Option<&Pdu> {
         match self {
@@ -98,16 +98,16 @@ impl From<TrapV1> for Body {
     }
 }
 
-/// A message.
+/// An SNMP message of any version.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Message {
     /// v1 and v2c.
     Community {
         /// [`Version::V1`] or [`Version::V2c`].
         version: Version,
-        /// The password of sorts.
+        /// The community, which serves as a password.
         community: Secret,
-        /// What it is about.
+        /// The PDU.
         body: Body,
     },
     /// v3.
@@ -119,15 +119,15 @@ pub enum Message {
 pub struct V3Message {
     /// `msgID`: ties an answer to its request.
     pub id: i32,
-    /// `msgMaxSize`: the longest answer that can be taken, in bytes.
+    /// `msgMaxSize`: the size of the longest response that the sender accepts.
     pub max_size: i32,
     /// `msgFlags`.
     pub flags: u8,
     /// `msgSecurityModel`: [`V3Message::USM`].
     pub model: i32,
-    /// Who speaks, and how that is proved.
+    /// The user and the security parameters.
     pub usm: UsmParameters,
-    /// What it is about.
+    /// The scoped PDU, which may be encrypted.
     pub data: Scoped,
 }
 
@@ -147,9 +147,9 @@ impl V3Message {
 pub struct UsmParameters {
     /// The authoritative engine.
     pub engine_id: Vec<u8>,
-    /// How often that has started.
+    /// The number of times that this engine has started.
     pub boots: i32,
-    /// Seconds since it has.
+    /// The seconds since its last start.
     pub time: i32,
     /// The user's name.
     pub user: Vec<u8>,
@@ -159,7 +159,7 @@ pub struct UsmParameters {
     pub privacy: Vec<u8>,
 }
 
-/// The data of a message of v3.
+/// The data of a v3 message: a scoped PDU, plain or encrypted.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Scoped {
     /// In the clear.
@@ -168,39 +168,39 @@ pub enum Scoped {
     Encrypted(Vec<u8>),
 }
 
-/// A PDU and where it applies (RFC 3412, §6.8).
+/// A PDU with its context (RFC 3412, §6.8).
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct ScopedPdu {
     /// The engine that has the objects.
     pub engine_id: Vec<u8>,
     /// The context's name.
     pub context: Vec<u8>,
-    /// What it is about.
+    /// The PDU.
     pub body: Body,
 }
 
-/// A message and where its parts stood.
+/// A parsed message with the positions of its parts.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Parsed {
     /// The message.
     pub message: Message,
-    /// Its bytes; a datagram may have more.
+    /// The size of the message. The datagram may be longer.
     pub length: usize,
-    /// Where the authentication code stands (v3), which counts as zeros while it is computed.
+    /// The range of the authentication code (v3), which counts as zeros while it is computed.
     pub auth: Range<usize>,
 }
 
-/// A message as bytes, and where its authentication code stands.
+/// An encoded message with the position of its authentication code.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Emitted {
     /// The datagram.
     pub bytes: Vec<u8>,
-    /// Where the authentication code stands (v3); empty where there is none.
+    /// The range of the authentication code (v3). It is empty if there is none.
     pub auth: Range<usize>,
 }
 
 impl Message {
-    /// Its version.
+    /// Returns the version.
     #[must_use]
     pub fn version(&self) -> Version {
         match self {
@@ -209,7 +209,7 @@ impl Message {
         }
     }
 
-    /// What it is about, unless it is encrypted.
+    /// Returns the PDU, unless it is encrypted.
     #[must_use]
     pub fn body(&self) -> Option<&Body> {
         match self {
@@ -223,29 +223,29 @@ impl Message {
     ///
     /// # Errors
     ///
-    /// What is wrong first, and where.
+    /// The first error, with its position.
     pub fn parse(datagram: &[u8]) -> Result<Self, ParseError> {
         let parsed = Self::parse_prefix(datagram)?;
         parse::no_more(datagram, parsed.length)?;
         Ok(parsed.message)
     }
 
-    /// Reads the message at the front of a datagram; bytes after it are passed over, as most programs do.
+    /// Parses the message at the start of a datagram. Trailing bytes are ignored, as most programs do.
     ///
     /// # Errors
     ///
-    /// What is wrong first, and where.
+    /// The first error, with its position.
     pub fn parse_prefix(datagram: &[u8]) -> Result<Parsed, ParseError> {
         parse::message(datagram)
     }
 
-    /// The datagram: lengths and numbers in their shortest form.
+    /// Encodes the message, with lengths and numbers in their shortest form.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         self.emit_located().bytes
     }
 
-    /// The datagram, and where in it the authentication code stands.
+    /// Encodes the message, and returns the position of its authentication code too.
     #[must_use]
     pub fn emit_located(&self) -> Emitted {
         emit::message(self)
@@ -253,16 +253,16 @@ impl Message {
 }
 
 impl ScopedPdu {
-    /// Reads what was decrypted; padding after it is passed over.
+    /// Parses decrypted bytes, and ignores the padding after them.
     ///
     /// # Errors
     ///
-    /// What is wrong first, and where.
+    /// The first error, with its position.
     pub fn parse(bytes: &[u8]) -> Result<Self, ParseError> {
         parse::scoped(&mut super::ber::Reader::new(bytes))
     }
 
-    /// The bytes to be encrypted.
+    /// Encodes the scoped PDU for encryption.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         emit::scoped_bytes(self)

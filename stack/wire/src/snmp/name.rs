@@ -1,12 +1,12 @@
-//! Names of the objects of standard MIBs, which most devices have, and of those that reports and traps are made of. They stand
-//! in `names.txt`.
+//! The names of the objects in the standard MIBs that most devices have, and in reports and traps. They are
+//! listed in `names.txt`.
 
 use std::collections::HashMap;
 use std::sync::OnceLock;
 
 use super::Oid;
 
-/// What a named object holds.
+/// The type of value that a named object holds.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Kind {
     /// No values: a branch of the tree, a table, an identity.
@@ -33,7 +33,7 @@ pub enum Kind {
     IpAddress,
 }
 
-/// How `names.txt` writes them.
+/// The spelling of each type in `names.txt`.
 const KINDS: [(&str, Kind); 11] = [
     ("node", Kind::Node),
     ("integer", Kind::Integer),
@@ -48,17 +48,18 @@ const KINDS: [(&str, Kind); 11] = [
     ("ip", Kind::IpAddress),
 ];
 
-/// An object's name.
+/// An object of a standard MIB, with its name and type.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Named {
     /// As the MIB has it: `sysDescr`.
     pub name: &'static str,
-    /// Where it stands.
+    /// Its object identifier.
     pub oid: Oid,
-    /// What it holds.
+    /// The type of its value.
     pub kind: Kind,
 }
 
+/// The parsed contents of `names.txt`.
 #[derive(Debug)]
 struct Table {
     /// In the order of their object identifiers.
@@ -76,7 +77,7 @@ fn table() -> &'static Table {
     })
 }
 
-/// A line of `names.txt`; none for a comment.
+/// Parses a line of `names.txt`. Returns `None` for a comment.
 fn entry(line: &'static str) -> Option<Named> {
     let mut words = line.split(' ');
     let arcs: Vec<u32> = words.next()?.split('.').map(str::parse).collect::<Result<_, _>>().ok()?;
@@ -85,14 +86,14 @@ fn entry(line: &'static str) -> Option<Named> {
     Some(Named { name: words.next()?, oid: Oid::from(arcs), kind: *kind })
 }
 
-/// The object of this name.
+/// Finds the object with this name.
 #[must_use]
 pub fn find(name: &str) -> Option<&'static Named> {
     let table = table();
     table.by_name.get(name).and_then(|place| table.named.get(*place))
 }
 
-/// The nearest named object at or above this one, and the arcs between.
+/// Finds the nearest named object at or above `oid`, and returns it with the remaining arcs.
 #[must_use]
 pub fn nearest(oid: &Oid) -> Option<(&'static Named, &[u32])> {
     let arcs = oid.as_arcs();
@@ -104,7 +105,7 @@ pub fn nearest(oid: &Oid) -> Option<(&'static Named, &[u32])> {
     })
 }
 
-/// `sysDescr.0`, `enterprises.318.1.1`, or plain numbers where no name helps.
+/// Formats an identifier like `sysDescr.0` or `enterprises.318.1.1`, or as plain numbers where no name helps.
 #[must_use]
 pub fn display(oid: &Oid) -> String {
     match nearest(oid) {
@@ -120,7 +121,7 @@ pub fn display(oid: &Oid) -> String {
     }
 }
 
-/// Names of the first arcs say less than numbers.
+/// Names at this depth or less are less informative than numbers.
 const ROOT_ARCS: usize = 5;
 
 #[cfg(test)]

@@ -7,59 +7,60 @@ use std::str::FromStr;
 /// An object identifier: at most [`Oid::ARCS_MAX`] arcs (RFC 2578, §3.5). Ordered lexicographically, as a
 /// walk is.
 ///
-/// On the wire the first two arcs share a number (X.690, §8.19.4), so what is to be sent begins with 0 or 1
-/// and an arc below 40, or with 2; fewer than two arcs are only good as a prefix, `1` is sent as `1.0`.
+/// On the wire the first two arcs share a number (X.690, §8.19.4). An identifier that is sent must therefore
+/// begin with 2, or with 0 or 1 and an arc below 40. One with fewer than two arcs is useful only as a prefix:
+/// `1` is sent as `1.0`.
 #[derive(Clone, Default, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub struct Oid(Box<[u32]>);
 
-/// Text that is no object identifier.
+/// The error for a text that is not an object identifier.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("{text:?} is not an object identifier such as 1.3.6.1.2.1.1.1.0: {why}")]
 pub struct OidError {
-    /// The text, its first bytes.
+    /// The beginning of the text.
     pub text: String,
     /// What is wrong with it.
     pub why: &'static str,
 }
 
 impl Oid {
-    /// Arcs in an object identifier, at most.
+    /// The most arcs in an object identifier.
     pub const ARCS_MAX: usize = 128;
 
-    /// From its arcs.
+    /// Creates an identifier from its arcs.
     pub fn new(arcs: impl Into<Box<[u32]>>) -> Self {
         Self(arcs.into())
     }
 
-    /// Its arcs.
+    /// Returns the arcs.
     #[must_use]
     pub fn as_arcs(&self) -> &[u32] {
         &self.0
     }
 
-    /// Whether it is `prefix` or stands below it.
+    /// Returns whether it equals `prefix` or is below it.
     #[must_use]
     pub fn starts_with(&self, prefix: &Self) -> bool {
         self.0.starts_with(&prefix.0)
     }
 
-    /// The arcs after `prefix`, if it stands there.
+    /// Returns the arcs after `prefix`, if it starts with that.
     #[must_use]
     pub fn below(&self, prefix: &Self) -> Option<&[u32]> {
         self.0.strip_prefix(&*prefix.0)
     }
 
-    /// This one with `arcs` behind it.
+    /// Returns this identifier with `arcs` appended.
     #[must_use]
     pub fn child(&self, arcs: &[u32]) -> Self {
         Self([&self.0, arcs].concat().into_boxed_slice())
     }
 
-    /// Reads what stands in a text, such as `1.3.6.1` or `.1.3.6.1`.
+    /// Parses a text such as `1.3.6.1` or `.1.3.6.1`.
     ///
     /// # Errors
     ///
-    /// Anything else, too many arcs, and what cannot be sent.
+    /// The text has another form, has too many arcs, or cannot be encoded.
     pub fn from_ascii(text: &[u8]) -> Result<Self, OidError> {
         read(text).map(Self).map_err(|why| {
             let text = String::from_utf8_lossy(text.get(..64).unwrap_or(text)).into_owned();
@@ -140,7 +141,7 @@ impl From<Vec<u32>> for Oid {
     }
 }
 
-/// So that tables can be searched by arcs alone.
+/// Allows tables to be searched by a slice of arcs.
 impl Borrow<[u32]> for Oid {
     fn borrow(&self) -> &[u32] {
         &self.0

@@ -1,10 +1,10 @@
-//! Protocol data units: what is asked and answered.
+//! Protocol data units (PDUs): the requests, responses and notifications of SNMP.
 
 use std::fmt;
 
 use super::{Oid, Value};
 
-/// What a PDU is for (RFC 3416, §3). The trap of v1 has a form of its own, [`TrapV1`].
+/// The type of a PDU (RFC 3416, §3). The trap of v1 has its own structure, [`TrapV1`].
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub enum PduKind {
     /// `GetRequest`, 0xa0.
@@ -40,7 +40,7 @@ impl PduKind {
         Self::Report,
     ];
 
-    /// Its tag on the wire.
+    /// Returns its tag on the wire.
     #[must_use]
     pub fn tag(self) -> u8 {
         match self {
@@ -56,13 +56,13 @@ impl PduKind {
         }
     }
 
-    /// The kind that has this tag.
+    /// Returns the kind with this tag.
     #[must_use]
     pub fn from_tag(tag: u8) -> Self {
         Self::ALL.into_iter().find(|kind| kind.tag() == tag).unwrap_or(Self::Unknown(tag))
     }
 
-    /// Its name in transcripts: `get`, `get-next`, …, `0xa9`.
+    /// Returns its name in transcripts: `get`, `get-next`, …, `0xa9`.
     #[must_use]
     pub fn name(self) -> std::borrow::Cow<'static, str> {
         match self {
@@ -78,18 +78,18 @@ impl PduKind {
         }
     }
 
-    /// Whether an answer is expected (RFC 3411, §2.8, Confirmed Class).
+    /// Returns whether a response is expected (RFC 3411, §2.8, Confirmed Class).
     #[must_use]
     pub fn is_request(self) -> bool {
         matches!(self, Self::Get | Self::GetNext | Self::Set | Self::GetBulk | Self::Inform)
     }
 }
 
-/// The error of an answer (RFC 3416, §3; v1 knows the first six: RFC 1157, §4.1.1).
+/// The error status of a response (RFC 3416, §3). v1 has only the first six (RFC 1157, §4.1.1).
 #[derive(Clone, Copy, Default, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub struct ErrorStatus(pub i32);
 
-/// Constants, and the table of their names in transcripts and standards.
+/// Defines the constants, and their names in transcripts and standards.
 macro_rules! errors {
     ($($number:literal $constant:ident $name:literal $standard:literal $meaning:literal,)*) => {
         impl ErrorStatus {
@@ -99,7 +99,7 @@ macro_rules! errors {
             /// The known ones, in the order of their numbers.
             pub const ALL: [Self; [$($number),*].len()] = [$(Self::$constant),*];
 
-            /// Its name in transcripts and rules, `no-such-name`, if it has one.
+            /// Returns its name in transcripts and rules, such as `no-such-name`.
             #[must_use]
             pub fn name(self) -> Option<&'static str> {
                 match self.0 {
@@ -108,7 +108,7 @@ macro_rules! errors {
                 }
             }
 
-            /// Its name in the standard, `noSuchName`, if it has one.
+            /// Returns its name in the standard, such as `noSuchName`.
             #[must_use]
             pub fn standard_name(self) -> Option<&'static str> {
                 match self.0 {
@@ -117,7 +117,7 @@ macro_rules! errors {
                 }
             }
 
-            /// What it says, in words, if it is known.
+            /// Returns a description, if the status is known.
             #[must_use]
             pub fn meaning(self) -> Option<&'static str> {
                 match self.0 {
@@ -152,13 +152,13 @@ errors! {
 }
 
 impl ErrorStatus {
-    /// The one of this name, as in transcripts (`no-such-name`) or in the standard (`noSuchName`).
+    /// Parses a name as in transcripts (`no-such-name`) or in the standard (`noSuchName`).
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|error| error.name() == Some(name) || error.standard_name() == Some(name))
     }
 
-    /// Whether nothing is wrong.
+    /// Returns whether it means success.
     #[must_use]
     pub fn is_ok(self) -> bool {
         self == Self::NO_ERROR
@@ -180,7 +180,7 @@ impl fmt::Debug for ErrorStatus {
     }
 }
 
-/// An object and its value; in requests that only ask, the value is [`Value::Null`].
+/// An object and its value. In a read request, the value is [`Value::Null`].
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
 pub struct Binding {
     /// The object's instance.
@@ -190,36 +190,36 @@ pub struct Binding {
 }
 
 impl Binding {
-    /// Asks for an object.
+    /// Returns the binding that requests an object.
     #[must_use]
     pub fn ask(object: Oid) -> Self {
         Self { object, value: Value::Null }
     }
 }
 
-/// A PDU of all kinds but v1's trap.
+/// A protocol data unit of any kind except the trap of v1.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Pdu {
-    /// What it is for.
+    /// Its type.
     pub kind: PduKind,
     /// Ties an answer to its request.
     pub request_id: i32,
-    /// The error; in a [`PduKind::GetBulk`] the number of non-repeaters stands in its place.
+    /// The error status. In a [`PduKind::GetBulk`], the number of non-repeaters instead.
     pub error: ErrorStatus,
-    /// Which binding the error is about, from 1; in a [`PduKind::GetBulk`] the number of repetitions, at most.
+    /// The binding that caused the error, from 1. In a [`PduKind::GetBulk`], the most repetitions instead.
     pub index: i32,
     /// The objects.
     pub bindings: Vec<Binding>,
 }
 
 impl Pdu {
-    /// A PDU without error.
+    /// Creates a PDU without an error.
     #[must_use]
     pub fn new(kind: PduKind, request_id: i32, bindings: Vec<Binding>) -> Self {
         Self { kind, request_id, error: ErrorStatus::NO_ERROR, index: 0, bindings }
     }
 
-    /// A GetBulk.
+    /// Creates a GetBulk.
     #[must_use]
     pub fn get_bulk(request_id: i32, non_repeaters: u16, repetitions: u16, bindings: Vec<Binding>) -> Self {
         let error = ErrorStatus(non_repeaters.into());
@@ -227,26 +227,26 @@ impl Pdu {
         Self { kind: PduKind::GetBulk, request_id, error, index, bindings }
     }
 
-    /// The answer to this one.
+    /// Returns the response to this request with these bindings.
     #[must_use]
     pub fn answer(&self, bindings: Vec<Binding>) -> Self {
         Self::new(PduKind::Response, self.request_id, bindings)
     }
 
-    /// The answer that refuses this one: its own bindings, and which of them (from 1; 0 = none of them) is
-    /// to blame.
+    /// Returns the error response to this request. It repeats the bindings, and `index` names the failed one
+    /// (from 1, or 0 for none).
     #[must_use]
     pub fn refusal(&self, error: ErrorStatus, index: i32) -> Self {
         Self { kind: PduKind::Response, error, index, ..self.clone() }
     }
 
-    /// Non-repeaters of a GetBulk; negative ones count as 0 (RFC 3416, §4.2.3).
+    /// Returns the non-repeaters of a GetBulk. A negative number counts as 0 (RFC 3416, §4.2.3).
     #[must_use]
     pub fn non_repeaters(&self) -> usize {
         usize::try_from(self.error.0).unwrap_or(0)
     }
 
-    /// Repetitions of a GetBulk; negative ones count as 0 (RFC 3416, §4.2.3).
+    /// Returns the repetitions of a GetBulk. A negative number counts as 0 (RFC 3416, §4.2.3).
     #[must_use]
     pub fn max_repetitions(&self) -> usize {
         usize::try_from(self.index).unwrap_or(0)
@@ -266,7 +266,7 @@ pub struct TrapV1 {
     pub specific: i32,
     /// Hundredths of a second since the device came up.
     pub ticks: u32,
-    /// What it tells.
+    /// The objects that it reports.
     pub bindings: Vec<Binding>,
 }
 

@@ -1,5 +1,5 @@
-//! A passive listener between a manager and an agent: says in the clear what was said, given the users' passphrases, and
-//! checks what can be checked. It never sends, and communities never appear in what it gives.
+//! A passive listener between a manager and an agent. It verifies what it can, and decrypts messages if it
+//! has the users' passphrases. It never sends, and its output never contains a community.
 
 mod mask;
 mod session;
@@ -14,19 +14,19 @@ use session::{Asked, Key, Session};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// What may be seen on the wire.
+/// A community or user that may occur in the traffic.
 #[derive(Clone, Debug)]
 pub enum Credential {
-    /// To be kept out of what is written down. Messages of v1 and v2c are read without it, too.
+    /// A community to keep out of the output. Messages of v1 and v2c are decoded without it, too.
     Community(Secret),
-    /// To decrypt and check messages of v3.
+    /// A user whose v3 messages are verified and decrypted.
     User(User),
 }
 
-/// A second decoder, as a judge of the first.
+/// A second decoder, which cross-checks ours.
 pub type Decoder = fn(&[u8]) -> Result<Message, String>;
 
-/// The listener.
+/// A passive listener that decodes the SNMP traffic between one manager and one agent.
 #[derive(Clone, Debug)]
 pub struct Tap {
     communities: Vec<Secret>,
@@ -35,24 +35,24 @@ pub struct Tap {
     sessions: VecDeque<Session>,
     /// Communities in the order of their appearance.
     heard: Vec<Secret>,
-    /// By position of the user, and engine; the newest last.
+    /// The cached keys by user index and engine, the newest last.
     keys: VecDeque<(usize, Vec<u8>, Arc<LocalKeys>)>,
     /// Requests of v3 that may still be answered; the newest last.
     asked: VecDeque<Asked>,
-    /// The number of the next session of v3, of which only the set-up was heard.
+    /// The number of the next v3 session, of which only the setup has been seen.
     reserved: Option<u32>,
     /// The number of the last session.
     last: u32,
 }
 
-/// Sessions, communities, keys and requests that are kept in mind.
+/// The numbers of sessions, communities, keys and requests that are remembered.
 const SESSIONS_MAX: usize = 256;
 const COMMUNITIES_MAX: usize = 256;
 const KEYS_MAX: usize = 64;
 const ASKED_MAX: usize = 256;
 
 impl Tap {
-    /// Knows these communities and users.
+    /// Creates a listener with these communities and users.
     #[must_use]
     pub fn new(credentials: Vec<Credential>) -> Self {
         let mut communities = Vec::new();
@@ -76,14 +76,14 @@ impl Tap {
         }
     }
 
-    /// The same with a second decoder: what both do not read alike is opaque. Of an encrypted message it also gets to read
-    /// what was decrypted, in a message that is neither authenticated nor encrypted.
+    /// Creates a listener with a second decoder. A datagram on which the two disagree is opaque. For an
+    /// encrypted message, the second decoder also gets the decrypted PDU, inside a message without security.
     #[must_use]
     pub fn with_decoder(credentials: Vec<Credential>, decoder: Decoder) -> Self {
         Self { decoder: Some(decoder), ..Self::new(credentials) }
     }
 
-    /// Whether the other decoder, if there is one, reads the same; else why not.
+    /// Checks that the second decoder, if any, gives the same result.
     fn judge(&self, datagram: &[u8], message: &Message) -> Result<(), String> {
         let Some(decoder) = self.decoder else { return Ok(()) };
         match decoder(datagram) {
@@ -106,7 +106,7 @@ impl Tap {
         }
     }
 
-    /// Which of the communities it is, counted from 1.
+    /// Returns the number of a community, from 1.
     fn access(&mut self, community: &Secret) -> usize {
         let known = self.heard.iter().position(|known| known == community);
         let position = known.unwrap_or_else(|| {
@@ -139,7 +139,7 @@ impl crate::tap::Tap for Tap {
     }
 }
 
-/// One datagram and its direction.
+/// One observed datagram and its direction.
 #[derive(Clone, Copy)]
 struct Heard<'a> {
     from_device: bool,

@@ -1,7 +1,7 @@
-//! The user-based security model: names of its algorithms, keys from passphrases, and authentication and encryption of one
-//! message (RFC 3414), with AES (RFC 3826), the SHA-2 family (RFC 7860), and what the field uses beside them: AES with
-//! longer keys (draft-blumenthal-aes-usm-04) and the key extension of draft-reeder-snmpv3-usm-3desede-00, for 3DES and in
-//! Cisco's variant for AES.
+//! The user-based security model: its algorithms, the derivation of keys from passphrases, and the
+//! authentication and encryption of messages (RFC 3414), with AES (RFC 3826) and the SHA-2 family (RFC 7860).
+//! It also has two common extensions: AES with longer keys (draft-blumenthal-aes-usm-04), and the key
+//! extension of draft-reeder-snmpv3-usm-3desede-00 for 3DES and for Cisco's variant of AES.
 
 mod cipher;
 mod counter;

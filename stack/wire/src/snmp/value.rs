@@ -2,14 +2,15 @@
 
 use super::Oid;
 
-/// A value, or one of the exceptions in the place of one (RFC 3416, §3; the types are those of RFC 2578, §7.1).
+/// The value of an object, or an exception in its place (RFC 3416, §3; the types are those of RFC 2578,
+/// §7.1).
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
 pub enum Value {
-    /// `INTEGER`. By the standard it has 32 bits; agents that send up to 64 are taken as they come.
+    /// `INTEGER`. The standard allows 32 bits, but up to 64 are accepted, because some agents send them.
     Integer(i64),
     /// `OCTET STRING`; also `BITS`.
     OctetString(Vec<u8>),
-    /// No value: what stands in a request.
+    /// No value, as in a read request.
     Null,
     /// `OBJECT IDENTIFIER`.
     ObjectId(Oid),
@@ -31,19 +32,19 @@ pub enum Value {
     NoSuchInstance,
     /// The walk is over.
     EndOfMibView,
-    /// Any other tag, or a known one whose contents cannot be that (an `INTEGER` of nine bytes, an
-    /// `IpAddress` of sixteen): the tag and the contents as they came.
+    /// The raw tag and contents of an unknown type, or of invalid contents such as an `INTEGER` of nine bytes
+    /// or an `IpAddress` of sixteen.
     Unknown(u8, Vec<u8>),
 }
 
 impl Value {
-    /// Text as an octet string.
+    /// Creates an octet string from text.
     #[must_use]
     pub fn text(text: &str) -> Self {
         Self::OctetString(text.as_bytes().to_vec())
     }
 
-    /// Its tag on the wire.
+    /// Returns its tag on the wire.
     #[must_use]
     pub fn tag(&self) -> u8 {
         match self {
@@ -64,7 +65,7 @@ impl Value {
         }
     }
 
-    /// Its number, whatever numeric type it has.
+    /// Returns its number, whatever numeric type it has.
     #[must_use]
     pub fn as_number(&self) -> Option<i128> {
         match *self {
@@ -75,7 +76,8 @@ impl Value {
         }
     }
 
-    /// Whether it says that there is nothing (v2c, v3): no object, no instance, the end of the walk.
+    /// Returns whether it is an exception of v2c and v3: no such object, no such instance, or the end of the
+    /// walk.
     #[must_use]
     pub fn is_exception(&self) -> bool {
         matches!(self, Self::NoSuchObject | Self::NoSuchInstance | Self::EndOfMibView)

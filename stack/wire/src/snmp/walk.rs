@@ -1,7 +1,7 @@
 //! Walks of devices as text: snmpsim's `.snmprec`, and what net-snmp's `snmpwalk` prints.
 //!
-//! Both readers take any bytes, keep what can be read, and say of every other line where it is and what is
-//! wrong with it.
+//! Both parsers accept any bytes. They keep what they can read, and report the number and the problem of
+//! every other line.
 
 mod foreign;
 mod hint;
@@ -17,12 +17,12 @@ use super::{Binding, Oid, Value, body};
 /// An object and its value.
 pub type Entry = Binding;
 
-/// A line that was not taken.
+/// A line that was skipped, with the reason.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Skipped {
     /// Its number, from 1.
     pub line: usize,
-    /// What is wrong with it, and what can be done.
+    /// The problem, with a hint.
     pub what: String,
 }
 
@@ -32,25 +32,26 @@ impl std::fmt::Display for Skipped {
     }
 }
 
-/// What a text holds.
+/// The objects and the problems that were found in the text of a walk.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Walk {
-    /// In the order of a walk; each object once.
+    /// The objects in the order of a walk, each once.
     pub entries: Vec<Entry>,
-    /// Lines that were not taken, in their order.
+    /// The skipped lines in their order.
     pub skipped: Vec<Skipped>,
-    /// Lines that stood behind one of a greater object. They were taken.
+    /// The lines that came after a greater object. They were accepted.
     pub unsorted: Vec<usize>,
-    /// Lines whose type the text does not tell (`-Oq`), so that it was guessed from the value. They were taken.
+    /// The lines without a type (`-Oq`), whose type was guessed from the value. They were accepted.
     pub guessed: Vec<usize>,
-    /// Lines whose object has a name of a MIB that is not known here. They are among those that were not taken.
+    /// The lines whose object has a name from an unknown MIB. They are also among the skipped ones.
     pub unknown: Vec<usize>,
     /// Objects that keep what is written to them: those of snmpsim's module `writecache`.
     pub writable: BTreeSet<Oid>,
 }
 
 impl Walk {
-    /// Whether the text is a walk at all. A log may well have a line or two that look like objects; of a walk nearly every line does.
+    /// Returns whether the text is probably a walk. A log may have a few lines that look like objects, but in
+    /// a walk nearly all do.
     #[must_use]
     pub fn is_likely(&self) -> bool {
         self.entries.len() + self.unknown.len() > self.skipped.len() - self.unknown.len()
@@ -60,21 +61,22 @@ impl Walk {
 /// Reads snmpsim's format: `OID|TAG|VALUE` lines, `#` before comments.
 ///
 /// Tags are the numbers of the types (2, 4, 5, 6, 64 to 70), with `x` for a value in hex digits, `e` for one
-/// with Python's escapes, and `:module` for one that snmpsim varies; of those the value that is written there
-/// is taken.
+/// with Python's escapes, and `:module` for one that snmpsim varies. Of a varied value, the initial one is
+/// used.
 #[must_use]
 pub fn snmprec(bytes: &[u8]) -> Walk {
     snmprec::read(bytes)
 }
 
-/// Reads what `snmpwalk`, `snmpbulkwalk` and `snmpget` of net-snmp print, with and without types, with objects as numbers or as
-/// names of standard MIBs, with strings over several lines, also as a mail client has wrapped it; and what a few other tools print.
+/// Parses the output of net-snmp's `snmpwalk`, `snmpbulkwalk` and `snmpget`, and of a few other tools. It
+/// accepts values with and without types, objects as numbers or as names of standard MIBs, strings over
+/// several lines, and lines that a mail client has wrapped.
 #[must_use]
 pub fn snmpwalk(bytes: &[u8]) -> Walk {
     snmpwalk::read(bytes)
 }
 
-/// Reads either of them.
+/// Parses a walk in either format.
 #[must_use]
 pub fn read(bytes: &[u8]) -> Walk {
     let telling = |line: &[u8]| !line.trim_ascii().is_empty() && !line.starts_with(b"#");
@@ -84,15 +86,15 @@ pub fn read(bytes: &[u8]) -> Walk {
     }
 }
 
-/// Writes snmpsim's format. What is no value (no such object …) is left out.
+/// Writes snmpsim's format. Exceptions such as "no such object" are left out.
 #[must_use]
 pub fn to_snmprec(entries: &[Entry]) -> String {
     snmprec::write(entries)
 }
 
-/// Lines with their numbers, without their ends: a line feed, a carriage return with it, or where there is no line feed at all, a
-/// carriage return. Texts of some devices have carriage returns of their own; whether one belongs to the end, the last line tells,
-/// and every line that cannot end with one otherwise.
+/// Returns the numbered lines without their endings, which are LF, CR LF, or CR if the text has no LF at all.
+/// Some devices have CRs inside their strings, so the last line and the lines with complete values decide
+/// whether a CR belongs to the ending.
 fn lines(bytes: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
     let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
     let end = if bytes.contains(&b'\n') { b'\n' } else { b'\r' };
@@ -122,7 +124,7 @@ fn is_complete(line: &[u8]) -> bool {
     snmprec::is_record(line) || is_object && is_whole
 }
 
-/// Entries as they come.
+/// The entries and problems of a walk in the order of its lines, before sorting.
 #[derive(Debug, Default)]
 struct Collected {
     entries: Vec<(usize, Entry)>,
@@ -147,7 +149,7 @@ impl Collected {
 
     fn walk(mut self) -> Walk {
         if !self.unsorted.is_empty() {
-            // Stable: of several lines about one object the first stays first.
+            // The sort is stable, so the first of several lines about one object stays first.
             self.entries.sort_by(|(_, a), (_, b)| a.object.cmp(&b.object));
         }
         let mut entries: Vec<Entry> = Vec::with_capacity(self.entries.len());
@@ -171,7 +173,7 @@ impl Collected {
     }
 }
 
-/// Bytes of a wrong text that a report quotes.
+/// The number of bytes of a wrong text that a report quotes.
 const QUOTE_MAX: usize = 60;
 
 fn quote(bytes: &[u8]) -> String {
@@ -179,12 +181,12 @@ fn quote(bytes: &[u8]) -> String {
     format!("{text:?}{}", if bytes.len() > QUOTE_MAX { "…" } else { "" })
 }
 
-/// Whether an octet string can stand in a line of text and comes back the same.
+/// Returns whether an octet string can be written in a line of text and read back unchanged.
 fn is_plain(bytes: &[u8]) -> bool {
     bytes.trim_ascii() == bytes && bytes.iter().all(|byte| matches!(byte, 0x20..=0x7e))
 }
 
-/// A decimal number.
+/// Parses a decimal number.
 fn number<T: std::str::FromStr>(text: &[u8]) -> Option<T> {
     std::str::from_utf8(text.trim_ascii()).ok()?.parse().ok()
 }
@@ -199,7 +201,7 @@ fn unhex(digits: &[u8]) -> Option<Vec<u8>> {
     digits.chunks(2).map(pair).collect()
 }
 
-/// As a person reads a value in a report.
+/// Formats a value for a report.
 fn shown(value: &Value) -> String {
     let (kind, json) = body::value_to_json(value);
     json.map_or(kind.clone(), |json| format!("{kind} {json}"))

@@ -1,4 +1,4 @@
-//! One end of a connection.
+//! The state machine for one end of a telnet connection.
 
 use std::collections::BTreeMap;
 
@@ -7,10 +7,10 @@ use super::negotiation::State;
 use super::scan::{Event, Scan};
 use super::{Config, Opt, Side, Signal, subnegotiation};
 
-/// One end of a telnet connection, without the connection.
+/// One end of a telnet connection, without I/O.
 ///
-/// The bytes of [`open`](Self::open), of each [`Received::reply`] and of [`ask`](Self::ask) go to the peer before
-/// anything that [`send`](Self::send) makes afterwards: what is sent depends on what was agreed.
+/// The bytes from [`open`](Self::open), [`Received::reply`] and [`ask`](Self::ask) must reach the peer before
+/// any later result of [`send`](Self::send), because the encoding depends on the agreed options.
 #[derive(Clone, Debug)]
 pub struct Telnet {
     config: Config,
@@ -21,47 +21,47 @@ pub struct Telnet {
     inside: Option<(Opt, Vec<u8>)>,
     /// Bytes of subnegotiations that were thrown away.
     dropped: u64,
-    /// The options that were spoken of, by side.
+    /// The state of the options that have been negotiated, for each side.
     ours: BTreeMap<Opt, Standing>,
     theirs: BTreeMap<Opt, Standing>,
     window: Option<(u16, u16)>,
     terminal: Option<String>,
 }
 
-/// What came of received bytes.
+/// The data, replies and signals that result from received bytes.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Received {
-    /// What the peer's user typed, or its program said: IAC IAC is one byte, and CR NUL is CR, but in BINARY.
+    /// The peer's data. IAC IAC has become one byte, and CR NUL has become CR except in BINARY.
     pub data: Vec<u8>,
-    /// What must be sent to the peer; often nothing.
+    /// The bytes that must be sent to the peer, often none.
     pub reply: Vec<u8>,
     /// Commands without an option, in their order.
     pub signals: Vec<Signal>,
-    /// What was said about options that are on and that this codec leaves to its user (COM-PORT), in their order.
+    /// The subnegotiations of enabled options that the caller must handle (COM-PORT), in their order.
     pub told: Vec<(Opt, Vec<u8>)>,
 }
 
-/// How an option stands on one side.
+/// The negotiation state of one option on one side.
 #[derive(Clone, Copy, Debug, Default)]
 struct Standing {
     state: State,
-    /// How often it was turned on because the peer said so.
+    /// The number of times that the peer has turned it on.
     turns: u8,
 }
 
-/// NUL, which makes a bare CR of CR (RFC 854, "The NVT printer and keyboard").
+/// NUL, which follows a bare CR (RFC 854, "The NVT printer and keyboard").
 const NUL: u8 = 0;
 
 impl Telnet {
-    /// Bytes of a subnegotiation that are kept, at most; more than any option needs.
+    /// The most bytes of a subnegotiation that are kept, which is more than any option needs.
     pub const SUBNEGOTIATION_MAX: usize = 4096;
 
-    /// How often a peer may turn one option on of its own accord; then it is refused. Two ends that keep to RFC 1143 never
-    /// talk in circles by themselves, but bytes of a third (noise on a line, an injected WONT and WILL) can set two
-    /// contrary offers going that would run around for ever.
+    /// The number of times that a peer may turn one option on before it is refused. Two ends that follow RFC
+    /// 1143 never loop by themselves, but foreign bytes (line noise, or an injected WONT and WILL) can start
+    /// two opposite offers that would circulate endlessly.
     pub const TURNS_MAX: u8 = 16;
 
-    /// A connection that was just made: all options are off.
+    /// Creates a new connection, in which all options are off.
     #[must_use]
     pub fn new(config: Config) -> Self {
         Self {
@@ -77,22 +77,22 @@ impl Telnet {
         }
     }
 
-    /// What is to be said first: the offers, then the requests. Nothing if there are none, or a second time.
+    /// Returns the opening bytes: the offers, then the requests. A second call returns nothing.
     pub fn open(&mut self) -> Vec<u8> {
         let offers = self.config.offers.clone().into_iter().map(|opt| (opt, Side::Ours));
         let requests = self.config.asks_for.clone().into_iter().map(|opt| (opt, Side::Theirs));
         offers.chain(requests).flat_map(|(opt, side)| self.ask(opt, side, true)).collect()
     }
 
-    /// Wants an option on or off from now on; gives what is to be said about it, which is nothing if it is so already or
-    /// an answer must come first.
+    /// Requests that an option be on or off, and returns the bytes to send. They are empty if the option
+    /// already has that state or an earlier request is unanswered.
     pub fn ask(&mut self, opt: Opt, side: Side, on: bool) -> Vec<u8> {
         let mut out = Vec::new();
         self.change(opt, side, &mut out, |standing| standing.state.want(on));
         out
     }
 
-    /// Takes any bytes in any cuts.
+    /// Handles received bytes, however they are split.
     pub fn receive(&mut self, bytes: &[u8]) -> Received {
         let mut received = Received::default();
         for &byte in bytes {
@@ -113,7 +113,7 @@ impl Telnet {
         received
     }
 
-    /// A subnegotiation of our own, which means something only while the option is on.
+    /// Encodes a subnegotiation, which is meaningful only while its option is on.
     #[must_use]
     pub fn tell(opt: Opt, bytes: &[u8]) -> Vec<u8> {
         let mut out = Vec::new();
@@ -121,8 +121,8 @@ impl Telnet {
         out
     }
 
-    /// Data as it goes over the connection: IAC is doubled; unless BINARY is ours, a CR before anything but LF gets a
-    /// NUL behind it, also the CR at the end: don't cut CR LF apart.
+    /// Encodes data. IAC is doubled. Unless we send in BINARY, a NUL follows each CR that no LF follows,
+    /// including a final one, so do not split CR LF between calls.
     #[must_use]
     pub fn send(&self, data: &[u8]) -> Vec<u8> {
         let mut out = Vec::with_capacity(data.len());
@@ -143,33 +143,35 @@ impl Telnet {
         out
     }
 
-    /// Whether the option is in force, for what this side sends. One that we asked the peer to end is, until the peer
-    /// says so.
+    /// Returns whether an option is in force for what this side sends. One that we have asked the peer to
+    /// disable stays on until it confirms.
     #[must_use]
     pub fn is_on(&self, opt: Opt, side: Side) -> bool {
         is_on(self.standing(opt, side).state, side)
     }
 
-    /// Whether the peer still owes an answer to our wish to have the option on.
+    /// Returns whether our request to enable the option is unanswered.
     #[must_use]
     pub fn awaits(&self, opt: Opt, side: Side) -> bool {
         matches!(self.standing(opt, side).state, State::WantYes { .. })
     }
 
-    /// Columns and rows of the peer's window, if NAWS is on and it told them; 0 says nothing (RFC 1073).
+    /// Returns the columns and rows of the peer's window, if NAWS is on and the peer has sent them. 0 means
+    /// unknown (RFC 1073).
     #[must_use]
     pub fn window(&self) -> Option<(u16, u16)> {
         self.window
     }
 
-    /// The peer's terminal, if TTYPE is on and it told a name: printable ASCII of at most 40 characters.
+    /// Returns the peer's terminal type, if TTYPE is on and the peer has sent one of at most 40 printable
+    /// ASCII characters.
     #[must_use]
     pub fn terminal(&self) -> Option<&str> {
         self.terminal.as_deref()
     }
 
-    /// How many bytes of subnegotiations were thrown away: those beyond [`Self::SUBNEGOTIATION_MAX`], and those of
-    /// subnegotiations that another command broke.
+    /// Returns the number of discarded bytes of subnegotiations: those beyond [`Self::SUBNEGOTIATION_MAX`],
+    /// and those that another command interrupted.
     #[must_use]
     pub fn dropped(&self) -> u64 {
         self.dropped
@@ -191,7 +193,7 @@ impl Telnet {
         agreed.contains(&opt) || first.contains(&opt)
     }
 
-    /// Changes how an option stands, says what is to be said, and does what the change leads to.
+    /// Applies a transition to an option, writes the resulting command, and handles the consequences.
     fn change(
         &mut self,
         opt: Opt,
@@ -221,7 +223,7 @@ impl Telnet {
         }
     }
 
-    /// An option came into force, or went out of it.
+    /// Reacts to an option that has been turned on or off.
     fn changed(&mut self, opt: Opt, side: Side, on: bool, out: &mut Vec<u8>) {
         match (opt, side) {
             (Opt::NAWS, Side::Ours) if on => subnegotiation::emit_window(self.config.window, out),
@@ -283,7 +285,7 @@ impl Telnet {
         self.dropped = self.dropped.saturating_add(lost);
     }
 
-    /// A subnegotiation is complete. One about an option that is not on says nothing.
+    /// Handles a complete subnegotiation. It is ignored if its option is off.
     fn end(&mut self, received: &mut Received) {
         let Some((opt, bytes)) = self.inside.take() else { return };
         let on = |side| self.is_on(opt, side);
@@ -305,7 +307,7 @@ impl Telnet {
     }
 }
 
-/// We stop as soon as we say so; the peer has said nothing yet.
+/// Our side is off as soon as we announce it, but the peer's only when it confirms.
 fn is_on(state: State, side: Side) -> bool {
     match state {
         State::Yes => true,

@@ -1,18 +1,18 @@
-//! What is said about a serial port behind a server (RFC 2217): the subnegotiations of the option COM-PORT.
+//! The subnegotiations of the option COM-PORT (RFC 2217), which control a serial port on a server.
 
 use std::fmt;
 
 use crate::serial::{Flow, Line, Parity as LineParity};
 
-/// One subnegotiation. Both ends say the same things; the server's have codes that are higher by 100, and its value of a
-/// setting is the one in force.
+/// One COM-PORT message. Both ends use the same messages, but the server's codes are higher by 100 and its
+/// values are the settings in force.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum ComPort {
-    /// Who the sender is; without text, a question (0).
+    /// The sender's signature, or a request for it if empty (0).
     Signature(Vec<u8>),
-    /// Bits a second; 0 asks (1).
+    /// Bits per second; 0 is a query (1).
     BaudRate(u32),
-    /// Data bits, 5 to 8; 0 asks (2).
+    /// Data bits, 5 to 8; 0 is a query (2).
     DataSize(u8),
     /// Parity (3).
     Parity(Parity),
@@ -24,21 +24,21 @@ pub enum ComPort {
     LineState(u8),
     /// The state of the modem wires has changed (7): bits 0x80 carrier, 0x40 ring, 0x20 DSR, 0x10 CTS, below them what changed.
     ModemState(u8),
-    /// The other end shall say no more (8).
+    /// The other end must stop sending (8).
     Suspend,
-    /// It may speak again (9).
+    /// The other end may send again (9).
     Resume,
-    /// Which changes of the line are told (10).
+    /// The changes of the line that are reported (10).
     LineStateMask(u8),
-    /// Which changes of the modem wires are told (11).
+    /// The changes of the modem wires that are reported (11).
     ModemStateMask(u8),
-    /// What waits in buffers is thrown away (12).
+    /// Buffered data is discarded (12).
     Purge(Purge),
     /// Anything else, with its code below 100.
     Other(u8, Vec<u8>),
 }
 
-/// A byte with names for some of its values; all others survive.
+/// Defines a byte type with names for some values, which preserves all others.
 macro_rules! named {
     ($(#[$about:meta])* $name:ident { $($(#[$doc:meta])* $value:ident = $number:literal $words:literal,)* }) => {
         $(#[$about])*
@@ -63,7 +63,7 @@ macro_rules! named {
 named! {
     /// Values of SET-PARITY.
     Parity {
-        /// Which one is it?
+        /// A query for the parity.
         ASK = 0 "?",
         /// None.
         NONE = 1 "NONE",
@@ -81,7 +81,7 @@ named! {
 named! {
     /// Values of SET-STOPSIZE.
     StopSize {
-        /// How many are there?
+        /// A query for the number of stop bits.
         ASK = 0 "?",
         /// One.
         ONE = 1 "1",
@@ -95,7 +95,7 @@ named! {
 named! {
     /// Values of SET-CONTROL.
     Control {
-        /// Which flow control is there?
+        /// A query for the flow control.
         ASK_FLOW = 0 "flow ?",
         /// No flow control.
         FLOW_NONE = 1 "flow NONE",
@@ -103,35 +103,35 @@ named! {
         FLOW_XON_XOFF = 2 "flow XON/XOFF",
         /// RTS and CTS.
         FLOW_HARDWARE = 3 "flow HARDWARE",
-        /// Is a break being sent?
+        /// A query for the break state.
         ASK_BREAK = 4 "BREAK ?",
         /// A break begins.
         BREAK_ON = 5 "BREAK on",
         /// It ends.
         BREAK_OFF = 6 "BREAK off",
-        /// How does DTR stand?
+        /// A query for DTR.
         ASK_DTR = 7 "DTR ?",
         /// DTR on.
         DTR_ON = 8 "DTR on",
         /// DTR off.
         DTR_OFF = 9 "DTR off",
-        /// How does RTS stand?
+        /// A query for RTS.
         ASK_RTS = 10 "RTS ?",
         /// RTS on.
         RTS_ON = 11 "RTS on",
         /// RTS off.
         RTS_OFF = 12 "RTS off",
-        /// Which flow control is there the other way?
+        /// A query for the inbound flow control.
         ASK_INBOUND = 13 "inbound flow ?",
-        /// None the other way.
+        /// No inbound flow control.
         INBOUND_NONE = 14 "inbound flow NONE",
-        /// XON and XOFF the other way.
+        /// Inbound XON and XOFF.
         INBOUND_XON_XOFF = 15 "inbound flow XON/XOFF",
-        /// RTS and CTS the other way.
+        /// Inbound RTS and CTS.
         INBOUND_HARDWARE = 16 "inbound flow HARDWARE",
         /// By carrier.
         FLOW_DCD = 17 "flow DCD",
-        /// By DTR, the other way.
+        /// Inbound flow control by DTR.
         INBOUND_DTR = 18 "inbound flow DTR",
         /// By DSR.
         FLOW_DSR = 19 "flow DSR",
@@ -154,7 +154,8 @@ named! {
 const OF_SERVER: u8 = 100;
 
 impl ComPort {
-    /// What the bytes between SB COM-PORT and SE say, and whether the server says it; `None`: there are none.
+    /// Parses the bytes between SB COM-PORT and SE. Returns whether the server sent them and the message, or
+    /// `None` if they are empty.
     #[must_use]
     pub fn parse(bytes: &[u8]) -> Option<(bool, Self)> {
         let (&code, value) = bytes.split_first()?;
@@ -179,7 +180,7 @@ impl ComPort {
         Some((from_server, said))
     }
 
-    /// The bytes between SB COM-PORT and SE, as the server or the client says it.
+    /// Encodes the bytes between SB COM-PORT and SE, for the server or the client.
     #[must_use]
     pub fn emit(&self, from_server: bool) -> Vec<u8> {
         let (code, value) = match self {
@@ -202,7 +203,7 @@ impl ComPort {
         [vec![code], value].concat()
     }
 
-    /// What a client says to have the line set so.
+    /// Returns the messages with which a client requests these settings.
     #[must_use]
     pub fn settings(line: &Line) -> [Self; 5] {
         [

@@ -1,15 +1,15 @@
-//! The bytes behind IAC (RFC 854, "TELNET command structure").
+//! The command bytes that follow IAC (RFC 854, "TELNET command structure").
 
 use std::fmt;
 
-/// Interpret as command: what follows is no data. Twice, it is one byte of data.
+/// Interpret as command: the next byte is not data. Two of them stand for one byte of data.
 pub const IAC: u8 = 255;
 /// Begins a subnegotiation.
 pub const SB: u8 = 250;
 /// Ends a subnegotiation.
 pub const SE: u8 = 240;
 
-/// What is said about an option.
+/// A negotiation command: WILL, WONT, DO or DONT.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 #[repr(u8)]
 pub enum Verb {
@@ -24,7 +24,7 @@ pub enum Verb {
 }
 
 impl Verb {
-    /// The verb of this byte, if it is one.
+    /// Returns the verb with this byte, if there is one.
     #[must_use]
     pub const fn from_byte(byte: u8) -> Option<Self> {
         match byte {
@@ -36,7 +36,7 @@ impl Verb {
         }
     }
 
-    /// Its byte.
+    /// Returns its byte.
     #[must_use]
     pub const fn byte(self) -> u8 {
         self as u8

@@ -1,31 +1,31 @@
-//! What one end offers, asks for and agrees to.
+//! The options that one end offers, requests and accepts.
 
 use super::Opt;
 
-/// How one end negotiates. An option that stands nowhere here is refused.
+/// The negotiation settings of one end. An option that is not listed is refused.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Config {
-    /// What we do when the peer asks for it (DO); also whatever stands in `offers`.
+    /// The options that we enable when the peer requests them (DO), in addition to `offers`.
     pub ours: Vec<Opt>,
-    /// What the peer may do when it offers it (WILL); also whatever stands in `asks_for`.
+    /// The options that the peer may enable when it offers them (WILL), in addition to `asks_for`.
     pub theirs: Vec<Opt>,
     /// What [`open`](super::Telnet::open) asks the peer to do (DO), in this order, after the offers.
     pub asks_for: Vec<Opt>,
     /// What [`open`](super::Telnet::open) offers to do (WILL), in this order.
     pub offers: Vec<Opt>,
-    /// The name of our terminal, told if TTYPE is ours: printable ASCII, of which 40 characters are told (RFC 1091);
-    /// `UNKNOWN` if there is none.
+    /// Our terminal type for TTYPE. It is printable ASCII, of which 40 characters are sent (RFC 1091), and
+    /// `UNKNOWN` is sent if it is empty.
     pub terminal: String,
-    /// Columns and rows of our window, told if NAWS is ours; 0 says nothing (RFC 1073).
+    /// The columns and rows of our window for NAWS. 0 means unknown (RFC 1073).
     pub window: (u16, u16),
-    /// What is said to "are you there"; it is sent as data. None: nothing is said. Each AYT is two bytes, so this text
-    /// is how much a flood of them can get.
+    /// The reply to "are you there", which is sent as data. Each AYT is only two bytes, so the length of this
+    /// text determines how much a flood of them is amplified.
     pub answers_ayt: Option<String>,
 }
 
 impl Config {
-    /// What console servers, management processors and power strips do: they echo, so that a client sends character
-    /// by character, and they ask for the size of the window.
+    /// Returns the settings of console servers, management processors and power strips. They echo, so that a
+    /// client sends each character at once, and they request the window size.
     #[must_use]
     pub fn device() -> Self {
         Self {
@@ -39,8 +39,8 @@ impl Config {
         }
     }
 
-    /// A client that is driven by a program: it says nothing of itself, lets the device echo, and tells what it is
-    /// asked for.
+    /// Returns the settings of a scripted client. It offers nothing, lets the device echo, and answers what
+    /// it is asked.
     #[must_use]
     pub fn client() -> Self {
         Self {

@@ -1,4 +1,4 @@
-//! A stream of telnet bytes as pieces, for a person and for a recording: nothing is lost, whatever the bytes are.
+//! Splits a telnet stream into pieces for display and recording. No byte is lost, whatever the input is.
 
 use std::fmt;
 
@@ -7,44 +7,44 @@ use super::scan::{Event, Scan};
 use super::{ComPort, Opt, Signal, subnegotiation};
 use crate::hex::hex;
 
-/// A piece of a stream, as it went over the connection.
+/// A piece of a telnet stream: data, a command or a subnegotiation.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Piece {
     /// Data up to the next command; IAC IAC is one byte, CR NUL is left as it is.
     Data(Vec<u8>),
-    /// IAC and a byte that asks for nothing more.
+    /// IAC and a command without parameters.
     Command(u8),
     /// IAC, a verb and an option.
     Negotiation {
-        /// What is said.
+        /// The verb.
         verb: Verb,
-        /// About what.
+        /// The option.
         opt: Opt,
     },
-    /// IAC SB to IAC SE; of its bytes IAC IAC is one.
+    /// IAC SB to IAC SE. Inside it, IAC IAC is one byte.
     Subnegotiation {
         /// The option.
         opt: Opt,
-        /// What is said about it.
+        /// The parameters.
         bytes: Vec<u8>,
     },
-    /// The beginning of a command that is not complete, byte for byte: the stream ends, or, in a subnegotiation, another
-    /// command stands in the place of IAC SE. At the end of a part of a stream these bytes belong before the next part.
+    /// The raw beginning of an incomplete command. Either the input ends, or another command interrupts a
+    /// subnegotiation. If the stream continues, these bytes belong before its next part.
     Cut(Vec<u8>),
 }
 
-/// The pieces of these bytes; emitted one after the other they are the same bytes again.
+/// Splits bytes into pieces. Emitting them in order gives the same bytes again.
 #[must_use]
 pub fn pieces(bytes: &[u8]) -> Vec<Piece> {
     let mut pieces = Vec::new();
     let mut scan = Scan::default();
-    // The command that is not complete yet: as it came, and what a subnegotiation holds.
+    // The incomplete command: its raw bytes, and the contents of a subnegotiation.
     let mut raw = Vec::new();
     let mut inside = (Opt(0), Vec::new());
     for &byte in bytes {
         let step = scan.step(byte);
         if step.broken {
-            // The last IAC belongs to the command that broke it.
+            // The last IAC belongs to the interrupting command.
             raw.pop();
             pieces.push(Piece::Cut(std::mem::replace(&mut raw, vec![IAC])));
         }
@@ -79,7 +79,7 @@ pub fn pieces(bytes: &[u8]) -> Vec<Piece> {
 }
 
 impl Piece {
-    /// Its bytes on the connection.
+    /// Encodes the piece.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let mut out = Vec::new();
@@ -94,7 +94,7 @@ impl Piece {
     }
 }
 
-/// Bytes that are told; of more, only how many there are.
+/// The number of bytes that are shown. The rest are only counted.
 const BYTES_MAX: usize = 60;
 
 impl fmt::Display for Piece {

@@ -1,4 +1,4 @@
-//! A third party that hears both ends of a connection, and says nothing.
+//! A passive observer of both directions of a telnet connection.
 
 use std::collections::BTreeSet;
 
@@ -6,26 +6,27 @@ use super::Opt;
 use super::command::Verb;
 use super::scan::{Event, Scan};
 
-/// Tells apart what two ends say and what they negotiate. Any bytes may come, in any cuts.
+/// An observer that separates the data of both ends from their negotiation. It accepts any bytes, however
+/// they are split.
 #[derive(Clone, Debug, Default)]
 pub struct Listener {
     client: End,
     device: End,
 }
 
-/// What one end has said.
+/// The parser state and the announced options of one end.
 #[derive(Clone, Debug, Default)]
 struct End {
     scan: Scan,
     after_cr: bool,
-    /// What it does, if the other end lets it.
+    /// The options that it has announced with WILL.
     wills: BTreeSet<Opt>,
-    /// What it lets the other end do.
+    /// The options that it has allowed with DO.
     dos: BTreeSet<Opt>,
 }
 
 impl Listener {
-    /// What these bytes say: IAC IAC is one byte, and CR NUL is CR, but in BINARY.
+    /// Returns the data in these bytes. IAC IAC becomes one byte, and CR NUL becomes CR except in BINARY.
     pub fn hear(&mut self, from_device: bool, bytes: &[u8]) -> Vec<u8> {
         let (end, other) =
             if from_device { (&mut self.device, &self.client) } else { (&mut self.client, &self.device) };
@@ -54,7 +55,7 @@ impl Listener {
         data
     }
 
-    /// The options in force for what one end sends: it said WILL and the other one DO.
+    /// Returns the options in force for one end: those for which it sent WILL and the other end sent DO.
     pub fn in_force(&self, of_device: bool) -> impl Iterator<Item = Opt> {
         let (end, other) =
             if of_device { (&self.device, &self.client) } else { (&self.client, &self.device) };

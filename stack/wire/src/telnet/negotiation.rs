@@ -1,8 +1,8 @@
-//! One option on one side, by the Q method (RFC 1143): no answer to an answer, and at most one request on its way, so
-//! that two ends cannot talk in circles.
+//! Negotiates one option on one side by the Q method (RFC 1143). An answer is never answered, and at most one
+//! request is outstanding, so two ends cannot loop.
 
-/// Where an option stands on one side. The RFC's queue is `opposite`: as soon as the answer is there, the opposite is
-/// asked for.
+/// The state of one option on one side. `opposite` is the RFC's queue: the opposite state is requested as
+/// soon as the answer arrives.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub(super) enum State {
     /// Off.
@@ -10,23 +10,24 @@ pub(super) enum State {
     No,
     /// On.
     Yes,
-    /// We said that it shall end, and wait for the answer.
+    /// We have requested off, and wait for the answer.
     WantNo { opposite: bool },
-    /// We said that it shall begin, and wait for the answer.
+    /// We have requested on, and wait for the answer.
     WantYes { opposite: bool },
 }
 
-/// What is to be said: `true` is WILL or DO, `false` WONT or DONT.
+/// The command to send, if any: `true` is WILL or DO, and `false` is WONT or DONT.
 type Say = Option<bool>;
 
 impl State {
-    /// The peer said yes (`on`: WILL for its side, DO for ours) or no, and we would agree to a yes.
+    /// Handles the peer's yes (`on`: WILL for its side, DO for ours) or no. `agrees` says whether we accept a
+    /// yes.
     pub(super) fn hear(&mut self, on: bool, agrees: bool) -> Say {
         let (next, say) = match (*self, on) {
             (Self::No, true) if agrees => (Self::Yes, Some(true)),
             (Self::No, true) => (Self::No, Some(false)),
             (Self::Yes, false) => (Self::No, Some(false)),
-            // Of a peer that answers no with yes the RFC says: an error, taken as the answer.
+            // If the peer answers our no with yes, the RFC calls that an error and takes it as the answer.
             (Self::WantNo { opposite: false }, _) => (Self::No, None),
             (Self::WantNo { opposite: true }, true) => (Self::Yes, None),
             (Self::WantNo { opposite: true }, false) => (Self::WantYes { opposite: false }, Some(true)),
@@ -39,7 +40,7 @@ impl State {
         say
     }
 
-    /// We want it on or off from now on.
+    /// Requests that the option be on or off from now on.
     pub(super) fn want(&mut self, on: bool) -> Say {
         let (next, say) = match (*self, on) {
             (Self::No, true) => (Self::WantYes { opposite: false }, Some(true)),

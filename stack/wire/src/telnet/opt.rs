@@ -2,25 +2,26 @@
 
 use std::fmt;
 
-/// An option by its number.
+/// A telnet option, identified by its number.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub struct Opt(pub u8);
 
 impl Opt {
     /// Eight bits without a meaning for CR (RFC 856).
     pub const BINARY: Self = Self(0);
-    /// The sender shows what it receives (RFC 857).
+    /// The sender echoes what it receives (RFC 857).
     pub const ECHO: Self = Self(1);
-    /// No go-ahead: both may speak at any time (RFC 858). With ECHO, character by character.
+    /// Suppress go-ahead: both ends may send at any time (RFC 858). Together with ECHO, this means character
+    /// mode.
     pub const SGA: Self = Self(3);
-    /// What the terminal is called (RFC 1091).
+    /// The terminal type (RFC 1091).
     pub const TTYPE: Self = Self(24);
-    /// How large the window is (RFC 1073).
+    /// The window size (RFC 1073).
     pub const NAWS: Self = Self(31);
-    /// The serial port behind the server (RFC 2217). The client WILL, the server DOes.
+    /// Control of a serial port on the server (RFC 2217). The client sends WILL and the server DO.
     pub const COM_PORT: Self = Self(44);
 
-    /// Its name, if the field uses one.
+    /// Returns its usual name, if it has one.
     #[must_use]
     pub const fn name(self) -> Option<&'static str> {
         Some(match self.0 {
@@ -56,11 +57,11 @@ impl fmt::Display for Opt {
     }
 }
 
-/// Who does what an option is about.
+/// The end of the connection that performs an option.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub enum Side {
-    /// This end: we say WILL and WONT, the peer DO and DONT.
+    /// This end: we send WILL and WONT, and the peer sends DO and DONT.
     Ours,
-    /// The peer: it says WILL and WONT, we DO and DONT.
+    /// The peer: it sends WILL and WONT, and we send DO and DONT.
     Theirs,
 }

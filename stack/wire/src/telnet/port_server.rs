@@ -1,16 +1,18 @@
-//! A port server: the end of a telnet connection behind which a serial line is, and that lets the client set it (RFC 2217).
+//! A port server: the end of a telnet connection that leads to a serial line, which the client can configure
+//! (RFC 2217).
 
 use super::com_port::{ComPort, Control, Parity, StopSize};
 use super::{Config, Opt, Side, Telnet};
 use crate::serial::{Flow, Line, Parity as LineParity};
 
-/// Carrier, DSR and CTS are there: a device is plugged in and switched on.
+/// The modem state with carrier, DSR and CTS, which means that a device is connected and switched on.
 const MODEM_READY: u8 = 0xb0;
 
-/// So much waits at most while the client wants to hear nothing; what comes beyond it is lost, as on a line without flow control.
+/// The most bytes that are buffered while the client has suspended the flow. Further bytes are lost, as on a
+/// line without flow control.
 const HELD_MAX: usize = 1 << 16;
 
-/// One client's connection to a port server, without the connection.
+/// The server's end of one client's connection, without I/O.
 ///
 /// The bytes of [`open`](Self::open), of each [`FromClient::reply`] and of [`send`](Self::send) go to the client in the order in
 /// which they are made.
@@ -22,29 +24,29 @@ pub struct PortServer {
     dtr: bool,
     rts: bool,
     breaks: bool,
-    /// What waits, while the client wants to hear nothing.
+    /// The buffered bytes, while the client has suspended the flow.
     held: Option<Vec<u8>>,
-    /// The client was told of the modem wires.
+    /// Whether the modem state has been sent to the client.
     has_told: bool,
 }
 
-/// What came of the client's bytes.
+/// The data and the reply that result from the client's bytes.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct FromClient {
-    /// What goes to the line.
+    /// The data for the serial line.
     pub data: Vec<u8>,
-    /// What goes back to the client.
+    /// The reply for the client.
     pub reply: Vec<u8>,
 }
 
 impl PortServer {
-    /// A connection that was just made. The line is set so until the client says otherwise.
+    /// Creates a new connection. The line has these settings until the client changes them.
     #[must_use]
     pub fn new(line: Line, signature: impl Into<String>) -> Self {
         let both = vec![Opt::BINARY, Opt::SGA];
         let config = Config {
             ours: both.clone(),
-            // COM-PORT is the client's to offer: pyserial keeps silent about it if it is asked before it has.
+            // Let the client offer COM-PORT. pyserial never offers it if the server has requested it first.
             theirs: vec![Opt::COM_PORT],
             asks_for: both.clone(),
             offers: [both.as_slice(), &[Opt::ECHO]].concat(),
@@ -62,21 +64,21 @@ impl PortServer {
         }
     }
 
-    /// What is said first.
+    /// Returns the opening bytes.
     pub fn open(&mut self) -> Vec<u8> {
         self.telnet.open()
     }
 
-    /// How the line is set now.
+    /// Returns the current settings of the line.
     #[must_use]
     pub fn line(&self) -> &Line {
         &self.line
     }
 
-    /// Takes any bytes in any cuts.
+    /// Handles received bytes, however they are split.
     pub fn receive(&mut self, bytes: &[u8]) -> FromClient {
         let mut all = FromClient::default();
-        // One after the other: what is answered depends on what is agreed at that very place.
+        // Go byte by byte, because each reply depends on the options that are in force at that point.
         for byte in bytes {
             self.step(*byte, &mut all);
         }
@@ -101,7 +103,7 @@ impl PortServer {
         }
     }
 
-    /// What the line says, as it goes to the client.
+    /// Encodes data from the line for the client.
     pub fn send(&mut self, data: &[u8]) -> Vec<u8> {
         match &mut self.held {
             Some(held) => {
@@ -113,7 +115,7 @@ impl PortServer {
         }
     }
 
-    /// Does what the client asks; what is in force now is the answer.
+    /// Applies a request of the client, and returns the setting now in force as the reply.
     fn answer(&mut self, asked: ComPort) -> Option<ComPort> {
         Some(match asked {
             ComPort::Signature(text) if text.is_empty() => {
@@ -143,7 +145,7 @@ impl PortServer {
             ComPort::Control(value) => ComPort::Control(self.control(value)?),
             ComPort::LineState(_) => ComPort::LineState(0),
             ComPort::ModemState(_) => ComPort::ModemState(MODEM_READY),
-            // The wires never change, so there is nothing to be told; and nothing waits in a buffer that could be purged.
+            // The wires never change, so there is nothing to report, and no buffer holds anything to purge.
             same @ (ComPort::LineStateMask(_) | ComPort::ModemStateMask(_) | ComPort::Purge(_)) => same,
             ComPort::Suspend => {
                 self.held.get_or_insert_default();
@@ -153,7 +155,7 @@ impl PortServer {
         })
     }
 
-    /// How the line is set, in the words of the option.
+    /// Returns one of the line's settings as a COM-PORT message.
     fn setting(&self, index: usize) -> Option<ComPort> {
         ComPort::settings(&self.line).into_iter().nth(index)
     }
@@ -182,7 +184,7 @@ impl PortServer {
             4..=6 => either(self.breaks, Control::BREAK_ON, Control::BREAK_OFF),
             7..=9 => either(self.dtr, Control::DTR_ON, Control::DTR_OFF),
             10..=12 => either(self.rts, Control::RTS_ON, Control::RTS_OFF),
-            // The other way it is as this way: 14, 15, 16 for 1, 2, 3.
+            // Inbound flow control is the same as outbound: 14, 15 and 16 correspond to 1, 2 and 3.
             13..=16 | 18 => Control(flow(self.line.flow).0 + 13),
             _ => return None,
         })

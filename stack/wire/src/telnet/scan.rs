@@ -1,14 +1,14 @@
-//! The framing of RFC 854 and 855, byte by byte: what is data, what is a command, what belongs to a subnegotiation.
+//! Scans the framing of RFC 854 and 855 byte by byte, to separate data, commands and subnegotiations.
 
 use super::command::{IAC, SB, SE, Verb};
 use super::opt::Opt;
 
-/// What a byte completed.
+/// An element of the stream that one byte has completed.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Event {
     /// A byte of data; IAC IAC is one.
     Data(u8),
-    /// IAC and a byte that asks for nothing more.
+    /// IAC and a command without parameters.
     Command(u8),
     /// IAC, a verb and an option.
     Negotiation(Verb, Opt),
@@ -20,39 +20,39 @@ pub(super) enum Event {
     End,
 }
 
-/// What one byte did.
+/// The result of scanning one byte.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub(super) struct Step {
-    /// Another command stands in the place of IAC SE: the subnegotiation that has begun will never be complete, and this
-    /// byte belongs to the command. A peer forgot to end it or to double an IAC; nobody can know which (clients and
-    /// servers of the field take it so, too).
+    /// Whether another command has interrupted a subnegotiation, which then never completes. This byte
+    /// belongs to that command. The peer has forgotten either to end the subnegotiation or to double an IAC,
+    /// and real clients and servers read it in the same way.
     pub(super) broken: bool,
-    /// What is complete now.
+    /// The completed element, if any.
     pub(super) event: Option<Event>,
 }
 
-/// Where in the framing the next byte stands.
+/// The position of the next byte within the framing.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub(super) enum Scan {
     /// Among data.
     #[default]
     Data,
-    /// Behind IAC.
+    /// After IAC.
     Command,
-    /// Behind IAC and a verb.
+    /// After IAC and a verb.
     Option(Verb),
-    /// Behind IAC SB.
+    /// After IAC SB.
     Begin,
-    /// Behind IAC SB IAC.
+    /// After IAC SB IAC.
     BeginIac,
     /// In a subnegotiation.
     Inside,
-    /// Behind an IAC in a subnegotiation.
+    /// After an IAC in a subnegotiation.
     InsideIac,
 }
 
 impl Scan {
-    /// Takes one byte.
+    /// Scans one byte.
     pub(super) fn step(&mut self, byte: u8) -> Step {
         let (next, event) = match (*self, byte) {
             (Self::Data, IAC) => (Self::Command, None),
@@ -74,7 +74,7 @@ impl Scan {
         Step { broken: false, event }
     }
 
-    /// The byte behind IAC.
+    /// Scans the byte after IAC.
     fn command(byte: u8) -> (Self, Option<Event>) {
         match (byte, Verb::from_byte(byte)) {
             (IAC, _) => (Self::Data, Some(Event::Data(IAC))),

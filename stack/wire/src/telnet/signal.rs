@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// A command without an option, as it was received.
+/// A telnet command without an option.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub enum Signal {
     /// End of file (RFC 1184).
@@ -13,7 +13,7 @@ pub enum Signal {
     Abort,
     /// The end of a record (RFC 885).
     EndOfRecord,
-    /// Nothing.
+    /// No operation.
     Nop,
     /// Where a Synch ends (RFC 854): what was sent before it may be skipped.
     DataMark,
@@ -21,7 +21,7 @@ pub enum Signal {
     Break,
     /// Interrupt the process.
     InterruptProcess,
-    /// Let the process go on, but don't send what it says.
+    /// Let the process continue, but discard its output.
     AbortOutput,
     /// Are you there?
     AreYouThere,
@@ -29,9 +29,9 @@ pub enum Signal {
     EraseCharacter,
     /// Delete the line.
     EraseLine,
-    /// It is the receiver's turn; SGA does away with it.
+    /// It is the receiver's turn. SGA suppresses this.
     GoAhead,
-    /// Another byte behind IAC.
+    /// Any other byte after IAC.
     Unknown(u8),
 }
 

@@ -1,16 +1,16 @@
-//! What is said within a subnegotiation: TTYPE (RFC 1091), NAWS (RFC 1073).
+//! The contents of the subnegotiations of TTYPE (RFC 1091) and NAWS (RFC 1073).
 
 use super::command::{IAC, SB, SE, escape};
 use super::opt::Opt;
 
-/// TTYPE: what follows is the terminal.
+/// TTYPE: the terminal type follows.
 pub(super) const IS: u8 = 0;
-/// TTYPE: tell the terminal.
+/// TTYPE: a request for the terminal type.
 pub(super) const SEND: u8 = 1;
 /// Characters of a terminal's name, at most (RFC 1091, section 4).
 const TERMINAL_MAX: usize = 40;
 
-/// A whole subnegotiation.
+/// Writes a whole subnegotiation.
 pub(super) fn emit(opt: Opt, bytes: &[u8], out: &mut Vec<u8>) {
     out.extend([IAC, SB]);
     escape(&[opt.0], out);
@@ -18,20 +18,20 @@ pub(super) fn emit(opt: Opt, bytes: &[u8], out: &mut Vec<u8>) {
     out.extend([IAC, SE]);
 }
 
-/// Our window.
+/// Writes our window size.
 pub(super) fn emit_window((columns, rows): (u16, u16), out: &mut Vec<u8>) {
     let [a, b] = columns.to_be_bytes();
     let [c, d] = rows.to_be_bytes();
     emit(Opt::NAWS, &[a, b, c, d], out);
 }
 
-/// Columns and rows, if it is that.
+/// Parses a window size into columns and rows.
 pub(super) fn window(bytes: &[u8]) -> Option<(u16, u16)> {
     let &[a, b, c, d] = bytes else { return None };
     Some((u16::from_be_bytes([a, b]), u16::from_be_bytes([c, d])))
 }
 
-/// Our terminal.
+/// Writes our terminal type.
 pub(super) fn emit_terminal(name: &str, out: &mut Vec<u8>) {
     let mut bytes = vec![IS];
     bytes.extend(name.bytes().filter(u8::is_ascii_graphic).take(TERMINAL_MAX));
@@ -41,7 +41,7 @@ pub(super) fn emit_terminal(name: &str, out: &mut Vec<u8>) {
     emit(Opt::TTYPE, &bytes, out);
 }
 
-/// The name of a terminal, if it is one: printable ASCII of 1 to 40 characters.
+/// Parses a terminal type, which must be 1 to 40 printable ASCII characters.
 pub(super) fn terminal(bytes: &[u8]) -> Option<&str> {
     let (&IS, name) = bytes.split_first()? else { return None };
     let good = (1..=TERMINAL_MAX).contains(&name.len()) && name.iter().all(u8::is_ascii_graphic);

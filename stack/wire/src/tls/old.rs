@@ -82,7 +82,7 @@ fn session(context: &SslContext, host: Option<&str>) -> io::Result<Box<dyn Sessi
     Ok(Box::new(session))
 }
 
-/// What OpenSSL has instead of a socket.
+/// The in-memory buffers that OpenSSL uses instead of a socket.
 #[derive(Default)]
 struct Queues {
     input: VecDeque<u8>,
@@ -105,6 +105,7 @@ impl Write for Queues {
     }
 }
 
+/// One end of a connection through OpenSSL.
 struct Old(SslStream<Queues>);
 
 impl Session for Old {

@@ -7,7 +7,8 @@ use std::sync::Arc;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, ClientConnection, Connection, ServerConnection};
 
-/// One end of a connection. After each call, also one that fails, [`output`](Self::output) may have bytes for the peer.
+/// One end of a TLS connection. After each call, even one that fails, [`output`](Self::output) may have bytes
+/// for the peer.
 pub trait Session: Send {
     /// Takes bytes from the peer, and adds what they decrypt to. Returns whether the peer may send more.
     ///
@@ -31,7 +32,7 @@ pub trait Session: Send {
     fn is_handshaking(&self) -> bool;
 }
 
-/// Makes the server's end of each connection.
+/// A factory for the server's end of each connection.
 pub type Acceptor = Box<dyn Fn() -> io::Result<Box<dyn Session>> + Send + Sync>;
 
 /// Returns the acceptor of a device of the lab at this address.
@@ -58,6 +59,7 @@ fn session(end: Result<impl Into<Connection>, rustls::Error>) -> io::Result<Box<
     Ok(Box::new(Modern(connection)))
 }
 
+/// One end of a connection through `rustls`.
 struct Modern(Connection);
 
 impl Session for Modern {

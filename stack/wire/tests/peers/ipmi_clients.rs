@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use fencelab_peers::HANG_LIMIT;
 
-/// What a program printed and how it ended.
+/// The output and the exit code of a program.
 #[derive(Debug)]
 pub(crate) struct Ran {
     pub(crate) code: Option<i32>,
     pub(crate) out: String,
 }
 
-/// Runs a program to its end; standard output and error together.
+/// Runs a program to its end, and collects its standard output and error together.
 fn run<S: AsRef<OsStr>>(program: &str, password: &str, args: impl IntoIterator<Item = S>) -> Ran {
     let output = Command::new(program)
         .args(args)
@@ -72,6 +72,7 @@ pub(crate) mod live {
     use fencelab_wire::ipmi::{Request, Response};
     use std::net::{SocketAddr, UdpSocket};
 
+    /// Our client on a UDP socket.
     pub(crate) struct Live {
         pub(crate) client: Client,
         /// The step of the login that the BMC is expected not to answer.
@@ -80,7 +81,7 @@ pub(crate) mod live {
         random: Random,
     }
 
-    /// Why it did not work.
+    /// The reason why an exchange with the BMC failed.
     #[derive(Debug, PartialEq)]
     pub(crate) enum Failed {
         Refused(Refused),

@@ -7,7 +7,7 @@ use fencelab_wire::Secret;
 use fencelab_wire::ipmi::client::{Config, Interface, Refused};
 use fencelab_wire::ipmi::{AuthType, Completion, NetFn, Privilege, Request};
 
-/// Opens, asks, closes.
+/// Opens a session, makes a request and closes it.
 fn works(sim: &IpmiSim, config: Config) -> Result<(), Failed> {
     let mut live = Live::new(sim.address, config);
     live.open()?;
@@ -20,7 +20,7 @@ fn works(sim: &IpmiSim, config: Config) -> Result<(), Failed> {
 #[test]
 fn every_suite_it_can_do() {
     let sim = IpmiSim::start(Setup::default());
-    // Its HMAC-MD5 integrity (suites 7, 8, 12) is its own: ipmitool and FreeIPMI fail on it, too.
+    // Its HMAC-MD5 integrity (suites 7, 8, 12) is non-standard: ipmitool and FreeIPMI fail on it, too.
     for suite in [0, 1, 2, 3, 6, 11] {
         assert_eq!(works(&sim, login("admin", "secret", lanplus(suite))), Ok(()), "suite {suite}");
     }
@@ -47,7 +47,7 @@ fn every_authentication_of_ipmi_1_5() {
 
 #[test]
 fn a_bmc_key() {
-    // It keeps less than 16 bytes of a key; a longer one fits no client.
+    // It keeps less than 16 bytes of a key, so no client can match a longer one.
     let sim = IpmiSim::start(Setup { lan: "bmc_key \"fifteenbytekey!\"", ..Setup::default() });
     let mut config = login("admin", "secret", lanplus(3));
     config.kg = Some(Secret::from("fifteenbytekey!"));

@@ -1,5 +1,5 @@
-//! ipmitool against our BMC: it logs in with everything it knows, and prints what it prints of ipmi_sim where
-//! it is refused.
+//! ipmitool against our BMC. It logs in with every method, and prints the same messages for refusals as with
+//! ipmi_sim.
 
 use fencelab_peers::{HANG_LIMIT, IpmiSim, SILENCE_LIMIT, Setup};
 use fencelab_wire::Secret;
@@ -149,11 +149,11 @@ fn a_full_table() {
     let ran = ipmitool(bmc.address, "secret", "-I lanplus -C 3 -U admin", "chassis power status");
     assert_prints(&ran, 1, "Error in open session response message : insufficient resources for session");
     let ran = ipmitool(bmc.address, "secret", "-I lan -U admin", "chassis power status");
-    // As ipmi_sim says it: before Activate Session, which would say "no session slot available".
+    // Like ipmi_sim, refuse before Activate Session, which would report "no session slot available".
     assert_prints(&ran, 1, "Get Session Challenge command failed: Out of space");
 }
 
-/// A BMC that is silent about its cipher suites costs ipmitool its timeouts, and it goes on with suite 3.
+/// If a BMC does not list its cipher suites, ipmitool times out and continues with suite 3.
 #[test]
 fn a_bmc_without_a_list_of_suites() {
     let mut config = config();

@@ -14,7 +14,7 @@ use fencelab_wire::tap::Direction;
 use crate::support::bmc::{answer, generator};
 use crate::support::snmp::{Device, Said};
 
-/// A running BMC; it stops when dropped.
+/// A BMC on a loopback socket, which stops when it is dropped.
 pub(crate) struct Bmc {
     pub(crate) address: SocketAddr,
     sessions: Arc<AtomicUsize>,
@@ -47,7 +47,7 @@ impl Bmc {
                         server.respond(ticket, &answer(&mut power, &request, privilege), &mut random)
                     }
                 };
-                // Before the reply: the peer may end as soon as it has it.
+                // Store the count before the reply, because the peer may exit as soon as it has that.
                 counted.store(server.sessions(), Ordering::SeqCst);
                 let _ = socket.send_to(&reply, peer);
             }
@@ -55,7 +55,7 @@ impl Bmc {
         Self { address, sessions, stop, thread: Some(thread) }
     }
 
-    /// Active sessions after the last answer.
+    /// Returns the number of active sessions after the last response.
     pub(crate) fn sessions(&self) -> usize {
         self.sessions.load(Ordering::SeqCst)
     }
@@ -73,12 +73,12 @@ impl Drop for Bmc {
     }
 }
 
-/// Carries datagrams to a real agent that will answer, on however busy a machine.
+/// Returns a transport to a real agent, with a timeout that is long enough for a busy machine.
 pub(crate) fn by_udp(address: SocketAddr) -> impl FnMut(&[u8]) -> Option<Vec<u8>> {
     by_udp_within(address, HANG_LIMIT)
 }
 
-/// Carries datagrams to a real agent, and waits for each answer for at most `patience`.
+/// Returns a transport to a real agent that waits at most `patience` for each response.
 pub(crate) fn by_udp_within(address: SocketAddr, patience: Duration) -> impl FnMut(&[u8]) -> Option<Vec<u8>> {
     let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
     socket.connect(address).expect("connected");
@@ -92,7 +92,7 @@ pub(crate) fn by_udp_within(address: SocketAddr, patience: Duration) -> impl FnM
     }
 }
 
-/// A device on loopback; it stops when dropped.
+/// An SNMP device on a loopback socket, which stops when it is dropped.
 pub(crate) struct Served {
     pub(crate) address: SocketAddr,
     said: Arc<Mutex<Said>>,
@@ -130,12 +130,12 @@ impl Served {
         Self { address, said, stop, thread: Some(thread) }
     }
 
-    /// As net-snmp's tools take it.
+    /// Returns the address in the form that net-snmp's tools take.
     pub(crate) fn peer(&self) -> String {
         format!("udp:{}", self.address)
     }
 
-    /// What went by since the last call.
+    /// Returns the datagrams since the last call.
     pub(crate) fn said(&self) -> Said {
         std::mem::take(&mut self.said.lock().expect("not poisoned"))
     }

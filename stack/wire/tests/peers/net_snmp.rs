@@ -19,12 +19,12 @@ use crate::support::snmp::{
 const COMMAND: &str = ".1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.1";
 const UP_TIME: &str = ".1.3.6.1.2.1.1.3.0";
 
-/// Of ours, net-snmp 5.9 lacks 3DES.
+/// Returns our privacy protocols except 3DES, which net-snmp 5.9 lacks.
 fn privacies() -> impl Iterator<Item = PrivProtocol> {
     PrivProtocol::ALL.into_iter().filter(|privacy| *privacy != PrivProtocol::TripleDes)
 }
 
-/// A tool of net-snmp with one try.
+/// Runs a tool of net-snmp without retries.
 fn tool_within(timeout: Duration, name: &str, login: &[&str], rest: &[&str]) -> Ran {
     let seconds = timeout.as_secs().to_string();
 
@@ -32,7 +32,7 @@ fn tool_within(timeout: Duration, name: &str, login: &[&str], rest: &[&str]) -> 
     run(Command::new(name).env("MIBS", "").env("LC_ALL", "C").args(fixed).args(login).args(rest))
 }
 
-/// A tool that will be answered, on however busy a machine.
+/// Runs a tool with a timeout that is long enough for a busy machine.
 fn tool(name: &str, login: &[&str], rest: &[&str]) -> Ran {
     tool_within(HANG_LIMIT, name, login, rest)
 }
@@ -46,7 +46,7 @@ fn hear(credentials: Vec<Credential>, said: &Said) -> Vec<Seen> {
     said.iter().flat_map(|(direction, datagram)| tap.observe(*direction, datagram)).collect()
 }
 
-/// What was said in the clear after the set-up.
+/// Describes the decoded messages after the setup.
 fn words(seen: &[Seen]) -> Vec<String> {
     let said = |seen: &Seen| match seen {
         Seen::Say { value, sets_up: false, from_device, .. } => {
@@ -131,7 +131,7 @@ fn their_tools_walk_and_write_our_agent_in_every_version() {
     }
 }
 
-/// Exit code and message of the tool, at our agent and at theirs, are the same.
+/// The tool has the same exit code and message with our agent as with theirs.
 #[test]
 fn their_tools_are_refused_by_our_agent_as_by_theirs() {
     let auth = AuthProtocol::Sha1;
@@ -175,7 +175,7 @@ fn their_tools_are_refused_by_our_agent_as_by_theirs() {
         let ran = tool_within(timeout, "snmpget", login, &[peer, UP_TIME]);
         (ran.code, ran.text().replace(peer.trim_start_matches("udp:"), "PEER"))
     };
-    // Most of it is waiting: all at once.
+    // Most of the time is spent waiting, so run all at once.
     std::thread::scope(|scope| {
         for (what, login) in &logins {
             let here = scope.spawn(|| outcome(what, login, &ours.peer()));
@@ -231,7 +231,7 @@ fn our_manager_speaks_with_their_agent_with_every_protocol() {
     }
 }
 
-/// The answer with the same request-id, no error and this binding.
+/// Returns the expected response: the same request id, no error and this binding.
 fn client_answer(done: &Ended, order: &Binding) -> fencelab_wire::snmp::Pdu {
     let Ended::Answer(pdu) = done else { panic!("{done:?}") };
     fencelab_wire::snmp::Pdu::new(PduKind::Response, pdu.request_id, vec![order.clone()])
@@ -255,7 +255,7 @@ fn our_manager_is_refused_by_their_agent_in_words() {
     assert_eq!(ask(stranger, Level::AuthPriv).0, Ended::Refused(Refused::UnknownUser));
     let wrong = user_with(Some((auth, "not the passphrase")), Some((privacy, PRIVACY)));
     assert_eq!(ask(wrong, Level::AuthPriv).0, Ended::Refused(Refused::WrongDigest));
-    // Decrypted with another key it is nothing, and net-snmp says nothing.
+    // With a wrong key the request decrypts to garbage, which net-snmp does not answer.
     let wrong = user_with(Some((auth, AUTH)), Some((privacy, "not the passphrase")));
     let (ended, said) = ask_within(SILENCE_LIMIT, wrong, Level::AuthPriv);
     assert_eq!(ended, Ended::Silence);
@@ -278,7 +278,7 @@ fn our_manager_is_refused_by_their_agent_in_words() {
     assert_eq!(ended, Ended::Silence);
 }
 
-/// A clock that has gone wrong: net-snmp says the time, and the request is sent once more.
+/// If our clock is wrong, net-snmp reports its time and the request is sent again.
 #[test]
 fn our_manager_follows_their_clock() {
     let snmpd = snmpd_with_everything();
@@ -288,10 +288,10 @@ fn our_manager_follows_their_clock() {
     let get = || vec![Binding::ask(oid(UP_TIME))];
     client.ask(Duration::ZERO, PduKind::Get, get(), &mut carry).answer();
     client.said.clear();
-    // By our clock an hour has passed, by theirs hardly anything: the answer is too old to be believed.
+    // An hour has passed on our clock and hardly any time on theirs, so the response is too old.
     let ended = client.ask(Duration::from_secs(3600), PduKind::Get, get(), &mut carry);
     assert_eq!(ended, Ended::Silence);
-    // Whoever begins anew learns the time.
+    // A new manager learns the time again.
     let mut client = Client::new(login_v3(user, Level::AuthPriv), 6);
     client.ask(Duration::from_secs(3600), PduKind::Get, get(), &mut carry).answer();
     let directions: Vec<_> = client.said.iter().map(|(direction, _)| *direction).collect();

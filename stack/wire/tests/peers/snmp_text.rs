@@ -1,5 +1,5 @@
-//! Real programs judge: tshark dissects what we emit, and what net-snmp's snmpwalk prints is read back in each of
-//! its forms to what its snmpd has.
+//! Checks against real programs: tshark dissects what we emit, and each output format of net-snmp's snmpwalk
+//! parses to the values in its snmpd.
 
 use std::net::UdpSocket;
 use std::process::Command;
@@ -22,7 +22,7 @@ fn oid(text: &str) -> Oid {
 /// What tshark remarks about the exceptions among [`values`], and nothing else.
 const NOTED: &str = "noSuchObject;noSuchInstance;endOfMibView";
 
-/// What tshark reads of each message, a line of its fields each.
+/// Returns one line of fields for each message, as tshark dissects it.
 fn tshark(messages: &[Message], fields: &[&str]) -> Vec<String> {
     let mut bytes = Vec::new();
     let mut writer = PcapWriter::new(&mut bytes).unwrap();
@@ -204,7 +204,7 @@ fn tshark_reads_every_kind_of_pdu_and_value() {
     assert_eq!(read, [format!("1.3.6.1.4.1.318|10.0.0.9|6|5|4000000000||{NOTED}")]);
 }
 
-/// Below this stand the objects that the test gives to snmpd.
+/// The subtree of the objects that the test gives to snmpd.
 const OURS: &str = "1.3.6.1.4.1.8072.9999.9999";
 
 fn snmpd() -> Snmpd {
@@ -228,7 +228,7 @@ fn snmpd() -> Snmpd {
     Snmpd::start(&objects.into_iter().fold(setup, object))
 }
 
-/// A walk by our own messages.
+/// Walks snmpd with our own messages.
 fn walked(snmpd: &Snmpd, from: &str) -> Vec<Binding> {
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
     socket.connect(snmpd.address).unwrap();
@@ -259,7 +259,7 @@ fn walked(snmpd: &Snmpd, from: &str) -> Vec<Binding> {
     entries
 }
 
-/// What a tool prints, read.
+/// Runs snmpwalk, and parses its output.
 fn printed(snmpd: &Snmpd, form: &[&str], from: &str) -> Walk {
     let login = ["-v2c", "-c", "lab", "-m", "", "-r0", &format!("-t{}", HANG_LIMIT.as_secs())];
     let mut command = Command::new("snmpwalk");
@@ -278,7 +278,7 @@ fn what_snmpwalk_prints_is_what_snmpd_has() {
     assert_eq!(ours.len(), 9, "{ours:?}");
     let all = walked(&snmpd, "1.3.6.1.2.1.1");
     assert!(all.len() > 20, "{all:?}");
-    // What counts or tells the time changes from one walk to the next.
+    // Counters and clocks change from one walk to the next.
     let is_steady = |entry: &&Binding| !matches!(entry.value, Value::TimeTicks(_));
     let steady = |entries: &[Binding]| entries.iter().filter(is_steady).cloned().collect::<Vec<_>>();
     for form in [&["-On"][..], &[], &["-Of"], &["-Ofx"], &["-Os"], &["-Ou"], &["-OnU"], &["-Oe"], &["-OT"]] {
@@ -301,7 +301,7 @@ fn without_types_only_what_cannot_be_told_is_guessed() {
         for (read, real) in walk.entries.iter().zip(&ours) {
             assert_eq!(read.object, real.object, "{form}");
             match real.value {
-                // A number is a number; that it counts does not show.
+                // Without types, a counter cannot be distinguished from another number.
                 Value::Counter32(_) => assert_eq!(read.value.as_number(), real.value.as_number(), "{form}"),
                 _ => assert_eq!(read.value, real.value, "{form}"),
             }

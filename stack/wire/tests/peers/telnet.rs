@@ -10,7 +10,7 @@ use fencelab_wire::telnet::describe::pieces;
 use fencelab_wire::telnet::{Config, Opt, Received, Side, Signal, Telnet};
 use rexpect::session::{PtySession, spawn_command};
 
-/// One end on a socket.
+/// Our end of a telnet connection on a real socket.
 struct Live {
     telnet: Telnet,
     stream: TcpStream,
@@ -32,8 +32,8 @@ impl Live {
         self.stream.write_all(&self.telnet.send(data)).expect("sent");
     }
 
-    /// Receives until it is so; what came is shown to `each`, which says what is to be answered with data. False if the
-    /// peer closed before.
+    /// Receives until the condition holds. `each` gets the received data and returns the data to send.
+    /// Returns `false` if the peer closes first.
     fn until(&mut self, mut each: impl FnMut(&[u8]) -> Vec<u8>, so: impl Fn(&Self) -> bool) -> bool {
         let mut buffer = [0; 1024];
         while !so(self) {
@@ -58,15 +58,15 @@ impl Live {
         format!("heard {}; {:?}", told.join(", "), self.telnet)
     }
 
-    /// Nothing that was heard is left unanswered or half read: the peer closed, and this is what it said.
+    /// Reads until the peer closes, so that nothing is left unanswered or half read.
     fn end(mut self) -> Self {
         while self.until(|_| Vec::new(), |_| false) {}
         self
     }
 }
 
-/// A device for one client: it greets when the client agreed to leave the echo to it, echoes in capitals, and says
-/// goodbye at the end of the line.
+/// Starts a device for one client. It sends its greeting once the client has accepted its echo, echoes in
+/// capitals, and says goodbye at the end of the line.
 fn device(config: Config) -> (u16, JoinHandle<Live>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a loopback port");
     let port = listener.local_addr().expect("an address").port();
@@ -93,13 +93,13 @@ fn device(config: Config) -> (u16, JoinHandle<Live>) {
     (port, spawn(serve))
 }
 
-/// The client on a terminal of 100 columns and 30 rows.
+/// Starts the client on a terminal of 100 columns and 30 rows.
 fn telnet(arguments: &str) -> PtySession {
-    // rexpect cannot tell that a program is missing.
+    // rexpect does not report that a program is missing.
     assert!(run(Command::new("telnet").arg("--help")).text().contains("HOST"), "which telnet is this?");
     let mut command = Command::new("sh");
     command.args(["-c", &format!("stty cols 100 rows 30; exec telnet {arguments}")]);
-    // No settings of who runs the tests, no telnet variables.
+    // Keep out the user's settings and telnet variables.
     command.env_clear().env("PATH", std::env::var_os("PATH").unwrap_or_default());
     command.env("HOME", "/nonexistent").env("TERM", "vt100");
     spawn_command(command, Some(HANG_LIMIT.as_millis() as u64)).expect("a terminal")
@@ -133,7 +133,7 @@ fn a_client_that_says_nothing_of_itself_goes_to_character_mode() {
     assert_eq!(device.signals, []);
 }
 
-/// As fence agents do it: BINARY, and a minus before the port, for the client to negotiate first.
+/// Fence agents use BINARY, and a minus before the port so that the client negotiates first.
 #[test]
 fn a_client_that_opens_in_binary() {
     let config = Config { asks_for: vec![Opt::SGA, Opt::NAWS, Opt::TTYPE], ..Config::device() };
@@ -191,7 +191,7 @@ fn what_a_client_signals() {
     assert_eq!(device.data, b"\r");
 }
 
-/// A server that we are the client of: it learns our terminal and our window, and every byte goes both ways.
+/// A real server learns our terminal type and window size, and every byte value passes both ways.
 #[test]
 fn a_server_learns_who_we_are() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a loopback port");

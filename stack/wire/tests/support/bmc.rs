@@ -1,10 +1,10 @@
-//! The smallest BMC there can be: its users, and a chassis that is on or off.
+//! A minimal BMC with users and a chassis that is on or off.
 
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::server::{Config, User};
 use fencelab_wire::ipmi::{Completion, NetFn, Privilege, Request, Response};
 
-/// Users as the peers' tests know them.
+/// Returns the users that the tests log in as.
 pub(crate) fn users() -> Vec<User> {
     let user = |name: &str, password: &str, privilege, enabled| User {
         name: name.to_owned(),
@@ -25,7 +25,7 @@ pub(crate) fn users() -> Vec<User> {
 
 pub(crate) const GUID: [u8; 16] = *b"\xa1\x23\x45\x67\x89\xab\xcd\xef\xa1\x23\x45\x67\x89\xab\xcd\xef";
 
-/// All that our server can speak.
+/// Returns a configuration with every feature of our server.
 pub(crate) fn config() -> Config {
     use fencelab_wire::ipmi::AuthType::{Md5, None, Password};
     Config {
@@ -38,7 +38,7 @@ pub(crate) fn config() -> Config {
     }
 }
 
-/// What the chassis and the BMC answer.
+/// Answers a request to the chassis or the BMC.
 pub(crate) fn answer(power: &mut bool, request: &Request, privilege: Privilege) -> Response {
     match (request.netfn, request.command) {
         (NetFn::APP, 0x01) => request.answer(

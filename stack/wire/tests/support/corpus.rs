@@ -1,4 +1,4 @@
-//! A fuzzer's committed corpus: what it is made of, and its replay.
+//! Helpers that build a fuzz target's committed corpus and replay it.
 
 use std::fs;
 use std::path::PathBuf;
@@ -7,7 +7,7 @@ fn folder(target: &str) -> PathBuf {
     [env!("CARGO_MANIFEST_DIR"), "fuzz", "corpus", target].iter().collect()
 }
 
-/// An input under construction: datagrams with the two bytes before each.
+/// A fuzz input under construction: datagrams, each after its two header bytes.
 #[derive(Default)]
 pub(crate) struct Input(pub(crate) Vec<u8>);
 
@@ -26,7 +26,8 @@ impl Input {
     }
 }
 
-/// The synthesised files are committed as they are; `FENCELAB_MAKE_CORPUS` in the environment writes them anew.
+/// Asserts that the synthesised files match the committed ones. With `FENCELAB_MAKE_CORPUS` set, it writes
+/// them instead.
 pub(crate) fn assert_committed(target: &str, synthesised: &[(String, Vec<u8>)]) {
     let make = std::env::var_os("FENCELAB_MAKE_CORPUS").is_some();
     for (name, bytes) in synthesised {
@@ -42,8 +43,8 @@ pub(crate) fn assert_committed(target: &str, synthesised: &[(String, Vec<u8>)]) 
     }
 }
 
-/// The tests of a target's corpus: what `synthesised` makes is committed; everything committed, damaged dialogues and any bytes are
-/// taken without a panic.
+/// Defines the tests of a target's corpus: the output of `synthesised` is committed, and the committed files,
+/// damaged dialogues and arbitrary bytes cause no panic.
 macro_rules! corpus_tests {
     ($target:literal, $synthesised:path, $take:path) => {
         #[test]

@@ -29,7 +29,7 @@ impl Bmc {
         Self { server: Server::new(Arc::new(config)), power: true, now: Duration::ZERO, random }
     }
 
-    /// What it answers.
+    /// Handles a datagram, and returns the reply.
     pub(crate) fn hear(&mut self, from: SocketAddr, datagram: &[u8]) -> Option<Vec<u8>> {
         match self.server.receive(self.now, from, &mut self.random, datagram) {
             Received::Nothing => None,
@@ -42,7 +42,7 @@ impl Bmc {
     }
 }
 
-/// A client that talks to a [`Bmc`]; everything said is kept.
+/// A client that talks to a [`Bmc`] and logs all datagrams.
 pub(crate) struct Talk {
     pub(crate) client: Client,
     pub(crate) from: SocketAddr,
@@ -50,7 +50,7 @@ pub(crate) struct Talk {
     pub(crate) said: Vec<(Direction, Vec<u8>)>,
 }
 
-/// How a talk got on.
+/// The outcome of an exchange between the client and the BMC.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Ended {
     Established,
@@ -66,7 +66,7 @@ impl Talk {
         Self { client: Client::new(config), from: peer(n), random, said: Vec::new() }
     }
 
-    /// Sends, and goes on until something is reached.
+    /// Sends a datagram, and continues until the exchange has an outcome.
     pub(crate) fn exchange(&mut self, bmc: &mut Bmc, mut datagram: Vec<u8>) -> Ended {
         loop {
             assert!(!datagram.is_empty(), "nothing to send");
@@ -99,7 +99,7 @@ impl Talk {
         self.exchange(bmc, datagram)
     }
 
-    /// What a listener with these credentials sees.
+    /// Returns the events of a listener with these credentials for the logged datagrams.
     pub(crate) fn overheard(&self, credentials: Vec<Credential>) -> Vec<Seen> {
         let mut tap = Tap::new(credentials);
         self.said.iter().flat_map(|(direction, datagram)| tap.observe(*direction, datagram)).collect()
@@ -126,7 +126,7 @@ pub(crate) fn power(what: u8) -> Request {
     Request::new(NetFn::CHASSIS, 0x02, [what])
 }
 
-/// The commands that were heard, as `netfn cmd`.
+/// Returns the network function and the number of each observed command.
 pub(crate) fn commands(seen: &[Seen]) -> Vec<(u64, u64)> {
     seen.iter()
         .filter_map(|seen| match seen {

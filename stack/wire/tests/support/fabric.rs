@@ -1,4 +1,4 @@
-//! One message of each kind of cluster fabrics, of our own making.
+//! Synthetic messages of cluster fabrics, one of each kind.
 
 use fencelab_wire::corosync::knet::{self, DataHeader, Ping, Pmtud};
 use fencelab_wire::corosync::totem::token::{Entry, Missed};
@@ -24,7 +24,7 @@ fn data(fragments: u8, fragment: u8, contents: Vec<u8>) -> Vec<u8> {
     packet(knet::Body::Data(header, contents))
 }
 
-/// Messages of totem.
+/// Returns one totem message of each kind.
 pub(crate) fn totem(order: Order) -> Vec<(&'static str, Vec<u8>)> {
     let token = Token {
         seq: 10,
@@ -68,7 +68,7 @@ pub(crate) fn totem(order: Order) -> Vec<(&'static str, Vec<u8>)> {
     ]
 }
 
-/// Packets of knet.
+/// Returns one knet packet of each kind.
 pub(crate) fn knet() -> Vec<(&'static str, Vec<u8>)> {
     let ping = Ping { link: 1, time: *b"0123456789abcdef", seq: 7, timed: 1 };
     let pmtud = Pmtud { link: 1, size: 1500_u16.to_le_bytes() };
@@ -85,17 +85,17 @@ pub(crate) fn knet() -> Vec<(&'static str, Vec<u8>)> {
     ]
 }
 
-/// BTH and what follows it, with headers that count up.
+/// Returns a transport layer whose header bytes count up.
 pub(crate) fn transport(opcode: u8, payload: &[u8]) -> Vec<u8> {
     let mut bytes = vec![opcode, 0x40, 0xff, 0xff, 0, 0, 0, 0x11, 0x80, 0, 0, 7];
-    // The longest headers have 40 bytes; what they leave over is payload.
+    // The longest headers have 40 bytes. With shorter ones, the rest becomes payload.
     bytes.extend(1..=40);
     bytes.extend(payload);
     bytes.extend([0xaa, 0xbb, 0xcc, 0xdd]);
     bytes
 }
 
-/// In the fabric, with GRH or without.
+/// Wraps a transport layer in a native packet, with or without a GRH.
 pub(crate) fn in_fabric(inside: &[u8], with_grh: bool) -> Vec<u8> {
     let transport = Transport::parse(inside, true).expect("a transport that is whole");
     let length = inside.len() + if with_grh { 40 } else { 0 };
@@ -112,7 +112,7 @@ pub(crate) fn grh(length: usize) -> Grh {
     Grh { first: 0x6000_0000, length, next: roce::NEXT_BTH, hops: 1, sgid: gids[0], dgid: gids[1] }
 }
 
-/// A management datagram.
+/// Returns a management datagram.
 pub(crate) fn mad(class: u8, method: u8, attribute: u16) -> Vec<u8> {
     let mut bytes = vec![1, class, 2, method, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 9];
     bytes.extend(attribute.to_be_bytes());
@@ -121,7 +121,7 @@ pub(crate) fn mad(class: u8, method: u8, attribute: u16) -> Vec<u8> {
     bytes
 }
 
-/// Everything, by name.
+/// Returns all messages with their names.
 pub(crate) fn all() -> Vec<(&'static str, Vec<u8>)> {
     let mut all = totem(Order::Little);
     all.extend(totem(Order::Big).into_iter().take(1).map(|(_, bytes)| ("token-big", bytes)));
@@ -157,7 +157,7 @@ pub(crate) fn all() -> Vec<(&'static str, Vec<u8>)> {
     all
 }
 
-/// A datagram to the queue pair of general management.
+/// Wraps a MAD in a datagram to the queue pair of general management.
 pub(crate) fn datagram(mad: &[u8]) -> Vec<u8> {
     let mut bytes = vec![0x64, 0, 0xff, 0xff, 0, 0, 0, 1, 0, 0, 0, 7];
     bytes.extend([0x80, 1, 0, 0, 0, 0, 0, 1]);

@@ -1,4 +1,4 @@
-//! The smallest SNMP device there can be, and a client for it.
+//! A minimal SNMP device, and a client for it.
 
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
@@ -17,7 +17,7 @@ pub(crate) const AUTH: &str = "auth passphrase";
 pub(crate) const PRIVACY: &str = "privacy passphrase";
 pub(crate) const ENGINE: [u8; 12] = *b"\x80\x00\x01\x3e\x04fencelb";
 
-/// A datagram that went by.
+/// A log of datagrams with their directions.
 pub(crate) type Said = Vec<(Direction, Vec<u8>)>;
 
 pub(crate) fn oid(text: &str) -> Oid {
@@ -40,7 +40,8 @@ pub(crate) fn user_with(auth: Option<(AuthProtocol, &str)>, privacy: Option<(Pri
     )
 }
 
-/// One user for each way to speak v3. Making the keys takes long without optimisation: they are made once a process.
+/// Returns one user for each combination of protocols. They are created once, because deriving keys is slow
+/// without optimisation.
 pub(crate) fn users() -> Vec<User> {
     static USERS: LazyLock<Vec<User>> = LazyLock::new(|| {
         let mut users = vec![user_with(None, None)];
@@ -70,7 +71,7 @@ pub(crate) fn config() -> agent::Config {
     }
 }
 
-/// Some objects, sorted.
+/// A sorted table of objects that answers requests.
 #[derive(Debug)]
 pub(crate) struct Table(Vec<Binding>);
 
@@ -127,7 +128,7 @@ impl Table {
     }
 }
 
-/// A device at a time of one's own choice.
+/// An SNMP agent with a table of objects, in virtual time.
 pub(crate) struct Device {
     pub(crate) agent: Agent,
     pub(crate) table: Table,
@@ -139,7 +140,7 @@ impl Device {
         Self { agent: Agent::new(Arc::new(config)), table: Table::new(), random: Box::new(generator(7)) }
     }
 
-    /// What comes back, and who was taken to ask.
+    /// Handles a datagram, and returns the reply and the principal that was recognised.
     pub(crate) fn handle(&mut self, now: Duration, datagram: &[u8]) -> (Option<Vec<u8>>, Option<Principal>) {
         match self.agent.receive(now, &mut self.random, datagram) {
             Received::Nothing(_) => (None, None),
@@ -170,14 +171,14 @@ pub(crate) fn login(version: Version) -> manager::Config {
     manager::Config { version, community, user: None, level: Level::NoAuthNoPriv, context: String::new() }
 }
 
-/// Who asks, with a memory of what went by.
+/// A manager that logs all datagrams.
 pub(crate) struct Client {
     pub(crate) manager: Manager,
     pub(crate) random: Random,
     pub(crate) said: Said,
 }
 
-/// How an exchange ended.
+/// The outcome of an exchange between the manager and a device.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Ended {
     Answer(Pdu),
@@ -200,7 +201,7 @@ impl Client {
         Self { manager, random: Box::new(generator(seed)), said: Vec::new() }
     }
 
-    /// Asks, and hands what is to be sent to `carry` until there is an answer.
+    /// Makes a request, and passes each datagram to `carry` until there is a response.
     pub(crate) fn ask(
         &mut self,
         now: Duration,
@@ -234,7 +235,7 @@ impl Client {
         }
     }
 
-    /// Asks a device at this time.
+    /// Makes a request to a device at this time.
     pub(crate) fn ask_device(
         &mut self,
         now: Duration,

@@ -1,4 +1,5 @@
-//! Any bytes: nothing panics, nothing is lost, what was parsed comes back.
+//! Property tests of IPMI with arbitrary bytes: nothing panics, nothing is lost, and whatever parses is
+//! emitted unchanged.
 
 use crate::support;
 use crate::support::bmc::{config, generator};
@@ -30,7 +31,7 @@ fn recorded() -> Vec<(Direction, Vec<u8>)> {
     all
 }
 
-/// What may happen to a datagram.
+/// A way to damage a datagram.
 #[derive(Clone, Debug)]
 enum Damage {
     Flip(prop::sample::Index, u8),
@@ -60,7 +61,7 @@ fn damage() -> impl Strategy<Value = Damage> {
     ]
 }
 
-/// A datagram from nowhere, with a good start more often than not.
+/// Generates arbitrary datagrams, most of which have a valid start.
 fn noise() -> impl Strategy<Value = Vec<u8>> {
     let start = prop_oneof![
         Just(vec![]),
@@ -74,7 +75,7 @@ fn noise() -> impl Strategy<Value = Vec<u8>> {
     })
 }
 
-/// Emits whatever parses, at each layer; the four bytes of RMCP are a layer of their own.
+/// Asserts that whatever parses at each layer is emitted unchanged. The RMCP header is a layer of its own.
 fn assert_comes_back(datagram: &[u8]) {
     if let Some((header, rest)) = rmcp::Rmcp::parse(datagram) {
         assert_eq!([&header.emit()[..], rest].concat(), datagram);
@@ -109,7 +110,7 @@ fn assert_payload_comes_back(payload: &[u8]) {
     }
 }
 
-/// One Say or Opaque for each datagram.
+/// Asserts that a datagram has yielded exactly one `Say` or `Opaque`.
 fn assert_said_once(seen: &[Seen]) {
     let said = seen.iter().filter(|seen| matches!(seen, Seen::Say { .. } | Seen::Opaque { .. })).count();
     assert_eq!(said, 1, "{seen:?}");
@@ -172,7 +173,7 @@ proptest! {
         prop_assert_eq!(talk.open(&mut bmc), support::dialogue::Ended::Established);
     }
 
-    /// Damaged datagrams of real sessions, in any order: the listener loses none, nobody panics.
+    /// With damaged datagrams of real sessions in any order, nothing panics and the listener loses none.
     #[test]
     fn nobody_panics_at_damage(
         changes in vec((any::<prop::sample::Index>(), vec(damage(), 0..3)), 1..60),
@@ -193,7 +194,7 @@ proptest! {
         }
     }
 
-    /// One flipped bit anywhere in a session that is authenticated never does what was not asked.
+    /// One flipped bit anywhere in an authenticated session never causes a command that was not sent.
     #[test]
     fn a_flipped_bit_is_not_obeyed(at: prop::sample::Index, bit in 0..8_u32, suite in prop::sample::select(vec![2_u8, 3, 7, 8, 11, 12, 16, 17])) {
         let mut bmc = Bmc::new(config());

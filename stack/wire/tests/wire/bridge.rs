@@ -1,4 +1,5 @@
-//! A controller behind the BMC: whose answer the client takes, however the BMC hands it on.
+//! Bridged requests: the client accepts only the response of the addressed controller, however the BMC
+//! forwards it.
 
 use crate::support::bmc::config;
 use crate::support::dialogue::{Bmc, Ended, Talk, lanplus, login, status};
@@ -9,7 +10,8 @@ use fencelab_wire::ipmi::{Completion, LanMessage, Request, Response};
 
 const NODE: u8 = 0x82;
 
-/// An open session that asks the node for its power, and what the BMC got.
+/// An open session with an outstanding power request for a bridged node, and the request as the BMC received
+/// it.
 struct Asked {
     bmc: Bmc,
     talk: Talk,
@@ -33,7 +35,7 @@ fn asked() -> Asked {
 }
 
 impl Asked {
-    /// What the client makes of a response under this ticket.
+    /// Sends a response with this token, and returns the client's result.
     fn hears(&mut self, ticket: Ticket, response: &Response) -> Progress {
         let datagram = self.bmc.server.respond(ticket, response, &mut self.bmc.random);
         self.talk.client.receive(&datagram, &mut self.talk.random).unwrap()
@@ -46,7 +48,7 @@ fn the_answer_follows_the_confirmation() {
     let passed_on = asked.request.answer(Completion::OK, []);
     let off = status().answer(Completion::OK, [0x60, 0, 0]);
     assert_eq!(asked.hears(asked.ticket.clone(), &passed_on), Progress::Ignored);
-    // The same words from the BMC itself, or from another node, are about another server.
+    // The same response from the BMC itself, or from another node, concerns another server.
     assert_eq!(asked.hears(asked.ticket.clone(), &off), Progress::Ignored);
     let other = LanMessage { rs_addr: 0x84, ..asked.carried.clone() };
     assert_eq!(asked.hears(asked.ticket.of_carried(&other), &off), Progress::Ignored);

@@ -1,4 +1,4 @@
-//! The listener over captures of real programs: with the password it hears every command.
+//! The listener on captures of real programs: with the password, it decodes every command.
 
 use crate::support::dialogue::{commands, credential};
 use etherparse::{NetSlice, SlicedPacket, TransportSlice};
@@ -10,7 +10,7 @@ use fencelab_wire::tap::{Direction, Seen, Tap as _};
 use pcap_file::pcap::PcapReader;
 use std::path::Path;
 
-/// UDP payloads with ports.
+/// Returns the UDP payloads of a capture with their ports.
 fn datagrams(path: &Path) -> Vec<(u16, u16, Vec<u8>)> {
     let bytes = std::fs::read(path).expect("the capture can be read");
     let mut reader = PcapReader::new(bytes.as_slice()).expect("a pcap file");
@@ -55,7 +55,7 @@ fn closed(seen: &[Seen]) -> usize {
     seen.iter().filter(|seen| matches!(seen, Seen::Close { by_device: false, .. })).count()
 }
 
-/// All commands of all sessions as `netfn.cmd` of requests, in hex.
+/// Returns the requests of all sessions as `netfn.cmd` in hex.
 fn requests(seen: &[Seen]) -> String {
     let all: Vec<String> = commands(seen)
         .into_iter()
@@ -65,7 +65,7 @@ fn requests(seen: &[Seen]) -> String {
     all.join(" ")
 }
 
-/// One session of ipmitool after the login, up to the command proper.
+/// The requests of an ipmitool session before its actual command.
 const IPMITOOL_V20: &str = "6.38 6.3b 2c.3e 6.1 2c.0 2c.0";
 const IPMITOOL_V15: &str = "6.38 6.39 6.3a 6.3b 2c.3e 6.1 2c.0 2c.0";
 
@@ -130,7 +130,7 @@ fn wrong_passwords_and_users() {
         let seen = overhear(&path, 6230, vec![credential("ipmiusr", "test")]);
         assert_eq!(opaque(&seen), 0);
         assert_eq!(requests(&seen), "6.38 6.38 6.38");
-        // The first client went away by itself when it saw the BMC's code.
+        // The first client gave up by itself when it saw the BMC's code.
         let wanted = [
             r#"2 {"version":"2.0","cipher":3,"user":"nouser","privilege":"administrator","lookup":"name","error":"rakp 2 refused: unauthorized name (0x0d)"}"#,
             r#"3 {"version":"2.0","error":"open session refused: invalid authentication algorithm (0x04)"}"#,

@@ -1,4 +1,5 @@
-//! COM-PORT (RFC 2217): what is said survives, and a port server does what it says.
+//! COM-PORT (RFC 2217): messages survive parsing and emitting, and a port server applies the settings that it
+//! confirms.
 
 use fencelab_wire::serial::Line;
 use fencelab_wire::telnet::com_port::{Control, Parity, Purge, StopSize};
@@ -7,14 +8,14 @@ use fencelab_wire::telnet::{ComPort, Config, Opt, PortServer, Side, Telnet};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-/// A client that speaks of its port.
+/// Returns a client that offers COM-PORT.
 fn client() -> Telnet {
     let both = vec![Opt::BINARY, Opt::SGA];
     let offers = vec![Opt::BINARY, Opt::COM_PORT];
     Telnet::new(Config { offers, asks_for: both, ..Config::client() })
 }
 
-/// A client and a server that have agreed, and what they said until then.
+/// Returns a client and a server after their negotiation, with a description of it.
 fn agreed(line: Line) -> (Telnet, PortServer, String) {
     let mut client = client();
     let mut server = PortServer::new(line, "lab");
@@ -106,7 +107,7 @@ fn nothing_is_set_before_the_option_is_on() {
 }
 
 proptest! {
-    /// Read and said again, any bytes are the same bytes.
+    /// Parsing and emitting any bytes gives the same bytes.
     #[test]
     fn parse_and_emit(bytes in prop_oneof![vec(any::<u8>(), 0..8), vec(0..16_u8, 0..6)]) {
         match ComPort::parse(&bytes) {
@@ -118,7 +119,7 @@ proptest! {
         }
     }
 
-    /// Any bytes in any cuts come to the same.
+    /// The result does not depend on how the bytes are split.
     #[test]
     fn a_server_takes_any_bytes(codes in vec((0..120_u8, vec(any::<u8>(), 0..5)), 0..12), at in any::<prop::sample::Index>()) {
         let bytes: Vec<u8> =

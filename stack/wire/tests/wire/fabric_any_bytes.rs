@@ -1,4 +1,5 @@
-//! Codecs of cluster fabrics: each message cut at every byte, any bytes, and every packet of the captures as it was.
+//! The codecs of cluster fabrics on each message truncated at every byte, on arbitrary bytes, and on every
+//! packet of the captures.
 
 use std::fs::File;
 use std::path::Path;
@@ -100,7 +101,7 @@ fn what_is_cut_anywhere_is_never_read_as_whole() {
     for (name, bytes) in fabric::totem(Order::Little).into_iter().chain(fabric::totem(Order::Big)) {
         for length in 0..bytes.len() {
             match Totem::parse(&bytes[..length]) {
-                // What is told has no length of its own, nor has what is not known.
+                // Multicast messages and unknown types do not state their length.
                 Ok(cut) if name == "mcast" => assert!(length >= totem::mcast::HEADER, "{cut:?}"),
                 Ok(cut) if name == "unknown" => assert!(length >= totem::HEADER, "{cut:?}"),
                 Ok(cut) => panic!("{name} at {length}: {cut:?}"),
@@ -138,13 +139,13 @@ fn what_fills_a_frame_up_is_no_part_of_the_packet() {
 }
 
 proptest! {
-    /// Whatever can be read is written as it was; nothing panics.
+    /// Whatever parses is emitted unchanged, and nothing panics.
     #[test]
     fn any_bytes(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
         target::take(&bytes);
     }
 
-    /// The same for bytes that begin like something.
+    /// The same holds for damaged copies of valid messages.
     #[test]
     fn damaged_messages(
         which in any::<prop::sample::Index>(),

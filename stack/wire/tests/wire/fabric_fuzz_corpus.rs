@@ -1,4 +1,4 @@
-//! The fuzzer's corpus of cluster fabrics, replayed; and where it comes from: messages of our own making, one of each kind.
+//! Replays the fuzz corpus of cluster fabrics, and synthesises its seeds: one message of each kind.
 //!
 //! `FENCELAB_MAKE_CORPUS=1 cargo test -p fencelab-wire --test wire fabric_fuzz_corpus` writes the synthesised files anew.
 //! Files whose names begin with `found-` are what the fuzzer found; they stay as they are.
@@ -17,7 +17,7 @@ fn synthesised() -> Vec<(String, Vec<u8>)> {
     for (name, bytes) in fabric::all() {
         let mut input = Input::default();
         input.record_request(&bytes);
-        // Cut in the middle, and with something behind it.
+        // Each message also appears truncated and with trailing bytes.
         input.record_answer(&bytes[..bytes.len() / 2]);
         input.record_answer(&[&bytes[..], &[0xa5; 3]].concat());
         files.push((name.to_owned(), input.0));

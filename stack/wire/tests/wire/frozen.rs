@@ -1,4 +1,5 @@
-//! Frozen bytes: known answers, computed apart from this crate (Python's hmac and hashlib, OpenSSL's AES).
+//! Known answers for IPMI's cryptography, computed independently of this crate (Python's hmac and hashlib,
+//! OpenSSL's AES).
 //!
 //! If a test in this file fails, do not change the test: the wire would change with it.
 

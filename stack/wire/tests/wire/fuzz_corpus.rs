@@ -1,4 +1,4 @@
-//! The fuzzer's corpus, replayed; and where it comes from: logins and commands spoken by our own two ends.
+//! Replays the fuzz corpus of IPMI, and synthesises its seeds: sessions between our own client and server.
 //!
 //! `FENCELAB_MAKE_CORPUS=1 cargo test -p fencelab-wire --test wire fuzz_corpus` writes the synthesised files anew.
 //! Files whose names begin with `found-` are what the fuzzer found; they stay as they are.
@@ -22,7 +22,7 @@ use proptest::prelude::*;
 
 use crate::support::corpus;
 
-/// A whole session: log in, ask these, log out. Panics unless it comes to an end as it should.
+/// Records a whole session with these requests. It panics unless the session succeeds.
 fn session(interface: Interface, requests: &[Request]) -> Vec<u8> {
     let mut agent = agent(interface);
     let mut for_agent = counting();

@@ -1,4 +1,4 @@
-//! Requests of HTTP: any bytes are survived, and a request is the same in whatever pieces it comes.
+//! The parser of HTTP requests survives any bytes, and its result does not depend on how they are split.
 
 use fencelab_wire::http::{Request, Requests};
 use proptest::prelude::*;

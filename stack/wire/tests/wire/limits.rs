@@ -41,7 +41,7 @@ fn the_table_is_full_after_the_last_session() {
     }
 }
 
-/// Two clients in the making race for the last slot: the second is told at RAKP 4.
+/// Two clients race for the last slot, and the second is refused at RAKP 4.
 #[test]
 fn the_last_slot_is_given_once() {
     let mut config = config();
@@ -122,8 +122,7 @@ fn open_session(n: u32) -> Vec<u8> {
     Packet::sessionless(PayloadType::OpenSessionRequest, &request.emit()).emit()
 }
 
-/// A storm of Open Session requests that are never followed up locks nobody out: neither those who have a
-/// session, nor those who come.
+/// A flood of abandoned Open Session requests locks out neither existing sessions nor new clients.
 #[test]
 fn a_storm_of_half_open_sessions() {
     let mut bmc = Bmc::new(config());
@@ -173,7 +172,7 @@ fn a_replayed_request_is_not_obeyed() {
     }
 }
 
-/// Requests that overtake each other are taken as long as they are within the window.
+/// Reordered requests are accepted as long as they are within the window.
 #[test]
 fn the_window_of_sequence_numbers() {
     for (interface, ahead) in [(lanplus(3), 16), (LAN, 8)] {

@@ -1,5 +1,5 @@
-//! The listener where things are not in order: several clients at a time, repetitions, unknown passwords, and
-//! beginnings that were not heard.
+//! The IPMI listener in difficult cases: concurrent clients, repetitions, unknown passwords, and sessions
+//! whose start was not captured.
 
 use crate::support::bmc::config;
 use crate::support::dialogue::{Bmc, Ended, Talk, commands, credential, lanplus, login, power, status};
@@ -50,8 +50,8 @@ fn opaque(seen: &[Seen]) -> Vec<&str> {
     seen.iter().filter_map(why).map(|why| &*why.leak()).collect()
 }
 
-/// Four sessions at a time, datagram by datagram in turn; two clients have the same random numbers and so the
-/// same session id, as ipmitool's always is.
+/// Four sessions alternate datagram by datagram. Two clients have the same random numbers and so the same
+/// session id, as always happens with ipmitool.
 #[test]
 fn interleaved_sessions() {
     let mut bmc = Bmc::new(config());
@@ -96,7 +96,7 @@ fn interleaved_sessions() {
     assert_eq!(users.iter().filter(|user| **user == "oper").count(), 2);
 }
 
-/// Each datagram twice: everything is said twice, but there is one session, opened once and closed once.
+/// If each datagram comes twice, each message is reported twice, but the session opens and closes once.
 #[test]
 fn repetitions_are_said_too() {
     for interface in [lanplus(17), lanplus(0), Interface::Lan { auth: Some(AuthType::Md5) }] {
@@ -180,7 +180,7 @@ fn missing_beginnings() {
     }
 }
 
-/// RAKP 4 lost to the listener: the first message shows the keys.
+/// If the listener misses RAKP 4, the first message identifies the keys.
 #[test]
 fn a_missing_rakp_4() {
     let talk = session(&mut Bmc::new(config()), 1, "admin", "secret", lanplus(17));
@@ -232,7 +232,7 @@ fn secrets_are_redacted() {
     assert_eq!(coded.count(), 3);
 }
 
-/// A community in an answer is known by its question.
+/// A community in a response is recognised by its request.
 #[test]
 fn a_community_that_is_read() {
     let mut tap = Tap::new(Vec::new());

@@ -11,7 +11,8 @@ use fencelab_wire::tap::Seen;
 
 const SUITES: [u8; 12] = [0, 1, 2, 3, 6, 7, 8, 11, 12, 15, 16, 17];
 
-/// Opens, asks, switches off, asks, closes; the listener must have heard all of it.
+/// Opens a session, reads the power, switches off, reads again and closes. The listener must decode all of
+/// it.
 fn whole_session(bmc: &mut Bmc, talk: &mut Talk, credentials: Vec<Credential>) {
     assert_eq!(talk.open(bmc), Ended::Established);
     assert_eq!(talk.ask(bmc, &status()), Ended::Answer(status().answer(Completion::OK, [0x61, 0, 0])));
@@ -255,7 +256,7 @@ fn bmcs_of_one_version() {
     assert!(matches!(ended, Ended::Refused(Refused::AuthType { offered: 0, .. })), "{ended:?}");
 }
 
-/// A session set-up whose RAKP 1 is to be sent next.
+/// Returns a session setup in which RAKP 1 is the next datagram.
 fn up_to_rakp_1(repeated: RepeatedRakp1) -> (Bmc, Talk, Vec<u8>) {
     let config = Config { repeated_rakp1: repeated, ..config() };
     let mut bmc = Bmc::new(config);
@@ -300,7 +301,8 @@ fn lost_answers_at_every_step_are_asked_for_again() {
         let mut bmc = Bmc::new(config());
         let mut talk = Talk::new(login("admin", "secret", interface), 1);
         let mut datagram = talk.client.start(&mut talk.random);
-        // Each datagram's first answer is lost; the second try must lead on, and duplicates must do no harm.
+        // The first response to each datagram is lost. The second attempt must make progress, and duplicates
+        // must be harmless.
         loop {
             bmc.hear(talk.from, &datagram);
             let again = talk.client.retransmit(&mut talk.random);

@@ -1,5 +1,5 @@
-//! Whatever is asked arrives, in every version, at every level, with every protocol; whatever else arrives is survived, and
-//! nothing that was changed on its way is taken for authentic.
+//! Property tests of SNMP: every request arrives in every version, level and protocol, arbitrary bytes cause
+//! no panic, and no altered message is accepted as authentic.
 
 use crate::support::bmc::generator;
 use crate::support::snmp::{COMMUNITY, Client, Device, config, login, login_v3, oid, users};
@@ -15,7 +15,7 @@ use std::time::Duration;
 
 const NOW: Duration = Duration::from_secs(77);
 
-/// Every version, and each user at each level that the user can do.
+/// Generates logins for every version, and for each user at each level that it supports.
 fn logins() -> impl Strategy<Value = manager::Config> {
     let v3 = |user: fencelab_wire::snmp::usm::User| {
         let levels = Level::ALL.into_iter().filter(move |level| *level <= user.clone().level());
@@ -28,7 +28,7 @@ fn logins() -> impl Strategy<Value = manager::Config> {
     proptest::sample::select(all)
 }
 
-/// Those that authenticate.
+/// Generates the logins that authenticate.
 fn authenticated() -> impl Strategy<Value = manager::Config> {
     logins().prop_filter("authenticated", |login| login.level.is_authenticated())
 }
@@ -60,7 +60,7 @@ fn credentials() -> Vec<Credential> {
     [Credential::Community(Secret::from(COMMUNITY))].into_iter().chain(users).collect()
 }
 
-/// The PDUs that a listener says, but for those that set up.
+/// Returns the PDUs among a listener's events, except those of the setup.
 fn heard(seen: &[Seen]) -> Vec<Pdu> {
     let pdu = |seen: &Seen| match seen {
         Seen::Say { value, sets_up: false, .. } => body::from_json(value).ok()?.0.pdu().cloned(),
@@ -69,7 +69,7 @@ fn heard(seen: &[Seen]) -> Vec<Pdu> {
     seen.iter().filter_map(pdu).collect()
 }
 
-/// A request that a device takes, and its answer, as datagrams, in this order.
+/// Returns an accepted request and its response as datagrams, with both ends.
 fn dialogue(login: manager::Config) -> (Device, Client, [Vec<u8>; 2]) {
     let mut device = Device::new(config());
     let mut client = Client::new(login, 5);
@@ -80,7 +80,7 @@ fn dialogue(login: manager::Config) -> (Device, Client, [Vec<u8>; 2]) {
     (device, client, [request, answer])
 }
 
-/// One `Say` or `Opaque` a datagram, whatever it is.
+/// Asserts that any datagram yields exactly one `Say` or `Opaque`.
 fn survives(datagram: &[u8], device: &mut Device, client: &mut Client, tap: &mut Tap) {
     let _ = device.agent.peek(NOW, datagram);
     let _ = device.handle(NOW, datagram);
@@ -162,7 +162,7 @@ proptest! {
         }
     }
 
-    /// One bit is wrong: nobody takes it for what it was.
+    /// A message with one flipped bit is never accepted as the original.
     #[test]
     fn flipped_bits_are_never_authentic(login in authenticated(), place in any::<prop::sample::Index>(), bit in 0..8_u8) {
         let (mut device, mut client, [mut request, mut answer]) = dialogue(login);
@@ -182,15 +182,15 @@ proptest! {
                     Seen::Open { details, .. } if !details.contains_key("unreadable") => details.get("level").cloned(),
                     _ => None,
                 };
-                // A flag that says "not authenticated" makes it a message that nobody can check, and it is called that. A
-                // user nobody has heard of is not known to be anybody.
+                // If the flip clears the authentication flag, the message is reported as unauthenticated. If
+                // it changes the user's name, the user is unknown.
                 prop_assert!(level.is_none_or(|level| level == "noAuthNoPriv" || datagram_is_of_stranger(datagram)));
             }
         }
     }
 }
 
-/// Whether the user's name is one that is not known.
+/// Returns whether the message names an unknown user.
 fn datagram_is_of_stranger(datagram: &[u8]) -> bool {
     use fencelab_wire::snmp::Message;
     match Message::parse(datagram) {

@@ -1,5 +1,5 @@
-//! The fuzzer's corpus of SNMP, replayed; and where it comes from: questions and answers of our own two ends, and
-//! walks written by hand.
+//! Replays the fuzz corpus of SNMP, and synthesises its seeds: exchanges between our own manager and agent,
+//! and sample walks.
 //!
 //! `FENCELAB_MAKE_CORPUS=1 cargo test -p fencelab-wire --test wire snmp_fuzz_corpus` writes the synthesised files anew.
 //! Files whose names begin with `found-` are what the fuzzer found; they stay as they are.
@@ -19,7 +19,7 @@ use snmp::{PASSWORD, bindings, device, echo, logins, take};
 
 use crate::support::corpus;
 
-/// Who asks finds out what must be known, asks, and is answered. Panics unless it comes to an end as it should.
+/// Records a discovery, a request and its response. It panics unless the exchange ends as expected.
 fn session(login: Config, broken: Option<Distortion>) -> Vec<u8> {
     let mut manager = Manager::new(login).expect("a login");
     let mut for_manager = counting();

@@ -1,5 +1,5 @@
-//! The listener to SNMP where things are not in order: several communities and users, wrong passphrases, beginnings that
-//! were not heard, and a second decoder that reads something else.
+//! The SNMP listener in difficult cases: several communities and users, wrong passphrases, sessions whose
+//! start was not captured, and a second decoder that disagrees.
 
 use crate::support::snmp::{
     AUTH, COMMUNITY, Client, Device, Said, config, login, login_v3, oid, user, user_with,
@@ -19,7 +19,7 @@ fn full() -> User {
     user(Some(AuthProtocol::Sha1), Some(PrivProtocol::Aes128))
 }
 
-/// One GET of somebody who has just started.
+/// Returns the datagrams of one GET by a new manager.
 fn get(device: &mut Device, config: manager::Config) -> Said {
     let mut client = Client::new(config, 1);
     let _ = client.ask_device(NOW, device, PduKind::Get, vec![Binding::ask(oid("1.3.6.1.2.1.1.3.0"))]);
@@ -30,7 +30,7 @@ fn hear(tap: &mut Tap, said: &Said) -> Vec<Seen> {
     said.iter().flat_map(|(direction, datagram)| tap.observe(*direction, datagram)).collect()
 }
 
-/// As short as it can be read: `1 open …`, `1> get`, `1< response`, `1>! why`; what sets up in brackets.
+/// Describes events briefly: `1 open …`, `1> get`, `1< response`, `1>! why`. Setup messages are in brackets.
 fn short(seen: &[Seen]) -> Vec<String> {
     let side = |from_device: bool| if from_device { "<" } else { ">" };
     let one = |seen: &Seen| match seen {
@@ -157,7 +157,7 @@ fn passphrases_that_are_wrong_or_missing_are_told() {
         let opened = format!("{open}{keys} unreadable={unreadable}");
         assert_eq!(hear(users), [format!("0>! {why}"), opened, format!("1<! {why}")]);
     }
-    // One of several that fits is enough.
+    // One matching user among several is enough.
     let both = hear(vec![with("no", "no"), full()]);
     assert_eq!(both, [format!("{open}{keys}"), "1> get".to_owned(), "1< response".to_owned()]);
 }
@@ -167,10 +167,10 @@ fn refusals_end_the_set_up() {
     let mut device = Device::new(config());
     let stranger = User::new("nobody", Some((AuthProtocol::Md5, Secret::from("something"))), None);
     let said = get(&mut device, login_v3(stranger.clone(), Level::AuthNoPriv));
-    // Who can read it sees a request and its report.
+    // A listener with the keys sees a request and its report.
     let seen = short(&hear(&mut Tap::new(vec![Credential::User(stranger)]), &said)).split_off(2);
     assert_eq!(seen, ["1 open version=3 user=nobody level=authNoPriv auth=MD5", "1> get", "1< [report]"]);
-    // Who cannot sees at least why it came to nothing.
+    // One without them at least sees why the request failed.
     let wrong = user_with(Some((AuthProtocol::Sha1, "no")), Some((PrivProtocol::Aes128, "no")));
     let said = get(&mut device, login_v3(wrong, Level::AuthPriv));
     let seen = short(&hear(&mut Tap::new(vec![Credential::User(full())]), &said));
@@ -184,7 +184,7 @@ fn refusals_end_the_set_up() {
     );
 }
 
-/// Nobody encrypts here: it can be read without a passphrase, only not checked, and then no protocol is named.
+/// An unencrypted message can be read without the passphrase. It cannot be verified, so no protocol is named.
 #[test]
 fn what_is_only_signed_is_readable() {
     let mut device = Device::new(config());
@@ -218,7 +218,7 @@ fn broken_messages_keep_their_communities_to_themselves() {
 
 #[test]
 fn a_second_decoder_must_agree() {
-    /// Reads everything right, but never a GET of the up time.
+    /// A decoder that is right except for a GET of the up time.
     fn biased(datagram: &[u8]) -> Result<Message, String> {
         let message = Message::parse(datagram).map_err(|error| error.to_string())?;
         let pdu = message.body().and_then(|body| body.pdu());
@@ -250,7 +250,7 @@ fn a_second_decoder_must_agree() {
     }
 }
 
-/// Traps are said by the device, unasked.
+/// Traps are messages of the device without a request.
 #[test]
 fn traps_are_heard() {
     let pdu = Pdu::new(PduKind::Trap, 1, Vec::new());

@@ -1,4 +1,4 @@
-//! SNMP messages: known bytes, the identity, any bytes, malformed ones, and captures of real programs.
+//! SNMP messages: known bytes, round trips, arbitrary and malformed bytes, and captures of real programs.
 
 use std::path::Path;
 
@@ -27,8 +27,8 @@ fn community(version: Version, community: &str, body: impl Into<Body>) -> Messag
     Message::Community { version, community: Secret::from(community), body: body.into() }
 }
 
-/// Encoded by pyasn1 0.6 with pysnmp 7.1, but the last: RFC 3414's discovery, written out by hand.
-/// If this fails, do not change the test.
+/// Returns messages as pyasn1 0.6 with pysnmp 7.1 encodes them. The last one is RFC 3414's discovery, encoded
+/// from the RFC. If the test fails, do not change these bytes.
 fn frozen() -> Vec<(Message, Vec<u8>)> {
     let get = Pdu::new(PduKind::Get, 0x1234_5678, vec![Binding::ask(oid("1.3.6.1.2.1.1.2.0"))]);
     let values = [

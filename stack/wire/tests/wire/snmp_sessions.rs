@@ -1,4 +1,4 @@
-//! Our agent and our manager, with each other and with those who mean them ill, at a time of the test's choice.
+//! Our agent and our manager in virtual time, with each other and with attackers.
 
 use crate::support;
 use crate::support::bmc::generator;
@@ -35,7 +35,7 @@ fn seconds(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
 }
 
-/// The counter that a report is about, of what came back in the clear.
+/// Returns the counter that an unencrypted report names.
 fn reported(datagram: &[u8]) -> Option<Counter> {
     let Ok(Message::V3(V3Message { data: Scoped::Plain(scoped), .. })) = Message::parse(datagram) else {
         return None;
@@ -139,7 +139,7 @@ fn refusals_have_their_reasons() {
     assert_eq!(refused(no_privacy, Level::AuthPriv), Some(Refused::UnsupportedLevel));
     let no_auth = User::new(user(None, None).name(), good_auth, good_privacy);
     assert_eq!(refused(no_auth, Level::AuthNoPriv), Some(Refused::UnsupportedLevel));
-    // As net-snmp has it: what a wrong privacy key makes of a request is nothing.
+    // As with net-snmp, a request with a wrong privacy key gets no reply.
     assert_eq!(refused(user_with(Some((auth, AUTH)), Some((privacy, "wrong"))), Level::AuthPriv), None);
     let counted = [
         Counter::UnknownUsers,
@@ -312,7 +312,8 @@ fn what_is_not_authentic_is_no_answer() {
     let request = manager.request(NOW, PduKind::Get, get(), random);
     let answer = device.handle(NOW, &request).0.expect("an answer");
     let Ok(Message::V3(true_answer)) = Message::parse(&answer) else { panic!("v3") };
-    // Somebody who has heard the request, and knows all but the passphrases, answers without or with a wrong code.
+    // An attacker who has seen the request, and knows everything but the passphrases, answers with no code or
+    // a wrong one.
     let told = fencelab_wire::snmp::Pdu::new(PduKind::Response, 1, get());
     let scoped = ScopedPdu { engine_id: ENGINE.to_vec(), context: Vec::new(), body: told.into() };
     let mut forged = V3Message { flags: 0, data: Scoped::Plain(scoped.clone()), ..true_answer.clone() };
@@ -325,7 +326,7 @@ fn what_is_not_authentic_is_no_answer() {
     assert_eq!(ignored(&forged), Ok(Progress::Ignored("a wrong authentication code")));
     let forged = V3Message { flags: 2, ..true_answer.clone() };
     assert_eq!(ignored(&forged), Ok(Progress::Ignored("encrypted, but not authenticated")));
-    // A time that is not proven moves nothing.
+    // An unauthenticated time changes nothing.
     let late = fencelab_wire::snmp::Pdu::new(
         PduKind::Report,
         0,
@@ -340,7 +341,7 @@ fn what_is_not_authentic_is_no_answer() {
     );
 }
 
-/// Another device at the same address: its id is taken over once, and then it has to know the user.
+/// If another device appears at the same address, its id is adopted once, and it must then know the user.
 #[test]
 fn an_engine_that_is_replaced_is_discovered_again() {
     let mut device = Device::new(config());
@@ -381,7 +382,7 @@ fn a_principal_is_who_asked_and_how() {
     assert_eq!(device.handle(NOW, &request).1, Some(Principal::Community(1)));
 }
 
-/// In v3 a distorted answer is authentic: only what stands inside is broken.
+/// In v3 a distorted response is authentic, and only its scoped PDU is broken.
 #[test]
 fn distorted_answers() {
     let logins = [login(Version::V1), login(Version::V2c)].into_iter();
@@ -415,7 +416,7 @@ fn distorted_answers() {
                     .bindings
                     .first()
                     .is_some_and(|it| it.value == Value::OctetString(b"fencelab".to_vec()));
-                // Bytes behind everything are passed over; all else is not what was said.
+                // Trailing bytes are ignored. Every other distortion changes the message.
                 assert!(!same || distortion == Distortion::Trailing, "{distortion:?} {config:?}");
             }
         }

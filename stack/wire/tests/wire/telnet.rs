@@ -1,4 +1,4 @@
-//! What the two ends of a telnet connection say, byte by byte.
+//! The exact bytes that the two ends of a telnet connection send.
 
 use etherparse::{SlicedPacket, TransportSlice};
 use fencelab_peers::captures;
@@ -12,7 +12,7 @@ const OPENING: &[u8] = b"\xff\xfb\x01\xff\xfb\x03\xff\xfd\x03\xff\xfd\x1f";
 /// A client's first bytes to an RSA II: DO BINARY, WILL BINARY, DO SGA, WILL TTYPE, WILL NAWS.
 const CLIENT_OPENING: &[u8] = b"\xff\xfd\x00\xff\xfb\x00\xff\xfd\x03\xff\xfb\x18\xff\xfb\x1f";
 
-/// What is said, for a person.
+/// Describes the pieces of a stream.
 fn told(bytes: &[u8]) -> String {
     pieces(bytes).iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
@@ -71,7 +71,7 @@ fn a_client_of_the_field_meets_a_device() {
     assert_eq!(device.window(), Some((132, 50)));
 }
 
-/// Wherever the bytes are cut, the same is said and understood; also when each byte comes alone.
+/// The results are the same wherever the bytes are split, also if each byte comes alone.
 #[test]
 fn every_cut_of_a_negotiation_gives_the_same() {
     let mut config = Config::device();
@@ -142,7 +142,7 @@ fn what_is_not_agreed_is_refused_and_refusals_are_not_answered() {
     );
 }
 
-/// Found by a property test: a WONT and a WILL of a third between two ends that keep to RFC 1143.
+/// A property test found this case: a foreign WONT and WILL between two ends that follow RFC 1143.
 #[test]
 fn contrary_offers_do_not_run_around_for_ever() {
     let mut device = device();
@@ -216,7 +216,7 @@ fn what_the_peer_tells_is_checked_and_forgotten() {
     assert_eq!((device.window(), device.terminal()), (None, None));
 }
 
-/// The 4096th byte is kept, the one behind it is counted; memory does not grow with what a peer sends.
+/// The 4096th byte is kept and the next is only counted, so a peer cannot make the memory grow.
 #[test]
 fn a_subnegotiation_has_a_bound() {
     let max = Telnet::SUBNEGOTIATION_MAX;
@@ -253,7 +253,7 @@ fn an_option_that_is_wanted_otherwise() {
     let mut device = device();
     let mut client = Telnet::new(Config::client());
     device.receive(&client.receive(OPENING).reply);
-    // A password is about to be typed, and then it is not: the answer is still on its way.
+    // The echo is requested for a password and withdrawn again while the answer is still in transit.
     let hide = device.ask(Opt::ECHO, Side::Ours, false);
     assert_eq!(told(&hide), "WONT ECHO");
     assert!(!device.is_on(Opt::ECHO, Side::Ours), "it stops when it says so");

@@ -1,4 +1,4 @@
-//! Any bytes in any cuts, any two configs: nothing panics, nothing is said in circles, nothing is lost.
+//! Property tests of telnet with any bytes, splits and configurations: nothing panics, loops or is lost.
 
 use std::collections::VecDeque;
 
@@ -7,14 +7,14 @@ use fencelab_wire::telnet::{Config, Opt, Received, Side, Signal, Telnet};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-/// The options that mean something here, and some that don't.
+/// Generates the implemented options and some unknown ones.
 fn opts() -> impl Strategy<Value = Opt> {
     prop::sample::select(vec![0, 1, 3, 6, 24, 31, 34, 44, 200, 255]).prop_map(Opt)
 }
 
 fn configs() -> impl Strategy<Value = Config> {
     let lists = [(); 4].map(|()| vec(opts(), 0..6));
-    // In NVT mode a text can double; what AYT gets for its two bytes stays below eight times that.
+    // In NVT mode a text can double in size. The reply to AYT must stay below eight times its two bytes.
     let text = prop::option::of("[a-z\r\n]{0,8}");
     (lists, "[ -~]{0,60}", any::<(u16, u16)>(), text).prop_map(
         |([ours, theirs, asks_for, offers], terminal, window, answers_ayt)| Config {
@@ -29,7 +29,7 @@ fn configs() -> impl Strategy<Value = Config> {
     )
 }
 
-/// Bytes that are more often telnet than chance would have it, whole and cut.
+/// Generates bytes that often contain whole or truncated telnet commands.
 fn bytes() -> impl Strategy<Value = Vec<u8>> {
     let negotiation = (251..=254_u8, opts()).prop_map(|(verb, opt)| vec![255, verb, opt.0]);
     let subnegotiation = (opts(), vec(any::<u8>(), 0..8))
@@ -59,10 +59,10 @@ fn add(all: &mut Received, one: Received) {
     all.told.extend(one.told);
 }
 
-/// Two ends and what is on its way between them.
+/// Two ends and the bytes in transit between them.
 struct Wired {
     ends: [Telnet; 2],
-    /// To each end.
+    /// The bytes in transit to each end.
     ways: [VecDeque<u8>; 2],
 }
 
@@ -76,12 +76,12 @@ impl Wired {
         wired
     }
 
-    /// This end says something.
+    /// Sends bytes from one end.
     fn say(&mut self, end: usize, bytes: &[u8]) {
         self.ways[1 - end].extend(bytes);
     }
 
-    /// So many bytes reach this end.
+    /// Delivers this number of bytes to one end.
     fn deliver(&mut self, end: usize, count: usize) {
         let count = count.min(self.ways[end].len());
         let bytes: Vec<u8> = self.ways[end].drain(..count).collect();
@@ -89,9 +89,9 @@ impl Wired {
         self.say(end, &reply);
     }
 
-    /// Everything is delivered until nothing is said any more.
+    /// Delivers everything until both ends are silent.
     fn settle(&mut self) {
-        // Contrary offers that were set going run around until one end has had enough.
+        // Opposite offers may circulate until one end reaches its limit.
         let rounds = usize::from(Telnet::TURNS_MAX) + 12;
         for _ in 0..rounds {
             for end in 0..2 {
@@ -105,7 +105,7 @@ impl Wired {
     }
 }
 
-/// What happens between two ends.
+/// One step of a generated scenario between two ends.
 #[derive(Clone, Debug)]
 enum Step {
     Ask(usize, Opt, Side, bool),
@@ -136,7 +136,7 @@ fn play(wired: &mut Wired, steps: Vec<Step>) {
 }
 
 proptest! {
-    /// Wherever the bytes are cut, the same comes of them, and the same is remembered.
+    /// The results and the final state do not depend on where the bytes are split.
     #[test]
     fn cuts_do_not_matter(
         config in configs(),
@@ -157,7 +157,7 @@ proptest! {
         prop_assert_eq!(format!("{whole:?}"), format!("{cut:?}"));
     }
 
-    /// However the bytes are chosen, what is said is a small multiple of what was heard.
+    /// For any input, the replies are at most a small multiple of its size.
     #[test]
     fn replies_are_not_longer_than_eight_times_what_is_received(config in configs(), bytes in bytes()) {
         let mut telnet = Telnet::new(config);
@@ -166,7 +166,7 @@ proptest! {
         prop_assert!(reply.len() <= 8 * bytes.len(), "{} for {}", reply.len(), bytes.len());
     }
 
-    /// Two ends with any configs fall silent, whatever is asked in between and whatever else stands on the line.
+    /// Two ends with any configurations fall silent, despite any requests and injected bytes.
     #[test]
     fn two_ends_settle(configs in [configs(), configs()], steps in steps(true)) {
         let mut wired = Wired::new(configs);
@@ -174,7 +174,7 @@ proptest! {
         wired.settle();
     }
 
-    /// If nobody disturbs them they are of the same mind in the end, however long the answers were on their way.
+    /// Without injected bytes, two ends agree in the end, however long the answers were delayed.
     #[test]
     fn two_ends_agree(configs in [configs(), configs()], steps in steps(false)) {
         let mut wired = Wired::new(configs.clone());
@@ -202,7 +202,7 @@ proptest! {
         prop_assert_eq!(received, Received { data, ..Received::default() });
     }
 
-    /// Cut into pieces and put together again, any bytes are the same bytes.
+    /// Splitting any bytes into pieces and emitting them gives the same bytes.
     #[test]
     fn pieces_lose_nothing(bytes in prop_oneof![bytes(), vec(any::<u8>(), 0..200), vec(240..=255_u8, 0..60)]) {
         let pieces = pieces(&bytes);
@@ -235,7 +235,7 @@ proptest! {
         prop_assert_eq!(all, pieces(&bytes));
     }
 
-    /// The codec hears what the pieces say.
+    /// The codec and `pieces` read the same data and commands.
     #[test]
     fn pieces_and_codec_read_the_same(bytes in bytes()) {
         let nothing = Config { ours: vec![], theirs: vec![], answers_ayt: None, ..Config::client() };

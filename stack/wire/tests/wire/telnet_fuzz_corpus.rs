@@ -1,5 +1,5 @@
-//! The fuzzer's corpus of telnet, replayed; and where it comes from: negotiations of our own two ends, and what breaks
-//! the framing.
+//! Replays the fuzz corpus of telnet, and synthesises its seeds: negotiations between our own two ends, and
+//! broken framing.
 //!
 //! `FENCELAB_MAKE_CORPUS=1 cargo test -p fencelab-wire --test wire telnet_fuzz_corpus` writes the synthesised files anew.
 //! Files whose names begin with `found-` are what the fuzzer found; they stay as they are.
@@ -14,7 +14,7 @@ use telnet::{device, take};
 
 use crate::support::corpus;
 
-/// Two ends agree, one says something and the other answers; then this option is ended.
+/// Records a negotiation, an exchange of data, and then the end of this option.
 fn session(client: Config, ended: Opt) -> Vec<u8> {
     let mut device = Telnet::new(device());
     let mut client = Telnet::new(client);

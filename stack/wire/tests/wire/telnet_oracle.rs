@@ -1,8 +1,9 @@
-//! The same streams to `libmudtelnet`, which is somebody else's reading of the RFCs.
+//! Compares our codec with `libmudtelnet`, an independent implementation of the RFCs.
 //!
-//! Where it is known to differ the streams keep away: it takes every command but GA, EOR and NOP for three bytes long,
-//! loses data that begins with IAC IAC, gives subnegotiations without undoing IAC IAC and only for options that it does
-//! itself, and takes an option of one side as one of both once it was asked for it.
+//! The streams avoid its known deviations. It takes every command but GA, EOR and NOP to be three bytes long,
+//! and loses data that begins with IAC IAC. It reports subnegotiations without undoing IAC IAC, and only for
+//! options that it performs itself. And once an option is requested for one side, it takes it as enabled for
+//! both.
 
 use fencelab_wire::telnet::describe::{Piece, pieces};
 use fencelab_wire::telnet::{Config, Opt, Telnet, Verb};
@@ -12,7 +13,7 @@ use libmudtelnet::events::TelnetEvents;
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-/// What both can say about a stream.
+/// The results for a stream that both implementations can report.
 #[derive(Debug, Default, PartialEq)]
 struct Heard {
     data: Vec<u8>,
@@ -49,7 +50,7 @@ fn theirs(table: CompatibilityTable, parts: &[Vec<u8>]) -> Heard {
             TelnetEvents::Subnegotiation(sub) => {
                 heard.subnegotiations.push((sub.option, sub.buffer.to_vec()))
             }
-            // Offers that it understood; what it thinks of them is in its answer.
+            // It has understood these offers, and its reply shows its decision.
             TelnetEvents::Negotiation(_) => {}
             other => panic!("{other:?}"),
         }
@@ -57,17 +58,18 @@ fn theirs(table: CompatibilityTable, parts: &[Vec<u8>]) -> Heard {
     heard
 }
 
-/// An option that both ends do all the time: subnegotiations about it are heard. The codec has nothing to say to it.
+/// An option that is always on for both ends, so that its subnegotiations are accepted. The codec does not
+/// interpret it.
 const ALWAYS: Opt = Opt(201);
 
-/// A stream and which options we do and let do.
+/// Generates a stream, and the options that we perform and allow.
 fn streams() -> impl Strategy<Value = (Vec<Piece>, Vec<Opt>, Vec<Opt>)> {
     let plain = || prop::sample::select((1..=126).filter(|byte| *byte != b'\r').collect::<Vec<u8>>());
     let data = vec(plain(), 1..20).prop_map(Piece::Data);
     let command = prop::sample::select(vec![249, 239, 241]).prop_map(Piece::Command);
     let inside = vec(0..240_u8, 0..20).prop_map(|bytes| Piece::Subnegotiation { opt: ALWAYS, bytes });
     let verbs = prop::sample::select(vec![Verb::Will, Verb::Wont, Verb::Do, Verb::Dont]);
-    // Each option once: 100 and more mean nothing to either.
+    // Each option occurs once. Neither implementation interprets those from 100 up.
     let negotiations = vec(verbs, 0..12).prop_map(|verbs| {
         let number = |(number, verb)| Piece::Negotiation { verb, opt: Opt(number) };
         (100..).zip(verbs).map(number).collect::<Vec<_>>()

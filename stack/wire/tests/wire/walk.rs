@@ -1,4 +1,4 @@
-//! Walks as text: snmprec and what net-snmp prints, from real devices, well-formed and broken.
+//! Parsing walks in the formats of snmpsim and net-snmp: from real devices, well-formed and broken.
 
 use fencelab_peers::captures;
 use fencelab_wire::snmp::walk::{Walk, read, snmprec, snmpwalk, to_snmprec};
@@ -9,7 +9,7 @@ fn oid(text: &str) -> Oid {
     text.parse().unwrap()
 }
 
-/// Entries as `object value` words.
+/// Formats each entry as `object value`.
 fn shown(walk: &Walk) -> Vec<String> {
     walk.entries.iter().map(|entry| format!("{} {:?}", entry.object, entry.value)).collect()
 }
@@ -308,7 +308,7 @@ fn what_is_no_value_in_a_walk_is_told() {
     assert_eq!(told.len(), 8);
 }
 
-/// Reads a text of which every line is to be taken.
+/// Parses a text, and asserts that no line is skipped and that it has these values.
 fn read_as(text: &[u8], expected: &[(&str, Value)]) {
     let walk = read(text);
     assert_eq!(skipped(&walk), [""; 0], "{}", text.escape_ascii());
@@ -349,7 +349,7 @@ fn what_is_printed_by_display_hints_and_without_types_is_what_was_sent() {
         b"1.3.6.1.3.1|5|\n1.3.6.1.3.2|64|\xc0\x00\x02\x05\n",
         &[("1.3.6.1.3.1", Value::Null), ("1.3.6.1.3.2", Value::IpAddress([192, 0, 2, 5]))],
     );
-    // Under -Onq a text that is not in ASCII stands there in hex digits.
+    // With -Onq, a text that is not ASCII is printed in hex.
     read_as(
         "1.3.6.1.2.1.1.5.0 \"5A C3 BC 72 69 63 68 \"\n1.3.6.1.2.1.1.6.0 \"41 42 \"\n".as_bytes(),
         &[("1.3.6.1.2.1.1.5.0", Value::text("Zürich")), ("1.3.6.1.2.1.1.6.0", Value::text("41 42 "))],

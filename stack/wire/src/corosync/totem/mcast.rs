@@ -1,4 +1,4 @@
-//! What is told to all (`struct mcast`).
+//! Multicast messages of totem (`struct mcast`).
 
 use super::RingId;
 use crate::corosync::Malformed;
@@ -7,25 +7,25 @@ use crate::octets::{Reader, Writer};
 /// [`Totem::encapsulated`](super::Totem::encapsulated) of a message that wraps one of an older ring
 /// (`MESSAGE_ENCAPSULATED`).
 pub const ENCAPSULATED: u8 = 1;
-/// Bytes before the contents, with the header of all messages.
+/// The size of everything before the contents, including the common header.
 pub const HEADER: usize = super::HEADER + 32;
 
-/// A message to all.
+/// A multicast message, which all nodes of the ring receive.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Mcast {
-    /// The node that made it.
+    /// The originator.
     pub from: u32,
-    /// Its number on the ring: all deliver in this order.
+    /// Its sequence number on the ring. All nodes deliver in this order.
     pub seq: u32,
-    /// A number of the sender's own.
+    /// The sender's own sequence number.
     pub own_seq: u32,
     /// The ring.
     pub ring: RingId,
     /// 0.
     pub node: u32,
-    /// What was asked for: agreed or safe delivery.
+    /// The requested guarantee: agreed or safe delivery.
     pub guarantee: u32,
-    /// What is told: messages of the services, packed or cut.
+    /// The payload: messages of corosync's services, packed together or fragmented.
     pub contents: Vec<u8>,
 }
 

@@ -1,21 +1,23 @@
-//! How a membership comes about: join (`struct memb_join`) and merge detect (`struct memb_merge_detect`).
+//! The messages that form a membership: join (`struct memb_join`) and merge detect (`struct
+//! memb_merge_detect`).
 
 use super::RingId;
 use crate::corosync::Malformed;
 use crate::octets::{Field, Reader, Writer};
 
-/// A node says whom it hears and whom it has given up; when all say the same, a ring is made.
+/// A join message, in which a node lists the nodes that it can reach and those that it considers failed. A
+/// ring forms when all lists agree.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Join {
-    /// Who says so.
+    /// The sender.
     pub from: u32,
-    /// Whom it hears.
+    /// The nodes that it can reach.
     pub members: Vec<u32>,
-    /// Whom it has given up.
+    /// The nodes that it considers failed.
     pub failed: Vec<u32>,
     /// The highest number of a ring that it knows.
     pub ring_seq: u64,
-    /// What follows.
+    /// Trailing bytes.
     pub rest: Vec<u8>,
 }
 
@@ -42,14 +44,14 @@ impl Join {
     }
 }
 
-/// A ring makes itself known, so that rings that hear each other merge.
+/// An announcement of a ring, so that rings that can reach each other merge.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct MergeDetect {
-    /// Who says so.
+    /// The sender.
     pub from: u32,
     /// Its ring.
     pub ring: RingId,
-    /// What follows.
+    /// Trailing bytes.
     pub rest: Vec<u8>,
 }
 

@@ -5,7 +5,7 @@ use crate::corosync::Malformed;
 use crate::octets::{Field, Reader, Writer, row};
 
 row! {
-    /// A message that somebody misses (`struct rtr_item`).
+    /// A request to retransmit one message (`struct rtr_item`).
     pub struct Missed {
         /// Its ring.
         pub ring: RingId,
@@ -14,28 +14,28 @@ row! {
     }
 }
 
-/// Who has it may send; then the next one has it.
+/// The token that circulates on a ring. Only its holder may send.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Token {
     /// The highest number that a message of this ring has.
     pub seq: u32,
-    /// Grows with each pass; one that is sent again keeps it.
+    /// Grows with each pass, but not with a retransmission.
     pub token_seq: u32,
-    /// All received up to and including this number.
+    /// All messages up to and including this number have been received.
     pub aru: u32,
     /// The node that lowered `aru`; 0: none, 0xffffffff on a new ring.
     pub aru_addr: u32,
     /// The ring.
     pub ring: RingId,
-    /// Messages that wait to be sent, of all nodes.
+    /// The number of messages that wait to be sent, on all nodes together.
     pub backlog: u32,
     /// Flow control: messages sent in the last round.
     pub fcc: u32,
     /// Not 0 while messages of older rings are sent again (recovery).
     pub retrans_flag: u32,
-    /// What has to be sent again.
+    /// The messages that have to be retransmitted.
     pub missed: Vec<Missed>,
-    /// What follows.
+    /// Trailing bytes.
     pub rest: Vec<u8>,
 }
 
@@ -72,12 +72,12 @@ impl Token {
     }
 }
 
-/// Who holds the token of an idle ring shall pass it on (`struct token_hold_cancel`).
+/// A request that the holder of an idle ring's token pass it on (`struct token_hold_cancel`).
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct HoldCancel {
     /// The ring.
     pub ring: RingId,
-    /// What follows.
+    /// Trailing bytes.
     pub rest: Vec<u8>,
 }
 
@@ -94,11 +94,11 @@ impl HoldCancel {
 }
 
 row! {
-    /// What a member tells of itself while a ring is made (`struct memb_commit_token_memb_entry`).
+    /// One member's state in a commit token (`struct memb_commit_token_memb_entry`).
     pub struct Entry {
         /// The ring that it comes from.
         pub ring: RingId,
-        /// All received up to and including this number there.
+        /// It has received all messages of that ring up to and including this number.
         pub aru: u32,
         /// The highest number delivered there.
         pub high_delivered: u32,
@@ -107,7 +107,7 @@ row! {
     }
 }
 
-/// Goes around twice, and the ring is made.
+/// The token that forms a new ring by circulating twice.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct CommitToken {
     /// Grows with each pass.
@@ -116,13 +116,13 @@ pub struct CommitToken {
     pub ring: RingId,
     /// Not 0 if there is something to recover.
     pub retrans_flag: u32,
-    /// Which of the members has it, from 0.
+    /// The index of the member that holds it, from 0.
     pub index: u32,
     /// The members, in the order of the ring.
     pub members: Vec<u32>,
-    /// What they tell of themselves, one for each.
+    /// The state of each member.
     pub entries: Vec<Entry>,
-    /// What follows.
+    /// Trailing bytes.
     pub rest: Vec<u8>,
 }
 

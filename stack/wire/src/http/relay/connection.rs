@@ -1,4 +1,4 @@
-//! One connection through a relay.
+//! The state machine that relays and rewrites the messages of one connection.
 
 use std::collections::VecDeque;
 
@@ -10,7 +10,7 @@ use crate::http::coding::Coding;
 /// In [`Mode::Confine`], a link to another host becomes a path at the relay with this first segment.
 const OTHER_HOST: &str = "fencelab-other-host";
 
-/// What a relay does about a [`Problem`].
+/// The way in which a relay reacts to a [`Problem`].
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Mode {
     /// The client must not get past the relay, so nothing passes after a problem.
@@ -22,7 +22,7 @@ pub enum Mode {
     Observe,
 }
 
-/// What the caller has to do, in this order.
+/// An action that the caller must perform. Actions must be performed in their order.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Output {
     /// Send a request to the device.
@@ -41,6 +41,7 @@ pub enum Output {
     Problem(Problem),
 }
 
+/// Whether the relay parses messages, passes bytes unread, or has stopped.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum State {
     Messages,
@@ -57,7 +58,7 @@ struct Pending {
     was_continued: bool,
 }
 
-/// The state of one connection.
+/// A relay for one HTTP connection, without I/O.
 ///
 /// A pipelined request waits until the one before it is answered, so requests and answers alternate in a recording.
 #[derive(Clone, Debug)]
@@ -123,15 +124,18 @@ impl Relay {
         self.advance(true)
     }
 
+    /// Passes on everything that is complete, and returns the resulting actions.
     fn advance(&mut self, has_device_ended: bool) -> Vec<Output> {
         if self.state == State::Messages
             && let Err(problem) = self.pass_messages(has_device_ended)
         {
+            // A connection that never was HTTP, such as RIBCL inside TLS, is worth no warning in a recording.
             let looks_like_http = |bytes: &[u8]| bytes.windows(6).any(|word| word == b"HTTP/1");
             let is_other_protocol = !self.is_http && !looks_like_http(&self.from_client);
             if self.mode == Mode::Confine || !is_other_protocol {
                 self.outputs.push(Output::Problem(problem));
             }
+            // The message boundaries are lost now, so the only choices are to pass everything or nothing.
             self.state = if self.mode == Mode::Confine { State::Stopped } else { State::Tunnel };
         }
         if self.state == State::Stopped {
@@ -151,6 +155,7 @@ impl Relay {
         if has_device_ended {
             return self.pass_cut_answer();
         }
+        // A request waits for the previous answer, unless the client has closed and can send nothing more.
         while (self.pending.is_empty() || self.has_client_ended) && self.pass_request()? {}
         let held = self.from_client.len().max(self.from_device.len());
         if held > MESSAGE_LIMIT { Err(Problem::TooLarge) } else { Ok(()) }
@@ -174,6 +179,7 @@ impl Relay {
             }
             return Ok(false);
         };
+        // The client follows a link that was diverted from another host. Report that host without its login.
         if self.mode == Mode::Confine
             && let Some((_, rest)) = line.target.split_once(&format!("/{OTHER_HOST}/"))
         {
@@ -226,6 +232,7 @@ impl Relay {
         head.set_request_line(line, &self.for_device(path.as_ref().unwrap_or(&line.target).as_bytes()));
         head.rewrite_fields(&mut |text| self.for_device(text));
         head.set("host", &self.device.authority());
+        // The device must not choose a compression that would hide links from the relay.
         if let Some(codings) = readable_codings(head.fields.all("accept-encoding")) {
             head.set("accept-encoding", &codings);
         }
@@ -239,6 +246,7 @@ impl Relay {
         }
         let Some((head, status)) = &mut self.answer else { return Ok(false) };
         let kind = head.fields.get("content-type").unwrap_or_default().to_ascii_lowercase();
+        // What follows is no message with an end, so it cannot be held back and rewritten.
         if *status == 101 || method == "CONNECT" || method != "HEAD" && kind.starts_with("text/event-stream")
         {
             return Err(Problem::Stream);
@@ -251,6 +259,7 @@ impl Relay {
         let bytes = self.rewrite_answer(head, length)?;
         self.answer = None;
         self.from_device.drain(..length);
+        // The client must not get a second `100 Continue` after the relay's own.
         if status != 100 || self.pending.front().is_none_or(|pending| !pending.was_continued) {
             self.outputs.push(Output::ToClient(bytes));
         }
@@ -299,14 +308,16 @@ impl Relay {
         Ok(())
     }
 
-    /// Other ports of the relay's machine are other servers, such as a receiver of events.
+    /// Redirects the links to the relay to the device. Other ports of the relay's machine are other servers,
+    /// such as a receiver of events.
     fn for_device(&self, text: &[u8]) -> Vec<u8> {
         links::change(text, |link| {
             if self.own.is_at(&link.host, link.port) { Change::Move(&self.device) } else { Change::Keep }
         })
     }
 
-    /// Adds the first few hosts to `others` to which links still lead.
+    /// Redirects the links to the device to the relay. Adds the first few other hosts to which links still
+    /// lead to `others`.
     fn for_client(&self, text: &[u8], others: &mut Vec<String>) -> Vec<u8> {
         links::change(text, |link| {
             if self.device.is_called(&link.host) {

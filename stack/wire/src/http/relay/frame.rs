@@ -1,4 +1,5 @@
-//! A message with the bytes in which it came, so that whatever needs no change stays as it is.
+//! Parses and edits message heads while keeping their original bytes, so that whatever needs no change stays
+//! as it is.
 
 use httparse::{ParserConfig, Status};
 
@@ -17,10 +18,10 @@ const OPAQUE_FIELDS: [&str; 5] = ["authorization", "cookie", "set-cookie", "etag
 /// These fields are wrong once the content has changed.
 const CHECKSUM_FIELDS: [&str; 4] = ["content-md5", "digest", "content-digest", "repr-digest"];
 
-/// Changes the links in a text.
+/// A function that changes the links in a text.
 pub(super) type Rewrite<'a> = &'a mut dyn FnMut(&[u8]) -> Vec<u8>;
 
-/// How the end of the content is found (RFC 9112, 6.3).
+/// The way in which the end of the content is marked (RFC 9112, 6.3).
 #[derive(Clone, Copy, Debug)]
 enum Framing {
     Length(usize),
@@ -43,7 +44,7 @@ pub(super) struct Head {
     framing: Framing,
 }
 
-/// What the start line of a request says.
+/// The parsed start line of a request.
 #[derive(Clone, Debug)]
 pub(super) struct RequestLine {
     pub(super) method: String,

@@ -14,7 +14,7 @@ const NESTING_LIMIT: usize = 8;
 /// The domains in the names of XML namespaces and schemas. Clients compare such names as text, so they must not change.
 const STANDARDS: [&str; 4] = ["w3.org", "xmlsoap.org", "dmtf.org", "oasis-open.org"];
 
-/// One character of a text, after its escapes are undone. Characters outside ASCII are not told apart.
+/// One character of a text, after its escapes are undone. Characters outside ASCII are not distinguished.
 #[derive(Clone, Copy, Default)]
 struct Letter {
     value: u8,
@@ -41,7 +41,7 @@ fn number(digits: &[u8], radix: u32) -> Option<u8> {
     u32::from_str_radix(digits, radix).ok().map(|code| u8::try_from(code).unwrap_or(u8::MAX))
 }
 
-/// JSON inside a string of JSON has several backslashes in a row.
+/// Decodes an escape of JSON. JSON inside a JSON string has several backslashes in a row.
 fn json_escape(text: &[u8]) -> Option<(u8, usize)> {
     let at = text.iter().take(NESTING_LIMIT).position(|byte| *byte != b'\\')?;
     match text[at] {
@@ -83,7 +83,7 @@ fn is_unreserved(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) || !byte.is_ascii()
 }
 
-/// A reference with an authority.
+/// The position and the parts of a link in a text, which is any URI reference with an authority.
 pub(super) struct Link {
     /// Where it begins, with its scheme if it has one.
     start: usize,
@@ -222,7 +222,7 @@ pub(super) fn find(text: &[u8]) -> impl Iterator<Item = Link> {
     })
 }
 
-/// What happens to a link.
+/// The change that is applied to one link.
 pub(super) enum Change<'a> {
     Keep,
     /// It gets the scheme, host and port of this site.

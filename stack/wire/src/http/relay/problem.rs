@@ -1,8 +1,8 @@
-//! What a relay could not do.
+//! The problems that an HTTP relay reports.
 
 use crate::http::coding::CodingError;
 
-/// Why a relay cannot be sure that the client's requests keep coming to it.
+/// A reason why a relay cannot be sure that the client's requests keep coming to it.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum Problem {
     /// The client sent something that is not a valid request.

@@ -107,7 +107,7 @@ fn default_port(is_tls: bool) -> u16 {
     if is_tls { 443 } else { 80 }
 }
 
-/// The zone of an IPv6 address means something only on the machine that wrote it.
+/// Removes the zone of an IPv6 address, which has a meaning only on the machine that wrote it.
 fn without_zone(host: &str) -> &str {
     host.split_once('%').filter(|(address, _)| address.contains(':')).map_or(host, |(address, _)| address)
 }

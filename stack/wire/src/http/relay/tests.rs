@@ -10,7 +10,7 @@ fn relay(mode: Mode) -> Relay {
     Relay::new(device, Site::new(true, "127.0.0.1", 7000), mode)
 }
 
-/// What came out of a relay.
+/// The collected outputs of a relay.
 #[derive(Debug, Default, PartialEq)]
 struct Relayed {
     to_device: Vec<u8>,

@@ -1,4 +1,4 @@
-//! An open session as the client sees it: wraps what it says and unwraps what it hears.
+//! The client's side of an open session, which wraps outgoing messages and unwraps incoming ones.
 
 use crate::Secret;
 use crate::ipmi::crypto::Keys;
@@ -7,7 +7,7 @@ use crate::ipmi::session;
 use crate::ipmi::window::{self, Reach, Window};
 use crate::ipmi::{AuthType, LanMessage, rmcp};
 
-/// The two kinds of session.
+/// The ids, credentials and send counter of a session, for IPMI v1.5 or RMCP+.
 #[derive(Debug)]
 pub(super) enum Link {
     V15 {
@@ -18,9 +18,9 @@ pub(super) enum Link {
         next: u32,
     },
     V20 {
-        /// Ours: what the BMC addresses its packets to.
+        /// Our session id, to which the BMC addresses its packets.
         console: u32,
-        /// The BMC's.
+        /// The BMC's session id.
         bmc: u32,
         keys: Keys,
         /// The last number sent.
@@ -28,11 +28,11 @@ pub(super) enum Link {
     },
 }
 
-/// A session with the numbers that came in it.
+/// An open session with its window of received sequence numbers.
 #[derive(Debug)]
 pub(super) struct Open {
     pub(super) link: Link,
-    /// Starts with the first message: BMCs differ in the first number they use.
+    /// The window starts with the first message, because BMCs differ in the first number they use.
     received: Option<Window>,
 }
 
@@ -41,7 +41,7 @@ impl Open {
         Self { link, received: None }
     }
 
-    /// The id that Close Session names.
+    /// Returns the id that Close Session names.
     pub(super) fn bmc_id(&self) -> u32 {
         match self.link {
             Link::V15 { id, .. } => id,
@@ -49,7 +49,7 @@ impl Open {
         }
     }
 
-    /// The datagram of a message, under the next session sequence number.
+    /// Wraps a message in a datagram with the next session sequence number.
     pub(super) fn wrap(&mut self, message: &LanMessage, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
         let bytes = message.emit();
         match &mut self.link {
@@ -73,7 +73,7 @@ impl Open {
         }
     }
 
-    /// The message in a datagram of this session: genuine and not heard before.
+    /// Returns the message in a datagram if it belongs to this session, is authentic and is not a replay.
     pub(super) fn unwrap(&mut self, datagram: &[u8]) -> Option<LanMessage> {
         let body = rmcp::ipmi(datagram)?;
         match &self.link {

@@ -1,8 +1,8 @@
-//! Why a BMC would not let us in.
+//! The errors with which opening a session fails.
 
 use crate::ipmi::{Completion, Privilege};
 
-/// What the BMC said instead of yes.
+/// The reason why a BMC did not open a session.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Refused {
@@ -21,17 +21,17 @@ pub enum Refused {
         step: &'static str,
         /// The code.
         completion: Completion,
-        /// What it means for this command (IPMI 2.0 §22).
+        /// The meaning of the code for this command (IPMI 2.0 §22).
         meaning: &'static str,
     },
-    /// The BMC's authentication code is not made with our password (or K_g): it does not know them, or it is
+    /// The BMC's authentication code does not match our password or K_g. It has other credentials, or it is
     /// another BMC.
     #[error("authentication failed at {step}: the bmc does not use the same password (or bmc key)")]
     Authentication {
         /// `"rakp 2"` or `"rakp 4"`.
         step: &'static str,
     },
-    /// The BMC offers no authentication type that was asked for or that we can speak.
+    /// The BMC offers no authentication type that was requested or that we support.
     #[error("the bmc offers no usable authentication type (it offers {offered:#04x}; asked for {asked})")]
     AuthType {
         /// Bits as Get Channel Authentication Capabilities has them (IPMI 2.0 §22.13).
@@ -39,10 +39,10 @@ pub enum Refused {
         /// What was asked for.
         asked: String,
     },
-    /// The BMC does not speak this version of IPMI.
+    /// The BMC does not support this version of IPMI.
     #[error("the bmc does not offer {0} sessions")]
     Version(&'static str),
-    /// The cipher suite is none that we can speak, or the BMC offers none that we can speak.
+    /// We do not support the requested cipher suite, or any that the BMC offers.
     #[error("no usable cipher suite: {0}")]
     CipherSuite(String),
     /// The BMC chose algorithms that were not asked for.
@@ -56,7 +56,7 @@ pub enum Refused {
         /// Granted.
         granted: Privilege,
     },
-    /// An answer that lacks what it must hold.
+    /// A response lacks mandatory data.
     #[error("{step}: the bmc's answer is malformed ({what})")]
     Malformed {
         /// The command or payload.

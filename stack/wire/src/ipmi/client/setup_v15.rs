@@ -5,11 +5,11 @@ use super::{Client, Interface, Outstanding, Progress, Refused, State, cmd};
 use crate::ipmi::command::completion::meaning;
 use crate::ipmi::{AuthType, Body, LanMessage, NetFn, Request, rmcp, session};
 
-/// What the client tries where none is asked for, strongest first.
+/// The authentication types that the client tries if none is configured, strongest first.
 const PREFERRED: [AuthType; 3] = [AuthType::Md5, AuthType::Password, AuthType::None];
 
 impl Client {
-    /// The authentication type to use, of those that the BMC offers (bits of IPMI 2.0 §22.13).
+    /// Chooses one of the authentication types that the BMC offers (bits of IPMI 2.0 §22.13).
     pub(super) fn choose_auth(&self, offered: u8) -> Result<AuthType, Refused> {
         let Interface::Lan { auth } = self.config.interface else {
             return Err(Refused::Version("IPMI v1.5"));
@@ -48,7 +48,7 @@ impl Client {
         let id = u32::from_le_bytes(*id);
         let mut first = [0; 4];
         random(&mut first);
-        // The first number that the BMC shall send under: not 0, and far from the end.
+        // The first sequence number that the BMC must use. It is not 0, and far from wrapping.
         let first = u32::from_le_bytes(first) >> 1 | 1;
         let mut data = vec![u8::from(auth), u8::from(self.config.privilege)];
         data.extend_from_slice(challenge);
@@ -63,7 +63,7 @@ impl Client {
         Ok(Progress::Send(datagram))
     }
 
-    /// Takes the answer to Activate Session. A refusal may come without authentication, a yes may not.
+    /// Handles the response to Activate Session. A refusal may be unauthenticated, but an acceptance may not.
     pub(super) fn activated(
         &mut self,
         datagram: &[u8],

@@ -9,13 +9,13 @@ use crate::ipmi::rakp::{Exchange, NAME_ONLY, Rakp1, Rakp2, Rakp34};
 use crate::ipmi::rmcpplus::{Packet, PayloadType, status};
 use crate::ipmi::{Privilege, rmcp};
 
-/// The suite that every BMC must have (IPMI 2.0 §22.15.2): what is taken where the BMC does not say.
+/// The suite that every BMC must support (IPMI 2.0 §22.15.2). It is used if the BMC does not list its suites.
 const MANDATORY: u8 = 3;
-/// Suite 0 proves nothing about either end; it is taken only if it is asked for.
+/// Suite 0 authenticates neither end, so it is used only on request.
 const NO_AUTHENTICATION: u8 = 0;
 /// A list of cipher suites comes in at most 64 answers.
 const LIST_END: u8 = 0x3f;
-/// So many session set-ups are left waiting for a late answer: a BMC has few slots.
+/// The number of session setups that may wait for a late response. A BMC has few slots.
 const LATE_LIMIT: usize = 2;
 /// Bytes of cipher suite records in a full answer.
 const CHUNK: usize = 16;
@@ -34,7 +34,7 @@ impl Client {
         self.ask_outside(cmd::GET_CHANNEL_CIPHER_SUITES, vec![0x0e, 0, 0x80 | index])
     }
 
-    /// Takes one part of the list of cipher suites.
+    /// Handles one part of the list of cipher suites.
     pub(super) fn listed(
         &mut self,
         data: &[u8],
@@ -59,7 +59,7 @@ impl Client {
         }
     }
 
-    /// Goes on without a list of cipher suites.
+    /// Continues without a list of cipher suites.
     pub(super) fn open_mandatory(&mut self, random: &mut dyn FnMut(&mut [u8])) -> Result<Progress, Refused> {
         self.open_session(MANDATORY, random)
     }
@@ -87,8 +87,9 @@ impl Client {
         Ok(self.ask_payload(PayloadType::OpenSessionRequest, &request.emit()))
     }
 
-    /// Sets up another session beside one whose RAKP 1 has no answer yet. If there are enough of them, RAKP 1 is asked again after
-    /// all, under a new tag: an answer to the old one may hold a random number that the BMC has forgotten.
+    /// Sets up another session beside one whose RAKP 1 is unanswered. If enough are waiting, it repeats RAKP
+    /// 1 instead, with a new tag, because a response to the old one may hold a random number that the BMC has
+    /// replaced.
     pub(super) fn open_another(&mut self, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
         let (State::Rakp1(challenge), Some(id)) = (&self.state, self.suite) else { return Vec::new() };
         let challenge = challenge.clone();
@@ -104,7 +105,7 @@ impl Client {
         }
     }
 
-    /// Goes back to the session set-up that a late RAKP 2 answers.
+    /// Returns to the session setup that a late RAKP 2 answers.
     fn resume(&mut self, payload: &[u8]) {
         let tag = payload.first().copied();
         if let Some(at) = self.late.iter().position(|late| Some(late.tag) == tag) {
@@ -118,7 +119,7 @@ impl Client {
         Progress::Send(datagram)
     }
 
-    /// Takes a payload that sets a session up.
+    /// Handles a datagram during Open Session or RAKP.
     pub(super) fn set_up(
         &mut self,
         datagram: &[u8],
@@ -139,6 +140,7 @@ impl Client {
         result.map_err(|refused| self.end(refused))
     }
 
+    /// Checks the Open Session Response, and sends RAKP 1.
     fn opened(&mut self, payload: &[u8], random: &mut dyn FnMut(&mut [u8])) -> Result<Progress, Refused> {
         let step = "open session";
         let &State::OpenSession { tag, console, suite } = &self.state else { return Ok(Progress::Ignored) };
@@ -152,6 +154,7 @@ impl Client {
         let Some((bmc, algorithms)) = response.accepted else {
             return Err(Refused::Malformed { step, what: "no session id" });
         };
+        // Accepting other algorithms would let a forged response weaken the session.
         if algorithms.suite() != suite {
             return Err(Refused::OtherAlgorithms);
         }
@@ -194,6 +197,7 @@ impl Client {
         self.ask_payload(PayloadType::Rakp1, &message.emit())
     }
 
+    /// Checks that RAKP 2 proves the password, and sends our own proof in RAKP 3.
     fn rakp2(&mut self, payload: &[u8]) -> Result<Progress, Refused> {
         let step = "rakp 2";
         let next_tag = self.next_tag();
@@ -203,6 +207,7 @@ impl Client {
         let Some(message) = Rakp2::parse(payload).filter(|m| m.tag == *tag) else {
             return Ok(Progress::Ignored);
         };
+        // A refusal is matched by its tag alone, because it need not carry our session id.
         if message.status != status::OK {
             return Err(Refused::Status { step, status: message.status });
         }
@@ -226,6 +231,7 @@ impl Client {
         Ok(self.ask_payload(PayloadType::Rakp3, &answer.emit()))
     }
 
+    /// Checks RAKP 4, and derives the keys of the session.
     fn rakp4(&mut self, payload: &[u8], random: &mut dyn FnMut(&mut [u8])) -> Result<Progress, Refused> {
         let step = "rakp 4";
         let State::Rakp3 { tag, suite, exchange } = &self.state else { return Ok(Progress::Ignored) };
@@ -241,6 +247,7 @@ impl Client {
         let unsupported = || Refused::CipherSuite("not supported here".to_owned());
         let password = &self.config.password;
         let sik = exchange.sik(password, self.config.kg.as_ref()).ok_or_else(unsupported)?;
+        // RAKP 2 has proved the password, so a mismatch here usually means a wrong K_g.
         if !exchange.rakp4(sik.as_slice()).ok_or_else(unsupported)?.is(&message.code) {
             return Err(Refused::Authentication { step });
         }

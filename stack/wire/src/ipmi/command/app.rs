@@ -11,7 +11,7 @@ layout! {
 }
 
 bits! {
-    /// What the controller also is (§20.1, byte 7).
+    /// The additional device functions of a controller (§20.1, byte 7).
     pub struct DeviceSupport {
         SENSORS = 0x01 "sensors",
         SDR_REPOSITORY = 0x02 "SDR repository",
@@ -37,7 +37,7 @@ layout! {
         pub firmware_minor: u8,
         /// IPMI version, BCD with the minor digit in bits 7:4: 51h is 1.5, 02h is 2.0.
         pub ipmi_version: u8,
-        /// What else the controller is.
+        /// The additional device functions.
         pub support: DeviceSupport,
         /// The maker's IANA enterprise number, 20 bits, least significant byte first.
         pub manufacturer: [u8; 3],
@@ -57,7 +57,7 @@ impl DeviceId {
 }
 
 layout! {
-    /// Cold Reset, request (§20.2): the controller starts anew; the system's power does not change.
+    /// Cold Reset, request (§20.2). The controller restarts, and the system's power does not change.
     pub struct ColdReset {}
 }
 
@@ -72,7 +72,7 @@ layout! {
 }
 
 byte_enum! {
-    /// How the self test went (§20.4, byte 2). Other values are the device's own.
+    /// The result of the self test (§20.4, byte 2). Other values are device-specific.
     pub enum SelfTestResult {
         Passed = 0x55 "passed",
         NotImplemented = 0x56 "not implemented",
@@ -125,7 +125,7 @@ byte_enum! {
 }
 
 layout! {
-    /// Set ACPI Power State, request (§20.6). It tells the controller; it moves no power.
+    /// Set ACPI Power State, request (§20.6). It informs the controller and does not switch any power.
     pub struct SetAcpi {
         /// Bit 7: set it; bits 6:0: [`SystemState`].
         pub system: u8,

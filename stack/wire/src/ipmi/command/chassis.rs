@@ -1,4 +1,4 @@
-//! Chassis commands (IPMI 2.0, §28; network function 00h): the ones that move power.
+//! Chassis commands (IPMI 2.0, §28; network function 00h), which read and switch the power.
 
 use std::fmt;
 
@@ -11,7 +11,7 @@ layout! {
 }
 
 bits! {
-    /// What the chassis can do (§28.1, byte 2).
+    /// The features of a chassis (§28.1, byte 2).
     pub struct CapabilityFlags {
         INTRUSION_SENSOR = 0x01 "intrusion sensor",
         FRONT_PANEL_LOCKOUT = 0x02 "front panel lockout",
@@ -44,7 +44,7 @@ layout! {
 }
 
 bits! {
-    /// Current power state (§28.2, byte 2). The restore policy stands in bits 6:5.
+    /// The current power state (§28.2, byte 2). Bits 6:5 hold the restore policy.
     pub struct PowerState {
         ON = 0x01 "power on",
         OVERLOAD = 0x02 "power overload",
@@ -55,7 +55,7 @@ bits! {
 }
 
 byte_enum! {
-    /// What the system does when AC returns (§28.2 and §28.8).
+    /// The power state that the system takes when AC returns (§28.2 and §28.8).
     pub enum RestorePolicy {
         StayOff = 0 "stays off",
         Previous = 1 "restores the previous state",
@@ -65,12 +65,12 @@ byte_enum! {
 }
 
 impl PowerState {
-    /// The restore policy in bits 6:5; `NoChange` (3) means that it is unknown.
+    /// Returns the restore policy in bits 6:5. `NoChange` (3) means that it is unknown.
     pub fn restore_policy(self) -> RestorePolicy {
         RestorePolicy::from(self.0 >> 5 & 0b11)
     }
 
-    /// The same with another restore policy; only its two low bits count.
+    /// Replaces the restore policy, of which only the two low bits count.
     #[must_use]
     pub fn with_restore_policy(self, policy: RestorePolicy) -> Self {
         Self(self.0 & !0x60 | (u8::from(policy) & 0b11) << 5)
@@ -78,7 +78,7 @@ impl PowerState {
 }
 
 bits! {
-    /// What the last power event was (§28.2, byte 3).
+    /// The cause of the last power event (§28.2, byte 3).
     pub struct LastPowerEvent {
         AC_FAILED = 0x01 "AC failed",
         OVERLOAD = 0x02 "power overload",
@@ -89,7 +89,7 @@ bits! {
 }
 
 bits! {
-    /// Miscellaneous chassis state (§28.2, byte 4). The identify state stands in bits 5:4.
+    /// Miscellaneous chassis state (§28.2, byte 4). Bits 5:4 hold the identify state.
     pub struct MiscState {
         INTRUSION = 0x01 "chassis intrusion",
         LOCKOUT = 0x02 "front panel locked",
@@ -100,7 +100,7 @@ bits! {
 }
 
 byte_enum! {
-    /// Whether the identify light shines (§28.2, byte 4, bits 5:4).
+    /// The state of the identify light (§28.2, byte 4, bits 5:4).
     pub enum IdentifyState {
         Off = 0 "off",
         Temporary = 1 "on for a while",
@@ -109,12 +109,12 @@ byte_enum! {
 }
 
 impl MiscState {
-    /// The identify state, if the device tells it at all.
+    /// Returns the identify state, if the device reports it.
     pub fn identify(self) -> Option<IdentifyState> {
         self.has(Self::IDENTIFY_KNOWN).then(|| IdentifyState::from(self.0 >> 4 & 0b11))
     }
 
-    /// The same with this identify state told.
+    /// Sets the identify state and marks it as reported.
     #[must_use]
     pub fn with_identify(self, state: IdentifyState) -> Self {
         Self(self.0 & !0x30 | Self::IDENTIFY_KNOWN | (u8::from(state) & 0b11) << 4)
@@ -138,31 +138,31 @@ bits! {
 layout! {
     /// Get Chassis Status, answer (§28.2).
     pub struct Status {
-        /// Is the power on, and which faults are there.
+        /// The power state and power faults.
         pub power: PowerState,
         /// Why the power last changed.
         pub last_event: LastPowerEvent,
         /// Intrusion, lockout, faults, identify light.
         pub misc: MiscState,
-        /// Front panel buttons, if the device tells of them.
+        /// The front panel buttons, if the device reports them.
         pub front_panel: Option<FrontPanel>,
     }
 }
 
 impl Status {
-    /// A healthy chassis that tells nothing but its power.
+    /// Returns the status of a healthy chassis that reports nothing but its power.
     pub fn of_power(on: bool) -> Self {
         Self { power: PowerState::default().with(PowerState::ON, on), ..Self::default() }
     }
 
-    /// Whether the power is on, as the device claims: bit 0 of byte 2, and no other byte, tells it.
+    /// Returns whether the device reports the power as on. Only bit 0 of byte 2 counts.
     pub fn is_on(&self) -> bool {
         self.power.has(PowerState::ON)
     }
 }
 
 byte_enum! {
-    /// What Chassis Control asks for (§28.3). A byte with reserved bits set is `Unknown`.
+    /// The action of a Chassis Control request (§28.3). A byte with reserved bits set is `Unknown`.
     pub enum Control {
         PowerDown = 0 "power down",
         PowerUp = 1 "power up",
@@ -195,15 +195,15 @@ layout! {
 layout! {
     /// Chassis Identify, request (§28.5).
     pub struct Identify {
-        /// Seconds to shine; 0 turns it off; 15 if not given.
+        /// The seconds for which the light is on. 0 turns it off, and the default is 15.
         pub seconds: Option<u8>,
-        /// Bit 0: shine until further notice, whatever `seconds` says.
+        /// Bit 0: keep the light on indefinitely, regardless of `seconds`.
         pub force: Option<u8>,
     }
 }
 
 impl Identify {
-    /// The identify state that this request leads to.
+    /// Returns the identify state that this request leads to.
     pub fn state(&self) -> IdentifyState {
         match (self.force.is_some_and(|force| force & 1 == 1), self.seconds.unwrap_or(15)) {
             (true, _) => IdentifyState::Indefinite,
@@ -260,7 +260,7 @@ layout! {
 }
 
 byte_enum! {
-    /// Why the system last started (§28.11, byte 2).
+    /// The cause of the system's last start (§28.11, byte 2).
     pub enum RestartCauseCode {
         Unspecified = 0 "unknown",
         ChassisControl = 1 "chassis control command",
@@ -280,9 +280,9 @@ byte_enum! {
 layout! {
     /// Get System Restart Cause, answer (§28.11).
     pub struct RestartCause {
-        /// Why.
+        /// The cause.
         pub cause: RestartCauseCode,
-        /// On which channel the command came that did it.
+        /// The channel on which the causing command arrived.
         pub channel: u8,
     }
 }
@@ -292,7 +292,7 @@ layout! {
     pub struct SetBootOptions {
         /// Bit 7: mark the parameter invalid; bits 6:0: which one (table 28-14).
         pub selector: u8,
-        /// The parameter as it stands; empty only marks it.
+        /// The parameter's bytes. If they are empty, only the mark changes.
         pub parameter: Vec<u8>,
     }
 }
@@ -316,7 +316,7 @@ layout! {
         pub version: u8,
         /// Bit 7: the parameter is invalid or locked; bits 6:0: which one.
         pub selector: u8,
-        /// The parameter as it stands.
+        /// The parameter's bytes.
         pub parameter: Vec<u8>,
     }
 }
@@ -327,7 +327,7 @@ layout! {
 }
 
 layout! {
-    /// Get POH Counter, answer (§28.14): how long the power has been on in all.
+    /// Get POH Counter, answer (§28.14): the total time for which the power has been on.
     pub struct PohCounter {
         /// Minutes that one count stands for.
         pub minutes_per_count: u8,
@@ -340,7 +340,7 @@ fn list(names: &[&str]) -> String {
     if names.is_empty() { "none".to_owned() } else { names.join(", ") }
 }
 
-/// The name of a boot option parameter (table 28-14).
+/// Returns the name of a boot option parameter (table 28-14).
 fn boot_parameter(selector: u8) -> String {
     match selector & 0x7f {
         0 => "set in progress".to_owned(),

@@ -1,8 +1,9 @@
-//! What completion codes mean: 80h–BEh depend on the command (each command's table in IPMI 2.0).
+//! The meanings of completion codes. Those from 80h to BEh depend on the command (see each command's table in
+//! IPMI 2.0).
 
 use crate::ipmi::message::{Completion, NetFn};
 
-/// The meaning of a completion code as the answer to this command, in lower case.
+/// Returns the meaning of a completion code for this command, in lower case.
 ///
 /// `netfn` may be that of the request or of the answer. Codes that do not depend on the command are
 /// those of [`Completion::meaning`] (table 5-2).

@@ -1,14 +1,15 @@
-//! What commands are called (IPMI 2.0, appendix G).
+//! The names of commands (IPMI 2.0, appendix G).
 
 use std::borrow::Cow;
 
 use super::number::{APP, BRIDGE, CHASSIS, Names, SENSOR, STORAGE, TRANSPORT};
 use crate::ipmi::message::{NetFn, Request, Response};
 
-/// The name of a command, such as `Get Chassis Status`; one without a name is told by its numbers.
+/// Returns the name of a command, such as `Get Chassis Status`. An unknown command is described by its
+/// numbers.
 ///
-/// `netfn` may be that of the request or of the answer. Commands of groups and of makers (network
-/// functions 2Ch and above) are numbered by their first data byte or bytes, and so have no names here.
+/// `netfn` may be that of the request or of the response. Group and OEM commands (network functions 2Ch and
+/// above) are identified by their first data bytes, so they have no names here.
 pub fn name(netfn: u8, command: u8) -> Cow<'static, str> {
     match table(netfn).iter().find(|(number, _)| *number == command) {
         Some((_, name)) => Cow::Borrowed(name),
@@ -36,7 +37,7 @@ fn table(netfn: u8) -> Names {
     }
 }
 
-/// The name of a network function, such as `chassis`; `netfn 0x30` for one without a name (table 5-1).
+/// Returns the name of a network function (table 5-1), such as `chassis`, or `netfn 0x30` for an unknown one.
 pub fn group(netfn: u8) -> Cow<'static, str> {
     Cow::Borrowed(match NetFn(netfn).request() {
         NetFn::CHASSIS => "chassis",
@@ -53,7 +54,7 @@ pub fn group(netfn: u8) -> Cow<'static, str> {
 }
 
 impl Request {
-    /// What is asked, such as `Get Chassis Status`.
+    /// Returns the name of the command, such as `Get Chassis Status`.
     #[must_use]
     pub fn name(&self) -> Cow<'static, str> {
         name(self.netfn.0, self.command)
@@ -61,7 +62,7 @@ impl Request {
 }
 
 impl Response {
-    /// What is answered, such as `Get Chassis Status`.
+    /// Returns the name of the answered command, such as `Get Chassis Status`.
     #[must_use]
     pub fn name(&self) -> Cow<'static, str> {
         name(self.netfn.0, self.command)

@@ -1,5 +1,6 @@
 //! The numbers of commands within their network functions, with their names (IPMI 2.0, appendix G).
 
+/// The numbers and names of the commands of one network function.
 pub(super) type Names = &'static [(u8, &'static str)];
 
 macro_rules! commands {

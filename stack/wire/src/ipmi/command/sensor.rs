@@ -85,7 +85,7 @@ layout! {
 }
 
 bits! {
-    /// Names of the six thresholds, in the order of their bytes.
+    /// A set of a sensor's six thresholds, in the order of their bytes.
     pub struct Thresholds {
         LOWER_NON_CRITICAL = 0x01 "lower non-critical",
         LOWER_CRITICAL = 0x02 "lower critical",
@@ -101,7 +101,7 @@ layout! {
     pub struct SetThresholds {
         /// Which sensor.
         pub sensor: u8,
-        /// Which of the values below count.
+        /// The values below that are valid.
         pub mask: Thresholds,
         /// Raw values in the order of [`Thresholds`].
         pub values: [u8; 6],
@@ -119,7 +119,7 @@ layout! {
 layout! {
     /// Get Sensor Thresholds, answer (§35.9).
     pub struct SensorThresholds {
-        /// Which of the values below count.
+        /// The values below that are valid.
         pub readable: Thresholds,
         /// Raw values in the order of [`Thresholds`].
         pub values: [u8; 6],
@@ -139,7 +139,7 @@ layout! {
     pub struct EventEnable {
         /// Which messages the sensor sends, and whether it scans.
         pub flags: ReadingFlags,
-        /// Which events are enabled, if told: assertions, then deassertions.
+        /// The enabled events, if they are reported: assertions, then deassertions.
         pub events: Vec<u8>,
     }
 }
@@ -153,7 +153,7 @@ layout! {
 }
 
 bits! {
-    /// Whether a reading may be believed (§35.14, byte 3).
+    /// The flags that say whether a reading is valid (§35.14, byte 3).
     pub struct ReadingFlags {
         UNAVAILABLE = 0x20 "reading unavailable",
         SCANNING = 0x40 "scanning",
@@ -164,9 +164,10 @@ bits! {
 layout! {
     /// Get Sensor Reading, answer (§35.14).
     pub struct Reading {
-        /// Raw; the sensor's SDR turns it into a value. Nothing for a discrete sensor.
+        /// The raw reading, which the sensor's SDR converts to a value. It has no meaning for a discrete
+        /// sensor.
         pub raw: u8,
-        /// Whether it may be believed.
+        /// Whether the reading is valid.
         pub flags: ReadingFlags,
         /// Thresholds passed (as in [`Thresholds`]), or states 0–7 of a discrete sensor.
         pub states: Option<u8>,
@@ -176,7 +177,7 @@ layout! {
 }
 
 impl Reading {
-    /// The raw reading, unless the sensor does not scan or says that it has none.
+    /// Returns the raw reading, unless the sensor is not scanning or has none.
     pub fn believable(&self) -> Option<u8> {
         (self.flags.has(ReadingFlags::SCANNING) && !self.flags.has(ReadingFlags::UNAVAILABLE))
             .then_some(self.raw)

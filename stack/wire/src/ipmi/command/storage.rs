@@ -73,7 +73,7 @@ layout! {
 }
 
 layout! {
-    /// Get SDR Repository Info (§33.9) and Get SEL Info (§31.2), answer: they have the same shape.
+    /// Get SDR Repository Info (§33.9) and Get SEL Info (§31.2), answer. Both have the same layout.
     pub struct RepositoryInfo {
         /// 51h: the version of the commands, BCD with the minor digit in bits 7:4.
         pub version: u8,
@@ -119,7 +119,7 @@ layout! {
 layout! {
     /// Reserve SDR Repository and Reserve SEL, answer (§33.11, §31.4).
     pub struct Reservation {
-        /// Given again with each partial read, until somebody else's change cancels it.
+        /// The id to send with each partial read, until a change of the repository cancels it.
         pub id: u16,
     }
 }
@@ -178,7 +178,8 @@ layout! {
 layout! {
     /// Get SDR Repository Time and Get SEL Time, answer (§33.17, §31.10).
     pub struct Time {
-        /// Seconds since 1970-01-01 in the device's idea of local time; up to 20000000h since it started.
+        /// Seconds since 1970-01-01 in the device's local time. Values up to 20000000h count from its start
+        /// instead.
         pub seconds: u32,
     }
 }
@@ -225,7 +226,7 @@ layout! {
 }
 
 byte_enum! {
-    /// What Clear SEL is to do (§31.9, byte 6).
+    /// The action of a Clear SEL request (§31.9, byte 6).
     pub enum ClearStep {
         Status = 0x00 "ask for progress",
         Start = 0xaa "start",
@@ -245,7 +246,7 @@ layout! {
 }
 
 impl ClearSel {
-    /// The letters that must stand in `magic`.
+    /// The required value of `magic`.
     pub const MAGIC: [u8; 3] = *b"CLR";
 }
 
@@ -263,7 +264,7 @@ layout! {
 }
 
 layout! {
-    /// An answer without data; its completion code says all.
+    /// An answer that has only a completion code and no data.
     pub struct Done {}
 }
 
@@ -322,7 +323,7 @@ impl fmt::Display for Reservation {
     }
 }
 
-/// `record 0x0001, 5 bytes from 0`
+/// Formats a partial read, such as `record 0x0001, 5 bytes from 0`.
 pub(super) fn part(f: &mut fmt::Formatter<'_>, record: u16, offset: u8, count: u8) -> fmt::Result {
     match count {
         0xff => write!(f, "record 0x{record:04x}, all of it"),

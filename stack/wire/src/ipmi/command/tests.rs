@@ -1,4 +1,4 @@
-//! What holds for every command in the table.
+//! Properties of all commands in the table.
 
 use super::{TABLE, app, chassis, storage, tell_answer, tell_request};
 use crate::ipmi::command::{Command, Payload};

@@ -12,7 +12,7 @@ layout! {
         pub channel: u8,
         /// Which parameter (table 23-4).
         pub parameter: u8,
-        /// Its new value as it stands.
+        /// The bytes of its new value.
         pub value: Vec<u8>,
     }
 }
@@ -36,12 +36,12 @@ layout! {
     pub struct LanParameter {
         /// 11h: the present revision, and the oldest it is compatible with.
         pub revision: u8,
-        /// Its value as it stands.
+        /// The bytes of its value.
         pub value: Vec<u8>,
     }
 }
 
-/// The name of a LAN parameter (table 23-4).
+/// Returns the name of a LAN parameter (table 23-4).
 fn parameter_name(parameter: u8) -> String {
     match parameter {
         0 => "set in progress",

@@ -33,7 +33,7 @@ impl Serialize for LanMessage {
     }
 }
 
-/// The fields as JSON has them.
+/// The fields of a message in its JSON form.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Fields {

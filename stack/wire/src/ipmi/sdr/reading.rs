@@ -1,4 +1,4 @@
-//! From a raw reading to a value (IPMI 2.0, §36.3).
+//! Converts raw sensor readings to values (IPMI 2.0, §36.3).
 
 /// The formula of a sensor: `y = L((M·x + B·10^K1)·10^K2)`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -11,7 +11,7 @@ pub struct Analog {
     result_exponent: i8,
 }
 
-/// How the raw byte is a number (§43.1, byte 21, bits 7:6).
+/// The numeric format of a raw reading (§43.1, byte 21, bits 7:6).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Format {
     Unsigned,
@@ -21,14 +21,14 @@ enum Format {
     None,
 }
 
-/// `value` as a number of `bits` bits with a sign.
+/// Interprets `value` as a signed number of `bits` bits.
 fn signed(value: u16, bits: u32) -> i16 {
     let shift = 16 - bits;
     ((value << shift) as i16) >> shift
 }
 
 impl Analog {
-    /// From the fields of a full record: bytes 21, 24 and 25–30.
+    /// Creates the formula from bytes 21, 24 and 25–30 of a full record.
     pub fn new(units: u8, linearization: u8, factors: [u8; 6]) -> Self {
         let [m_low, m_high, b_low, b_high, _, exponents] = factors;
         let ten_bits = |low: u8, high: u8| signed(u16::from(low) | u16::from(high & 0xc0) << 2, 10);
@@ -47,13 +47,14 @@ impl Analog {
         }
     }
 
-    /// The value in the sensor's unit, or nothing if the sensor has none or is not linear in a known way.
+    /// Returns the value in the sensor's unit, or `None` if it has no analog reading or an unknown
+    /// linearization.
     ///
     /// Sensors with a linearization of 70h–7Fh need Get Sensor Reading Factors for each reading.
     pub fn value(&self, raw: u8) -> Option<f64> {
         let x = match self.format {
             Format::Unsigned => f64::from(raw),
-            // In ones' complement FFh is minus nought.
+            // In ones' complement, FFh is negative zero.
             Format::OnesComplement if raw >= 0x80 => -f64::from(!raw),
             Format::OnesComplement => f64::from(raw),
             Format::TwosComplement => f64::from(raw as i8),
@@ -81,7 +82,7 @@ impl Analog {
     }
 }
 
-/// The name of a unit (table 43-15); the commoner ones.
+/// Returns the name of a unit (table 43-15). Only the common ones are known.
 pub fn unit_name(unit: u8) -> String {
     match unit {
         0 => "unspecified units",

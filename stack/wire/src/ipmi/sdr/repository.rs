@@ -3,7 +3,7 @@
 use crate::ipmi::command::storage::RecordPart;
 use crate::ipmi::message::Completion;
 
-/// Records in the order in which they are handed out; serves SDRs and SEL entries alike.
+/// An ordered store of records, for both SDRs and SEL entries.
 ///
 /// A record's id is its first two bytes. A record shorter than that cannot be asked for.
 #[derive(Clone, Debug, Default)]
@@ -13,35 +13,35 @@ pub struct Repository {
 }
 
 impl Repository {
-    /// These records, in this order.
+    /// Creates a store with these records in this order.
     pub fn new(records: Vec<Vec<u8>>) -> Self {
         Self { records, reservation: 0 }
     }
 
-    /// All records.
+    /// Returns all records.
     pub fn records(&self) -> &[Vec<u8>] {
         &self.records
     }
 
-    /// A new reservation; the one before it ends. Never 0, which means "none".
+    /// Returns a new reservation and cancels the previous one. It is never 0, which means "none".
     pub fn reserve(&mut self) -> u16 {
         self.reservation = self.reservation.checked_add(1).unwrap_or(1);
         self.reservation
     }
 
-    /// Adds a record at the end; reservations end, as the specification wants of any change.
+    /// Appends a record. Like any change, this cancels the reservation, as the specification requires.
     pub fn add(&mut self, record: Vec<u8>) {
         self.records.push(record);
         self.reserve();
     }
 
-    /// Removes every record; reservations end.
+    /// Removes all records, and cancels the reservation.
     pub fn clear(&mut self) {
         self.records.clear();
         self.reserve();
     }
 
-    /// Whether this reservation still holds. 0 holds as long as nobody ever reserved.
+    /// Returns whether a reservation is still valid. 0 is valid until the first reservation is made.
     pub fn holds(&self, reservation: u16) -> bool {
         reservation == self.reservation
     }
@@ -49,8 +49,8 @@ impl Repository {
     /// Answers Get SDR, Get Device SDR or Get SEL Entry.
     ///
     /// # Errors
-    /// The completion code: no such record, reservation cancelled (asked only for a part that does not begin at
-    /// the record's first byte), offset beyond the record.
+    /// The completion code for a missing record, a cancelled reservation (checked only if the offset is not
+    /// 0), or an offset beyond the record.
     pub fn read(
         &self,
         reservation: u16,

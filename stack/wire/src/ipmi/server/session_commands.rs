@@ -9,11 +9,11 @@ use crate::ipmi::command::number::{
 use crate::ipmi::{Completion, NetFn, Privilege, Request, Response};
 use std::net::IpAddr;
 
-/// What became of a request.
+/// The result of offering a request to the session layer.
 pub(super) enum Outcome {
     /// Answered here.
     Answer(Response),
-    /// Answered here; the session of this id ends when the answer has been wrapped.
+    /// Answered here. The session with this id ends once the response has been wrapped.
     AnswerAndEnd(Response, u32),
     /// No answer at all.
     Silence,
@@ -29,13 +29,13 @@ const LEVEL_EXCEEDS_LIMIT: Completion = Completion(0x81);
 const NO_SUCH_SESSION: Completion = Completion(0x87);
 /// Close Session: there is no such handle.
 const NO_SUCH_HANDLE: Completion = Completion(0x88);
-/// "This channel."
+/// The channel number that means "this channel".
 const THIS_CHANNEL: u8 = 0x0e;
 /// Bytes of cipher suite records in one answer.
 const CHUNK: usize = 16;
 
 impl Server {
-    /// The commands that are allowed outside any session.
+    /// Handles the commands that are allowed outside any session.
     pub(super) fn setup_command(&mut self, moment: &mut Moment<'_>, request: &Request) -> Outcome {
         if request.netfn != NetFn::APP || request.lun != 0 {
             return Outcome::NotMine;
@@ -51,7 +51,7 @@ impl Server {
         }
     }
 
-    /// The commands that are taken here when they come in the session of this id.
+    /// Handles the session commands that arrive in the session with this id.
     pub(super) fn session_command(&mut self, moment: &mut Moment<'_>, id: u32, request: &Request) -> Outcome {
         if request.netfn != NetFn::APP || request.lun != 0 {
             return Outcome::NotMine;
@@ -150,7 +150,7 @@ impl Server {
         request.answer(Completion::OK, [u8::from(session.privilege)])
     }
 
-    /// Close Session (IPMI 2.0 §22.19). A session other than one's own is closed by administrators only.
+    /// Close Session (IPMI 2.0 §22.19). Only administrators may close another session than their own.
     fn close_session(&mut self, id: u32, request: &Request) -> Outcome {
         let Some((wanted, rest)) = request.data.split_first_chunk::<4>() else {
             return Outcome::Answer(request.answer(Completion::LENGTH_INVALID, []));

@@ -17,7 +17,7 @@ pub(crate) struct HalfOpen {
     pub(crate) stage: Stage,
 }
 
-/// How far a half-open session has come.
+/// The last completed step of a half-open session.
 #[derive(Clone, Debug)]
 pub(crate) enum Stage {
     /// IPMI v1.5: Get Session Challenge answered.
@@ -32,7 +32,7 @@ pub(crate) enum Stage {
 #[derive(Clone, Debug)]
 pub(crate) struct Session {
     pub(crate) id: u32,
-    /// What Get Session Info calls it: 1 to 255.
+    /// Its handle in Get Session Info, 1 to 255.
     pub(crate) handle: u8,
     pub(crate) peer: SocketAddr,
     pub(crate) user: usize,
@@ -45,23 +45,23 @@ pub(crate) struct Session {
     pub(crate) link: Link,
 }
 
-/// What differs between the two kinds of session.
+/// The state that differs between IPMI v1.5 and RMCP+ sessions.
 #[derive(Clone, Debug)]
 pub(crate) enum Link {
     V15 {
-        /// Of the messages that activated it.
+        /// The authentication type of the messages that activated it.
         auth: AuthType,
         received: Window,
         /// The next number to send.
         next: u32,
-        /// The first number that the console was told to use, until it has used one: Activate Session may be
-        /// asked again so long.
+        /// The first sequence number for the console, until it has used one. Until then, Activate Session may
+        /// be repeated.
         first: Option<u32>,
     },
     V20 {
         console: u32,
         keys: Keys,
-        /// Numbers of authenticated and of unauthenticated packets are counted apart.
+        /// Authenticated and unauthenticated packets are numbered separately.
         received_authenticated: Window,
         received_plain: Window,
         sent_authenticated: u32,
@@ -71,7 +71,7 @@ pub(crate) enum Link {
     },
 }
 
-/// The table.
+/// The active and half-open sessions of one BMC.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Table {
     pub(crate) active: Vec<Session>,
@@ -81,13 +81,13 @@ pub(crate) struct Table {
 }
 
 impl Table {
-    /// Ends what was idle too long.
+    /// Ends the sessions that have been idle too long.
     pub(crate) fn expire(&mut self, now: Duration, idle: Duration, half_open_idle: Duration) {
         self.active.retain(|session| now.saturating_sub(session.last) < idle);
         self.half_open.retain(|session| now.saturating_sub(session.since) < half_open_idle);
     }
 
-    /// A session id that is not in use, never 0.
+    /// Returns an unused session id, which is never 0.
     pub(crate) fn new_id(&self, random: &mut dyn FnMut(&mut [u8])) -> u32 {
         let mut bytes = [0; 4];
         random(&mut bytes);
@@ -101,19 +101,19 @@ impl Table {
         id
     }
 
-    /// Adds a half-open session; where there are already `limit`, the oldest goes.
+    /// Adds a half-open session, and evicts the oldest if there are already `limit`.
     pub(crate) fn open(&mut self, session: HalfOpen, limit: usize) {
         let surplus = (self.half_open.len() + 1).saturating_sub(limit.max(1));
         self.half_open.drain(..surplus);
         self.half_open.push(session);
     }
 
-    /// The half-open session of this id.
+    /// Returns the half-open session with this id.
     pub(crate) fn half(&mut self, id: u32) -> Option<&mut HalfOpen> {
         self.half_open.iter_mut().find(|session| session.id == id)
     }
 
-    /// The active session of this id.
+    /// Returns the active session with this id.
     pub(crate) fn session(&mut self, id: u32) -> Option<&mut Session> {
         self.active.iter_mut().find(|session| session.id == id)
     }
@@ -123,7 +123,7 @@ impl Table {
         self.half_open.retain(|session| session.id != id);
     }
 
-    /// A handle that is not in use, never 0.
+    /// Returns an unused handle, which is never 0.
     pub(crate) fn new_handle(&mut self) -> u8 {
         for _ in 0..=u8::MAX {
             self.last_handle = self.last_handle.checked_add(1).unwrap_or(1);

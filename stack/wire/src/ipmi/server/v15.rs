@@ -20,12 +20,12 @@ const INVALID_USER: Completion = Completion(0x81);
 /// The null user name is not enabled.
 const NO_NULL_USER: Completion = Completion(0x82);
 
-/// What Activate Session asks for (IPMI 2.0 §22.17).
+/// The data of an Activate Session request (IPMI 2.0 §22.17).
 struct Activate {
     auth: AuthType,
     privilege: Privilege,
     challenge: [u8; 16],
-    /// The first number that the BMC shall send under.
+    /// The first sequence number that the BMC must use.
     outbound: u32,
 }
 
@@ -43,7 +43,8 @@ impl Activate {
     }
 }
 
-/// A response in a session's wrapping; an authentication code only where the session has one for each message.
+/// Wraps a response for its session. It gets an authentication code only if the session authenticates each
+/// message.
 pub(super) fn wrap(config: &Config, session: &mut Session, message: &[u8]) -> Vec<u8> {
     let Link::V15 { auth, .. } = session.link else { return Vec::new() };
     wrap_as(config, session, if config.per_message_auth { auth } else { AuthType::None }, message)
@@ -59,13 +60,13 @@ fn wrap_as(config: &Config, session: &mut Session, auth: AuthType, message: &[u8
         .unwrap_or_default()
 }
 
-/// The session sequence number after this one: 0 means "no session" and is left out.
+/// Returns the next session sequence number. It skips 0, which means "no session".
 fn after(sequence: u32) -> u32 {
     sequence.checked_add(1).unwrap_or(1)
 }
 
 impl Server {
-    /// Takes a packet under the header of IPMI v1.5.
+    /// Handles a packet with an IPMI v1.5 header.
     pub(super) fn receive_v15(&mut self, moment: &mut Moment<'_>, packet: &Packet<'_>) -> Received {
         let Ok(message) = LanMessage::parse(packet.payload) else { return Received::Nothing };
         if packet.id == 0 {
@@ -80,7 +81,7 @@ impl Server {
         let Some(session) = self.table.session(packet.id) else { return Received::Nothing };
         let Link::V15 { auth, received, first, .. } = &mut session.link else { return Received::Nothing };
         let password = config.users.get(session.user).map(|user| &user.password);
-        // Where messages are not authenticated one by one, a code is allowed, but then it must be right.
+        // Without per-message authentication a code is optional, but it must be right if it is present.
         let plain_allowed = *auth == AuthType::None || !config.per_message_auth;
         let genuine = match packet.auth {
             AuthType::None => plain_allowed,
@@ -89,6 +90,7 @@ impl Server {
         if !genuine || !received.take(packet.sequence, window::V15) {
             return Received::Nothing;
         }
+        // The console evidently has the response to Activate Session, so that may no longer be repeated.
         *first = None;
         session.last = moment.now;
         session.peer = moment.peer;
@@ -112,11 +114,11 @@ impl Server {
             let refusal = if name.is_empty() { NO_NULL_USER } else { INVALID_USER };
             return request.answer(refusal, []);
         };
-        // No challenge for a session that can't be had: ipmi_sim says so here, before Activate Session would.
+        // Refuse a challenge if no session is free. ipmi_sim also reports that here, before Activate Session.
         if self.table.active.len() >= self.config.session_limit {
             return request.answer(Completion::OUT_OF_SPACE, []);
         }
-        // Asked again because the answer was lost: the same answer, no second entry.
+        // A repeated request means that the response was lost. It gets the same response and no second entry.
         let asked = |session: &HalfOpen| match session.stage {
             Stage::Challenged { user: u, auth: a, challenge }
                 if (u, a, session.peer) == (user, auth, moment.peer) =>
@@ -139,8 +141,8 @@ impl Server {
         request.answer(Completion::OK, data)
     }
 
-    /// Activate Session (IPMI 2.0 §22.17): it comes under the temporary session id, with number 0, already
-    /// authenticated. A wrong code gets no answer.
+    /// Handles Activate Session (IPMI 2.0 §22.17). It arrives with the temporary session id and sequence
+    /// number 0, and is already authenticated. A wrong code gets no response.
     fn activate(
         &mut self,
         moment: &mut Moment<'_>,
@@ -179,6 +181,7 @@ impl Server {
         self.table.drop_half(packet.id);
         let mut inbound = [0; 4];
         (moment.random)(&mut inbound);
+        // Sequence number 0 means "no session", so the console must not start with it.
         let first = u32::from_le_bytes(inbound).clamp(1, u32::MAX - 1);
         let link = Link::V15 {
             auth,
@@ -200,8 +203,8 @@ impl Server {
         self.confirm(&config, packet.id, message, request)
     }
 
-    /// Activate Session came once more, since its answer was lost: answered again as long as nothing else was
-    /// said in the session.
+    /// Answers a repeated Activate Session, whose response was lost. This works until another message arrives
+    /// in the session.
     fn activate_again(
         &mut self,
         config: &Config,
@@ -218,7 +221,7 @@ impl Server {
         self.confirm(config, packet.id, message, request)
     }
 
-    /// The answer to Activate Session, authenticated in any case.
+    /// Returns the response to Activate Session, which is always authenticated.
     fn confirm(&mut self, config: &Config, id: u32, message: &LanMessage, request: &Request) -> Received {
         let Some(session) = self.table.session(id) else { return Received::Nothing };
         let Link::V15 { auth, first, .. } = session.link else { return Received::Nothing };
@@ -233,7 +236,7 @@ impl Server {
     }
 }
 
-/// A refusal of Activate Session: under the request's own session header, which is all that there is yet.
+/// Wraps a refusal of Activate Session in the request's own session header, because no session exists yet.
 fn refusal(packet: &Packet<'_>, password: &Secret, message: &LanMessage, response: &Response) -> Vec<u8> {
     let bytes = Ticket::new(message, To::NobodyV15).message(response);
     Packet::signed(packet.auth, password, packet.id, packet.sequence, &bytes)

@@ -11,7 +11,7 @@ use crate::ipmi::window::{self, Window};
 use crate::ipmi::{LanMessage, Privilege};
 use std::sync::Arc;
 
-/// A response in a session's wrapping, always authenticated where the session has integrity.
+/// Wraps a response for its session. It is always authenticated if the session has integrity.
 pub(super) fn wrap(
     session: &mut Session,
     message: &[u8],
@@ -39,7 +39,7 @@ fn reply(kind: PayloadType, payload: &[u8]) -> Received {
 }
 
 impl Server {
-    /// Takes a packet under the header of RMCP+; `datagram` is the whole of it.
+    /// Handles a packet with an RMCP+ header. `datagram` is the whole datagram.
     pub(super) fn receive_v20(
         &mut self,
         moment: &mut Moment<'_>,
@@ -62,6 +62,7 @@ impl Server {
         answer.unwrap_or(Received::Nothing)
     }
 
+    /// Verifies and decrypts a packet of an active session, and handles its message.
     fn packet_in_session(
         &mut self,
         moment: &mut Moment<'_>,
@@ -72,7 +73,7 @@ impl Server {
         let Link::V20 { keys, received_authenticated, received_plain, rakp4, .. } = &mut session.link else {
             return Received::Nothing;
         };
-        // A session with integrity takes no packet without: anybody could have sent it.
+        // A session with integrity accepts no unauthenticated packet, because anybody could have sent it.
         if packet.authenticated != keys.has_integrity()
             || packet.authenticated && !is_signed_with(datagram, keys)
             || packet.encrypted && !keys.has_confidentiality()
@@ -85,10 +86,12 @@ impl Server {
             LanMessage::parse(packet.payload).ok()
         };
         let Some(message) = message else { return Received::Nothing };
+        // The window moves only after verification, so that a forged packet cannot lock the client out.
         let window = if packet.authenticated { received_authenticated } else { received_plain };
         if packet.sequence == 0 || !window.take(packet.sequence, window::V20) {
             return Received::Nothing;
         }
+        // The client evidently has RAKP 4, so the copy for retransmissions is no longer needed.
         *rakp4 = None;
         session.last = moment.now;
         session.peer = moment.peer;
@@ -96,7 +99,7 @@ impl Server {
         self.message_in_session(moment, packet.id, message, to)
     }
 
-    /// The suite that a proposal comes to, or the status code that refuses it.
+    /// Returns the suite that matches a proposal, or the status code that refuses it.
     fn choose(&self, proposed: &Algorithms) -> Result<Suite, u8> {
         let [authentication, integrity, confidentiality] = proposed.0;
         let wanted = proposed.suite();
@@ -120,7 +123,7 @@ impl Server {
         })
     }
 
-    /// Open Session (IPMI 2.0 §13.17).
+    /// Handles Open Session (IPMI 2.0 §13.17).
     fn open_session(&mut self, moment: &mut Moment<'_>, payload: &[u8]) -> Option<Received> {
         let request = OpenRequest::parse(payload)?;
         let refuse = |status| {
@@ -156,7 +159,7 @@ impl Server {
         if self.table.active.len() >= self.config.session_limit {
             return refuse(status::NO_RESOURCES);
         }
-        // Asked again because the answer was lost: the same answer, no second entry.
+        // A repeated request means that the response was lost. It gets the same response and no second entry.
         let stage = |tag, console| Stage::Opened { tag, console, privilege, suite };
         let same = |half: &HalfOpen| {
             half.peer == moment.peer
@@ -186,7 +189,7 @@ impl Server {
         Some(reply(PayloadType::OpenSessionResponse, &response.emit()))
     }
 
-    /// RAKP 1, answered by RAKP 2 (IPMI 2.0 §13.20 and §13.21).
+    /// Answers RAKP 1 with RAKP 2 (IPMI 2.0 §13.20 and §13.21).
     fn rakp1(&mut self, moment: &mut Moment<'_>, payload: &[u8]) -> Option<Received> {
         let asked = Rakp1::parse(payload)?;
         let tag = asked.tag;
@@ -196,6 +199,7 @@ impl Server {
         };
         let config = Arc::clone(&self.config);
         let Some(half) = self.table.half(asked.bmc) else { return refuse(status::INVALID_SESSION, 0) };
+        // `before` is our earlier random number if this RAKP 1 is a repetition.
         let (console, suite, open_limit, before) = match &half.stage {
             Stage::Opened { console, suite, privilege, .. } => (*console, *suite, *privilege, None),
             Stage::Named { suite, exchange, open_limit, .. } => {
@@ -247,7 +251,7 @@ impl Server {
         Some(reply(PayloadType::Rakp2, &answer.emit()))
     }
 
-    /// RAKP 3, answered by RAKP 4: the session is active (IPMI 2.0 §13.22 and §13.23).
+    /// Answers RAKP 3 with RAKP 4, and activates the session (IPMI 2.0 §13.22 and §13.23).
     fn rakp3(&mut self, moment: &mut Moment<'_>, payload: &[u8]) -> Option<Received> {
         let asked = Rakp34::parse(payload)?;
         let answer = |status, id, code| {
@@ -255,6 +259,7 @@ impl Server {
             reply(PayloadType::Rakp4, &message.emit())
         };
         let config = Arc::clone(&self.config);
+        // The session is already active, so RAKP 4 was lost. Send the same bytes again.
         if let Some(session) = self.table.session(asked.id) {
             let Link::V20 { rakp4: Some(sent), .. } = &session.link else { return None };
             return Some(Received::Reply(sent.to_vec()));
@@ -269,6 +274,7 @@ impl Server {
         let user = *user;
         let limit = *limit;
         let console = exchange.console;
+        // The client has rejected our RAKP 2, and expects no response.
         if asked.status != status::OK {
             self.table.drop_half(asked.id);
             return None;
@@ -287,6 +293,7 @@ impl Server {
         let Some(keys) = keys else {
             return Some(answer(status::NO_CIPHER_SUITE, console, Vec::new()));
         };
+        // Other sessions may have become active since Open Session checked the limit.
         if self.table.active.len() >= config.session_limit {
             return Some(answer(status::NO_RESOURCES, console, Vec::new()));
         }
@@ -313,6 +320,7 @@ impl Server {
             peer: moment.peer,
             user,
             limit,
+            // A session starts at the level User at most, until Set Session Privilege Level raises it.
             privilege: limit.min(Privilege::User),
             last: moment.now,
             link,

@@ -1,5 +1,5 @@
-//! What of a message must not be written down: passwords, keys, communities, and codes that can be attacked
-//! offline.
+//! Redacts the parts of IPMI messages that must not be recorded: passwords, keys, communities, and codes that
+//! allow an offline attack.
 
 use crate::hex::hex_redacted;
 use crate::ipmi::bridge::innermost;
@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 /// The LAN parameter that holds the SNMP community (IPMI 2.0 table 23-4).
 pub(super) const COMMUNITY: u8 = 16;
 
-/// The message as a transcript's `"ipmi"` object, and what was redacted. `community` tells that a response to
-/// Get LAN Configuration Parameters holds the community.
+/// Returns a message as a transcript's `"ipmi"` object, with the names of what was redacted. `community`
+/// means that a response to Get LAN Configuration Parameters holds the community.
 pub(super) fn message(message: &LanMessage, community: bool) -> (Value, Vec<&'static str>) {
     let data = message.data();
     // A LanMessage is always representable.
@@ -43,7 +43,7 @@ pub(super) fn message(message: &LanMessage, community: bool) -> (Value, Vec<&'st
     }
 }
 
-/// Where in the data of a message a secret begins, and what it is.
+/// Returns the offset and the name of a secret in the data of a message.
 fn secret(netfn: NetFn, command: u8, data: &[u8], community: bool) -> Option<(usize, &'static str)> {
     match (netfn, command) {
         (NetFn::APP, SET_USER_PASSWORD) => Some((2, "user.password")),
@@ -59,7 +59,7 @@ fn secret(netfn: NetFn, command: u8, data: &[u8], community: bool) -> Option<(us
     }
 }
 
-/// A payload as a transcript's `"rmcp+"` object, and what was redacted.
+/// Returns a payload as a transcript's `"rmcp+"` object, with the names of what was redacted.
 pub(super) fn payload(kind: PayloadType, bytes: &[u8]) -> (Value, Vec<&'static str>) {
     let (from, name) = match kind {
         PayloadType::Rakp2 => (40, "rakp.code"),

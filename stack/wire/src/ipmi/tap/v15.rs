@@ -1,4 +1,4 @@
-//! Listening to IPMI v1.5 sessions.
+//! Follows IPMI v1.5 sessions in observed traffic.
 
 use super::watched::{Kind, Watched};
 use super::{ACTIVATE_SESSION, CHALLENGES_MAX, Heard, Seen, Tap};
@@ -51,7 +51,8 @@ impl Tap {
         self.challenged.push((seq, String::from_utf8_lossy(name).into_owned()));
     }
 
-    /// The answer to Get Session Challenge gives a session its first, temporary id, or refuses the user.
+    /// Handles the response to Get Session Challenge, which assigns a temporary session id or refuses the
+    /// user.
     fn challenged(&mut self, seq: u8, response: &Response) -> Option<Seen> {
         let asked = self.challenged.iter().rposition(|(asked, _)| *asked == seq);
         let user = asked.map(|at| self.challenged.remove(at).1).unwrap_or_default();
@@ -64,14 +65,14 @@ impl Tap {
             return Some(Seen::Open { session: watched.number, details });
         }
         let id = response.data.first_chunk().map(|id| u32::from_le_bytes(*id))?;
-        // The same answer once more is the same session.
+        // A repeated response belongs to the same session.
         if !self.sessions.iter().any(|watched| watched.bmc == Some(id) && !watched.is_closed) {
             self.watch(|number| Watched::new(number, Some(id), Some(id), Kind::V15 { user }));
         }
         None
     }
 
-    /// The answer to Activate Session opens the session, under its final id, or refuses.
+    /// Handles the response to Activate Session, which opens the session with its final id or refuses it.
     fn activated(&mut self, number: u32, auth: AuthType, response: &Response) -> Option<Seen> {
         let watched = self.by_number(number).filter(|watched| !watched.is_announced)?;
         let user = match &watched.kind {

@@ -1,4 +1,4 @@
-//! Listening to RMCP+ sessions.
+//! Follows RMCP+ sessions in observed traffic, and derives their keys.
 
 use super::watched::{Candidate, Kind, Watched};
 use super::{Heard, Seen, Tap, redact};
@@ -14,7 +14,8 @@ impl Tap {
         let is_plain = !packet.encrypted && !packet.authenticated;
         let is_bare = packet.id == 0 && is_plain;
         match packet.kind {
-            // The id in the header is 0 here, but BMCs don't look at it; what they take, the listener must take.
+            // The id in the header should be 0, but BMCs ignore it, and the listener must accept whatever
+            // they accept.
             PayloadType::OpenSessionRequest
             | PayloadType::OpenSessionResponse
             | PayloadType::Rakp1
@@ -34,7 +35,7 @@ impl Tap {
         }
     }
 
-    /// A payload that sets a session up: said under the session it belongs to, codes redacted.
+    /// Returns the event for a session setup payload, assigned to its session and with its codes redacted.
     fn set_up(&mut self, heard: Heard<'_>, packet: &Packet<'_>) -> Vec<Seen> {
         let payload = packet.payload;
         let (session, next) = match packet.kind {
@@ -53,7 +54,7 @@ impl Tap {
         seen
     }
 
-    /// The newest session in the making that this fits.
+    /// Finds the newest RMCP+ session that is not closed and satisfies `fits`.
     fn making(&mut self, fits: impl Fn(&Watched) -> bool) -> Option<&mut Watched> {
         self.sessions
             .iter_mut()
@@ -61,6 +62,7 @@ impl Tap {
             .find(|watched| !watched.is_closed && matches!(watched.kind, Kind::V20 { .. }) && fits(watched))
     }
 
+    /// Handles an Open Session Request, and returns the number of its session.
     fn proposed(&mut self, payload: &[u8]) -> u32 {
         let Some(request) = OpenRequest::parse(payload) else { return 0 };
         let same = |watched: &Watched| {
@@ -74,6 +76,7 @@ impl Tap {
         self.watch(|number| Watched::proposed(number, request.console, request.tag)).number
     }
 
+    /// Handles an Open Session Response. Returns the number of its session, and an event if it is a refusal.
     fn answered(&mut self, payload: &[u8]) -> (u32, Option<Seen>) {
         if let Some((tag, status)) = OpenResponse::refusal(payload) {
             let waits = |watched: &Watched| {
@@ -95,7 +98,8 @@ impl Tap {
         let is_waiting = |watched: &Watched| watched.console == Some(console) && watched.bmc.is_none();
         let number = match self.making(is_waiting) {
             Some(watched) => watched.number,
-            // Two clients with the same id at a time (ipmitool always uses the same), or a request not heard.
+            // Either two clients use the same id at once (ipmitool always uses the same), or the request was
+            // not captured.
             None => self.watch(|number| Watched::proposed(number, console, tag)).number,
         };
         if let Some(watched) = self.by_number(number) {
@@ -107,8 +111,8 @@ impl Tap {
         (number, None)
     }
 
-    /// Goes to every session in the making under this BMC's id: a damaged answer to Open Session may have made one too
-    /// many, and the code of RAKP 2 will tell which is meant.
+    /// Applies RAKP 1 to every unfinished session with this BMC id. A damaged Open Session Response may have
+    /// created one too many, and the code of RAKP 2 will show the right one.
     fn rakp1(&mut self, payload: &[u8]) -> u32 {
         let Some(message) = Rakp1::parse(payload) else { return 0 };
         let mut number = 0;
@@ -135,15 +139,16 @@ impl Tap {
         number
     }
 
+    /// Finds the session that RAKP 2 belongs to, and derives its possible keys.
     fn rakp2(&mut self, payload: &[u8]) -> (u32, Option<Seen>) {
         let Some(message) = Rakp2::parse(payload) else { return (0, None) };
         let waits = |watched: &Watched| {
             (message.status != status::OK || watched.console == Some(message.console))
-                // Without keys it may have been damaged, and come once more.
+                // If no keys were found, the first RAKP 2 may have been damaged, so accept a repetition.
                 && matches!(&watched.kind, Kind::V20 { tag, exchange: Some(_), is_complete, keys, .. }
                     if *tag == message.tag && (!is_complete || keys.is_empty()))
         };
-        // Where several clients use one id, the one whose password made the code is meant.
+        // If several clients use one id, choose the session for which a known password yields the code.
         let mut found = None;
         for watched in self.sessions.iter_mut().rev().filter(|w| !w.is_closed && waits(w)) {
             let (Kind::V20 { exchange: Some(exchange), .. }, Some((random, guid))) =
@@ -166,7 +171,7 @@ impl Tap {
         }
         let again = |watched: &Watched| watched.console == Some(message.console);
         let Some(number) = found else {
-            // Once more, or of a session whose beginning was not heard.
+            // This is a repetition, or the start of its session was not captured.
             return (self.making(again).map_or(0, |watched| watched.number), None);
         };
         let Some(watched) = self.sessions.iter_mut().rev().find(|watched| watched.number == number) else {
@@ -193,6 +198,7 @@ impl Tap {
         number
     }
 
+    /// Handles RAKP 4, which opens or refuses the session.
     fn rakp4(&mut self, payload: &[u8]) -> (u32, Option<Seen>) {
         let Some(message) = Rakp34::parse(payload) else { return (0, None) };
         let addressed = |watched: &Watched| watched.console == Some(message.id);
@@ -215,6 +221,7 @@ impl Tap {
         if message.status != status::OK {
             return (watched.number, Some(refused(watched, "rakp 4", message.status)));
         }
+        // One password may come with several values of K_g. The check value shows which keys are right.
         let proves = |candidate: &Candidate| candidate.check_value == message.code;
         if let Kind::V20 { keys, .. } = &mut watched.kind
             && keys.iter().any(proves)
@@ -232,9 +239,11 @@ impl Tap {
         (watched.number, Some(Seen::Open { session: watched.number, details }))
     }
 
-    /// A packet of a session: the one whose keys prove it, or else the newest that it may be of.
+    /// Handles a packet of a session. It belongs to the session whose keys verify it, or else to the newest
+    /// one with its id.
     fn in_session(&mut self, heard: Heard<'_>, packet: &Packet<'_>) -> Vec<Seen> {
         let addressed = |watched: &&Watched| watched.is_addressed(heard.from_device, packet.id);
+        // Try closed sessions too, because a retransmission may arrive after Close Session.
         let open_first = [false, true];
         let candidates = open_first.into_iter().flat_map(|closed| {
             self.sessions.iter().rev().filter(addressed).filter(move |w| w.is_closed == closed)
@@ -289,8 +298,8 @@ impl Tap {
         }]
     }
 
-    /// The number of a session whose beginning was not heard but that can be read. The BMC's id is seen in one
-    /// direction only, the client's in the other; they are taken to belong together when they follow each other.
+    /// Returns the number of a readable session whose start was not captured. The BMC's id appears in one
+    /// direction and the client's in the other, so consecutive unknown ids are assumed to belong together.
     fn orphan(&mut self, heard: Heard<'_>, id: u32) -> u32 {
         let lacks_other = |watched: &&mut Watched| {
             matches!(watched.kind, Kind::Orphan)
@@ -312,12 +321,12 @@ impl Watched {
     }
 }
 
-/// Whether messages of the suite can be read without keys.
+/// Returns whether messages of the suite can be read without keys.
 fn is_plain(suite: Suite) -> bool {
     u8::from(suite.confidentiality) == 0
 }
 
-/// The payload in the clear, if these keys prove and open the packet.
+/// Returns the plain payload, if these keys verify and decrypt the packet.
 fn open(heard: Heard<'_>, packet: &Packet<'_>, keys: &Keys) -> Option<Vec<u8>> {
     if packet.authenticated && !is_signed_with(heard.datagram, keys) {
         return None;
@@ -329,13 +338,13 @@ fn open(heard: Heard<'_>, packet: &Packet<'_>, keys: &Keys) -> Option<Vec<u8>> {
         return None;
     }
     let plain = keys.decrypt(packet.payload)?;
-    // Without an integrity code it is the message's own checksums that tell.
+    // Without an integrity code, only the message's own checksums show that the key was right.
     let proven =
         packet.authenticated || packet.kind != PayloadType::Ipmi || LanMessage::parse(&plain).is_ok();
     proven.then_some(plain)
 }
 
-/// The BMC refused: the session ends before it began.
+/// Ends a session that the BMC refused, and returns its `Open` event with the error.
 fn refused(watched: &mut Watched, step: &str, status: u8) -> Seen {
     let mut details = watched.details();
     details.insert("error".into(), format!("{step} refused: {} ({status:#04x})", status_name(status)).into());

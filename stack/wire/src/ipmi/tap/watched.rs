@@ -1,4 +1,4 @@
-//! What a listener knows of one session.
+//! The state that the IPMI listener keeps for each session.
 
 use super::Credential;
 use super::redact::COMMUNITY;
@@ -11,16 +11,16 @@ use crate::ipmi::rakp::{Exchange, NAME_ONLY};
 use crate::ipmi::{Body, LanMessage, NetFn, Privilege};
 use serde_json::{Map, Value, json};
 
-/// One session.
+/// The ids, keys and progress of one observed session.
 #[derive(Clone, Debug)]
 pub(super) struct Watched {
     pub(super) number: u32,
-    /// The id that the client addresses the BMC by.
+    /// The id by which the client addresses the BMC.
     pub(super) bmc: Option<u32>,
-    /// The id that the BMC addresses the client by; in IPMI v1.5 the same.
+    /// The id by which the BMC addresses the client. In IPMI v1.5 both are the same.
     pub(super) console: Option<u32>,
     pub(super) is_closed: bool,
-    /// [`super::Seen::Open`] was said.
+    /// Whether [`super::Seen::Open`] has been emitted.
     pub(super) is_announced: bool,
     /// Sequence number and session id of a Close Session that is not answered yet.
     pub(super) closing: Option<(u8, u32)>,
@@ -29,33 +29,33 @@ pub(super) struct Watched {
     pub(super) kind: Kind,
 }
 
-/// What is known besides.
+/// The state of an observed session that depends on its protocol version.
 #[derive(Clone, Debug)]
 pub(super) enum Kind {
     /// An IPMI v1.5 session of this user.
     V15 { user: String },
     /// An RMCP+ session.
     V20 {
-        /// The tag of the last request that sets it up.
+        /// The tag of the last setup request.
         tag: u8,
         suite: Option<Suite>,
         exchange: Option<Exchange>,
-        /// RAKP 2 was heard: the exchange is complete.
+        /// Whether RAKP 2 has been seen, which completes the exchange.
         is_complete: bool,
-        /// Keys that may be the session's; one of them, once RAKP 4 or a message has shown which.
+        /// The possible keys. Only one remains once RAKP 4 or a message has identified it.
         keys: Vec<Candidate>,
     },
-    /// The beginning was not heard.
+    /// A session whose start was not captured.
     Orphan,
 }
 
-/// Keys that fit what was heard so far.
+/// A set of keys that is consistent with the traffic so far.
 #[derive(Clone, Debug)]
 pub(super) struct Candidate {
     /// RAKP 4's integrity check value with these keys.
     pub(super) check_value: Vec<u8>,
     pub(super) keys: Keys,
-    /// They are made with a K_g.
+    /// Whether they were derived with a K_g.
     pub(super) two_key: bool,
 }
 
@@ -68,13 +68,13 @@ impl Watched {
         Self { number, bmc, console, is_closed, is_announced, closing, community, kind }
     }
 
-    /// An RMCP+ session whose Open Session Request was heard.
+    /// Creates an RMCP+ session from its Open Session Request.
     pub(super) fn proposed(number: u32, console: u32, tag: u8) -> Self {
         let kind = Kind::V20 { tag, suite: None, exchange: None, is_complete: false, keys: Vec::new() };
         Self::new(number, None, Some(console), kind)
     }
 
-    /// Whether a datagram in this direction under this id may be of this session.
+    /// Returns whether a datagram with this direction and id may belong to this session.
     pub(super) fn is_addressed(&self, from_device: bool, id: u32) -> bool {
         (if from_device { self.console } else { self.bmc }) == Some(id)
     }
@@ -91,13 +91,13 @@ impl Watched {
         }
     }
 
-    /// Whether this message may be the answer with the community in it.
+    /// Returns whether this message may be the response that holds the community.
     pub(super) fn asks_community(&self, message: &LanMessage) -> bool {
         self.community == Some(message.seq)
     }
 
-    /// RAKP 2 completes the exchange: the passwords that make its code, and the keys that follow. A session
-    /// without authentication needs no password.
+    /// Derives the keys for each password that yields the code of RAKP 2. A session without authentication
+    /// needs no password.
     pub(super) fn derive(&mut self, credentials: &[Credential], code: &[u8]) {
         let Kind::V20 { suite: Some(suite), exchange: Some(exchange), is_complete, keys, .. } =
             &mut self.kind
@@ -124,7 +124,7 @@ impl Watched {
         }
     }
 
-    /// The details of [`super::Seen::Open`].
+    /// Returns the details for [`super::Seen::Open`].
     pub(super) fn details(&self) -> Map<String, Value> {
         let mut details = Map::new();
         let Kind::V20 { suite, exchange, keys, .. } = &self.kind else { return details };

@@ -1,4 +1,4 @@
-//! From an answer to a datagram.
+//! Encodes the agent's responses and reports as datagrams.
 
 use super::request::Report;
 use super::{Agent, Asked, Ticket, Way};
@@ -11,8 +11,9 @@ use crate::snmp::{
 use std::time::Duration;
 
 impl Agent {
-    /// The datagram that answers a request: `pdu` as it is. If it is longer than the asking side or this engine takes, a
-    /// GetBulk is answered by fewer bindings, anything else by tooBig (RFC 3416 §4.2.1, §4.2.3; RFC 1157 §4.1.2).
+    /// Returns the datagram with `pdu` as the response to a request. If it exceeds the size limit of either
+    /// side, a GetBulk gets fewer bindings and anything else gets tooBig (RFC 3416 §4.2.1, §4.2.3; RFC 1157
+    /// §4.1.2).
     pub fn respond(
         &mut self,
         now: Duration,
@@ -23,8 +24,8 @@ impl Agent {
         self.respond_with(now, ticket, pdu, None, random)
     }
 
-    /// The same, malformed on purpose. In v3 it is the scoped PDU that is broken, before it is encrypted and
-    /// authenticated; in v1 and v2c the whole message.
+    /// Returns a deliberately malformed response. In v3 the scoped PDU is distorted before it is encrypted
+    /// and authenticated; in v1 and v2c the whole message is.
     pub fn respond_with(
         &mut self,
         now: Duration,
@@ -78,8 +79,8 @@ impl Agent {
         self.datagram(now, ticket, too_big, None, salt)
     }
 
-    /// The report that there is no such context here (RFC 3413 §3.2), for a request of v3 that its face has not answered.
-    /// v1 and v2c have no contexts: nothing.
+    /// Returns the report that a v3 request's context does not exist (RFC 3413 §3.2), to be sent instead of a
+    /// response. Returns nothing for v1 and v2c, which have no contexts.
     pub fn unknown_context(
         &mut self,
         now: Duration,
@@ -106,7 +107,7 @@ impl Agent {
         self.seal(now, &report.asked, pdu, None, salt)
     }
 
-    /// A salt that was not used before.
+    /// Returns a salt that has not been used before.
     fn salt(&mut self, random: &mut dyn FnMut(&mut [u8])) -> u64 {
         let salt = self.salt.unwrap_or_else(|| {
             let mut bytes = [0; 8];
@@ -169,7 +170,7 @@ impl Agent {
             flags: asked.level.bits(),
             model: V3Message::USM,
             usm,
-            // The envelope puts it in.
+            // `seal` fills this in.
             data: Scoped::Encrypted(Vec::new()),
         };
         seal(keys, message, scoped, salt, distortion)

@@ -1,4 +1,4 @@
-//! From a datagram to a request, or to the reason why it is none.
+//! Parses and authenticates the datagrams that an agent receives.
 
 use super::{Agent, Asked, BOOTS_MAX, Principal, Received, Request, SIZE_MIN, Ticket, WINDOW, Way};
 use crate::Secret;
@@ -8,24 +8,25 @@ use crate::snmp::usm::{Counter, Level, is_same};
 use crate::snmp::{Body, Message, Pdu, PduKind, Scoped, ScopedPdu, V3Message, Version};
 use std::time::Duration;
 
-/// Why there is no request.
+/// The reason why a datagram is not accepted as a request.
 pub(super) enum Denied {
-    /// Nothing is said.
+    /// There is no reply, but a counter may grow.
     Silently(Option<Counter>, &'static str),
     /// It is counted, and reported if the message may be answered by a report.
     Report(Counter, Box<Report>),
 }
 
-/// A report to be sent.
+/// The data for a report that the agent may have to send.
 pub(super) struct Report {
     pub(super) asked: Asked,
     pub(super) request_id: i32,
-    /// Without this nothing is sent: answering reports with reports would never end (RFC 3412 §6.4).
+    /// Whether to send it. Answering reports with reports would never end (RFC 3412 §6.4).
     pub(super) is_wanted: bool,
 }
 
 impl Agent {
-    /// Takes one datagram: any bytes, never a panic. `random` fills a buffer with random bytes.
+    /// Handles one datagram. It accepts any bytes and never panics. `random` fills a buffer with random
+    /// bytes.
     pub fn receive(&mut self, now: Duration, random: &mut dyn FnMut(&mut [u8]), datagram: &[u8]) -> Received {
         self.increment(Counter::Packets);
         match self.read(now, datagram) {
@@ -47,7 +48,7 @@ impl Agent {
         }
     }
 
-    /// What a datagram asks, if it would be let in; without any effect.
+    /// Returns the PDU of a datagram if it would be accepted, without changing any counter.
     #[must_use]
     pub fn peek(&self, now: Duration, datagram: &[u8]) -> Option<Pdu> {
         self.read(now, datagram).ok().map(|request| request.pdu)
@@ -71,6 +72,7 @@ impl Agent {
         }
     }
 
+    /// Accepts a request of v1 or v2c if its community is known.
     fn admit(&self, version: Version, community: &Secret, body: Body) -> Result<Request, Denied> {
         let known = |known: &Secret| is_same(known.expose(), community.expose());
         let Some(position) = self.config.communities.iter().position(known) else {
@@ -84,7 +86,7 @@ impl Agent {
         Ok(Request { ticket, pdu, principal, version, context: Vec::new(), max_size })
     }
 
-    /// In the order of RFC 3412 §7.2 and RFC 3414 §3.2.
+    /// Checks and decrypts a v3 request, in the order of RFC 3412 §7.2 and RFC 3414 §3.2.
     fn read_v3(
         &self,
         now: Duration,
@@ -109,11 +111,14 @@ impl Agent {
             };
             let pdu = pdu.or(clear);
             let asked = self.asked(message, counter.report_level(level), position, None);
+            // The PDU's kind decides whether a report is due. The reportable flag counts only if the PDU
+            // cannot be read.
             let is_wanted =
                 pdu.map_or(message.flags & V3Message::REPORTABLE != 0, |pdu| pdu.kind.is_request());
             let request_id = pdu.map_or(0, |pdu| pdu.request_id);
             Denied::Report(counter, Box::new(Report { asked, request_id, is_wanted }))
         };
+        // Discovery ends here, too: the report reveals our engine id.
         if usm.engine_id != self.config.engine_id {
             return Err(denied(Counter::UnknownEngines, None));
         }
@@ -132,7 +137,8 @@ impl Agent {
                 return Err(denied(Counter::WrongDigests, None));
             }
             if !self.is_in_window(now, usm.boots, usm.time) {
-                // Its key is known to fit: what it asks is read only for the report's request-id.
+                // The key has been verified. The request is decrypted only to get the request id for the
+                // report.
                 let scoped = open(keys, level, message).ok();
                 return Err(denied(Counter::NotInTimeWindows, scoped.as_ref().and_then(|it| it.body.pdu())));
             }
@@ -140,7 +146,7 @@ impl Agent {
         let scoped = match open(keys, level, message) {
             Ok(scoped) => scoped,
             Err(Unreadable::Lengths) => return Err(denied(Counter::DecryptionErrors, None)),
-            // As net-snmp has it: what a wrong key makes of a message is not a message.
+            // Like net-snmp, treat the result of a wrong key as a parse error.
             Err(Unreadable::Nonsense) => {
                 let why = "decrypted with the user's key it is no scoped pdu";
                 return Err(Denied::Silently(Some(Counter::ParseErrors), why));
@@ -182,14 +188,14 @@ impl Agent {
         }
     }
 
-    /// RFC 3414 §3.2, 7a.
+    /// Returns whether a message's time is acceptable (RFC 3414 §3.2, 7a).
     fn is_in_window(&self, now: Duration, boots: i32, time: i32) -> bool {
         let same_boots = u32::try_from(boots) == Ok(self.boots) && self.boots != BOOTS_MAX;
         same_boots && u32::try_from(time).is_ok_and(|time| time.abs_diff(self.time(now)) <= WINDOW)
     }
 }
 
-/// Only what is asked can be answered.
+/// Returns the PDU if it is a request that this version has.
 fn request(version: Version, body: Body) -> Result<Pdu, Denied> {
     match body {
         Body::Pdu(pdu)

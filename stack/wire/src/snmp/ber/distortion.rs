@@ -1,23 +1,23 @@
-//! Malformed on purpose: what broken firmware makes of an answer.
+//! Deliberately malformed encodings, like those of broken firmware.
 
 use super::Reader;
 use super::write::Writer;
 use crate::snmp::value::tag;
 
-/// One way to break a message, or only to write it strangely.
+/// One way to break a message, or to encode it unusually.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub enum Distortion {
     /// Every length in the form of four bytes: legal, and what some agents send.
     LongLengths,
     /// Integers with needless leading bytes: not legal, but widely understood.
     PaddedIntegers,
-    /// The outermost length says more bytes than there are.
+    /// The outermost length is too large.
     OuterLengthLong,
-    /// The outermost length says fewer bytes than there are.
+    /// The outermost length is too small.
     OuterLengthShort,
-    /// The first value's length says more bytes than there are.
+    /// The first value's length is too large.
     InnerLengthLong,
-    /// The PDU's length says fewer bytes than there are.
+    /// The PDU's length is too small.
     InnerLengthShort,
     /// A length of 4294967295 bytes for the first value.
     HugeLength,
@@ -25,9 +25,9 @@ pub enum Distortion {
     Indefinite,
     /// The second half is missing.
     Truncated,
-    /// Bytes that belong to nothing follow.
+    /// Stray bytes follow the message.
     Trailing,
-    /// The first value has a type that nobody knows.
+    /// The first value has an unknown type.
     UnknownType,
     /// The first value is an integer of nine bytes.
     LongInteger,
@@ -37,7 +37,7 @@ pub enum Distortion {
     NoValue,
     /// The first binding's object has an arc that takes more than 32 bits.
     LongArc,
-    /// The PDU has a tag that nobody knows.
+    /// The PDU has an unknown tag.
     UnknownPdu,
 }
 
@@ -62,7 +62,7 @@ impl Distortion {
         Self::UnknownPdu,
     ];
 
-    /// Its name: `long-lengths`.
+    /// Returns its name, such as `long-lengths`.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -85,20 +85,20 @@ impl Distortion {
         }
     }
 
-    /// The one of this name.
+    /// Returns the distortion with this name.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|distortion| distortion.name() == name)
     }
 
-    /// Whether everything that was said can still be understood.
+    /// Returns whether the whole message can still be understood.
     #[must_use]
     pub fn is_harmless(self) -> bool {
         matches!(self, Self::LongLengths | Self::PaddedIntegers)
     }
 
-    /// Breaks a message, or a scoped PDU before it is encrypted. What has no such part (no binding, no PDU)
-    /// stays whole; bytes that are not BER at all are only cut or lengthened.
+    /// Distorts a message, or a scoped PDU before it is encrypted. Input that lacks the affected part (a
+    /// binding or a PDU) stays intact. Bytes that are not BER can only be truncated or extended.
     #[must_use]
     pub fn apply(self, bytes: &[u8]) -> Vec<u8> {
         match self {
@@ -147,9 +147,10 @@ fn edit(node: Option<&mut Node>, change: impl FnOnce(&mut Node)) {
     }
 }
 
-/// Deeper than any message.
+/// The deepest nesting that is parsed, which exceeds that of any message.
 const DEPTH_MAX: usize = 8;
 
+/// One element in the tree of a BER message, which can be edited and written again.
 #[derive(Debug)]
 struct Node {
     tag: u8,
@@ -157,13 +158,14 @@ struct Node {
     length: Length,
 }
 
+/// The contents of an element: raw bytes or child elements.
 #[derive(Debug)]
 enum Contents {
     Bytes(Vec<u8>),
     Children(Vec<Node>),
 }
 
-/// How the length is written.
+/// The way in which an element's length is written.
 #[derive(Clone, Copy, Debug)]
 enum Length {
     True,
@@ -220,7 +222,7 @@ impl Node {
         }
     }
 
-    /// The first PDU at or below it.
+    /// Finds the first PDU at or below this element.
     fn pdu(&mut self) -> Option<&mut Self> {
         if self.tag & 0xe0 == 0xa0 {
             return Some(self);

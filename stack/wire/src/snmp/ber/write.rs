@@ -1,12 +1,12 @@
 //! The canonical encoding: the shortest lengths and numbers.
 //!
-//! It is written from its end: when a length is to be written, what it is the length of is there already, so nothing
-//! is measured before and nothing is moved afterwards.
+//! It is written backwards. The contents therefore exist before their length is needed, so nothing has to be
+//! measured first or moved afterwards.
 
 use crate::snmp::value::tag;
 use crate::snmp::{Oid, Value};
 
-/// Writes from the end; whatever is to come last is written first.
+/// A BER writer that works backwards: what comes last in the message is written first.
 #[derive(Clone, Debug, Default)]
 pub struct Writer {
     /// The bytes, the last one first.
@@ -14,19 +14,19 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// Makes room for about that many bytes.
+    /// Creates a writer with room for about this number of bytes.
     #[must_use]
     pub fn with_capacity(bytes: usize) -> Self {
         Self { reversed: Vec::with_capacity(bytes) }
     }
 
-    /// Bytes written so far: those that will stand at the end.
+    /// Returns the number of bytes written so far, which will be the end of the message.
     #[must_use]
     pub fn written(&self) -> usize {
         self.reversed.len()
     }
 
-    /// What was written, in its order.
+    /// Returns the bytes in their final order.
     #[must_use]
     pub fn finish(mut self) -> Vec<u8> {
         self.reversed.reverse();
@@ -38,7 +38,7 @@ impl Writer {
         self.reversed.extend(bytes.iter().rev());
     }
 
-    /// Writes a tag and the length of all that was written since there were `end` bytes.
+    /// Writes a tag and the length of everything written since there were `end` bytes.
     pub fn head(&mut self, tag: u8, end: usize) {
         let length = self.reversed.len() - end;
         match u8::try_from(length) {
@@ -69,7 +69,7 @@ impl Writer {
         let mut left = number;
         loop {
             self.reversed.push(left as u8);
-            // The rest is the sign alone, and the byte written last has the same.
+            // Stop when only the sign remains and the last written byte already has it.
             let sign = left << 56 >> 63;
             left >>= 8;
             if left == sign {

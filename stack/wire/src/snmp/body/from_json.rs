@@ -1,4 +1,4 @@
-//! From a transcript's object to what was said.
+//! Parses the `snmp` object of a transcript.
 
 use std::net::Ipv4Addr;
 
@@ -41,7 +41,7 @@ const ADDRESS: &str = "an address such as \"10.0.0.1\"";
 
 fn oid(field: &str, json: &Json) -> Result<Oid, BodyError> {
     match text(field, json, OID)? {
-        // An empty one can be encoded, and so it can be met.
+        // An empty identifier can be encoded, so it can occur in a transcript.
         "" => Ok(Oid::new([])),
         text => text.parse().map_err(|_| instead(field, json, OID)),
     }
@@ -185,7 +185,7 @@ fn takes_value(value: &Value) -> bool {
 const TYPES: &str = "one of integer, string, hex, oid, ip, counter, gauge, ticks, opaque, counter64, null, \
                      no-such-object, no-such-instance, end-of-mib-view, or a tag such as 0x47";
 
-/// An error about the type is told of `field` itself, one about the value of its element 2.
+/// Parses a value. An error in the type names `field` itself, and an error in the value names its element 2.
 pub(super) fn value(field: &str, kind: &str, value: Option<&Json>) -> Result<Value, BodyError> {
     const UNSIGNED: &str = "an unsigned integer of 32 bits";
     match kind {

@@ -1,4 +1,4 @@
-//! From a datagram to an answer, or to what has to be sent first.
+//! Handles the datagrams that a manager receives: responses, and reports that require another request.
 
 use super::{Engine, Manager, Progress, Refused, WINDOW};
 use crate::snmp::message::Parsed;
@@ -8,16 +8,20 @@ use crate::snmp::{Body, Message, Oid, Pdu, PduKind, ScopedPdu, V3Message};
 use std::sync::Arc;
 use std::time::Duration;
 
+/// A source of random bytes.
 type Random<'a> = &'a mut dyn FnMut(&mut [u8]);
 
-/// What an engine's id may be (RFC 3411 §5): 5 to 32 bytes; agents of the field have shorter ones, too.
+/// The longest engine id (RFC 3411 §5). The minimum of 5 bytes is not enforced, because real agents have
+/// shorter ones.
 const ENGINE_ID_MAX: usize = 32;
 
 impl Manager {
-    /// Takes one datagram: any bytes, never a panic. `random` fills a buffer with random bytes.
+    /// Handles one datagram. It accepts any bytes and never panics. `random` fills a buffer with random
+    /// bytes.
     ///
     /// # Errors
-    /// The agent reports that it will not answer. The request stays pending: it may be sent again, or another be made.
+    /// The agent reports that it will not answer. The request stays pending, so it may be retransmitted or
+    /// replaced.
     pub fn receive(
         &mut self,
         now: Duration,
@@ -48,7 +52,7 @@ impl Manager {
         }
     }
 
-    /// The request's answer, if it is that.
+    /// Accepts a PDU if it is the response to the pending request.
     fn answered(&mut self, body: Body) -> Progress {
         let asked = self.pending.as_ref().and_then(|pending| pending.pdu.as_ref()).map(|pdu| pdu.request_id);
         match body {
@@ -64,6 +68,7 @@ impl Manager {
         }
     }
 
+    /// Verifies and decrypts a v3 message whose msgID matches the pending request.
     fn receive_v3(
         &mut self,
         now: Duration,
@@ -75,6 +80,7 @@ impl Manager {
         let Some(level) = Level::from_bits(message.flags) else {
             return Ok(Progress::Ignored("encrypted, but not authenticated"));
         };
+        // Only reports may have less security than the request, or anybody could forge a response.
         if level == Level::NoAuthNoPriv {
             return match open(None, level, message) {
                 Ok(ScopedPdu { body: Body::Pdu(pdu), .. }) if pdu.kind == PduKind::Report => {
@@ -98,6 +104,7 @@ impl Manager {
         if !is_authentic(&keys, datagram, parsed) {
             return Ok(Progress::Ignored("a wrong authentication code"));
         }
+        // The time is read only after authentication, so that a forged message cannot move it.
         if !engine.hear(now, message.usm.boots, message.usm.time) {
             return Ok(Progress::Ignored("not in the time window"));
         }
@@ -111,14 +118,14 @@ impl Manager {
         }
     }
 
-    /// Whether it is of the engine and the user that were asked.
+    /// Returns whether a message names the engine and the user of the request.
     fn is_addressed(&self, message: &V3Message) -> bool {
         let user = self.config.user.as_ref().map_or("", |user| user.name());
         let engine = self.engine.as_ref();
         engine.is_some_and(|engine| engine.id == message.usm.engine_id) && message.usm.user == user.as_bytes()
     }
 
-    /// A report that is not authenticated.
+    /// Handles a report that is not authenticated.
     fn reported(
         &mut self,
         now: Duration,
@@ -132,6 +139,7 @@ impl Manager {
         let known = self.engine.as_ref().map(|engine| engine.id.as_slice());
         let is_unknown_engine = Counter::from_oid(oid) == Some(Counter::UnknownEngines);
         let told = message.usm.engine_id.as_slice();
+        // Either this is the discovery, or the engine's id has changed since.
         if known.is_none() || is_unknown_engine && known != Some(told) {
             if told.is_empty() || told.len() > ENGINE_ID_MAX {
                 return Ok(Progress::Ignored("a report without an engine id"));
@@ -144,7 +152,7 @@ impl Manager {
         Err(Refused::from_oid(oid))
     }
 
-    /// The engine has told its id.
+    /// Stores the engine's id, and sends the pending request.
     fn discovered(
         &mut self,
         now: Duration,
@@ -153,6 +161,7 @@ impl Manager {
         random: Random<'_>,
     ) -> Result<Progress, Refused> {
         let Some(pending) = &mut self.pending else { return Ok(Progress::Ignored("nothing was asked")) };
+        // Allow one change of the id for each request, or two engines could keep it going endlessly.
         if self.engine.is_some() {
             if pending.is_rediscovered {
                 return Err(Refused::from_oid(oid));
@@ -174,7 +183,7 @@ impl Manager {
         Ok(Progress::Send(self.send(now, random)))
     }
 
-    /// A report that is authentic.
+    /// Handles an authenticated report.
     fn told(&mut self, now: Duration, report: &Pdu, random: Random<'_>) -> Result<Progress, Refused> {
         let Some(oid) = report.bindings.first().map(|binding| &binding.object) else {
             return Ok(Progress::Ignored("a report about nothing"));
@@ -184,6 +193,7 @@ impl Manager {
                 if Counter::from_oid(oid) == Some(Counter::NotInTimeWindows)
                     && !pending.is_resynchronised =>
             {
+                // The report has just updated the engine's time, so one more attempt should succeed.
                 pending.is_resynchronised = true;
                 Ok(Progress::Send(self.send(now, random)))
             }
@@ -193,8 +203,8 @@ impl Manager {
 }
 
 impl Engine {
-    /// Takes over what the engine says of its time in an authentic message. `false`: the message is too old (RFC 3414
-    /// §3.2, 7b).
+    /// Updates the engine's time from an authenticated message. Returns `false` if the message is too old
+    /// (RFC 3414 §3.2, 7b).
     fn hear(&mut self, now: Duration, boots: i32, time: i32) -> bool {
         let (Ok(boots), Ok(time)) = (u32::try_from(boots), u32::try_from(time)) else { return false };
         let is_newer = (boots, time) > (self.boots, self.time);
@@ -213,7 +223,7 @@ mod tests {
     use super::Engine;
     use std::time::Duration;
 
-    /// RFC 3414 §2.2.3: 150 seconds, and not one more.
+    /// The window is exactly 150 seconds (RFC 3414 §2.2.3).
     #[test]
     fn the_time_window_of_answers() {
         let at = Duration::from_secs;

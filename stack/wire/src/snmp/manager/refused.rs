@@ -1,9 +1,9 @@
-//! Why there is no answer.
+//! The errors of a manager: an incomplete configuration, and refusals by the agent.
 
 use crate::snmp::usm::{Counter, Level};
 use crate::snmp::{Oid, Version};
 
-/// A configuration that cannot ask.
+/// The part that a manager's configuration lacks.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum ConfigError {
     /// No community.
@@ -17,12 +17,12 @@ pub enum ConfigError {
     Level {
         /// The level that is wanted.
         asked: Level,
-        /// The highest the user can do.
+        /// The highest level that the user supports.
         able: Level,
     },
 }
 
-/// The agent has reported that it will not answer.
+/// The reason that an agent has reported for not answering.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Refused {
@@ -57,7 +57,7 @@ pub enum Refused {
 }
 
 impl Refused {
-    /// What a report of this object says.
+    /// Returns the refusal that a report of this object stands for.
     pub(super) fn from_oid(oid: &Oid) -> Self {
         match Counter::from_oid(oid) {
             Some(Counter::UnknownUsers) => Self::UnknownUser,

@@ -1,4 +1,4 @@
-//! From a request to a datagram.
+//! Encodes the manager's requests as datagrams.
 
 use super::{Engine, Manager, SENDINGS_MAX, SIZE_MAX, next};
 use crate::snmp::usm::Level;
@@ -7,7 +7,8 @@ use crate::snmp::{Message, Pdu, PduKind, Scoped, ScopedPdu, UsmParameters, V3Mes
 use std::time::Duration;
 
 impl Manager {
-    /// What is pending, as far as it can be said now. In v3 a new msgID each time (RFC 3412 §6.2), the same request-id.
+    /// Encodes the pending request, or the discovery that must precede it. In v3 each transmission has a new
+    /// msgID (RFC 3412 §6.2) and the same request id.
     pub(super) fn send(&mut self, now: Duration, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
         let Some(mut pending) = self.pending.take() else { return Vec::new() };
         let datagram = if self.config.version == Version::V3 {
@@ -39,7 +40,7 @@ impl Manager {
     fn sealed(&self, now: Duration, id: i32, engine: &Engine, pdu: Pdu, salt: u64) -> Vec<u8> {
         let reportable = if pdu.kind.is_request() { V3Message::REPORTABLE } else { 0 };
         let (boots, time) = match self.config.level {
-            // Nobody checks them (RFC 3414 §3.1, 6).
+            // Without authentication, the agent does not check boots and time (RFC 3414 §3.1, 6).
             Level::NoAuthNoPriv => (0, 0),
             _ => (engine.boots, engine.time_at(now)),
         };
@@ -61,14 +62,14 @@ impl Manager {
 }
 
 impl Engine {
-    /// The engine's time by now.
+    /// Estimates the engine's current time.
     pub(super) fn time_at(&self, now: Duration) -> u32 {
         let since = u32::try_from(now.saturating_sub(self.at).as_secs()).unwrap_or(u32::MAX);
         self.time.saturating_add(since).min(i32::MAX.cast_unsigned())
     }
 }
 
-/// A request with nothing in it: the report tells the engine's id (RFC 3414 §4).
+/// Returns an empty request, whose report reveals the engine's id (RFC 3414 §4).
 fn discovery(id: i32) -> Vec<u8> {
     let body = Pdu::new(PduKind::Get, id, Vec::new()).into();
     let scoped = ScopedPdu { engine_id: Vec::new(), context: Vec::new(), body };
@@ -79,7 +80,7 @@ fn discovery(id: i32) -> Vec<u8> {
     Message::V3(V3Message { id, max_size: SIZE_MAX, flags, model, usm, data }).emit()
 }
 
-/// A salt that was not used before.
+/// Returns a salt that has not been used before.
 fn salt(last: &mut Option<u64>, random: &mut dyn FnMut(&mut [u8])) -> u64 {
     let salt = last.map_or_else(
         || {

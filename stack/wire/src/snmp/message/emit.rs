@@ -1,5 +1,5 @@
-//! From messages to bytes. What stands last is written first (see [`Writer`]): each function here reads from its
-//! bottom to its top.
+//! Encodes messages. The last field is written first (see [`Writer`]), so each function lists the fields in
+//! reverse order.
 
 use super::{Body, Emitted, Message, Scoped, ScopedPdu, UsmParameters, V3Message, Version};
 use crate::snmp::ber::write::Writer;
@@ -26,7 +26,7 @@ pub(super) fn scoped_bytes(pdu: &ScopedPdu) -> Vec<u8> {
     out.finish()
 }
 
-/// About as many bytes as it takes, so that most messages are written without moving them.
+/// Estimates the encoded size, so that most messages need no reallocation.
 fn room(body: &Body) -> usize {
     let bindings = match body {
         Body::Pdu(pdu) => &pdu.bindings,
@@ -59,7 +59,7 @@ fn v3(message: &V3Message) -> Emitted {
     Emitted { bytes, auth: auth_end - usm.auth.len()..auth_end }
 }
 
-/// The security parameters; gives how many bytes stand behind the authentication code.
+/// Writes the security parameters, and returns the number of bytes after the authentication code.
 fn parameters(out: &mut Writer, usm: &UsmParameters) -> usize {
     let end = out.written();
     out.bytes(tag::OCTET_STRING, &usm.privacy);

@@ -1,4 +1,4 @@
-//! From bytes to messages. The structure has a fixed depth: nothing here recurses.
+//! Parses messages. The structure has a fixed depth, so nothing here recurses.
 
 use std::ops::Range;
 

@@ -1,10 +1,10 @@
-//! Communities in bytes that are not understood.
+//! Masks communities in datagrams that cannot be decoded.
 
 use crate::Secret;
 
-/// What stands in their place.
+/// The byte that replaces a community's bytes.
 const MASK: u8 = b'x';
-/// A known community is masked wherever its bytes stand, if it is not too short to tell anything.
+/// The shortest known community that is masked wherever it occurs. Shorter ones would match by chance.
 const LENGTH_MIN: usize = 3;
 
 /// Masks the community where a message of v1 or v2c has it, and known ones anywhere.
@@ -30,7 +30,8 @@ fn find(bytes: &[u8], what: &[u8]) -> Option<usize> {
     bytes.windows(what.len()).position(|window| window == what)
 }
 
-/// Where the community is, though lengths may be wrong: a sequence, an integer 0 or 1, octets.
+/// Finds the community even if lengths are wrong, by the pattern of a sequence, an integer 0 or 1, and
+/// octets.
 fn place(bytes: &[u8]) -> Option<std::ops::Range<usize>> {
     let (_, version) = head(bytes, 0, 0x30)?;
     let (length, contents) = head(bytes, version, 0x02)?;
@@ -43,7 +44,7 @@ fn place(bytes: &[u8]) -> Option<std::ops::Range<usize>> {
     Some(community..community.saturating_add(length).min(bytes.len()))
 }
 
-/// The length that a tag at this place says, and where its contents begin. Of an indefinite length, 0.
+/// Returns the stated length of the tag at this offset (0 if indefinite), and the offset of its contents.
 fn head(bytes: &[u8], at: usize, tag: u8) -> Option<(usize, usize)> {
     let rest = bytes.get(at..)?;
     let (found, rest) = rest.split_first()?;
@@ -70,7 +71,7 @@ mod tests {
     use crate::Secret;
     use crate::snmp::{Binding, Distortion, Message, Pdu, PduKind, Version};
 
-    /// However a message is broken, its community is not to be read in it, whether it is known or not.
+    /// The community is masked however the message is broken, whether it is known or not.
     #[test]
     fn communities_of_broken_messages() {
         let community = "s3cret-c0mmunity";

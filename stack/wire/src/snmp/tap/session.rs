@@ -1,5 +1,5 @@
-//! What a listener calls a session: all that is said in one version with one community, or as one user at one level, in one
-//! context of one engine.
+//! Groups SNMP messages into sessions. A session is all traffic in one version with one community, or of one
+//! user at one level in one context of one engine.
 
 use super::{ASKED_MAX, KEYS_MAX, SESSIONS_MAX, Tap};
 use crate::hex::hex;
@@ -9,10 +9,10 @@ use crate::tap::Seen;
 use serde_json::{Map, Value};
 use std::sync::Arc;
 
-/// What tells sessions apart.
+/// The values that identify a session.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Key {
-    /// Which of the communities, from 1.
+    /// The version and the number of the community, from 1.
     Community(Version, usize),
     User {
         name: Vec<u8>,
@@ -22,13 +22,14 @@ pub(super) enum Key {
     },
 }
 
+/// A session that the listener has opened.
 #[derive(Clone, Debug)]
 pub(super) struct Session {
     number: u32,
     key: Key,
 }
 
-/// Who asked something that could not be read.
+/// The sender of a request that could not be read.
 #[derive(Clone, Debug)]
 pub(super) struct Who {
     name: Vec<u8>,
@@ -41,12 +42,12 @@ pub(super) struct Asked {
     message_id: i32,
     /// Its session, which may not be open yet.
     session: u32,
-    /// Who asked, if the session is not open: to be told with the refusal.
+    /// The sender, if the session is not open. It is reported with the refusal.
     who: Option<Who>,
 }
 
 impl Tap {
-    /// The session's number, and that it is opened if it is new.
+    /// Returns the number of a session, and an `Open` event if it is new.
     pub(super) fn session(&mut self, key: Key) -> (u32, Option<Seen>) {
         if let Some(session) = self.sessions.iter().find(|session| session.key == key) {
             return (session.number, None);
@@ -73,7 +74,7 @@ impl Tap {
         self.last
     }
 
-    /// The session that set-up belongs to: the last one of v3, or else the next.
+    /// Returns the session that a setup message belongs to: the last one of v3, or else the next.
     pub(super) fn set_up(&mut self) -> u32 {
         let is_v3 = |session: &&Session| matches!(session.key, Key::User { .. });
         match (self.reserved, self.sessions.iter().rev().find(is_v3)) {
@@ -87,7 +88,7 @@ impl Tap {
         }
     }
 
-    /// Remembers a request, so that its report is known to be of the same session.
+    /// Remembers a request, so that its report is assigned to the same session.
     pub(super) fn note(&mut self, message_id: i32, session: u32, who: Option<Who>) {
         if self.asked.len() >= ASKED_MAX {
             self.asked.pop_front();
@@ -95,21 +96,21 @@ impl Tap {
         self.asked.push_back(Asked { message_id, session, who });
     }
 
-    /// A request that cannot be read: its session is not open until the agent refuses it, or answers.
+    /// Remembers an unreadable request. Its session opens only when the agent refuses or answers it.
     pub(super) fn note_unread(&mut self, message: &V3Message, level: Level) {
         let number = self.reserved.unwrap_or_else(|| self.number());
         self.reserved = Some(number);
         self.note(message.id, number, Some(Who { name: message.usm.user.clone(), level }));
     }
 
-    /// The session of the request with this msgID, and who asked if it is not open.
+    /// Returns the session of the request with this msgID, and its sender if the session is not open.
     pub(super) fn asked(&mut self, message_id: i32) -> Option<(u32, Option<Who>)> {
         let asked = self.asked.iter_mut().rev().find(|asked| asked.message_id == message_id)?;
         let is_waiting = self.reserved == Some(asked.session);
         Some((asked.session, asked.who.take().filter(|_| is_waiting)))
     }
 
-    /// Opens the session of a request that was not read, with the reason in `field`.
+    /// Opens the session of an unreadable request, with the reason in `field`.
     pub(super) fn open_unread(&mut self, who: Who, engine: &[u8], field: &str, why: String) -> Option<Seen> {
         let number = self.reserved.take()?;
         let Who { name, level } = who;
@@ -119,7 +120,7 @@ impl Tap {
         Some(Seen::Open { session: number, details })
     }
 
-    /// The details of [`Seen::Open`] (FORMAT.md, 6.6).
+    /// Returns the details for [`Seen::Open`] (FORMAT.md, 6.6).
     fn details(&self, key: &Key) -> Map<String, Value> {
         let mut details = Map::new();
         match key {
@@ -148,7 +149,7 @@ impl Tap {
         details
     }
 
-    /// The keys of a user for an engine.
+    /// Returns the keys of a user for an engine.
     pub(super) fn keys(&mut self, position: usize, engine: &[u8]) -> Option<Arc<LocalKeys>> {
         let known = self.keys.iter().find(|(user, of, _)| *user == position && of == engine);
         if let Some((_, _, keys)) = known {

@@ -1,4 +1,4 @@
-//! Listening to v3.
+//! Verifies and decrypts observed SNMPv3 messages.
 
 use super::session::Key;
 use super::{Heard, Tap};
@@ -43,7 +43,7 @@ impl Tap {
         }
     }
 
-    /// What the message is about, checked as far as that can be, or why it cannot be read.
+    /// Returns the content of a message, verified as far as possible, or the reason why it cannot be read.
     fn read(
         &mut self,
         heard: Heard<'_>,
@@ -60,7 +60,7 @@ impl Tap {
         let positions: Vec<usize> =
             self.users.iter().enumerate().filter(|(_, user)| is_named(user)).map(|(at, _)| at).collect();
         if positions.is_empty() && !level.is_encrypted() {
-            // Readable by anybody; only nobody here can tell whether it is authentic.
+            // The message is not encrypted, but without the key its authenticity is unknown.
             return open(None, level, message).map_err(contradiction);
         }
         if positions.is_empty() {
@@ -92,7 +92,7 @@ impl Tap {
         let wrong = |_| format!("the privacy passphrase given for user {name:?} does not fit");
         let scoped = ScopedPdu::parse(&plain).map_err(wrong)?;
         if self.decoder.is_some() {
-            // The same bytes, without padding, in a message that everybody can read.
+            // Give the second decoder the same bytes, without padding, in a message without security.
             let mut reader = Reader::new(&plain);
             let bytes = reader.any("scoped pdu").ok().and_then(|_| plain.get(..reader.at()));
             let usm = UsmParameters { auth: Vec::new(), privacy: Vec::new(), ..message.usm.clone() };
@@ -106,7 +106,7 @@ impl Tap {
         Ok(scoped)
     }
 
-    /// A message that cannot be read.
+    /// Returns the events for a message that cannot be read.
     fn unread(&mut self, heard: Heard<'_>, message: &V3Message, level: Level, why: String) -> Vec<Seen> {
         if !heard.from_device {
             if level.is_authenticated() {
@@ -114,7 +114,8 @@ impl Tap {
             }
             return vec![heard.opaque(0, why)];
         }
-        // The agent answers something that was not read either: there is a session, only not for us.
+        // The agent answers a request that was also unreadable, so a session exists although we cannot
+        // decrypt it.
         match self.asked(message.id) {
             Some((session, Some(who))) => {
                 let opened = self.open_unread(who, &message.usm.engine_id, "unreadable", why.clone());
@@ -124,7 +125,7 @@ impl Tap {
         }
     }
 
-    /// Every report sets a session up, or ends its set-up.
+    /// Returns the events for a report, which always continues or ends the setup of a session.
     fn report(
         &mut self,
         heard: Heard<'_>,
@@ -146,7 +147,7 @@ impl Tap {
     }
 }
 
-/// A request that asks for nothing but the engine's id (RFC 3414 §4).
+/// Returns whether a request only asks for the engine's id (RFC 3414 §4).
 fn is_discovery(level: Level, message: &V3Message, pdu: &Pdu) -> bool {
     let is_nobody = message.usm.engine_id.is_empty() || message.usm.user.is_empty();
     level == Level::NoAuthNoPriv && pdu.kind == PduKind::Get && pdu.bindings.is_empty() && is_nobody

@@ -9,7 +9,7 @@ use cbc::cipher::{
 use cfb_mode::{BufDecryptor, BufEncryptor};
 use des::{Des, TdesEde3};
 
-/// A key, ready for use.
+/// A privacy algorithm with its prepared key.
 pub(super) enum Cipher {
     /// With its pre-IV.
     Des(Box<Des>, [u8; 8]),
@@ -20,7 +20,7 @@ pub(super) enum Cipher {
 }
 
 impl Cipher {
-    /// `None`: the key is too short, which [`extend`](super::key) rules out.
+    /// Returns `None` if the key is too short, which the [key extension](super::key) rules out.
     pub(super) fn new(protocol: PrivProtocol, key: &[u8]) -> Option<Self> {
         Some(match protocol {
             PrivProtocol::Des => {
@@ -41,8 +41,8 @@ impl Cipher {
         })
     }
 
-    /// Encrypts in place and gives msgPrivacyParameters. `salt` must never come twice within one `boots`; of DES's only
-    /// the low half counts (RFC 3414 §8.1.1.1: the high half is `boots`).
+    /// Encrypts in place, and returns msgPrivacyParameters. `salt` must never repeat within one `boots`. DES
+    /// uses only its low half, and `boots` as the high half (RFC 3414 §8.1.1.1).
     pub(super) fn encrypt(&self, boots: u32, time: u32, salt: u64, text: &mut Vec<u8>) -> [u8; 8] {
         let des_salt = || (u64::from(boots) << 32 | salt & 0xffff_ffff).to_be_bytes();
         match self {
@@ -60,7 +60,8 @@ impl Cipher {
         }
     }
 
-    /// `None`: msgPrivacyParameters or the text have a length that cannot be. DES's padding is still there.
+    /// Decrypts a text, and keeps the padding of DES. Returns `None` if msgPrivacyParameters or the text has
+    /// an invalid length.
     pub(super) fn decrypt(&self, boots: u32, time: u32, parameters: &[u8], text: &[u8]) -> Option<Vec<u8>> {
         let salt: [u8; 8] = parameters.try_into().ok()?;
         let mut text = text.to_vec();
@@ -79,8 +80,8 @@ fn xor(a: [u8; 8], b: [u8; 8]) -> [u8; 8] {
     (u64::from_be_bytes(a) ^ u64::from_be_bytes(b)).to_be_bytes()
 }
 
-/// DES works on blocks of 8 bytes; the last one is filled with zero bytes, which follow the scoped PDU and so are told
-/// from it by its length (RFC 3414 §8.1.1.2).
+/// Encrypts blocks of 8 bytes. The last one is padded with zeros, which the scoped PDU's own length excludes
+/// (RFC 3414 §8.1.1.2).
 fn cbc_encrypt<C: BlockCipherEncrypt<BlockSize = cbc::cipher::consts::U8>>(
     cipher: &C,
     iv: [u8; 8],
@@ -104,7 +105,7 @@ fn cbc_decrypt<C: BlockCipherDecrypt<BlockSize = cbc::cipher::consts::U8>>(
     Some(())
 }
 
-/// Boots, time and salt, one after the other (RFC 3826 §3.1.2.1).
+/// Concatenates boots, time and salt (RFC 3826 §3.1.2.1).
 fn aes_iv(boots: u32, time: u32, salt: [u8; 8]) -> [u8; 16] {
     (u128::from(boots) << 96 | u128::from(time) << 64 | u128::from(u64::from_be_bytes(salt))).to_be_bytes()
 }

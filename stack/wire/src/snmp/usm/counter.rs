@@ -1,13 +1,13 @@
-//! The counters by which an agent says why it refused a message.
+//! The counters with which an agent reports why it refused a message.
 
 use crate::snmp::Oid;
 
-/// What an agent counts, and what the reports of v3 name.
+/// A statistics counter of an agent. The reports of v3 name one as their reason.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub enum Counter {
     /// snmpInPkts: every datagram.
     Packets,
-    /// snmpInBadVersions: a version that is not spoken here.
+    /// snmpInBadVersions: an unsupported version.
     BadVersions,
     /// snmpInBadCommunityNames.
     BadCommunities,
@@ -19,13 +19,13 @@ pub enum Counter {
     UnknownHandlers,
     /// snmpUnknownContexts.
     UnknownContexts,
-    /// usmStatsUnsupportedSecLevels: the user cannot speak at this level.
+    /// usmStatsUnsupportedSecLevels: the user does not support this level.
     UnsupportedLevels,
     /// usmStatsNotInTimeWindows.
     NotInTimeWindows,
     /// usmStatsUnknownUserNames.
     UnknownUsers,
-    /// usmStatsUnknownEngineIDs; reported to whoever asks for the engine's id.
+    /// usmStatsUnknownEngineIDs, which is also the response to a discovery.
     UnknownEngines,
     /// usmStatsWrongDigests: a wrong passphrase, or a forged message.
     WrongDigests,
@@ -51,8 +51,8 @@ impl Counter {
         Self::DecryptionErrors,
     ];
 
-    /// Its object in SNMPv2-MIB (RFC 3418), SNMP-MPD-MIB (RFC 3412 §5), SNMP-TARGET-MIB (RFC 3413 §4.1.2) and
-    /// SNMP-USER-BASED-SM-MIB (RFC 3414 §5).
+    /// Returns its object in SNMPv2-MIB (RFC 3418), SNMP-MPD-MIB (RFC 3412 §5), SNMP-TARGET-MIB (RFC 3413
+    /// §4.1.2) or SNMP-USER-BASED-SM-MIB (RFC 3414 §5).
     #[must_use]
     pub const fn arcs(self) -> &'static [u32] {
         match self {
@@ -72,19 +72,19 @@ impl Counter {
         }
     }
 
-    /// The same as an [`Oid`].
+    /// Returns its object as an [`Oid`].
     #[must_use]
     pub fn oid(self) -> Oid {
         Oid::from(self.arcs())
     }
 
-    /// The counter that a report is about.
+    /// Returns the counter with this object.
     #[must_use]
     pub fn from_oid(oid: &Oid) -> Option<Self> {
         Self::ALL.into_iter().find(|counter| counter.arcs() == oid.as_arcs())
     }
 
-    /// Its name in the MIB.
+    /// Returns its name in the MIB.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -104,7 +104,7 @@ impl Counter {
         }
     }
 
-    /// The level at which it is reported to somebody who asked at `level` (RFC 3414 §3.2).
+    /// Returns the level of the report for a request at `level` (RFC 3414 §3.2).
     pub(in crate::snmp) fn report_level(self, level: super::Level) -> super::Level {
         match self {
             Self::NotInTimeWindows => super::Level::AuthNoPriv,

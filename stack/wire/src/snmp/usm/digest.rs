@@ -23,13 +23,13 @@ impl Digest {
         digest
     }
 
-    /// The bytes.
+    /// Returns the bytes.
     #[must_use]
     pub fn as_slice(&self) -> &[u8] {
         self.bytes.get(..self.length).unwrap_or_default()
     }
 
-    /// Whether these are the bytes, in a time that does not depend on where they differ.
+    /// Compares the digest with these bytes in constant time.
     #[must_use]
     pub fn is(&self, other: &[u8]) -> bool {
         is_same(self.as_slice(), other)
@@ -43,12 +43,12 @@ impl fmt::Debug for Digest {
     }
 }
 
-/// Compares secrets in a time that tells nothing but their lengths.
+/// Compares secrets in a time that reveals only their lengths.
 pub(in crate::snmp) fn is_same(a: &[u8], b: &[u8]) -> bool {
     a.len() == b.len() && a.iter().zip(b).fold(0, |differ, (a, b)| differ | (a ^ b)) == 0
 }
 
-/// The hash over the parts, one after the other.
+/// Computes the hash of the concatenated parts.
 pub(super) fn hash<'a>(protocol: AuthProtocol, parts: impl IntoIterator<Item = &'a [u8]>) -> Digest {
     fn of<'a, H: md5::Digest>(parts: impl IntoIterator<Item = &'a [u8]>) -> Digest {
         let mut hash = H::new();
@@ -66,7 +66,7 @@ pub(super) fn hash<'a>(protocol: AuthProtocol, parts: impl IntoIterator<Item = &
     }
 }
 
-/// HMAC with a key: the key's part of the work is done once.
+/// An HMAC algorithm with its key, which is prepared once.
 #[derive(Clone)]
 pub(super) enum Signer {
     Md5(Hmac<Md5>),
@@ -78,7 +78,7 @@ pub(super) enum Signer {
 }
 
 impl Signer {
-    /// `None` cannot be: HMAC takes keys of any length.
+    /// Never returns `None`, because HMAC accepts keys of any length.
     pub(super) fn new(protocol: AuthProtocol, key: &[u8]) -> Option<Self> {
         Some(match protocol {
             AuthProtocol::Md5 => Self::Md5(Hmac::new_from_slice(key).ok()?),
@@ -101,7 +101,7 @@ impl Signer {
         }
     }
 
-    /// The code over the parts, one after the other, cut to what a message carries.
+    /// Computes the code of the concatenated parts, truncated to the size that a message carries.
     pub(super) fn sign(&self, parts: &[&[u8]]) -> Digest {
         fn of<M: Mac + Clone>(keyed: &M, parts: &[&[u8]], length: usize) -> Digest {
             let mut mac = keyed.clone();

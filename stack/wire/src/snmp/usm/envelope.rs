@@ -1,4 +1,4 @@
-//! Closing and opening whole messages of v3.
+//! Applies and removes the authentication and encryption of whole v3 messages.
 
 use super::{Level, LocalKeys};
 use crate::snmp::ber::Reader;
@@ -10,18 +10,18 @@ use crate::snmp::{Distortion, Message, Scoped, ScopedPdu, V3Message};
 /// Bytes of the longest msgAuthenticationParameters.
 const CODE_MAX: usize = 48;
 
-/// Why a message that is authentic cannot be read.
+/// The reason why an authentic message cannot be read.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(in crate::snmp) enum Unreadable {
-    /// Flags and contents contradict each other, or a clear PDU is none.
+    /// The flags contradict the contents, or an unencrypted PDU is invalid.
     Malformed,
-    /// Salt or text have lengths that cannot be, or there is no key.
+    /// The salt or the text has an invalid length, or there is no key.
     Lengths,
-    /// What comes out is no scoped PDU: a wrong key.
+    /// The decrypted bytes are not a scoped PDU, so the key is wrong.
     Nonsense,
 }
 
-/// Whether the message carries the authentication code of these keys.
+/// Returns whether the message carries the authentication code of these keys.
 pub(in crate::snmp) fn is_authentic(keys: &LocalKeys, datagram: &[u8], parsed: &Parsed) -> bool {
     let parts = || {
         let message = datagram.get(..parsed.length)?;
@@ -33,7 +33,7 @@ pub(in crate::snmp) fn is_authentic(keys: &LocalKeys, datagram: &[u8], parsed: &
     !code.is_empty() && keys.sign(&[before, &zeros, after]).is_some_and(|wanted| wanted.is(code))
 }
 
-/// The bytes of an encrypted scoped PDU, with what padding may follow it. Authenticity is another matter.
+/// Decrypts a scoped PDU, and keeps any padding. It does not check authenticity.
 pub(in crate::snmp) fn decrypt(
     keys: Option<&LocalKeys>,
     message: &V3Message,
@@ -46,7 +46,7 @@ pub(in crate::snmp) fn decrypt(
     decrypted.ok_or(Unreadable::Lengths)
 }
 
-/// What a message at this level is about. Authenticity is another matter.
+/// Returns the scoped PDU of a message at this level. It does not check authenticity.
 pub(in crate::snmp) fn open(
     keys: Option<&LocalKeys>,
     level: Level,
@@ -62,8 +62,9 @@ pub(in crate::snmp) fn open(
     }
 }
 
-/// The message with this scoped PDU at the level of its flags. Authentication code and privacy parameters are set here.
-/// A distortion breaks the scoped PDU before it is encrypted and authenticated, so that everything around it is right.
+/// Encodes a message with this scoped PDU at the level of its flags, and sets its authentication code and
+/// privacy parameters. A distortion is applied to the scoped PDU before encryption and authentication, so
+/// everything around it stays valid.
 pub(in crate::snmp) fn seal(
     keys: Option<&LocalKeys>,
     mut message: V3Message,
@@ -87,7 +88,7 @@ pub(in crate::snmp) fn seal(
         let time = message.usm.time.cast_unsigned();
         match keys.and_then(|keys| keys.encrypt(boots, time, salt, &mut text)) {
             Some(parameters) => message.usm.privacy = parameters.to_vec(),
-            // What was to be encrypted must not go out in the clear.
+            // A PDU that should have been encrypted must never be sent in plain text.
             None => text.clear(),
         }
         Scoped::Encrypted(text)
@@ -114,7 +115,7 @@ pub(in crate::snmp) fn seal(
     emitted.bytes
 }
 
-/// The message with other bytes in the place of its clear scoped PDU, whose length this is: the last thing in it.
+/// Replaces the unencrypted scoped PDU, which is the last `length` bytes of the message.
 pub(in crate::snmp) fn with_scoped(emitted: &Emitted, length: usize, scoped: &[u8]) -> Emitted {
     let Ok((_, inner)) = Reader::new(&emitted.bytes).any("message") else { return emitted.clone() };
     let old_head = inner.at();

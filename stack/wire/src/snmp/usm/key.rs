@@ -1,4 +1,4 @@
-//! Keys from passphrases.
+//! Derives keys from passphrases, and localises them for an engine.
 
 use super::cipher::Cipher;
 use super::digest::{Signer, hash};
@@ -9,12 +9,12 @@ use std::fmt;
 /// Bytes of repeated passphrase that are hashed.
 const MEGABYTE: usize = 1 << 20;
 
-/// Ku: the hash over the passphrase, repeated to 1,048,576 bytes (RFC 3414 A.2). Takes milliseconds, on purpose. An empty
-/// passphrase, which RFC 3414 does not allow, counts as one zero byte.
+/// Computes Ku, the hash of the passphrase repeated to 1,048,576 bytes (RFC 3414 A.2). This deliberately
+/// takes milliseconds. An empty passphrase, which RFC 3414 does not allow, counts as one zero byte.
 #[must_use]
 pub fn password_to_key(protocol: AuthProtocol, passphrase: &[u8]) -> Secret {
     let passphrase = if passphrase.is_empty() { &[0] } else { passphrase };
-    // Whole copies of the passphrase, so that one may follow the other.
+    // The buffer holds whole copies of the passphrase, so that it can be hashed repeatedly.
     let copies = passphrase.repeat((4096 / passphrase.len()).max(1));
     let whole = MEGABYTE / copies.len();
     let rest = copies.get(..MEGABYTE % copies.len()).unwrap_or_default();
@@ -22,13 +22,13 @@ pub fn password_to_key(protocol: AuthProtocol, passphrase: &[u8]) -> Secret {
     Secret::new(hash(protocol, parts).as_slice())
 }
 
-/// Kul: the key for one engine (RFC 3414 §2.6).
+/// Computes Kul, the key for one engine (RFC 3414 §2.6).
 #[must_use]
 pub fn localize(protocol: AuthProtocol, ku: &Secret, engine_id: &[u8]) -> Secret {
     Secret::new(hash(protocol, [ku.expose(), engine_id, ku.expose()]).as_slice())
 }
 
-/// Makes a localised key at least `length` bytes long: each time the hash over all so far is appended
+/// Extends a localised key to at least `length` bytes by repeatedly appending the hash of what exists so far
 /// (draft-blumenthal-aes-usm-04 §3.1.2.1).
 #[must_use]
 pub fn extend_blumenthal(protocol: AuthProtocol, kul: &Secret, length: usize) -> Secret {
@@ -40,8 +40,8 @@ pub fn extend_blumenthal(protocol: AuthProtocol, kul: &Secret, length: usize) ->
     Secret::new(key)
 }
 
-/// Makes a localised key at least `length` bytes long: the last part, taken as a passphrase, gives the next
-/// (draft-reeder-snmpv3-usm-3desede-00 §2.1). Takes milliseconds when there is something to add.
+/// Extends a localised key to at least `length` bytes by using its last part as the passphrase for the next
+/// (draft-reeder-snmpv3-usm-3desede-00 §2.1). Each added part takes milliseconds.
 #[must_use]
 pub fn extend_reeder(protocol: AuthProtocol, kul: &Secret, engine_id: &[u8], length: usize) -> Secret {
     let mut key = kul.expose().to_vec();
@@ -53,7 +53,7 @@ pub fn extend_reeder(protocol: AuthProtocol, kul: &Secret, engine_id: &[u8], len
     Secret::new(key)
 }
 
-/// The localised key of a privacy protocol, long enough for it.
+/// Returns the localised key for a privacy protocol, extended as necessary.
 pub(super) fn privacy_key(
     auth: AuthProtocol,
     privacy: PrivProtocol,
@@ -71,8 +71,8 @@ pub(super) fn privacy_key(
     }
 }
 
-/// A user's keys for one engine, ready for use. Made by [`User::localize`]; making them costs a few microseconds, and
-/// milliseconds where the key is extended as Reeder has it, so they are worth keeping.
+/// A user's prepared keys for one engine. [`User::localize`] creates them in a few microseconds, or in
+/// milliseconds with Reeder's extension, so they are worth caching.
 pub struct LocalKeys {
     signer: Option<Signer>,
     cipher: Option<Cipher>,
@@ -98,28 +98,28 @@ impl LocalKeys {
         Self { signer, cipher }
     }
 
-    /// Bytes of msgAuthenticationParameters; 0 without authentication.
+    /// Returns the size of msgAuthenticationParameters, or 0 without authentication.
     #[must_use]
     pub fn code_length(&self) -> usize {
         self.signer.as_ref().map_or(0, |signer| signer.protocol().code_length())
     }
 
-    /// msgAuthenticationParameters over the whole message, in which they are zero (RFC 3414 §6.3.1). The message may come
-    /// in parts. `None` without authentication.
+    /// Computes msgAuthenticationParameters over the parts of a whole message, in which that field is zero
+    /// (RFC 3414 §6.3.1). Returns `None` without authentication.
     #[must_use]
     pub fn sign(&self, parts: &[&[u8]]) -> Option<Digest> {
         self.signer.as_ref().map(|signer| signer.sign(parts))
     }
 
-    /// Encrypts a scoped PDU in place and gives msgPrivacyParameters. `salt` must not come twice within one `boots` (of
-    /// DES's, its low 32 bits). `None`, and the text untouched, without privacy.
+    /// Encrypts a scoped PDU in place, and returns msgPrivacyParameters. `salt` (for DES, its low 32 bits)
+    /// must not repeat within one `boots`. Without privacy, it returns `None` and leaves the text unchanged.
     #[must_use]
     pub fn encrypt(&self, boots: u32, time: u32, salt: u64, text: &mut Vec<u8>) -> Option<[u8; 8]> {
         self.cipher.as_ref().map(|cipher| cipher.encrypt(boots, time, salt, text))
     }
 
-    /// The scoped PDU, with what padding may follow it. `None` without privacy, or if a length cannot be. A wrong key
-    /// gives bytes without sense: only reading them tells.
+    /// Decrypts a scoped PDU, and keeps any padding. Returns `None` without privacy or for an invalid length.
+    /// A wrong key yields garbage, which only parsing detects.
     #[must_use]
     pub fn decrypt(&self, boots: u32, time: u32, parameters: &[u8], text: &[u8]) -> Option<Vec<u8>> {
         self.cipher.as_ref()?.decrypt(boots, time, parameters, text)
@@ -178,7 +178,7 @@ mod tests {
     #[test]
     fn long_and_empty_passphrases_are_hashed_too() {
         let long = vec![b'x'; 10_000];
-        // All bytes alike: the length of the passphrase does not count.
+        // If all bytes are equal, the length of the passphrase does not matter.
         let short = password_to_key(AuthProtocol::Sha256, b"x");
         assert_eq!(password_to_key(AuthProtocol::Sha256, &long), short);
         assert_ne!(password_to_key(AuthProtocol::Sha256, b""), short);

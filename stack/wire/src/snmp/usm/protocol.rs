@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-/// A name that stands for nothing here.
+/// The error for an unknown name of an algorithm or a level.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("unknown {what} {name:?}; known are {known}")]
 pub struct UnknownName {
@@ -12,12 +12,12 @@ pub struct UnknownName {
     known: &'static str,
 }
 
-/// Without case and hyphens: `sha-256`, `SHA256` and `Sha-256` are one.
+/// Removes case and hyphens, so that `sha-256`, `SHA256` and `Sha-256` are equal.
 fn plain(name: &str) -> String {
     name.chars().filter(|c| *c != '-').map(|c| c.to_ascii_uppercase()).collect()
 }
 
-/// How messages are authenticated.
+/// The algorithm that authenticates messages.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub enum AuthProtocol {
     /// HMAC-MD5-96 (RFC 3414 §6).
@@ -39,7 +39,7 @@ impl AuthProtocol {
     pub const ALL: [Self; 6] =
         [Self::Md5, Self::Sha1, Self::Sha224, Self::Sha256, Self::Sha384, Self::Sha512];
 
-    /// Bytes of a key: the digest as a whole.
+    /// Returns the size of a key, which is that of the whole digest.
     #[must_use]
     pub const fn key_length(self) -> usize {
         match self {
@@ -52,7 +52,7 @@ impl AuthProtocol {
         }
     }
 
-    /// Bytes of msgAuthenticationParameters: the digest, cut.
+    /// Returns the size of msgAuthenticationParameters, which is a truncated digest.
     #[must_use]
     pub const fn code_length(self) -> usize {
         match self {
@@ -64,7 +64,7 @@ impl AuthProtocol {
         }
     }
 
-    /// As net-snmp writes it: `MD5`, `SHA`, `SHA-224` …
+    /// Returns the name as net-snmp writes it, such as `MD5`, `SHA` or `SHA-224`.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -104,7 +104,7 @@ impl FromStr for AuthProtocol {
     }
 }
 
-/// How messages are encrypted.
+/// The algorithm that encrypts messages.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub enum PrivProtocol {
     /// CBC-DES (RFC 3414 §8).
@@ -113,13 +113,13 @@ pub enum PrivProtocol {
     TripleDes,
     /// CFB128-AES-128 (RFC 3826).
     Aes128,
-    /// CFB128-AES-192, key extended as draft-blumenthal-aes-usm-04 §3.1.2.1 has it.
+    /// CFB128-AES-192, with the key extension of draft-blumenthal-aes-usm-04 §3.1.2.1.
     Aes192,
-    /// CFB128-AES-256, the same.
+    /// CFB128-AES-256, with Blumenthal's key extension.
     Aes256,
-    /// CFB128-AES-192, key extended as for 3DES: Cisco's devices and others.
+    /// CFB128-AES-192, with the key extension of 3DES, as Cisco and others use it.
     Aes192Cisco,
-    /// CFB128-AES-256, the same.
+    /// CFB128-AES-256, with the key extension of 3DES.
     Aes256Cisco,
 }
 
@@ -135,7 +135,7 @@ impl PrivProtocol {
         Self::Aes256Cisco,
     ];
 
-    /// Bytes of the localised key, with the pre-IV of DES and 3DES.
+    /// Returns the size of the localised key, including the pre-IV of DES and 3DES.
     #[must_use]
     pub const fn key_length(self) -> usize {
         match self {
@@ -145,7 +145,8 @@ impl PrivProtocol {
         }
     }
 
-    /// As net-snmp writes it: `DES`, `AES`, `AES-192` … Cisco's variants end in `-C`.
+    /// Returns the name as net-snmp writes it, such as `DES`, `AES` or `AES-192`. Cisco's variants end in
+    /// `-C`.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -187,7 +188,7 @@ impl FromStr for PrivProtocol {
     }
 }
 
-/// How a message is protected (RFC 3411 §3.4.3).
+/// The security level of a message (RFC 3411 §3.4.3).
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub enum Level {
     /// Neither authenticated nor encrypted.
@@ -203,7 +204,7 @@ impl Level {
     /// All of them, the weakest first.
     pub const ALL: [Self; 3] = [Self::NoAuthNoPriv, Self::AuthNoPriv, Self::AuthPriv];
 
-    /// As RFC 3411 writes it: `noAuthNoPriv`, `authNoPriv`, `authPriv`.
+    /// Returns the name in RFC 3411: `noAuthNoPriv`, `authNoPriv` or `authPriv`.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -213,19 +214,19 @@ impl Level {
         }
     }
 
-    /// Whether messages are authenticated.
+    /// Returns whether messages are authenticated.
     #[must_use]
     pub const fn is_authenticated(self) -> bool {
         !matches!(self, Self::NoAuthNoPriv)
     }
 
-    /// Whether messages are encrypted.
+    /// Returns whether messages are encrypted.
     #[must_use]
     pub const fn is_encrypted(self) -> bool {
         matches!(self, Self::AuthPriv)
     }
 
-    /// The two bits of msgFlags (RFC 3412 §6.4).
+    /// Returns the two bits of msgFlags (RFC 3412 §6.4).
     #[must_use]
     pub const fn bits(self) -> u8 {
         match self {
@@ -235,7 +236,7 @@ impl Level {
         }
     }
 
-    /// From msgFlags. `None`: encrypted but not authenticated, which must not be.
+    /// Reads msgFlags. Returns `None` for encryption without authentication, which is invalid.
     #[must_use]
     pub const fn from_bits(flags: u8) -> Option<Self> {
         match flags & 3 {

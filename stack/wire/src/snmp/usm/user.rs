@@ -5,11 +5,12 @@ use super::{AuthProtocol, Level, LocalKeys, PrivProtocol};
 use crate::Secret;
 use std::sync::{Arc, OnceLock};
 
-/// A user of the user-based security model. Clones are one user: the slow step from passphrase to key is taken once for
-/// all of them, when it is first needed.
+/// A user of the user-based security model. Clones share the keys, so the slow derivation from the
+/// passphrases happens once, when they are first needed.
 #[derive(Clone, Debug)]
 pub struct User(Arc<Inner>);
 
+/// The data that all clones of a user share.
 #[derive(Debug)]
 struct Inner {
     name: String,
@@ -20,9 +21,9 @@ struct Inner {
 }
 
 impl User {
-    /// A user with these protocols and passphrases. Without authentication there is no privacy, since it takes its keys
-    /// from the authentication protocol's hash: then `privacy` is ignored. RFC 3414 §11.2 wants passphrases of 8
-    /// characters at least; shorter ones are taken here, but net-snmp refuses them.
+    /// Creates a user with these protocols and passphrases. `privacy` is ignored without authentication,
+    /// because its key is derived with the authentication protocol's hash. RFC 3414 §11.2 requires
+    /// passphrases of at least 8 characters. Shorter ones are accepted here, but net-snmp refuses them.
     #[must_use]
     pub fn new(
         name: impl Into<String>,
@@ -35,25 +36,25 @@ impl User {
         Self(Arc::new(Inner { name: name.into(), auth, privacy, auth_ku, privacy_ku }))
     }
 
-    /// msgUserName.
+    /// Returns msgUserName.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.0.name
     }
 
-    /// The authentication protocol.
+    /// Returns the authentication protocol.
     #[must_use]
     pub fn auth(&self) -> Option<AuthProtocol> {
         self.0.auth.as_ref().map(|(protocol, _)| *protocol)
     }
 
-    /// The privacy protocol.
+    /// Returns the privacy protocol.
     #[must_use]
     pub fn privacy(&self) -> Option<PrivProtocol> {
         self.0.privacy.as_ref().map(|(protocol, _)| *protocol)
     }
 
-    /// The highest level the user can speak at.
+    /// Returns the highest level that the user supports.
     #[must_use]
     pub fn level(&self) -> Level {
         match (self.auth(), self.privacy()) {
@@ -63,13 +64,13 @@ impl User {
         }
     }
 
-    /// The passphrases, to be kept out of what is written down.
+    /// Returns the passphrases, so that they can be kept out of recordings.
     pub fn passphrases(&self) -> impl Iterator<Item = &Secret> {
         let auth = self.0.auth.iter().map(|(_, secret)| secret);
         auth.chain(self.0.privacy.iter().map(|(_, secret)| secret))
     }
 
-    /// The keys for one engine. The first call for a user takes milliseconds.
+    /// Returns the keys for one engine. The first call for a user takes milliseconds.
     #[must_use]
     pub fn localize(&self, engine_id: &[u8]) -> LocalKeys {
         LocalKeys::new(self, engine_id)

@@ -1,6 +1,6 @@
-//! Lines of other tools than net-snmp's, which say the same with other words.
+//! Translates the lines of other walk tools into net-snmp's notation.
 
-/// What stands before the object, between object and type, and between type and value.
+/// The text before the object, between object and type, and between type and value.
 const FORMS: [[&[u8]; 3]; 2] = [
     // SnmpSoft's SnmpWalk.
     [b"OID=", b", Type=", b", Value="],
@@ -8,7 +8,7 @@ const FORMS: [[&[u8]; 3]; 2] = [
     [b"Name/OID: ", b"; Value (", b"): "],
 ];
 
-/// Their names of types, without spaces and in small letters, and net-snmp's.
+/// Their names of types, in lower case and without spaces, each with net-snmp's name.
 const TYPES: [(&str, &str); 16] = [
     ("octetstring", "STRING"),
     ("string", "STRING"),
@@ -28,7 +28,7 @@ const TYPES: [(&str, &str); 16] = [
     ("bits", "BITS"),
 ];
 
-/// The object, and type and value as net-snmp writes them.
+/// Returns the object of a line, and its type and value in net-snmp's notation.
 pub(super) fn start(line: &[u8]) -> Option<(&[u8], Vec<u8>)> {
     FORMS.iter().find_map(|[before, type_before, value_before]| {
         let (object, rest) = cut(line.strip_prefix(*before)?, type_before)?;
@@ -43,7 +43,7 @@ pub(super) fn start(line: &[u8]) -> Option<(&[u8], Vec<u8>)> {
     })
 }
 
-/// What stands before and behind the first of these words.
+/// Splits a text at the first occurrence of `words`.
 fn cut<'a>(text: &'a [u8], words: &[u8]) -> Option<(&'a [u8], &'a [u8])> {
     let at = text.windows(words.len()).position(|part| part == words)?;
     Some((text.get(..at)?, text.get(at + words.len()..)?))

@@ -1,14 +1,14 @@
-//! Octets that net-snmp prints by the display hint of their MIB (RFC 2579), and bits with their names.
+//! Parses octets that net-snmp prints by the display hint of their MIB (RFC 2579), and named bits.
 
 use super::number;
 use super::typed::hex_words;
 
-/// The octets of a date, of a physical address, or of an IPv6 address; none for other texts.
+/// Parses a date, a physical address or an IPv6 address into octets. Returns `None` for other texts.
 pub(super) fn octets(text: &[u8]) -> Option<Vec<u8>> {
     date(text).or_else(|| hex(text))
 }
 
-/// `2019-3-16,10:15:30.0,+1:0` (`DateAndTime`); the time zone may be left out.
+/// Parses a `DateAndTime` such as `2019-3-16,10:15:30.0,+1:0`. The time zone is optional.
 fn date(text: &[u8]) -> Option<Vec<u8>> {
     let mut fields = text.split(|byte| *byte == b',');
     let day = fields.next()?;
@@ -38,7 +38,8 @@ fn date(text: &[u8]) -> Option<Vec<u8>> {
 /// Fewer parts than a MAC address has are more likely a time.
 const PARTS_MIN: usize = 6;
 
-/// `0:5:33:a:b:c` (`1x:`) and `fe80:0:0:0:629c:9fff:feec:a305` (`2x:`). The hints write no zero before a digit, as people do.
+/// Parses `0:5:33:a:b:c` (`1x:`) and `fe80:0:0:0:629c:9fff:feec:a305` (`2x:`). Unlike people, the hints write
+/// no leading zeros.
 fn hex(text: &[u8]) -> Option<Vec<u8>> {
     let part = |part: &[u8]| {
         let is_hinted = matches!(part, [b'0'] | [b'1'..=b'9' | b'a'..=b'f', ..]) && part.len() <= 4;
@@ -54,14 +55,14 @@ fn hex(text: &[u8]) -> Option<Vec<u8>> {
     }
 }
 
-/// `80 04 one(0) two(13)`, or without names `80 04 0 13`: octets, and the numbers of the bits that are set in them.
+/// Parses `80 04 one(0) two(13)` or `80 04 0 13`: octets, followed by the numbers of their set bits.
 pub(super) fn bits(text: &[u8]) -> Option<Vec<u8>> {
     let words: Vec<&[u8]> = text.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()).collect();
     let bit = |word: &&[u8]| {
         let open = word.iter().rposition(|byte| *byte == b'(').map_or(0, |open| open + 1);
         number::<usize>(word.get(open..)?.strip_suffix(b")").or_else(|| word.get(open..))?)
     };
-    // Where the octets end is told by the bits alone: `10 3` is one octet with bit 3 set.
+    // Only the bits show where the octets end: `10 3` is one octet with bit 3 set.
     (0..=words.len())
         .find_map(|end| {
             let (octets, names) = words.split_at_checked(end)?;

@@ -1,9 +1,10 @@
-//! Objects as text has them: numbers, or names with numbers behind.
+//! Parses object identifiers in text: numbers, or names followed by numbers.
 
 use super::quote;
 use crate::snmp::{Oid, name};
 
-/// `.1.3.6`, `iso.3.6`, `SNMPv2-MIB::sysDescr.0`, `.iso.org.dod.internet.mgmt.mib-2.system.sysDescr.0`, `ifDescr[1]`.
+/// Parses forms such as `.1.3.6`, `iso.3.6`, `SNMPv2-MIB::sysDescr.0`,
+/// `.iso.org.dod.internet.mgmt.mib-2.system.sysDescr.0` and `ifDescr[1]`.
 pub(super) fn object(text: &[u8]) -> Result<Oid, String> {
     if is_numeric(text) {
         return Oid::from_ascii(text).map_err(|error| error.to_string());
@@ -18,7 +19,7 @@ pub(super) fn is_numeric(text: &[u8]) -> bool {
     !text.is_empty() && text.iter().all(|byte| byte.is_ascii_digit() || *byte == b'.')
 }
 
-/// Whether it is a name, but of a MIB that is not known here.
+/// Returns whether this is a name from an unknown MIB.
 pub(super) fn is_unknown(text: &[u8]) -> bool {
     !is_numeric(text) && named(text).is_none()
 }
@@ -26,14 +27,15 @@ pub(super) fn is_unknown(text: &[u8]) -> bool {
 /// The one name that the standard MIBs give an instance, and not an object.
 const UP_TIME: (&str, &str) = ("sysUpTimeInstance", "1.3.6.1.2.1.1.3.0");
 
-/// `None` for a name that is not known.
+/// Parses an identifier that begins with a name. Returns `None` if the name is unknown.
 fn named(text: &[u8]) -> Option<Result<Oid, String>> {
     let text = std::str::from_utf8(text).ok()?;
     let module = text.split_once("::");
     let path = module.map_or(text, |(_, path)| path);
     let parts = parts(path);
     let is_name = |part: &String| part == UP_TIME.0 || name::find(part).is_some();
-    // Behind a module stands one name; without one it may be the whole way to it. What follows is the index.
+    // A module is followed by one name. Without a module, the text may be the whole path of names. The rest
+    // is the index.
     let names = if module.is_some() { parts.get(..1)? } else { &parts };
     let last = names.iter().rposition(is_name)?;
     let object = match name::find(parts.get(last)?) {
@@ -41,7 +43,7 @@ fn named(text: &[u8]) -> Option<Result<Oid, String>> {
         None => UP_TIME.1.to_owned(),
     };
     let Some(index) = index(parts.get(last + 1..)?) else {
-        // Without quotes it is no index but the name of an object below a known one.
+        // An unquoted word is not an index, but the name of an unknown object below a known one.
         let is_index = path.contains(['"', '\'']);
         let what = format!(
             "the index of {} is text; walk with -On, so that it stands there as numbers",
@@ -52,7 +54,7 @@ fn named(text: &[u8]) -> Option<Result<Oid, String>> {
     Some(Oid::from_ascii([object, index].concat().as_bytes()).map_err(|error| error.to_string()))
 }
 
-/// What stands between dots or in brackets; a text in quotes is one part with its first quote.
+/// Splits a path at dots and brackets. A quoted text is one part, and keeps its first quote.
 fn parts(path: &str) -> Vec<String> {
     let mut parts = vec![String::new()];
     let mut quote = None;
@@ -75,7 +77,8 @@ fn parts(path: &str) -> Vec<String> {
 /// The types of addresses that net-snmp names in an index.
 const ADDRESSES: [(&str, u32); 4] = [("ipv4", 1), ("ipv6", 2), ("ipv4z", 3), ("ipv6z", 4)];
 
-/// The numbers of an index, a dot before each. A text in double quotes stands behind its length, one in single quotes does not.
+/// Converts an index to numbers, each after a dot. A text in double quotes is preceded by its length, and one
+/// in single quotes is not.
 fn index(parts: &[String]) -> Option<String> {
     let mut numbers = String::new();
     let mut is_address = false;
@@ -90,7 +93,7 @@ fn index(parts: &[String]) -> Option<String> {
         } else if let Some((_, number)) = address {
             numbers += &format!(".{number}");
         } else if part.is_empty() || part.bytes().all(|byte| byte.is_ascii_digit()) {
-            // Whether the number can be an arc, the object identifier says.
+            // The parser of object identifiers checks the range of the number.
             numbers += &format!(".{part}");
         } else {
             return None;
@@ -100,7 +103,7 @@ fn index(parts: &[String]) -> Option<String> {
     Some(numbers)
 }
 
-/// `192.0.2.5`, or sixteen octets as `fe:80:00:…`.
+/// Parses `192.0.2.5`, or sixteen octets such as `fe:80:00:…`.
 fn octets(text: &str) -> Option<Vec<u8>> {
     if let Ok(address) = text.parse::<std::net::Ipv4Addr>() {
         return Some(address.octets().to_vec());
@@ -154,7 +157,7 @@ mod tests {
         assert!(object(b"1..3").is_err());
         assert!(object(b"sysDescr.4294967296").is_err());
         assert!(object(b"sysDescr..0").is_err());
-        // What cannot be sent is no object, however it is written.
+        // An identifier that cannot be encoded is rejected, however it is written.
         assert!(object(b"iso.61.3").is_err());
         assert!(object(format!("sysDescr{}", ".1".repeat(121)).as_bytes()).unwrap_err().contains("128"));
     }

@@ -1,4 +1,4 @@
-//! snmpsim's format.
+//! Parses and writes snmpsim's `.snmprec` format.
 
 use std::fmt::Write as _;
 
@@ -26,7 +26,7 @@ pub(super) fn read(bytes: &[u8]) -> Walk {
     collected.walk()
 }
 
-/// Whether a line is `OID|TAG|VALUE`.
+/// Returns whether a line is `OID|TAG|VALUE`.
 pub(super) fn is_record(line: &[u8]) -> bool {
     let mut fields = line.split(|byte| *byte == b'|');
     let is_object = fields.next().is_some_and(|field| Oid::from_ascii(field.trim_ascii()).is_ok());
@@ -48,12 +48,13 @@ fn entry(line: &[u8]) -> Result<Entry, String> {
     value.map(|value| Entry { object, value })
 }
 
-/// Whether snmpsim keeps what is written to the object.
+/// Returns whether snmpsim keeps what is written to the object.
 fn is_kept(line: &[u8]) -> bool {
     line.split(|byte| *byte == b'|').nth(1).is_some_and(|tag| tag.ends_with(b":writecache"))
 }
 
-/// `4:writecache|value=Server 1`, `65:numeric|initial=5,rate=1`: the value that a variation starts from.
+/// Returns the initial value of a variation such as `4:writecache|value=Server 1` or
+/// `65:numeric|initial=5,rate=1`.
 fn varied(tag: &[u8], module: &[u8], options: &[u8]) -> Result<Value, String> {
     let option = |name: &[u8]| {
         // A value may have commas of its own if it is the only option, as in a written string.
@@ -141,13 +142,15 @@ fn unsigned(text: &[u8]) -> Result<u32, String> {
     number(text).ok_or_else(|| format!("{} is not an unsigned integer of 32 bits", quote(text)))
 }
 
-/// `192.0.2.5`, or the four octets themselves.
+/// Parses `192.0.2.5`, or the four octets themselves.
 pub(super) fn address(text: &[u8]) -> Option<[u8; 4]> {
     let written = number::<std::net::Ipv4Addr>(text).map(|address| address.octets());
     written.or_else(|| text.try_into().ok())
 }
 
-/// Python's escapes, as in `'a\x00\n'`.
+/// Decodes Python's escapes, as in `'a\x00
+///
+/// '`.
 fn escaped(text: &[u8]) -> Result<Vec<u8>, &'static str> {
     const WRONG: &str = "an escape that Python does not have";
     let mut octets = Vec::with_capacity(text.len());

@@ -1,4 +1,4 @@
-//! What net-snmp's tools print: which lines belong together, and what they are about.
+//! Parses the output of net-snmp's tools: it joins the lines of each value, and finds their object.
 
 use std::borrow::Cow;
 
@@ -17,18 +17,18 @@ pub(super) fn read(bytes: &[u8]) -> Walk {
     reader.finish()
 }
 
-/// One value in the making.
+/// A value whose lines are still being collected.
 #[derive(Debug)]
 struct Pending<'a> {
     line: usize,
     object: &'a [u8],
     text: Cow<'a, [u8]>,
     goes_on: GoesOn,
-    /// How long its last line is.
+    /// The length of its last line.
     width: usize,
 }
 
-/// What the next line may be.
+/// The way in which a value may continue on the next line.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum GoesOn {
     /// The value is complete.
@@ -39,18 +39,19 @@ enum GoesOn {
     Text,
     /// More hex digits.
     Hex,
-    /// Hex digits, after a reading of them in brackets (`-OT`) that has a line end in it.
+    /// Hex digits, after their text rendering in brackets (`-OT`) has been broken by a line end.
     Reading,
-    /// Only the object was there yet, or the type: a mail client has put the rest into the next line.
+    /// Only the object or the type has come, because a mail client has wrapped the rest.
     Wrapped,
 }
 
 /// The longest line that mail clients leave whole.
 const WRAP: usize = 72;
 
+/// The parser's state between two lines.
 #[derive(Debug, Default)]
 struct Reader<'a> {
-    /// Whether any value tells its type.
+    /// Whether any value has a type.
     has_types: bool,
     /// Whether a mail client has wrapped long lines.
     is_wrapped: bool,
@@ -58,7 +59,7 @@ struct Reader<'a> {
     collected: Collected,
 }
 
-/// Lines of the tools themselves, wherever they stand.
+/// Messages of the tools themselves, which may occur anywhere.
 const REMARKS: [&[u8]; 5] = [
     b"Timeout: No Response",
     b"Error in packet",
@@ -87,7 +88,7 @@ impl<'a> Reader<'a> {
         match &mut self.pending {
             Some(pending) if !is_remark && pending.takes(line) => pending.add(line, self.is_wrapped),
             _ if line.trim_ascii().is_empty() => {}
-            // What a mail client has wrapped behind a value is a reading of it, such as a time.
+            // Text that a mail client has wrapped after a value is only a rendering of it, such as a time.
             Some(_) if self.is_wrapped && !is_remark => {}
             _ => self.collected.skip(number, format!("{} is not OBJECT = TYPE: VALUE", quote(line))),
         }
@@ -118,7 +119,8 @@ impl<'a> Reader<'a> {
                 self.collected.take(line, entry);
             }
             Err(what) => {
-                // `name.part = value` stands in many files; a module before it, or a type behind it, only in a walk.
+                // Many files have lines like `name.part = value`. Only a walk has a module before the name or
+                // a type after it.
                 let is_of_walk = is_surely(pending.object) || typed::is_typed(&pending.text);
                 if is_of_walk && is_unknown(pending.object) {
                     self.collected.unknown.push(line);
@@ -164,7 +166,7 @@ impl Pending<'_> {
             self.goes_on = if is_open(text) { GoesOn::Wrapped } else { goes_on(text) };
             return;
         }
-        // A mail client breaks a line where the next word has no room, and may leave the space before it.
+        // A mail client breaks a line where the next word does not fit, and may keep the space before it.
         let word = line.split(|byte| *byte == b' ').next().map_or(0, <[u8]>::len);
         let is_broken = is_wrapped && self.width + 1 + word > WRAP && self.goes_on != GoesOn::Hex;
         if !is_broken {
@@ -182,7 +184,8 @@ impl Pending<'_> {
     }
 }
 
-/// Whether a line shows that a mail client has wrapped the text: it ends behind `=` or a type, or begins with `=`.
+/// Returns whether a line shows that a mail client has wrapped the text: it ends after `=` or a type, or
+/// begins with `=`.
 fn is_wrapped(line: &[u8]) -> bool {
     let is_rest = line.strip_prefix(b"= ").is_some_and(typed::is_typed);
     let is_cut = |text: &[u8]| match typed::kind(text).0 {
@@ -194,17 +197,18 @@ fn is_wrapped(line: &[u8]) -> bool {
     is_rest || start(line).is_some_and(|(_, text)| is_cut(text))
 }
 
-/// Whether there is nothing yet, or only a type.
+/// Returns whether the text is empty or only a type.
 fn is_open(text: &[u8]) -> bool {
     typed::kind(text).1.trim_ascii().is_empty()
 }
 
-/// Whether a type stands before the value that options such as `-Oq` would leave out.
+/// Returns whether the value has a type, which options such as `-Oq` would leave out.
 fn tells_type(text: &[u8]) -> bool {
     !matches!(typed::kind(text).0, b"" | b"Opaque" | b"OPAQUE")
 }
 
-/// The object and the text after it, if a value starts in this line: `OBJECT = …`, or `OBJECT …` without types.
+/// Returns the object and the text after it, if a value starts in this line: `OBJECT = …`, or `OBJECT …`
+/// without types.
 fn start(line: &[u8]) -> Option<(&[u8], &[u8])> {
     let end = line.iter().position(|byte| *byte == b' ')?;
     let (object, rest) = line.split_at_checked(end)?;
@@ -217,13 +221,13 @@ fn start(line: &[u8]) -> Option<(&[u8], &[u8])> {
     is_surely(object).then_some((object, rest))
 }
 
-/// A name or number with an instance behind it.
+/// Returns whether this may be a name or number with an instance after it.
 fn could_be(object: &[u8]) -> bool {
     let is_part = |byte: &u8| byte.is_ascii_alphanumeric() || b".:-_[]\"'/".contains(byte);
     object.iter().all(is_part) && (object.contains(&b'.') || object.contains(&b'[') || is_surely(object))
 }
 
-/// What looks so much like an object that it is one even in the middle of a text.
+/// Returns whether this is clearly an object, even in the middle of a text value.
 fn is_surely(object: &[u8]) -> bool {
     let begins = |prefixes: &[&[u8]]| prefixes.iter().any(|prefix| object.starts_with(prefix));
     let has_module = || {
@@ -255,15 +259,15 @@ fn goes_on(text: &[u8]) -> GoesOn {
     }
 }
 
-/// Whether a line, after the opening quote, ends with the closing one.
+/// Returns whether a line inside a quoted text ends with the closing quote.
 fn closes(line: &[u8]) -> bool {
     let Some(before) = line.trim_ascii_end().strip_suffix(b"\"") else { return false };
-    // Escaped, it belongs to the text.
+    // An escaped quote belongs to the text.
     let backslashes = before.iter().rev().take_while(|byte| **byte == b'\\').count();
     backslashes.is_multiple_of(2)
 }
 
-/// Whether a line of hex digits ends within a reading of them: `41 42   [A`.
+/// Returns whether a line of hex digits ends inside their text rendering: `41 42   [A`.
 fn opens_reading(line: &[u8]) -> bool {
     line.windows(3).any(|part| part == b"  [") && !line.trim_ascii_end().ends_with(b"]")
 }

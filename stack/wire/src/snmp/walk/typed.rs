@@ -1,4 +1,4 @@
-//! `TYPE: VALUE` as net-snmp prints it, and values without their type.
+//! Parses `TYPE: VALUE` as net-snmp prints it, and values without their type.
 
 use super::hint;
 use super::object::object;
@@ -7,7 +7,7 @@ use super::{number, quote, unhex};
 use crate::snmp::name::{self, Kind};
 use crate::snmp::{Oid, Value};
 
-/// A value, and whether its type had to be guessed.
+/// A parsed value, and whether its type had to be guessed.
 #[derive(Debug)]
 pub(super) struct Read {
     pub(super) value: Value,
@@ -32,7 +32,7 @@ const TYPES: [&[u8]; 15] = [
     b"UInteger32",
 ];
 
-/// The type in front, or nothing, and what follows it.
+/// Splits a text into its type, which may be empty, and the rest.
 pub(super) fn kind(text: &[u8]) -> (&[u8], &[u8]) {
     let text = right_type(text);
     for kind in TYPES {
@@ -43,7 +43,7 @@ pub(super) fn kind(text: &[u8]) -> (&[u8], &[u8]) {
     (b"", text)
 }
 
-/// `Wrong Type (should be Gauge32 or Unsigned32): INTEGER: 5` without the remark.
+/// Removes the remark from a text such as `Wrong Type (should be Gauge32 or Unsigned32): INTEGER: 5`.
 fn right_type(text: &[u8]) -> &[u8] {
     let Some(rest) = text.strip_prefix(b"Wrong Type (should be ") else { return text };
     match rest.windows(3).position(|part| part == b"): ") {
@@ -55,7 +55,7 @@ fn right_type(text: &[u8]) -> &[u8] {
 const NO_VALUE: [&[u8]; 3] = [b"No Such Object", b"No Such Instance", b"No more variables"];
 const NULL: &[u8] = b"NULL";
 
-/// Whether this is what stands behind `OBJECT = `, where a type is told.
+/// Returns whether the text after `OBJECT = ` has a type.
 pub(super) fn is_typed(text: &[u8]) -> bool {
     text == b"\"\""
         || text.trim_ascii_end() == NULL
@@ -63,7 +63,7 @@ pub(super) fn is_typed(text: &[u8]) -> bool {
         || NO_VALUE.iter().any(|remark| text.starts_with(remark))
 }
 
-/// Reads a value. `has_types`: whether other values of the text tell their types.
+/// Parses a value. `has_types` says whether other values of the walk have types.
 pub(super) fn read(object: &Oid, text: &[u8], has_types: bool) -> Result<Read, String> {
     if text.trim_ascii() == NULL {
         return Ok(Read { value: Value::Null, guessed: false });
@@ -102,7 +102,8 @@ pub(super) fn read(object: &Oid, text: &[u8], has_types: bool) -> Result<Read, S
     value.map(|value| Read { value, guessed: false }).ok_or_else(wrong)
 }
 
-/// In quotes `\` stands before `"` and `\`; without them the object has a display hint, which mostly says that it is text.
+/// Parses a string. In quotes, `\` escapes `"` and `\`. Without quotes, the object has a display hint, which
+/// usually means text.
 fn string(object: &Oid, text: &[u8]) -> Option<Value> {
     if let Some(inside) = quoted(text) {
         return Some(Value::OctetString(inside));
@@ -138,7 +139,7 @@ fn quoted(text: &[u8]) -> Option<Vec<u8>> {
     Some(octets)
 }
 
-/// `0:1b:21:a:b:c`: one or two hex digits each.
+/// Parses a physical address such as `0:1b:21:a:b:c`, with one or two hex digits in each part.
 fn physical(text: &[u8]) -> Option<Vec<u8>> {
     if text.is_empty() {
         return Some(Vec::new());
@@ -151,7 +152,7 @@ fn physical(text: &[u8]) -> Option<Vec<u8>> {
     text.split(|byte| *byte == b':').map(octet).collect()
 }
 
-/// `00 1B 21`, over several lines; what follows is a reading of it: `[...]`.
+/// Parses hex bytes such as `00 1B 21` over several lines, and ignores their text rendering in `[...]`.
 pub(super) fn hex_words(text: &[u8]) -> Option<Vec<u8>> {
     let mut octets = Vec::with_capacity(text.len() / 3 + 1);
     for line in text.split(|byte| *byte == b'\n') {
@@ -166,7 +167,7 @@ pub(super) fn hex_words(text: &[u8]) -> Option<Vec<u8>> {
     Some(octets)
 }
 
-/// `5`, `up(1)`, `5 seconds`, `1.5` (a display hint puts a point into it).
+/// Parses `5`, `up(1)`, `5 seconds` or `1.5` (a display hint inserts the point).
 fn integer(text: &[u8]) -> Option<i64> {
     let text = text.trim_ascii();
     if let Some(number) = number(text) {
@@ -189,7 +190,7 @@ fn first_word<T: std::str::FromStr>(text: &[u8]) -> Option<T> {
     text.trim_ascii().split(|byte| *byte == b' ').next().and_then(number)
 }
 
-/// `(1234) 0:00:12.34`, or one of the two.
+/// Parses `(1234) 0:00:12.34`, or either of the two parts.
 fn ticks(text: &[u8]) -> Option<u32> {
     let Some(inside) = text.trim_ascii().strip_prefix(b"(") else {
         return number(text).or_else(|| clock(text.trim_ascii()));
@@ -197,7 +198,7 @@ fn ticks(text: &[u8]) -> Option<u32> {
     number(inside.split(|byte| *byte == b')').next()?)
 }
 
-/// `days:hours:minutes:seconds.hundredths`, or without the days.
+/// Parses `days:hours:minutes:seconds.hundredths`, in which the days are optional.
 fn clock(text: &[u8]) -> Option<u32> {
     let (time, hundredths) = text.split_at_checked(text.len().checked_sub(3)?)?;
     let hundredths: u32 = number(hundredths.strip_prefix(b".")?)?;
@@ -214,7 +215,8 @@ fn clock(text: &[u8]) -> Option<u32> {
     seconds.checked_mul(100)?.checked_add(hundredths)
 }
 
-/// What net-snmp knows of opaque values: a float in eleven bytes, tag 0x9f 0x78 (double: 0x9f 0x79).
+/// Parses the opaque values that net-snmp knows: a float in eleven bytes with tag 0x9f 0x78, or a double with
+/// 0x9f 0x79.
 fn opaque(text: &[u8]) -> Option<Value> {
     let octets = if let Some(text) = text.strip_prefix(b"Float: ") {
         let float: f32 = first_word(text)?;
@@ -228,13 +230,13 @@ fn opaque(text: &[u8]) -> Option<Value> {
     Some(Value::Opaque(octets))
 }
 
-/// `-Oq` and `-OQ` leave the type out: it is that of the object if that is known, else it is guessed. `-Ot` leaves out that of
-/// `TimeTicks` only.
+/// Parses a value without a type. The type is that of the object if it is known, and is guessed otherwise.
+/// `-Oq` and `-OQ` omit all types, and `-Ot` only `TimeTicks`.
 fn untyped(object: &Oid, text: &[u8], has_types: bool) -> Result<Read, String> {
     let sure = |value| Ok(Read { value, guessed: false });
     if let Some(inside) = quoted(text) {
         let is_hex = inside.len() > 2 && inside.ends_with(b" ");
-        // A text is printed in hex digits only if it has other characters than those of ASCII.
+        // A text is printed in hex only if it has characters outside ASCII.
         let is_text = |octets: &Vec<u8>| known(object) == Some(Kind::Text) && octets.is_ascii();
         let octets = if is_hex { hex_words(&inside).filter(|octets| !is_text(octets)) } else { None };
         return sure(Value::OctetString(octets.unwrap_or(inside)));
