@@ -14,7 +14,7 @@ pub mod dialogues;
 pub mod export;
 pub mod fabric;
 pub mod import;
-mod in_line;
+mod inline_passwords;
 pub mod link;
 pub mod listen;
 pub mod memory;

@@ -6,9 +6,9 @@
 //! else, to keep the round trip short. A separate thread follows the sessions, decrypts, redacts and writes.
 
 mod datagrams;
-mod scribe;
 mod serial;
 mod streams;
+mod writer;
 
 use std::io;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
@@ -27,10 +27,10 @@ use crate::link::console::Carrier;
 use crate::link::{Carries, Streams};
 use crate::{Link, Place, Tape};
 use datagrams::Relay;
-use scribe::Scribe;
 #[cfg(feature = "fuzzing")]
 pub use streams::ssh::fuzz::take as fuzz_ssh;
 use streams::{Clients, Exchange};
+use writer::Scribe;
 
 /// The time that the stream relay may take to stop.
 const STOP: Duration = Duration::from_secs(2);

@@ -3,7 +3,7 @@
 //! The transcript has the dialogue as a proxy would record it, between two marks of the action `walk`. If a
 //! device loops, goes backwards, never ends or falls silent, the walk of that subtree ends with a warning.
 
-mod course;
+mod cursor;
 mod private;
 
 use std::time::Duration;
@@ -17,7 +17,7 @@ use fencelab_wire::tap::Direction;
 
 use crate::listen::Listeners;
 use crate::{Link, Tape, link};
-use course::{Course, Question};
+use cursor::{Course, Question};
 pub use private::LeftOut;
 
 /// The settings of a live walk.

@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use super::Said;
 use super::echo::{Echo, Step, unechoed_note};
-use crate::in_line::InLine;
+use crate::inline_passwords::InLine;
 use crate::link::console::Carrier;
 
 /// The state of one stream: its unfinished turn, telnet options and echo detection.

@@ -7,8 +7,8 @@
 mod agent_log;
 mod cast;
 mod client;
-mod hidden;
-mod own_words;
+mod client_messages;
+mod echo_mask;
 mod pexpect;
 mod putty;
 mod relayed;

@@ -14,8 +14,8 @@ use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::{Body, DeviceIdentity, Event, Header, Kind, Transcript};
 
 use super::dialogue::{Heard, Picker};
-use super::passed::Passed;
 use super::spool::Spool;
+use super::tally::Passed;
 use super::{frames, udp};
 use crate::link::{Carries, Datagrams};
 use crate::listen::Listeners;

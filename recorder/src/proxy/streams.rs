@@ -1,7 +1,7 @@
 //! Relays streams. Each client gets a task and its own connection to the device.
 
 mod http;
-mod line;
+mod recording;
 mod relay;
 pub(super) mod ssh;
 mod tls;
@@ -14,7 +14,7 @@ use fencelab_transcript::Map;
 use tokio::net::TcpStream;
 use tokio::runtime::{Builder, Runtime};
 
-pub(super) use line::{Client, Clients, Exchange, Line};
+pub(super) use recording::{Client, Clients, Exchange, Line};
 
 use super::DeviceAddress;
 use crate::link::Streams;

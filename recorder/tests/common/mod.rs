@@ -8,7 +8,7 @@ pub(crate) mod console_files;
 pub(crate) mod fabric_captures;
 pub(crate) mod live_walk;
 pub(crate) mod packets;
-pub(crate) mod said;
+pub(crate) mod pdu_summary;
 pub(crate) mod tcp;
 pub(crate) mod telnet_captures;
 

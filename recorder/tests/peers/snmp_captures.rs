@@ -7,7 +7,7 @@ use fencelab_recorder::Link;
 use fencelab_recorder::export::pcapng;
 use fencelab_recorder::import::pcap::{Dialogue, Imported, Options, import_file};
 
-use crate::common::said::{said, tshark_said};
+use crate::common::pdu_summary::{said, tshark_said};
 use crate::common::{assert_clean, communities, tshark};
 
 fn load(path: &Path, link: Link) -> Imported {

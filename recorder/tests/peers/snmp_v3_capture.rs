@@ -14,7 +14,7 @@ use fencelab_wire::Secret;
 use fencelab_wire::snmp::tap::Credential;
 use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, User};
 
-use crate::common::said::{Said, said, tshark_said};
+use crate::common::pdu_summary::{Said, said, tshark_said};
 use crate::common::{assert_clean, capture};
 
 const AUTH: &str = "auth-Okapi-1";

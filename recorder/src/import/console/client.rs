@@ -4,7 +4,7 @@
 use fencelab_transcript::Side;
 use fencelab_transcript::turns::Prompts;
 
-use super::own_words::{is_farewell, is_greeting};
+use super::client_messages::{is_farewell, is_greeting};
 use super::session::{Session, What};
 use super::source::find;
 

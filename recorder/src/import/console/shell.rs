@@ -5,7 +5,7 @@ use std::time::Duration;
 use fencelab_transcript::Side;
 
 use super::client::program;
-use super::own_words::is_farewell;
+use super::client_messages::is_farewell;
 use super::session::{Happened, Session, What};
 
 /// The characters in which shell prompts end.

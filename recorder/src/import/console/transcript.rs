@@ -8,7 +8,7 @@ use fencelab_transcript::{DeviceIdentity, Header, LinkInfo, Map, Side, Transcrip
 use fencelab_wire::Secret;
 
 use super::Options;
-use super::hidden::Hidden;
+use super::echo_mask::Hidden;
 use super::session::{Session, What};
 use crate::dialogues::{Dialogues, Said, is_shown};
 use crate::link::{Protocol, Streams};

@@ -1,10 +1,10 @@
 //! Imports the traffic of corosync 3 from a capture.
 
+mod convert;
 mod datagram;
 mod flows;
 mod membership;
 mod nodes;
-mod said;
 mod signature;
 
 use std::collections::BTreeMap;
@@ -17,10 +17,10 @@ use fencelab_transcript::{LinkInfo, Map};
 use super::packets::Packets;
 use super::sessions::Sessions;
 use super::{LeftOut, Speaker, Survey};
+use convert::Speaking;
 use datagram::Said;
 use flows::Flows;
 use nodes::Nodes;
-use said::Speaking;
 use signature::Signature;
 
 /// A datagram of corosync.

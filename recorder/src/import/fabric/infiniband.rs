@@ -1,10 +1,10 @@
 //! Imports InfiniBand and RoCE traffic from a capture.
 
+mod convert;
 mod ends;
 mod frame;
 mod management;
 mod psn;
-mod said;
 
 use std::io::{Read, Seek};
 
@@ -14,9 +14,9 @@ use fencelab_wire::infiniband::roce;
 
 use super::packets::Packets;
 use super::{LeftOut, Speaker, Survey};
+use convert::Speaking;
 use ends::Gids;
 use frame::Carrier;
-use said::Speaking;
 
 /// The facts about an InfiniBand capture that the first pass has found.
 struct Known {
@@ -47,7 +47,7 @@ pub(super) fn survey(packets: &mut Packets<impl Read + Seek>, port: Option<u16>)
                 gids.entry(lid).or_insert(gid);
             }
             let mad =
-                frame.said.ok().filter(said::is_managed).map(|transport| Mad::parse(transport.carried()));
+                frame.said.ok().filter(convert::is_managed).map(|transport| Mad::parse(transport.carried()));
             if let Some(Ok(mad)) = mad {
                 gids.extend(management::gids(&mad));
             }

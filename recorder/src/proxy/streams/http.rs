@@ -11,7 +11,7 @@ use fencelab_wire::http::relay::{Mode, Output, Problem, Relay, Site};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use super::line::Line;
+use super::recording::Line;
 
 /// The most bytes that are read at once.
 const PIECE: usize = 16_384;

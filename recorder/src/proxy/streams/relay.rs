@@ -8,7 +8,7 @@ use tokio::net::TcpStream;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::OnceCell;
 
-use super::line::Line;
+use super::recording::Line;
 
 /// The most bytes that are read at once.
 const PIECE: usize = 16_384;

@@ -18,7 +18,7 @@ use fencelab_transcript::{Map, Side};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use super::line::Exchange;
+use super::recording::Exchange;
 use crate::link::console::Identity;
 use channels::Channels;
 use login::{Handling, Login};

@@ -12,7 +12,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::http::{self, Connection};
-use super::line::Exchange;
+use super::recording::Exchange;
 
 /// The most bytes that are read at once, which is one TLS record.
 const PIECE: usize = 16_384;

@@ -1,16 +1,16 @@
 //! A passive listener between a client and a BMC. It follows the sessions, verifies what it can, and decrypts
 //! the messages if it has the passwords. It never sends.
 
+mod observed_session;
 mod redact;
 mod v15;
 mod v20;
-mod watched;
 
 use super::{LanMessage, NetFn, asf, rmcp, rmcpplus, session};
 use crate::Secret;
 use crate::ipmi::command::number::{ACTIVATE_SESSION, CLOSE_SESSION};
 use crate::tap::{self, Direction, Seen};
-use watched::Watched;
+use observed_session::Watched;
 
 /// The credentials of a login that may occur in the traffic.
 #[derive(Clone, Debug)]

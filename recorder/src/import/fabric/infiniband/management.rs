@@ -10,8 +10,8 @@ use fencelab_wire::infiniband::sa::{MC_MEMBER_RECORD, McMemberRecord, Membership
 use fencelab_wire::infiniband::{Malformed, U24};
 use serde_json::{Value, json};
 
+use super::convert::qp;
 use super::ends::gid;
-use super::said::qp;
 
 /// The description of one management datagram.
 pub(super) struct Told {

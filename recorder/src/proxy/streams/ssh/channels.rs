@@ -5,7 +5,7 @@ use std::io;
 
 use fencelab_transcript::{Map, Side};
 
-use super::super::line::{Exchange, Line};
+use super::super::recording::{Exchange, Line};
 use super::login::Login;
 use super::message::{
     CHANNEL_CLOSE, CHANNEL_DATA, CHANNEL_EOF, CHANNEL_EXTENDED_DATA, CHANNEL_FAILURE,

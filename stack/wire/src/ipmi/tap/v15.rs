@@ -1,6 +1,6 @@
 //! Follows IPMI v1.5 sessions in observed traffic.
 
-use super::watched::{Kind, Watched};
+use super::observed_session::{Kind, Watched};
 use super::{ACTIVATE_SESSION, CHALLENGES_MAX, Heard, Seen, Tap};
 use crate::ipmi::command::number::GET_SESSION_CHALLENGE;
 use crate::ipmi::session::Packet;

@@ -1,6 +1,6 @@
 //! Follows RMCP+ sessions in observed traffic, and derives their keys.
 
-use super::watched::{Candidate, Kind, Watched};
+use super::observed_session::{Candidate, Kind, Watched};
 use super::{Heard, Seen, Tap, redact};
 use crate::ipmi::LanMessage;
 use crate::ipmi::cipher_suite::{Authentication, Suite};
