@@ -52,7 +52,7 @@ pub enum Said {
 pub struct Dialogues {
     link: Streams,
     redactor: Redactor,
-    of: HashMap<u64, Dialogue>,
+    by_stream: HashMap<u64, Dialogue>,
     /// The number of the last session in the transcript.
     last: u32,
     waiting: Queue,
@@ -71,7 +71,7 @@ impl Dialogues {
         Self {
             link: link.clone(),
             redactor,
-            of: HashMap::new(),
+            by_stream: HashMap::new(),
             last: 0,
             waiting: Queue::default(),
             begun: Times::default(),
@@ -85,17 +85,17 @@ impl Dialogues {
         if let Said::Begins(details) = said {
             self.begin(at, stream, details);
         } else if let Said::Ends(side, more) = said {
-            if let Some(mut dialogue) = self.of.remove(&stream) {
+            if let Some(mut dialogue) = self.by_stream.remove(&stream) {
                 self.waiting.extend(dialogue.flush());
                 self.found.extend(dialogue.take_secrets());
                 let end = Event::close(at, dialogue.session(), side);
                 self.waiting.push(Event { extra: more, ..end });
             }
-        } else if let Some(dialogue) = self.of.get_mut(&stream) {
+        } else if let Some(dialogue) = self.by_stream.get_mut(&stream) {
             self.waiting.extend(dialogue.hear(at, said));
             self.found.extend(dialogue.take_secrets());
         }
-        let dialogue = self.of.get(&stream);
+        let dialogue = self.by_stream.get(&stream);
         self.begun.set(stream, dialogue.and_then(Dialogue::since));
         self.heard.set(stream, dialogue.map(Dialogue::heard));
     }
@@ -111,11 +111,11 @@ impl Dialogues {
         while let Some((heard, stream)) = self.heard.first()
             && now.saturating_sub(heard) >= WAITS
         {
-            if let Some(dialogue) = self.of.get_mut(&stream) {
+            if let Some(dialogue) = self.by_stream.get_mut(&stream) {
                 self.waiting.extend(dialogue.give_up());
                 self.found.extend(dialogue.take_secrets());
             }
-            self.begun.set(stream, self.of.get(&stream).and_then(Dialogue::since));
+            self.begun.set(stream, self.by_stream.get(&stream).and_then(Dialogue::since));
             self.heard.set(stream, None);
         }
         self.waiting.take(self.begun.first().map(|(until, _)| until))
@@ -124,7 +124,7 @@ impl Dialogues {
     /// Returns all remaining events. Streams that have not ended get no `close`.
     pub fn end(&mut self) -> Vec<Event> {
         // Sort by session, so that events with equal times have a fixed order.
-        let mut left: Vec<&mut Dialogue> = self.of.values_mut().collect();
+        let mut left: Vec<&mut Dialogue> = self.by_stream.values_mut().collect();
         left.sort_by_key(|dialogue| dialogue.session());
         for dialogue in left {
             self.waiting.extend(dialogue.flush());
@@ -147,7 +147,7 @@ impl Dialogues {
             return;
         }
         let turns = Turns::new(self.last, self.redactor.clone()).with_prompts(self.link.prompts.clone());
-        self.of.insert(stream, Dialogue::new(turns, &self.link.carrier, at, details));
+        self.by_stream.insert(stream, Dialogue::new(turns, &self.link.carrier, at, details));
     }
 }
 

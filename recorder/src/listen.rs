@@ -16,7 +16,7 @@ use crate::link::{Datagrams, Taps};
 pub struct Listeners<C> {
     link: Datagrams,
     taps: Taps,
-    of: HashMap<C, Listener>,
+    by_client: HashMap<C, Listener>,
     numbers: Sessions,
     redacted: BTreeSet<&'static str>,
     secrets: Vec<Secret>,
@@ -28,19 +28,19 @@ const SECRETS_MAX: usize = 256;
 impl<C: Eq + Hash> Listeners<C> {
     /// Creates a converter for a link and its credentials.
     pub fn new(link: &Datagrams) -> Self {
-        let of = HashMap::new();
+        let by_client = HashMap::new();
         let numbers = Sessions::default();
         let redacted = BTreeSet::new();
-        Self { link: link.clone(), taps: link.taps(), of, numbers, redacted, secrets: Vec::new() }
+        Self { link: link.clone(), taps: link.taps(), by_client, numbers, redacted, secrets: Vec::new() }
     }
 
     /// Converts one datagram into at least one event. It accepts any bytes.
     pub fn observe(&mut self, client: C, at: Duration, direction: Direction, datagram: &[u8]) -> Vec<Event> {
-        let Self { link, taps, of, numbers, redacted, secrets } = self;
+        let Self { link, taps, by_client, numbers, redacted, secrets } = self;
         let secret = link.protocol().clear_secret(datagram);
         let new = secret.filter(|secret| secrets.len() < SECRETS_MAX && !secrets.contains(secret));
         secrets.extend(new);
-        let listener = of.entry(client).or_insert_with(|| Listener::new(taps()));
+        let listener = by_client.entry(client).or_insert_with(|| Listener::new(taps()));
         let mut recording = Recording { at, link, numbers, redacted, events: Vec::new() };
         for seen in listener.tap.observe(direction, datagram) {
             listener.event(seen, &mut recording);
@@ -55,7 +55,7 @@ impl<C: Eq + Hash> Listeners<C> {
 
     /// Forgets a client, so that its later datagrams belong to new sessions.
     pub fn forget(&mut self, client: &C) {
-        self.of.remove(client);
+        self.by_client.remove(client);
     }
 
     /// Returns the names of the secrets that have been masked so far, for a header's `redacted`.

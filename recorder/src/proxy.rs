@@ -102,7 +102,7 @@ pub struct Proxy {
     settle_limit: Duration,
     notes: SyncSender<Note>,
     relaying: Mutex<Option<Relaying>>,
-    scribe: Mutex<Option<JoinHandle<Result<Summary, fencelab_transcript::Error>>>>,
+    writer_thread: Mutex<Option<JoinHandle<Result<Summary, fencelab_transcript::Error>>>>,
 }
 
 /// The handle of the thread or runtime that relays.
@@ -208,7 +208,7 @@ impl Proxy {
         let started = Instant::now();
         let (notes, heard) = sync_channel(QUEUE_MAX);
         let (place, relaying) = relay(link.carries(), notes.clone())?;
-        let scribe = std::thread::Builder::new()
+        let writer_thread = std::thread::Builder::new()
             .name("fencelab-scribe".into())
             .spawn(move || Scribe::new(tape, &link, started).write(&heard))?;
         Ok(Self {
@@ -217,7 +217,7 @@ impl Proxy {
             settle_limit,
             notes,
             relaying: Mutex::new(Some(relaying)),
-            scribe: Mutex::new(Some(scribe)),
+            writer_thread: Mutex::new(Some(writer_thread)),
         })
     }
 
@@ -273,8 +273,8 @@ impl Proxy {
             None => {}
         }
         let _ = self.notes.send(Note::Finish);
-        let scribe = taken(&self.scribe).take();
-        let summary = scribe?.join().ok()?;
+        let writer_thread = taken(&self.writer_thread).take();
+        let summary = writer_thread?.join().ok()?;
         Some(summary.map(|summary| Summary { clients: summary.clients.max(connected), ..summary }))
     }
 }

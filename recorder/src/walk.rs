@@ -127,10 +127,10 @@ pub fn live(
 ) -> Result<Walked, WalkError> {
     let datagrams = world.datagrams(target)?;
     let listening = link::snmp::datagrams(walk.credentials());
-    let heard = Heard { listeners: Listeners::new(&listening), start: world.now() };
+    let recording = Heard { listeners: Listeners::new(&listening), start: world.now() };
     let manager = Manager::new(walk.login.clone())?;
     let to_leave_out = Vec::new();
-    let mut dialogue = Dialogue { walk, target, world, tape, datagrams, manager, heard, to_leave_out };
+    let mut dialogue = Dialogue { walk, target, world, tape, datagrams, manager, recording, to_leave_out };
     dialogue.mark(Mark::begin("walk", None))?;
     let walked = dialogue.walk(progress);
     for left_out in walked.iter().flat_map(|walked| &walked.left_out) {
@@ -156,39 +156,39 @@ struct Dialogue<'a> {
     tape: &'a mut Tape,
     datagrams: Box<dyn Datagrams>,
     manager: Manager,
-    heard: Heard,
+    recording: Heard,
     to_leave_out: Vec<LeftOut>,
 }
 
 impl Dialogue<'_> {
     fn walk(&mut self, progress: &mut dyn FnMut(Standing<'_>) -> bool) -> Result<Walked, WalkError> {
         let repetitions = if self.walk.login.version == Version::V1 { 0 } else { self.walk.repetitions };
-        let mut course = Course::new(&self.walk.roots, repetitions, self.walk.objects_max);
+        let mut cursor = Course::new(&self.walk.roots, repetitions, self.walk.objects_max);
         if self.walk.any_order {
-            course = course.in_any_order();
+            cursor = cursor.in_any_order();
         }
         let mut goes_on = true;
         let mut has_answered = false;
         while goes_on {
-            let datagram = self.ask(&course.question());
-            self.to_leave_out = course.to_leave_out().to_vec();
+            let datagram = self.ask(&cursor.question());
+            self.to_leave_out = cursor.to_leave_out().to_vec();
             match self.exchange(datagram)? {
                 Some(Progress::Answer(answer)) => {
                     has_answered = true;
-                    goes_on = course.hear(&answer);
-                    if !progress(Standing { objects: course.objects, at: course.at() }) {
-                        return Ok(walked(course, goes_on));
+                    goes_on = cursor.hear(&answer);
+                    if !progress(Standing { objects: cursor.objects, at: cursor.at() }) {
+                        return Ok(walked(cursor, goes_on));
                     }
                 }
                 Some(_) => {}
                 // Some devices fail on long responses, but most silent devices are simply absent.
-                None if !has_answered && course.ask_for_one() => {}
-                None if course.ask_less() => {}
-                None if has_answered => goes_on = course.give_up("the device is silent from here on"),
+                None if !has_answered && cursor.ask_for_one() => {}
+                None if cursor.ask_less() => {}
+                None if has_answered => goes_on = cursor.give_up("the device is silent from here on"),
                 None => return Err(WalkError::Silent { target: self.target.clone() }),
             }
         }
-        Ok(walked(course, false))
+        Ok(walked(cursor, false))
     }
 
     /// Returns the datagram for a request. In v3, an unknown engine is discovered first.
@@ -254,7 +254,7 @@ impl Dialogue<'_> {
     }
 
     fn record(&mut self, direction: Direction, datagram: &[u8]) -> Result<(), WalkError> {
-        let Heard { listeners, start } = &mut self.heard;
+        let Heard { listeners, start } = &mut self.recording;
         let at = self.world.now().saturating_sub(*start);
         for mut event in listeners.observe((), at, direction, datagram) {
             private::take_out(&self.to_leave_out, &mut event);
@@ -264,17 +264,17 @@ impl Dialogue<'_> {
     }
 
     fn mark(&mut self, mark: Mark) -> Result<(), WalkError> {
-        let at = self.world.now().saturating_sub(self.heard.start);
+        let at = self.world.now().saturating_sub(self.recording.start);
         Ok(self.tape.record(Event::mark(at, 0, mark))?)
     }
 
     fn note(&mut self, words: &str) -> Result<(), WalkError> {
-        let at = self.world.now().saturating_sub(self.heard.start);
+        let at = self.world.now().saturating_sub(self.recording.start);
         Ok(self.tape.record(Event::mark(at, 0, Mark::new(Mark::NOTE)).with("text", words))?)
     }
 }
 
-fn walked(course: Course, is_cancelled: bool) -> Walked {
-    let Course { objects, warnings, left_out, .. } = course;
+fn walked(cursor: Course, is_cancelled: bool) -> Walked {
+    let Course { objects, warnings, left_out, .. } = cursor;
     Walked { objects, is_cancelled, warnings, left_out }
 }

@@ -33,15 +33,15 @@ impl Queue {
 /// A map from streams to times that finds the earliest time quickly.
 #[derive(Debug, Default)]
 pub(super) struct Times {
-    of: HashMap<u64, Duration>,
+    by_stream: HashMap<u64, Duration>,
     ordered: BTreeSet<(Duration, u64)>,
 }
 
 impl Times {
     pub(super) fn set(&mut self, stream: u64, time: Option<Duration>) {
         let before = match time {
-            Some(time) => self.of.insert(stream, time),
-            None => self.of.remove(&stream),
+            Some(time) => self.by_stream.insert(stream, time),
+            None => self.by_stream.remove(&stream),
         };
         if before != time {
             before.map(|before| self.ordered.remove(&(before, stream)));

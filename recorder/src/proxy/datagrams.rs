@@ -31,7 +31,7 @@ struct Client {
     address: SocketAddr,
     upstream: UdpSocket,
     /// The time of the last datagram from or to this client.
-    heard: Instant,
+    last_active: Instant,
 }
 
 /// Whether a socket had a datagram to relay.
@@ -53,7 +53,7 @@ pub(super) struct Relay {
     clients_seen: u64,
     buffer: Vec<u8>,
     /// The polling time. It is zero on a single processor, which the client and the device need more.
-    look: Duration,
+    poll_time: Duration,
 }
 
 impl Relay {
@@ -66,10 +66,10 @@ impl Relay {
     ) -> io::Result<Self> {
         socket.set_nonblocking(true)?;
         let alone = std::thread::available_parallelism().map_or(1, usize::from) < 2;
-        let look = if alone { Duration::ZERO } else { LOOK };
+        let poll_time = if alone { Duration::ZERO } else { LOOK };
         let clients = Vec::new();
         let buffer = vec![0; DATAGRAM_BYTES_MAX];
-        Ok(Self { socket, device, limits, notes, stopped, clients, clients_seen: 0, buffer, look })
+        Ok(Self { socket, device, limits, notes, stopped, clients, clients_seen: 0, buffer, poll_time })
     }
 
     /// Relays until the other end of `stopped` is closed, or waiting fails.
@@ -82,7 +82,7 @@ impl Relay {
                 if self.pass(now) == Passed::Something {
                     passed = now;
                 }
-                if now.duration_since(passed) >= self.look || now.duration_since(woken) >= LOOK_MAX {
+                if now.duration_since(passed) >= self.poll_time || now.duration_since(woken) >= LOOK_MAX {
                     break;
                 }
             }
@@ -97,7 +97,7 @@ impl Relay {
     fn pass(&mut self, now: Instant) -> Passed {
         let mut passed = self.pass_to_device(now);
         for client in &mut self.clients {
-            if now.saturating_duration_since(client.heard) < LIVELY
+            if now.saturating_duration_since(client.last_active) < LIVELY
                 && pass_to_client(client, &self.socket, &mut self.buffer, &self.notes, now)
                     == Passed::Something
             {
@@ -122,7 +122,7 @@ impl Relay {
         if let Err(error) = client.upstream.send(datagram) {
             let _ = self.notes.send(unreachable(&error));
         }
-        client.heard = at;
+        client.last_active = at;
         let client = client.number;
         let direction = Direction::ToDevice;
         // The writer lives as long as the proxy.
@@ -145,14 +145,14 @@ impl Relay {
             }
         };
         self.clients_seen += 1;
-        self.clients.push(Client { number: self.clients_seen, address, upstream, heard: now });
+        self.clients.push(Client { number: self.clients_seen, address, upstream, last_active: now });
         Some(self.clients.len() - 1)
     }
 
     /// Forgets the clients that have been silent longest until there is room for a new one.
     fn make_room(&mut self) {
         while self.clients.len() >= self.limits.clients_max.max(1) {
-            let oldest = self.clients.iter().enumerate().min_by_key(|(_, client)| client.heard);
+            let oldest = self.clients.iter().enumerate().min_by_key(|(_, client)| client.last_active);
             let Some((place, _)) = oldest else { return };
             let client = self.clients.swap_remove(place);
             let _ = self.notes.send(Note::Gone { client: client.number });
@@ -164,7 +164,7 @@ impl Relay {
         let idle = self.limits.idle;
         let notes = &self.notes;
         self.clients.retain(|client| {
-            let keep = now.saturating_duration_since(client.heard) < idle;
+            let keep = now.saturating_duration_since(client.last_active) < idle;
             if !keep {
                 let _ = notes.send(Note::Gone { client: client.number });
             }
@@ -215,7 +215,7 @@ fn pass_to_client(
     if let Err(error) = socket.send_to(datagram, client.address) {
         tracing::debug!("to {}: {error}", client.address);
     }
-    client.heard = at;
+    client.last_active = at;
     let client = client.number;
     let direction = Direction::FromDevice;
     // The writer lives as long as the proxy.

@@ -26,7 +26,7 @@ const WARNINGS_MAX: usize = 16;
 pub(super) struct Scribe {
     tape: Tape,
     started: Instant,
-    ears: Ears,
+    converter: Ears,
     summary: Summary,
     failed: Option<fencelab_transcript::Error>,
 }
@@ -39,18 +39,18 @@ enum Ears {
 
 impl Scribe {
     pub(super) fn new(tape: Tape, link: &Link, started: Instant) -> Self {
-        let ears = match link.carries() {
+        let converter = match link.carries() {
             Carries::Datagrams(datagrams) => Ears::Datagrams(Listeners::new(datagrams)),
             Carries::Streams(streams) => Ears::Streams(Box::new(Dialogues::new(streams, link.secrets()))),
         };
-        Self { tape, started, ears, summary: Summary::default(), failed: None }
+        Self { tape, started, converter, summary: Summary::default(), failed: None }
     }
 
     /// Writes until it is asked to finish. It continues after an error, because the next event may succeed.
-    pub(super) fn write(mut self, heard: &Receiver<Note>) -> Result<Summary, fencelab_transcript::Error> {
+    pub(super) fn write(mut self, messages: &Receiver<Note>) -> Result<Summary, fencelab_transcript::Error> {
         // The first message of a burst wakes the writer, and the rest find it awake.
         'dialogue: loop {
-            let mut next = match heard.recv_timeout(LOOK) {
+            let mut next = match messages.recv_timeout(LOOK) {
                 Ok(note) => Some(note),
                 Err(RecvTimeoutError::Timeout) => {
                     self.write_what_is_ready(self.started.elapsed());
@@ -62,13 +62,13 @@ impl Scribe {
                 if !self.note(note) {
                     break 'dialogue;
                 }
-                next = heard.try_recv().ok().or_else(|| {
+                next = messages.try_recv().ok().or_else(|| {
                     std::thread::sleep(GATHER);
-                    heard.try_recv().ok()
+                    messages.try_recv().ok()
                 });
             }
         }
-        if let Ears::Streams(dialogues) = &mut self.ears {
+        if let Ears::Streams(dialogues) = &mut self.converter {
             let rest = dialogues.end();
             self.turns(rest);
         }
@@ -79,7 +79,7 @@ impl Scribe {
 
     /// Handles one message of the relay, and returns whether more may come.
     fn note(&mut self, note: Note) -> bool {
-        match (note, &mut self.ears) {
+        match (note, &mut self.converter) {
             (Note::Finish, _) => return false,
             (Note::Unreachable { why }, _) => self.summary.unreachable = Some(why),
             (Note::Warning(warning), _) => {
@@ -114,10 +114,10 @@ impl Scribe {
                 dialogues.hear(at, stream, said);
                 self.write_what_is_ready(at);
             }
-            (Note::Mark { at, mark }, ears) => {
+            (Note::Mark { at, mark }, converter) => {
                 let at = at.duration_since(self.started);
                 let mark = Event::mark(at, 0, *mark);
-                match ears {
+                match converter {
                     Ears::Datagrams(_) => self.record(mark),
                     Ears::Streams(dialogues) => {
                         dialogues.note(mark);
@@ -132,14 +132,14 @@ impl Scribe {
     }
 
     fn write_what_is_ready(&mut self, now: Duration) {
-        if let Ears::Streams(dialogues) = &mut self.ears {
+        if let Ears::Streams(dialogues) = &mut self.converter {
             let ready = dialogues.ready(now);
             self.turns(ready);
         }
     }
 
     fn turns(&mut self, events: Vec<Event>) {
-        if let Ears::Streams(dialogues) = &mut self.ears {
+        if let Ears::Streams(dialogues) = &mut self.converter {
             self.tape.know(&dialogues.take_secrets());
         }
         for event in events {

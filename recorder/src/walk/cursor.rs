@@ -205,42 +205,42 @@ mod tests {
         Pdu::new(PduKind::Response, 1, bindings.collect())
     }
 
-    fn course(roots: &[&str], repetitions: u16) -> Course {
+    fn cursor(roots: &[&str], repetitions: u16) -> Course {
         let roots: Vec<Oid> = roots.iter().map(|root| oid(root)).collect();
         Course::new(&roots, repetitions, 1000)
     }
 
     #[test]
     fn a_walk_goes_on_behind_the_last_object_until_the_subtree_ends() {
-        let mut course = course(&["1.3.6.1", "1.3.7"], 2);
-        assert!(course.hear(&answer(&["1.3.6.1.1", "1.3.6.1.2"])));
+        let mut cursor = cursor(&["1.3.6.1", "1.3.7"], 2);
+        assert!(cursor.hear(&answer(&["1.3.6.1.1", "1.3.6.1.2"])));
         let question = Question { kind: PduKind::GetBulk, object: oid("1.3.6.1.2"), repetitions: 2 };
-        assert_eq!(course.question(), question);
-        assert!(course.hear(&answer(&["1.3.6.1.3", "1.3.6.2"])), "another subtree is left");
-        assert_eq!(course.question().object, oid("1.3.7"));
-        assert!(course.hear(&answer(&["1.4"])), "perhaps the root is an object");
-        assert_eq!(course.question().kind, PduKind::Get);
-        assert!(!course.hear(&answer(&["1.3.7"])));
-        assert_eq!((course.objects, course.warnings.len()), (4, 0));
+        assert_eq!(cursor.question(), question);
+        assert!(cursor.hear(&answer(&["1.3.6.1.3", "1.3.6.2"])), "another subtree is left");
+        assert_eq!(cursor.question().object, oid("1.3.7"));
+        assert!(cursor.hear(&answer(&["1.4"])), "perhaps the root is an object");
+        assert_eq!(cursor.question().kind, PduKind::Get);
+        assert!(!cursor.hear(&answer(&["1.3.7"])));
+        assert_eq!((cursor.objects, cursor.warnings.len()), (4, 0));
     }
 
     #[test]
     fn a_device_that_goes_back_or_in_a_ring_is_left() {
         for objects in [&["1.3.6.1.5", "1.3.6.1.4"][..], &["1.3.6.1.5", "1.3.6.1.5"], &["1.3.6.1"]] {
-            let mut course = course(&["1.3.6.1"], 10);
-            assert!(!course.hear(&answer(objects)), "{objects:?}");
-            assert_eq!(course.warnings.len(), 1, "{objects:?}");
+            let mut cursor = cursor(&["1.3.6.1"], 10);
+            assert!(!cursor.hear(&answer(objects)), "{objects:?}");
+            assert_eq!(cursor.warnings.len(), 1, "{objects:?}");
         }
     }
 
     #[test]
     fn objects_in_any_order_are_read_until_one_comes_again() {
-        let mut course = course(&["1.3.6.1"], 10).in_any_order();
-        assert!(course.hear(&answer(&["1.3.6.1.1", "1.3.6.1.4", "1.3.6.1.3"])));
-        assert_eq!(course.question().object, oid("1.3.6.1.3"));
-        assert!(course.hear(&answer(&["1.3.6.1.5"])));
-        assert!(!course.hear(&answer(&["1.3.6.1.4"])));
-        assert_eq!((course.objects, course.warnings.len()), (4, 1));
+        let mut cursor = cursor(&["1.3.6.1"], 10).in_any_order();
+        assert!(cursor.hear(&answer(&["1.3.6.1.1", "1.3.6.1.4", "1.3.6.1.3"])));
+        assert_eq!(cursor.question().object, oid("1.3.6.1.3"));
+        assert!(cursor.hear(&answer(&["1.3.6.1.5"])));
+        assert!(!cursor.hear(&answer(&["1.3.6.1.4"])));
+        assert_eq!((cursor.objects, cursor.warnings.len()), (4, 1));
     }
 
     #[test]
@@ -248,40 +248,40 @@ mod tests {
         let before = "1.3.6.1.2.1.25.4.1.0";
         let process = "1.3.6.1.2.1.25.4.2.1.5.77";
         let after = "1.3.6.1.2.1.25.5.1.1.1.1";
-        let mut course = course(&["1.3.6.1", "1.3.6.1.2.1.25.4.2.1.5"], 10);
-        assert!(course.hear(&answer(&[before, process])));
-        assert_eq!(course.question().object, oid("1.3.6.1.2.1.25.4.3"));
-        assert!(course.hear(&answer(&[after])));
-        assert!(course.hear(&answer(&["1.4"])), "another subtree is left");
-        assert_eq!(course.to_leave_out().len(), LeftOut::of(&oid("1.3.6.1")).len() - 1);
-        assert!(course.hear(&answer(&[process])));
-        assert_eq!((course.objects, course.left_out.len(), course.warnings.len()), (3, 1, 0));
-        assert!(course.left_out[0].to_string().ends_with("--walk 1.3.6.1.2.1.25.4.2 records it"));
+        let mut cursor = cursor(&["1.3.6.1", "1.3.6.1.2.1.25.4.2.1.5"], 10);
+        assert!(cursor.hear(&answer(&[before, process])));
+        assert_eq!(cursor.question().object, oid("1.3.6.1.2.1.25.4.3"));
+        assert!(cursor.hear(&answer(&[after])));
+        assert!(cursor.hear(&answer(&["1.4"])), "another subtree is left");
+        assert_eq!(cursor.to_leave_out().len(), LeftOut::of(&oid("1.3.6.1")).len() - 1);
+        assert!(cursor.hear(&answer(&[process])));
+        assert_eq!((cursor.objects, cursor.left_out.len(), cursor.warnings.len()), (3, 1, 0));
+        assert!(cursor.left_out[0].to_string().ends_with("--walk 1.3.6.1.2.1.25.4.2 records it"));
     }
 
     #[test]
     fn the_limit_of_objects_holds() {
-        let mut course = Course::new(&[oid("1.3")], 5, 2);
-        assert!(!course.hear(&answer(&["1.3.1", "1.3.2", "1.3.3"])));
-        assert_eq!(course.objects, 2);
-        let mut course = Course::new(&[oid("1.3")], 5, 3);
-        assert!(course.hear(&answer(&["1.3.1", "1.3.2"])), "a step below it");
+        let mut cursor = Course::new(&[oid("1.3")], 5, 2);
+        assert!(!cursor.hear(&answer(&["1.3.1", "1.3.2", "1.3.3"])));
+        assert_eq!(cursor.objects, 2);
+        let mut cursor = Course::new(&[oid("1.3")], 5, 3);
+        assert!(cursor.hear(&answer(&["1.3.1", "1.3.2"])), "a step below it");
     }
 
     #[test]
     fn errors_end_a_subtree_or_ask_for_less() {
         let refusal = |error| Pdu { error, ..answer(&[]) };
-        let mut bulk = course(&["1.3"], 8);
+        let mut bulk = cursor(&["1.3"], 8);
         assert!(bulk.hear(&refusal(ErrorStatus::TOO_BIG)));
         assert_eq!(bulk.question().repetitions, 4);
         assert!((0..3).all(|_| bulk.ask_less()) && !bulk.ask_less());
         assert_eq!(bulk.question().kind, PduKind::GetNext);
         assert!(!bulk.hear(&refusal(ErrorStatus::TOO_BIG)));
-        let mut v1 = course(&["1.3"], 0);
+        let mut v1 = cursor(&["1.3"], 0);
         assert!(v1.hear(&answer(&["1.3.1"])));
         assert!(!v1.hear(&refusal(ErrorStatus::NO_SUCH_NAME)));
         assert_eq!(v1.warnings, [""; 0], "this is how SNMPv1 ends");
-        let mut broken = course(&["1.3"], 0);
+        let mut broken = cursor(&["1.3"], 0);
         assert!(!broken.hear(&refusal(ErrorStatus::GEN_ERR)));
         assert_eq!(broken.warnings.len(), 1);
     }

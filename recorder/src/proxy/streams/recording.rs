@@ -12,7 +12,7 @@ use fencelab_wire::Secret;
 use super::super::Note;
 use crate::dialogues::Said;
 
-/// A factory for the stream recorders of one proxy.
+/// A factory for the stream handles of one proxy.
 #[derive(Clone)]
 pub(in crate::proxy) struct Exchange {
     notes: SyncSender<Note>,
