@@ -4,6 +4,7 @@
 //! time and a random source. The parsers accept any bytes without panicking, and what they parse is emitted
 //! again bit for bit.
 
+// Compiles the examples of the README as doctests.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
 struct Readme;

@@ -116,14 +116,14 @@ impl Server {
         self.table.expire(now, self.config.idle, self.config.half_open_idle);
         self.asked = None;
         let Some(body) = rmcp::ipmi(datagram) else { return self.presence(datagram) };
-        let mut moment = Moment { now, peer, random };
+        let mut context = Moment { now, peer, random };
         if let Some(packet) = rmcpplus::Packet::parse(body) {
             if self.config.v20 {
-                return self.receive_v20(&mut moment, datagram, &packet);
+                return self.receive_v20(&mut context, datagram, &packet);
             }
         } else if let Some(packet) = session::Packet::parse(body) {
             // The requests before a session use this header even if IPMI v1.5 sessions are disabled.
-            return self.receive_v15(&mut moment, &packet);
+            return self.receive_v15(&mut context, &packet);
         }
         Received::Nothing
     }
@@ -205,7 +205,7 @@ impl Server {
     /// the caller.
     fn message_in_session(
         &mut self,
-        moment: &mut Moment<'_>,
+        context: &mut Moment<'_>,
         id: u32,
         message: LanMessage,
         to: To,
@@ -213,10 +213,10 @@ impl Server {
         let ticket = Ticket::new(&message, to);
         let Body::Request(request) = message.body else { return Received::Nothing };
         self.asked = Some((request.netfn, request.command));
-        match self.session_command(moment, id, &request) {
-            Outcome::Answer(response) => self.reply(ticket, &response, moment),
+        match self.session_command(context, id, &request) {
+            Outcome::Answer(response) => self.reply(ticket, &response, context),
             Outcome::AnswerAndEnd(response, ended) => {
-                let reply = self.reply(ticket, &response, moment);
+                let reply = self.reply(ticket, &response, context);
                 self.table.active.retain(|session| session.id != ended);
                 reply
             }
@@ -231,13 +231,13 @@ impl Server {
     }
 
     /// Handles a message outside any session, where only session setup and Get System GUID are allowed.
-    fn message_outside(&mut self, moment: &mut Moment<'_>, message: LanMessage, to: To) -> Received {
+    fn message_outside(&mut self, context: &mut Moment<'_>, message: LanMessage, to: To) -> Received {
         let ticket = Ticket::new(&message, to);
         let Body::Request(request) = message.body else { return Received::Nothing };
         self.asked = Some((request.netfn, request.command));
-        match self.setup_command(moment, &request) {
+        match self.setup_command(context, &request) {
             Outcome::Answer(response) | Outcome::AnswerAndEnd(response, _) => {
-                self.reply(ticket, &response, moment)
+                self.reply(ticket, &response, context)
             }
             Outcome::Silence => Received::Nothing,
             Outcome::NotMine if (request.netfn, request.command) == (NetFn::APP, GET_SYSTEM_GUID) => {
@@ -245,13 +245,13 @@ impl Server {
             }
             Outcome::NotMine => {
                 let refusal = request.answer(super::Completion::NOT_IN_PRESENT_STATE, []);
-                self.reply(ticket, &refusal, moment)
+                self.reply(ticket, &refusal, context)
             }
         }
     }
 
-    fn reply(&mut self, ticket: Ticket, response: &Response, moment: &mut Moment<'_>) -> Received {
-        match self.respond(ticket, response, moment.random) {
+    fn reply(&mut self, ticket: Ticket, response: &Response, context: &mut Moment<'_>) -> Received {
+        match self.respond(ticket, response, context.random) {
             bytes if bytes.is_empty() => Received::Nothing,
             bytes => Received::Reply(bytes),
         }

@@ -36,14 +36,14 @@ pub struct Tap {
 
 impl tap::Tap for Tap {
     fn observe(&mut self, direction: Direction, datagram: &[u8]) -> Vec<Seen> {
-        let heard = Heard { from_device: direction == Direction::FromDevice, datagram };
-        let Some(body) = rmcp::ipmi(datagram) else { return vec![heard.presence()] };
+        let observed = Heard { from_device: direction == Direction::FromDevice, datagram };
+        let Some(body) = rmcp::ipmi(datagram) else { return vec![observed.presence()] };
         if let Some(packet) = rmcpplus::Packet::parse(body) {
-            self.observe_v20(heard, &packet)
+            self.observe_v20(observed, &packet)
         } else if let Some(packet) = session::Packet::parse(body) {
-            self.observe_v15(heard, &packet)
+            self.observe_v15(observed, &packet)
         } else {
-            vec![heard.opaque(0, "cut short, or no ipmi session header")]
+            vec![observed.opaque(0, "cut short, or no ipmi session header")]
         }
     }
 }
@@ -73,12 +73,12 @@ impl Tap {
     }
 
     /// Returns the event for a message of a session, followed by the events that it causes.
-    fn say_message(&mut self, heard: Heard<'_>, session: u32, message: &LanMessage) -> Vec<Seen> {
+    fn say_message(&mut self, observed: Heard<'_>, session: u32, message: &LanMessage) -> Vec<Seen> {
         let community_asked = self.by_number(session).is_some_and(|watched| watched.asks_community(message));
         let (value, redacted) = redact::message(message, community_asked);
         let (netfn, command, _) = message.command();
         let sets_up = (netfn.request(), command) == (NetFn::APP, ACTIVATE_SESSION);
-        let from_device = heard.from_device;
+        let from_device = observed.from_device;
         let mut seen = vec![Seen::Say { session, from_device, protocol: "ipmi", value, redacted, sets_up }];
         let Some(watched) = self.by_number(session) else { return seen };
         match (netfn.request(), command, netfn.is_response()) {

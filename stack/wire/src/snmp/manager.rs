@@ -71,8 +71,9 @@ struct Pending {
     message_ids: Vec<i32>,
     /// In v1 and v2c, the datagram.
     sent: Vec<u8>,
-    /// Whether it has been sent again because the engine's id changed, or (in the next field) its time.
+    /// Whether it has been sent again because the engine's id changed.
     is_rediscovered: bool,
+    /// Whether it has been sent again because the engine's time changed.
     is_resynchronised: bool,
 }
 

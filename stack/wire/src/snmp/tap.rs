@@ -34,7 +34,7 @@ pub struct Tap {
     decoder: Option<Decoder>,
     sessions: VecDeque<Session>,
     /// Communities in the order of their appearance.
-    heard: Vec<Secret>,
+    seen_communities: Vec<Secret>,
     /// The cached keys by user index and engine, the newest last.
     keys: VecDeque<(usize, Vec<u8>, Arc<LocalKeys>)>,
     /// Requests of v3 that may still be answered; the newest last.
@@ -68,7 +68,7 @@ impl Tap {
             users,
             decoder: None,
             sessions: VecDeque::new(),
-            heard: Vec::new(),
+            seen_communities: Vec::new(),
             keys: VecDeque::new(),
             asked: VecDeque::new(),
             reserved: None,
@@ -93,26 +93,26 @@ impl Tap {
         }
     }
 
-    fn message(&mut self, heard: Heard<'_>, parsed: &Parsed) -> Result<Vec<Seen>, String> {
-        self.judge(heard.datagram, &parsed.message)?;
+    fn message(&mut self, observed: Heard<'_>, parsed: &Parsed) -> Result<Vec<Seen>, String> {
+        self.judge(observed.datagram, &parsed.message)?;
         match &parsed.message {
-            Message::V3(message) => Ok(self.v3(heard, parsed, message)),
+            Message::V3(message) => Ok(self.v3(observed, parsed, message)),
             Message::Community { version, community, body } => {
                 let access = self.access(community);
                 let (session, opened) = self.session(Key::Community(*version, access));
                 let redacted = vec!["snmp.community"];
-                Ok(opened.into_iter().chain([heard.say(session, body, &[], redacted, false)]).collect())
+                Ok(opened.into_iter().chain([observed.say(session, body, &[], redacted, false)]).collect())
             }
         }
     }
 
     /// Returns the number of a community, from 1.
     fn access(&mut self, community: &Secret) -> usize {
-        let known = self.heard.iter().position(|known| known == community);
+        let known = self.seen_communities.iter().position(|known| known == community);
         let position = known.unwrap_or_else(|| {
-            if self.heard.len() < COMMUNITIES_MAX {
-                self.heard.push(community.clone());
-                self.heard.len() - 1
+            if self.seen_communities.len() < COMMUNITIES_MAX {
+                self.seen_communities.push(community.clone());
+                self.seen_communities.len() - 1
             } else {
                 COMMUNITIES_MAX
             }
@@ -123,16 +123,16 @@ impl Tap {
 
 impl crate::tap::Tap for Tap {
     fn observe(&mut self, direction: Direction, datagram: &[u8]) -> Vec<Seen> {
-        let heard = Heard { from_device: direction == Direction::FromDevice, datagram };
+        let observed = Heard { from_device: direction == Direction::FromDevice, datagram };
         let read = Message::parse_prefix(datagram).map_err(|error| error.to_string());
         let read = read.and_then(|parsed| match datagram.len() - parsed.length {
-            0 => self.message(heard, &parsed),
+            0 => self.message(observed, &parsed),
             more => Err(format!("{more} bytes follow the message")),
         });
-        let mut seen = read.unwrap_or_else(|why| vec![heard.opaque(0, why)]);
+        let mut seen = read.unwrap_or_else(|why| vec![observed.opaque(0, why)]);
         for seen in &mut seen {
             if let Seen::Opaque { bytes, .. } = seen {
-                mask::communities(bytes, self.communities.iter().chain(&self.heard));
+                mask::communities(bytes, self.communities.iter().chain(&self.seen_communities));
             }
         }
         seen

@@ -1,3 +1,5 @@
+//! Tests of the HTTP relay in both of its modes.
+
 use super::*;
 use crate::http::coding::{Coding, CodingError, Codings, chunk};
 use crate::http::{Response, Responses};

@@ -36,7 +36,7 @@ const CHUNK: usize = 16;
 
 impl Server {
     /// Handles the commands that are allowed outside any session.
-    pub(super) fn setup_command(&mut self, moment: &mut Moment<'_>, request: &Request) -> Outcome {
+    pub(super) fn setup_command(&mut self, context: &mut Moment<'_>, request: &Request) -> Outcome {
         if request.netfn != NetFn::APP || request.lun != 0 {
             return Outcome::NotMine;
         }
@@ -46,13 +46,18 @@ impl Server {
                 Outcome::Answer(self.list_cipher_suites(request))
             }
             GET_CHANNEL_CIPHER_SUITES => Outcome::Silence,
-            GET_SESSION_CHALLENGE => Outcome::Answer(self.challenge(moment, request)),
+            GET_SESSION_CHALLENGE => Outcome::Answer(self.challenge(context, request)),
             _ => Outcome::NotMine,
         }
     }
 
     /// Handles the session commands that arrive in the session with this id.
-    pub(super) fn session_command(&mut self, moment: &mut Moment<'_>, id: u32, request: &Request) -> Outcome {
+    pub(super) fn session_command(
+        &mut self,
+        context: &mut Moment<'_>,
+        id: u32,
+        request: &Request,
+    ) -> Outcome {
         if request.netfn != NetFn::APP || request.lun != 0 {
             return Outcome::NotMine;
         }
@@ -61,7 +66,7 @@ impl Server {
             CLOSE_SESSION => self.close_session(id, request),
             GET_SESSION_INFO => Outcome::Answer(self.session_info(id, request)),
             ACTIVATE_SESSION => Outcome::Answer(request.answer(Completion::NOT_IN_PRESENT_STATE, [])),
-            _ => self.setup_command(moment, request),
+            _ => self.setup_command(context, request),
         }
     }
 

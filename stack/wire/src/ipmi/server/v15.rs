@@ -67,15 +67,15 @@ fn after(sequence: u32) -> u32 {
 
 impl Server {
     /// Handles a packet with an IPMI v1.5 header.
-    pub(super) fn receive_v15(&mut self, moment: &mut Moment<'_>, packet: &Packet<'_>) -> Received {
+    pub(super) fn receive_v15(&mut self, context: &mut Moment<'_>, packet: &Packet<'_>) -> Received {
         let Ok(message) = LanMessage::parse(packet.payload) else { return Received::Nothing };
         if packet.id == 0 {
-            return self.message_outside(moment, message, To::NobodyV15);
+            return self.message_outside(context, message, To::NobodyV15);
         }
         if let Body::Request(request) = &message.body
             && (request.netfn, request.command) == (NetFn::APP, ACTIVATE_SESSION)
         {
-            return self.activate(moment, packet, &message, request);
+            return self.activate(context, packet, &message, request);
         }
         let config = Arc::clone(&self.config);
         let Some(session) = self.table.session(packet.id) else { return Received::Nothing };
@@ -92,13 +92,13 @@ impl Server {
         }
         // The console evidently has the response to Activate Session, so that may no longer be repeated.
         *first = None;
-        session.last = moment.now;
-        session.peer = moment.peer;
-        self.message_in_session(moment, packet.id, message, To::Session { id: packet.id, encrypted: false })
+        session.last = context.now;
+        session.peer = context.peer;
+        self.message_in_session(context, packet.id, message, To::Session { id: packet.id, encrypted: false })
     }
 
     /// Get Session Challenge (IPMI 2.0 §22.16).
-    pub(super) fn challenge(&mut self, moment: &mut Moment<'_>, request: &Request) -> Response {
+    pub(super) fn challenge(&mut self, context: &mut Moment<'_>, request: &Request) -> Response {
         let Some((&auth, name)) = request.data.split_first() else {
             return request.answer(Completion::LENGTH_INVALID, []);
         };
@@ -121,18 +121,18 @@ impl Server {
         // A repeated request means that the response was lost. It gets the same response and no second entry.
         let asked = |session: &HalfOpen| match session.stage {
             Stage::Challenged { user: u, auth: a, challenge }
-                if (u, a, session.peer) == (user, auth, moment.peer) =>
+                if (u, a, session.peer) == (user, auth, context.peer) =>
             {
                 Some((session.id, challenge))
             }
             _ => None,
         };
         let (id, challenge) = self.table.half_open.iter().find_map(asked).unwrap_or_else(|| {
-            let id = self.table.new_id(moment.random);
+            let id = self.table.new_id(context.random);
             let mut challenge = [0; 16];
-            (moment.random)(&mut challenge);
+            (context.random)(&mut challenge);
             let stage = Stage::Challenged { user, auth, challenge };
-            let session = HalfOpen { id, peer: moment.peer, since: moment.now, stage };
+            let session = HalfOpen { id, peer: context.peer, since: context.now, stage };
             self.table.open(session, self.config.half_open_limit);
             (id, challenge)
         });
@@ -145,7 +145,7 @@ impl Server {
     /// number 0, and is already authenticated. A wrong code gets no response.
     fn activate(
         &mut self,
-        moment: &mut Moment<'_>,
+        context: &mut Moment<'_>,
         packet: &Packet<'_>,
         message: &LanMessage,
         request: &Request,
@@ -180,7 +180,7 @@ impl Server {
         }
         self.table.drop_half(packet.id);
         let mut inbound = [0; 4];
-        (moment.random)(&mut inbound);
+        (context.random)(&mut inbound);
         // Sequence number 0 means "no session", so the console must not start with it.
         let first = u32::from_le_bytes(inbound).clamp(1, u32::MAX - 1);
         let link = Link::V15 {
@@ -192,11 +192,11 @@ impl Server {
         let session = Session {
             id: packet.id,
             handle: self.table.new_handle(),
-            peer: moment.peer,
+            peer: context.peer,
             user,
             limit: asked.privilege.min(highest),
             privilege: asked.privilege.min(Privilege::User),
-            last: moment.now,
+            last: context.now,
             link,
         };
         self.table.active.push(session);

@@ -42,21 +42,21 @@ impl Server {
     /// Handles a packet with an RMCP+ header. `datagram` is the whole datagram.
     pub(super) fn receive_v20(
         &mut self,
-        moment: &mut Moment<'_>,
+        context: &mut Moment<'_>,
         datagram: &[u8],
         packet: &Packet<'_>,
     ) -> Received {
         let answer = match packet.kind {
-            PayloadType::OpenSessionRequest => self.open_session(moment, packet.payload),
-            PayloadType::Rakp1 => self.rakp1(moment, packet.payload),
-            PayloadType::Rakp3 => self.rakp3(moment, packet.payload),
+            PayloadType::OpenSessionRequest => self.open_session(context, packet.payload),
+            PayloadType::Rakp1 => self.rakp1(context, packet.payload),
+            PayloadType::Rakp3 => self.rakp3(context, packet.payload),
             PayloadType::Ipmi if packet.id == 0 => {
                 return match LanMessage::parse(packet.payload) {
-                    Ok(message) => self.message_outside(moment, message, To::NobodyV20),
+                    Ok(message) => self.message_outside(context, message, To::NobodyV20),
                     Err(_) => Received::Nothing,
                 };
             }
-            PayloadType::Ipmi => return self.packet_in_session(moment, datagram, packet),
+            PayloadType::Ipmi => return self.packet_in_session(context, datagram, packet),
             _ => None,
         };
         answer.unwrap_or(Received::Nothing)
@@ -65,7 +65,7 @@ impl Server {
     /// Verifies and decrypts a packet of an active session, and handles its message.
     fn packet_in_session(
         &mut self,
-        moment: &mut Moment<'_>,
+        context: &mut Moment<'_>,
         datagram: &[u8],
         packet: &Packet<'_>,
     ) -> Received {
@@ -93,10 +93,10 @@ impl Server {
         }
         // The client evidently has RAKP 4, so the copy for retransmissions is no longer needed.
         *rakp4 = None;
-        session.last = moment.now;
-        session.peer = moment.peer;
+        session.last = context.now;
+        session.peer = context.peer;
         let to = To::Session { id: packet.id, encrypted: packet.encrypted };
-        self.message_in_session(moment, packet.id, message, to)
+        self.message_in_session(context, packet.id, message, to)
     }
 
     /// Returns the suite that matches a proposal, or the status code that refuses it.
@@ -124,7 +124,7 @@ impl Server {
     }
 
     /// Handles Open Session (IPMI 2.0 §13.17).
-    fn open_session(&mut self, moment: &mut Moment<'_>, payload: &[u8]) -> Option<Received> {
+    fn open_session(&mut self, context: &mut Moment<'_>, payload: &[u8]) -> Option<Received> {
         let request = OpenRequest::parse(payload)?;
         let refuse = |status| {
             let &OpenRequest { tag, console, privilege, .. } = &request;
@@ -162,16 +162,16 @@ impl Server {
         // A repeated request means that the response was lost. It gets the same response and no second entry.
         let stage = |tag, console| Stage::Opened { tag, console, privilege, suite };
         let same = |half: &HalfOpen| {
-            half.peer == moment.peer
+            half.peer == context.peer
                 && matches!(half.stage, Stage::Opened { tag, console, privilege: p, suite: s }
                     if (tag, console, p, s) == (request.tag, request.console, privilege, suite))
         };
         let id = match self.table.half_open.iter().find(|half| same(half)) {
             Some(half) => half.id,
             None => {
-                let id = self.table.new_id(moment.random);
+                let id = self.table.new_id(context.random);
                 let stage = stage(request.tag, request.console);
-                let half = HalfOpen { id, peer: moment.peer, since: moment.now, stage };
+                let half = HalfOpen { id, peer: context.peer, since: context.now, stage };
                 self.table.open(half, self.config.half_open_limit);
                 id
             }
@@ -190,7 +190,7 @@ impl Server {
     }
 
     /// Answers RAKP 1 with RAKP 2 (IPMI 2.0 §13.20 and §13.21).
-    fn rakp1(&mut self, moment: &mut Moment<'_>, payload: &[u8]) -> Option<Received> {
+    fn rakp1(&mut self, context: &mut Moment<'_>, payload: &[u8]) -> Option<Received> {
         let asked = Rakp1::parse(payload)?;
         let tag = asked.tag;
         let refuse = |status, console| {
@@ -230,7 +230,7 @@ impl Server {
             (Some(same), RepeatedRakp1::SameRandom) => same,
             (Some(_), RepeatedRakp1::NewRandom) | (None, _) => {
                 let mut bytes = [0; 16];
-                (moment.random)(&mut bytes);
+                (context.random)(&mut bytes);
                 bytes
             }
         };
@@ -252,7 +252,7 @@ impl Server {
     }
 
     /// Answers RAKP 3 with RAKP 4, and activates the session (IPMI 2.0 §13.22 and §13.23).
-    fn rakp3(&mut self, moment: &mut Moment<'_>, payload: &[u8]) -> Option<Received> {
+    fn rakp3(&mut self, context: &mut Moment<'_>, payload: &[u8]) -> Option<Received> {
         let asked = Rakp34::parse(payload)?;
         let answer = |status, id, code| {
             let message = Rakp34 { tag: asked.tag, status, reserved: [0; 2], id, code };
@@ -317,12 +317,12 @@ impl Server {
         let session = Session {
             id: asked.id,
             handle: self.table.new_handle(),
-            peer: moment.peer,
+            peer: context.peer,
             user,
             limit,
             // A session starts at the level User at most, until Set Session Privilege Level raises it.
             privilege: limit.min(Privilege::User),
-            last: moment.now,
+            last: context.now,
             link,
         };
         self.table.active.push(session);

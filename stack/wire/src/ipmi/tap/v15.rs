@@ -8,15 +8,15 @@ use crate::ipmi::{AuthType, Body, Completion, LanMessage, NetFn, Privilege, Requ
 use serde_json::{Map, Value};
 
 impl Tap {
-    pub(super) fn observe_v15(&mut self, heard: Heard<'_>, packet: &Packet<'_>) -> Vec<Seen> {
-        let known = |watched: &&mut Watched| watched.is_addressed(heard.from_device, packet.id);
+    pub(super) fn observe_v15(&mut self, observed: Heard<'_>, packet: &Packet<'_>) -> Vec<Seen> {
+        let known = |watched: &&mut Watched| watched.is_addressed(observed.from_device, packet.id);
         let known_number = match packet.id {
             0 => Some(0),
             _ => self.sessions.iter_mut().rev().find(known).map(|watched| watched.number),
         };
         let message = match LanMessage::parse(packet.payload) {
             Ok(message) => message,
-            Err(error) => return vec![heard.opaque(known_number.unwrap_or(0), &error.to_string())],
+            Err(error) => return vec![observed.opaque(known_number.unwrap_or(0), &error.to_string())],
         };
         let number = match known_number {
             Some(number) => number,
@@ -25,7 +25,7 @@ impl Tap {
                 self.watch(|number| Watched::new(number, id, id, Kind::Orphan)).number
             }
         };
-        let mut seen = self.say_message(heard, number, &message);
+        let mut seen = self.say_message(observed, number, &message);
         match &message.body {
             Body::Request(request)
                 if (request.netfn, request.command) == (NetFn::APP, GET_SESSION_CHALLENGE) =>

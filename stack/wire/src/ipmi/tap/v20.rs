@@ -10,7 +10,7 @@ use crate::ipmi::rakp::{Exchange, Rakp1, Rakp2, Rakp34};
 use crate::ipmi::rmcpplus::{Packet, PayloadType, is_signed_with, status, status_name};
 
 impl Tap {
-    pub(super) fn observe_v20(&mut self, heard: Heard<'_>, packet: &Packet<'_>) -> Vec<Seen> {
+    pub(super) fn observe_v20(&mut self, observed: Heard<'_>, packet: &Packet<'_>) -> Vec<Seen> {
         let is_plain = !packet.encrypted && !packet.authenticated;
         let is_bare = packet.id == 0 && is_plain;
         match packet.kind {
@@ -24,19 +24,19 @@ impl Tap {
             | PayloadType::Rakp4
                 if is_plain =>
             {
-                self.set_up(heard, packet)
+                self.set_up(observed, packet)
             }
             PayloadType::Ipmi if is_bare => match LanMessage::parse(packet.payload) {
-                Ok(message) => self.say_message(heard, 0, &message),
-                Err(error) => vec![heard.opaque(0, &error.to_string())],
+                Ok(message) => self.say_message(observed, 0, &message),
+                Err(error) => vec![observed.opaque(0, &error.to_string())],
             },
-            _ if packet.id == 0 => vec![heard.opaque(0, "a payload of no session that is not known")],
-            _ => self.in_session(heard, packet),
+            _ if packet.id == 0 => vec![observed.opaque(0, "a payload of no session that is not known")],
+            _ => self.in_session(observed, packet),
         }
     }
 
     /// Returns the event for a session setup payload, assigned to its session and with its codes redacted.
-    fn set_up(&mut self, heard: Heard<'_>, packet: &Packet<'_>) -> Vec<Seen> {
+    fn set_up(&mut self, observed: Heard<'_>, packet: &Packet<'_>) -> Vec<Seen> {
         let payload = packet.payload;
         let (session, next) = match packet.kind {
             PayloadType::OpenSessionRequest => (self.proposed(payload), None),
@@ -47,7 +47,7 @@ impl Tap {
             _ => self.rakp4(payload),
         };
         let (value, redacted) = redact::payload(packet.kind, payload);
-        let from_device = heard.from_device;
+        let from_device = observed.from_device;
         let mut seen =
             vec![Seen::Say { session, from_device, protocol: "rmcp+", value, redacted, sets_up: true }];
         seen.extend(next);
@@ -241,8 +241,8 @@ impl Tap {
 
     /// Handles a packet of a session. It belongs to the session whose keys verify it, or else to the newest
     /// one with its id.
-    fn in_session(&mut self, heard: Heard<'_>, packet: &Packet<'_>) -> Vec<Seen> {
-        let addressed = |watched: &&Watched| watched.is_addressed(heard.from_device, packet.id);
+    fn in_session(&mut self, observed: Heard<'_>, packet: &Packet<'_>) -> Vec<Seen> {
+        let addressed = |watched: &&Watched| watched.is_addressed(observed.from_device, packet.id);
         // Try closed sessions too, because a retransmission may arrive after Close Session.
         let open_first = [false, true];
         let candidates = open_first.into_iter().flat_map(|closed| {
@@ -256,7 +256,7 @@ impl Tap {
                 Kind::V20 { keys, .. } => keys.as_slice(),
                 _ => &[],
             };
-            let read = keys.iter().find_map(|candidate| open(heard, packet, &candidate.keys));
+            let read = keys.iter().find_map(|candidate| open(observed, packet, &candidate.keys));
             if let Some(payload) = read {
                 clear = Some((watched.number, payload));
                 break;
@@ -265,22 +265,22 @@ impl Tap {
         let (number, payload) = match (clear, newest) {
             (Some(clear), _) => clear,
             (None, Some((number, true))) => {
-                return vec![heard.opaque(number, "the keys of the session do not fit it")];
+                return vec![observed.opaque(number, "the keys of the session do not fit it")];
             }
             (None, newest) if packet.encrypted => {
                 let why = match newest {
                     Some(_) => "encrypted, and no given password fits the session",
                     None => "encrypted, and the session's beginning was not heard",
                 };
-                return vec![heard.opaque(newest.map_or(0, |(number, _)| number), why)];
+                return vec![observed.opaque(newest.map_or(0, |(number, _)| number), why)];
             }
             (None, Some((number, false))) => (number, packet.payload.to_vec()),
-            (None, None) => (self.orphan(heard, packet.id), packet.payload.to_vec()),
+            (None, None) => (self.orphan(observed, packet.id), packet.payload.to_vec()),
         };
         if packet.kind == PayloadType::Ipmi {
             return match LanMessage::parse(&payload) {
-                Ok(message) => self.say_message(heard, number, &message),
-                Err(error) => vec![heard.opaque(number, &error.to_string())],
+                Ok(message) => self.say_message(observed, number, &message),
+                Err(error) => vec![observed.opaque(number, &error.to_string())],
             };
         }
         let (mut value, redacted) = redact::payload(packet.kind, &payload);
@@ -290,7 +290,7 @@ impl Tap {
         }
         vec![Seen::Say {
             session: number,
-            from_device: heard.from_device,
+            from_device: observed.from_device,
             protocol: "rmcp+",
             value,
             redacted,
@@ -300,17 +300,17 @@ impl Tap {
 
     /// Returns the number of a readable session whose start was not captured. The BMC's id appears in one
     /// direction and the client's in the other, so consecutive unknown ids are assumed to belong together.
-    fn orphan(&mut self, heard: Heard<'_>, id: u32) -> u32 {
+    fn orphan(&mut self, observed: Heard<'_>, id: u32) -> u32 {
         let lacks_other = |watched: &&mut Watched| {
             matches!(watched.kind, Kind::Orphan)
                 && !watched.is_closed
-                && (if heard.from_device { watched.console } else { watched.bmc }).is_none()
+                && (if observed.from_device { watched.console } else { watched.bmc }).is_none()
         };
         if let Some(watched) = self.sessions.iter_mut().rev().find(lacks_other) {
-            *(if heard.from_device { &mut watched.console } else { &mut watched.bmc }) = Some(id);
+            *(if observed.from_device { &mut watched.console } else { &mut watched.bmc }) = Some(id);
             return watched.number;
         }
-        let (bmc, console) = if heard.from_device { (None, Some(id)) } else { (Some(id), None) };
+        let (bmc, console) = if observed.from_device { (None, Some(id)) } else { (Some(id), None) };
         self.watch(|number| Watched::new(number, bmc, console, Kind::Orphan)).number
     }
 }
@@ -327,8 +327,8 @@ fn is_plain(suite: Suite) -> bool {
 }
 
 /// Returns the plain payload, if these keys verify and decrypt the packet.
-fn open(heard: Heard<'_>, packet: &Packet<'_>, keys: &Keys) -> Option<Vec<u8>> {
-    if packet.authenticated && !is_signed_with(heard.datagram, keys) {
+fn open(observed: Heard<'_>, packet: &Packet<'_>, keys: &Keys) -> Option<Vec<u8>> {
+    if packet.authenticated && !is_signed_with(observed.datagram, keys) {
         return None;
     }
     if !packet.encrypted {

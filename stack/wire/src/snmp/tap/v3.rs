@@ -11,21 +11,21 @@ use crate::tap::Seen;
 use std::sync::Arc;
 
 impl Tap {
-    pub(super) fn v3(&mut self, heard: Heard<'_>, parsed: &Parsed, message: &V3Message) -> Vec<Seen> {
+    pub(super) fn v3(&mut self, observed: Heard<'_>, parsed: &Parsed, message: &V3Message) -> Vec<Seen> {
         let Some(level) = Level::from_bits(message.flags) else {
-            return vec![heard.opaque(0, "encrypted, but not authenticated".to_owned())];
+            return vec![observed.opaque(0, "encrypted, but not authenticated".to_owned())];
         };
-        let scoped = match self.read(heard, parsed, message, level) {
+        let scoped = match self.read(observed, parsed, message, level) {
             Ok(scoped) => scoped,
-            Err(why) => return self.unread(heard, message, level, why),
+            Err(why) => return self.unread(observed, message, level, why),
         };
         match &scoped.body {
             Body::Pdu(pdu) if is_discovery(level, message, pdu) => {
                 let session = self.set_up();
                 self.note(message.id, session, None);
-                vec![heard.say(session, &scoped.body, &scoped.context, Vec::new(), true)]
+                vec![observed.say(session, &scoped.body, &scoped.context, Vec::new(), true)]
             }
-            Body::Pdu(pdu) if pdu.kind == PduKind::Report => self.report(heard, message, pdu, &scoped),
+            Body::Pdu(pdu) if pdu.kind == PduKind::Report => self.report(observed, message, pdu, &scoped),
             _ => {
                 let key = Key::User {
                     name: message.usm.user.clone(),
@@ -34,10 +34,10 @@ impl Tap {
                     engine: message.usm.engine_id.clone(),
                 };
                 let (session, opened) = self.session(key);
-                if !heard.from_device {
+                if !observed.from_device {
                     self.note(message.id, session, None);
                 }
-                let said = heard.say(session, &scoped.body, &scoped.context, Vec::new(), false);
+                let said = observed.say(session, &scoped.body, &scoped.context, Vec::new(), false);
                 opened.into_iter().chain([said]).collect()
             }
         }
@@ -46,7 +46,7 @@ impl Tap {
     /// Returns the content of a message, verified as far as possible, or the reason why it cannot be read.
     fn read(
         &mut self,
-        heard: Heard<'_>,
+        observed: Heard<'_>,
         parsed: &Parsed,
         message: &V3Message,
         level: Level,
@@ -69,7 +69,7 @@ impl Tap {
         let mut fitting = None;
         for position in positions {
             let keys = self.keys(position, &message.usm.engine_id);
-            fitting = fitting.or(keys.filter(|keys| is_authentic(keys, heard.datagram, parsed)));
+            fitting = fitting.or(keys.filter(|keys| is_authentic(keys, observed.datagram, parsed)));
         }
         let Some(keys) = fitting else {
             return Err(format!("the authentication passphrase given for user {name:?} does not fit"));
@@ -107,34 +107,34 @@ impl Tap {
     }
 
     /// Returns the events for a message that cannot be read.
-    fn unread(&mut self, heard: Heard<'_>, message: &V3Message, level: Level, why: String) -> Vec<Seen> {
-        if !heard.from_device {
+    fn unread(&mut self, observed: Heard<'_>, message: &V3Message, level: Level, why: String) -> Vec<Seen> {
+        if !observed.from_device {
             if level.is_authenticated() {
                 self.note_unread(message, level);
             }
-            return vec![heard.opaque(0, why)];
+            return vec![observed.opaque(0, why)];
         }
         // The agent answers a request that was also unreadable, so a session exists although we cannot
         // decrypt it.
         match self.asked(message.id) {
             Some((session, Some(who))) => {
                 let opened = self.open_unread(who, &message.usm.engine_id, "unreadable", why.clone());
-                opened.into_iter().chain([heard.opaque(session, why)]).collect()
+                opened.into_iter().chain([observed.opaque(session, why)]).collect()
             }
-            asked => vec![heard.opaque(asked.map_or(0, |(session, _)| session), why)],
+            asked => vec![observed.opaque(asked.map_or(0, |(session, _)| session), why)],
         }
     }
 
     /// Returns the events for a report, which always continues or ends the setup of a session.
     fn report(
         &mut self,
-        heard: Heard<'_>,
+        observed: Heard<'_>,
         message: &V3Message,
         report: &Pdu,
         scoped: &ScopedPdu,
     ) -> Vec<Seen> {
         let (session, who) = self.asked(message.id).unwrap_or_else(|| (self.set_up(), None));
-        let said = heard.say(session, &scoped.body, &scoped.context, Vec::new(), true);
+        let said = observed.say(session, &scoped.body, &scoped.context, Vec::new(), true);
         let counter = report.bindings.first().and_then(|binding| Counter::from_oid(&binding.object));
         let refused = match counter {
             Some(Counter::UnknownEngines | Counter::NotInTimeWindows) | None => None,

@@ -50,19 +50,19 @@ pub(in crate::snmp) fn is_same(a: &[u8], b: &[u8]) -> bool {
 
 /// Computes the hash of the concatenated parts.
 pub(super) fn hash<'a>(protocol: AuthProtocol, parts: impl IntoIterator<Item = &'a [u8]>) -> Digest {
-    fn of<'a, H: md5::Digest>(parts: impl IntoIterator<Item = &'a [u8]>) -> Digest {
+    fn hash_with<'a, H: md5::Digest>(parts: impl IntoIterator<Item = &'a [u8]>) -> Digest {
         let mut hash = H::new();
         parts.into_iter().for_each(|part| hash.update(part));
         let digest = hash.finalize();
         Digest::cut(&digest, digest.len())
     }
     match protocol {
-        AuthProtocol::Md5 => of::<Md5>(parts),
-        AuthProtocol::Sha1 => of::<Sha1>(parts),
-        AuthProtocol::Sha224 => of::<Sha224>(parts),
-        AuthProtocol::Sha256 => of::<Sha256>(parts),
-        AuthProtocol::Sha384 => of::<Sha384>(parts),
-        AuthProtocol::Sha512 => of::<Sha512>(parts),
+        AuthProtocol::Md5 => hash_with::<Md5>(parts),
+        AuthProtocol::Sha1 => hash_with::<Sha1>(parts),
+        AuthProtocol::Sha224 => hash_with::<Sha224>(parts),
+        AuthProtocol::Sha256 => hash_with::<Sha256>(parts),
+        AuthProtocol::Sha384 => hash_with::<Sha384>(parts),
+        AuthProtocol::Sha512 => hash_with::<Sha512>(parts),
     }
 }
 
@@ -103,19 +103,19 @@ impl Signer {
 
     /// Computes the code of the concatenated parts, truncated to the size that a message carries.
     pub(super) fn sign(&self, parts: &[&[u8]]) -> Digest {
-        fn of<M: Mac + Clone>(keyed: &M, parts: &[&[u8]], length: usize) -> Digest {
+        fn sign_with<M: Mac + Clone>(keyed: &M, parts: &[&[u8]], length: usize) -> Digest {
             let mut mac = keyed.clone();
             parts.iter().for_each(|part| mac.update(part));
             Digest::cut(&mac.finalize().into_bytes(), length)
         }
         let length = self.protocol().code_length();
         match self {
-            Self::Md5(keyed) => of(keyed, parts, length),
-            Self::Sha1(keyed) => of(keyed, parts, length),
-            Self::Sha224(keyed) => of(keyed, parts, length),
-            Self::Sha256(keyed) => of(keyed, parts, length),
-            Self::Sha384(keyed) => of(keyed, parts, length),
-            Self::Sha512(keyed) => of(keyed, parts, length),
+            Self::Md5(keyed) => sign_with(keyed, parts, length),
+            Self::Sha1(keyed) => sign_with(keyed, parts, length),
+            Self::Sha224(keyed) => sign_with(keyed, parts, length),
+            Self::Sha256(keyed) => sign_with(keyed, parts, length),
+            Self::Sha384(keyed) => sign_with(keyed, parts, length),
+            Self::Sha512(keyed) => sign_with(keyed, parts, length),
         }
     }
 }
