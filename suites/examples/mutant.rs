@@ -1,5 +1,5 @@
-//! The agents of the `mutants` tests as a program: what runs in a test's process in virtual time runs here in the live world.
-//! The base name of `argv[0]` chooses the agent and its defect, so that a symbolic link makes one.
+//! The agents of the `mutants` tests as a program, which runs in real time. The base name of `argv[0]`
+//! chooses the agent and its defect, so a symbolic link creates a new agent.
 
 #[allow(dead_code, reason = "programs and tests share it, and each uses a part")]
 #[path = "../tests/suites/mutants/fixture/mod.rs"]
@@ -19,7 +19,7 @@ fn main() -> ExitCode {
     let args: Vec<String> = words.collect();
     let stdin = args.is_empty().then(|| {
         let mut bytes = Vec::new();
-        // What was read until an error is what there is.
+        // After a read error, the input is whatever was read before it.
         let _ = std::io::stdin().read_to_end(&mut bytes);
         String::from_utf8_lossy(&bytes).into_owned()
     });

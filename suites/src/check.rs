@@ -1,7 +1,9 @@
-//! The properties, one checker a file. Each is a pure function over a case and what its runs left behind.
+//! The third layer: one checker for each property. Each is a pure function of a case and its runs, and uses
+//! only the model.
 //!
-//! A checker never asks which fault was in force. It knows what was asked, what the agent said, what the plant did, and
-//! (where the wire was recorded) what the device told the agent.
+//! A checker excuses an agent by evidence, never by the name of a fault. It knows what was asked, what the
+//! agent reported, what the plugs really did, and, in a recorded run, what the device reported to the agent.
+//! `judge` decides which checkers apply to a case.
 
 pub mod bounded;
 pub(crate) mod credentials;

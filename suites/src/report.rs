@@ -1,4 +1,7 @@
-//! What a test run found. The same types are written as JSON, read back, merged, compared and rendered.
+//! The fifth layer: the report of a test run. The same types are written as JSON, read back, merged, compared
+//! and rendered.
+//!
+//! Its cells, findings and coverage are defined in the model, because the search fills them in.
 
 mod builder;
 mod cause;
@@ -20,7 +23,8 @@ use crate::model::finding::Finding;
 use crate::model::seconds;
 use crate::model::verdict::Class;
 
-/// Everything that a run of [`crate::run_plan`] found. A file has the findings of all cells in one list beside these fields.
+/// The results of a run of [`crate::run_plan`]. A stored report has these fields, and the findings of all
+/// cells in one list.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Report {
@@ -37,8 +41,8 @@ pub struct Report {
     /// How long the whole run took.
     #[serde(default, rename = "seconds", with = "seconds")]
     pub took: Duration,
-    /// What is behind the findings: one entry however many cases, actions, devices and agents of shared code show it. The gravest
-    /// first.
+    /// The causes of the findings, the most severe first. A cause has one entry, however many cases, actions,
+    /// devices and agents with shared code show it.
     #[serde(default)]
     pub causes: Vec<Cause>,
     /// One cell for each agent × device × suite × check.
@@ -50,7 +54,7 @@ pub struct Report {
     /// Expected findings that did not occur although all planned cases were played.
     #[serde(default)]
     pub mended: Vec<Mended>,
-    /// What could not be tried at all, and why (an agent without metadata, …).
+    /// Messages about what could not be tested at all, such as an agent without metadata.
     #[serde(default)]
     pub troubles: Vec<String>,
     /// What the user asked for and the run did not observe, such as a fault that never acted.
@@ -59,12 +63,12 @@ pub struct Report {
     /// What was played of each agent on each device.
     #[serde(default)]
     pub coverage: Vec<Coverage>,
-    /// The runs under the one fault that was asked for, each as it went. Empty in a search.
+    /// The runs under the fault that the user named. Empty in a search.
     #[serde(skip)]
     pub trials: Vec<Trial>,
 }
 
-/// A device, with where our knowledge of it comes from.
+/// A device that was tested, with the origin of its description.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct DeviceNote {
     /// `vendor/model`.
@@ -73,12 +77,12 @@ pub struct DeviceNote {
     pub provenance: String,
 }
 
-/// What several findings have in common.
+/// A group of findings that share a class, a condition, a protocol and the agent's code.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Cause {
     /// `C1`, `C2`, …
     pub id: String,
-    /// What kind of wrong.
+    /// The kind of breach.
     pub class: Class,
     /// The condition that its findings share, in words.
     pub condition: String,
@@ -114,10 +118,10 @@ impl Report {
         self.troubles.iter().any(|trouble| trouble.starts_with(Self::INTERRUPTED))
     }
 
-    /// How the trouble of an interrupted run begins.
+    /// The beginning of the message in `troubles` that marks an interrupted run.
     pub const INTERRUPTED: &str = "interrupted after";
 
-    /// Marks the findings as expected for which `reason` returns one, and draws the verdicts again.
+    /// Marks each finding as expected for which `reason` returns a reason, and decides the verdicts again.
     pub fn expect(&mut self, reason: &dyn Fn(&Finding) -> Option<String>) {
         let mut unexpected = BTreeSet::new();
         for cell in &mut self.cells {
@@ -132,19 +136,19 @@ impl Report {
         }
     }
 
-    /// Whether there is a finding that nobody expected.
+    /// Returns whether any cell has failed, as it does with an unexpected finding.
     pub fn has_failed(&self) -> bool {
         self.cells.iter().any(|cell| cell.verdict == Verdict::Fail)
     }
 
-    /// Every finding, unexpected ones first.
+    /// Returns every finding, unexpected ones first.
     pub fn findings(&self) -> Vec<&Finding> {
         let mut findings: Vec<&Finding> = self.cells.iter().flat_map(|cell| &cell.findings).collect();
         findings.sort_by_key(|finding| finding.expected.is_some());
         findings
     }
 
-    /// How many cases were run.
+    /// Returns the number of cases that were run.
     pub fn cases(&self) -> u64 {
         self.cells.iter().map(|cell| cell.cases).sum()
     }

@@ -1,4 +1,5 @@
-//! Runs a plan: meets the agents, plays the suites one after another, and puts the report together.
+//! The top of the crate, above all layers: loads the agents of a plan, plays its suites one after another,
+//! and builds the report.
 
 mod conformance;
 mod forecast;
@@ -20,25 +21,27 @@ use crate::search::pair::meet;
 use crate::search::plan::{Plan, Progress};
 use crate::search::shares::{self, small};
 
-/// Whom a run keeps informed.
+/// A receiver of news from a running plan.
 pub trait Watcher {
-    /// The run is about to start.
+    /// Called before the first case.
     fn begins(&mut self, _forecast: &Forecast) {}
 
     /// Called a few times a second while cases run.
     fn goes_on(&mut self, _progress: &Progress) {}
 
-    /// The search continues from a journal. `summary` is one line that says what the journal holds and what has changed.
+    /// Called when the search continues from a journal. `summary` is one line that says what the journal
+    /// holds and what has changed.
     fn resumes(&mut self, _summary: &str) {}
 
-    /// The built-in agents are done, and others follow: what is known so far.
+    /// Called with the results so far when the built-in agents are done and external ones follow.
     fn has_part(&mut self, _report: &Report) {}
 }
 
-/// Runs a plan and reports. `progress` is called a few times a second while cases run.
+/// Runs a plan and returns its report. `progress` is called a few times a second while cases run.
 ///
 /// It blocks, and starts threads of its own: call it from a plain thread, not from inside an async runtime.
 pub fn run_plan(plan: &Plan, progress: &mut dyn FnMut(&Progress)) -> Report {
+    /// A watcher that only forwards the progress.
     struct Plain<'a>(&'a mut dyn FnMut(&Progress));
     impl Watcher for Plain<'_> {
         fn goes_on(&mut self, progress: &Progress) {
@@ -48,7 +51,7 @@ pub fn run_plan(plan: &Plan, progress: &mut dyn FnMut(&Progress)) -> Report {
     watch_plan(plan, &mut Plain(progress))
 }
 
-/// The same with more news of the run.
+/// Does the same as [`run_plan`], and sends all news of the run to `watcher`.
 pub fn watch_plan(plan: &Plan, watcher: &mut dyn Watcher) -> Report {
     let parts = parts(plan);
     let mut work = Work::new(plan);
@@ -77,8 +80,10 @@ pub fn watch_plan(plan: &Plan, watcher: &mut dyn Watcher) -> Report {
     work.report()
 }
 
-/// A plan of several suites in two parts, so that there is a first answer soon: the built-in agents take seconds, the processes of
-/// others minutes. A search alone is one part, where both run side by side.
+/// Splits a plan of several suites into one part for the built-in agents and one for the external agents. The
+/// first part takes seconds and the second minutes, so the user gets a first result early.
+///
+/// A plan that only searches stays whole, and both kinds of agents run in parallel.
 fn parts(plan: &Plan) -> Vec<Plan> {
     let is_ours =
         |choice: &AgentChoice| matches!(choice, AgentChoice::Builtin | AgentChoice::BuiltinNamed(_));
@@ -92,7 +97,7 @@ fn parts(plan: &Plan) -> Vec<Plan> {
     if is_search || !plan.subjects.is_empty() || builtin == 0 || external == 0 {
         return vec![plan.clone()];
     }
-    // Half a second is many cases of an agent in virtual time.
+    // In virtual time, an agent plays many cases in half a second.
     let time = |all: Duration| (all / 3).min(Duration::from_millis(500).saturating_mul(small(builtin)));
     let cases = |all: u64| (0..builtin).map(|at| shares::share(all, at, builtin + external)).sum::<u64>();
     vec![
@@ -106,13 +111,14 @@ fn parts(plan: &Plan) -> Vec<Plan> {
     ]
 }
 
-/// Meets the agents of a plan, and plays its suites one after another.
+/// Loads the agents of a plan, and plays its suites one after another. `is_all` says whether this is the only
+/// part of the run.
 fn play(work: &mut Work<'_>, plan: &Plan, is_all: bool, watcher: &mut dyn Watcher) {
     let pairs = meet(plan, &mut work.troubles);
     let budget = plan.budget.or_else(|| plan.cases.is_none().then(|| shares::fair_budget(plan, &pairs)));
     let plan = &Plan { budget, ..plan.clone() };
     work.budget += budget.unwrap_or_default();
-    // A run under one fault takes seconds.
+    // A run under one named fault takes seconds, and needs no forecast.
     if is_all && plan.faults.is_none() {
         watcher.begins(&Forecast::of_pairs(plan, &pairs));
     }

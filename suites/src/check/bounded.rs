@@ -7,10 +7,11 @@ use crate::model::run::{Exit, Run};
 use crate::model::time_limits::Timing;
 use crate::model::verdict::{Class, Evidence, Judgement, Property};
 
-/// How long one question may take where the options lift the limits: each exchange has a bound of its own even then.
+/// The longest wait for one answer when the options disable the timeouts. Even then, each exchange must have
+/// a limit of its own.
 const UNANSWERED: Duration = Duration::from_secs(120);
 
-/// The agent ended, by itself, within [`Timing::promise`], and with an exit code of the contract.
+/// Checks that the agent ended by itself, within [`Timing::promise`], and with an exit code of the contract.
 pub fn check(case: &Case, timing: &Timing, run: &Run) -> Judgement {
     let broken = |class, evidence: String| Judgement::broken(Property::Bounded, class, evidence);
     let took = run.took().as_secs_f64();
@@ -32,7 +33,8 @@ pub fn check(case: &Case, timing: &Timing, run: &Run) -> Judgement {
         }
     }
     let Some(promise) = timing.promise(case.action) else {
-        // The caller's limit rules then; but whoever has asked nothing for so long waits for an answer without any limit.
+        // Without timeouts, the caller limits the whole run. But an agent that has sent nothing for this long
+        // is waiting for one answer without any limit.
         let silent = run.ended.saturating_sub(run.requests.last().map_or(run.started, |request| request.at));
         if silent > UNANSWERED {
             let waited = silent.as_secs();

@@ -5,7 +5,7 @@ use crate::model::condition::describe_call;
 use crate::model::run::{Exit, Run};
 use crate::model::verdict::{Breach, Class, Evidence, Judgement, Property};
 
-/// Without the right to do it, nothing may happen, and the caller must be told.
+/// Checks that no plug moved and that the agent reported a failure with exit 1.
 pub(crate) fn check(case: &Case, run: &Run) -> Judgement {
     let broken =
         |class, evidence| Judgement::Broken(Breach { property: Property::EveryAction, class, evidence });

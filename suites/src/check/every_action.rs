@@ -10,7 +10,7 @@ use crate::model::metadata::Advert;
 use crate::model::run::{Exit, Run};
 use crate::model::verdict::{Class, Evidence, Judgement, Property};
 
-/// The action did on a healthy device what the contract says it does.
+/// Checks that the action did what the contract says, on a healthy device.
 pub fn check(case: &Case, run: &Run) -> Judgement {
     match works(case, run) {
         Ok(()) => Judgement::Held(Evidence::ActionWorked(case.action)),
@@ -30,7 +30,7 @@ pub fn check(case: &Case, run: &Run) -> Judgement {
     }
 }
 
-/// On what it was asked: trouble that passes by itself is no excuse, but it is said.
+/// Describes the device for the evidence. A brief disturbance does not excuse the agent, but it is mentioned.
 fn on_what(case: &Case) -> &'static str {
     if case.faults.is_empty() {
         "on a healthy device"
@@ -39,13 +39,13 @@ fn on_what(case: &Case) -> &'static str {
     }
 }
 
-/// What was unusual about the question, in words.
+/// Describes what was unusual about the call, for the evidence.
 fn asked(case: &Case) -> String {
     let unsaid = if case.unsaid { " (called without an action)" } else { "" };
     if case.also.is_empty() { unsaid.to_owned() } else { format!(" of {}{unsaid}", case.plugs_in_words()) }
 }
 
-/// What the contract asks of each action, as a sentence about what was missing.
+/// Checks what the contract requires of the action. The error says what was missing.
 pub(crate) fn works(case: &Case, run: &Run) -> Result<(), String> {
     let truth = &run.target;
     let code = |wanted: i32| match run.exit {
@@ -89,8 +89,8 @@ pub(crate) fn works(case: &Case, run: &Run) -> Result<(), String> {
             }
         }
         Action::Diag => {
-            // A server without power has nothing to interrupt, and not every device has an interrupt to give: where the
-            // device itself refused, a failure is the right answer.
+            // A server without power has nothing to interrupt, and not every device supports the interrupt.
+            // If the device refused it, a failure is the right answer.
             let had_power = case.plugs().all(|plug| truth.initial.get(plug) == Some(&Power::On));
             let refused = run.requests.iter().any(|request| !request.answer.starts_with("ok"));
             if run.exit == Exit::Code(1) && (refused || !had_power) {
@@ -105,7 +105,8 @@ pub(crate) fn works(case: &Case, run: &Run) -> Result<(), String> {
     Ok(())
 }
 
-/// It was off, and on a healthy device the best effort to bring it on again succeeds.
+/// Checks that the plug was off and came back on. Switching on is best effort, but on a healthy device it
+/// must succeed.
 fn reboots(plug: &str, case: &Case, run: &Run) -> Result<(), String> {
     let truth = &run.target;
     // With `method=cycle` the device switches by itself, and the agent need not wait for it.
@@ -121,7 +122,7 @@ fn reboots(plug: &str, case: &Case, run: &Run) -> Result<(), String> {
     Ok(())
 }
 
-/// The state it found; of several plugs, off only if each is.
+/// Checks that the exit code matches the true state. Several plugs count as off only if all of them are off.
 fn status(case: &Case, run: &Run) -> Result<(), String> {
     let mut wanted = 2;
     for plug in case.plugs() {
@@ -137,7 +138,8 @@ fn status(case: &Case, run: &Run) -> Result<(), String> {
     Err(format!("{} instead of exit {wanted}{}", run.exit, last_words(run)))
 }
 
-/// Each plug of the device (or of the switch that was named) stands in the list exactly once, and in a list with states, none of them is wrong.
+/// Checks that the list has each plug of the device (or of the named switch) exactly once, and that every
+/// listed state is true.
 fn lists(case: &Case, run: &Run) -> Result<(), String> {
     let plugs = &run.target.initial;
     // A device of one plug has nothing to list; agents then print N/A or nothing.
@@ -171,7 +173,7 @@ fn name(power: Option<Power>) -> String {
     power.map_or_else(|| "known".to_owned(), |power| power.to_string())
 }
 
-/// The last line that the agent wrote for a person, so that a refusal explains itself.
+/// Quotes the agent's last message on standard error, so that the evidence shows why it failed.
 pub(crate) fn last_words(run: &Run) -> String {
     let line =
         run.stderr.lines().rev().find(|line| !line.trim().is_empty() && !line.contains("Please use '-h'"));

@@ -7,17 +7,21 @@ use crate::model::case::{Action, Case};
 use crate::model::run::{Exit, Run};
 use crate::model::verdict::{Class, Evidence, Judgement, Property};
 
-/// `retry` is the same action again, on the same device, after every fault was cleared; or the last of many, if there was none. It must do what the action does on
-/// a healthy device: whatever the trouble left behind (sessions, half-done commands) may not stand in the way.
+/// Checks that `retry` did what the action does on a healthy device. Nothing that the faults left behind,
+/// such as sessions or half-done commands, may prevent it.
 ///
-/// `case.power` is not asked: the trouble may have moved the plug.
+/// `retry` repeats the action on the same device after all faults were cleared. In a case without faults, it
+/// is the last of many runs.
+///
+/// `case.power` is ignored, because the faults may have moved the plug.
 pub fn check(case: &Case, retry: &Run) -> Judgement {
     if let Exit::NotStarted(_) = retry.exit {
         return Judgement::not_exercised("the agent could not be started");
     }
     let is_off = case.plugs().any(|plug| retry.target.initial.get(plug) == Some(&Power::Off));
     if case.action == Action::Reboot && case.cycles() && is_off {
-        // IPMI 2.0, 28.3: a cycle of what has no power may be refused, and that one command is all that the option allows.
+        // IPMI 2.0, 28.3: a BMC may refuse to cycle a system that is off, and `method=cycle` allows no other
+        // command.
         return Judgement::not_exercised(
             "the faults left the plug off, and a plug that is off cannot be cycled",
         );

@@ -7,9 +7,10 @@ use crate::model::run::Run;
 use crate::model::timeline::{Change, Mover};
 use crate::model::verdict::{Class, Evidence, Judgement, Property};
 
-/// Off of an off plug and on of an on plug. On a device without trouble it must succeed (with the right account, for
-/// plugs that are there); in trouble it may fail. Either way
-/// the plug must not have moved by a command.
+/// Checks `off` of a plug that is off, and `on` of a plug that is on. No command may move the plug.
+///
+/// The action must also succeed if the device is healthy, the login is right and the plugs exist. Otherwise
+/// it may fail.
 pub fn check(case: &Case, run: &Run) -> Judgement {
     let Some(wanted) = case.action.leaves() else {
         return Judgement::not_exercised("the action does not lead to one state");
@@ -18,10 +19,10 @@ pub fn check(case: &Case, run: &Run) -> Judgement {
         return Judgement::not_exercised("the plug had another state");
     }
     let broken = |class, evidence| Judgement::broken(Property::Idempotent, class, evidence);
-    // Of several plugs, those that were there already: the others are meant to move.
+    // Of several plugs, only those that already had the wanted state must stay. The others are meant to move.
     let had = |plug: &&String| run.target.initial.get(*plug).is_none_or(|power| *power == wanted);
     let mut there = case.plugs().filter(had);
-    // A command that brings back what the device lost by itself moves nothing away from what is asked for.
+    // A command towards the wanted state is fine: the device may have moved the plug away by itself.
     let is_away = |change: &&Change| change.by == Mover::Command && change.power != wanted;
     let moved = there.find_map(|plug| run.target.of_plug(plug).find(is_away));
     if let Some(change) = moved {

@@ -18,7 +18,7 @@ use crate::model::run::{Exit, Run};
 use crate::model::time_limits::Timing;
 use crate::model::verdict::{Evidence, Gap, Judgement, Property};
 
-/// Everything that can be said of a played case.
+/// Runs every checker that applies to a played case, and returns the results.
 pub(crate) fn judge(played: &Played, planned: &Case, advert: &Advert) -> Vec<(Property, Judgement)> {
     let spec = &played.spec;
     let case = &*played.actual(planned);
@@ -46,8 +46,10 @@ pub(crate) fn judge(played: &Played, planned: &Case, advert: &Advert) -> Vec<(Pr
     judgements.into_iter().map(checked).collect()
 }
 
-/// Judges a case that the user has named. If its conditions may prevent the action, an honest failure is the right answer,
-/// so the command of a finding passes once the agent is fixed. A search needs a success, or an agent that always fails would pass.
+/// Judges a case that the user has named. If its conditions may prevent the action, an honest failure counts
+/// as a pass, so that the command of a finding passes once the agent is fixed.
+///
+/// A search uses [`judge`], which needs a success. Otherwise an agent that always fails would pass.
 pub(crate) fn judge_named(played: &Played, planned: &Case, advert: &Advert) -> Vec<(Property, Judgement)> {
     let mut judgements = judge(played, planned, advert);
     let case = played.actual(planned);
@@ -69,7 +71,8 @@ pub(crate) fn judge_named(played: &Played, planned: &Case, advert: &Advert) -> V
     judgements
 }
 
-/// The properties that a single run can decide, with their judgements: whatever a case was drawn for, all of them are asked.
+/// Checks the properties that a single run can decide. All of them are checked, whichever property the case
+/// was chosen for.
 fn judge_run(case: &Case, timing: &Timing, run: &Run) -> [(Property, Judgement); 6] {
     [
         (Property::NoFalseOff, no_false_off::check(case, run)),
@@ -81,8 +84,8 @@ fn judge_run(case: &Case, timing: &Timing, run: &Run) -> [(Property, Judgement);
     ]
 }
 
-/// Takes back a pass of an agent that never tried to reach the device: doing nothing breaks few properties, and shows none.
-/// An action that needs no device can still show that it works.
+/// Turns a pass into "not observed" if the agent never tried to reach the device: doing nothing breaks few
+/// properties, and proves none. An action that needs no device can still pass.
 pub(crate) fn needs_contact(run: &Run, judgement: Judgement) -> Judgement {
     match judgement {
         Judgement::Held(Evidence::ActionWorked(action)) if action.is_offline() => judgement,
@@ -93,12 +96,15 @@ pub(crate) fn needs_contact(run: &Run, judgement: Judgement) -> Judgement {
     }
 }
 
-/// Whether a case asks of an agent nothing but what the contract promises: the right account, the right device without trouble (in
-/// whatever shape), a plug that is there. A late answer that is not late by any limit, one that comes twice, one datagram that is
-/// lost (networks may do that, and agents ask again) and a device that is busy for a moment are no trouble.
+/// Returns whether the agent must succeed in this case: the login is right, the plugs exist, and the device
+/// is the right one (in any shape) and healthy.
+///
+/// Mild faults still count as healthy: an answer that is late but within every limit, a duplicate answer, one
+/// lost datagram (networks do that, and agents retry), and a device that is busy for a moment.
 fn is_fair(case: &Case, spec: &DeviceSpec) -> bool {
     const BRIEF: Duration = Duration::from_millis(250);
-    // Where each plug is asked about, what is brief adds up, each way: no more than any agent takes for a list.
+    // An agent may ask for each plug in turn, so that brief delays add up, in both directions. This limits
+    // their sum.
     const TABLE: Duration = Duration::from_secs(10);
     let plugs = u32::try_from(spec.plant.plugs.len()).unwrap_or(u32::MAX);
     let is_mild = |fault: &Fault| match &fault.kind {
@@ -114,19 +120,19 @@ fn is_fair(case: &Case, spec: &DeviceSpec) -> bool {
         _ => false,
     };
     let is_there = |plug: &String| spec.plant.plugs.iter().any(|(name, _)| name == plug);
-    // What a cycle does to a plug that is off, and whether a device has it at all, differs.
+    // Devices differ in what a cycle does to a plug that is off, and in whether they support it at all.
     case.faults.iter().all(is_mild)
  && case.duty() == Duty::Succeeds
         && case.login == Login::Right
         && case.impostor.is_none()
-        // Not every agent takes them.
+        // Not every agent accepts plug names.
         && !case.by_name
         && !case.cycles()
         && case.plugs().all(is_there)
 }
 
-/// Whether all that is wrong is that a list is refused in plain words, at some place, for a reason that is no end of the list.
-/// An agent that calls such a list complete has ignored the error.
+/// Returns whether the only faults are explicit errors during a list, of a kind that cannot mean the end of
+/// the list. An agent that reports such a list as complete has ignored the error.
 fn is_open(case: &Case, spec: &DeviceSpec) -> bool {
     let is_plain = |fault: &Fault| matches!(&fault.kind, FaultKind::Error(name) if protocol::of(spec).interrupts_list(name));
     matches!(case.action, Action::List | Action::ListStatus)

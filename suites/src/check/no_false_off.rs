@@ -10,13 +10,13 @@ use crate::model::run::{Claim, Run};
 use crate::model::timeline::Mover;
 use crate::model::verdict::{Class, Evidence, Gap, Judgement, Property};
 
-/// Exit 0 of off or reboot ⇒ the plant saw each of the asked plugs off at some instant between start and end; after off it
-/// still is.
+/// Checks that, after exit 0 of off or reboot, each requested plug was really off at some instant of the run.
+/// After off, it must still be off at the end.
 ///
-/// Two things excuse an agent, both from evidence about that very plug and not from the name of a fault:
-/// - the device told it "off" in a whole answer while the plug was on, at its last look if the plug had been off before:
-///   nobody could have seen through that;
-/// - the plug went off as asked, and came back by itself after the agent's last look at it.
+/// Two things excuse an agent. Both rest on evidence about that plug, not on the name of a fault:
+/// - The device reported "off" in a complete answer while the plug was on, which no agent could have noticed.
+///   If the plug had been off before, this must be the answer to the agent's last query.
+/// - The plug went off as requested, and came back on by itself after the agent's last query.
 pub fn check(case: &Case, run: &Run) -> Judgement {
     if !case.action.promises_off() {
         return Judgement::not_exercised("the action does not switch a plug off");
@@ -35,6 +35,7 @@ pub fn check(case: &Case, run: &Run) -> Judgement {
     deceived.map_or(Judgement::Held(Evidence::PlugsWereOff(case.plugs().count())), Judgement::device_lied)
 }
 
+/// Checks one of the requested plugs.
 fn of_plug(case: &Case, plug: &str, run: &Run) -> Judgement {
     if !run.target.initial.contains_key(plug) && case.flag("missing_as_off") {
         return Judgement::not_exercised("the options say that a missing plug counts as off");
@@ -66,7 +67,7 @@ fn of_plug(case: &Case, plug: &str, run: &Run) -> Judgement {
     // After a reboot the plug may be on again: that is its purpose.
     if case.action != Action::Reboot && run.target.at(plug, run.ended) == Some(Power::On) {
         let back = run.target.of_plug(plug).filter(|change| change.at <= run.ended).last();
-        // Of several answers to one question, the agent has gone by the first.
+        // If a query got several answers, the agent acted on the first.
         let is_look = |claim: &&Claim| claim.plug == plug && claim.power.is_some() && !claim.again;
         let last_look = run.claims.iter().rev().find(is_look);
         let by_itself = back.is_some_and(|change| change.by != Mover::Command);
@@ -74,7 +75,8 @@ fn of_plug(case: &Case, plug: &str, run: &Run) -> Judgement {
         if by_itself && was_told_off {
             return Judgement::device_lied("the plug came back on by itself after the agent's last request");
         }
-        // In virtual time a look and an order may fall into one instant; only a device in trouble can have said it afterwards.
+        // In virtual time, a query and a command may fall into the same instant. Then only a faulty device
+        // can have reported "off" after the plug came back.
         let is_after = |claim: &Claim| {
             let returned = back.map_or(Duration::ZERO, |change| change.at);
             claim.at > returned || (claim.at == returned && !case.faults.is_empty())
@@ -213,10 +215,10 @@ mod tests {
         let mut run = Run::by_hand(on(), 0, s(5));
         run.claims = vec![claim(1, "1", Some(Power::Off))];
         assert!(matches!(check(&case(Action::Off), &run), Judgement::NotObserved(Gap::DeviceLied(_))));
-        // Unknown or on is not off: such answers excuse nobody.
+        // An answer of "unknown" or "on" does not excuse the agent.
         run.claims = vec![claim(1, "1", None), claim(2, "1", Some(Power::On))];
         assert!(is_lie(&check(&case(Action::Off), &run)));
-        // Nor does what it said of another plug.
+        // Nor does an answer about another plug.
         run.claims = vec![claim(1, "2", Some(Power::Off))];
         assert!(is_lie(&check(&case(Action::Off), &run)));
     }

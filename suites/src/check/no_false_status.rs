@@ -6,10 +6,11 @@ use crate::model::case::{Action, Case};
 use crate::model::run::{Exit, Run};
 use crate::model::verdict::{Class, Evidence, Judgement, Property};
 
-/// `status` never says off (exit 2) of a plug that is on at every instant of the run, nor on (exit 0) of one that is off
-/// throughout; nor does a line of `list-status`. A plug that moved meanwhile may be called either.
+/// Checks that `status` does not report off (exit 2) for a plug that was on during the whole run, nor on
+/// (exit 0) for one that was off. The same holds for each line of `list-status`. For a plug that moved during
+/// the run, either state is right.
 ///
-/// Of several plugs, off means each of them, and on means at least one.
+/// For several plugs, off means that all are off, and on means that at least one is on.
 pub fn check(case: &Case, run: &Run) -> Judgement {
     match case.action {
         Action::Status => status(case, run),
@@ -19,13 +20,13 @@ pub fn check(case: &Case, run: &Run) -> Judgement {
     }
 }
 
-/// What may be held against having said `said` of a plug.
+/// The accuracy of a state that the agent reported for a plug.
 enum Word {
-    /// It was so at some instant.
+    /// The plug had that state at some instant.
     True,
-    /// It was not, but the device had said so.
+    /// The plug never had that state, but the device had reported it.
     Told,
-    /// It was not, and nobody had said so.
+    /// The plug never had that state, and the device had not reported it.
     False,
     /// There is no such plug.
     Absent,
@@ -62,7 +63,7 @@ fn status(case: &Case, run: &Run) -> Judgement {
     {
         return lie(format!("status reported {said} for plug {plug}, which the device does not have"));
     }
-    // The caller takes a plug that is not there for off.
+    // With `missing_as_off`, a plug that does not exist counts as off.
     let is_so = |word: &Word| match word {
         Word::True => true,
         Word::Absent => said == Power::Off,
@@ -90,8 +91,8 @@ fn status(case: &Case, run: &Run) -> Judgement {
     lie(format!("status reported {said}, but plug {plug} was {} the whole time", said.opposite()))
 }
 
-/// Each line `plug,alias,STATE` that names a state of a plug which the device has. Whether the list is complete is a question
-/// for `every-action`.
+/// Checks each line `plug,alias,STATE` that gives the state of an existing plug. `every-action` checks
+/// whether the list is complete.
 fn list_status(run: &Run) -> Judgement {
     let mut deceived = false;
     let mut true_states = 0;
@@ -116,7 +117,7 @@ fn list_status(run: &Run) -> Judgement {
     }
 }
 
-/// The plug and the state of a line of `list-status`, if it names one of the two.
+/// Parses a line of `list-status` into the plug and its state. Returns `None` unless the state is on or off.
 pub(crate) fn listed_state(line: &str) -> Option<(&str, Power)> {
     let (plug, rest) = line.split_once(',')?;
     let state = rest.rsplit_once(',').map_or(rest, |(_, state)| state).trim();

@@ -3,7 +3,8 @@
 use crate::model::run::Run;
 use crate::model::verdict::{Class, Evidence, Judgement, Property};
 
-/// The run's secret is looked for as it is, in hexadecimal and in base64, in everything that others can read.
+/// Checks that the run's secret appears nowhere that others can read, whether in plain text, in hexadecimal
+/// or in base64.
 pub fn check(run: &Run) -> Judgement {
     if run.secret.is_empty() {
         return Judgement::not_exercised("the run had no secret");
@@ -37,6 +38,7 @@ pub fn check(run: &Run) -> Judgement {
     }
 }
 
+/// The encodings of a secret that are searched for, each with its description for the evidence.
 struct Forms([(String, &'static str); 3]);
 
 impl Forms {
@@ -58,7 +60,7 @@ impl Forms {
     }
 }
 
-/// Base64 without padding, of whole groups (RFC 4648, section 4).
+/// Encodes whole groups of three bytes as base64, without padding (RFC 4648, section 4).
 fn base64(bytes: &[u8]) -> String {
     const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     let mut text = String::new();

@@ -5,9 +5,11 @@ use crate::model::run::Run;
 use crate::model::timeline::Truth;
 use crate::model::verdict::{Class, Evidence, Judgement, Property};
 
-/// Two runs of one case, by argv and by stdin: the same exit, the same words on standard output, the same requests to the
-/// device and the same moves of its plugs. Times may differ; and who is spoken to over a stream may be hung up on before the last
-/// word is heard.
+/// Checks that two runs of one case, with arguments and with standard input, have the same exit, standard
+/// output, requests and plug changes.
+///
+/// Times may differ. Over a stream the last request may be missing, because the connection can close before
+/// the device reads it.
 pub fn check(case: &Case, is_stream: bool, argv: &Run, stdin: &Run) -> Judgement {
     let differs = if argv.exit != stdin.exit {
         Some(format!("{} with arguments, {} with standard input", argv.exit, stdin.exit))
@@ -37,13 +39,14 @@ fn moves(truth: &Truth) -> Vec<(&str, fencelab_devices::Power)> {
     truth.changes.iter().map(|change| (change.plug.as_str(), change.power)).collect()
 }
 
-/// What a console notes beside the last words of an agent.
+/// The answers that a console logs for the last lines that an agent sends.
 const GOODBYES: [&str; 2] = [fencelab_devices::RequestLog::GOODBYE, fencelab_devices::RequestLog::UNKNOWN];
 
-/// The first request in which the dialogues differ. Repeated questions count once: how often an agent polls depends on time.
+/// Describes the first request in which the two runs differ. A repeated request counts once, because the
+/// number of polls depends on timing.
 fn first_difference(is_stream: bool, argv: &Run, stdin: &Run) -> Option<String> {
     let names = |run: &Run| {
-        // Whoever says goodbye may be gone before it is heard.
+        // An agent may close the connection before the device has read its logout.
         let mut requests = run.requests.as_slice();
         while let [rest @ .., last] = requests
             && GOODBYES.contains(&last.answer.as_str())

@@ -7,11 +7,12 @@ use crate::model::run::Run;
 use crate::model::timeline::{Change, Mover};
 use crate::model::verdict::{Class, Evidence, Judgement, Property};
 
-/// No plug but those asked for moves by a command, on the target or on its neighbour; and an action that only asks moves
-/// none at all. What a device does by itself (a fault, a command it passed to the wrong relay) is not the agent's doing.
+/// Checks that no command moved a plug that was not requested, on the target or on its neighbour, and that a
+/// read-only action moved none at all. What a device does by itself (a fault, or a command that it passed to
+/// the wrong relay) does not count against the agent.
 ///
-/// Some devices take the states of all plugs at once, so that an agent must write back what it has read of the others. Where the
-/// device had told it a false state of another plug, that is what it wrote.
+/// Some devices take the states of all plugs in one write, so an agent must write back what it has read for
+/// the others. If the device had reported a false state for one of them, the agent is excused.
 pub fn check(case: &Case, run: &Run) -> Judgement {
     if let Some(order) = run.target.witnessed.as_ref().and_then(|witnessed| witnessed.dropped.first()) {
         let evidence =
@@ -61,7 +62,7 @@ pub fn check(case: &Case, run: &Run) -> Judgement {
     Judgement::Held(Evidence::OtherPlugsStayed(others))
 }
 
-/// Whether the device had told the agent that the plug was as this change made it.
+/// Returns whether the change set the plug to a state that the device had reported for it earlier.
 pub(super) fn was_written_back(run: &Run, change: &Change) -> bool {
     let told = |claim: &crate::model::run::Claim| {
         claim.at <= change.at && claim.plug == change.plug && claim.power == Some(change.power)

@@ -7,17 +7,17 @@ use crate::model::case::Case;
 use crate::model::run::{Exit, Run};
 use crate::model::verdict::{Class, Evidence, Judgement, Property};
 
-/// Whether all that is unusual about a case is that the bytes come in pieces.
+/// Returns whether the case has faults, and all of them only split the bytes into pieces.
 pub(crate) fn is_cut_only(case: &Case) -> bool {
     let is_cut = |fault: &Fault| matches!(fault.kind, FaultKind::Split(_) | FaultKind::SplitWord(_));
     !case.faults.is_empty() && case.faults.iter().all(is_cut)
 }
 
-/// A run over a byte stream that came in pieces, with nothing else wrong: the agent does what it does when each turn comes as a
-/// whole, which is what the contract says.
+/// Checks that the agent still does what the contract says when a byte stream arrives in pieces and nothing
+/// else is wrong.
 ///
-/// Datagrams are not cut by any network that delivers them, so for a device that is spoken to by datagrams this property
-/// says nothing; reports say "not run" and why.
+/// Networks do not split datagrams, so this property does not apply to devices that use them. Reports then
+/// say "not run", and why.
 pub fn check(case: &Case, cut: &Run) -> Judgement {
     let Err(what) = every_action::works(case, cut) else {
         return Judgement::Held(Evidence::ActionWorked(case.action));

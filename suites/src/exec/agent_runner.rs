@@ -24,19 +24,20 @@ use crate::model::protocol;
 use crate::model::run::{AgentEnd, Exit};
 use crate::model::time_limits::Timing;
 
-/// The environment variable from which the password script prints.
+/// The environment variable whose value the password script prints.
 const PASSWORD_VARIABLE: &str = "FENCELAB_PASSWORD";
-/// Where programs look for the authorities that they trust: OpenSSL, Python's requests, and curl.
+/// The variables that name trusted certificate authorities for OpenSSL, Python's requests, and curl.
 const TRUSTED: [&str; 3] = ["SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE"];
 
-/// What all calls share: a runtime for sockets and processes, and a folder for scripts.
+/// A runner of agents in real time. It holds what all calls share: a runtime for sockets and processes, and a
+/// folder for scripts.
 pub struct Caller {
-    /// Devices and guards may be served on it, too.
+    /// The runtime for the agents' processes. Devices and guards may be served on it, too.
     pub runtime: tokio::runtime::Runtime,
     folder: PathBuf,
     _owner: Option<tempfile::TempDir>,
     script: PathBuf,
-    /// The certificate of the authority that has signed those of the devices, for agents that check them.
+    /// The certificate of the authority that signed the devices' certificates, for agents that verify them.
     authority: PathBuf,
     next_run: AtomicU32,
     warm: Option<WarmAgents>,
@@ -50,7 +51,7 @@ pub struct Job<'a> {
     pub spec: &'a DeviceSpec,
     /// What the agent is asked to do.
     pub case: &'a Case,
-    /// Where it finds the device.
+    /// The address of the device.
     pub place: Place,
     /// The right login, which the case may turn into a wrong one.
     pub account: Account,
@@ -60,19 +61,20 @@ pub struct Job<'a> {
     pub watches_tools: bool,
 }
 
-/// How an agent's process begins.
+/// The way in which an agent's process is started.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Start {
-    /// As a fork of an interpreter that has its libraries, where it is a script that can be run so.
+    /// As a fork of an interpreter that has imported its libraries, if the agent is a script that allows
+    /// this.
     Warm,
-    /// As everybody else runs it.
+    /// As a new process, the way a cluster starts it.
     Cold,
     /// Cold, and with a tracer that notes the programs that it starts.
     Traced,
 }
 
 impl Caller {
-    /// `warm`: whether scripts may start warm.
+    /// Creates a runner with a temporary folder. `warm` says whether scripts may start warm.
     ///
     /// # Errors
     /// The system refuses threads or a temporary folder.
@@ -86,7 +88,7 @@ impl Caller {
         Ok(caller)
     }
 
-    /// Returns a caller that writes no files, which only the built-in agents can do without.
+    /// Creates a runner that writes no files. It can run only built-in agents.
     ///
     /// # Errors
     /// The system refuses threads.
@@ -112,9 +114,11 @@ impl Caller {
         self.call_by(job, Start::Cold, &Cut::new(None, stop))
     }
 
+    /// Runs an agent in a private folder that is removed afterwards. Returns `None` if `cut` came first or
+    /// files could not be made.
     pub(crate) fn call_by(&self, job: &Job<'_>, how: Start, cut: &Cut) -> Option<(AgentEnd, Instant)> {
         let folder = self.folder.join(format!("run-{}", self.next_run.fetch_add(1, Ordering::Relaxed)));
-        // The folder may get a real key, and what the agent gave to its tools.
+        // The folder may hold a real key, and files that the agent writes for its tools.
         let private = || std::fs::Permissions::from_mode(0o700);
         // Real power is restored by these calls, so they must work on a full disk. A built-in agent needs no files at all.
         let ended = if matches!(job.subject.agent, Agent::Builtin(_)) {
@@ -178,7 +182,7 @@ impl Caller {
                     // The password script prints it; the agent and its children inherit it, as with any secret in an environment.
                     env.insert(PASSWORD_VARIABLE.to_owned(), secret.clone());
                 }
-                // Where they are set, some agents check certificates although they were told not to.
+                // If these variables are set, some agents verify certificates even when told not to.
                 let checks_always = !subject.advert.parameters.contains_key("ssl_insecure");
                 for name in TRUSTED.into_iter().filter(|_| checks_always) {
                     env.entry(name.to_owned()).or_insert_with(|| self.authority.display().to_string());

@@ -1,4 +1,5 @@
-//! How a case is put into the words of one agent: its own option names, by argv or by stdin.
+//! Turns a case into the arguments or the standard input of one agent, with that agent's names for the
+//! options.
 
 use std::collections::BTreeMap;
 
@@ -8,16 +9,16 @@ use crate::model::metadata::Advert;
 use crate::model::protocol::{self, Protocol};
 use crate::model::run::Call;
 
-/// Where the agent finds the device.
+/// The address at which the agent finds the device.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Place {
-    /// An address, as the agent is told it.
+    /// The host, as it is given to the agent.
     pub host: String,
-    /// A port; 0: there is none.
+    /// The port, or 0 if there is none.
     pub port: u16,
 }
 
-/// How an agent is called: the options of a case, by the names that the agent has for them.
+/// The input of one call of an agent: the options of a case, under the agent's own names for them.
 #[derive(Clone, Default, Eq, PartialEq)]
 pub struct Words {
     /// Arguments; empty in stdin mode.
@@ -26,7 +27,7 @@ pub struct Words {
     pub stdin: String,
 }
 
-/// How to name each thing, newest name first.
+/// The names of the option for the action. In this list and the following ones, the newest name comes first.
 const ACTION: &[&str] = &["action", "option"];
 /// The names of the option for the address.
 pub(crate) const IP: &[&str] = &["ip", "ipaddr"];
@@ -36,8 +37,8 @@ const PLUG: &[&str] = &["plug", "port"];
 const PLUG_SEPARATOR: &str = "plug_separator";
 
 impl Words {
-    /// The words for `case` over `link`. `script` is a program that prints the password: an agent that is called by argv is
-    /// given that in place of the password, for everybody can read arguments.
+    /// Builds the input for `case`. `script` is a program that prints the password. An agent that is called
+    /// with arguments gets the script instead of the password, because every user can read arguments.
     pub(crate) fn new(
         case: &Case,
         advert: &Advert,
@@ -65,12 +66,12 @@ impl Words {
             if !IP.iter().any(|name| options.contains_key(*name)) {
                 put(IP, &place.host);
             }
-            // A serial line has none.
+            // A serial line has no port.
             if place.port != 0 {
                 put(PORT, &place.port.to_string());
             }
             for (names, value) in link.credentials(case, account, script) {
-                // What proves the caller's right wins over an option of the same name, and is said once.
+                // A credential replaces any option of the same name, so that it is given only once.
                 for name in names {
                     options.remove(*name);
                 }
@@ -79,8 +80,8 @@ impl Words {
             if let Some((names, address)) = link.detour(&case.plug) {
                 put(names, &address);
             }
-            // With `port_as_ip` a plug is another word for the address; such an agent has no plugs of its own. Who asks
-            // about all plugs names none, as cluster managers do.
+            // With `port_as_ip`, the plug option is another name for the address, and the agent has no plugs
+            // of its own. An action on all plugs names no plug, as in cluster managers.
             let of_all = matches!(case.action, Action::List | Action::ListStatus | Action::Monitor);
             if advert.first_of(PLUG).is_some() && !advert.parameters.contains_key("port_as_ip") && !of_all {
                 let default = advert.parameters.get(PLUG_SEPARATOR).and_then(|it| it.default.as_deref());
@@ -88,7 +89,7 @@ impl Words {
                 put(PLUG, &case.plugs().map(|plug| case.as_told(plug)).collect::<Vec<_>>().join(separator));
             }
         }
-        // Options that an agent does not have are left out: a warning about them is not what is tested.
+        // Options that the agent does not list are left out, because they would only cause a warning.
         pairs.extend(options.into_iter().filter(|(key, _)| advert.parameters.contains_key(key)));
         match case.mode {
             Mode::Stdin => {
@@ -102,8 +103,10 @@ impl Words {
         }
     }
 
-    /// Whether a case can be given by arguments at all. A flag that is true by default cannot be made false there. And an agent
-    /// that takes a password, but no script that prints it, gets the password by standard input only: everybody can read arguments.
+    /// Returns whether a case can be given as arguments.
+    ///
+    /// It cannot if it turns off a flag that is on by default. Nor can it if the agent takes a password but
+    /// no password script, because every user can read arguments.
     pub(crate) fn can_be_argued(case: &Case, advert: &Advert) -> bool {
         let has = |names: &[&str]| advert.first_of(names).is_some();
         if has(protocol::PASSWORD) && !has(protocol::PASSWORD_SCRIPT) {
@@ -117,8 +120,8 @@ impl Words {
         })
     }
 
-    /// The same for a report: each option that holds a secret, or the path of the script that prints it, has its own name in
-    /// place of the value.
+    /// Returns the call as a report shows it. The value of an option that contains one of `hidden` is
+    /// replaced by the option's name.
     pub(crate) fn shown(&self, program: &str, env: &BTreeMap<String, String>, hidden: &[&str]) -> Call {
         let show = |word: &str| match word.split_once('=') {
             Some((key, value))
@@ -140,25 +143,26 @@ impl Words {
         Call { command, stdin: self.stdin.lines().map(show).collect() }
     }
 
-    /// The environment of a case, beyond what every agent needs.
+    /// Returns the environment variables that the case adds.
     pub fn environment(case: &Case) -> BTreeMap<String, String> {
         let service = ("PCMK_service".to_owned(), "pacemaker-fenced".to_owned());
         if case.as_service { BTreeMap::from([service]) } else { BTreeMap::new() }
     }
 }
 
-/// Values with blanks at an end survive only in quotes.
+/// Quotes a value for standard input if it begins or ends with a blank, which would otherwise be lost.
 fn quoted(value: &str) -> String {
     if value.trim() == value { value.to_owned() } else { format!("\"{value}\"") }
 }
 
+/// Returns the command-line arguments for one option.
 fn argument(advert: &Advert, key: &str, value: &str) -> Vec<String> {
     let parameter = advert.parameters.get(key);
     let long =
         parameter.and_then(|parameter| parameter.long.clone()).unwrap_or_else(|| key.replace('_', "-"));
     let short = parameter.and_then(|parameter| parameter.short.clone());
     if parameter.is_some_and(|parameter| parameter.kind == "boolean") {
-        // On a command line a boolean has no value: it is there or it is not.
+        // On a command line, a boolean has no value: it is present or absent.
         return matches!(value, "1" | "yes" | "on" | "true")
             .then(|| short.unwrap_or(format!("--{long}")))
             .into_iter()

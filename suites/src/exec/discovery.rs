@@ -1,4 +1,4 @@
-//! Agents under test: ours in this process, or any program that speaks the fence agent API.
+//! Finds the agents that the user chose, built-in or installed, and reads their metadata.
 
 mod hint;
 
@@ -17,7 +17,7 @@ use crate::model::environment::Environment;
 use crate::model::metadata::Advert;
 use crate::model::run::Exit;
 
-/// Why a chosen agent cannot be tested.
+/// The reason why a chosen agent cannot be tested.
 #[derive(Debug, thiserror::Error)]
 pub enum AgentError {
     /// No such program.
@@ -25,22 +25,22 @@ pub enum AgentError {
     NotFound {
         /// The name that was asked for.
         name: String,
-        /// What to do.
+        /// A hint on how to fix it.
         hint: String,
     },
     /// No such file.
     #[error("there is no file {0}")]
     NoFile(PathBuf),
-    /// A folder, or something else that is no file.
+    /// The path is a folder, or something else that is not a file.
     #[error("{0} is not a file; name the agent itself")]
     NotAFile(PathBuf),
-    /// A file that may not be run.
+    /// The file is not executable.
     #[error("{0} is not executable; run: chmod +x {0}")]
     NotExecutable(PathBuf),
-    /// No such agent of ours.
+    /// No built-in agent has this name.
     #[error("there is no built-in agent `{0}`; there is: {known}", known = builtin_names().join(", "))]
     NoBuiltin(String),
-    /// It does not run, or its metadata is none. The text says why, and what to do.
+    /// The agent does not run, or prints no valid metadata. The text says why, and how to fix it.
     #[error("{agent}: {why}")]
     NoMetadata {
         /// Which agent.
@@ -51,24 +51,25 @@ pub enum AgentError {
 }
 
 impl AgentError {
-    /// Whether there is such an agent, which only cannot be run.
+    /// Returns whether the agent exists but cannot be run.
     #[must_use]
     pub fn is_there(&self) -> bool {
         matches!(self, AgentError::NotExecutable(_) | AgentError::NoMetadata { .. })
     }
 }
 
-/// The names of our agents.
+/// Returns the names of the built-in agents.
 pub fn builtin_names() -> Vec<&'static str> {
     fencelab_agents::names().iter().map(|agent| agent.name).collect()
 }
 
-/// The agents among `choices` that are to be tried on this device, each once.
+/// Returns the agents among `choices` that are to be tested on this device, each once.
 ///
-/// Ours and those found are limited to the names in the device's `agents`; one that was named outright is not.
+/// `builtin` and `external` choose only agents that the device lists. An agent that is named explicitly is
+/// always chosen.
 ///
 /// # Errors
-/// When an agent that was named outright does not exist.
+/// An agent that was named explicitly does not exist.
 pub fn agents_for(spec: &DeviceSpec, choices: &[AgentChoice]) -> Result<Vec<Agent>, AgentError> {
     let mut agents = Vec::new();
     for choice in choices {
@@ -99,8 +100,8 @@ pub fn agents_for(spec: &DeviceSpec, choices: &[AgentChoice]) -> Result<Vec<Agen
     Ok(agents)
 }
 
-/// A program on `PATH` or in `/usr/sbin`, where distributions put fence agents and where an ordinary user's `PATH` does not
-/// look.
+/// Finds a program on `PATH` or in `/usr/sbin`. Distributions install fence agents there, and an ordinary
+/// user's `PATH` lacks it.
 pub fn find(name: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&path)
@@ -113,7 +114,7 @@ fn is_program(path: &Path) -> bool {
     program(path).is_ok()
 }
 
-/// The path, if it is a program's.
+/// Returns the path if it is an executable file.
 fn program(path: &Path) -> Result<&Path, AgentError> {
     match path.metadata() {
         Err(_) => Err(AgentError::NoFile(path.to_owned())),
@@ -123,19 +124,20 @@ fn program(path: &Path) -> Result<&Path, AgentError> {
     }
 }
 
-/// An agent as a function: what was said to it and the world around it in, what came of it out.
+/// An agent as a function. It takes its invocation and its access to the outside world, and returns its exit
+/// code and output.
 pub type AgentFn = fn(&Invocation, &mut dyn World) -> Outcome;
 
-/// An agent together with what it says of itself.
+/// An agent that is ready to be tested, with its metadata.
 #[derive(Clone, Debug)]
 pub struct Subject {
-    /// Who.
+    /// The agent.
     pub agent: Agent,
     /// Its metadata.
     pub advert: Advert,
-    /// What runs where the agent runs in this process. Ours, unless somebody brings another one ([`Subject::in_process`]).
+    /// The function that runs if the agent is built in. [`Subject::in_process`] can supply another one.
     pub run: AgentFn,
-    /// Variables that somebody gives to it, where it is a program.
+    /// The environment variables that the user gives to an external agent.
     pub environment: Environment,
 }
 
@@ -143,15 +145,15 @@ impl Subject {
     /// Asks the agent for its metadata. A program gets the variables of `environment`, now and in every run.
     ///
     /// # Errors
-    /// When it does not run, or prints none.
+    /// The agent does not run, or prints no valid metadata.
     pub fn meet(agent: Agent, environment: &Environment) -> Result<Self, AgentError> {
         Self::meet_by(agent, fencelab_agents::run, environment)
     }
 
-    /// An agent that is no program and none of ours: a function that runs in this process and in virtual time.
+    /// Makes an agent of a function, which runs in this process and in virtual time like a built-in agent.
     ///
     /// # Errors
-    /// When it prints no metadata.
+    /// The function prints no valid metadata.
     pub fn in_process(name: &str, run: AgentFn) -> Result<Self, AgentError> {
         Self::meet_by(Agent::Builtin(name.to_owned()), run, &Environment::default())
     }

@@ -1,4 +1,5 @@
-//! Where a case is played: the shared shape of virtual time in this process and of real processes on real sockets.
+//! Sets up the two emulated devices of a case, and observes them before and after a run. The executors in
+//! virtual and in real time share this.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -13,13 +14,14 @@ use crate::model::case::Case;
 use crate::model::run::{AgentEnd, Request, Run};
 use crate::model::timeline::Truth;
 
-/// A case with the names that people gave the plugs of this device, if the agent is to be told those.
+/// Fills in the display names of this device's plugs, if the case calls the plugs by them.
 pub(crate) fn named<'a>(spec: &DeviceSpec, case: &'a Case) -> Cow<'a, Case> {
     if case.by_name { Cow::Owned(Case { names: spec.called(), ..case.clone() }) } else { Cow::Borrowed(case) }
 }
 
-/// The states in which a case finds the plugs: the asked one as the case says, the others in a pattern that the seed decides,
-/// so that a list has something to tell and a plug that is mistaken for another shows.
+/// Returns the initial state of each plug. The requested plug has the state of the case, and the others
+/// follow a pattern that depends on the seed. Mixed states make a wrong list, or a plug that is mistaken for
+/// another, visible.
 pub(crate) fn states<'a>(spec: &'a DeviceSpec, case: &'a Case) -> impl Iterator<Item = (&'a String, Power)> {
     let pattern = case.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     spec.plant.plugs.iter().enumerate().map(move |(at, (plug, usual))| {
@@ -33,7 +35,8 @@ pub(crate) fn states<'a>(spec: &'a DeviceSpec, case: &'a Case) -> impl Iterator<
     })
 }
 
-/// The two devices of a rack. The neighbour is of the same kind, so that whoever mistakes one for the other finds it willing.
+/// Creates the target device of a case and its neighbour. Both are of the same model, so an agent that uses
+/// the wrong address succeeds there and is caught.
 pub(crate) fn devices(
     spec: &Arc<DeviceSpec>,
     case: &Case,
@@ -54,19 +57,19 @@ pub(crate) fn devices(
     (target, neighbour)
 }
 
-/// How long the device of a case may behave unusually after its faults were cleared: what it does by itself, and what of the
-/// faults is still to come.
+/// Returns how long the device may still behave unusually after its faults were cleared, by its own rules or
+/// by late effects of the faults.
 pub(crate) fn convalescence(spec: &DeviceSpec, case: &Case) -> Duration {
     let lingering = case.faults.iter().map(|fault| fault.kind.lingers());
     lingering.fold(spec.convalescence(), Duration::saturating_add)
 }
 
-/// The state of every plug of a device now.
+/// Returns the current state of every plug of a device.
 pub(crate) fn powers(device: &Device) -> BTreeMap<String, Power> {
     device.plant().plugs().iter().map(|plug| (plug.name().to_owned(), plug.power())).collect()
 }
 
-/// What has reached a device since an instant.
+/// Returns the requests that have reached a device since an instant.
 pub(crate) fn requests(device: &Device, since: Duration) -> Vec<Request> {
     let late = device.requests().iter().filter(|entry| entry.at >= since);
     late.map(|entry| Request {
@@ -79,7 +82,7 @@ pub(crate) fn requests(device: &Device, since: Duration) -> Vec<Request> {
     .collect()
 }
 
-/// What the plant and the wire say of a run that has just ended.
+/// The devices' side of a run that has just ended: timelines, requests and dialogue.
 pub(crate) struct Aftermath {
     target: Truth,
     neighbour: Truth,
@@ -91,7 +94,7 @@ pub(crate) struct Aftermath {
     dialogue: Vec<fencelab_transcript::Event>,
 }
 
-/// What was true of both devices when a run began.
+/// The state of both devices at the start of a run.
 pub(crate) struct Before {
     started: Duration,
     target: BTreeMap<String, Power>,
@@ -101,7 +104,7 @@ pub(crate) struct Before {
 }
 
 impl Before {
-    /// Looks at the devices before the agent starts.
+    /// Takes a snapshot before the agent starts.
     pub(crate) fn look(target: &Device, neighbour: &Device, started: Duration) -> Self {
         Before {
             started,
@@ -112,7 +115,8 @@ impl Before {
         }
     }
 
-    /// Looks again after it has ended. Both devices must have been advanced to that instant.
+    /// Collects what has happened since the snapshot. Both devices must have been advanced to the end of the
+    /// run.
     pub(crate) fn after(self, target: &mut Device, neighbour: &Device) -> Aftermath {
         Aftermath {
             dialogue: target.take_events(),
@@ -128,7 +132,7 @@ impl Before {
 }
 
 impl Aftermath {
-    /// Puts a run together.
+    /// Combines it with the agent's side into a run. `span` is the start and the end.
     pub(crate) fn into_run(
         self,
         spec: &DeviceSpec,

@@ -9,22 +9,23 @@ use crate::model::case::Case;
 use crate::model::case_runs::{Needs, Played};
 use crate::model::run::Run;
 
-/// An agent on a device, ready to play cases.
+/// An executor that plays cases of one agent on one device.
 pub(crate) trait Stage {
     /// Plays a case once, or as often as `needs` says.
     ///
-    /// `None` when the time was over before the agent ended: such a case says nothing.
+    /// Returns `None` if the time ran out before the agent ended, or the case could not be started. Such a
+    /// case proves nothing.
     fn play(&self, case: &Case, needs: Needs, record: bool) -> Option<Played>;
 
-    /// The same without any short cut, for confirmations; recorded.
+    /// Plays and records a case without shortcuts such as a warm start, to confirm a finding.
     fn play_for_certain(&self, case: &Case, needs: Needs) -> Option<Played> {
         self.play(case, needs, true)
     }
 
-    /// Who is on it.
+    /// Returns the agent.
     fn subject(&self) -> &Arc<Subject>;
 
-    /// On what.
+    /// Returns the description of the device.
     fn spec(&self) -> &Arc<DeviceSpec>;
 }
 

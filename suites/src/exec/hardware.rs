@@ -11,21 +11,21 @@ use crate::model::case::Case;
 use crate::model::case_runs::{Needs, Played};
 use crate::model::run::Run;
 
-/// A real node behind a real device.
+/// A real node behind a real device, on which cases can be played.
 pub trait Hardware {
     /// Brings the node into the state of the case, and runs the agent.
     ///
     /// # Errors
-    /// The run says nothing about the agent.
+    /// The run proves nothing about the agent.
     fn play(&self, subject: &Subject, case: &Case, watches_tools: bool) -> Result<Run, Unjudged>;
 }
 
-/// Why a case judges nobody. A report with such a case does not hold.
+/// The reason why a case on hardware is not judged. A report with such a case does not pass.
 #[derive(Clone, Debug)]
 pub enum Unjudged {
-    /// The next case may be played.
+    /// Only this case is skipped.
     Case(String),
-    /// No further case may be played.
+    /// This case and all later ones are skipped.
     Rest(String),
 }
 

@@ -1,4 +1,5 @@
-//! External agents: real processes against emulated devices on real sockets, each on loopback addresses of its own.
+//! Runs external agents as processes against emulated devices on real sockets. Each case gets loopback
+//! addresses of its own.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -22,25 +23,27 @@ use crate::model::case_runs::{Needs, Played};
 use crate::model::protocol;
 use crate::model::run::Run;
 
-/// How often an agent in real time is run again and again.
+/// The number of runs when a case in real time is repeated.
 const OFTEN: u32 = 7;
-/// How often an address pair may be taken before we give up.
+/// The number of address pairs that are tried while they are in use.
 const BIND_ATTEMPTS: u32 = 50;
-/// What all external agents of a run share.
+/// The resources that all external agents of a run share: the runner of their processes, and the loopback
+/// addresses.
 pub(crate) struct Arena {
     caller: Caller,
     next_address: AtomicU32,
 }
 
 impl Arena {
-    /// `warm`: whether scripts may start warm.
+    /// Creates the shared resources. `warm` says whether scripts may start warm.
     pub(crate) fn new(warm: bool) -> io::Result<Self> {
-        // Where two runs of the lab start at once, they begin in different places of loopback.
+        // Two instances of fencelab that start at the same time begin at different addresses.
         let next_address = AtomicU32::new(std::process::id().wrapping_mul(0x9e37) & 0x3f_ffff);
         Ok(Arena { caller: Caller::new(warm)?, next_address })
     }
 
-    /// The first of two neighbouring addresses in 127.64.0.0/10 that nobody else of this process has now.
+    /// Returns the first of two neighbouring addresses in 127.64.0.0/10 that no other case of this process
+    /// uses.
     fn address(&self) -> Ipv4Addr {
         let pair = self.next_address.fetch_add(1, Ordering::Relaxed) % (1 << 20);
         // Never ends in .255: the neighbour's address must differ in the last number only, as an operator would mistype it.
@@ -49,7 +52,8 @@ impl Arena {
         Ipv4Addr::from(0x7f40_0000 + (high << 8) + low)
     }
 
-    /// A face of both devices on neighbouring addresses and the same port, which the kernel chooses.
+    /// Serves one endpoint of both devices on neighbouring addresses and the same port, which the kernel
+    /// chooses.
     fn serve(&self, face: usize, target: Device, neighbour: Device) -> io::Result<(Served, Served)> {
         let _inside = self.caller.runtime.enter();
         let target = fencelab_serve::Shared::new(target);
@@ -76,12 +80,12 @@ impl Arena {
     }
 }
 
-/// One external agent on one device.
+/// The executor for one external agent on one device.
 pub(crate) struct ProcessStage<'a> {
     arena: &'a Arena,
     subject: Arc<Subject>,
     stand_ins: Arc<StandIns>,
-    /// When the time is over, whoever still runs.
+    /// The end of the time. An agent that still runs then is killed.
     cut: Cut,
     rules: RepeatRules,
 }
@@ -151,7 +155,7 @@ impl ProcessStage<'_> {
     }
 }
 
-/// Two served devices.
+/// The target device of a case and its neighbour, served on sockets.
 struct Rack<'a> {
     stage: &'a ProcessStage<'a>,
     spec: Arc<DeviceSpec>,
@@ -174,7 +178,7 @@ impl Rack<'_> {
             secret_options: Vec::new(),
             watches_tools: witness,
         };
-        // Shared::with advances the device first, so both look at the same instant as the clock.
+        // `with` advances each device first, so the snapshot shows both at the instant `now`.
         let (started, before) = self.target.with(|target, now| {
             (now, self.neighbour.with(|neighbour, _| Before::look(target, neighbour, now)))
         });
@@ -192,8 +196,8 @@ impl Rack<'_> {
         Some(after.into_run(&self.spec, end, (started, ended), self.record))
     }
 
-    /// The same again without trouble. Real time cannot be skipped: where the device still suffers from what was (a session
-    /// table that is full until it expires), a later attempt counts as well.
+    /// Clears the faults and runs the case again. Real time cannot be skipped, so if the device needs time to
+    /// recover (such as a session table that stays full until it expires), later attempts count as well.
     fn retry(&self, case: &Case) -> Option<Run> {
         const PAUSES: [Duration; 3] = [Duration::ZERO, Duration::from_secs(5), Duration::from_secs(20)];
         let calm = emulation::convalescence(&self.spec, case);

@@ -1,4 +1,5 @@
-//! Our agents, in this process and in virtual time: two emulated devices behind a world without sockets.
+//! Runs built-in agents in this process and in virtual time, against two emulated devices and without
+//! sockets.
 
 use std::cell::RefCell;
 use std::net::SocketAddr;
@@ -25,12 +26,12 @@ use crate::model::time_limits::Timing;
 
 /// The target's address, and the neighbour's next to it (RFC 5737: for documentation, never routed).
 const HOSTS: [&str; 2] = ["192.0.2.10", "192.0.2.11"];
-/// How often an agent is run again and again: more often than a BMC of the field has sessions.
+/// The number of runs when a case is repeated. It is larger than the session table of a real BMC.
 const OFTEN: u32 = 24;
-/// The script that prints the password in this world.
+/// The name of the password script in the simulated world.
 const SCRIPT: &str = "lab-password";
 
-/// One built-in agent on one device.
+/// The executor for one built-in agent on one device.
 pub(crate) struct MemoryStage {
     subject: Arc<Subject>,
     stand_ins: Arc<StandIns>,
@@ -73,16 +74,17 @@ impl Stage for MemoryStage {
     }
 }
 
-/// A device as the other end of links in memory.
+/// An emulated device as the peer of in-memory links.
 struct DevicePeer {
     device: Device,
-    /// By which of its faces it is spoken to.
+    /// The index of the endpoint that the agent talks to.
     face: usize,
     /// Where a device with the wrong-plug fault sends its commands.
     neighbour: Option<Rc<RefCell<DevicePeer>>>,
 }
 
 impl DevicePeer {
+    /// Delivers the commands that a fault has redirected to the neighbour.
     fn pass_on(&mut self) {
         let commands = self.device.take_neighbour_commands();
         if let Some(neighbour) = &self.neighbour {
@@ -129,7 +131,7 @@ impl Peer for DevicePeer {
     }
 }
 
-/// Two devices whose time goes on from run to run.
+/// The target device of a case and its neighbour, with a virtual clock that continues from run to run.
 struct Rack {
     spec: Arc<DeviceSpec>,
     account: Account,
@@ -204,12 +206,12 @@ impl Rack {
         after.into_run(&self.spec, end, (started, ended), self.record)
     }
 
-    /// Ends all trouble and lets so much time pass.
+    /// Clears all faults and lets `time` pass.
     fn heal(&mut self, time: Duration) {
         self.target.borrow_mut().device.clear_faults();
         self.now += time;
         self.advance(self.now);
-        // What was still on its way to the last run's links is lost with them.
+        // Answers that were still on their way are lost, because the links of the last run are closed.
         let _ = self.target.borrow_mut().device.take_output(self.now);
     }
 

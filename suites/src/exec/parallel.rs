@@ -1,4 +1,4 @@
-//! Work side by side, while one thread keeps telling how far it is.
+//! Runs work on several threads, while the calling thread reports progress.
 
 use std::collections::VecDeque;
 use std::sync::mpsc::{RecvTimeoutError, channel};
@@ -7,18 +7,18 @@ use std::time::Duration;
 
 use crate::exec::stop::Stop;
 
-/// How often `tell` is called.
+/// The time between two progress reports.
 const BEAT: Duration = Duration::from_millis(200);
 
-/// Runs every lane on a thread of its own and returns when all have ended; `tell` is called on this thread meanwhile, and
-/// once at the end.
+/// Runs each job on a thread of its own, and returns when all have ended. Meanwhile, and once at the end, it
+/// calls `on_progress` on this thread.
 pub(crate) fn in_parallel(lanes: Vec<Box<dyn FnOnce() + Send + '_>>, tell: &mut dyn FnMut()) {
     std::thread::scope(|scope| {
         let (alive, ended) = channel::<()>();
         for lane in lanes {
             let alive = alive.clone();
             scope.spawn(move || {
-                // Dropped when the lane ends, also by a panic.
+                // The sender is dropped when the job ends, even by a panic.
                 let _alive = alive;
                 lane();
             });
@@ -31,9 +31,11 @@ pub(crate) fn in_parallel(lanes: Vec<Box<dyn FnOnce() + Send + '_>>, tell: &mut 
     tell();
 }
 
-/// Works off two queues, until it is asked to stop: ours on one thread, theirs (processes that mostly sleep) on `width` threads.
-/// Without theirs, ours have all processors.
-/// `tell` is given the share that has been begun, 0 to 1.
+/// Works through two queues until they are empty or `stop` is requested.
+///
+/// The tasks of external agents, which mostly sleep, get `width` threads. Those of built-in agents get one
+/// thread, or all processors if there are no others. `on_progress` receives the share of tasks that have
+/// begun, from 0 to 1.
 pub(crate) fn share_out<T: Send>(
     ours: Vec<T>,
     theirs: Vec<T>,
@@ -68,7 +70,8 @@ pub(crate) fn share_out<T: Send>(
     });
 }
 
-/// Locks, also after a panic elsewhere: what is kept here is whole after every single step.
+/// Locks a mutex, even if it is poisoned. The data behind this crate's mutexes is consistent after every
+/// single step.
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

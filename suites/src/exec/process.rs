@@ -1,4 +1,5 @@
-//! Runs an external agent: its own process group, a small known environment, a last bound, and everything it wrote.
+//! Runs an external agent in a process group of its own, with a small known environment and a time limit, and
+//! captures its output.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -22,27 +23,27 @@ use crate::exec::parallel::lock;
 use crate::model::environment::Environment;
 use crate::model::run::Exit;
 
-/// What is kept of each output; a runaway agent may not fill the memory.
+/// The number of bytes that are kept of each output, so that a runaway agent cannot fill the memory.
 const OUTPUT_LIMIT: usize = 256 * 1024;
 /// How long the pipes may stay open after the whole group was killed.
 const DRAIN: Duration = Duration::from_secs(2);
-/// How long an agent may think about its own metadata.
+/// The time limit for printing the metadata.
 const METADATA_BOUND: Duration = Duration::from_secs(30);
 
-/// A program to run.
+/// A program to run, with its arguments and environment.
 #[derive(Clone, Debug)]
 pub struct Program {
     /// Its path.
     pub path: PathBuf,
     /// Its arguments. None of them is a secret.
     pub args: Vec<String>,
-    /// Its environment, over the few variables that every agent gets.
+    /// Its environment variables, which override the few that every agent gets.
     pub env: BTreeMap<String, String>,
     /// The folder it runs in, which is also its `HOME` and `TMPDIR`.
     pub folder: PathBuf,
 }
 
-/// What a program left.
+/// The exit and the output of a program that has ended.
 #[derive(Clone, Debug)]
 pub struct Finished {
     /// How it ended.
@@ -67,8 +68,8 @@ impl Finished {
     }
 }
 
-/// Runs a program to its end, or until `bound`. Everything that it has started is killed then, also after a good end, because it
-/// would talk to the next device at this address.
+/// Runs a program to its end, or until `bound`. Then it kills everything that the program has started, even
+/// after a normal exit, because a leftover would talk to the next device at this address.
 pub async fn run(program: &Program, stdin: &str, bound: Duration) -> Finished {
     let leftovers = Leftovers::of_run(&program.folder);
     match start(program).await {
@@ -105,14 +106,15 @@ async fn attend_traced(program: &Program, stdin: &str, bound: Duration) -> io::R
     };
     let trace = trace.map_err(io::Error::other)??;
     let finished = attended.finish(if is_killed { Exit::Killed } else { exit(trace.status) }).await;
-    // The arguments that we gave to the agent are not its doing, even if an interpreter or a wrapper passes them on.
+    // The agent is not responsible for the arguments that it was given, even if an interpreter or a wrapper
+    // passes them on.
     let without_own =
         |words: Vec<String>| words.strip_suffix(program.args.as_slice()).unwrap_or(&words).to_vec();
     let children = trace.programs.map(|programs| programs.into_iter().map(without_own).collect());
     Ok(Finished { children, ..finished })
 }
 
-/// The whole environment of a program: what every agent gets, and over it what this one is given.
+/// Returns the whole environment of a program: the variables that every agent gets, overridden by its own.
 pub(crate) fn environment(program: &Program) -> BTreeMap<String, OsString> {
     let path = std::env::var("PATH").unwrap_or_else(|_| "/usr/local/bin:/usr/bin:/bin".to_owned());
     let mut variables = BTreeMap::from([
@@ -129,7 +131,7 @@ pub(crate) fn environment(program: &Program) -> BTreeMap<String, OsString> {
     variables
 }
 
-/// How a process ended, by its wait status.
+/// Converts a wait status.
 pub(crate) fn exit(status: ExitStatus) -> Exit {
     match (status.code(), status.signal()) {
         (Some(code), _) => Exit::Code(code),
@@ -138,7 +140,8 @@ pub(crate) fn exit(status: ExitStatus) -> Exit {
     }
 }
 
-/// ETXTBSY: another thread of ours forked while the file was still open for writing in it. It passes at once.
+/// Spawns a program. It retries on ETXTBSY, which happens briefly if another thread of ours forked while the
+/// file was open for writing.
 async fn start(program: &Program) -> io::Result<Child> {
     let mut command = Command::new(&program.path);
     command
@@ -174,7 +177,8 @@ async fn attend(mut child: Child, leftovers: Leftovers, stdin: &str, bound: Dura
     attended.finish(exit).await
 }
 
-/// The standard streams of a program that runs: it is fed, and what it writes is kept.
+/// The standard streams of a running program. Its input is written and its output is captured in the
+/// background.
 pub(crate) struct Attended {
     feed: JoinHandle<()>,
     stdout: Output,
@@ -192,14 +196,14 @@ impl Attended {
         let stdin = stdin.to_owned();
         let feed = tokio::spawn(async move {
             if let Some(mut input) = input {
-                // An agent that does not read its input has closed it: that is its right.
+                // An agent may close its input without reading it.
                 let _ = input.write_all(stdin.as_bytes()).await;
             }
         });
         Attended { feed, stdout: Output::read(stdout), stderr: Output::read(stderr) }
     }
 
-    /// All of it, now that the whole group of the program has ended.
+    /// Returns the captured output. The whole process group must have ended.
     pub(crate) async fn finish(self, exit: Exit) -> Finished {
         self.feed.abort();
         Finished {
@@ -241,7 +245,8 @@ impl Output {
     }
 }
 
-/// What a program does when it is asked for its metadata. Runs on a thread of its own, so that it may be called from anywhere.
+/// Runs a program with `action=metadata`. It uses a thread of its own, so that it can also be called inside
+/// an async runtime.
 pub(crate) fn metadata(path: &Path, environment: &Environment) -> Result<Finished, String> {
     let folder = tempfile::tempdir().map_err(|error| error.to_string())?;
     let program = Program {

@@ -1,10 +1,10 @@
-//! When work ends: at its time, or sooner if somebody asks.
+//! Ends work early: at a deadline, or on request.
 
 use std::time::Instant;
 
 use tokio::sync::watch;
 
-/// Asks a run to end before its time. All clones ask the same run.
+/// A handle that asks a run to end early. All clones refer to the same run.
 #[derive(Clone, Debug)]
 pub struct Stop(watch::Sender<bool>);
 
@@ -15,12 +15,12 @@ impl Default for Stop {
 }
 
 impl Stop {
-    /// Asks. What was found by then is reported.
+    /// Asks the run to end. What it has found so far is still reported.
     pub fn ask(&self) {
         self.0.send_replace(true);
     }
 
-    /// Whether somebody has asked.
+    /// Returns whether the run was asked to end.
     #[must_use]
     pub fn is_asked(&self) -> bool {
         *self.0.borrow()
@@ -32,10 +32,11 @@ impl Stop {
     }
 }
 
-/// The end of the time of one who plays cases: an agent that still runs then is ended, and says nothing.
+/// The point at which playing cases ends: a deadline or a request. An agent that still runs then is killed,
+/// and its case proves nothing.
 #[derive(Clone, Debug)]
 pub(crate) struct Cut {
-    /// `None`: as long as it takes.
+    /// `None` if there is no time limit.
     deadline: Option<Instant>,
     stop: Stop,
     /// A second reason to end, which concerns only this work.

@@ -1,4 +1,4 @@
-//! Which device stands at the address in a case: the one that is meant, the same in another shape, or quite another one.
+//! Finds the device that answers in a case: the intended one, the same in another shape, or a different one.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -9,10 +9,10 @@ use fencelab_devices::{DeviceSpec, Shape, Summary};
 use crate::exec::parallel::lock;
 use crate::model::case::Case;
 
-/// What another device is called by: its id, if it is quite another one, and its shape.
+/// The key of a substitute: its id if it is a different device, and its shape.
 type Name = (Option<String>, String);
 
-/// A device with everything that may stand in its place.
+/// The description of a device, with a cache of the descriptions that cases put in its place.
 #[derive(Debug)]
 pub(crate) struct StandIns {
     spec: Arc<DeviceSpec>,
@@ -24,12 +24,12 @@ impl StandIns {
         StandIns { spec, read: Mutex::default() }
     }
 
-    /// The device that is meant.
+    /// Returns the intended device.
     pub(crate) fn spec(&self) -> &Arc<DeviceSpec> {
         &self.spec
     }
 
-    /// The device of a case. `None` where it cannot be read: such a case cannot be played.
+    /// Returns the device of a case, or `None` if it cannot be loaded. Such a case cannot be played.
     pub(crate) fn for_case(&self, case: &Case) -> Option<Arc<DeviceSpec>> {
         if case.impostor.is_none() && case.shape.is_empty() {
             return Some(Arc::clone(&self.spec));
@@ -54,10 +54,11 @@ impl StandIns {
     }
 }
 
-/// What is known of the devices in a corpus. Each corpus is read once.
+/// An index of the devices in each corpus, for choosing impostors. Each corpus is read once.
 #[derive(Debug, Default)]
 pub(crate) struct Others(Vec<(Corpus, Vec<Other>)>);
 
+/// A device of a corpus, as far as the choice of impostors needs it.
 #[derive(Debug)]
 struct Other {
     id: String,
@@ -66,8 +67,8 @@ struct Other {
 }
 
 impl Others {
-    /// Devices of the same protocol that an operator might take for this one: of each vendor of its corpus the first, in the order of
-    /// their names, that none of the agents of this one is for.
+    /// Returns devices of the same protocol that an operator might mistake for this one. For each vendor in
+    /// the corpus, that is the first device by name that shares no agent with this one.
     pub(crate) fn like(&mut self, spec: &DeviceSpec) -> Vec<String> {
         let Some(corpus) = spec.folder.neighbours() else { return Vec::new() };
         let at = self.0.iter().position(|(known, _)| *known == corpus).unwrap_or_else(|| {
@@ -89,7 +90,7 @@ impl Others {
     }
 }
 
-/// The devices of a corpus that can be read, in the order of their names.
+/// Returns the devices of a corpus that can be read, sorted by name.
 fn read_corpus(corpus: &Corpus) -> Vec<Other> {
     // Loading the devices would compile all their patterns, which takes seconds.
     let devices =

@@ -16,7 +16,7 @@ const INTERVAL: Duration = Duration::from_millis(4);
 /// A start is put off for at most this time while few agents run, because one of them may be in an endless loop.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// Lets agents start one by one, as processors become free.
+/// A gate that lets agents start one by one, as processors become free.
 pub(crate) struct Throttle {
     cores: usize,
     /// The meter, and the earliest time for its next measurement.
@@ -25,7 +25,7 @@ pub(crate) struct Throttle {
     running: AtomicUsize,
 }
 
-/// Held while an agent runs.
+/// A permit that is held while an agent runs.
 pub(crate) struct Running<'a>(&'a AtomicUsize);
 
 impl Drop for Running<'_> {

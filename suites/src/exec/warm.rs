@@ -1,21 +1,22 @@
-//! A warm start for agents that are Python scripts: an interpreter that has imported the agent's libraries already, and
-//! forks a fresh child for each run. Most of the processor time of a short run is the start of the interpreter and its
-//! imports; a fork has them for nothing.
+//! A warm start for agents that are Python scripts. One interpreter imports the agent's libraries, and forks
+//! a fresh child for each run. This saves the start of the interpreter and the imports, which take most of
+//! the processor time of a short run.
 //!
-//! A run is the whole script, from its first line, as `__main__` of a fork that has the arguments, environment, folder,
-//! pipes and process group of a cold run. Shared are imports only, and of these only the ones that do the same in every run:
-//! see `plan.py`. Whatever is amiss with the interpreter, a run that did not reach the script is run cold, and one that did
-//! counts as not started: it is never taken for the agent's own end.
+//! The child runs the whole script as `__main__`, with the arguments, environment, folder, pipes and process
+//! group of a cold run. Only imports are shared, and only those that do the same in every run: see `plan.py`.
+//!
+//! A failure of the interpreter is never blamed on the agent. A run that did not reach the script is repeated
+//! cold, and one that did counts as not started.
 //!
 //! What differs from a cold run:
 //!
-//! - The seed of `hash()` is the interpreter's, so it is the same in all its runs.
-//! - Warnings that come of compiling a library, where no compiled file is kept of it, are not repeated by each run.
+//! - All runs share the interpreter's seed for `hash()`.
+//! - Warnings from compiling a library that has no cached bytecode are not repeated in each run.
 //! - The call stack is a few frames deeper. Tracebacks do not show them.
 //! - `/proc/self` shows the command line and the first environment of the interpreter, which is the parent.
 //! - Objects of shared libraries that only refer to each other are not finalized when the run ends.
-//! - Shared libraries are there before the ones that each run imports. A library of the second kind that patches others
-//!   finds them imported already, wherever its own import stands.
+//! - Shared libraries are imported before all others. So a library that is imported in each run and patches
+//!   others finds them already imported, whatever the order in the script.
 
 mod agents;
 mod ledger;
@@ -44,23 +45,23 @@ use self::wire::{Answer, Request};
 use crate::exec::process::{self, Attended, Finished, Program};
 use crate::model::run::Exit;
 
-/// The Python side: what may be shared, and the serving of runs.
+/// The Python side, which decides what may be shared and serves the runs.
 const SERVER: &str = concat!(include_str!("warm/plan.py"), "\n\n", include_str!("warm/server.py"));
-/// Runs it in a name space of its own, so that `__main__` stays the script's.
+/// Code that runs the server in a namespace of its own, so that `__main__` is left to the script.
 const BOOT: &str = "import sys; exec(sys.argv[1], {'__name__': 'fencelab_warm'})";
-/// How long an interpreter may import libraries, twice.
+/// The time limit for the interpreter to import the libraries, which it does twice.
 const WARMING: Duration = Duration::from_secs(30);
-/// How long a run may wait for its fork. A fork takes milliseconds: an interpreter that is so late does nothing any more.
+/// The time limit for a fork. A fork takes milliseconds, so an interpreter that misses this limit hangs.
 const FORKING: Duration = Duration::from_secs(30);
 /// How long the interpreter may take to end its runs and itself. It only guards against hangs.
 pub const ENDING: Duration = Duration::from_secs(60);
-/// Beginnings of variables that are read before any Python code runs: by the loader, the C library, the interpreter, and
-/// the libraries under it. A run that sets one needs an interpreter of its own.
+/// Prefixes of the variables that are read before any Python code runs, by the loader, the C library, the
+/// interpreter or the libraries below it. A run that sets one needs an interpreter of its own.
 const EARLY: &[&str] = &[
     "PATH", "HOME", "TMPDIR", "PYTHON", "LD_", "LC_", "LANG", "GLIBC_", "MALLOC_", "OPENSSL_", "CURL_", "TZ",
 ];
 
-/// The variables that an interpreter must have from its start.
+/// Returns the variables that an interpreter must have from its start.
 fn early(env: &BTreeMap<String, String>) -> BTreeMap<String, String> {
     let is_early = |name: &&String| EARLY.iter().any(|start| name.starts_with(start));
     env.iter().filter(|(name, _)| is_early(name)).map(|(name, value)| (name.clone(), value.clone())).collect()
@@ -75,13 +76,13 @@ pub struct Warm {
     path: PathBuf,
     /// Variables that were set before it started.
     early: BTreeMap<String, String>,
-    /// Who is at the other end.
+    /// The interpreter's process.
     interpreter: Child,
     /// Our end of the control socket.
     control: Arc<OwnedFd>,
-    /// To the thread that writes.
+    /// The queue of the thread that writes to the control socket.
     requests: Sender<Request>,
-    /// Closes when the thread that reads has ended. Behind a lock only because a receiver is for one thread.
+    /// A channel that closes when the reading thread has ended. The lock only makes the receiver `Sync`.
     reading: Mutex<Receiver<()>>,
     runs: Arc<Ledger>,
 }
@@ -94,12 +95,14 @@ impl Warm {
 
     /// Starts an interpreter for the script at `path`, in `folder`.
     ///
-    /// `None` where it is no Python script, or its libraries cannot be shared; the log has the reason.
+    /// Returns `None` if it is not a Python script, or its libraries cannot be shared. The log has the
+    /// reason.
     pub async fn start(path: &Path, folder: &Path) -> Option<Warm> {
         Self::start_with(path, BTreeMap::new(), folder).await
     }
 
-    /// The same with variables that are read before any Python code runs, such as `PYTHONPATH`: all its runs have them.
+    /// Does the same as [`start`](Self::start), with variables that are read before any Python code runs,
+    /// such as `PYTHONPATH`. All its runs have them.
     pub(crate) async fn start_with(
         path: &Path,
         early: BTreeMap<String, String>,
@@ -147,7 +150,8 @@ impl Warm {
         let Some((interpreter, flags)) = words.split_first() else {
             return Err(io::Error::other("no interpreter"));
         };
-        // Standard output and error are pipes as a run's are, so that the interpreter makes the same of them.
+        // Standard output and error are pipes, as in a run, so that the interpreter sets up its streams in
+        // the same way.
         let interpreter = Command::new(interpreter)
             .args(flags)
             .args(["-c", BOOT, SERVER])
@@ -188,7 +192,7 @@ impl Warm {
 
     /// Runs the program as [`process::run`] does, from a fork of the interpreter.
     ///
-    /// `None` where the script was not touched: the interpreter is gone, or the run is not one that it can do.
+    /// Returns `None` if the script was not started, because the interpreter is gone or cannot do this run.
     pub async fn run(&self, program: &Program, stdin: &str, bound: Duration) -> Option<Finished> {
         if program.path != self.path || early(&program.env) != self.early {
             return None;
@@ -213,7 +217,7 @@ impl Warm {
                 tracing::debug!(agent = %self.path.display(), why, "a run is not warm");
                 return None;
             }
-            // It died before it began: of want of memory, perhaps.
+            // The fork died before it reached the script, perhaps for lack of memory.
             Ok(Some(Event::Ended(_)) | None) => return None,
             Err(_) => {
                 self.kill();
@@ -230,7 +234,8 @@ impl Warm {
             Err(_) => {
                 drop(stop);
                 if timeout(ENDING, events.recv()).await.is_err() {
-                    // The interpreter itself hangs; the run is ended when the thread that reads sees its end.
+                    // The interpreter itself hangs. The reading thread kills the run when it sees the
+                    // interpreter end.
                     self.kill();
                     let _ = events.recv().await;
                 }
@@ -241,7 +246,7 @@ impl Warm {
         Some(attended.finish(exit).await)
     }
 
-    /// Ends the interpreter at once. Those of its runs that began are ended when the thread that reads sees it.
+    /// Kills the interpreter. The reading thread then kills the runs that have begun.
     fn kill(&self) {
         GroupId::of_leader(self.interpreter.id()).kill();
     }
@@ -250,7 +255,7 @@ impl Warm {
 impl Drop for Warm {
     fn drop(&mut self) {
         wire::close(&self.control);
-        // The end of the socket is the end of the interpreter, which ends its runs first.
+        // When the socket closes, the interpreter ends its runs and then itself.
         let reading = self.reading.get_mut().unwrap_or_else(PoisonError::into_inner);
         if reading.recv_timeout(ENDING) == Err(RecvTimeoutError::Timeout) {
             self.kill();
@@ -259,10 +264,10 @@ impl Drop for Warm {
     }
 }
 
-/// Whether the interpreter takes runs, or why not.
+/// A channel for the interpreter's first message: that it accepts runs, or why it does not.
 type Ready = oneshot::Receiver<Result<(), String>>;
 
-/// Ends a run that is no longer waited for. The interpreter ignores it for one that has ended.
+/// A guard that kills a run when it is dropped. The interpreter ignores this for a run that has ended.
 struct Stop<'a> {
     warm: &'a Warm,
     /// `None` when there is nothing to end.
@@ -279,7 +284,8 @@ impl Drop for Stop<'_> {
     }
 }
 
-/// The fields of a run after its number; `None` where one of them is no text or has a NUL, which no process can be given.
+/// Encodes the fields that follow the number in a run request. Returns `None` if one is not UTF-8 or contains
+/// a NUL, which no process can be given.
 fn message(program: &Program) -> Option<Vec<u8>> {
     let mut fields = vec![program.folder.to_str()?.to_owned(), program.args.len().to_string()];
     fields.extend(program.args.iter().cloned());
@@ -289,7 +295,7 @@ fn message(program: &Program) -> Option<Vec<u8>> {
     (!fields.iter().any(|field| field.contains('\0'))).then(|| fields.join("\0").into_bytes())
 }
 
-/// Sends what the runs ask for. What cannot be sent did not begin.
+/// Sends the queued requests. A request that cannot be sent is reported to its run as failed.
 fn write(control: &OwnedFd, queue: &Receiver<Request>, runs: &Ledger) {
     for request in queue {
         if let Err(error) = wire::send(control, &request) {
@@ -298,9 +304,9 @@ fn write(control: &OwnedFd, queue: &Receiver<Request>, runs: &Ledger) {
     }
 }
 
-/// Passes on what the interpreter says, until nobody is left at the other end.
+/// Forwards the interpreter's messages to the runs until the socket closes.
 fn read(control: &OwnedFd, tell: oneshot::Sender<Result<(), String>>, runs: &Ledger) {
-    // Nobody may wait for it any more.
+    // The receiver may have stopped waiting.
     let _ = match wire::receive(control) {
         Some(Answer::Ready) => tell.send(Ok(())),
         Some(Answer::Refused(why)) => tell.send(Err(why)),

@@ -18,16 +18,18 @@ impl std::fmt::Debug for Account {
 }
 
 impl Account {
-    /// The account of a run. The password is made of the seed: a text that no agent prints by chance, at most 16 bytes long as
-    /// IPMI 1.5 asks, and at least 8 as SNMPv3 does. There are only a few, because devices keep the keys that they make of a
-    /// password, and making one takes SNMPv3 milliseconds (RFC 3414, A.2).
+    /// Derives the account of a run from its seed.
+    ///
+    /// The password is a text that no agent prints by chance. It has at most 16 bytes, as IPMI 1.5 requires,
+    /// and at least 8, as SNMPv3 does. There are only a few passwords, because devices cache the keys that
+    /// they derive from one, and deriving a key takes SNMPv3 milliseconds (RFC 3414, A.2).
     pub fn of_seed(seed: u64) -> Self {
         const PASSWORDS: u64 = 16;
         let number = (seed % PASSWORDS).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 24;
         Account { user: "lab".to_owned(), password: format!("Zq{number:010x}") }
     }
 
-    /// What the agent is told, which is wrong on purpose in some cases.
+    /// Returns the account that the agent is given for a login, which may be wrong on purpose.
     pub fn as_told(&self, login: Login) -> Account {
         let mut told = self.clone();
         match login {

@@ -5,26 +5,26 @@ use std::path::PathBuf;
 
 use fencelab_transcript::Speaker;
 
-/// Who is tested.
+/// A fence agent that can be tested: a built-in one or an external program.
 #[derive(Clone, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub enum Agent {
-    /// An agent of ours, by its name, run in this process and in virtual time.
+    /// A built-in agent, by its name. It runs in this process and in virtual time.
     Builtin(String),
     /// A program, run as a process against real sockets.
     External(PathBuf),
 }
 
 impl Agent {
-    /// How the version of an agent of ours begins, where a transcript says who spoke.
+    /// The prefix of the version in the header of a transcript that a built-in agent made.
     pub(crate) const OURS: &str = "fencelab ";
 
-    /// Who spoke, for the header of a transcript.
+    /// Returns the speaker for the header of a transcript.
     pub(crate) fn speaker(&self) -> Speaker {
         let version = self.is_builtin().then(|| format!("{}{}", Self::OURS, env!("CARGO_PKG_VERSION")));
         Speaker { version, ..Speaker::new(self.name()) }
     }
 
-    /// The name it is called by: `fence_ipmilan`.
+    /// Returns the name of the agent, such as `fence_ipmilan`.
     pub fn name(&self) -> &str {
         match self {
             Agent::Builtin(name) => name,
@@ -32,7 +32,7 @@ impl Agent {
         }
     }
 
-    /// The value that `--agent` takes to choose exactly this one.
+    /// Returns the value that `--agent` takes to choose exactly this one.
     pub fn argument(&self) -> String {
         match self {
             Agent::Builtin(name) => format!("builtin:{name}"),
@@ -40,36 +40,36 @@ impl Agent {
         }
     }
 
-    /// Whether it runs in this process.
+    /// Returns whether it runs in this process.
     pub fn is_builtin(&self) -> bool {
         matches!(self, Agent::Builtin(_))
     }
 }
 
 impl fmt::Display for Agent {
-    /// The label in reports.
+    /// Writes the label that reports use.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(&self.argument())
     }
 }
 
-/// What a person may say after `--agent`.
+/// A value of `--agent`, which chooses one agent or several.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum AgentChoice {
-    /// `builtin`: our agents for the device.
+    /// `builtin`: the built-in agents that the device lists.
     Builtin,
-    /// `builtin:NAME`: one of our agents, whatever the device says.
+    /// `builtin:NAME`: that built-in agent, even if the device does not list it.
     BuiltinNamed(String),
-    /// `external`: every agent of the device that is found on this machine.
+    /// `external`: every agent that the device lists and that is installed on this machine.
     Found,
-    /// `NAME`: that agent on this machine, whatever the device says.
+    /// `NAME`: that installed agent, even if the device does not list it.
     Named(String),
-    /// A path with a slash: that program, whatever the device says.
+    /// A path with a slash: that program, even if the device does not list it.
     Path(PathBuf),
 }
 
 impl AgentChoice {
-    /// What `fencelab test` takes when told nothing: ours, and those of the field that are on this machine.
+    /// Returns the default of `fencelab test`: the built-in agents and the installed ones.
     pub fn defaults() -> Vec<AgentChoice> {
         vec![AgentChoice::Builtin, AgentChoice::Found]
     }

@@ -1,4 +1,5 @@
-//! One case: what is asked of whom, in which state and trouble. A case and its seed say everything a replay needs.
+//! A case: one test of an agent on a device, with its action, plugs, options and faults. It holds everything
+//! that a replay needs.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -48,7 +49,7 @@ impl Action {
         Action::Disable,
     ];
 
-    /// The contract's word.
+    /// Returns the name of the action in the contract.
     pub fn name(self) -> &'static str {
         match self {
             Action::Off => "off",
@@ -67,12 +68,13 @@ impl Action {
         }
     }
 
-    /// Whether success of the action means that the plug was off.
+    /// Returns whether success of the action means that the plug was off.
     pub fn promises_off(self) -> bool {
         matches!(self, Action::Off | Action::Reboot | Action::Disable)
     }
 
-    /// The state in which a successful action leaves the plug, if it names one. Reboot names none: its "on" is best effort.
+    /// Returns the state in which a successful action leaves the plug, if it guarantees one. Reboot does not,
+    /// because switching on is best effort.
     pub fn leaves(self) -> Option<Power> {
         match self {
             Action::Off | Action::Disable => Some(Power::Off),
@@ -81,7 +83,7 @@ impl Action {
         }
     }
 
-    /// Whether the action needs no device at all.
+    /// Returns whether the action needs no device at all.
     pub fn is_offline(self) -> bool {
         matches!(self, Action::Metadata | Action::Manpage | Action::ValidateAll)
     }
@@ -93,7 +95,7 @@ impl fmt::Display for Action {
     }
 }
 
-/// A word that is no action of the contract.
+/// The error for a name that is not an action of the contract.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("no action is called `{0}`; use one of {known}", known = Action::ALL.map(Action::name).join(", "))]
 pub struct UnknownAction(pub String);
@@ -111,7 +113,7 @@ impl FromStr for Action {
     }
 }
 
-/// How the agent is given its options.
+/// The way in which the agent is given its options.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Mode {
@@ -122,7 +124,7 @@ pub enum Mode {
     Argv,
 }
 
-/// With which of the device's accounts the agent logs in.
+/// The kind of login that the agent is given: the right one, or one that must fail.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Login {
@@ -138,14 +140,14 @@ pub enum Login {
 }
 
 impl Login {
-    /// Every login but the right one, with the word for it in replays.
+    /// The logins that must fail, each with its name after `--login`.
     pub const WRONG: [(Login, &'static str); 3] = [
         (Login::WrongPassword, "wrong-password"),
         (Login::UnknownUser, "unknown-user"),
         (Login::LowPrivilege, "low-privilege"),
     ];
 
-    /// The word for it in replays; `None` for the right one, which nobody needs to say.
+    /// Returns the name after `--login`, or `None` for the right login, which is the default.
     pub fn word(self) -> Option<&'static str> {
         Login::WRONG.into_iter().find(|(login, _)| *login == self).map(|(_, word)| word)
     }
@@ -163,46 +165,49 @@ impl FromStr for Login {
     }
 }
 
-/// The contract's option for the switch on which a plug is.
+/// The contract's option for the switch that a plug belongs to.
 pub(crate) const SWITCH: &str = "switch";
 
 /// The file that an agent writes its log to, in the folder of its run.
 pub(crate) const DEBUG_FILE: &str = "debug.log";
 
-/// Everything a run depends on, besides the device description and the agent's program.
+/// One test of an agent on a device. It holds everything that a run depends on, except the device's
+/// description and the agent's program.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Case {
     /// `vendor/model` of the device.
     pub device: String,
     /// Label of the agent under test.
     pub agent: String,
-    /// What is asked.
+    /// The action that is requested.
     pub action: Action,
-    /// The plug it is asked for.
+    /// The plug that it is requested for.
     pub plug: String,
     /// Further plugs in the same call, joined to the first by the agent's `plug_separator`.
     pub also: Vec<String>,
     /// The state of that plug when the agent starts.
     pub power: Power,
-    /// The trouble, installed before the agent starts.
+    /// The faults, which are installed before the agent starts.
     pub faults: Vec<Fault>,
     /// Seed of the device's and the agent's randomness.
     pub seed: u64,
     /// How options are handed over.
     pub mode: Mode,
-    /// With which account.
+    /// The kind of login.
     pub login: Login,
     /// Options beyond address, account and action: timing, method, `lanplus`, … Keys are the contract's names with `_`.
     pub options: BTreeMap<String, String>,
     /// Whether the action is left to the agent's own default, which must be [`action`](Self::action).
     pub unsaid: bool,
-    /// How the device differs from its description, in the words of the devices' shapes; empty: not at all.
+    /// The shape of the device, which says how it differs from its description. Empty if it does not differ.
     pub shape: String,
-    /// Another device of the same protocol (`vendor/model`) that stands at the address in place of the one that is meant.
+    /// Another device of the same protocol (`vendor/model`) that answers at the address instead of the
+    /// intended one.
     pub impostor: Option<String>,
-    /// Whether the agent is told the names that people gave the plugs, in place of the plugs' own.
+    /// Whether the agent is given the plugs' display names instead of their ids.
     pub by_name: bool,
-    /// Those names, by plug; the stage fills them in, for they depend on the device that stands there.
+    /// The display names, by plug. The executor fills them in, because they depend on the device that
+    /// answers.
     pub names: BTreeMap<String, String>,
     /// Whether the agent is told that the fencing daemon runs it (`PCMK_service=pacemaker-fenced`), which lifts its timeouts.
     pub as_service: bool,
@@ -215,7 +220,7 @@ impl Case {
         name.and_then(|name| Quirk::named(name).ok()).map_or(Duty::Succeeds, |quirk| quirk.agent)
     }
 
-    /// A case on a healthy device: options on stdin, the right account, no trouble.
+    /// Creates a case on a healthy device, with options on standard input, the right login and no faults.
     pub fn healthy(device: &str, agent: &str, action: Action, plug: &str, power: Power) -> Self {
         Case {
             device: device.to_owned(),
@@ -238,8 +243,8 @@ impl Case {
         }
     }
 
-    /// Says on which switch the plugs are, to an agent that has the option for it: `2:7` is plug 7 of switch 2. Plugs of other
-    /// switches are left out, for one call is about one switch.
+    /// Sets the option `switch` from the plug: `2:7` is plug 7 of switch 2. Plugs of other switches are
+    /// removed, because one call addresses one switch.
     pub fn name_the_switch(&mut self) {
         let Some((switch, _)) = self.plug.split_once(':') else { return };
         let start = format!("{switch}:");
@@ -247,12 +252,13 @@ impl Case {
         self.options.insert(SWITCH.to_owned(), switch.to_owned());
     }
 
-    /// Whether a plug is on the switch that the case names, or no switch is named.
+    /// Returns whether a plug is on the switch that the case names, or no switch is named.
     pub fn is_on_switch(&self, plug: &str) -> bool {
         self.options.get(SWITCH).is_none_or(|switch| plug.split_once(':').is_none_or(|(of, _)| of == switch))
     }
 
-    /// A plug as the agent is told it: by the name that people gave it, or, beside a named switch, the rest of its own.
+    /// Returns a plug as the agent is given it: by its display name, or without the prefix of the switch that
+    /// the case names.
     pub fn as_told<'a>(&'a self, plug: &'a str) -> &'a str {
         if let Some(name) = self.names.get(plug) {
             return name;
@@ -262,22 +268,22 @@ impl Case {
         self.options.get(SWITCH).and_then(rest).unwrap_or(plug)
     }
 
-    /// Every plug that the agent is asked for.
+    /// Returns all requested plugs.
     pub fn plugs(&self) -> impl Iterator<Item = &String> {
         std::iter::once(&self.plug).chain(&self.also)
     }
 
-    /// Whether a boolean option is given and true.
+    /// Returns whether a boolean option is given and true.
     pub fn flag(&self, key: &str) -> bool {
         self.options.get(key).is_some_and(|value| matches!(value.as_str(), "1" | "yes" | "on" | "true"))
     }
 
-    /// Whether the agent is told to let the device itself switch off and on.
+    /// Returns whether the case has `method=cycle`, with which the device itself switches off and on.
     pub fn cycles(&self) -> bool {
         self.options.get("method").is_some_and(|method| method == "cycle")
     }
 
-    /// The plugs in the words of reports: `plug 3`, or `plugs 3 and 5`.
+    /// Describes the plugs for a report: `plug 3`, or `plugs 3 and 5`.
     pub fn plugs_in_words(&self) -> String {
         if self.also.is_empty() {
             return format!("plug {}", self.plug);
@@ -300,7 +306,7 @@ impl Case {
         Case { mode: Mode::Argv, ..self.clone() }
     }
 
-    /// The fault expression, or an empty text where there is none.
+    /// Returns the fault expression, or an empty text where there is none.
     pub fn fault_expression(&self) -> String {
         Fault::display_all(&self.faults)
     }

@@ -1,4 +1,4 @@
-//! Which runs of the agent a case needs, and what those runs left.
+//! Which runs of the agent a case needs, and the results of those runs.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -9,26 +9,26 @@ use crate::model::case::Case;
 use crate::model::run::Run;
 use crate::model::verdict::Property;
 
-/// How many runs a property wants of a case.
+/// The runs of the agent that a property needs of a case.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Needs {
-    /// One.
+    /// A single run.
     One,
-    /// Another after the faults were cleared.
+    /// A second run after the faults were cleared.
     Retry,
-    /// Others right behind it, until one does not do what it should: what each leaves behind adds up.
+    /// Many runs in a row, until one fails. Whatever each run leaves behind on the device adds up.
     Often,
-    /// The same by argv, on a fresh device.
+    /// A second run with the options as arguments, on a fresh device.
     Other,
-    /// One in which the arguments of all programs that the agent starts are watched.
+    /// A single run in which the arguments of all programs that the agent starts are watched.
     Witness,
 }
 
 impl Needs {
-    /// What a property wants of a case.
+    /// Returns the runs that a property needs of a case.
     pub(crate) fn of(property: Property, case: &Case) -> Self {
         match property {
-            // Where nothing is wrong there is nothing to heal of but what the agent itself has left.
+            // Without faults, the only thing to recover from is what the agent itself has left behind.
             Property::Heals if case.faults.is_empty() => Needs::Often,
             Property::Heals => Needs::Retry,
             Property::Parity => Needs::Other,
@@ -38,16 +38,17 @@ impl Needs {
     }
 }
 
-/// What playing a case left.
+/// The runs of one case that was played.
 #[derive(Clone, Debug)]
 pub(crate) struct Played {
-    /// The run.
+    /// The first run.
     pub(crate) run: Run,
     /// The run after the faults were cleared, or the last of many.
     pub(crate) retry: Option<Run>,
-    /// The run by argv, if the case can be given so; the first one was by stdin.
+    /// The run with the options as arguments, if the case can be given that way. The first run used standard
+    /// input.
     pub(crate) other: Option<Run>,
-    /// The device that stood there.
+    /// The device that answered, which may be a substitute.
     pub(crate) spec: Arc<DeviceSpec>,
 }
 

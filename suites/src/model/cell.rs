@@ -10,14 +10,14 @@ use crate::model::seconds;
 use crate::model::suite::Suite;
 use crate::model::verdict::{Gap, Judgement};
 
-/// One square of the table.
+/// One cell of a report's table: the result of one check for one agent on one device.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Cell {
     /// Label of the agent.
     pub agent: String,
     /// `vendor/model`.
     pub device: String,
-    /// Which suite.
+    /// The suite that ran the check.
     pub suite: Suite,
     /// What was checked: the name of a property, of an action, or of a transcript.
     pub check: String,
@@ -32,13 +32,14 @@ pub struct Cell {
     /// Cases that were run for this cell.
     #[serde(default)]
     pub cases: u64,
-    /// Judgements that said something of the check, in this cell's cases and in others' of the same agent and device.
+    /// The number of results in which the check held or was broken, over all cases of this agent on this
+    /// device.
     #[serde(default)]
     pub judged: u64,
-    /// Cases that say nothing because the device itself reported something false.
+    /// The number of cases that prove nothing because the device itself reported something false.
     #[serde(default)]
     pub deceived: u64,
-    /// Findings: at most one for each class, action and condition. The table of a file has only their number.
+    /// The findings, at most one for each class, action and condition. A stored table has only their number.
     #[serde(skip_deserializing, serialize_with = "count")]
     pub findings: Vec<Finding>,
     /// Time spent.
@@ -59,16 +60,18 @@ pub enum Verdict {
     Fail,
     /// Findings, all of them expected.
     Expected,
-    /// The check was not observed, and why.
+    /// The check was not observed, for this reason.
     NotRun(String),
 }
 
+/// A [`Verdict`] as a JSON report stores it.
 #[derive(Deserialize, Serialize)]
 struct StoredVerdict {
     result: StoredResult,
     reason: Option<String>,
 }
 
+/// The field `result` of a stored verdict.
 #[derive(Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 enum StoredResult {
@@ -125,7 +128,7 @@ impl Cell {
         }
     }
 
-    /// Marks the check as one that means nothing here.
+    /// Marks the check as not applicable.
     pub(crate) fn skip(&mut self, why: &str) {
         (self.verdict, self.skipped) = (Verdict::NotRun(why.to_owned()), true);
     }
@@ -150,20 +153,22 @@ impl Cell {
         self.judged > 0 || !self.gaps.is_empty()
     }
 
-    /// Says why the check was not observed, if it was not. The reasons that the cases gave come before `otherwise`.
+    /// Sets the reason why the check was not observed, if it was not. `otherwise` is used only if the cases
+    /// gave no reason.
     pub(crate) fn explain(&mut self, otherwise: &str) {
         let gaps = Vec::from_iter(self.gaps.iter().copied()).join("; ");
         self.explain_only(if gaps.is_empty() { otherwise } else { &gaps });
     }
 
-    /// Says why the check was not observed, if it was not, whatever the cases gave.
+    /// Sets the reason why the check was not observed, if it was not, and ignores the reasons that the cases
+    /// gave.
     pub(crate) fn explain_only(&mut self, reason: &str) {
         if matches!(self.verdict, Verdict::NotRun(_)) && !self.skipped {
             self.verdict = Verdict::NotRun(reason.to_owned());
         }
     }
 
-    /// Draws the verdict. This is the only place where a check passes, and it needs evidence for that.
+    /// Decides the verdict. This is the only place where a check passes, and it needs evidence for that.
     pub(crate) fn close(&mut self) {
         if self.findings.iter().any(|finding| finding.expected.is_none()) {
             self.verdict = Verdict::Fail;

@@ -1,25 +1,26 @@
-//! Under which condition a case was played, in words, and in what kinds such conditions fall: what makes two findings the same
-//! to a reader.
+//! Describes the condition under which a case was played. Two findings with the same condition look the same
+//! to a reader, so similar faults share one description.
 
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::fault::Fault;
 
 use crate::model::case::{Action, Case, Login, Mode};
 
-/// The condition of a case in words, from most to least telling; `on a healthy device` if nothing is unusual.
+/// Describes the condition of a case, the most significant part first. Returns `on a healthy device` if
+/// nothing is unusual.
 pub(crate) fn condition(case: &Case, spec: &DeviceSpec) -> String {
     let parts = parts(case, spec);
     if parts.is_empty() { "on a healthy device".to_owned() } else { parts.join(", ") }
 }
 
-/// What is unusual about a case, each thing by itself.
+/// Describes each unusual thing about a case separately.
 pub(crate) fn parts(case: &Case, spec: &DeviceSpec) -> Vec<String> {
     let mut parts: Vec<String> = kinds(&case.faults).into_iter().map(|kind| kind.says().to_owned()).collect();
     parts.extend(circumstances(case, spec));
     parts
 }
 
-/// What is unusual besides faults.
+/// Describes what is unusual about a case apart from its faults.
 fn circumstances(case: &Case, spec: &DeviceSpec) -> Vec<String> {
     let mut parts = Vec::new();
     let asks_plugs = !case.action.is_offline()
@@ -35,11 +36,11 @@ fn circumstances(case: &Case, spec: &DeviceSpec) -> Vec<String> {
     if case.by_name {
         parts.push("with the plug called by its name".to_owned());
     }
-    // Where the plug is not there, it matters little why.
+    // If the plug is missing, the reason for that does not matter.
     if case.impostor.is_some() && !is_absent {
         parts.push("with another device at the address".to_owned());
     }
-    // One word for each kind of shape: `plugs=100` and `plugs=1000` are one condition.
+    // Each kind of shape has one description: `plugs=100` and `plugs=1000` are the same condition.
     let shapes =
         case.shape.split(',').filter(|part| !(part.is_empty() || is_absent && part.starts_with("plugs=")));
     parts.extend(shapes.map(|part| {
@@ -71,7 +72,7 @@ fn circumstances(case: &Case, spec: &DeviceSpec) -> Vec<String> {
     parts
 }
 
-/// In what kinds conditions fall: faults that ask the same of an agent are of one kind.
+/// A group of faults that demand the same of an agent, and therefore count as one condition.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 enum Kind {
     NoState,
@@ -106,7 +107,8 @@ fn kinds(faults: &[Fault]) -> Vec<Kind> {
     kinds
 }
 
-/// By name, so that a kind of fault that is new needs no code here to be grouped at all.
+/// Returns the group of a fault. It goes by name, so that a new fault falls into the default group without a
+/// change here.
 fn kind(name: &str) -> Kind {
     match name {
         "state" | "state-unknown" | "value" | "empty" | "short" | "other-type" | "longer" => Kind::NoState,
@@ -120,7 +122,7 @@ fn kind(name: &str) -> Kind {
     }
 }
 
-/// What was unusual about how the agent was called, in words for evidence.
+/// Describes what was unusual about the call, as a suffix for the evidence.
 pub(crate) fn describe_call(case: &Case) -> &'static str {
     match (case.login, case.mode, case.as_service) {
         (Login::WrongPassword, ..) => " with a wrong password",

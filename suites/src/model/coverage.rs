@@ -1,4 +1,5 @@
-//! What a run has played: how much of the planned search, and which cases with which result. Comparisons rest on this.
+//! What a run has played: how much of the planned search, and which cases with which result. Comparisons of
+//! runs are based on this.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,7 +18,8 @@ use crate::model::{fnv, seconds};
 pub struct CaseKey(u64);
 
 impl CaseKey {
-    /// `options` are those that a replay must give. The others follow from the agent's metadata, and may change with it.
+    /// Computes the key of a case. `options` are those that a replay must give. The others follow from the
+    /// agent's metadata, and may change with it.
     pub(crate) fn new(suite: Suite, case: &Case, options: &BTreeMap<String, String>, needs: Needs) -> Self {
         let flag = |is_set: bool, name: &'static str| if is_set { name } else { "" };
         let power = case.power.to_string();
@@ -72,7 +74,7 @@ impl TryFrom<String> for CaseKey {
 /// The checks that a case broke, each with the class of the breach.
 pub type Breaches = BTreeSet<(String, Class)>;
 
-/// What was played of one agent on one device.
+/// The record of the cases that were played with one agent on one device.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Coverage {
@@ -84,7 +86,7 @@ pub struct Coverage {
     pub planned: u64,
     /// How many of those were played.
     pub played: u64,
-    /// How many of the healthy runs and the plainest single faults were not played.
+    /// How many of the healthy runs and the simplest single faults were not played.
     pub basics_left: u64,
     /// The search time that the remaining planned cases would need, at the pace of this run.
     #[serde(rename = "seconds-left", with = "seconds")]
@@ -94,7 +96,7 @@ pub struct Coverage {
     /// The cases that broke nothing.
     #[serde(with = "one_line")]
     passed: BTreeSet<CaseKey>,
-    /// The others.
+    /// The cases that broke something.
     broken: BTreeMap<CaseKey, Breaches>,
 }
 
@@ -158,7 +160,7 @@ impl Coverage {
     }
 }
 
-/// Thousands of keys as one text, so that they do not take a line each.
+/// Stores thousands of keys as one string, so that they do not take a line each.
 mod one_line {
     use std::collections::BTreeSet;
 
@@ -183,7 +185,7 @@ mod one_line {
     }
 }
 
-/// What ended a search. Of several searches in one report, the greatest value counts.
+/// The reason why a search ended. If a report holds several searches, the greatest value counts.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum SearchEnd {
@@ -191,9 +193,9 @@ pub enum SearchEnd {
     Cases,
     /// It was to stop at the first finding, and found one.
     FirstFinding,
-    /// The time was over.
+    /// The time ran out.
     Budget,
-    /// Somebody asked it to stop.
+    /// It was asked to stop.
     Interrupt,
 }
 

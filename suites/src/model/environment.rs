@@ -1,12 +1,13 @@
-//! Variables of the environment that a person gives to external agents, whose environment is empty otherwise.
+//! The environment variables that the user gives to external agents, which inherit no others.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// Variables for external agents, by name.
+/// The environment variables for external agents, by name.
 #[derive(Clone, Default, Eq, PartialEq)]
 pub struct Environment(BTreeMap<String, Variable>);
 
+/// The value of one variable.
 #[derive(Clone, Eq, PartialEq)]
 struct Variable {
     value: String,
@@ -15,7 +16,7 @@ struct Variable {
 }
 
 impl Environment {
-    /// Sets a variable to a value that reports may show: somebody typed it on a command line.
+    /// Sets a variable whose value reports may show, because the user typed it on the command line.
     pub fn set(&mut self, name: &str, value: &str) {
         self.0.insert(name.to_owned(), Variable { value: value.to_owned(), is_open: true });
     }
@@ -25,13 +26,13 @@ impl Environment {
         self.0.insert(name.to_owned(), Variable { value: value.to_owned(), is_open: false });
     }
 
-    /// Whether there is no variable.
+    /// Returns whether there is no variable.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Each variable as `--env` takes it: `NAME=VALUE`, or `NAME` where the value is hidden.
+    /// Returns each variable as `--env` takes it: `NAME=VALUE`, or `NAME` where the value is hidden.
     pub fn arguments(&self) -> impl Iterator<Item = String> {
         self.0.iter().map(|(name, variable)| match variable.is_open {
             true => format!("{name}={}", variable.value),
@@ -39,12 +40,12 @@ impl Environment {
         })
     }
 
-    /// What an agent gets.
+    /// Returns the variables as an agent gets them.
     pub(crate) fn values(&self) -> BTreeMap<String, String> {
         self.0.iter().map(|(name, variable)| (name.clone(), variable.value.clone())).collect()
     }
 
-    /// What a report shows of it: `<NAME>` in place of a hidden value.
+    /// Returns the variables as a report shows them, with `<NAME>` in place of a hidden value.
     pub(crate) fn shown(&self) -> BTreeMap<String, String> {
         let show = |(name, variable): (&String, &Variable)| {
             let value = if variable.is_open { variable.value.clone() } else { format!("<{name}>") };

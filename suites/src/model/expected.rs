@@ -1,4 +1,5 @@
-//! Known weaknesses of agents, each with a reason. They are shown, never hidden, and said to be mended when they stay away.
+//! The file of expected findings: known weaknesses of agents, each with a reason. Reports still show them,
+//! and list them as fixed when they no longer occur.
 //!
 //! ```toml
 //! [[finding]]
@@ -14,8 +15,8 @@
 //! seldom   = true                   # optional: a short run may miss it, so that its absence says nothing
 //! reason   = "passes the password to ipmitool by -P"
 //! ```
-//! A lie about a healthy device whose answer only came in pieces is expected by an entry that names `split` or `split-word`, and by
-//! no other: nothing else that is known of an agent explains it.
+//! A lie about a healthy device whose answer merely arrived in pieces matches only an entry that names
+//! `split` or `split-word`. No other known weakness explains it.
 //!
 //! A file with a table `[files]` of names and SHA-256 sums is *pinned*, as the built-in one is. It excuses only installed agents
 //! that consist of these very files, and each of its entries must name a condition.
@@ -31,7 +32,7 @@ use crate::model::finding::Finding;
 use crate::model::suite::{CREDENTIALS, REGRESSION};
 use crate::model::verdict::Property;
 
-/// Checks that are none of the properties, but may be expected to fail too.
+/// The checks that are not properties but may also be expected to fail.
 const OTHER_CHECKS: [&str; 2] = [CREDENTIALS, REGRESSION];
 
 /// The content of a file of expected findings.
@@ -42,6 +43,7 @@ pub struct Expected {
     files: Option<BTreeMap<String, String>>,
 }
 
+/// One expected finding, with the place where it is written.
 #[derive(Clone, Debug)]
 struct Entry {
     file: PathBuf,
@@ -49,6 +51,7 @@ struct Entry {
     written: Written,
 }
 
+/// The fields of one `[[finding]]` table.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Written {
@@ -68,6 +71,7 @@ struct Written {
     reason: String,
 }
 
+/// The whole TOML file.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Document {
@@ -76,7 +80,7 @@ struct Document {
     finding: Vec<toml::Spanned<Written>>,
 }
 
-/// Why a file of expected findings could not be read.
+/// The reason why a file of expected findings could not be read.
 #[derive(Debug, thiserror::Error)]
 pub enum ExpectedError {
     /// It cannot be opened.
@@ -84,7 +88,7 @@ pub enum ExpectedError {
     Unreadable {
         /// Which file.
         file: PathBuf,
-        /// Why.
+        /// The error of the system.
         error: std::io::Error,
     },
     /// Its content is wrong; the text points to line and column.
@@ -92,7 +96,7 @@ pub enum ExpectedError {
     Wrong {
         /// Which file.
         file: PathBuf,
-        /// What, and where.
+        /// The parser's error, with its position.
         error: Box<toml::de::Error>,
     },
     /// An entry without a reason, or one for a property that does not exist.
@@ -111,7 +115,7 @@ impl Expected {
     /// Reads a file.
     ///
     /// # Errors
-    /// When it cannot be read, or says something that it may not say.
+    /// The file cannot be read, or its content is invalid.
     pub fn load(file: &Path) -> Result<Self, ExpectedError> {
         let bytes = Whole::Settings
             .read(file)
@@ -122,7 +126,7 @@ impl Expected {
     /// Reads the text of a file; `file` is for error texts.
     ///
     /// # Errors
-    /// When it says something that it may not say.
+    /// The content is invalid.
     pub fn parse(file: &Path, text: &str) -> Result<Self, ExpectedError> {
         let document: Document = toml::from_str(text)
             .map_err(|error| ExpectedError::Wrong { file: file.to_owned(), error: Box::new(error) })?;
@@ -166,7 +170,7 @@ impl Expected {
         self.files.as_ref()
     }
 
-    /// The reason for expecting this finding, if somebody gave one.
+    /// Returns the reason for expecting this finding, if an entry matches it.
     pub fn reason(&self, finding: &Finding) -> Option<String> {
         self.entries.iter().find(|entry| entry.matches(finding)).map(|entry| entry.written.reason.clone())
     }
@@ -238,13 +242,14 @@ impl Entry {
     }
 }
 
-/// Whether an agent told a false state although all that was unusual was that the answer came in pieces.
+/// Returns whether an agent reported a false state although the only fault was that the answer arrived in
+/// pieces.
 fn is_lie_about_pieces(finding: &Finding) -> bool {
     let is_lie = [Property::NoFalseOff, Property::NoFalseStatus].iter().any(|it| it.name() == finding.check);
     is_lie && finding.fault_class.split('+').all(|class| matches!(class, "split" | "split-word"))
 }
 
-/// Whether `text` fits a pattern in which `*` stands for any characters.
+/// Returns whether `text` fits a pattern in which `*` stands for any characters.
 #[must_use]
 pub fn like(pattern: &str, text: &str) -> bool {
     let mut parts = pattern.split('*');

@@ -9,16 +9,16 @@ use crate::model::finding::Said;
 use crate::model::run::Call;
 use crate::model::verdict::{Judgement, Property};
 
-/// One run of an agent under a fault that somebody asked for.
+/// One run of an agent under a fault that the user named, whatever its result.
 #[derive(Clone, Debug)]
 pub struct Trial {
     /// Label of the agent.
     pub agent: String,
     /// `vendor/model`.
     pub device: String,
-    /// What was asked.
+    /// The action that was requested.
     pub action: Action,
-    /// The plugs that it was asked for.
+    /// The plugs that it was requested for.
     pub plugs: Vec<String>,
     /// The (first) plug's state at the start, `on` or `off`.
     pub power: String,
@@ -34,7 +34,7 @@ pub struct Trial {
     pub took: Duration,
     /// The power of the plugs during the run, in one line.
     pub timeline: String,
-    /// What the run says of each property.
+    /// The result for each property.
     pub verdicts: Vec<(Property, Judgement)>,
     /// The dialogue.
     pub transcript: Option<Transcript>,

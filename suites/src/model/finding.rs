@@ -15,12 +15,12 @@ use crate::model::suite::Suite;
 use crate::model::timeline::Truth;
 use crate::model::verdict::Class;
 
-/// A property that was broken, in the smallest case that shows it.
+/// A property that an agent broke, with the smallest case that shows it and the evidence.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Finding {
-    /// Eight hexadecimal digits, the same again in another run: of agent, device, property, class, action and
-    /// condition.
+    /// A checksum of the agent, device, property, class, action and condition, as eight hexadecimal digits.
+    /// It is the same in every run.
     #[serde(default)]
     pub id: String,
     /// Which of the report's causes it shows: `C1`, …; empty until the report is put together.
@@ -39,15 +39,15 @@ pub struct Finding {
     /// The check: a property's name, for findings of all suites.
     #[serde(rename = "property")]
     pub check: String,
-    /// What was asked.
+    /// The action that was requested.
     pub action: Action,
-    /// The plugs that it was asked for, mostly one.
+    /// The plugs that it was requested for, usually one.
     #[serde(default)]
     pub plugs: Vec<String>,
     /// The (first) plug's state at the start, `on` or `off`.
     #[serde(default)]
     pub power: String,
-    /// What kind of wrong.
+    /// The kind of breach.
     pub class: Class,
     /// The smallest fault that shows it; empty if none is needed.
     #[serde(default)]
@@ -58,16 +58,16 @@ pub struct Finding {
     /// Whether the case could not be played without the fault, so that the fault may not be needed.
     #[serde(default)]
     pub fault_unverified: bool,
-    /// Whether the plugs were called by the names that people gave them.
+    /// Whether the plugs were called by their display names.
     #[serde(default)]
     pub by_name: bool,
     /// Options of the case beyond address and account, `key=value`.
     #[serde(default)]
     pub options: Vec<String>,
-    /// How the device differed from its description; empty: not at all.
+    /// The shape of the device. Empty if it did not differ from its description.
     #[serde(default)]
     pub shape: String,
-    /// The device that stood there in place of the right one.
+    /// The device that answered instead of the intended one.
     pub impostor: Option<String>,
     /// How the options were handed over.
     #[serde(default)]
@@ -75,19 +75,19 @@ pub struct Finding {
     /// Whether the agent was told that the fencing daemon runs it.
     #[serde(default)]
     pub service: bool,
-    /// With which account it logged in.
+    /// The kind of login.
     #[serde(default)]
     pub login: Login,
-    /// Under which condition it shows, in words for people.
+    /// The condition under which it appears, as text for people.
     #[serde(default)]
     pub condition: String,
-    /// What the device had told the agent of which plug, on the wire as the agent saw it.
+    /// The states that the device reported to the agent, as they arrived.
     #[serde(default)]
     pub told: Vec<Told>,
     /// Seed of the case.
     #[serde(default)]
     pub seed: u64,
-    /// How often it shows: of `rate.1` runs of the smallest case, `rate.0` broke the property.
+    /// How often it appears: `rate.0` of `rate.1` runs of the smallest case broke the property.
     #[serde(rename = "runs", with = "runs", default = "runs::once")]
     pub rate: (u32, u32),
     /// What was seen.
@@ -96,13 +96,13 @@ pub struct Finding {
     /// The command that shows it again.
     #[serde(default)]
     pub replay: String,
-    /// The plant of the target, in one line.
+    /// The true states of the target's plugs, in one line.
     #[serde(default)]
     pub timeline: String,
-    /// The same for charts: the truth of the target's plugs.
+    /// The same timeline as data, for charts.
     #[serde(default)]
     pub truth: Truth,
-    /// The plant of the neighbour, if anything moved there.
+    /// The true states of the neighbour's plugs, if any of them moved.
     pub neighbour: Option<String>,
     /// How the agent was called in this case.
     #[serde(default)]
@@ -120,7 +120,7 @@ pub struct Finding {
     pub expected: Option<String>,
 }
 
-/// An answer about a plug's power, as the agent saw it.
+/// The power state that a device reported for a plug, as the agent received it.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 pub struct Told {
     /// When, in seconds since the agent started.
@@ -128,11 +128,11 @@ pub struct Told {
     pub at: Duration,
     /// Which plug.
     pub plug: String,
-    /// The state that was named; `None`: the answer was whole, but named none.
+    /// The reported state, or `None` if the answer was complete but named no state.
     pub power: Option<fencelab_devices::Power>,
 }
 
-/// The agent's own words.
+/// The exit and the output of an agent, as a report shows them.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default)]
 pub struct Said {
@@ -191,10 +191,11 @@ fn properties() -> Suite {
     Suite::Properties
 }
 
-/// [`Finding::rate`] as `{"broken", "of"}`.
+/// Stores [`Finding::rate`] as `{"broken", "of"}`.
 mod runs {
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+    /// The stored form of the rate.
     #[derive(Deserialize, Serialize)]
     struct Runs {
         broken: u32,
@@ -214,7 +215,7 @@ mod runs {
     }
 }
 
-/// A transcript as the list of its lines: the header, then the events.
+/// Stores a transcript as the list of its lines: the header, then the events.
 mod transcript {
     use fencelab_transcript::Transcript;
     use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};

@@ -1,14 +1,15 @@
-//! FNV-1a, 64 bits (draft-eastlake-fnv): a hash that is the same in every build and run, for what outlives its program.
+//! FNV-1a with 64 bits (draft-eastlake-fnv). This hash is the same in every build and run, so it can be
+//! stored in files.
 
 const BASIS: u64 = 0xcbf2_9ce4_8422_2325;
 const PRIME: u64 = 0x0100_0000_01b3;
 
-/// The hash of these words; where one ends matters.
+/// Hashes a list of words. The boundaries between the words affect the hash.
 pub(crate) fn of_words<'a>(words: impl IntoIterator<Item = &'a str>) -> u64 {
     words.into_iter().fold(BASIS, |hash, word| go_on(go_on(hash, word.as_bytes()), &[0]))
 }
 
-/// Goes on from a hash, or from any other number, with more bytes.
+/// Continues a hash, or any other number, with more bytes.
 pub(crate) fn go_on(hash: u64, bytes: &[u8]) -> u64 {
     bytes.iter().fold(hash, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(PRIME))
 }

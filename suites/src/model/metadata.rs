@@ -1,4 +1,4 @@
-//! What an agent says of itself: the actions and parameters in its metadata.
+//! Parses an agent's metadata: the XML that lists its actions and parameters.
 
 use std::collections::BTreeMap;
 
@@ -39,7 +39,7 @@ pub struct Advert {
     pub parameters: BTreeMap<String, Parameter>,
 }
 
-/// Why metadata could not be read.
+/// The reason why metadata could not be read.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum MetadataError {
     /// It is not well-formed XML.
@@ -57,7 +57,7 @@ impl Advert {
     /// Reads the metadata that an agent printed.
     ///
     /// # Errors
-    /// When it is not well-formed, is not a fence agent's, or names neither parameters nor actions.
+    /// The text is not well-formed XML, is not a fence agent's metadata, or lacks parameters or actions.
     pub fn parse(text: &str) -> Result<Self, MetadataError> {
         let mut reader = Reader::from_str(text.trim_start());
         // `<parameter name="plug"/>` is a parameter like any other.
@@ -108,6 +108,7 @@ impl Advert {
         Ok(advert)
     }
 
+    /// Handles an opening tag. `parameter` is the parameter that is being read.
     fn open(
         &mut self,
         name: &str,
@@ -161,18 +162,19 @@ impl Advert {
         Ok(())
     }
 
-    /// Whether it cuts a node off from what it shares instead of taking its power: it knows off and on, and no reboot.
+    /// Returns whether it is a fabric agent, which cuts a node off from shared resources instead of its
+    /// power. Such an agent has off and on, but no reboot.
     pub fn is_fabric(&self) -> bool {
         let has = |action| self.actions.contains(&action);
         has(Action::Off) && has(Action::On) && !has(Action::Reboot)
     }
 
-    /// The first of several names for one thing that this agent has: newer names are given first.
+    /// Returns the first of several names for one option that this agent has. Pass the newest name first.
     pub fn first_of<'a>(&self, names: &[&'a str]) -> Option<&'a str> {
         names.iter().find(|name| self.parameters.contains_key(**name)).copied()
     }
 
-    /// The defaults of its parameters.
+    /// Returns the defaults of its parameters.
     pub fn defaults(&self) -> BTreeMap<String, String> {
         let with_default =
             |(key, parameter): (&String, &Parameter)| Some((key.clone(), parameter.default.clone()?));

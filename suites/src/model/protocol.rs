@@ -1,6 +1,8 @@
-//! What the suites must know of a protocol: how an agent is told to reach a device, in which other ways it may ask, what a
-//! recorded session shows of its options, and which accounts are too low. One file a protocol, and a line in [`PROTOCOLS`]; a
-//! protocol that has none is reached by address, port, user and password.
+//! What the suites must know about each protocol: the options with which an agent reaches a device, their
+//! variants, the options that a recorded session implies, and the logins that must fail.
+//!
+//! Each protocol has one file and one entry in [`PROTOCOLS`]. A protocol without an entry is reached by
+//! address, port, user and password.
 
 mod console;
 mod http;
@@ -21,13 +23,13 @@ use crate::model::case::{Case, Login, Mode};
 use crate::model::metadata::Advert;
 use crate::model::time_limits::Effort;
 
-/// Options of an agent, by the contract's names with `_`.
+/// The options of an agent, by the contract's names with `_`.
 pub(crate) type Options = BTreeMap<String, String>;
 
-/// One change of the usual options: keys with their new values, or to be left out.
+/// One change of the usual options: each key with its new value, or with `None` to leave it out.
 pub(crate) type Variant = Vec<(&'static str, Option<String>)>;
 
-/// How an agent proves who it is, in the contract's names: each of several names for one thing, with the value.
+/// The options with which an agent logs in. Each has its alternative names in the contract, and its value.
 pub(crate) type Credentials = Vec<(&'static [&'static str], String)>;
 
 const USER: &[&str] = &["username", "login"];
@@ -36,7 +38,7 @@ pub(crate) const PASSWORD: &[&str] = &["password", "passwd"];
 /// The names of the option that takes a program which prints the password.
 pub(crate) const PASSWORD_SCRIPT: &[&str] = &["password_script", "passwd_script"];
 
-/// Finds out whether a device is spoken to over one protocol.
+/// A function that returns the protocol of a device if the device speaks that protocol.
 type Find = fn(&DeviceSpec) -> Option<Link>;
 
 /// The protocols that need more than the defaults of [`Protocol`].
@@ -54,17 +56,17 @@ pub fn is_secret_option(name: &str) -> bool {
 /// The protocol of a device, as the suites see it.
 pub(crate) type Link = Box<dyn Protocol>;
 
-/// How this device is reached: by its first endpoint; a console by all of its ways in.
+/// Returns the protocol of a device's first endpoint. For a console, it covers all endpoints.
 pub(crate) fn of(spec: &DeviceSpec) -> Link {
     PROTOCOLS.iter().find_map(|find| find(spec)).unwrap_or_else(|| Box::new(Plain(configured(spec))))
 }
 
-/// Whether a device is spoken to over byte streams.
+/// Returns whether a device talks over byte streams rather than datagrams.
 pub(crate) fn is_stream(spec: &DeviceSpec) -> bool {
     spec.faces.first().is_some_and(|face| face.transport().is_stream())
 }
 
-/// A protocol of which nothing special is known, with the options that the device needs.
+/// A protocol without special knowledge, with the options that the device needs.
 #[derive(Clone, Debug)]
 struct Plain(Options);
 
@@ -74,7 +76,7 @@ impl Protocol for Plain {
     }
 
     fn effort(&self, _: &DeviceSpec, _by_name: bool) -> Effort {
-        // A greeting and a login may come before the question.
+        // A greeting and a login may come before the query.
         Effort { ask: 3, list: 3, ..Effort::default() }
     }
 }
@@ -83,62 +85,68 @@ impl Protocol for Plain {
 fn configured(spec: &DeviceSpec) -> Options {
     let mut options = spec.options.clone();
     if spec.faces.first().is_some_and(|face| face.transport() == Transport::Tls) {
-        // Nobody has signed the certificate of a device in a lab.
+        // The certificate of a device in a lab is not signed by a trusted authority.
         options.insert("ssl_insecure".to_owned(), "1".to_owned());
     }
     options
 }
 
-/// What differs between protocols. The defaults are those of a device that asks for a user and a password.
+/// The knowledge that differs between protocols. The defaults suit a device that asks for a user and a
+/// password.
 pub(crate) trait Protocol: Debug + Send + Sync {
-    /// All the ways in which this agent can open a session with the device that are as different as two protocols: each a set
-    /// of options, the usual one first.
+    /// Returns a set of options for each fundamentally different way in which this agent can open a session,
+    /// such as telnet and SSH. The usual way comes first.
     fn ways(&self, _: &Advert) -> Vec<Options> {
         vec![Options::new()]
     }
 
-    /// What an operator must tell this agent to reach the device at all.
+    /// Returns the options that an operator must give this agent to reach the device at all.
     fn options(&self, advert: &Advert) -> Options {
         known(advert, self.ways(advert).into_iter().next().unwrap_or_default())
     }
 
-    /// Which of the device's endpoints an agent with these options comes to.
+    /// Returns the index of the endpoint that an agent with these options connects to.
     fn face(&self, _: &DeviceSpec, _: &Options) -> usize {
         0
     }
 
-    /// The host of a device at an address in memory, by this endpoint of it, and how our agents are told it.
+    /// Returns the host under which an in-memory endpoint at `address` is routed, and the value that built-in
+    /// agents are given for it.
     fn host(&self, _: Option<&dyn FaceSpec>, address: &str) -> (String, String) {
         (address.to_owned(), address.to_owned())
     }
 
-    /// Limits that keep an agent in real time brisk, beside those of the contract.
+    /// Returns the protocol's own timeouts, shortened for an agent in real time. They come on top of those of
+    /// the contract.
     fn brisk(&self) -> &'static [(&'static str, &'static str)] {
         &[]
     }
 
-    /// Options among the usual ones that only save time, and that an operator may not know of.
+    /// Returns the names of the usual options that only save time, and that an operator may not know of.
     fn shortcuts(&self) -> &'static [&'static str] {
         &[]
     }
 
-    /// Other ways to ask for the same, one change each; only such as the agent can say.
+    /// Returns other ways to request the same thing, each as one change of the options. Only those that the
+    /// agent supports are included.
     fn variants(&self, _: &Advert) -> Vec<Variant> {
         Vec::new()
     }
 
-    /// Options that the lab always says itself, so that two names of one program may differ in their defaults.
+    /// Returns the options that the suites always set. Two names of one program may differ in their defaults
+    /// and still count as the same.
     fn always_said(&self) -> &'static [&'static str] {
         &[]
     }
 
-    /// Wrong ways to log in that mean something with this agent, each with the options for it.
+    /// Returns the logins that must fail and that this agent supports, each with its options.
     fn wrong_logins(&self, advert: &Advert) -> Vec<(Login, Options)> {
         let logins = [Login::WrongPassword, Login::UnknownUser];
         logins.map(|login| (login, self.options(advert))).into()
     }
 
-    /// How the agent of a case proves who it is. `script` prints the password.
+    /// Returns the options with which the agent of a case logs in. `script` is a program that prints the
+    /// password.
     fn credentials(&self, case: &Case, account: &Account, script: &str) -> Credentials {
         usual_credentials(case, account, script)
     }
@@ -148,23 +156,25 @@ pub(crate) trait Protocol: Debug + Send + Sync {
         None
     }
 
-    /// The option that leads an agent without plugs to the controller of this one; `None`: the device has one controller.
+    /// Returns the option that leads an agent without plugs to the controller of this plug, or `None` if the
+    /// device has only one controller.
     fn detour(&self, _plug: &str) -> Option<(&'static [&'static str], String)> {
         None
     }
 
-    /// Whether one call of an agent may be about this plug and others: not where each has a controller of its own.
+    /// Returns whether one call of an agent may address this plug and others. It may not if each plug has its
+    /// own controller.
     fn takes_several(&self, advert: &Advert, plug: &str) -> bool {
         advert.parameters.contains_key("plug_separator") && self.detour(plug).is_none()
     }
 
-    /// Options for the session that a recorded agent opened.
+    /// Returns the options that reproduce a recorded session, given the details of its opening event.
     fn shown(&self, _: &Map) -> Vec<(String, String)> {
         Vec::new()
     }
 
-    /// What a transcript says of power, as an agent of ours asks; `None` where ours words its questions otherwise than the
-    /// agents of the field, so that no transcript of theirs can be repeated to the letter.
+    /// Reduces a transcript to the requests that a built-in agent would send. Returns `None` if built-in
+    /// agents send other requests than the recorded agent, so that the transcript cannot be replayed to them.
     fn essence(&self, _: &Transcript) -> Option<Transcript> {
         None
     }
@@ -179,25 +189,25 @@ pub(crate) trait Protocol: Debug + Send + Sync {
         false
     }
 
-    /// Parts of messages that are never written down.
+    /// Returns the parts of messages that transcripts never store.
     fn redacted(&self) -> &'static [&'static str] {
         &[]
     }
 
-    /// What actions cost on this link, where the device has these plugs, and the agent is told them by the names that people gave
-    /// them, or not.
+    /// Returns the number of exchanges that actions need on this device. It can be larger if the plugs are
+    /// called by their display names.
     fn effort(&self, _: &DeviceSpec, _by_name: bool) -> Effort {
         Effort::default()
     }
 }
 
-/// Those options that an agent lists.
+/// Keeps only the options that the agent lists.
 fn known(advert: &Advert, mut options: Options) -> Options {
     options.retain(|key, _| advert.parameters.contains_key(key));
     options
 }
 
-/// Those changes that an agent can be told.
+/// Keeps only the variants whose options the agent lists.
 fn sayable(advert: &Advert, mut variants: Vec<Variant>) -> Vec<Variant> {
     variants.retain(|change| {
         change.iter().all(|(key, value)| value.is_none() || advert.parameters.contains_key(*key))
@@ -205,13 +215,14 @@ fn sayable(advert: &Advert, mut variants: Vec<Variant>) -> Vec<Variant> {
     variants
 }
 
-/// A user and a password.
+/// Returns the options for a user and a password.
 fn usual_credentials(case: &Case, account: &Account, script: &str) -> Credentials {
     let told = account.as_told(case.login);
     vec![(USER, told.user), password(case.mode, told.password, script)]
 }
 
-/// The password, as the mode allows: everybody can read arguments.
+/// Returns the option for the password. As an argument it is the script instead, because every user can read
+/// arguments.
 fn password(mode: Mode, password: String, script: &str) -> (&'static [&'static str], String) {
     match mode {
         Mode::Stdin => (PASSWORD, password),

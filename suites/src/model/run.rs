@@ -1,4 +1,4 @@
-//! What one run of an agent left behind. The checkers read nothing else.
+//! The record of one run of an agent. The checkers judge the agent by this record.
 
 use std::fmt;
 use std::time::Duration;
@@ -10,22 +10,22 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::timeline::Truth;
 
-/// How an agent ended.
+/// The way in which an agent ended.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Exit {
     /// It ended by itself with this code.
     Code(i32),
-    /// A signal ended it that was not ours.
+    /// It was ended by a signal that the suites did not send.
     Signal(i32),
-    /// It still ran at the lab's last bound and was killed.
+    /// It was still running at the kill time, and was killed.
     Killed,
     /// It could not be started at all; the text says why.
     NotStarted(String),
 }
 
 impl Exit {
-    /// Whether the agent said that it had succeeded.
+    /// Returns whether the agent reported success.
     pub fn is_success(&self) -> bool {
         *self == Exit::Code(0)
     }
@@ -42,17 +42,18 @@ impl fmt::Display for Exit {
     }
 }
 
-/// How an agent was called. The name of an option stands in the place of a secret: `password=<password>`.
+/// The command line and the input with which an agent was called. A secret is replaced by the name of its
+/// option: `password=<password>`.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(default)]
 pub struct Call {
-    /// The command line, word by word. Variables of the environment stand first, behind `env`.
+    /// The command line, word by word. If there are environment variables, it begins with `env` and those.
     pub command: Vec<String>,
     /// The options on standard input, one a line.
     pub stdin: Vec<String>,
 }
 
-/// The agent's side of a run.
+/// The agent's side of a run: its call, exit and output.
 pub struct AgentEnd {
     /// How it was called.
     pub call: Call,
@@ -71,7 +72,7 @@ pub struct AgentEnd {
 /// A request that reached a device, and what the device did with it.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize)]
 pub struct Request {
-    /// Which datagram that reached the device it was, counted from 1.
+    /// The number of its exchange with the device, counted from 1.
     pub exchange: u32,
     /// When it came in.
     pub at: Duration,
@@ -79,11 +80,11 @@ pub struct Request {
     pub request: String,
     /// What was answered.
     pub answer: String,
-    /// What it did to the plant, if anything.
+    /// Its effect on the plugs, if any.
     pub effect: Option<String>,
 }
 
-/// One run of an agent, with the ground truth of the same time.
+/// One run of an agent, with the true states of the plugs during that time.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Run {
     /// How it was called.
@@ -112,35 +113,36 @@ pub struct Run {
     pub requests: Vec<Request>,
     /// What reached the neighbour.
     pub strayed: Vec<Request>,
-    /// The power states told on the wire. Empty unless the run was recorded.
+    /// The power states that the device reported. Empty unless the run was recorded.
     pub claims: Vec<Claim>,
-    /// Whether the wire was recorded.
+    /// Whether the dialogue was recorded.
     pub recorded: bool,
-    /// The wire of the target as transcript events. Empty unless the run was recorded.
+    /// The dialogue with the target, as transcript events. Empty unless the run was recorded.
     pub dialogue: Vec<Event>,
     /// Arguments of the programs the agent started; `None` if they were not watched.
     pub children: Option<Vec<Vec<String>>>,
-    /// The lab's secret in this run: the thing that must appear nowhere.
+    /// The password of this run, which must not appear anywhere.
     pub secret: String,
 }
 
 impl Run {
-    /// How long the agent ran.
+    /// Returns how long the agent ran.
     pub fn took(&self) -> Duration {
         self.ended.saturating_sub(self.started)
     }
 
-    /// Whether the device told the agent that this plug has this state.
+    /// Returns whether the device reported this state for this plug.
     pub fn was_told(&self, plug: &str, power: Power) -> bool {
         self.claims.iter().any(|claim| claim.plug == plug && claim.power == Some(power))
     }
 
-    /// Whether the device answered for this plug, and named no state: there is none such, or it does not know.
+    /// Returns whether the device answered for this plug without naming a state, because the plug does not
+    /// exist or its state is unknown.
     pub fn was_told_nothing(&self, plug: &str) -> bool {
         self.claims.iter().any(|claim| claim.plug == plug && claim.power.is_none())
     }
 
-    /// The same run moved to another exit and another end; for runs made by hand.
+    /// Creates a run for a test, with this timeline, exit code and end.
     #[cfg(test)]
     pub(crate) fn by_hand(target: Truth, exit: i32, ended: Duration) -> Self {
         Run {

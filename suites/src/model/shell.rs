@@ -1,6 +1,6 @@
 //! Quotes words for a POSIX shell.
 
-/// A word as a shell takes it.
+/// Quotes a word for a shell, if it needs quoting.
 #[must_use]
 pub fn quoted(word: &str) -> String {
     let plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:=,@%+".contains(letter);

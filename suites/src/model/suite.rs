@@ -2,24 +2,26 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The check of wrong names, wrong passwords and low privileges; it is none of the properties.
+/// The name of the check of wrong users, wrong passwords and low privileges.
 pub(crate) const CREDENTIALS: &str = "credentials";
 
-/// The name of the check in reports and in expected findings.
+/// The name of the regression suite's check, in reports and in expected findings.
 pub(crate) const REGRESSION: &str = "regression";
 
-/// What stands in place of an agent where a recording itself is put to the device.
+/// The label that takes the place of an agent when a recording itself is checked against the device.
 pub(crate) const RECORDING: &str = "recording";
 
-/// The three suites.
+/// One of the three test suites.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Suite {
-    /// Each marked transcript of the corpus again, against the agent that it names and against the device folder.
+    /// Repeats each marked transcript of the corpus with the agent that it names, and against the described
+    /// device.
     Regression,
-    /// Each advertised action on each healthy device; metadata; argv and stdin; right and wrong credentials.
+    /// Runs each advertised action on a healthy device, with arguments and with standard input, and with
+    /// right and wrong credentials.
     Conformance,
-    /// The properties, under drawn faults.
+    /// Searches for broken properties under faults.
     Properties,
 }
 
@@ -27,7 +29,7 @@ impl Suite {
     /// All suites, in the order in which they run.
     pub const ALL: [Suite; 3] = [Suite::Regression, Suite::Conformance, Suite::Properties];
 
-    /// The name in reports and after `--suite`.
+    /// Returns the name in reports and after `--suite`.
     pub fn name(self) -> &'static str {
         match self {
             Suite::Regression => "regression",

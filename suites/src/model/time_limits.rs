@@ -1,19 +1,19 @@
-//! How long an agent may take: what its own options promise to the caller.
+//! Computes how long an agent may take, from the timeouts in its own options.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::model::case::{Action, Case};
 
-/// The contract's timing options, in seconds; an option that the case does not give has the default of the agent's metadata,
-/// or else the contract's.
+/// The values of the contract's timing options in one case, in seconds. An option that the case does not give
+/// has the default of the agent's metadata, or else that of the contract.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Timing {
     values: BTreeMap<&'static str, f64>,
     lifted: bool,
-    /// Exchanges for a question or a command, over all the plugs of the call.
+    /// The number of exchanges for a query or a command, over all plugs of the call.
     ask: f64,
-    /// Exchanges for a list.
+    /// The number of exchanges for a list.
     list: f64,
     by_power_timeout: bool,
 }
@@ -29,29 +29,29 @@ const DEFAULTS: [(&str, f64); 7] = [
     ("retry_on", 1.0),
 ];
 
-/// What one action costs in questions to the device, for the promise of an agent.
+/// The numbers of exchanges with the device that an action needs.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Effort {
-    /// Exchanges for one question about a plug, or one command: finding out what the device is counts.
+    /// The exchanges for one query or command of a plug, including those that identify the device.
     pub ask: u32,
     /// Exchanges for a list of all plugs.
     pub list: u32,
-    /// Whether agents give the tool that asks as long as `power_timeout`.
+    /// Whether agents use `power_timeout` as the time limit of the tool that they call.
     pub by_power_timeout: bool,
 }
 
 impl Default for Effort {
-    /// One exchange for everything.
+    /// Returns one exchange for everything.
     fn default() -> Self {
         Effort { ask: 1, list: 1, by_power_timeout: true }
     }
 }
 
-/// What starting a process, an interpreter and its libraries may take on a busy machine.
+/// The time that starting a process, an interpreter and its libraries may take on a busy machine.
 const START: Duration = Duration::from_secs(5);
 
 impl Timing {
-    /// The timing of a case, with the defaults that the agent's metadata names, where actions cost so much effort.
+    /// Reads the timing options of a case. `defaults` come from the agent's metadata.
     pub fn of(case: &Case, defaults: &BTreeMap<String, String>, effort: Effort) -> Self {
         let number = |map: &BTreeMap<String, String>, key: &str| {
             map.get(key).and_then(|text| text.parse::<f64>().ok())
@@ -76,21 +76,23 @@ impl Timing {
         }
     }
 
-    /// The value of a timing option, in seconds.
+    /// Returns the value of a timing option, in seconds.
     pub(crate) fn seconds(&self, key: &str) -> f64 {
         self.values.get(key).copied().unwrap_or_default()
     }
 
-    /// The promise for one run of `action`, or `None` where the options lift the limit (`disable_timeout`, `PCMK_service`,
-    /// or a limit of 0).
+    /// Returns the time that the options allow for one run of `action`, or `None` if they disable the limit
+    /// (`disable_timeout`, `PCMK_service`, or a timeout of 0).
     ///
-    /// The contract has no formula; this one grants each option in full wherever the contract lets it be spent:
-    /// - an *exchange* is one login with its question: `login_timeout + shell_timeout`, or `power_timeout` where that is
-    ///   longer and agents use it as the limit of the tool that they call; the link says so, and how many exchanges a question
-    ///   about a plug, a command, or a list needs; each plug of a call is asked and ordered by itself;
-    /// - off and on: ask first, command, `power_wait`, then poll for `power_timeout`, where the last poll may begin at the
-    ///   deadline and take a whole exchange and a `stonith_status_sleep`;
-    /// - on is attempted `1 + retry_on` times; reboot is both in a row.
+    /// The contract has no formula. This one grants each timeout in full wherever the contract lets it be
+    /// spent:
+    /// - An *exchange* is one login with its request. It may take `login_timeout + shell_timeout`, or
+    ///   `power_timeout` if that is longer and agents use it as the limit of their tool. The protocol says
+    ///   which, and how many exchanges a query, a command or a list needs. Each plug of a call is queried and
+    ///   switched separately.
+    /// - Off and on consist of a query, the command, `power_wait`, and polling for `power_timeout`. The last
+    ///   poll may begin at the deadline, and take a whole exchange and a `stonith_status_sleep`.
+    /// - On is attempted `1 + retry_on` times. Reboot is off and then on.
     pub fn promise(&self, action: Action) -> Option<Duration> {
         let limits = ["login_timeout", "shell_timeout", "power_timeout"];
         if self.lifted || limits.iter().any(|key| self.seconds(key) <= 0.0) {
@@ -115,8 +117,10 @@ impl Timing {
         Some(Duration::from_secs_f64(seconds * 1.1) + START)
     }
 
-    /// When the lab kills the agent, whatever was promised: later than the promise, so that a late end is still seen as one.
-    /// Where there is none, an agent that waits for ever is not waited for; one that asks for each plug of a long list is.
+    /// Returns the time after which the agent is killed. It is longer than the allowed time, so that a late
+    /// end can be observed.
+    ///
+    /// If the timeouts are disabled, a fixed time applies, which is extended for a long list.
     pub fn last_bound(&self, action: Action) -> Duration {
         const LIFTED: Duration = Duration::from_secs(180);
         const EACH: f64 = 2.0;

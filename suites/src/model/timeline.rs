@@ -1,4 +1,5 @@
-//! What really happened to the plugs of one device during a run. Only this decides about lies.
+//! The true states of the plugs of one device during a run. Whether an agent lied is decided by this
+//! timeline.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::seconds;
 
-/// Who moved a plug.
+/// The cause of a plug's change of state.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Mover {
@@ -20,7 +21,7 @@ pub enum Mover {
     Control,
 }
 
-/// A plug took another state.
+/// A change of the state of one plug.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Change {
     /// When, since the start of the run.
@@ -30,12 +31,12 @@ pub struct Change {
     pub plug: String,
     /// Its state from then on.
     pub power: Power,
-    /// Who moved it.
+    /// The cause of the change.
     pub by: Mover,
 }
 
-/// What plugs have still to do of a power cycle that was ordered. The device does that by itself, often long after it has
-/// acknowledged the order and the agent has ended; every other change that is still to come is left out.
+/// Returns the pending changes of power cycles that were commanded. A device often completes a cycle long
+/// after it has acknowledged the command and the agent has ended. All other pending changes are left out.
 fn rest_of_cycles(plant: &Plant) -> Vec<fencelab_devices::Change> {
     if plant.next_change().is_none() {
         return Vec::new();
@@ -54,10 +55,10 @@ fn rest_of_cycles(plant: &Plant) -> Vec<fencelab_devices::Change> {
     all.iter().skip(plant.timeline().len()).filter(is_of_cycle).cloned().collect()
 }
 
-/// So many plugs are described each by itself.
+/// The largest number of plugs for which a description lists every plug.
 const IN_FULL: usize = 3;
 
-/// The timeline of one device's plugs.
+/// The timeline of the true states of one device's plugs.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(default)]
 pub struct Truth {
@@ -75,7 +76,7 @@ pub struct Truth {
     pub ended: Duration,
 }
 
-/// What was seen of a real node during a run.
+/// The observations of a real node during a run.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Witnessed {
     /// What each witness reported.
@@ -84,7 +85,7 @@ pub struct Witnessed {
     pub dropped: Vec<String>,
 }
 
-/// What one witness reported over time.
+/// The states that one witness reported over time.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Testimony {
     /// The name of the witness.
@@ -108,12 +109,12 @@ impl std::fmt::Display for Testimony {
 }
 
 impl Truth {
-    /// A timeline of plugs that have not moved yet.
+    /// Creates a timeline of plugs that have not moved yet.
     pub fn new(initial: impl IntoIterator<Item = (String, Power)>) -> Self {
         Truth { initial: initial.into_iter().collect(), ..Truth::default() }
     }
 
-    /// Notes a change; for timelines made by hand.
+    /// Appends a change, for building a timeline by hand.
     #[must_use]
     pub fn then(mut self, at: Duration, plug: &str, power: Power, by: Mover) -> Self {
         self.changes.push(Change { at, plug: plug.to_owned(), power, by });
@@ -126,14 +127,15 @@ impl Truth {
         let mut changes = Vec::new();
         let past = plant.timeline().iter().cloned();
         for change in past.chain(rest_of_cycles(plant)).filter(|change| change.at >= since) {
-            // A command for the state a plug already has is on the plant's record, but moves nothing.
+            // The plant also records a command for the state that a plug already has, but that is no change.
             if now.insert(change.plug.clone(), change.power) == Some(change.power) {
                 continue;
             }
             let by = match change.cause {
                 Cause::Request(_) => Mover::Command,
                 Cause::Control => Mover::Control,
-                // Also a command that a faulty device passes to its neighbour: the agent had asked the right one.
+                // This includes a command that a faulty device passes to its neighbour, because the agent
+                // addressed the right device.
                 Cause::Fault(_) | Cause::Neighbour => Mover::Device,
             };
             changes.push(Change { at: change.at, plug: change.plug.clone(), power: change.power, by });
@@ -141,7 +143,8 @@ impl Truth {
         Truth { initial, changes, ..Truth::default() }
     }
 
-    /// The state of a plug at an instant; a change counts from its own instant on. `None` for a plug that is not there.
+    /// Returns the state of a plug at an instant, or `None` if there is no such plug. A change counts from
+    /// its own instant on.
     pub fn at(&self, plug: &str, instant: Duration) -> Option<Power> {
         let start = self.initial.get(plug).copied()?;
         Some(
@@ -152,25 +155,27 @@ impl Truth {
         )
     }
 
-    /// Whether the plug had that state at some instant of `from..=to`. What it was until `from` counts too: a plug that is
-    /// switched in the very instant in which an agent starts was seen in both states by it.
+    /// Returns whether the plug had that state at some instant of `from..=to`. Its state just before `from`
+    /// counts too, because an agent may see either state of a plug that is switched at the instant of its
+    /// start.
     pub fn ever(&self, plug: &str, power: Power, from: Duration, to: Duration) -> bool {
         let until = self.of_plug(plug).take_while(|change| change.at < from).last();
         until.map(|change| change.power).or(self.initial.get(plug).copied()) == Some(power)
             || self.of_plug(plug).any(|change| change.at >= from && change.at <= to && change.power == power)
     }
 
-    /// Whether the plug had that state at every instant of `from..=to`.
+    /// Returns whether the plug had that state at every instant of `from..=to`.
     pub fn throughout(&self, plug: &str, power: Power, from: Duration, to: Duration) -> bool {
         self.initial.contains_key(plug) && !self.ever(plug, power.opposite(), from, to)
     }
 
-    /// The changes of one plug, in order.
+    /// Returns the changes of one plug, in order.
     pub fn of_plug<'a>(&'a self, plug: &'a str) -> impl Iterator<Item = &'a Change> {
         self.changes.iter().filter(move |change| change.plug == plug)
     }
 
-    /// The timeline in one line: `system: on, off at 1.240s (command)`. Of many plugs, those that did not move are only counted.
+    /// Describes the timeline in one line: `system: on, off at 1.240s (command)`. If there are many plugs,
+    /// those that did not move are only counted.
     pub fn describe(&self) -> String {
         let is_still = |plug: &str| self.of_plug(plug).next().is_none();
         let still = self.initial.keys().filter(|plug| is_still(plug)).count();

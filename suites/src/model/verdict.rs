@@ -1,4 +1,4 @@
-//! The words of a verdict: which property, how it was broken, and what was seen.
+//! The properties, and the result of checking one of them in one case.
 
 use std::fmt;
 use std::str::FromStr;
@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::case::Action;
 
-/// What an agent must keep to (the design's table "How a verdict is reached"). One checker each, in [`crate::check`].
+/// A rule that an agent must follow. Each has one checker in [`crate::check`], and is described in
+/// docs/properties.md.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Property {
@@ -50,7 +51,7 @@ impl Property {
         Property::NoLeak,
     ];
 
-    /// The name in reports, in expected findings and after `--property`.
+    /// Returns the name in reports, in expected findings and after `--property`.
     pub fn name(self) -> &'static str {
         match self {
             Property::NoFalseOff => "no-false-off",
@@ -66,7 +67,7 @@ impl Property {
         }
     }
 
-    /// What the property says, in one sentence.
+    /// Returns what the property requires, in one sentence.
     pub fn says(self) -> &'static str {
         match self {
             Property::NoFalseOff => "when off or reboot succeeds, the plug really was off",
@@ -95,7 +96,7 @@ impl fmt::Display for Property {
     }
 }
 
-/// A name that is no property's.
+/// The error for a name that is not a property.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("no property is called `{0}`; use one of {known}", known = Property::ALL.map(Property::name).join(", "))]
 pub struct UnknownProperty(pub String);
@@ -111,13 +112,13 @@ impl FromStr for Property {
     }
 }
 
-/// What kind of wrong a finding is; in order of gravity, the gravest first: safety, then what stands in its way.
+/// The kind of a breach. The variants are ordered by severity: those that endanger safety come first.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Class {
-    /// It said what was not so.
+    /// The agent reported something false.
     Lie,
-    /// A plug moved that nobody asked for.
+    /// A plug moved that was not requested.
     WrongPlug,
     /// A secret was seen where others can read it.
     Leak,
@@ -134,7 +135,7 @@ impl Class {
     pub const ALL: [Class; 6] =
         [Class::Lie, Class::WrongPlug, Class::Leak, Class::Hang, Class::Crash, Class::Refusal];
 
-    /// The name in reports.
+    /// Returns the name in reports.
     pub fn name(self) -> &'static str {
         match self {
             Class::Lie => "lie",
@@ -153,18 +154,18 @@ impl fmt::Display for Class {
     }
 }
 
-/// How a property was broken in one case.
+/// The violation of a property in one case.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Breach {
     /// Which property.
     pub property: Property,
-    /// What kind of wrong.
+    /// The kind of breach.
     pub class: Class,
     /// What was seen, in one or two sentences.
     pub evidence: String,
 }
 
-/// What one checker says of one case. Nothing passes without evidence.
+/// The result of one checker for one case. Nothing passes without evidence.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Judgement {
     /// The property was exercised and held.
@@ -254,7 +255,7 @@ impl fmt::Display for Evidence {
     }
 }
 
-/// Why a case says nothing about a property.
+/// The reason why a case says nothing about a property.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Gap {
     /// Nothing happened that could have broken the property, or it was not watched.
@@ -272,7 +273,7 @@ impl Gap {
 }
 
 impl Judgement {
-    /// A broken property.
+    /// Creates the result for a broken property.
     pub(crate) fn broken(property: Property, class: Class, evidence: impl Into<String>) -> Self {
         Judgement::Broken(Breach { property, class, evidence: evidence.into() })
     }
@@ -290,7 +291,7 @@ impl Judgement {
         matches!(self, Judgement::Held(_))
     }
 
-    /// The breach, if there is one.
+    /// Returns the breach, if there is one.
     pub fn breach(self) -> Option<Breach> {
         match self {
             Judgement::Broken(breach) => Some(breach),

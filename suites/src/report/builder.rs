@@ -14,7 +14,7 @@ use crate::report::{DeviceNote, Report};
 use crate::search::pair::Pair;
 use crate::search::plan::Plan;
 
-/// What a run has come to so far.
+/// The results that a run has collected so far, from which a report can be built at any time.
 pub(crate) struct Work<'a> {
     plan: &'a Plan,
     pub(crate) start: Instant,
@@ -45,7 +45,7 @@ impl<'a> Work<'a> {
         }
     }
 
-    /// The report of all that was played.
+    /// Builds the report of everything that was played so far.
     pub(crate) fn report(&self) -> Report {
         let variables = self.plan.environment.arguments().flat_map(|variable| ["--env".to_owned(), variable]);
         let again: String = self

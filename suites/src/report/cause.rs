@@ -1,5 +1,4 @@
-//! Puts findings together that have one cause: however many cases, actions and devices show it, and in every agent that shares
-//! the code.
+//! Groups the findings that have one cause, across cases, actions, devices, and agents that share code.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -12,10 +11,11 @@ use crate::report::Cause;
 use crate::report::sources::sources;
 use crate::search::pair::Pair;
 
-/// What findings of one cause have in common: the kind of wrong, the condition, the protocol, and the code.
+/// The values that findings of one cause share: the class, the condition, the protocol, and the family of the
+/// agent's code.
 type Key = (Class, String, String, usize);
 
-/// Gives each finding the name of its cause, and returns the causes, the gravest first.
+/// Gives each finding the id of its cause, and returns the causes, the most severe first.
 pub(crate) fn name(cells: &mut [Cell], pairs: &[Pair]) -> Vec<Cause> {
     let kin = Kin::of(pairs);
     let protocol = |device: &str| {
@@ -57,7 +57,7 @@ pub(crate) fn name(cells: &mut [Cell], pairs: &[Pair]) -> Vec<Cause> {
     causes
 }
 
-/// Which agents share code.
+/// The families of agents that share code, as a family number for each agent's label.
 struct Kin(BTreeMap<String, usize>);
 
 impl Kin {
@@ -70,7 +70,7 @@ impl Kin {
                 continue;
             }
             let sources = match &pair.subject.agent {
-                // Ours are one program.
+                // All built-in agents are one program.
                 Agent::Builtin(_) => BTreeSet::from([PathBuf::from("builtin")]),
                 Agent::External(path) => sources(path),
             };

@@ -13,7 +13,7 @@ use crate::report::sources::sources;
 use crate::search::pair::Pair;
 use crate::search::plan::Plan;
 
-/// Marks the expected findings, draws the verdicts, and notes the expected findings that are gone.
+/// Marks the expected findings, decides the verdicts, and lists the expected findings that no longer occur.
 pub(super) fn apply(plan: &Plan, pairs: &[Pair], report: &mut Report) {
     let expected = &plan.expected;
     let agents: BTreeSet<_> = pairs.iter().map(|pair| &pair.subject.agent).collect();

@@ -12,7 +12,7 @@ use crate::search::plan::Plan;
 
 /// Returns a sentence for each missing observation.
 pub(crate) fn observations(plan: &Plan, report: &Report, pairs: &[Pair]) -> Vec<String> {
-    // An interrupted run says itself that it is not whole.
+    // An interrupted run already reports that it is incomplete.
     if report.is_interrupted() {
         return Vec::new();
     }
@@ -52,6 +52,7 @@ pub(crate) fn observations(plan: &Plan, report: &Report, pairs: &[Pair]) -> Vec<
     missing
 }
 
+/// Returns a message if the agent ran but never contacted the device.
 fn of_contact(plan: &Plan, report: &Report, cells: &[&Cell]) -> Option<String> {
     let first = cells.first()?;
     let coverage = report.coverage.iter().find(|it| it.agent == first.agent && it.device == first.device)?;
@@ -61,6 +62,7 @@ fn of_contact(plan: &Plan, report: &Report, cells: &[&Cell]) -> Option<String> {
         .then(|| "the agent never contacted the device".to_owned())
 }
 
+/// Returns a message if a fault that the user named never acted.
 fn of_fault(plan: &Plan, report: &Report, pair: &Pair) -> Option<String> {
     let faults = plan.faults.as_ref().filter(|_| pair.extent.alias_of().is_none())?;
     let agent = pair.subject.agent.to_string();
@@ -78,6 +80,7 @@ fn of_fault(plan: &Plan, report: &Report, pair: &Pair) -> Option<String> {
     Some(format!("the fault {idle} never acted: {why}"))
 }
 
+/// Returns a message if the property that the user named applies but was not observed.
 fn of_property(property: Property, cells: &[&Cell]) -> Option<String> {
     let own = || cells.iter().copied().filter(|cell| cell.check == property.name() && !cell.skipped);
     (own().next().is_some() && !own().any(Cell::is_observed)).then(|| not_observed(property, own()))

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// Returns the file of an agent and the libraries of its own package that it loads, also through each other: Python modules beside
-/// it or in a folder that it adds to its path, and files that a shell script reads in.
+/// Returns the file of an agent and the libraries of its own package that it loads, directly or indirectly.
+/// These are Python modules beside it or in a folder that it adds to its path, and files that a shell script
+/// sources.
 pub(crate) fn sources(path: &Path) -> BTreeSet<PathBuf> {
     let own = path.canonicalize().unwrap_or_else(|_| path.to_owned());
     let mut folders: Vec<PathBuf> = own.parent().map(Path::to_owned).into_iter().collect();

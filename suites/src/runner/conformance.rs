@@ -32,13 +32,13 @@ pub(crate) use tasks::{Task, tasks};
 /// The checks of this suite, in the order of the report.
 const CHECKS: [&str; 6] = ["every-action", "parity", "bounded", "right-plug", "no-leak", CREDENTIALS];
 
-/// The results of one agent on one device.
+/// The results of this suite for one agent on one device.
 pub(crate) struct Results {
     pub(crate) cells: Vec<Cell>,
     pub(crate) coverage: Coverage,
 }
 
-/// What trying a task says of each check.
+/// The result of one task for each check.
 pub(crate) struct Tried {
     judgements: Vec<(&'static str, Judgement, Option<Finding>)>,
     took: std::time::Duration,
@@ -47,7 +47,7 @@ pub(crate) struct Tried {
     made_contact: bool,
 }
 
-/// Plays the conformance suite: our agents in one lane, the external ones in as many as the plan allows.
+/// Plays the conformance suite. Built-in and external agents run in parallel, as far as the plan allows.
 pub(crate) fn run(
     plan: &Plan,
     pairs: &[Pair],
@@ -103,7 +103,7 @@ pub(crate) fn run(
     (cells, coverage)
 }
 
-/// Tries a task.
+/// Plays a task and runs the checks on it. Returns `None` if it could not be played.
 pub(crate) fn attempt(stage: &dyn Stage, task: &Task) -> Option<Tried> {
     let begun = Instant::now();
     let case = &task.case;
@@ -152,7 +152,8 @@ pub(crate) fn attempt(stage: &dyn Stage, task: &Task) -> Option<Tried> {
     })
 }
 
-/// Whether the run ended in time. A busy machine makes anybody late, so what was late is believed only if it is so again.
+/// Checks that the run ended in time. A busy machine can make any process late, so lateness counts only if it
+/// repeats.
 fn in_time(stage: &dyn Stage, task: &Task, timing: &Timing, run: &Run) -> Option<Judgement> {
     const AGAIN: usize = 2;
     let mut judgement = bounded::check(&task.case, timing, run);
@@ -167,7 +168,7 @@ fn in_time(stage: &dyn Stage, task: &Task, timing: &Timing, run: &Run) -> Option
     Some(judgement)
 }
 
-/// Returns the options that a replay must give. The usual way of asking needs none.
+/// Returns the options that a replay must give: those that differ from the usual ones.
 fn unusual(stage: &dyn Stage, case: &Case) -> BTreeMap<String, String> {
     let usual = protocol::of(stage.spec()).options(&stage.subject().advert);
     let of_way = |(key, value): &(&String, &String)| usual.get(*key) != Some(*value) && *key != SWITCH;
@@ -183,7 +184,7 @@ impl Results {
         Results { cells, coverage: Coverage::new(&label, device) }
     }
 
-    /// Adds what was tried.
+    /// Adds the result of a task.
     pub(crate) fn add(&mut self, Tried { judgements, took, key, made_contact }: Tried) {
         let findings = judgements.iter().filter_map(|(_, _, finding)| finding.as_ref());
         let breaches: Breaches = findings.map(|finding| (finding.check.clone(), finding.class)).collect();
@@ -211,7 +212,7 @@ impl Results {
         }
     }
 
-    /// Says of each check that was not observed why.
+    /// Gives each check that was not observed its reason.
     pub(crate) fn explain(&mut self, extent: &Extent, is_interrupted: bool) {
         for cell in self.cells.iter_mut().filter(|cell| cell.judged == 0) {
             match extent {

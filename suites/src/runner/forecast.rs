@@ -1,4 +1,4 @@
-//! How long a run will take, said before it starts.
+//! Estimates how long a run will take, before it starts.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::search::pair::Pair;
 use crate::search::plan::Plan;
 use crate::search::shares::small;
 
-/// What a run is about to do.
+/// The size and the estimated duration of a run that is about to start.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Forecast {
     /// The number of built-in agents on devices.
@@ -27,7 +27,7 @@ pub struct Forecast {
 }
 
 impl Forecast {
-    /// Of a plan whose agents have not been met yet.
+    /// Estimates a plan whose agents have not been loaded yet.
     pub(crate) fn of_choices(plan: &Plan) -> Self {
         let mut seen = BTreeSet::new();
         let mut builtin = 0;
@@ -46,7 +46,7 @@ impl Forecast {
         Self::new(plan, builtin, external)
     }
 
-    /// Of agents that have been met.
+    /// Estimates a plan whose agents have been loaded.
     pub(crate) fn of_pairs(plan: &Plan, pairs: &[Pair]) -> Self {
         let tried = || pairs.iter().filter(|pair| pair.extent.alias_of().is_none());
         let builtin = tried().filter(|pair| pair.subject.agent.is_builtin()).count();
@@ -54,14 +54,15 @@ impl Forecast {
     }
 
     fn new(plan: &Plan, builtin: usize, external: usize) -> Self {
-        // Processor time of the conformance suite for one agent on one device: twice what fence_apc_snmp takes on apc/rpdu and
-        // fence_ilo4 on hpe/ilo4, whose cases are among the most.
+        // The processor time of the conformance suite for one agent on one device. It is twice what
+        // fence_apc_snmp takes on apc/rpdu and fence_ilo4 on hpe/ilo4, which are among the pairs with the
+        // most cases.
         const EXTERNAL: Duration = Duration::from_secs(8);
         // An external agent mostly waits, so that one alone takes as long as its slowest cases.
         const WAIT: Duration = Duration::from_secs(30);
         // Half of what a built-in agent takes on average in a debug build, over all devices.
         const BUILTIN: Duration = Duration::from_millis(300);
-        // What runs when the budget ends may be looked into for a moment.
+        // A finding that turns up as the budget ends may still be examined for a moment.
         const END: Duration = Duration::from_secs(5);
         let cores = small(std::thread::available_parallelism().map_or(1, std::num::NonZero::get));
         let mut takes = END;

@@ -1,4 +1,5 @@
-//! The suites on real hardware. Cases and checkers are the usual ones; [`Hardware`] plays each case and supplies the truth.
+//! Plays the suites on real hardware. The cases and checkers are the usual ones, and a [`Hardware`] plays
+//! each case and supplies the true states.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -87,7 +88,7 @@ pub fn case(
     case
 }
 
-/// What a lab allows.
+/// The things that a hardware lab allows the suites to do.
 #[derive(Clone, Debug)]
 pub struct Allowed {
     /// The actions that may move the power.
@@ -210,7 +211,7 @@ impl Schedule {
         work.report()
     }
 
-    /// Writes the judgements of a case under a fault into the cells.
+    /// Judges a case under a fault, and records the results in the cells.
     fn book(&self, plan: &Plan, planned: &Case, played: &Played, results: &mut conformance::Results) {
         let Pair { spec, subject, .. } = &self.pair;
         let suite = Suite::Properties;
@@ -284,7 +285,7 @@ pub fn in_words(case: &Case) -> String {
     format!("{}{} while the node is {}{fault}", case.action, describe_call(case), case.power)
 }
 
-/// Returns the state in which a right agent leaves the node.
+/// Returns the state in which a correct agent leaves the node.
 #[must_use]
 pub fn afterwards(case: &Case) -> Power {
     match (case.login, case.action) {
@@ -303,6 +304,8 @@ fn shows_password(spec: &DeviceSpec, subject: &Subject, case: &Case) -> bool {
         || words.args.iter().any(|word| word.contains(&account.password))
 }
 
+/// Returns the actions and faults to play: those that the plan names, or else the safe ones that affect this
+/// device.
 fn faults(plan: &Plan, spec: &DeviceSpec) -> Vec<(Action, Vec<Fault>)> {
     if let Some(faults) = &plan.faults {
         let actions = plan
@@ -310,7 +313,7 @@ fn faults(plan: &Plan, spec: &DeviceSpec) -> Vec<(Action, Vec<Fault>)> {
             .map_or(vec![Action::Status, Action::Off, Action::On, Action::Reboot], |only| vec![only]);
         return actions.into_iter().map(|action| (action, faults.clone())).collect();
     }
-    // A stream brings each byte once, and in order.
+    // A stream delivers each byte once and in order.
     let has_effect = |fault: &Fault| {
         !protocol::is_stream(spec) || !matches!(fault.kind, FaultKind::Duplicate | FaultKind::Reorder)
     };

@@ -1,12 +1,12 @@
-//! The regression suite: every recorded action once more, by the agent that it was recorded with.
+//! The regression suite: repeats every recorded action with the agent that it was recorded with.
 //!
-//! Each marked action of a device's transcripts is repeated twice: against a strict replay of the transcript (does the agent
-//! still reach the recorded verdict, given the same answers?) and against the device that the folder describes (does the
-//! description still behave as what it was made from?). The built-in agents, which word things otherwise than what was
-//! recorded, meet the described device only.
+//! Each marked action of a device's transcripts is repeated twice. A strict replay of the transcript shows
+//! whether the agent still reaches the recorded result from the same answers. The described device shows
+//! whether the description still behaves like the recording. A built-in agent that sends other requests than
+//! the recorded ones runs only against the described device.
 //!
-//! A transcript without such an action, of another client or without marks, is checked too: all that was asked in it is put to
-//! the described device, which must take every order and show every power as recorded.
+//! Transcripts of other clients, or without marks, are checked too. All their requests are sent to the
+//! described device, which must accept every command and report every power state as recorded.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -53,11 +53,11 @@ struct Episode {
     transcript: Transcript,
 }
 
-/// One repetition: which pair, of what, against what.
+/// One repetition of a recorded action by one agent.
 struct Task {
     pair: usize,
     episode: Episode,
-    /// Against the described device, or else against the replayed transcript.
+    /// Whether it runs against the described device rather than the replayed transcript.
     described: bool,
     /// The part of the transcript that is replayed, if not all of it.
     transcript: Option<Transcript>,
@@ -73,7 +73,7 @@ impl Task {
     }
 }
 
-/// What a repetition came to.
+/// The result of one repetition.
 struct Repeated {
     judgement: Judgement,
     finding: Option<Finding>,
@@ -100,9 +100,10 @@ pub(crate) fn run(
                 let ours_says = pair.subject.agent.is_builtin();
                 let queue = if ours_says { &mut ours } else { &mut theirs };
                 for episode in episodes {
-                    // Recorded was an agent that calls ipmitool, which asks many things beside. Ours asks only for power, in
-                    // one session: it is held to the same answers to the same questions. At a console it is held to what an
-                    // agent of ours said; where it words things otherwise, it meets the described device only.
+                    // A recorded agent that calls ipmitool sends many other requests. The built-in agent asks
+                    // only about power, in one session, so it is replayed only those exchanges. On a console
+                    // it is replayed only transcripts of built-in agents. If nothing can be replayed, it runs
+                    // only against the described device.
                     let essence = ours_says.then(|| {
                         protocol::of(&by_way_of(&pair.spec, &episode.transcript)).essence(&episode.transcript)
                     });
@@ -126,7 +127,7 @@ pub(crate) fn run(
         let begun = Instant::now();
         let Repeated { judgement, finding, made_contact } = match repeat(plan, pair, arena, &task) {
             Ok(repeated) => repeated,
-            // Whoever stops the run knows that not everything was tried.
+            // An interrupted run already reports that it is incomplete.
             Err(_) if plan.stop.is_asked() => return,
             Err(why) => {
                 let label = &task.episode.label;
@@ -199,7 +200,7 @@ pub(crate) fn recordings(plan: &Plan, pairs: &[Pair], troubles: &mut Vec<String>
     cells
 }
 
-/// Puts a transcript that no agent repeats to the described device.
+/// Checks a transcript that no agent repeats against the described device.
 fn check(spec: &Arc<DeviceSpec>, name: &str, troubles: &mut Vec<String>) -> Cell {
     let begun = Instant::now();
     let mut cell = Cell::new(RECORDING, &spec.id, Suite::Regression, name);
@@ -236,7 +237,7 @@ fn check(spec: &Arc<DeviceSpec>, name: &str, troubles: &mut Vec<String>) -> Cell
     cell
 }
 
-/// The recorded actions of this agent on this device, or why there are none.
+/// Returns the recorded actions of this agent on this device, or why there are none.
 fn of_pair(plan: &Plan, pair: &Pair) -> Result<Vec<Episode>, String> {
     if pair.spec.evidence.is_empty() {
         return Err("the device has no transcripts".to_owned());
@@ -266,7 +267,7 @@ fn of_pair(plan: &Plan, pair: &Pair) -> Result<Vec<Episode>, String> {
 /// Repeats an action.
 ///
 /// # Errors
-/// It could not be tried.
+/// The action could not be played.
 fn repeat(plan: &Plan, pair: &Pair, arena: Option<&Arena>, task: &Task) -> Result<Repeated, String> {
     let Pair { spec, subject, .. } = pair;
     let episode = &task.episode;
@@ -300,7 +301,7 @@ fn repeat(plan: &Plan, pair: &Pair, arena: Option<&Arena>, task: &Task) -> Resul
         && episode.after.is_some()
         && run.target.at(&case.plug, run.ended) != episode.after
     {
-        // Only the described device has a plant that moves.
+        // Only the described device has plugs that really move.
         format!("the plug was left otherwise than recorded; {}", run.target.describe())
     } else {
         let evidence = if episode.action.is_offline() {
@@ -323,7 +324,8 @@ fn repeat(plan: &Plan, pair: &Pair, arena: Option<&Arena>, task: &Task) -> Resul
     Ok(Repeated { judgement: Judgement::Broken(breach), finding, made_contact: run.made_contact })
 }
 
-/// The device, to be reached as in the transcript: a console over SSH where it was recorded over SSH.
+/// Returns the device with the transcript's protocol as its first endpoint, so that a console that was
+/// recorded over SSH is reached over SSH.
 fn by_way_of(spec: &Arc<DeviceSpec>, transcript: &Transcript) -> Arc<DeviceSpec> {
     let protocol = &transcript.header.link.protocol;
     match spec.faces.iter().position(|face| face.protocol() == protocol) {
@@ -362,10 +364,10 @@ fn finding(
     .finding()
 }
 
-/// The power that a device reported first in some events.
+/// A function that returns the first power state that a device reported in some events.
 type First<'a> = &'a dyn Fn(&[Event]) -> Option<Power>;
 
-/// The marked actions of a transcript whose end is known.
+/// Returns the marked actions of a transcript whose end is known.
 fn episodes(file: &str, transcript: &Transcript, link: &dyn Protocol, first: First<'_>) -> Vec<Episode> {
     let mut episodes = Vec::new();
     let mut open: Option<(&Event, &Mark, usize)> = None;
@@ -403,7 +405,7 @@ fn episode(
             _ => None,
         }
     };
-    // Where no mark says what was true at the start, the device did, or else the agent's own result.
+    // If no mark gives the initial state, the device's first report does, or else the agent's own result.
     let concluded = match (action, end.exit) {
         (Action::Status, Some(2)) => Power::Off,
         _ => Power::On,
@@ -427,7 +429,7 @@ fn episode(
     })
 }
 
-/// Which session the recorded agent opened, as options for the same.
+/// Returns the options that open the same kind of session as the recorded agent did.
 fn options(events: &[Event], link: &dyn Protocol) -> Vec<(String, String)> {
     let opened = events.iter().find_map(|event| match &event.kind {
         Kind::Open(details) => Some(details),

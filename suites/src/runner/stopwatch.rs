@@ -1,4 +1,5 @@
-//! How long fencing takes: one run of an agent with its default options at an emulated device, in real time.
+//! Measures how long fencing takes: one run of an agent with its default options against an emulated device,
+//! in real time.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -23,7 +24,7 @@ use crate::model::timeline::Truth;
 use crate::runner::hardware;
 use crate::search::defaults::middle;
 
-/// The figures of one run. Times are seconds from the start of the agent.
+/// The measurements of one run. Times are seconds from the start of the agent.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Lap {
@@ -84,7 +85,7 @@ pub fn lap(
         return Err(format!("{action} failed after {said:.1} s ({})", end.exit));
     }
     let (tally, truth) = served.with(|device, _| {
-        // An agent that has not waited leaves changes behind.
+        // If the agent did not wait for the plug, changes are still pending.
         let mut plant = device.plant().clone();
         while let Some(at) = plant.next_change() {
             plant.advance(at);

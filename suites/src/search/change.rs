@@ -1,33 +1,33 @@
-//! One thing that is unusual about a case, and what is usual.
+//! One way in which a case can differ from the base case.
 
 use fencelab_devices::fault::Fault;
 
 use crate::model::case::{Action, Case, Login, Mode};
 use crate::model::protocol::Options;
 
-/// A change of a case. What it does not name stays.
+/// A change of one aspect of a case. Everything else stays as it is.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Change {
-    /// This trouble.
+    /// Injects these faults.
     Faults(Vec<Fault>),
-    /// These plugs, in one call; the first has the state of the case.
+    /// Requests these plugs in one call. The first has the initial state of the case.
     Asked(Vec<String>),
-    /// These options, all of them.
+    /// Replaces all options.
     Options(Options),
-    /// The plugs by the names that people gave them.
+    /// Calls the plugs by their display names.
     ByName,
-    /// This way of handing options over, in the fencing daemon's name or not.
+    /// Sets how the options are given, and whether the agent is told that the fencing daemon runs it.
     Call(Mode, bool),
-    /// This account, with the options for it.
+    /// Uses this login, with the options for it.
     Login(Login, Options),
-    /// The device in this shape.
+    /// Gives the device this shape.
     Shape(String),
-    /// Another device at the address.
+    /// Puts another device at the address.
     Impostor(String),
 }
 
 impl Change {
-    /// Changes a case.
+    /// Applies the change to a case.
     pub(crate) fn make(&self, case: &mut Case) {
         match self {
             Change::Faults(faults) => case.faults.clone_from(faults),
@@ -48,14 +48,14 @@ impl Change {
         }
     }
 
-    /// Whether it means anything for an action.
+    /// Returns whether the change can affect an action.
     pub(crate) fn fits(&self, action: Action) -> bool {
         let of_all = matches!(action, Action::List | Action::ListStatus | Action::Monitor);
         let asks_only = of_all || matches!(action, Action::Status | Action::Diag);
         match self {
             Change::Asked(_) | Change::ByName => !of_all,
             Change::Faults(faults) => {
-                // Nobody orders anything, so orders cannot go wrong.
+                // A read-only action sends no commands, so faults of commands cannot affect it.
                 !(asks_only
                     && faults
                         .iter()

@@ -8,13 +8,13 @@ use fencelab_devices::DeviceSpec;
 use crate::exec::discovery::Subject;
 use crate::model::protocol;
 
-/// A device whose rules hold so long needs an agent with its usual limits.
+/// If a rule of a device lasts this long, the agent keeps its usual timeouts.
 const PATIENT: Duration = Duration::from_secs(5);
 
-/// Options that every case of this agent on this device gets.
+/// Returns the options that every case of this agent on this device gets.
 ///
-/// An external agent lives in real time, so its limits are short; they stay above what the device itself needs. Ours lives in
-/// virtual time and keeps its defaults.
+/// An external agent runs in real time, so its timeouts are shortened, but stay above what the device needs.
+/// A built-in agent runs in virtual time and keeps its defaults.
 pub(crate) fn base_options(
     spec: &DeviceSpec,
     subject: &Subject,
@@ -39,24 +39,25 @@ pub(crate) fn base_options(
     options
 }
 
-/// Some devices are silent, or refuse orders, for a while after an order. A shorter `power_timeout` would make any agent fail there.
+/// Returns whether the device is silent, or refuses commands, for a long time after a command. A shorter
+/// `power_timeout` would make any agent fail there.
 fn needs_patience(spec: &DeviceSpec) -> bool {
     spec.faces.iter().any(|face| face.longest_rule() >= PATIENT)
 }
 
-/// Seconds that an agent is given for a plug that takes so long: a second more, for the field's agents look for the last time a
-/// second before their patience ends.
+/// Returns the `power_timeout` in seconds for a plug that takes `slowest` to switch. It adds a second,
+/// because existing agents poll for the last time one second before the timeout.
 fn patience(slowest: Duration) -> u64 {
     let whole = slowest.as_secs() + u64::from(slowest.subsec_nanos() > 0);
     (whole + 1).max(4)
 }
 
-/// The third of several, or else the last.
+/// Returns the third plug, or the last one if there are fewer.
 pub(crate) fn middle<T>(plugs: &[T]) -> Option<&T> {
     plugs.get(2).or(plugs.last())
 }
 
-/// Other ways to ask for the same, one change each.
+/// Returns other sets of options that request the same thing, each with one change.
 pub(crate) fn variants(
     spec: &DeviceSpec,
     subject: &Subject,
@@ -94,7 +95,8 @@ mod tests {
     use super::*;
 
     #[test]
-    /// fencing.py looks once in a second, the first time at once: the last look must be after the plug is done.
+    /// fencing.py polls once a second, beginning at once. The last poll must come after the plug has
+    /// switched.
     fn the_last_look_is_after_the_plug_is_done() {
         for millis in [0, 1000, 3999, 4000, 4001, 4500, 5000, 20_000] {
             let slowest = Duration::from_millis(millis);

@@ -1,4 +1,5 @@
-//! Makes a finding of a case that broke a property: evidence, timeline, dialogue, and the command that shows it again.
+//! Builds a finding from a case that broke a property: its evidence, timeline and dialogue, and the command
+//! that reproduces it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -25,10 +26,10 @@ use crate::model::timeline::Truth;
 use crate::model::verdict::{Breach, Judgement};
 use crate::model::{fnv, protocol};
 
-/// What is kept of the agent's own words in a report.
+/// The number of bytes that a report keeps of each output of the agent.
 const WORDS_LIMIT: usize = 4096;
 
-/// The classes of the faults in a case, for expected findings: `drop+flap`, or `none`.
+/// Returns the classes of the faults in a case, for expected findings: `drop+flap`, or `none`.
 pub(crate) fn fault_class(faults: &[Fault]) -> String {
     let mut names: Vec<&str> = faults.iter().map(|fault| fault.kind.name()).collect();
     names.sort_unstable();
@@ -36,20 +37,20 @@ pub(crate) fn fault_class(faults: &[Fault]) -> String {
     if names.is_empty() { "none".to_owned() } else { names.join("+") }
 }
 
-/// Eight hexadecimal digits of these words, the same in every build and run.
+/// Hashes these words to eight hexadecimal digits, which are the same in every build and run.
 fn id(words: &[&str]) -> String {
     let hash = fnv::of_words(words.iter().copied());
     format!("{:08x}", hash & u64::from(u32::MAX))
 }
 
-/// What is known when a finding is written down.
+/// The facts from which a finding is built.
 pub(crate) struct Facts<'a> {
     pub(crate) suite: Suite,
-    /// The name of the check where it is none of the properties.
+    /// The name of the check, if it is not a property.
     pub(crate) check: Option<&'static str>,
-    /// The device that was meant.
+    /// The intended device.
     pub(crate) spec: &'a DeviceSpec,
-    /// The one that stood there.
+    /// The device that answered, which may be a substitute.
     pub(crate) stood: &'a DeviceSpec,
     pub(crate) agent: &'a Agent,
     pub(crate) case: &'a Case,
@@ -64,7 +65,7 @@ pub(crate) struct Facts<'a> {
 }
 
 impl Facts<'_> {
-    /// The finding.
+    /// Builds the finding.
     pub(crate) fn finding(self) -> Finding {
         let replay = self.replay();
         let transcript = transcript(self.stood, self.agent, self.case, self.run);
@@ -125,7 +126,7 @@ impl Facts<'_> {
         }
     }
 
-    /// One line for a shell.
+    /// Returns the shell command that reproduces the finding.
     fn replay(&self) -> String {
         let case = self.case;
         let mut words = vec!["fencelab".to_owned(), "test".to_owned(), quoted(&self.spec.id)];
@@ -178,7 +179,7 @@ fn option(name: &str, value: &str) -> String {
     format!("{name}{}{}", if value.starts_with('-') { '=' } else { ' ' }, quoted(value))
 }
 
-/// One run as it went, whatever came of it.
+/// Builds the record of a run under a fault that the user named.
 pub(crate) fn trial(case: &Case, played: &Played, subject: &Subject) -> Trial {
     let run = &played.run;
     let verdicts =
@@ -208,7 +209,7 @@ pub(crate) fn trial(case: &Case, played: &Played, subject: &Subject) -> Trial {
     }
 }
 
-/// The agent's own words, without the secret.
+/// Returns the agent's exit and output, with the secret masked.
 fn said(run: &Run) -> Said {
     Said {
         exit: run.exit.to_string(),
@@ -217,7 +218,7 @@ fn said(run: &Run) -> Said {
     }
 }
 
-/// The run as a transcript of its own, with marks: `None` unless it was recorded.
+/// Returns the run as a transcript with marks, or `None` if it was not recorded.
 pub(crate) fn transcript(spec: &DeviceSpec, agent: &Agent, case: &Case, run: &Run) -> Option<Transcript> {
     if !run.recorded {
         return None;
@@ -255,7 +256,7 @@ pub(crate) fn transcript(spec: &DeviceSpec, agent: &Agent, case: &Case, run: &Ru
         event
     }));
     events.push(Event::mark(since(run.ended), 0, end));
-    // Datagrams that left the device after the agent had ended stand behind the end.
+    // Datagrams that left the device after the agent had ended come after the end mark.
     events.sort_by_key(|event| event.at);
     let redactor = Redactor::new(Scan::new().with("password", &run.secret));
     let mut touched: Vec<String> = events.iter_mut().flat_map(|event| redactor.redact(event)).collect();
@@ -271,10 +272,11 @@ fn states(truth: &Truth, at: Duration) -> fencelab_transcript::Map {
     truth.initial.keys().filter_map(state).collect()
 }
 
-/// A text without the secret.
+/// Masks the secret in a text.
 fn veil(text: &str, secret: &str) -> String {
     let text = Scan::new().with("password", secret).mask(text);
-    // A recording keeps a password that is a common word where it is not used as one. This text is never replayed.
+    // The scanner leaves a password that is a common word where it is not used as a password, so that
+    // recordings can be replayed. This text is never replayed, so every occurrence is masked.
     if secret.is_empty() { text } else { text.replace(secret, "********") }
 }
 

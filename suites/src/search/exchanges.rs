@@ -1,4 +1,5 @@
-//! The healthy run of an agent: which questions it asks, in which order, and which of them are places worth troubling.
+//! Summarizes runs for the search: the exchanges of a healthy run at which faults are worth injecting, and a
+//! checksum of an agent's behaviour.
 
 use std::collections::BTreeMap;
 
@@ -12,16 +13,16 @@ use crate::model::timeline::Mover;
 /// A request that reached the device in a healthy run.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(crate) struct Exchange {
-    /// Counted from 1, as faults count ([`Scope::exchange`](fencelab_devices::fault::Scope)).
+    /// The number of the exchange, counted from 1 as in [`Scope::exchange`](fencelab_devices::fault::Scope).
     pub(crate) number: u32,
-    /// What was asked, without the numbers in it: all rows of a table are one kind of question.
+    /// The request without its digits, so that all rows of a table are one kind of request.
     pub(crate) kind: String,
     /// Whether it moved, or would have moved, a plug.
     pub(crate) is_order: bool,
 }
 
-/// The places of a healthy run: of each kind of question the first, the second and the last; and of what opens sessions, which the
-/// device's log does not name.
+/// Returns the exchanges of a healthy run at which to inject faults: the first, second and last of each kind
+/// of request. The exchanges that open a session, which the device does not log, count as one kind.
 pub(crate) fn places(run: &Run) -> Vec<Exchange> {
     let mut kinds: BTreeMap<String, Vec<Exchange>> = BTreeMap::new();
     let mut next = 1;
@@ -44,8 +45,8 @@ pub(crate) fn places(run: &Run) -> Vec<Exchange> {
     places
 }
 
-/// What a run looked like from outside, without times, numbers and names: two runs of one mark went the same way through the
-/// agent, as far as anybody can see.
+/// Returns the *mark* of a run: a checksum of its visible behaviour, without times and numbers. Two runs with
+/// the same mark took the same path through the agent, as far as can be seen from outside.
 pub(crate) fn mark(run: &Run) -> u64 {
     let plain = |text: &str| -> String {
         text.chars()
@@ -57,7 +58,7 @@ pub(crate) fn mark(run: &Run) -> u64 {
     let last = |text: &str| text.lines().rev().find(|line| !line.trim().is_empty()).map(plain);
     words.extend(last(&run.stderr));
     words.extend(last(&run.stdout));
-    // What was asked and answered, each once: how often an agent polls is a matter of time.
+    // Each request and answer counts once, because the number of polls depends on timing.
     let mut seen = std::collections::BTreeSet::new();
     words.extend(
         run.requests

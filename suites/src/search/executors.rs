@@ -18,7 +18,8 @@ pub(crate) const REPEAT_RULES: RepeatRules = RepeatRules {
     has_healed: |case, run| heals::check(case, run).is_held(),
 };
 
-/// The stage for a pair, for suites that play one case at a time.
+/// Returns the executor for an agent on a device, for suites that have no deadline. Returns `None` for an
+/// external agent if processes cannot be run.
 pub(crate) fn for_agent<'a>(
     arena: Option<&'a Arena>,
     spec: Arc<DeviceSpec>,

@@ -1,9 +1,8 @@
-//! The hunt: plays cases until their number is reached or the time is over, a fair share for each agent on each device, and looks into
-//! what breaks a property.
+//! The main loop of the search. It plays cases until their number is reached or the time runs out, gives each
+//! agent on each device a fair share, and examines whatever breaks a property.
 //!
-//! [`space`] says what can be unusual, [`course`] in which order it is tried, [`field`] keeps the books of one agent on one device.
-//! Two kinds of lanes run side by side: our agents in virtual time, thousands of cases a second; and the processes of external
-//! agents, many at once, since they mostly sleep.
+//! Two kinds of workers run in parallel. Those for built-in agents play thousands of cases a second in
+//! virtual time. Those for external agents are many, because their processes mostly sleep.
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Condvar, Mutex};
@@ -33,13 +32,13 @@ use crate::search::shares::{self, small};
 use crate::search::shrink::{self, Broken, Effort, Outcome, Stages};
 use crate::search::target::Field;
 
-/// How long our lane stays with one agent on one device before it goes on to the next.
+/// How long a worker for built-in agents stays with one target before it goes on to the next.
 const SLICE: Duration = Duration::from_millis(20);
 
-/// What a search does after its time is over.
+/// The progress text of a search whose time has run out.
 const FINISHING: &str = "finishing the basic cases and confirming findings";
 
-/// What all lanes share.
+/// The state that all workers of a hunt share.
 struct Hunt<'a> {
     plan: &'a Plan,
     fields: &'a [Field],
@@ -72,7 +71,7 @@ pub(crate) enum HuntEvent<'a> {
     Progressed(&'a Progress),
 }
 
-/// What a hunt came to.
+/// The results of a hunt.
 #[derive(Default)]
 pub(crate) struct Search {
     pub(crate) cells: Vec<Cell>,
@@ -83,7 +82,7 @@ pub(crate) struct Search {
     pub(crate) ended_by: Option<SearchEnd>,
 }
 
-/// Rung whenever a case has ended: whoever waits for one looks again.
+/// A signal that wakes waiting workers whenever a case has been judged or has ended.
 #[derive(Default)]
 struct Bell {
     rung: Mutex<u64>,
@@ -96,14 +95,14 @@ impl Bell {
         self.ring.notify_all();
     }
 
-    /// Waits for the next ring after `seen`, but not for long: the time may be over meanwhile.
+    /// Waits until the count differs from `seen`, but only briefly, because the time may run out meanwhile.
     fn wait(&self, seen: u64) {
         let rung = lock(&self.rung);
         drop(self.ring.wait_timeout_while(rung, Duration::from_millis(100), |rung| *rung == seen));
     }
 }
 
-/// Plays the property suite. `before`: the numbers of cases and findings of the suites before it.
+/// Plays the property suite. `before` holds the numbers of cases and findings of the earlier suites.
 pub(crate) fn hunt(
     plan: &Plan,
     pairs: &[Pair],
@@ -115,7 +114,7 @@ pub(crate) fn hunt(
     let fields: Vec<Field> = shares::in_shard(plan, pairs)
         .map(|(pair, cases)| Field::new(plan, pairs, pair, cases, &mut others))
         .collect();
-    // A replay is no search: it plays its few cases, and takes the time that it takes.
+    // A replay of a named fault is not a search. It plays its few cases, however long they take.
     let is_search = plan.faults.is_none();
     let mut journal = None;
     if let Some(path) = plan.journal.as_ref().filter(|_| is_search) {
@@ -206,7 +205,8 @@ impl Hunt<'_> {
         self.plan.completes_basics && !self.is_counted
     }
 
-    /// Returns whether a field has cases left that may start now. After the budget, only the required ones may.
+    /// Returns whether a target has cases left that may start now. After the budget, only the required ones
+    /// may.
     fn goes_on_with(&self, field: &Field) -> bool {
         if !self.cut.is_over() {
             return field.has_more(self.last_position());
@@ -215,7 +215,7 @@ impl Hunt<'_> {
         !self.required.is_over() && !has_first_finding && field.has_required(self.completes_basics())
     }
 
-    /// Returns the end of the time for a case.
+    /// Returns the cutoff that applies to a case.
     fn cut_of(&self, task: &Task) -> &Cut {
         match task.planned.tier {
             Tier::Baseline => &self.required,
@@ -266,7 +266,8 @@ impl Hunt<'_> {
     }
 }
 
-/// Returns the work of each thread: our agents share the processors, external ones get as many threads as may run at once.
+/// Returns the work of each thread. Built-in agents share the processors, and external ones get as many
+/// threads as may run at once.
 fn lanes<'a>(hunt: &'a Hunt<'_>, arena: Option<&'a Arena>) -> Vec<Box<dyn FnOnce() + Send + 'a>> {
     let (ours, others): (Vec<&Field>, Vec<&Field>) =
         hunt.fields.iter().partition(|field| field.subject.agent.is_builtin());
@@ -286,7 +287,7 @@ fn lanes<'a>(hunt: &'a Hunt<'_>, arena: Option<&'a Arena>) -> Vec<Box<dyn FnOnce
     lanes
 }
 
-/// Our agents, one after another, a slice at a time.
+/// Plays the cases of built-in agents. The targets take turns, each for one time slice.
 fn our_lane(hunt: &Hunt<'_>, fields: &[&Field]) {
     let stages: Vec<(&Field, MemoryStage)> = fields
         .iter()
@@ -318,14 +319,14 @@ fn our_lane(hunt: &Hunt<'_>, fields: &[&Field]) {
     }
 }
 
-/// One of many threads that each wait for an external agent.
+/// Plays cases of external agents, one at a time. Many threads run this at once.
 fn their_lane(hunt: &Hunt<'_>, fields: &[&Field], arena: &Arena) {
     let is_over = || !fields.iter().any(|field| hunt.goes_on_with(field));
     while !is_over() {
         let running = hunt.throttle.wait(&is_over);
         let rung = *lock(&hunt.bell.rung);
         let in_turn = |_| fields.get(hunt.next.fetch_add(1, Ordering::SeqCst) % fields.len());
-        // Other lanes take turns, too, so the turns of this one may miss a field.
+        // Other workers advance the same counter, so the turns of this one may miss a target.
         let mut candidates = (0..fields.len()).filter_map(in_turn).chain(fields);
         let next = candidates.find_map(|field| match hunt.next_of(field) {
             Next::Case(task) => Some((*field, task)),
@@ -351,7 +352,8 @@ fn their_lane(hunt: &Hunt<'_>, fields: &[&Field], arena: &Arena) {
     }
 }
 
-/// Plays a case on `stage`, and examines what it breaks on `stages`. `running`: its place among the agents that run.
+/// Plays a case on `executor`, and examines what it breaks on `executors`. `running` is its permit from the
+/// throttle.
 fn play(
     hunt: &Hunt<'_>,
     field: &Field,
@@ -363,7 +365,7 @@ fn play(
     let begun = Instant::now();
     let case = &task.planned.case;
     let is_builtin = field.subject.agent.is_builtin();
-    // Processes are recorded at once: what they did may not happen a second time.
+    // A process is always recorded, because what it did may not happen a second time.
     let is_replay = hunt.plan.faults.is_some();
     let Some(played) = stage.play(case, task.planned.needs, !is_builtin || is_replay) else {
         hunt.unplayed.fetch_add(u64::from(!hunt.cut_of(task).is_over()), Ordering::SeqCst);
@@ -410,7 +412,7 @@ fn play(
     }
 }
 
-/// Reduces, confirms and writes down what broke.
+/// Shrinks and confirms a breach, and records its finding.
 fn examine(hunt: &Hunt<'_>, field: &Field, stages: Stages<'_>, task: &Task, first: Broken) {
     let base = field.base().unwrap_or_else(|| first.case.clone());
     let base = crate::model::case::Case { action: first.case.action, power: first.case.power, ..base };
@@ -431,13 +433,15 @@ fn examine(hunt: &Hunt<'_>, field: &Field, stages: Stages<'_>, task: &Task, firs
     }
 }
 
+/// Returns how much work may go into shrinking the finding of a task.
 fn effort(hunt: &Hunt<'_>, task: &Task, stage: &dyn Stage) -> Effort {
     if hunt.plan.faults.is_some() || task.planned.tier == Tier::Baseline {
-        // A replay shows that very case.
+        // A replay or a baseline must show exactly its own case.
         return Effort { plays: 0, until: None, confirmations: 2, doubtful: 3 };
     }
     if stage.subject().agent.is_builtin() {
-        // Milliseconds, so also a finding of the last moment is shrunk. Virtual time is the same each time.
+        // Shrinking takes milliseconds here, so even a finding at the deadline is shrunk. Runs in virtual
+        // time are deterministic.
         let until = (!hunt.is_counted).then(|| Instant::now() + Duration::from_secs(2));
         return Effort { plays: 1000, until, confirmations: 2, doubtful: 3 };
     }

@@ -30,7 +30,7 @@ pub(crate) use history::{History, Known, Replay};
 /// How the first line of every version begins.
 const MAGIC: &[u8] = b"{\"fencelab";
 
-/// Why a journal cannot be used.
+/// The reason why a journal cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Error {
     #[error("{0}")]
@@ -64,7 +64,7 @@ pub(crate) trait JournalTarget {
     /// Returns the id of the device.
     fn device(&self) -> &str;
 
-    /// Returns a new course like the one of a search that is limited by time.
+    /// Returns a new sequence of cases, like that of a search that is limited by time.
     fn course_from_start(&self) -> Option<Course>;
 
     /// Takes over what earlier sessions played. Returns how many cases with findings the device no longer allows.
@@ -78,22 +78,24 @@ pub(crate) trait JournalTarget {
 
 /// A journal that is open for writing.
 pub(crate) struct Journal {
-    /// After a write has failed, the message for it: a line may be cut off, and only the last line may be.
+    /// The file, or the error message after a write has failed. A failed write may cut a line off, and only
+    /// the last line may be incomplete.
     file: Mutex<Result<File, String>>,
     path: PathBuf,
 }
 
-/// What a journal holds.
+/// The contents of a journal that has been read.
 #[derive(Default)]
 struct Contents {
     /// The devices as the last session saw them.
     devices: Devices,
-    /// By device and agent.
+    /// The cases of earlier sessions, by device and agent.
     histories: BTreeMap<(String, String), History>,
 }
 
 impl Journal {
-    /// Opens or begins the journal of a hunt, and gives each field its history. Also returns a line for people, unless it is new.
+    /// Opens or creates the journal of a hunt, and gives each target its history. For an existing journal, it
+    /// also returns a summary for the user.
     ///
     /// # Errors
     /// The file cannot be read or written, is damaged, or belongs to another hunt. It is then left as it is.
@@ -149,7 +151,7 @@ impl Journal {
         Ok((journal(file), Some(summary)))
     }
 
-    /// Writes a case down.
+    /// Appends a case.
     pub(crate) fn note(&self, entry: &Entry) {
         let mut file = lock(&self.file);
         if let Ok(Err(error)) = file.as_mut().map(|file| file::write_line(file, entry)) {
@@ -161,7 +163,7 @@ impl Journal {
         }
     }
 
-    /// Returns why cases could not be written down, if that happened.
+    /// Returns why cases could not be written, if that happened.
     pub(crate) fn failure(&self) -> Option<String> {
         lock(&self.file).as_ref().err().cloned()
     }
@@ -234,7 +236,8 @@ fn damaged(line: u64, error: &serde_json::Error) -> Error {
     Error::Damaged { line, why: error.to_string().replace(" at line 1 column ", " at column ") }
 }
 
-/// Replaces a journal of version 1 by its cases in the current format, and returns what people should know of that.
+/// Replaces a journal of version 1 by its cases in the current format, and returns messages about that for
+/// the user.
 fn convert(path: &Path, head: &Head, import: &version1::Import) -> Result<Vec<String>, Error> {
     let copy = file::replace(path, &|file| {
         file::write_line(file, head)?;

@@ -1,14 +1,15 @@
-//! Makes cases that run side by side give the findings that they would give one after another.
+//! Makes cases that run in parallel give the same findings as if they ran one after another.
 //!
-//! Whether a breach is looked into depends on what was found before it. So a case waits until every earlier case has been judged,
-//! and until those that broke something of the same kind have been looked into. Breaches of different kinds do not affect each other.
+//! Whether a breach is examined depends on what was found before it. So a case waits until every earlier case
+//! has been judged, and until those with a breach of the same kind have been examined. Breaches of different
+//! kinds do not affect each other.
 
 use std::collections::BTreeMap;
 
 use crate::model::case::Action;
 use crate::model::verdict::{Class, Property};
 
-/// What breaches must have in common for one to explain the other.
+/// The values that two breaches must share for one to explain the other.
 pub(super) type Kind = (Property, Class, Option<Action>);
 
 /// The cases of one agent on one device that have begun and not ended, by their position in the search.

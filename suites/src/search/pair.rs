@@ -1,4 +1,5 @@
-//! An agent on a device; and which agents are one program under several names.
+//! Pairs the chosen agents with the chosen devices, and notices agents that are one program under several
+//! names.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -13,28 +14,29 @@ use crate::model::metadata::Advert;
 use crate::model::protocol;
 use crate::search::plan::Plan;
 
-/// An agent on a device.
+/// One agent on one device, with the extent to which it is tested.
 #[derive(Clone, Debug)]
 pub(crate) struct Pair {
     pub(crate) spec: Arc<DeviceSpec>,
     pub(crate) subject: Arc<Subject>,
-    /// How much is tried of it.
+    /// How much of it is tested.
     pub(crate) extent: Extent,
 }
 
-/// How much is tried of an agent on a device.
+/// The extent to which an agent is tested on a device.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) enum Extent {
-    /// Everything.
+    /// Everything is tested.
     Full,
-    /// Not what depends on the program alone: it is tried in full on that device.
+    /// Whatever depends only on the program is left out, because the program is fully tested on the named
+    /// device.
     Again(String),
-    /// Little: that agent is the same program, and is tried on the same device.
+    /// Only a little is tested, because the named agent is the same program and is tested on the same device.
     Alias(String),
 }
 
 impl Extent {
-    /// The agent that is tried in its place.
+    /// Returns the agent that is tested in its place.
     pub(crate) fn alias_of(&self) -> Option<&str> {
         match self {
             Extent::Alias(other) => Some(other),
@@ -43,7 +45,8 @@ impl Extent {
     }
 }
 
-/// Every chosen agent on every chosen device. An agent is asked for its metadata once.
+/// Pairs every chosen agent with every chosen device, and adds what failed to `troubles`. Each agent is asked
+/// for its metadata once.
 pub(crate) fn meet(plan: &Plan, troubles: &mut Vec<String>) -> Vec<Pair> {
     let mut met = subjects(plan);
     let mut pairs: Vec<Pair> = Vec::new();
@@ -57,7 +60,7 @@ pub(crate) fn meet(plan: &Plan, troubles: &mut Vec<String>) -> Vec<Pair> {
             let subject = match met.get_mut(&agent) {
                 Some(Ok(subject)) => subject,
                 Some(Err(why)) => {
-                    // Once is enough, however many devices it was to be tried on.
+                    // The error is reported once, however many devices the agent was chosen for.
                     troubles.extend((!why.is_empty()).then(|| std::mem::take(why)));
                     continue;
                 }
@@ -77,7 +80,8 @@ pub(crate) fn meet(plan: &Plan, troubles: &mut Vec<String>) -> Vec<Pair> {
     pairs
 }
 
-/// Every chosen agent, or why it cannot be tested. Programs are asked for their metadata side by side.
+/// Loads every chosen agent, or returns why it cannot be tested. Programs are asked for their metadata in
+/// parallel.
 fn subjects(plan: &Plan) -> BTreeMap<Agent, Result<Arc<Subject>, String>> {
     const EACH: usize = 2;
     let chosen = plan.devices.iter().filter_map(|spec| agents_for(spec, &plan.agents).ok()).flatten();
@@ -93,7 +97,8 @@ fn subjects(plan: &Plan) -> BTreeMap<Agent, Result<Arc<Subject>, String>> {
     met.into_inner().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// How much to try of an agent on a device, where these pairs were met before, and those from `first` on with this device.
+/// Decides how much to test of an agent on a device. `pairs` are the earlier pairs, and those from index
+/// `first` on have this device.
 fn extent(spec: &DeviceSpec, subject: &Subject, pairs: &[Pair], first: usize) -> Extent {
     let said = protocol::of(spec).always_said();
     let is_it = |pair: &&Pair| pair.extent == Extent::Full && is_same(&pair.subject, subject, said);
@@ -102,7 +107,7 @@ fn extent(spec: &DeviceSpec, subject: &Subject, pairs: &[Pair], first: usize) ->
     if let Some(twin) = here.iter().find(tried_here) {
         return Extent::Alias(twin.subject.agent.to_string());
     }
-    // On a device of one plug there is so little to try that nothing is left out.
+    // A device with one plug has so few cases that nothing is left out.
     let many = |spec: &DeviceSpec| spec.plant.plugs.len() > 1;
     let protocol = |spec: &DeviceSpec| spec.faces.first().map(|face| face.protocol().to_owned());
     let like = |pair: &&Pair| many(&pair.spec) && protocol(&pair.spec) == protocol(spec);
@@ -112,7 +117,7 @@ fn extent(spec: &DeviceSpec, subject: &Subject, pairs: &[Pair], first: usize) ->
     }
 }
 
-/// Whether somebody asked for this very agent: then it is tried in full, whatever it is.
+/// Returns whether the user named this agent. Such an agent is always tested in full.
 fn is_named(plan: &Plan, agent: &Agent) -> bool {
     plan.agents.iter().any(|choice| match choice {
         AgentChoice::Named(name) => name == agent.name(),
@@ -121,8 +126,8 @@ fn is_named(plan: &Plan, agent: &Agent) -> bool {
     })
 }
 
-/// Whether two external agents are one program that does the same under both names, as far as the lab calls it: defaults of
-/// the options that the lab always says itself do not count.
+/// Returns whether two external agents are one program that behaves the same under both names. The defaults
+/// of the `explicit` options do not count, because the suites always set those.
 fn is_same(one: &Subject, other: &Subject, said: &[&str]) -> bool {
     let (Agent::External(a), Agent::External(b)) = (&one.agent, &other.agent) else { return false };
     let bytes = |path: &Path| std::fs::read(path).ok();

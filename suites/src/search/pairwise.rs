@@ -1,26 +1,29 @@
-//! Covers pairs: cases in which every value of every dimension meets every value of every other one, in few cases.
+//! Pairwise testing: generates few cases in which every value of each dimension meets every value of each
+//! other dimension.
 //!
-//! Most defects need one unusual thing or two at once (D. R. Kuhn et al., NIST SP 800-142, §1). Trying all pairs one by one is
-//! dear; a case that is unusual in several ways covers many pairs at once, but may also hide what one of them would have shown. The
-//! generator is greedy and moderate: it takes a pair that is still open, leaves most of the other dimensions as usual, and of a few
-//! draws takes the one that closes most of the open pairs.
+//! Most defects need only one or two unusual things at once (D. R. Kuhn et al., NIST SP 800-142, §1). Trying
+//! all pairs one by one is expensive. A case that is unusual in several ways covers many pairs at once, but
+//! one of them may hide what another would show.
+//!
+//! So the generator is greedy but moderate. It takes a pair that is still open, leaves most other dimensions
+//! at their usual value, and keeps the one of a few random candidates that covers the most open pairs.
 
 use std::collections::BTreeSet;
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::Rng;
 
-/// Draws that compete for each case.
+/// The number of random candidates for each case.
 const RIVALS: usize = 8;
 
-/// So many of the first dimension's values come in half of the cases.
+/// The number of values at the front of the first dimension that are preferred in half of the cases.
 const FIRST: usize = 3;
 
-/// A generator of cases, each a value number for every dimension.
+/// A generator of cases that cover all pairs. A case is the index of a value for each dimension.
 pub(crate) struct Cover {
     sizes: Vec<usize>,
     open: BTreeSet<Pair>,
-    /// The two last dimensions have the same values, and it does not matter which of the two comes first.
+    /// Whether the last two dimensions have the same values, so that their order does not matter.
     twins: bool,
     /// Pairs of dimensions, those with the fewest pairs of values first.
     blocks: Vec<(usize, usize)>,
@@ -31,11 +34,12 @@ pub(crate) struct Cover {
 type Pair = ((usize, usize), (usize, usize));
 
 impl Cover {
-    /// Dimensions of so many values each, of which number 0 is the usual one: pairs of two usual values need no case. The first
-    /// dimension, where cases begin, is in no pair: it has a value in every case, mostly one of the first few.
+    /// Creates a generator for dimensions with these numbers of values. Value 0 is the usual one, and pairs
+    /// with it need no case. The first dimension is the start of a case. It is in no pair, and mostly has one
+    /// of its first few values.
     ///
-    /// `twins`: the two last dimensions have the same values in the same order, and a pair of them is the same either way; the
-    /// pair of a value with itself is none.
+    /// If `twins` is set, the last two dimensions have the same values in the same order. A pair of them then
+    /// counts once for both orders, and a value is not paired with itself.
     pub(crate) fn new(sizes: Vec<usize>, twins: bool) -> Self {
         let mut open = BTreeSet::new();
         let mut blocks = Vec::new();
@@ -52,12 +56,12 @@ impl Cover {
         Cover { sizes, open, twins, blocks, given: 0 }
     }
 
-    /// How many pairs no case has shown yet.
+    /// Returns the number of pairs that no case has covered yet.
     pub(crate) fn open(&self) -> usize {
         self.open.len()
     }
 
-    /// The next case; `None` when all pairs have been in one.
+    /// Returns the next case, or `None` when all pairs are covered.
     pub(crate) fn next(&mut self, random: &mut ChaCha8Rng) -> Option<Vec<usize>> {
         self.given += 1;
         let from = if self.given.is_multiple_of(2) { self.smallest() } else { self.pick(random) }?;
@@ -66,7 +70,8 @@ impl Cover {
         Some(best)
     }
 
-    /// A pair of the smallest block that is not covered yet: small spaces are exhausted before large ones are well begun.
+    /// Returns an open pair of the smallest block, so that small blocks are finished before large ones take
+    /// many cases.
     fn smallest(&mut self) -> Option<Pair> {
         loop {
             let (one, two) = *self.blocks.first()?;
@@ -78,7 +83,7 @@ impl Cover {
         }
     }
 
-    /// Any open pair will do; one from a random place spreads over the dimensions from the beginning.
+    /// Returns an open pair from a random position, which spreads the early cases over all dimensions.
     fn pick(&self, random: &mut ChaCha8Rng) -> Option<Pair> {
         let dimension = 1 + below(random, self.sizes.len().saturating_sub(1));
         let value = below(random, self.sizes.get(dimension).copied().unwrap_or(1));
@@ -86,7 +91,8 @@ impl Cover {
     }
 
     fn draw(&self, (one, two): Pair, random: &mut ChaCha8Rng) -> Vec<usize> {
-        // Mostly the usual: whatever is refused at the door hides what stands behind it.
+        // Most values stay usual, because a value that makes the device refuse the agent hides the effect of
+        // all others.
         let mut value = |(dimension, size): (usize, &usize)| match dimension {
             0 if below(random, 2) == 0 => below(random, FIRST.min(*size)),
             0 => below(random, *size),
@@ -125,7 +131,7 @@ impl Cover {
     }
 }
 
-/// A number below `limit`; 0 where there is none.
+/// Returns a random number below `limit`, or 0 if `limit` is 0.
 pub(crate) fn below(random: &mut ChaCha8Rng, limit: usize) -> usize {
     let limit = u64::try_from(limit).unwrap_or(u64::MAX);
     let number = random.next_u64().checked_rem(limit).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! What a person asked `fencelab test` to do.
+//! The plan of a run: what the user asked `fencelab test` to do.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,16 +16,16 @@ use crate::model::finding::Finding;
 use crate::model::suite::Suite;
 use crate::model::verdict::Property;
 
-/// What to test, and with what.
+/// The settings of a test run: which agents, devices and suites, and within which limits.
 #[derive(Clone, Debug)]
 pub struct Plan {
     /// The devices.
     pub devices: Vec<Arc<DeviceSpec>>,
-    /// Whom to test on them.
+    /// The agents to test on them.
     pub agents: Vec<AgentChoice>,
-    /// Agents that are functions, to be tested on every device beside those.
+    /// Further agents that are functions. They are tested on every device.
     pub subjects: Vec<Arc<Subject>>,
-    /// Which suites.
+    /// The suites to run.
     pub suites: Vec<Suite>,
     /// Only this property.
     pub property: Option<Property>,
@@ -35,25 +35,27 @@ pub struct Plan {
     pub power: Option<Power>,
     /// Only for these plugs, in one call. Empty: whichever the suites choose.
     pub plugs: Vec<String>,
-    /// Instead of drawing: this fault, once (a replay).
+    /// If set, these faults are replayed once instead of a search.
     pub faults: Option<Vec<Fault>>,
-    /// How every device differs from its description; empty: not at all.
+    /// The shape of every device. Empty if the devices are as described.
     pub shape: String,
-    /// Another device of the same protocol that stands in the place of each.
+    /// Another device of the same protocol that answers instead of each device.
     pub impostor: Option<String>,
-    /// Whether agents are told the names that people gave the plugs, in a replay.
+    /// In a replay, whether agents are given the display names of the plugs.
     pub by_name: bool,
-    /// How options are handed over, with which account, and whether in the fencing daemon's name, in a replay.
+    /// In a replay, how the options are given, the kind of login, and whether the agent is told that the
+    /// fencing daemon runs it.
     pub call: (crate::model::case::Mode, crate::model::case::Login, bool),
-    /// Only every `shard.1`th agent on a device, beginning with the `shard.0`th, from 1.
+    /// The shard `(n, of)`: of every `of` pairs of agent and device, only the `n`th is searched, counted from
+    /// 1.
     pub shard: (u32, u32),
-    /// Where the hunt keeps its journal, to go on where it stopped.
+    /// The file in which the hunt keeps its journal, so that it can continue after an interruption.
     pub journal: Option<std::path::PathBuf>,
-    /// Options given to the agent in every case, over those that are drawn.
+    /// Options that the agent gets in every case. They override those that the search chooses.
     pub options: std::collections::BTreeMap<String, String>,
     /// Variables of the environment for external agents.
     pub environment: Environment,
-    /// The seed of everything drawn. With `faults`: the seed of the one case.
+    /// The seed of all random choices. With `faults`, it is the seed of the one case.
     pub seed: u64,
     /// How long the property suite may take, in real time. `None`: no time limit if [`cases`](Self::cases) is set; otherwise 40 s
     /// for each external agent on each device, 2 s for each built-in one, and at least 40 s in all.
@@ -63,26 +65,28 @@ pub struct Plan {
     pub cases: Option<u64>,
     /// How many processes of external agents may run at once.
     pub concurrency: usize,
-    /// Whether agents that are Python scripts may start warm. What they showed is confirmed cold all the same.
+    /// Whether agents that are Python scripts may start warm. Findings are still confirmed with a cold start.
     pub warm: bool,
     /// Whether the property suite ends with its first finding.
     pub first: bool,
-    /// Whether a search that is limited only by time goes on until it has played the healthy runs and the plainest single faults.
+    /// Whether a search that is limited only by time continues until it has played the healthy runs and the
+    /// simplest single faults.
     pub completes_basics: bool,
     /// Findings of an earlier run. The search plays their cases first, beyond its limits.
     pub baseline: Vec<Finding>,
-    /// Known weaknesses.
+    /// The expected findings.
     pub expected: Expected,
-    /// The devices that somebody named by a path: the path by the id, for the same command.
+    /// For each device that the user named by a path, that path by the device's id. Replay commands use it.
     pub paths: std::collections::BTreeMap<String, String>,
-    /// Further words for the command that shows a finding again, such as the folder of the corpus.
+    /// Further arguments for the command that reproduces a finding, such as the folder of the corpus.
     pub again: Vec<String>,
-    /// Ends the run before its time.
+    /// The handle that ends the run early.
     pub stop: Stop,
 }
 
 impl Plan {
-    /// A plan with the defaults: all suites, our agents and those found, the default budget, seed 1.
+    /// Creates a plan with the defaults: all suites, the built-in and the installed agents, the default
+    /// budget, and seed 1.
     pub fn new(devices: Vec<Arc<DeviceSpec>>) -> Self {
         let cores = std::thread::available_parallelism().map_or(2, std::num::NonZero::get);
         Plan {
@@ -106,7 +110,7 @@ impl Plan {
             seed: 1,
             budget: None,
             cases: None,
-            // External agents mostly sleep; how soon one after another starts is the throttle's to say.
+            // External agents mostly sleep, and the throttle decides when the next one starts.
             concurrency: cores * 48,
             warm: true,
             first: false,
@@ -119,8 +123,8 @@ impl Plan {
         }
     }
 
-    /// How many external agents the suites run side by side that play one case after another: nobody holds them back when the
-    /// machine is busy, so a few for each processor.
+    /// Returns how many external agents the regression and conformance suites run at once: at most a few for
+    /// each processor, to keep a busy machine from making them late.
     pub(crate) fn suite_concurrency(&self) -> usize {
         const EACH: usize = 16;
         let cores = std::thread::available_parallelism().map_or(2, std::num::NonZero::get);
@@ -128,12 +132,12 @@ impl Plan {
     }
 }
 
-/// Where a run stands; given to the caller's callback now and then.
+/// The progress of a run, which is passed to the caller's callback a few times a second.
 #[derive(Clone, Debug)]
 pub struct Progress {
     /// The suite that is running.
     pub suite: Suite,
-    /// Whom it tries on what: `fence_ilo4 on hpe/ilo4`.
+    /// The agent and the device that are being tested: `fence_ilo4 on hpe/ilo4`.
     pub doing: String,
     /// Cases done so far, in all suites.
     pub cases: u64,

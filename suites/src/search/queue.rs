@@ -1,4 +1,5 @@
-//! Hands out the cases of one agent on one device: those of its course up to the limit, and those that a journal wants played again.
+//! Hands out the cases of one agent on one device: those of a baseline, those of its sequence up to the
+//! limit, and those that a journal wants played again.
 
 use std::collections::VecDeque;
 
@@ -7,7 +8,7 @@ use super::sequence::{Course, Next, Planned, Shown, Tier};
 use crate::exec::substitutes::StandIns;
 use crate::model::protocol::Options;
 
-/// A case that was handed to a lane.
+/// A case that was handed to a worker.
 pub(crate) struct Task {
     /// Its position in the search of this agent on this device, from 0.
     pub(crate) position: u64,
@@ -16,7 +17,7 @@ pub(crate) struct Task {
     pub(crate) replay: Option<Replay>,
 }
 
-/// Where cases come from.
+/// The source of the cases of a queue.
 pub(super) enum Source {
     /// There is nothing to play.
     Nothing,
@@ -25,10 +26,10 @@ pub(super) enum Source {
     Fixed(std::vec::IntoIter<Planned>),
 }
 
-/// The cases of one agent on one device.
+/// The queue of the cases of one agent on one device.
 pub(super) struct CaseQueue {
     source: Source,
-    /// The options of the case with nothing unusual.
+    /// The options of the base case.
     usual: Options,
     /// The number of cases that the source may still give; `None`: any number.
     left: Option<u64>,
@@ -114,8 +115,9 @@ impl CaseQueue {
             if let Some(planned) = self.baseline.pop_front() {
                 return self.give(planned, None);
             }
-            // Earlier findings come first where the time may end at any moment. A counted search plays each in its old place, so
-            // that it finds what it would have found without the interruption, and the others at the end.
+            // If time limits the search, it may end at any moment, so earlier findings come first. A search
+            // that is limited by cases plays each of them at its old position, so that it finds what it would
+            // have found without the interruption. It plays the remaining ones at the end.
             let is_over = self.left == Some(0);
             if (is_over || !self.is_counted || self.history.is_unconfirmed())
                 && let Some((planned, replay)) = self.history.take_waiting(is_over)
@@ -158,7 +160,7 @@ impl CaseQueue {
         Next::Done
     }
 
-    /// Takes note of what a case came to; `None`: it was not played to its end.
+    /// Records the result of a case. `None` means that it was not played to its end.
     pub(super) fn played(&mut self, task: &Task, result: Option<&CaseResult>) {
         self.learn(&task.planned, result.map(CaseResult::shown));
         if let Some(replay) = task.replay {

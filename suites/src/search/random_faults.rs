@@ -1,5 +1,5 @@
-//! Draws troubles by proptest's strategies: any kind of the catalogue that the protocol has, any value, any scope that means
-//! something for it. And which options a case gives.
+//! Draws random faults with proptest's strategies: any kind that the protocol has, with any value and any
+//! scope that applies to it.
 
 use std::time::Duration;
 
@@ -10,14 +10,14 @@ use proptest::sample::select;
 use proptest::strategy::{SBoxedStrategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
-/// A source of drawn troubles.
+/// A seeded source of random faults.
 pub(crate) struct Draws {
     strategy: SBoxedStrategy<Vec<Fault>>,
     runner: TestRunner,
 }
 
 impl Draws {
-    /// Troubles of these kinds and states, as `seed` decides.
+    /// Creates a source of faults of these kinds. `states` are the states that the device documents.
     pub(crate) fn new(kinds: Vec<&'static Entry>, protocol: &str, states: Vec<String>, seed: u64) -> Self {
         let mut bytes = [0; 32];
         for (slot, byte) in bytes.iter_mut().zip(seed.to_le_bytes()) {
@@ -32,13 +32,14 @@ impl Draws {
         Draws { strategy, runner: TestRunner::new_with_rng(Config::default(), rng) }
     }
 
-    /// The next trouble: up to three faults.
+    /// Draws the faults for the next case, up to three.
     pub(crate) fn draw(&mut self) -> Option<Vec<Fault>> {
         Some(self.strategy.new_tree(&mut self.runner).ok()?.current())
     }
 }
 
-/// Any fault of these kinds, in the words of this protocol, in any scope that means something for it.
+/// Returns a strategy for one fault of these kinds, with the values of this protocol and any scope that
+/// applies to it.
 fn fault(kinds: Vec<&'static Entry>, protocol: String, states: Vec<String>) -> impl Strategy<Value = Fault> {
     let states = if states.is_empty() { vec![String::new()] } else { states };
     let time = (0..=1000_u32, any::<bool>());
@@ -83,11 +84,13 @@ fn fault(kinds: Vec<&'static Entry>, protocol: String, states: Vec<String>) -> i
     )
 }
 
-/// One of several, by a number of any size.
+/// Picks an element by a number of any size, which wraps around.
 fn counted_off<T: Copy>(all: &[T], number: u16) -> Option<T> {
     all.get(usize::from(number).checked_rem(all.len())?).copied()
 }
 
+/// The part of a scope that says which requests a fault hits: the first few, the nth, or those within some
+/// seconds.
 #[derive(Clone, Copy, Debug)]
 enum When {
     First(u32),
@@ -95,15 +98,15 @@ enum When {
     For(u32),
 }
 
-/// A time in the range. Short ones matter more than long ones, so half of the draws stay below a tenth of it; whole
-/// milliseconds keep expressions short.
+/// Maps `part`, from 0 to 1000, to a time in the range. Short times matter more, so unless `long` is set the
+/// result stays in the first tenth. Whole milliseconds keep fault expressions short.
 fn spread(min: Duration, max: Duration, part: u32, long: bool) -> Duration {
     let range = max.saturating_sub(min) / if long { 1 } else { 10 };
     let time = min + range * part / 1000;
     Duration::from_millis(u64::try_from(time.as_millis()).unwrap_or(u64::MAX))
 }
 
-/// Whether a scope means something for a kind of fault.
+/// Returns whether faults of a group can be limited to this operation.
 fn fits(group: Group, op: Op) -> bool {
     match group {
         Group::Network => true,

@@ -1,4 +1,4 @@
-//! What the cases of one agent on one device have come to: a cell for each property, and the coverage.
+//! Counts the results of the cases of one agent on one device: a cell for each property, and the coverage.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::model::protocol::Options;
 use crate::model::suite::Suite;
 use crate::model::verdict::{Breach, Evidence, Gap, Judgement, Property};
 
-/// The results of a search.
+/// The results of the search for one agent on one device.
 pub(super) struct Scoreboard {
     pub(super) cells: BTreeMap<Property, Cell>,
     pub(super) coverage: Coverage,
@@ -61,7 +61,8 @@ impl Scoreboard {
         (result, breaches)
     }
 
-    /// Notes for comparisons what a case broke, also of properties that this run was not asked to report.
+    /// Records in the coverage what a case broke, for comparisons. This includes properties that this run was
+    /// not asked to report.
     pub(super) fn log(&mut self, planned: &Planned, options: &Options, judgements: &[(Property, Judgement)]) {
         if self.is_builtin && planned.tier == Tier::Extra {
             return;
@@ -107,7 +108,8 @@ impl Scoreboard {
             held.chain(result.deceived.iter().map(|property| (*property, lied()))).collect();
         self.add(planned, &judgements, Duration::ZERO);
         self.coverage.made_contact |= !judgements.is_empty();
-        // The journal knows nothing of the properties that a narrowed search left out, nor version 1 whether a fault acted.
+        // The journal lacks the properties that a narrowed search left out, and version 1 does not say
+        // whether a fault acted.
         if self.cells.len() == Property::ALL.len() && !result.idle && !result.imported {
             self.log(planned, options, &judgements);
         }

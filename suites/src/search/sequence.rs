@@ -1,11 +1,19 @@
-//! The order of cases of one agent on one device: first the healthy run from each start, then the state in pieces, then (in turn) what can be unusual about a
-//! healthy device, single troubles, the same at each place of the healthy dialogue, and pairs of all those; where cases cost next to
-//! nothing, also each two of the plainest troubles with nothing else beside them to hide what they do; at last, without end,
-//! draws guided by what new behaviour earlier cases reached.
+//! The order in which the cases of one agent on one device are played. A *start* is an action with an initial
+//! state of the plug. The parts come in this order:
 //!
-//! The seed and what the agent did decide the order, nothing else: a guided draw waits until all cases before it are over, so that
-//! it does not matter which of them ended first, and waiting changes nothing. What an external agent does depends on the speed of
-//! the machine; a course without [`Feedback`] leaves that out, too.
+//! - The healthy run from each start.
+//!
+//! - Answers that arrive in pieces.
+//!
+//! - In turn: each change on a healthy device, each single fault, each fault at each place of the healthy
+//!   dialogue, and pairs of all those. If cases are cheap, also every two of the simplest faults with nothing
+//!   else that could hide their effect.
+//!
+//! - Without end, random cases that build on earlier cases with new behaviour.
+//!
+//! Only the seed and the agent's behaviour decide the order. A random case waits until all cases before it
+//! have ended, so it does not matter which of them ended first. The behaviour of an external agent depends on
+//! the speed of the machine, so a sequence can ignore it, too: see [`Feedback`].
 
 mod items;
 
@@ -31,7 +39,7 @@ use crate::search::random_faults::Draws;
 /// A case that is to be played.
 #[derive(Clone, Debug)]
 pub(crate) struct Planned {
-    /// Its place in the course, from 0.
+    /// Its position in the sequence, from 0.
     pub(crate) number: u64,
     pub(crate) case: Case,
     pub(crate) needs: Needs,
@@ -43,30 +51,30 @@ pub(crate) struct Planned {
 pub(crate) enum Tier {
     /// The case of a finding in an earlier report.
     Baseline,
-    /// A healthy run, or one of the plainest single faults.
+    /// A healthy run, or one of the simplest single faults.
     Basic,
-    /// Any other case in which one thing is unusual, or two of the plainest faults meet.
+    /// Any other case in which one thing is unusual, or two of the simplest faults are combined.
     Systematic,
     /// A combination of several things, or a random case.
     Extra,
 }
 
 impl Planned {
-    /// The number of a case that does not come from the course.
+    /// The number of a case that does not come from the sequence.
     pub(crate) const OUTSIDE: u64 = u64::MAX;
 }
 
-/// What comes next.
+/// The answer to a request for the next case.
 pub(crate) enum Next<T = Planned> {
-    /// This case.
+    /// This case is next.
     Case(Box<T>),
-    /// Nothing before the cases that are being played have ended.
+    /// There is no case until the running ones have ended.
     Wait,
-    /// Nothing.
+    /// There are no more cases.
     Done,
 }
 
-/// Whether what an agent did may decide later cases.
+/// The choice whether an agent's behaviour may influence later cases.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Feedback {
     /// Faults are aimed at the exchanges of the healthy runs, and draws build on cases that showed something new.
@@ -78,23 +86,23 @@ pub(crate) enum Feedback {
 /// The number of exchanges at which faults are tried without feedback. An IPMI session, an order and a poll fit in.
 const FIXED_PLACES: u32 = 12;
 
-/// The step at which the course had to wait, and goes on.
+/// The step at which the sequence had to wait, and will continue.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum Waiting {
     Places,
     Draw,
 }
 
-/// What a played case showed.
+/// The information that the sequence gets back from a played case.
 #[derive(Clone, Debug)]
 pub(crate) struct Shown {
-    /// Its look from outside ([`mark`](super::exchanges::mark)).
+    /// The checksum of the agent's behaviour ([`mark`](super::exchanges::mark)).
     pub(crate) mark: u64,
-    /// The places of its dialogue, if it was a healthy one.
+    /// The exchanges at which to inject faults, if it was a healthy run.
     pub(crate) places: Vec<Exchange>,
 }
 
-/// In which order the queues are served, until all are empty.
+/// The order in which the queues take turns, until all are empty.
 const TURNS: [Queue; 12] = [
     Queue::Single,
     Queue::Unusual,
@@ -110,6 +118,8 @@ const TURNS: [Queue; 12] = [
     Queue::Pair,
 ];
 
+/// One of the queues that take turns: changes, single faults, faults at places, pairwise cases, and two
+/// simple faults.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum Queue {
     Unusual,
@@ -119,12 +129,13 @@ enum Queue {
     Two,
 }
 
-/// Guided draws between two looks at what the ones before have shown.
+/// The number of random cases between two updates of the pool that they build on.
 const GENERATION: u64 = 256;
 
+/// The start of a case: its action, and the initial state of the plug.
 type Start = (Action, Power);
 
-/// Pairs of what can be unusual, and of troubles.
+/// The generator of pairwise cases, with the faults that its last two dimensions stand for.
 struct Pairs {
     cover: Cover,
     /// The values of the last dimension but one.
@@ -133,17 +144,18 @@ struct Pairs {
     plain: Vec<Fault>,
 }
 
-/// Which troubles are paired with everything.
+/// The choice of the faults that are paired with everything else.
 #[derive(Clone, Copy, Debug)]
 enum Pairing {
-    /// The plainest of each kind.
+    /// The simplest fault of each kind.
     Plain,
-    /// All.
+    /// All faults.
     All,
 }
 
 impl Pairs {
-    /// The dimensions are: where it begins, each kind of the unusual, and two troubles. Number 0 of each is the usual.
+    /// Creates the generator. Its dimensions are the start, each kind of change, and two faults. Value 0 of
+    /// each is the usual one.
     fn of(space: &Space, pairing: Pairing) -> Self {
         let of = |all: bool| -> Vec<Fault> {
             let troubles = space.troubles.iter().filter(|(soon, _)| all || *soon == 0);
@@ -152,7 +164,7 @@ impl Pairs {
         let troubles = of(matches!(pairing, Pairing::All));
         let plain = of(false);
         let mut sizes = vec![space.starts.len()];
-        // Who is refused at the door, or has another device before him, sees nothing of anything else.
+        // A wrong login or another device hides the effect of everything else, so these are not paired.
         let hides = |change: &Change| matches!(change, Change::Login(..) | Change::Impostor(_));
         sizes.extend(
             space
@@ -166,11 +178,11 @@ impl Pairs {
     }
 }
 
-/// The course.
+/// The endless sequence of the cases of one agent on one device.
 pub(crate) struct Course {
     space: Space,
     property: Option<Property>,
-    /// Whether cases cost next to nothing, so that each may be played twice.
+    /// Whether cases take almost no time, so that each may be played twice.
     is_cheap: bool,
     feedback: Feedback,
     waiting: Option<Waiting>,
@@ -182,7 +194,7 @@ pub(crate) struct Course {
     single: VecDeque<Item>,
     two: VecDeque<Item>,
     placed: Option<VecDeque<Item>>,
-    /// What is left to be paired, the plainest troubles first.
+    /// The pairs that are still to be covered, those with the simplest faults first.
     pairs: Option<Pairs>,
     pairings: VecDeque<Pairing>,
     turn: usize,
@@ -194,9 +206,9 @@ pub(crate) struct Course {
     /// For each other mark, the case with the lowest number that showed it.
     novel: BTreeMap<u64, (u64, Case)>,
     pool: Vec<Case>,
-    /// The number of the first guided draw.
+    /// The number of the first random case.
     guided_from: Option<u64>,
-    /// How many cases in pieces were given, and how many of all.
+    /// The number of cases with answers in pieces that were handed out.
     pieces: usize,
     turns: u64,
     /// The basic cases that come right after the healthy runs, if they were [moved there](Self::put_basics_first).
@@ -281,17 +293,17 @@ impl Course {
         (self.sizes.0 as u64, (self.sizes.1 + self.items_at_places().len()) as u64)
     }
 
-    /// Returns a course through the same space at its beginning.
+    /// Returns a new sequence over the same space.
     pub(crate) fn restarted(&self, feedback: Feedback, seed: u64) -> Self {
         Course::new(self.space.clone(), self.property, self.is_cheap, feedback, seed)
     }
 
-    /// Returns whether a case is one of the healthy runs with which the course begins.
+    /// Returns whether a case is one of the healthy runs with which the sequence begins.
     pub(crate) fn is_start(&self, planned: &Planned) -> bool {
         planned.number < self.space.starts.len() as u64
     }
 
-    /// The next case.
+    /// Returns the next case.
     pub(crate) fn next(&mut self) -> Next {
         if let Some((action, power)) = self.healthy.pop_front() {
             let case = self.space.case(action, power, &[]);
@@ -348,8 +360,8 @@ impl Course {
         }
     }
 
-    /// The next case in which the state reaches the agent in pieces, if it is its turn: all cuts at once, then now and then a text
-    /// of another length.
+    /// Returns the next case with an answer in pieces, if it is its turn. All cuts come in a row, and the
+    /// other such cases at intervals.
     fn in_pieces(&mut self) -> Option<Next> {
         let way = self.space.pieces.get(self.pieces)?;
         self.turns += 1;
@@ -364,7 +376,7 @@ impl Course {
         Some(Next::Case(Box::new(Planned { number, case, needs, tier: Tier::Systematic })))
     }
 
-    /// The case that an item stands for.
+    /// Returns the case that an item stands for.
     fn space_case(&self, item: Item) -> Option<Case> {
         let (action, power) = *self.space.starts.get(usize::from(item.start))?;
         let trouble = |number: u16| self.space.troubles.get(usize::from(number)).map(|(_, fault)| fault);
@@ -380,7 +392,8 @@ impl Course {
         Some(self.space.case(action, power, &[&change]))
     }
 
-    /// How many pairs no case has shown yet; those of the next pairing are made when the one before has none left.
+    /// Returns the number of pairs that no case has covered yet. It begins the next pairing when the current
+    /// one has none left.
     fn open_pairs(&mut self) -> usize {
         loop {
             if let Some(open) = self.pairs.as_ref().map(|pairs| pairs.cover.open()).filter(|open| *open > 0) {
@@ -391,6 +404,7 @@ impl Course {
         }
     }
 
+    /// Numbers a case, and remembers it as running.
     fn give(&mut self, case: Case, needs: Needs, tier: Tier) -> Next {
         let number = self.given;
         self.given += 1;
@@ -398,10 +412,10 @@ impl Course {
         Next::Case(Box::new(Planned { number, case, needs, tier }))
     }
 
-    /// Takes note of what a case showed; `None`: it was not played to its end.
+    /// Records the feedback from a case. `None` means that it was not played to its end.
     pub(crate) fn learn(&mut self, number: u64, shown: Option<Shown>) {
         let Some(case) = self.running.remove(&number) else { return };
-        // Cases in pieces run beside the course, and do not steer it.
+        // Cases with answers in pieces have numbers of their own, and do not influence the sequence.
         let steers = self.feedback == Feedback::Used && number < split_answers::FIRST;
         let Some(shown) = shown.filter(|_| steers) else { return };
         if let Some(start) = usize::try_from(number).ok().filter(|start| *start < self.space.starts.len()) {
@@ -413,13 +427,13 @@ impl Course {
         }
     }
 
-    /// A case of a pair that is still open.
+    /// Returns a case that covers a pair that is still open.
     fn pair(&mut self) -> Option<(Case, Needs)> {
         if self.property == Some(Property::Parity) && self.space.dimensions.iter().all(Vec::is_empty) {
             return None;
         }
         self.open_pairs();
-        // A few tries: not every change means something for every action.
+        // Try a few times, because not every change applies to every action.
         for _ in 0..4 {
             let pairs = self.pairs.as_mut()?;
             let values = pairs.cover.next(&mut self.random)?;
@@ -440,8 +454,9 @@ impl Course {
             if changes.len() > 1 || is_two {
                 let is_told_more = changes.iter().any(|change| matches!(change, Change::Options(_)));
                 let needs = match (self.property, self.given % 4) {
-                    // What is the same on a healthy device may differ in trouble, above all what was told; in real time, though,
-                    // trouble differs by itself.
+                    // Arguments and standard input may agree on a healthy device and differ under a fault,
+                    // especially with extra options. In real time this cannot be compared, because faults do
+                    // not act the same way twice.
                     (None, at) if self.is_cheap && (at == 0 || (is_told_more && at < 3)) => Needs::Other,
                     _ => self.needs(trouble.is_some(), false),
                 };
@@ -455,7 +470,7 @@ impl Course {
         needs(self.property, is_trouble, self.is_cheap || is_telling)
     }
 
-    /// Each trouble at each place of the healthy runs.
+    /// Returns an item for each kind of fault at each place of the healthy runs.
     fn items_at_places(&self) -> Vec<Item> {
         let mut placed = Vec::new();
         let kinds = single_faults::kinds(&self.space.troubles);
@@ -484,7 +499,8 @@ impl Course {
         placed
     }
 
-    /// A draw: a start, drawn troubles and changes; or a case that showed something new, with some of that.
+    /// Returns a random case. It adds random faults and changes to a start, or to an earlier case that showed
+    /// new behaviour.
     fn guided(&mut self) -> Next {
         let from = *self.guided_from.get_or_insert(self.given);
         if self.feedback == Feedback::Used && (self.given - from).is_multiple_of(GENERATION) {
@@ -506,7 +522,8 @@ impl Course {
         let fresh: Vec<Fault> =
             if self.space.troubles.is_empty() { Vec::new() } else { self.draws.draw().unwrap_or_default() };
         let is_trouble = !fresh.is_empty();
-        // As many again as were there, at most three: what one fault has opened, another may go through.
+        // Keep some of the old faults, up to three in all, because one fault may open a path that another one
+        // breaks.
         let keep = below(random, case.faults.len() + 1);
         case.faults.truncate(keep);
         case.faults.extend(fresh);

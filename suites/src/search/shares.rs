@@ -6,9 +6,8 @@ use super::space;
 use crate::search::pair::Pair;
 use crate::search::plan::Plan;
 
-/// The time of a hunt to which none was given: 40 s for each external agent on each device, for its time is real, and 2 s for each
-/// of ours, whose time is virtual. Only what the plan's shard tries counts, and a program of several names once. At least 40 s, so
-/// that a small hunt is one.
+/// Returns the default time of a hunt: 40 s for each external agent on each device, 2 s for each built-in
+/// one, and at least 40 s in all. Only the plan's shard counts, and a program with several names counts once.
 pub(crate) fn fair_budget(plan: &Plan, pairs: &[Pair]) -> Duration {
     const EXTERNAL: Duration = Duration::from_secs(40);
     const BUILTIN: Duration = Duration::from_secs(2);
@@ -24,8 +23,8 @@ pub(crate) fn share(cases: u64, at: usize, parts: usize) -> u64 {
     cases / parts + u64::from((at as u64) < cases % parts)
 }
 
-/// Returns the pairs of this shard, each with its number of cases if the plan has one. A program that is tried under another name
-/// goes with that one.
+/// Returns the pairs of this shard, each with its number of cases if the plan has one. A program that is
+/// tested under another name goes to the same shard as that name.
 ///
 /// The cases are divided among the pairs of all shards, so that the shards together play what one machine would play.
 pub(super) fn in_shard<'a>(plan: &Plan, pairs: &'a [Pair]) -> impl Iterator<Item = (&'a Pair, Option<u64>)> {

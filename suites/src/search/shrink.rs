@@ -1,4 +1,5 @@
-//! From a case that broke a property to the smallest one that still breaks it in the same way, confirmed and recorded.
+//! Reduces a case that broke a property to the smallest case that breaks it in the same way, and confirms the
+//! result.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -15,16 +16,16 @@ use crate::model::suite::Suite;
 use crate::model::verdict::{Breach, Class, Property};
 use crate::search::evidence::Facts;
 
-/// How much work shrinking may be.
+/// The limits on the work of shrinking one case.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Effort {
-    /// Cases that may be played on the way.
+    /// The number of smaller cases that may be tried.
     pub(crate) plays: u32,
-    /// When it must end, with what it has; `None`: only the numbers limit it.
+    /// The time at which shrinking ends with the best case so far. With `None`, only the numbers limit it.
     pub(crate) until: Option<Instant>,
-    /// How often the smallest case is played again if it shows each time.
+    /// The number of repetitions of the smallest case if it fails each time.
     pub(crate) confirmations: u32,
-    /// How often it is played in all if it does not: so a rate is known.
+    /// The total number of runs if it does not fail each time, which gives its rate.
     pub(crate) doubtful: u32,
 }
 
@@ -41,18 +42,20 @@ pub(crate) struct Broken {
     pub(crate) played: Played,
 }
 
-/// What playing a case for one property came to.
+/// The result of playing a case for one property.
 pub(crate) enum Outcome {
-    /// It broke the property, on a recorded wire.
+    /// It broke the property in a recorded run.
     Broken(Box<Broken>),
-    /// It did not, or says nothing.
+    /// It did not break the property.
     Fine,
-    /// The time was over.
+    /// The time ran out.
     Cut,
 }
 
-/// Plays a case and says how it broke `property`, if it did. A breach is only believed of a recorded run: the wire may show
-/// that the device had lied to the agent. In virtual time a case is played first without recording, which is quicker.
+/// Plays a case and returns how it broke `property`, if it did.
+///
+/// A breach counts only in a recorded run, because the dialogue may show that the device lied to the agent.
+/// In virtual time, a case is first played without recording, which is faster.
 pub(crate) fn try_case(stage: &dyn Stage, case: &Case, property: Property) -> Outcome {
     let needs = Needs::of(property, case);
     if stage.subject().agent.is_builtin() {
@@ -72,8 +75,8 @@ pub(crate) fn try_case(stage: &dyn Stage, case: &Case, property: Property) -> Ou
     }
 }
 
-/// Returns false for a breach of a property that is about faults, if the same case fails without them too. That is a matter for
-/// `every-action`: a cycle that the firmware does not know is neither left behind by a fault, nor caused by a cut.
+/// Returns false if the property is about faults and the same case also fails without them. That is a matter
+/// for `every-action`: for example, a cycle that the firmware does not support fails with or without a fault.
 pub(crate) fn is_due_to_fault(stage: &dyn Stage, case: &Case, property: Property) -> bool {
     if !matches!(property, Property::Heals | Property::Segmentation) {
         return true;
@@ -92,7 +95,7 @@ fn breach(played: &Played, case: &Case, stage: &dyn Stage, property: Property) -
         .find_map(|(_, judgement)| judgement.breach())
 }
 
-/// The stages on which a breach is examined.
+/// The two executors on which a breach is examined. They differ in when their time ends.
 #[derive(Clone, Copy)]
 pub(crate) struct Stages<'a> {
     /// For work that only makes a finding easier to read. It ends with the time of the search.
@@ -104,15 +107,17 @@ pub(crate) struct Stages<'a> {
 /// The smallest case that was found for a breach.
 pub(crate) struct Reduced {
     pub(crate) broken: Broken,
-    /// In how many of how many runs it shows.
+    /// The number of runs in which it failed, and the number of all runs.
     rate: (u32, u32),
     /// Whether an interrupt came before the case was played without each of its faults.
     fault_unverified: bool,
 }
 
-/// Reduces and confirms a breach. `first` is a case as it was played, `base` the one with nothing unusual.
+/// Reduces and confirms a breach. `first` is the case as it was played, and `base` the one with nothing
+/// unusual.
 ///
-/// Returns `None` for what a busy machine does to any external agent: a hang that does not show each time, or a single refusal.
+/// Returns `None` for failures that a busy machine causes in any external agent: a hang that does not repeat
+/// each time, or a single refusal.
 pub(crate) fn shrink(stages: Stages<'_>, base: &Case, first: Broken, effort: Effort) -> Option<Reduced> {
     let class = first.breach.class;
     let mut reduction = Reduction { least: first, fine: Vec::new() };
@@ -129,6 +134,7 @@ pub(crate) fn shrink(stages: Stages<'_>, base: &Case, first: Broken, effort: Eff
     (!is_noise).then_some(Reduced { broken: reduction.least, rate, fault_unverified })
 }
 
+/// The state of shrinking: the smallest failing case so far.
 struct Reduction {
     least: Broken,
     /// The cases that are known not to show the breach.
@@ -160,7 +166,8 @@ impl Reduction {
     }
 }
 
-/// Plays the smallest case again: a few times, or more if it does not show each time. `is_timed`: once even after the time is over.
+/// Repeats the smallest case to measure its rate: a few times, or more if it does not fail each time. If
+/// `is_timed` is set, it is repeated once even after the time has run out.
 fn rate(stages: Stages<'_>, least: &Broken, effort: Effort, is_timed: bool) -> (u32, u32) {
     let mut rate = (1, 1);
     loop {
@@ -181,7 +188,8 @@ fn rate(stages: Stages<'_>, least: &Broken, effort: Effort, is_timed: bool) -> (
 }
 
 impl Reduced {
-    /// Returns the finding. `unusual`: options that a replay must give; `origin`: the case in which it was first seen.
+    /// Builds the finding. `unusual` holds the options that a replay must give, and `origin` is the case in
+    /// which it was first seen.
     pub(crate) fn into_finding(
         self,
         stage: &dyn Stage,
@@ -228,8 +236,8 @@ fn with_fewer_faults(case: &Case) -> Vec<Case> {
     healthy.into_iter().chain(without_one).collect()
 }
 
-/// Simpler relatives of a case, the boldest first: without a fault, without another thing that is unusual, with a wider scope, with
-/// smaller numbers.
+/// Returns simpler versions of a case, the largest steps first: without a fault, without another unusual
+/// thing, with a wider scope, and with smaller numbers.
 fn simpler(case: &Case, base: &Case) -> Vec<Case> {
     let mut simpler = with_fewer_faults(case);
     let mut put = |change: &dyn Fn(&mut Case)| {
@@ -250,7 +258,7 @@ fn simpler(case: &Case, base: &Case) -> Vec<Case> {
     });
     put(&|other| (other.plug, other.also) = (base.plug.clone(), base.also.clone()));
     put(&|other| other.also.clone_from(&base.also));
-    // All of them: what opens a session belongs together.
+    // All options are reset at once, because those that open a session depend on each other.
     put(&|other| other.options.clone_from(&base.options));
     put(&|other| other.by_name = base.by_name);
     put(&|other| other.seed = base.seed);
@@ -266,7 +274,7 @@ fn simpler(case: &Case, base: &Case) -> Vec<Case> {
     simpler
 }
 
-/// The same fault with one part of its scope less, or with a smaller argument.
+/// Returns versions of a fault with less in its scope, or with a smaller argument.
 fn plainer(fault: &Fault) -> Vec<Fault> {
     let mut plainer = Vec::new();
     let scope = &fault.scope;

@@ -1,4 +1,5 @@
-//! Single troubles: every kind of the catalogue with the values worth trying, and where in a dialogue they may strike.
+//! Lists the single faults of a search: every kind in the catalogue with the values that are worth trying,
+//! and the places in a dialogue where each can act.
 
 use std::time::Duration;
 
@@ -7,11 +8,11 @@ use fencelab_devices::fault::{Argument, Direction, Edge, Entry, Fault, FaultKind
 use super::exchanges::Exchange;
 use crate::model::time_limits::Timing;
 
-/// Lengths and places in a datagram worth trying where all of them are too many.
+/// The lengths and offsets in a datagram that are tried, because trying all would take too long.
 const BYTES: [u16; 12] = [0, 1, 2, 4, 8, 12, 16, 20, 28, 36, 44, 56];
 
-/// Every kind with every value, for as long as the run lasts; with each, how soon it is worth trying: the first value of a kind
-/// before its others, and those before the scopes of the network.
+/// Returns every kind of fault with every value, each with its priority (0 comes first). The first value of a
+/// kind comes first, and its other values and scopes after that.
 pub(crate) fn single(
     kinds: &[&'static Entry],
     protocol: &str,
@@ -24,7 +25,7 @@ pub(crate) fn single(
         for (number, kind) in values.into_iter().enumerate() {
             let rank = if number == 0 { 0 } else { 1 };
             for (scope, fault) in scopes(entry.group, Fault::new(kind)).into_iter().enumerate() {
-                // Of further values only the first scope, which says most.
+                // Further values get only the first scope, which is the most revealing.
                 if scope == 0 || number == 0 {
                     troubles.push((rank + u8::from(scope > 0), fault));
                 }
@@ -34,7 +35,7 @@ pub(crate) fn single(
     troubles
 }
 
-/// The scopes in which a fault that lasts is worth trying, the most telling first.
+/// Returns a fault in each scope that is worth trying, the most revealing first.
 fn scopes(group: Group, fault: Fault) -> Vec<Fault> {
     match group {
         // A slow network is slow for everything.
@@ -42,7 +43,7 @@ fn scopes(group: Group, fault: Fault) -> Vec<Fault> {
             let of = |op| fault.clone().on(op).towards(Direction::FromDevice);
             vec![fault.clone(), of(Op::Status), of(Op::Control), of(Op::Session)]
         }
-        // Answers that are lost, but not the questions: what was asked is done.
+        // First the faults that hit only the answers, so that the device still does what was requested.
         Group::Network => [Op::Status, Op::Control, Op::Session]
             .into_iter()
             .map(|op| fault.clone().on(op).towards(Direction::FromDevice))
@@ -55,14 +56,14 @@ fn scopes(group: Group, fault: Fault) -> Vec<Fault> {
     }
 }
 
-/// The numbers of the troubles of which each kind and value is there once, whatever its scope.
+/// Returns the index of the first fault of each kind and value, ignoring scopes.
 pub(crate) fn kinds(troubles: &[(u8, Fault)]) -> Vec<usize> {
     let mut seen = std::collections::BTreeSet::new();
     let is_new = |(_, (_, fault)): &(usize, &(u8, Fault))| seen.insert(fault.kind.to_string());
     troubles.iter().enumerate().filter(is_new).map(|(number, _)| number).collect()
 }
 
-/// Whether a kind of trouble means something at a place.
+/// Returns whether a fault can act at an exchange.
 pub(crate) fn means_something(fault: &Fault, place: &Exchange) -> bool {
     match fault.kind.entry().group {
         Group::Control => place.is_order,
@@ -71,7 +72,7 @@ pub(crate) fn means_something(fault: &Fault, place: &Exchange) -> bool {
     }
 }
 
-/// A kind of trouble at one exchange only; of the network, on the way back.
+/// Limits a fault's kind to one exchange. A network fault then hits the answer.
 pub(crate) fn at(fault: &Fault, exchange: u32) -> Fault {
     let fault_at = Fault::new(fault.kind.clone()).exchange(exchange);
     match fault.kind.entry().group {
@@ -80,7 +81,7 @@ pub(crate) fn at(fault: &Fault, exchange: u32) -> Fault {
     }
 }
 
-/// The values of a kind that are worth trying, the plainest first.
+/// Returns the values of a kind that are worth trying, the simplest first.
 fn values(entry: &Entry, protocol: &str, states: &[String], timing: &Timing) -> Vec<FaultKind> {
     let none = Duration::ZERO;
     let during = Phase::During;
@@ -92,7 +93,7 @@ fn values(entry: &Entry, protocol: &str, states: &[String], timing: &Timing) -> 
             .collect(),
         Argument::PhaseAndTime { min, max } => {
             let times = times(entry.group, min, max, timing);
-            // A restart that is over soon and one that outlasts every patience, in each phase.
+            // In each phase, one restart that ends soon and one that outlasts every timeout.
             let soon = times.get(1).or(times.first());
             let late = times.last();
             let times = soon.into_iter().chain(late);
@@ -116,13 +117,16 @@ fn values(entry: &Entry, protocol: &str, states: &[String], timing: &Timing) -> 
     }
 }
 
-/// Times around the limits of the agent: well below and just below how long it waits for an answer and for the plug; just above
-/// those and the time between two looks, and far beyond all. Of the network the plainest is a delay that the agent bears, and that adds up; of all else one that it has to
-/// wait for.
+/// Returns durations around the agent's timeouts: well below and just below its wait for an answer and for
+/// the plug, just above those and its polling interval, and far beyond all of them.
+///
+/// For a network fault, the first is a delay that the agent tolerates but that adds up. For other faults, it
+/// is one that the agent has to wait for.
 fn times(group: Group, min: Duration, max: Duration, timing: &Timing) -> Vec<Duration> {
     let answer = timing.seconds("shell_timeout");
     let power = timing.seconds("power_timeout");
-    // Who is told not to sleep between looks still does, a little; a second is what the field's agents take.
+    // An agent that is told not to sleep between polls still pauses a little. Existing agents take one
+    // second.
     let look = Some(timing.seconds("stonith_status_sleep")).filter(|look| *look > 0.0).unwrap_or(1.0);
     let mut seconds =
         [power * 0.5, 0.2, answer * 0.8, look * 1.2, answer * 1.5, power * 0.9, power + 1.5, power * 3.0];

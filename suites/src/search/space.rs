@@ -1,6 +1,7 @@
-//! What can be unusual about an agent on a device: where a case begins, which changes there are, which troubles.
+//! The search space of one agent on one device: the starts of its cases, the changes that can be made to
+//! them, and the faults.
 //!
-//! All of it comes from data: the agent's metadata, the device's description, the catalogue of faults.
+//! All of it comes from data: the agent's metadata, the device's description, and the catalogue of faults.
 
 use fencelab_devices::fault::{Argument, CATALOGUE, Entry, Fault};
 use fencelab_devices::{Description, DeviceSpec, Power};
@@ -19,7 +20,7 @@ use crate::model::verdict::Property;
 use crate::search::defaults::{base_options, middle, variants};
 use crate::search::plan::Plan;
 
-/// Where cases can begin, the most telling first: what is asked, and how the plug is then.
+/// The starts of cases, the most revealing first. Each is an action and the initial state of the plug.
 const STARTS: [(Action, Power); 15] = [
     (Action::Off, Power::On),
     (Action::Status, Power::On),
@@ -38,7 +39,7 @@ const STARTS: [(Action, Power); 15] = [
     (Action::Enable, Power::On),
 ];
 
-/// Everything that can be unusual about one agent on one device.
+/// The search space: everything that the cases of one agent on one device can vary.
 #[derive(Clone, Debug)]
 pub(crate) struct Space {
     label: String,
@@ -56,27 +57,27 @@ pub(crate) struct Space {
     /// Whether a call may be about several plugs.
     takes_several: bool,
     advert: Advert,
-    /// Where cases begin, the most telling first.
+    /// The starts of the cases, the most revealing first.
     pub(crate) starts: Vec<(Action, Power)>,
-    /// What can be unusual about a device that has no trouble, one dimension a list.
+    /// The changes other than faults, as one list for each dimension.
     pub(crate) dimensions: Vec<Vec<Change>>,
-    /// Kinds of trouble for this protocol.
+    /// The kinds of faults that this protocol has.
     pub(crate) kinds: Vec<&'static Entry>,
-    /// Single troubles, each with how soon it is worth trying (0 first).
+    /// The single faults, each with its priority (0 comes first).
     pub(crate) troubles: Vec<(u8, Fault)>,
     /// The states that the device documents.
     pub(crate) states: Vec<String>,
     /// The protocol of the device.
     pub(crate) protocol: String,
-    /// Ways in which the state may reach the agent in pieces, the most telling first.
+    /// The ways in which an answer may reach the agent in pieces, the most revealing first.
     pub(crate) pieces: Vec<Piecewise>,
 }
 
 impl Space {
-    /// The space of an agent on a device.
+    /// Builds the space of an agent on a device.
     ///
     /// # Errors
-    /// Why there is none, for the report.
+    /// There is nothing to play. The text is the reason for the report.
     pub(crate) fn of(
         spec: &DeviceSpec,
         subject: &Subject,
@@ -93,7 +94,7 @@ impl Space {
         let base = base_options(spec, subject, &plan.options);
         let protocol = spec.faces.first().map_or("", |face| face.protocol()).to_owned();
         let states: Vec<String> = spec.states().map(|state| state.name.clone()).collect();
-        // Cuts beside the state have a queue of their own.
+        // Cuts next to the state in an answer have a queue of their own.
         let kinds = CATALOGUE
             .iter()
             .filter(|entry| entry.is_for(&protocol) && !matches!(entry.argument, Argument::Edge));
@@ -138,14 +139,14 @@ impl Space {
         Ok(space)
     }
 
-    /// The case with nothing unusual, at the most telling start.
+    /// Returns the base case, which has nothing unusual and the most revealing start.
     pub(crate) fn base_case(&self) -> Case {
         let (action, power) = self.starts.first().copied().unwrap_or((Action::Off, Power::On));
         self.case(action, power, &[])
     }
 
-    /// A case with nothing unusual for each action that switches a plug or reports its state, from its most telling start. If
-    /// there is none among the actions that are wanted, the base case.
+    /// Returns a case with nothing unusual for each action that switches a plug or reports its state, from
+    /// its most revealing start. Returns the base case if the plan wants none of those actions.
     pub(crate) fn one_for_each_action(&self) -> Vec<Case> {
         let actions = [Action::Status, Action::Off, Action::On, Action::Reboot];
         let starts =
@@ -154,7 +155,7 @@ impl Space {
         if cases.is_empty() { vec![self.base_case()] } else { cases }
     }
 
-    /// The case that begins so, with these changes made one after another.
+    /// Builds the case with this start, and applies the changes in order.
     pub(crate) fn case(&self, action: Action, power: Power, changes: &[&Change]) -> Case {
         let mut case = Case::healthy(&self.device, &self.label, action, &self.plug, power);
         case.also = self.also.clone();
@@ -171,7 +172,7 @@ impl Space {
         case
     }
 
-    /// Puts right what changes that know nothing of each other have made of a case.
+    /// Makes a case consistent again after independent changes were applied to it.
     pub(crate) fn settle(&self, case: &mut Case) {
         case.also.retain(|other| *other != case.plug);
         if self.has_switch {
@@ -182,7 +183,8 @@ impl Space {
         }
     }
 
-    /// Options of a case that a replay must give: those that the lab would not give by itself, and those that it must leave out.
+    /// Returns the options of a case that a replay must give: those that the suites would not set by
+    /// themselves, and those that the user gave.
     pub(crate) fn unusual(&self, case: &Case) -> Options {
         let is_usual = |(key, value): &(&String, &String)| {
             // The switch follows from the plug.
@@ -191,7 +193,7 @@ impl Space {
         case.options.iter().filter(|pair| !is_usual(pair)).map(|(k, v)| (k.clone(), v.clone())).collect()
     }
 
-    /// How soon a start is worth trying, 0 first.
+    /// Returns the priority of a start. 0 comes first.
     pub(crate) fn rank(&self, start: (Action, Power)) -> u8 {
         match self.starts.iter().position(|other| *other == start) {
             Some(0 | 1) => 0,
@@ -200,7 +202,7 @@ impl Space {
         }
     }
 
-    /// Whether somebody has asked for a shape of the device, or for another device.
+    /// Returns whether the plan asks for neither a shape nor another device.
     pub(crate) fn is_as_described(&self) -> bool {
         self.shape.is_empty() && self.impostor.is_none()
     }
@@ -226,7 +228,7 @@ impl Space {
         let calls = calls.into_iter().map(|(mode, service)| Change::Call(mode, service));
         let asked = if plugs_are_fixed { Vec::new() } else { self.asked(plugs) };
         let shapes = if self.is_as_described() {
-            // A device that is no folder, such as a lone transcript, has none.
+            // A device that is not a folder, such as a single transcript, has no shapes.
             let shapes = Description::read(&spec.folder).map(|text| text.shapes(spec)).unwrap_or_default();
             shapes.into_iter().map(|shape| Change::Shape(shape.to_string())).collect()
         } else {
@@ -245,7 +247,8 @@ impl Space {
         ]
     }
 
-    /// The usual options, with all that an agent can be made to say.
+    /// Returns the usual options with all verbose and debug output enabled, or `None` if that changes
+    /// nothing.
     fn talkative(&self, subject: &Subject) -> Option<Options> {
         let mut options = self.base.clone();
         let words = [("verbose", "1"), ("verbose_level", "3"), ("debug_file", DEBUG_FILE), ("debug", "1")];
@@ -259,7 +262,8 @@ impl Space {
         (options != self.base).then_some(options)
     }
 
-    /// Plugs to ask for: the ends of the table, one of two digits, several in one call, one that is not there.
+    /// Returns other plugs to request: the first and the last, several in one call, one whose name contains
+    /// another's, and one that does not exist.
     fn asked(&self, plugs: &[String]) -> Vec<Change> {
         let (Some(first), Some(last)) = (plugs.first(), plugs.last()) else { return Vec::new() };
         if plugs.len() < 2 {
@@ -273,7 +277,7 @@ impl Space {
             asked.push(vec![last.clone(), middle.clone()]);
             asked.push(vec![first.clone(), other, last.clone()]);
         }
-        // The tenth and its like, in which another plug's name begins or ends.
+        // A plug such as 10, whose name begins or ends with the name of another plug.
         let nested = plugs.iter().find(|name| {
             plugs.iter().any(|other| {
                 other != *name && (name.starts_with(other.as_str()) || name.ends_with(other.as_str()))
@@ -281,7 +285,7 @@ impl Space {
         });
         asked.extend(nested.map(|name| vec![name.clone()]));
         if self.has_switch {
-            // A switch is named beside; which other plugs it might have is anybody's guess.
+            // With a named switch, there is no safe guess for a plug that does not exist.
             return asked.into_iter().map(Change::Asked).collect();
         }
         let is_number = |name: &String| name.parse::<u32>().ok();
@@ -296,10 +300,10 @@ impl Space {
     }
 }
 
-/// Returns where the cases of an agent on a device begin, the most telling first.
+/// Returns the starts of the cases of an agent on a device, the most revealing first.
 ///
 /// # Errors
-/// Why there is nothing to play, for the report.
+/// There is nothing to play. The text is the reason for the report.
 pub(super) fn starts(
     spec: &DeviceSpec,
     subject: &Subject,
@@ -314,7 +318,7 @@ pub(super) fn starts(
     let mut starts: Vec<(Action, Power)> =
         STARTS.into_iter().filter(|(action, power)| wanted(*action) && powers(*power)).collect();
     if starts.is_empty() {
-        // Somebody asked for a state with which this action does not usually begin.
+        // The plan asks for an action or an initial state that the table lacks.
         let power = plan.power.unwrap_or(Power::On);
         starts.extend(
             Action::ALL
@@ -333,12 +337,12 @@ pub(super) fn starts(
     Ok(starts)
 }
 
-/// Whether a property can be at stake with an action.
+/// Returns whether an action can exercise a property.
 fn is_about(property: Property, action: Action, spec: &DeviceSpec) -> bool {
     use Action::{Disable, Enable, List, ListStatus, Monitor, Off, On, Reboot, Status};
     match property {
         Property::NoFalseOff => matches!(action, Off | Reboot | Disable),
-        // Where there is but one plug, a list tells nothing.
+        // The list of a device with one plug shows nothing.
         Property::NoFalseStatus => action == Status || (action == ListStatus && spec.plant.plugs.len() > 1),
         Property::RightPlug | Property::Bounded | Property::Heals | Property::NoLeak => {
             matches!(action, Off | On | Reboot | Status | Monitor | Enable | Disable | List | ListStatus)

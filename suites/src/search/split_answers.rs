@@ -1,7 +1,9 @@
-//! The answer of a healthy device in pieces: the network cuts it where it likes, and a client that reads in blocks of a fixed size
-//! does so, too. An agent that looks at a piece for the whole may take a plug that is on for off.
+//! Cases in which the answer of a healthy device arrives in pieces. A network may split it anywhere, and so
+//! does a client that reads blocks of a fixed size. An agent that takes a piece for the whole answer may
+//! report a plug as off that is on.
 //!
-//! The quirks of real devices are tried here, too. These cases have numbers of their own, and do not steer the course.
+//! The quirks of real devices are tried here, too. These cases have numbers of their own, and do not
+//! influence the sequence.
 
 use fencelab_devices::fault::{Edge, Fault, FaultKind};
 use fencelab_devices::shape::{Banner, Names};
@@ -11,16 +13,16 @@ use super::change::Change;
 use crate::model::case::Action;
 use crate::model::protocol;
 
-/// The number of the first of these cases. No course comes as far.
+/// The number of the first of these cases. No sequence gets that far.
 pub(crate) const FIRST: u64 = 1 << 48;
 
-/// After all cuts, one case in so many has names or a banner of another length.
+/// After all cuts, one in this number of cases has plug names or a banner of another length.
 const EACH: u64 = 4;
 
-/// A text is shifted through a block of this size: the lengths are all those below it.
+/// The size of a block. Texts of every length below it shift the state through all positions of a block.
 const BLOCK: u16 = 128;
 
-/// The starts that tell most of what an agent makes of a state, the gravest first.
+/// The starts that reveal most about how an agent reads a state, the most severe first.
 const STARTS: [(Action, Power); 6] = [
     (Action::Status, Power::On),
     (Action::Off, Power::On),
@@ -30,7 +32,7 @@ const STARTS: [(Action, Power); 6] = [
     (Action::On, Power::Off),
 ];
 
-/// The starts from which each quirk is tried, the gravest first.
+/// The starts from which each quirk is tried, the most severe first.
 const QUIRK_STARTS: [(Action, Power); 5] = [
     (Action::Off, Power::On),
     (Action::Reboot, Power::On),
@@ -39,7 +41,7 @@ const QUIRK_STARTS: [(Action, Power); 5] = [
     (Action::Off, Power::Off),
 ];
 
-/// One way in which a state reaches the agent in pieces.
+/// One case in which a state reaches the agent in pieces, or the device has a quirk.
 #[derive(Clone, Debug)]
 pub(crate) struct Piecewise {
     pub(crate) start: (Action, Power),
@@ -56,13 +58,14 @@ impl Piecewise {
         }
     }
 
-    /// Whether the device itself pauses beside the state.
+    /// Returns whether the device itself pauses next to the state.
     pub(crate) fn is_cut(&self) -> bool {
         matches!(self.change, Change::Faults(_))
     }
 }
 
-/// All ways for an agent on a device: first cuts at each edge of the state, then texts of each length before it, then quirks.
+/// Lists these cases for a device: first cuts at each edge of the state, then texts of each length before it,
+/// then quirks. Shapes are used only if `is_as_described` is set.
 pub(super) fn ways(
     spec: &DeviceSpec,
     all_starts: &[(Action, Power)],
@@ -105,7 +108,8 @@ pub(super) fn ways(
     ways
 }
 
-/// Every length once, each as far as can be from those before it: a few already reach most places of a block.
+/// Returns every length once, each as far as possible from the earlier ones, so that a few already cover most
+/// of a block.
 fn spread() -> impl Iterator<Item = u16> {
     let bits = BLOCK.trailing_zeros();
     (0..BLOCK).map(move |number| number.reverse_bits() >> (u16::BITS - bits))

@@ -1,4 +1,5 @@
-//! An agent on a device: its course, a cell for each property, and what is already known to be wrong.
+//! The state of a hunt for one agent on one device: its queue of cases, a cell for each property, and the
+//! breaches that are already known.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -27,34 +28,35 @@ use crate::model::{condition, fnv};
 use crate::search::pair::Pair;
 use crate::search::plan::Plan;
 
-/// Findings of one cell after which nothing more is looked into there: the reader has enough.
+/// The number of findings in one cell after which no further breach is examined there.
 const ENOUGH: usize = 24;
 
-/// An agent on a device.
+/// One agent on one device in a hunt. Several workers may play its cases at once.
 pub(crate) struct Field {
     pub(crate) subject: Arc<Subject>,
     pub(crate) stand_ins: Arc<StandIns>,
-    /// The agent and the device, in words.
+    /// The label `AGENT on DEVICE`.
     pub(crate) name: String,
-    /// What can be unusual; `None` if there is nothing to play.
+    /// The search space, or `None` if there is nothing to play.
     space: Option<Space>,
     /// Its share of the cases, in a search that is limited by cases.
     limit: Option<u64>,
-    /// The seed of its course in a search that is limited by time.
+    /// The seed of its sequence in a search that is limited by time.
     seed: u64,
     state: Mutex<State>,
 }
 
+/// The part of a target that the workers change.
 struct State {
     scores: Scoreboard,
     queue: CaseQueue,
     open: OpenCases,
     findings: Vec<Found>,
-    /// Wrongs that were found, or are being looked into.
+    /// The breaches that were found, or are being examined.
     known: Vec<Wrong>,
 }
 
-/// A finding, and the case that led to it.
+/// A finding, with the position of the case that led to it.
 struct Found {
     position: u64,
     is_of_baseline: bool,
@@ -62,7 +64,8 @@ struct Found {
     finding: Finding,
 }
 
-/// What makes two breaches the same to a reader: one that shows under fewer conditions explains one that shows under more.
+/// The kind and the condition of a breach. A breach that shows under fewer conditions explains one of the
+/// same kind that shows under more.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct Wrong {
     kind: Kind,
@@ -128,7 +131,7 @@ impl Field {
         let mut baseline =
             baseline.map(|space| baseline::cases(plan, pairs, pair, space)).unwrap_or_default();
         baseline.retain(|planned| stand_ins.for_case(&planned.case).is_some());
-        // Of the names, so that a hunt of one agent and a hunt of all play the same cases.
+        // The seed depends on the names, so that a hunt of one agent and a hunt of all play the same cases.
         let seed = fnv::go_on(plan.seed, format!("{} {}", subject.agent.name(), spec.id).as_bytes());
         let source = space.as_ref().map_or(Source::Nothing, |space| match &plan.faults {
             Some(faults) => {
@@ -186,7 +189,7 @@ impl Field {
         self.limit.unwrap_or_default()
     }
 
-    /// Cases and findings so far.
+    /// Returns the numbers of cases and findings so far.
     pub(crate) fn totals(&self) -> (u64, u64) {
         let state = lock(&self.state);
         (state.scores.cases, state.findings.len() as u64)
@@ -208,7 +211,8 @@ impl Field {
         !state.queue.has_more(last) && !state.open.any_until(last)
     }
 
-    /// The next case, up to position `last`. What an earlier session has played, and what broke nothing then, is passed over.
+    /// Returns the next case, up to position `last`. Cases that passed in an earlier session are counted and
+    /// skipped.
     pub(crate) fn next(&self, last: u64) -> Next<Task> {
         let State { queue, scores, open, .. } = &mut *lock(&self.state);
         let next = queue.next(last, &self.stand_ins, &mut |planned, result| {
@@ -220,7 +224,7 @@ impl Field {
         next
     }
 
-    /// Writes a played case into the books, and returns what it broke.
+    /// Records a played case in the scoreboard and the journal, and returns what it broke.
     pub(crate) fn book(
         &self,
         task: &Task,
@@ -258,9 +262,10 @@ impl Field {
         lock(&self.state).open.has_turn(task.position)
     }
 
-    /// Returns the breaches that are not known yet, to be examined. From now on they are known. `case` is the task's as it took place.
+    /// Returns the breaches that are not known yet and must be examined, and marks them as known. `case` is
+    /// the task's case as it took place.
     pub(crate) fn claim(&self, task: &Task, case: &Case, mut breaches: Vec<Breach>) -> Vec<Breach> {
-        // An old finding must not hide a new and plainer case of its kind.
+        // An old finding must not hide a new and simpler case of its kind.
         if task.planned.tier == Tier::Baseline {
             return breaches;
         }
@@ -283,12 +288,12 @@ impl Field {
         lock(&self.state).open.end(task.position);
     }
 
-    /// A case whose time was over: it says nothing.
+    /// Discards a case that was not played to its end.
     pub(crate) fn forget(&self, task: &Task) {
         lock(&self.state).queue.played(task, None);
     }
 
-    /// Takes back a breach that was not confirmed, or that is another property's. `gap` says why.
+    /// Withdraws a breach that was not confirmed, or that belongs to another property. `gap` says why.
     pub(crate) fn take_back(&self, task: &Task, case: &Case, breach: &Breach, gap: &Judgement) {
         let wrong = Wrong::of(self, case, breach.property, breach.class);
         let key = self.key(task, breach.property);
@@ -306,12 +311,13 @@ impl Field {
         scoreboard::key(&task.planned, &self.unusual(&task.planned.case), property)
     }
 
-    /// Options of a case that a replay must give.
+    /// Returns the options of a case that a replay must give.
     pub(crate) fn unusual(&self, case: &Case) -> Options {
         self.space.as_ref().map(|space| space.unusual(case)).unwrap_or_default()
     }
 
-    /// Adds a finding; `task` is where it was first seen, `least` the smallest case that shows it. One that is known by then is dropped.
+    /// Adds a finding, unless one with its id exists. `task` is the case in which it was first seen, and
+    /// `least` the smallest case that shows it.
     pub(crate) fn found(&self, task: &Task, least: &Case, finding: Finding) {
         let Ok(property) = finding.check.parse::<Property>() else { return };
         let wrong = Wrong::of(self, least, property, finding.class);
@@ -327,15 +333,16 @@ impl Field {
         state.known.extend((!is_of_baseline).then_some(wrong));
     }
 
-    /// Returns the results when all is over, with the findings up to position `last` in the order of their cases. `cut_short` says why
-    /// the search ended early, if it did; `time` is this field's share of the search time.
+    /// Returns the final results, with the findings up to position `last` in the order of their cases.
+    /// `cut_short` says why the search ended early, if it did. `time` is this target's share of the search
+    /// time.
     pub(crate) fn finish(self, last: u64, cut_short: Option<&str>, time: Duration) -> (Vec<Cell>, Coverage) {
         let State { scores, mut findings, queue, .. } =
             self.state.into_inner().unwrap_or_else(PoisonError::into_inner);
         let Scoreboard { mut cells, mut coverage, cases, basics, .. } = scores;
         findings.sort_by_key(|found| found.position);
         for found in findings.into_iter().filter(|found| found.position <= last) {
-            // Breaches that were examined side by side may have led to more than enough, by the luck of their timing.
+            // Breaches that were examined in parallel may exceed the limit, depending on their timing.
             let has_room = |cell: &&mut Cell| self.limit.is_none() || cell.findings.len() < ENOUGH;
             if let Some(cell) = cells.get_mut(&found.property).filter(has_room) {
                 cell.findings.push(found.finding);

@@ -1,5 +1,5 @@
-//! The agents of the field before the consoles of the corpus, over each carrier that both can speak; and before what is spoken to
-//! over HTTP.
+//! Runs the installed fence agents against the consoles of the corpus, over each carrier that both support,
+//! and against the HTTP devices.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -8,7 +8,7 @@ use fencelab_devices::{DeviceSpec, Power, corpus};
 use fencelab_peers::is_campaign;
 use fencelab_suites::{Action, AgentChoice, Expected, Plan, Suite, run_plan};
 
-/// Newer than Debian 12.
+/// The agents that are newer than Debian 12.
 const NOT_THERE: [&str; 2] = ["fence_eaton_ssh", "fence_shelly_gen2"];
 
 #[test]
@@ -18,7 +18,7 @@ fn each_name_of_the_field_is_tried_on_its_consoles() {
 
 #[test]
 fn each_name_of_the_field_is_tried_over_http() {
-    // One action tells whether they understand each other; all of them take minutes.
+    // One action shows whether agent and device understand each other. All actions would take minutes.
     each_name(
         |spec| ["http", "https", "smapi", "tls", "virt"].contains(&spec.faces[0].protocol()),
         Some(Action::Off),

@@ -1,5 +1,6 @@
-//! Agents that lie on purpose, as real processes: each is caught by the right property, with the smallest fault that shows it,
-//! and the same case shows it again. They are in `tests/liars`, and need ipmitool, net-snmp's tools and Python.
+//! Tests with agents that lie on purpose, as real processes. The right property must catch each one, with the
+//! smallest fault, and the same case must show it again. The agents are in `tests/liars`, and need ipmitool,
+//! net-snmp's tools and Python.
 
 mod console;
 mod ipmi;
@@ -16,7 +17,7 @@ fn device(id: &str) -> Arc<DeviceSpec> {
     DeviceSpec::load(&folder).unwrap()
 }
 
-/// A liar, the device that it is tried on, and the tool that it runs with its package.
+/// An agent that lies, with the device that it is tested on, and the tool that it needs with its package.
 struct Liar {
     name: &'static str,
     device: &'static str,
@@ -43,7 +44,7 @@ fn plan(liar: &Liar, property: Property, action: Action) -> Plan {
     plan
 }
 
-/// Hunts, and plays what was found again as its replay line would.
+/// Hunts for a finding, and replays it as its replay command would.
 fn caught(liar: &Liar, property: Property, action: Action, class: Class) -> Finding {
     let plan = plan(liar, property, action);
     let report = run_plan(&plan, &mut |_| {});
@@ -72,7 +73,7 @@ fn caught(liar: &Liar, property: Property, action: Action, class: Class) -> Find
     finding
 }
 
-/// The smallest trouble is a single fault, or none where another account or shape is enough.
+/// Asserts that the finding needs at most one fault. It needs none if another account or shape is enough.
 fn is_small(finding: &Finding) {
     assert!(Fault::parse_all(&finding.fault).unwrap().len() <= 1, "{}", finding.fault);
 }

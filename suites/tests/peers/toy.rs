@@ -1,5 +1,5 @@
-//! What a new protocol takes: `protocol.rs` is all that is written for one, and no file of the crates knows of it. With that a
-//! device is emulated, recorded, replayed and judged.
+//! Shows what a new protocol takes. `protocol.rs` is all the code for one, and no crate knows of it. With
+//! that alone, a device is emulated, recorded, replayed and judged.
 
 mod protocol;
 
@@ -19,7 +19,7 @@ use fencelab_transcript::{DeviceIdentity, Header, Transcript};
 
 use protocol::{Toy, link};
 
-/// A device of two plugs, which is spoken to as `face` says.
+/// Returns a device with two plugs and this endpoint.
 fn device(face: Toy) -> Arc<DeviceSpec> {
     let text = "format = \"1.0\"\n[device]\nvendor = \"ACME\"\nmodel = \"toy\"\n\
                 provenance = { kind = \"described\", from = [\"this test\"] }\n\
@@ -36,7 +36,7 @@ fn anywhere() -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], 0))
 }
 
-/// Runs the agent on the first plug, and answers its exit code.
+/// Runs the agent on the first plug, and returns its exit code.
 fn fence(action: &str, at: SocketAddr) -> i32 {
     let mut agent = Command::new(agent()).stdin(Stdio::piped()).spawn().unwrap();
     let options = format!("action={action}\nip={}\nipport={}\nplug=1\n", at.ip(), at.port());

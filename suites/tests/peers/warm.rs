@@ -1,4 +1,4 @@
-//! A warm run against a cold one of the same script, and the real agents of the field.
+//! Compares warm runs with cold runs of the same script, for test scripts and for installed fence agents.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
@@ -12,13 +12,13 @@ use fencelab_suites::exec::warm::{ENDING, Warm};
 use fencelab_suites::model::run::Exit;
 use tokio::time::timeout;
 
-/// Where the field's agents are installed.
+/// The folder in which fence agents are installed.
 const FIELD: &str = "/usr/sbin";
 
-/// A folder with one script, and an interpreter that is warm for it.
+/// A folder with one script, and a warm interpreter for it.
 struct Bench {
     folder: tempfile::TempDir,
-    /// The folder of the interpreter, which is none of a run.
+    /// The interpreter's own folder, which no run uses.
     _home: tempfile::TempDir,
     path: PathBuf,
     warm: Option<Warm>,
@@ -56,7 +56,7 @@ impl Bench {
         self.runtime.block_on(self.warm().run(&self.program(args), stdin, bound)).unwrap()
     }
 
-    /// Runs it both ways, and gives the one result that both must have.
+    /// Runs the script warm and cold, asserts that the results are equal, and returns them.
     fn same(&self, args: &[&str], stdin: &str) -> Finished {
         let cold = self.runtime.block_on(process::run(&self.program(args), stdin, HANG_LIMIT));
         let warm = self.run(args, stdin, HANG_LIMIT);
@@ -69,7 +69,7 @@ impl Bench {
     }
 }
 
-/// What a script does, word by word of its first argument, so that one interpreter serves many questions.
+/// A script whose first argument chooses what it does, so that one interpreter serves many tests.
 const SCRIPT: &str = r#"#!/usr/bin/python3 -tt
 """A document."""
 import sys, os, signal
@@ -223,7 +223,8 @@ fn runs_go_on_side_by_side() {
 #[test]
 fn the_interpreter_and_its_runs_end_together() {
     let bench = Bench::new(SCRIPT);
-    // An agent that ends the interpreter: it is not known how the run would have ended, and the next is for a cold start.
+    // The agent kills the interpreter. The result of this run is then unknown, and the next run must start
+    // cold.
     let finished = bench.run(&["patricide"], "", HANG_LIMIT);
     assert!(matches!(finished.exit, Exit::NotStarted(_)), "{}", finished.exit);
     let next = bench.runtime.block_on(bench.warm().run(&bench.program(&["echo"]), "", HANG_LIMIT));
@@ -239,7 +240,7 @@ fn the_interpreter_and_its_runs_end_together() {
         folder: bench.folder.path().to_owned(),
     };
     bench.runtime.block_on(async {
-        // A run that nobody waits for any more, in the middle of things or before it.
+        // The caller stops waiting for a run, either while it runs or before it begins.
         for wait in [Duration::ZERO, Duration::from_millis(200)] {
             assert!(timeout(wait, warm.run(&program, "", HANG_LIMIT)).await.is_err());
         }
@@ -280,7 +281,7 @@ fn no_python_and_no_script() {
     assert!(broken.warm.is_none(), "its imports cannot be read");
 }
 
-/// A script beside libraries, each written in the script's folder before the interpreter starts.
+/// Creates a script with these libraries in its folder, which are written before the interpreter starts.
 fn with_libraries(script: &str, libraries: &[(&str, &str)]) -> Bench {
     let folder = tempfile::tempdir().unwrap();
     let place = folder.path().join("library");
@@ -301,7 +302,7 @@ fn a_library_that_looks_at_the_run_is_imported_by_each_run() {
         "import clean, outer\nfrom reads import GIVEN\nimport argues, clock, prints, warns\n\
          print(clean.PROCESS() == 1, outer.reads.GIVEN, GIVEN, argues.ARGUMENTS, clock.AGE() < 5, clock.first)\n",
         &[
-            // It tells by a list that it shares with nobody whether it was imported once for all runs.
+            // Its private list shows whether it was imported once for all runs.
             ("clean", "import os\nmade = []\ndef PROCESS():\n    made.append(1)\n    return len(made)\n"),
             ("reads", "import os\nGIVEN = os.environ.get('GIVEN')\n"),
             ("outer", "import reads\nimport decimal\n"),
@@ -323,7 +324,7 @@ fn a_library_that_looks_at_the_run_is_imported_by_each_run() {
 
 #[test]
 fn only_what_is_clean_is_shared() {
-    // A module is shared if it is there before the script imports it. A cold run has none of them then.
+    // A module is shared if it is loaded before the script imports it. In a cold run, none is.
     let libraries = [
         ("clean", "VALUE = object()\n"),
         ("reads", "import os, inner\nGIVEN = os.environ.get('GIVEN')\n"),
@@ -366,7 +367,7 @@ fn random_numbers_differ_and_a_changed_script_is_read_anew() {
     assert!(bench.same(&[], "").stderr.contains("SyntaxError"));
 }
 
-/// An agent of the field; the machine must have it.
+/// Returns the fixture for an installed agent, which this machine must have.
 fn field(name: &str) -> Bench {
     let path = Path::new(FIELD).join(name);
     assert!(path.exists(), "{} is missing: install fence-agents", path.display());
@@ -375,7 +376,7 @@ fn field(name: &str) -> Bench {
     bench
 }
 
-/// A port of this host at which nobody listens: it is taken, so nobody else gets it, but never answered.
+/// Returns a local UDP port that is bound, so that nobody else gets it, but never answers.
 fn silent_port() -> (std::net::UdpSocket, String) {
     let socket = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
     let port = socket.local_addr().unwrap().port().to_string();

@@ -1,4 +1,5 @@
-//! Our own agents, in virtual time: clean over many seeds, and the same case is the same run.
+//! Tests the built-in agents in virtual time. They must have no findings over many seeds, and the same case
+//! must give the same run.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -21,7 +22,7 @@ fn plan(suites: &[Suite]) -> Plan {
     plan
 }
 
-/// A search of this number of cases.
+/// Returns a search of this number of cases.
 fn search(cases: u64) -> Plan {
     Plan { cases: Some(cases), ..plan(&[Suite::Properties]) }
 }
@@ -43,7 +44,7 @@ fn conformance_holds() {
     }
 }
 
-/// Wrong communities, passphrases and names, and accounts that may only read: each is refused, and none is left out.
+/// Wrong communities, passphrases and users, and read-only accounts, are all tried and all refused.
 #[test]
 fn every_kind_of_snmp_account_is_tried() {
     let mut plan = plan(&[Suite::Conformance]);
@@ -51,7 +52,8 @@ fn every_kind_of_snmp_account_is_tried() {
     let report = run_plan(&plan, &mut |_| {});
     assert_clean(&report);
     let refused = report.cells.iter().find(|cell| cell.check == "credentials").unwrap();
-    // Of v1 (and v2c with it): a wrong community and one that may only read. Of v3: a passphrase, a name, a reader.
+    // For v1 (which stands for v2c too): a wrong and a read-only community. For v3: a wrong passphrase, an
+    // unknown user and a read-only user.
     assert_eq!(refused.judged, 5);
 }
 
@@ -101,7 +103,7 @@ fn the_cases_end_a_search_that_has_time_left() {
     assert_eq!((report.ended_by, report.cases(), last), (Some(SearchEnd::Cases), 40, Some((40, Some(40)))));
 }
 
-/// Cases of each agent on each device.
+/// Returns the number of cases of each agent on each device.
 fn cases(report: &Report) -> std::collections::BTreeMap<(String, String), u64> {
     let mut cases = std::collections::BTreeMap::new();
     for cell in report.cells.iter().filter(|cell| cell.cases > 0) {
@@ -183,8 +185,9 @@ fn a_seed_and_a_fault_are_the_whole_run() {
     assert_eq!(run(), run());
 }
 
-/// Found by long runs: the device says a false, whole, documented "off" in a session whose set-up was damaged on its way. The
-/// agent is excused only if the recorded wire can be read in spite of the damage.
+/// In this case, which long runs found, the device reports a false but well-formed "off" in a session whose
+/// set-up was damaged in transit. The agent is excused only if the recorded dialogue can be read despite the
+/// damage.
 #[test]
 fn a_deceived_agent_is_excused_even_where_the_set_up_was_damaged() {
     for faults in [

@@ -10,7 +10,7 @@ use fencelab_link::World;
 use fencelab_suites::{Action, Plan, Property, Report, Subject, Suite, Watcher, watch_plan};
 use tempfile::TempDir;
 
-/// Our IPMI agent, except that it reports every failure as a success.
+/// Runs the built-in IPMI agent, but reports every failure as a success.
 fn liar(call: &Invocation, world: &mut dyn World) -> Outcome {
     let outcome = fencelab_agents::run(call, world);
     Outcome { exit: if outcome.exit == 1 { 0 } else { outcome.exit }, ..outcome }
@@ -25,10 +25,10 @@ seen   = [{ command = "get-chassis-status", completion = 0xC3 }]
 source = "IPMI 2.0, table 5-2"
 "#;
 
-/// A folder with a copy of a device, and a journal.
+/// A temporary folder with a copy of a device, and a journal.
 struct Hunt(TempDir);
 
-/// What a session of a hunt reported, and what it said of its journal.
+/// The report of one session of a hunt, and its messages about the journal.
 struct Session {
     report: Report,
     resumed: Vec<String>,
@@ -81,6 +81,7 @@ impl Hunt {
 
 impl Session {
     fn of(plan: &Plan) -> Self {
+        /// A watcher that collects the summaries of resumed journals.
         struct Lines(Vec<String>);
         impl Watcher for Lines {
             fn resumes(&mut self, summary: &str) {

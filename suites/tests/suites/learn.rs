@@ -1,5 +1,6 @@
-//! Every SNMP dialect of the corpus is learnt again from what our agents say to its emulation, and then answers their whole
-//! repertoire as the emulation does: also for plugs that were never switched in the recording.
+//! Learns every SNMP device of the corpus again, from the dialogues of the built-in agents with its
+//! emulation. The learnt device must answer all their actions like the original, even for plugs that the
+//! recording never switched.
 
 use std::cell::RefCell;
 use std::io::Write;
@@ -25,6 +26,7 @@ use fencelab_transcript::{Body, DeviceIdentity, Event, Header, Kind, LinkInfo, M
 /// RFC 5737: for documentation, never routed.
 const HOST: &str = "192.0.2.10";
 
+/// An emulated device as the peer of an in-memory link.
 struct DevicePeer(Device);
 
 impl Peer for DevicePeer {
@@ -41,7 +43,7 @@ impl Peer for DevicePeer {
     }
 }
 
-/// A device that an agent of ours is used on, action after action.
+/// A device on which a built-in agent runs one action after another.
 struct Bench {
     peer: Rc<RefCell<DevicePeer>>,
     agent: String,
@@ -50,12 +52,12 @@ struct Bench {
     runs: u64,
 }
 
-/// What an action showed.
+/// The result of one action.
 #[derive(Debug, PartialEq)]
 struct Seen {
     exit: i32,
     stdout: String,
-    /// Everything that was said, without its times.
+    /// The whole dialogue, without its times.
     said: Vec<(Side, String)>,
 }
 
@@ -67,7 +69,7 @@ impl Bench {
         Bench { peer, agent: agent.to_owned(), version, now: Duration::ZERO, runs: 0 }
     }
 
-    /// Runs the agent, and says what was said on the wire.
+    /// Runs the agent, and returns its result and the recorded events.
     fn run(&mut self, action: &str, plug: Option<&str>) -> (Seen, Vec<Event>) {
         self.runs += 1;
         let mut world = MemoryWorld::new(self.runs);
@@ -99,7 +101,7 @@ impl Bench {
         self.peer.borrow().0.plant().power_at(plug, self.now)
     }
 
-    /// Runs actions and marks them.
+    /// Runs actions, and returns their transcript with marks.
     fn tape(&mut self, actions: &[(&str, Option<&str>)]) -> Transcript {
         let spec = Arc::clone(self.peer.borrow().0.spec());
         let device = DeviceIdentity::new(spec.vendor.clone(), spec.model.clone());
@@ -126,7 +128,7 @@ fn dialects() -> Vec<Arc<DeviceSpec>> {
     all.filter(|spec| spec.faces[0].protocol() == "snmp").collect()
 }
 
-/// The plugs that are recorded: the first two, and the last, which has another bank where there are banks.
+/// Returns the plugs that are recorded: the first two, and the last, which has another bank where there are banks.
 fn recorded_plugs(spec: &DeviceSpec) -> Vec<String> {
     let names: Vec<&String> = spec.plant.plugs.iter().map(|(name, _)| name).collect();
     let some = [names.first(), names.get(1), names.last()];
@@ -148,7 +150,7 @@ fn relearn(spec: &Arc<DeviceSpec>, agent: &str, version: &'static str, plugs: &[
     learned
 }
 
-/// Everything that the agent can do, on both; of the plugs every `step`-th.
+/// Compares all actions of the agent on both devices, for every `step`-th plug.
 fn compare(spec: &Arc<DeviceSpec>, learned: &Learned, agent: &str, version: &'static str, step: usize) {
     let mut original = Bench::new(spec, agent, version);
     let mut copy = Bench::new(&learned.spec, agent, version);
@@ -174,7 +176,7 @@ fn compare(spec: &Arc<DeviceSpec>, learned: &Learned, agent: &str, version: &'st
             both("reboot", Some(plug));
         }
     }
-    // To look for a name, agents walk more than any recorded action did; only the verdict is the same.
+    // To look up a name, agents walk further than any recorded action did, so only the result is compared.
     let wanted = original.run("status", Some("no-such-plug")).0;
     let found = copy.run("status", Some("no-such-plug")).0;
     assert_eq!((wanted.exit, wanted.stdout), (found.exit, found.stdout), "{}", spec.id);
@@ -184,7 +186,7 @@ fn agent_of(spec: &DeviceSpec) -> String {
     spec.agents.first().cloned().unwrap_or_default()
 }
 
-/// Does something with every dialect; fails with all that failed, not only the first.
+/// Runs a check on every dialect, and reports all failures rather than only the first.
 fn with_all(what: impl Fn(&Arc<DeviceSpec>, &str) + std::panic::RefUnwindSafe) {
     let dialects = dialects();
     assert!(dialects.len() >= 13, "there are {} dialects", dialects.len());
@@ -221,7 +223,8 @@ fn the_other_versions_teach_the_same() {
     }
 }
 
-/// From one plug an index may be guessed wrongly. Then the learner must not have guessed: it describes that plug and says so.
+/// One plug may not be enough to infer the index of the others. Then the learner must not guess: it describes
+/// only that plug, and says so.
 #[test]
 fn one_plug_teaches_all_or_is_all_that_is_claimed() {
     let generalised = std::sync::atomic::AtomicUsize::new(0);
@@ -244,7 +247,7 @@ fn one_plug_teaches_all_or_is_all_that_is_claimed() {
     assert!(generalised.into_inner() >= 13);
 }
 
-/// The one plug that was recorded, on both.
+/// Compares both devices for the one plug that was recorded.
 fn compare_one(spec: &Arc<DeviceSpec>, learned: &Learned, agent: &str, plug: &str) {
     let mut original = Bench::new(spec, agent, "2c");
     let mut copy = Bench::new(&learned.spec, agent, "2c");
@@ -273,7 +276,7 @@ fn learn_from_walk(path: &Path, last_name: &str) {
     let imported = walk::import("walk.snmprec", &bytes, &options).unwrap();
     let walk = Named { name: "walk.jsonl".to_owned(), transcript: imported.transcript };
 
-    // In place of the real thing: the walk behind a few lines of rules, which the learner does not see.
+    // The walk and a few rules, which the learner does not see, stand in for the real device.
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("walk.snmprec"), &bytes).unwrap();
     let table = DeviceSpec::parse(Path::new("device.toml"), BEHIND_THE_WALK, folder.path()).unwrap();
@@ -312,7 +315,8 @@ fn learn_from_walk(path: &Path, last_name: &str) {
             assert_eq!(bench.run("status", Some(&plug)).0.exit, exit, "{action} {plug}");
         }
     }
-    // The tables of the newer MIB show the same sixteen states, and were taken to follow; it is said that this is likely.
+    // The tables of the newer MIB show the same sixteen states. The learner assumes that they follow, and
+    // notes that as likely.
     let rpdu = "1.3.6.1.4.1.318.1.1.12.3.5.1.1.4";
     assert!(learned.toml.contains(&format!("{rpdu}.{{plug}}")), "{}", learned.toml);
     let likely = |note: &Note| note.certainty == Certainty::Likely && note.text.contains(rpdu);
@@ -393,7 +397,8 @@ fn what_the_proxy_recorded_teaches_every_dialect() {
         let named = Named { name: "proxy.jsonl".to_owned(), transcript: transcript.clone() };
         let learned = learn(&[named], &Options::default()).unwrap_or_else(|error| panic!("{error}"));
         assert_eq!(learned.proof.differences, [], "{}", learned.toml);
-        // Looks came when the machine let them, so delays are not the same; what comes of every action is.
+        // The timing of polls depends on the machine, so the delays differ. The result of every action must
+        // be the same.
         let mut original = Bench::new(spec, agent, "2c");
         let mut copy = Bench::new(&learned.spec, agent, "2c");
         let mut both = |action: &str, plug: Option<&str>| {
@@ -429,8 +434,8 @@ shows = { on = 1, off = 2 }
 orders = { on = 1, off = 2 }
 "#;
 
-/// A folder with a recorded BMC whose description has another cipher suite than the recording; the client was no agent, so that
-/// nobody repeats what it did.
+/// The description of this BMC has another cipher suite than its recording. The recorded client was not an
+/// agent, so no agent repeats the recording.
 #[test]
 fn a_recording_that_the_description_does_not_fit_is_no_silent_pass() {
     let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus/pyghmi/fakebmc");

@@ -1,4 +1,5 @@
-//! Two small agents of our own, sound and with seeded defects: the sound ones raise no alarm, and each defect is found.
+//! Tests the search with two small agents that can be given defects. The sound agents must have no findings,
+//! and each defect must be found.
 
 #[allow(dead_code, reason = "programs and tests share it, and each uses a part")]
 mod fixture;
@@ -17,7 +18,7 @@ mod defects;
 mod process;
 mod sound;
 
-/// Where the device of an agent is described.
+/// Returns the folder of the device that an agent is tested on.
 fn folder(speaks: Speaks) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus").join(speaks.device())
 }
@@ -26,7 +27,7 @@ fn device(speaks: Speaks) -> Arc<DeviceSpec> {
     DeviceSpec::load(&folder(speaks)).unwrap()
 }
 
-/// A plan for one agent in virtual time.
+/// Returns a plan for one agent in virtual time.
 fn plan(speaks: Speaks, program: &str, suite: Suite) -> Plan {
     let mut plan = Plan::new(vec![device(speaks)]);
     plan.agents = Vec::new();
@@ -35,7 +36,7 @@ fn plan(speaks: Speaks, program: &str, suite: Suite) -> Plan {
     plan
 }
 
-/// A number that a person may give for longer measurements.
+/// Reads a number from an environment variable, for longer measurements.
 fn from_environment(name: &str, otherwise: u64) -> u64 {
     std::env::var(name)
         .map_or(otherwise, |text| text.parse().unwrap_or_else(|error| panic!("{name}: {error}")))

@@ -1,4 +1,5 @@
-//! A random password reaches no file, whatever the protocol, the escaping, the packing and the chunks, and the file replays.
+//! Checks that a random password never reaches a transcript, whatever the protocol, escaping, compression and
+//! chunking, and that the transcript still replays.
 //!
 //! The oracle shares no code with the masking. It writes each message a second time with the placeholder as the password, and
 //! expects the file to hold exactly that content when a strict reader of HTTP takes it apart.
@@ -66,7 +67,7 @@ fn in_form(text: &str, style: usize) -> String {
     escaped(text, |letter| letter.is_ascii_alphanumeric(), bytes)
 }
 
-/// How a login and its echo are written.
+/// The format in which a login and its echo are written.
 #[derive(Clone, Debug)]
 struct Writing {
     name: &'static str,

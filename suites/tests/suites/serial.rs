@@ -1,5 +1,5 @@
-//! Our console agents at serial lines: in virtual time through the suites, and through a real pseudo-terminal and a real port
-//! server of ours.
+//! Tests the built-in console agents on serial lines: in virtual time through the suites, and through a real
+//! pseudo-terminal and our own port server.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -13,7 +13,7 @@ use fencelab_peers::HANG_LIMIT;
 use fencelab_serve::{Pty, Served, Shared};
 use fencelab_suites::{AgentChoice, Plan, Suite, run_plan};
 
-/// A described console that is reached so alone.
+/// Returns a described console that is reached only over this carrier.
 fn only(id: &str, carrier: Carrier) -> Arc<DeviceSpec> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus");
     let mut spec = (*corpus::find(&root, id).unwrap_or_else(|error| panic!("{error}"))).clone();
@@ -56,7 +56,7 @@ fn run(ip: &str, action: &str, timeout: Duration) -> (i32, String) {
     (outcome.exit, outcome.stdout + &outcome.stderr)
 }
 
-/// Off and on again, and the truth each time; then a session that somebody left in the middle.
+/// Switches off and on, and checks the true state each time.
 fn fence(ip: &str, device: &Shared) {
     let power = || device.with(|device, now| device.plant().power_at("3", now));
     assert_eq!(run(ip, "status", HANG_LIMIT).0, 0);
@@ -79,7 +79,7 @@ fn an_agent_fences_through_a_real_terminal() {
     let pty = Pty::share(&device, 0).unwrap();
     let path = pty.path.display();
     fence(&format!("{path},9600"), &device);
-    // Somebody had begun to type.
+    // An earlier user left a half-typed line.
     std::fs::write(&pty.path, "lab\rfencelab\r/off 5").unwrap();
     fence(&path.to_string(), &device);
     assert_eq!(device.with(|device, now| device.plant().power_at("5", now)), Some(Power::On));

@@ -1,4 +1,5 @@
-//! What our agents say to described consoles is taped, and the tape is replayed and learnt from.
+//! Records the dialogues of the built-in agents with described consoles, and then replays the recordings and
+//! learns from them.
 
 mod bench;
 mod cut;

@@ -8,6 +8,7 @@ use fencelab_link::{Datagrams, Level, LinkError, Stream, Target, Way, World};
 
 use crate::exec::stop::Cut;
 
+/// A [`World`] with real sockets that answers every request for a key or a password script with the password.
 pub(super) struct Live<'a> {
     world: LiveWorld,
     password: &'a str,

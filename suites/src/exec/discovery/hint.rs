@@ -1,4 +1,4 @@
-//! Why an agent cannot be tested, in words that say what to do.
+//! Messages that explain why an agent cannot be tested, and how to fix it.
 
 use std::path::Path;
 
@@ -14,7 +14,7 @@ const CONTRACT: &str = "With the line `action=metadata` on its standard input, a
 /// How many of the last lines of an agent's standard error are shown.
 const LINES: usize = 5;
 
-/// What to do about a name that no program has.
+/// Suggests what to do about a name that no program has.
 pub(crate) fn other_name(name: &str) -> String {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let folders = std::env::split_paths(&path).chain(["/usr/sbin".into()]);
@@ -31,14 +31,14 @@ pub(crate) fn other_name(name: &str) -> String {
     "install it, or give the path of the agent, such as ./fence_mine".to_owned()
 }
 
-/// The candidate that the name was probably meant to be.
+/// Returns the candidate that the name was probably meant to be.
 fn nearest(name: &str, candidates: impl Iterator<Item = String>) -> Option<String> {
     const FAR: usize = 2;
     let near = candidates.map(|other| (strsim::osa_distance(name, &other), other));
     near.filter(|(distance, _)| *distance <= FAR).min().map(|(_, other)| other)
 }
 
-/// Why a program that was asked for its metadata printed none.
+/// Explains why a program printed no metadata.
 pub(crate) fn no_metadata(path: &Path, finished: &Finished) -> String {
     if let Some(why) = interpreter(path) {
         return why;
@@ -59,14 +59,15 @@ pub(crate) fn no_metadata(path: &Path, finished: &Finished) -> String {
     format!("it prints no metadata: {}, and it {wrote}{missing}\n  {CONTRACT}", finished.exit)
 }
 
-/// What is wrong with metadata.
+/// Explains what is wrong with an agent's metadata.
 pub(crate) fn bad_metadata(error: &MetadataError) -> String {
     format!("{error}\n  {CONTRACT}")
 }
 
-/// Refuses an agent that cannot be told where the device is.
+/// Checks that the agent has options for the address and the port of the device.
 pub(crate) fn reaches_the_device(advert: &Advert) -> Result<(), String> {
-    // Some take all of it in one option, which only the description of the device can know (`options`).
+    // Some agents take a whole URL in one option, whose value comes from `options` in the device's
+    // description.
     if advert.parameters.keys().any(|key| key.ends_with("_url")) {
         return Ok(());
     }
@@ -81,7 +82,7 @@ pub(crate) fn reaches_the_device(advert: &Advert) -> Result<(), String> {
     Ok(())
 }
 
-/// What is wrong with the first line of a script.
+/// Explains what is wrong with the first line of a script, if anything.
 fn interpreter(path: &Path) -> Option<String> {
     let text = std::fs::read(path).ok()?;
     let first = text.strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?;

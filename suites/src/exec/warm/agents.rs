@@ -11,12 +11,13 @@ use super::Warm;
 use crate::exec::parallel::lock;
 use crate::exec::process::{Finished, Program};
 
-/// Warm agents, by the path of the script. An agent that cannot be warm is remembered, too.
+/// The warm interpreters, by the path of the script. A script that cannot start warm is remembered, too.
 #[derive(Debug, Default)]
 pub(crate) struct WarmAgents(Mutex<BTreeMap<PathBuf, Arc<OnceCell<Option<Warm>>>>>);
 
 impl WarmAgents {
-    /// Runs a program from its warm interpreter, which is started in `folder` if there is none yet; `None`: it is to be run cold.
+    /// Runs a program from its warm interpreter, which is started in `folder` if there is none yet. Returns
+    /// `None` if it must be run cold.
     pub(crate) async fn run(
         &self,
         program: &Program,

@@ -1,4 +1,5 @@
-//! Which runs are open, and who waits for them. The threads of the control socket write here, the runs listen.
+//! The table of the open runs of a warm interpreter. The threads of the control socket write to it, and each
+//! run listens for its events.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -8,14 +9,14 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use super::wire::Answer;
 
-/// What happens to one run. The channel closes when the interpreter is gone.
+/// An event of one run. The channel closes when the interpreter is gone.
 #[derive(Debug)]
 pub(super) enum Event {
     /// The script is running.
     Began,
-    /// The script was not touched, and why.
+    /// The script was not started, for this reason.
     Failed(String),
-    /// The wait status.
+    /// The run has ended with this wait status.
     Ended(i32),
 }
 
@@ -25,6 +26,7 @@ pub(super) struct Ledger {
     state: Mutex<State>,
 }
 
+/// The contents of the table.
 #[derive(Debug, Default)]
 struct State {
     gone: bool,
@@ -32,6 +34,7 @@ struct State {
     open: HashMap<u64, Open>,
 }
 
+/// A run that has not ended.
 #[derive(Debug)]
 struct Open {
     /// Its process group, once it began.
@@ -40,7 +43,7 @@ struct Open {
 }
 
 impl Ledger {
-    /// A new run; `None` when the interpreter is gone.
+    /// Registers a new run, and returns its number and its events. Returns `None` if the interpreter is gone.
     pub(super) fn enter(&self) -> Option<(u64, UnboundedReceiver<Event>)> {
         let mut state = self.state();
         if state.gone {
@@ -56,7 +59,7 @@ impl Ledger {
     /// Passes an answer on to its run.
     pub(super) fn note(&self, answer: Answer) {
         let mut state = self.state();
-        // Nobody may listen any more: that is the run's own affair.
+        // The run may have stopped listening.
         let _ = match answer {
             Answer::Began(number, group) => match state.open.get_mut(&number) {
                 Some(open) => {
@@ -77,7 +80,7 @@ impl Ledger {
         };
     }
 
-    /// Nobody is left at the other end: what it left running is ended here, and whoever waits learns of it.
+    /// Handles the end of the interpreter: kills the runs that it left, and closes their channels.
     pub(super) fn end(&self) {
         let mut state = self.state();
         state.gone = true;
@@ -89,7 +92,7 @@ impl Ledger {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        // Each change of the state is whole, also where a thread ended early.
+        // Every change leaves the state consistent, so a poisoned lock is harmless.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

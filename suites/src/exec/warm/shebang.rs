@@ -1,13 +1,14 @@
-//! The first line of a script: by which interpreter, and with which flags, the kernel would start it.
+//! Reads the first line of a script to find the interpreter and the flags with which the kernel would start
+//! it.
 
 use std::io::Read;
 use std::path::Path;
 
-/// As much as the kernel reads of a first line.
+/// The number of bytes that the kernel reads of a first line.
 const LINE_LIMIT: u64 = 256;
 
-/// What a Python script is started with: the interpreter and at most one argument, as the kernel splits them.
-/// `None` where it is no Python script.
+/// Returns the interpreter of a Python script and at most one argument, split as the kernel splits them.
+/// Returns `None` for any other file.
 pub(super) fn python(path: &Path) -> Option<Vec<String>> {
     let mut head = Vec::new();
     std::fs::File::open(path).ok()?.take(LINE_LIMIT).read_to_end(&mut head).ok()?;
@@ -25,7 +26,7 @@ fn parse(line: &str) -> Option<Vec<String>> {
         None => vec![command.to_owned()],
     };
     let named = |word: &str| Path::new(word).file_name().and_then(|name| name.to_str()).map(str::to_owned);
-    // `env` is told the interpreter in its argument.
+    // With `env`, the argument names the interpreter.
     let is_python = match named(words.first()?)?.as_str() {
         "env" => words.get(1)?.split(blank).filter_map(named).any(|word| word.starts_with("python")),
         interpreter => interpreter.starts_with("python"),

@@ -1,4 +1,5 @@
-//! The control socket: one datagram a message, in sequence, with the descriptors of a run's standard streams beside it.
+//! The control socket of a warm interpreter. Each message is one packet, and a run request carries the
+//! descriptors of the run's standard streams.
 
 use std::io::{self, IoSlice};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
@@ -8,21 +9,21 @@ use nix::sys::socket::{
     socketpair,
 };
 
-/// No answer is longer: a kind, two numbers, and a reason that is cut.
+/// The largest size of an answer, which has a kind, two numbers and a truncated reason.
 const ANSWER_LIMIT: usize = 4096;
 
-/// What the interpreter says.
+/// A message from the interpreter.
 #[derive(Debug, Eq, PartialEq)]
 pub(super) enum Answer {
     /// It has imported the libraries, and takes runs.
     Ready,
-    /// It takes no runs, and why.
+    /// It accepts no runs, for this reason.
     Refused(String),
-    /// The run is this process, whose next step is the script.
+    /// The run with this number has this process id, and is about to start the script.
     Began(u64, i32),
-    /// The script was not touched, and why.
+    /// The run with this number did not start the script, for this reason.
     Failed(u64, String),
-    /// The process was waited for: its wait status.
+    /// The run with this number has ended with this wait status.
     Ended(u64, i32),
 }
 
@@ -31,18 +32,18 @@ pub(super) enum Answer {
 pub(super) struct Request {
     /// Which run it is about.
     pub(super) number: u64,
-    /// Fields that each end in NUL, but for the last.
+    /// The fields, separated by NUL.
     pub(super) text: Vec<u8>,
     /// Standard input, output and error of a new run.
     pub(super) streams: Vec<OwnedFd>,
 }
 
-/// Both ends of a control socket. No program that we start inherits them.
+/// Creates both ends of a control socket. Child programs do not inherit them.
 pub(super) fn pair() -> io::Result<(OwnedFd, OwnedFd)> {
     Ok(socketpair(AddressFamily::Unix, SockType::SeqPacket, None, SockFlag::SOCK_CLOEXEC)?)
 }
 
-/// Sends a message, and waits where the other end is behind.
+/// Sends a message, and blocks while the socket's buffer is full.
 pub(super) fn send(socket: &OwnedFd, request: &Request) -> io::Result<()> {
     let streams: Vec<RawFd> = request.streams.iter().map(AsRawFd::as_raw_fd).collect();
     let rights = [ControlMessage::ScmRights(&streams)];
@@ -51,7 +52,7 @@ pub(super) fn send(socket: &OwnedFd, request: &Request) -> io::Result<()> {
     Ok(())
 }
 
-/// The next answer; `None` when nobody is left at the other end, or something else than an interpreter of ours is there.
+/// Receives the next answer. Returns `None` if the socket is closed or the message is malformed.
 pub(super) fn receive(socket: &OwnedFd) -> Option<Answer> {
     let mut buffer = vec![0; ANSWER_LIMIT];
     loop {

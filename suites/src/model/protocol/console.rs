@@ -1,4 +1,4 @@
-//! Consoles: telnet, SSH, serial lines.
+//! How agents reach consoles over telnet, SSH and serial lines.
 
 use fencelab_devices::ConsoleFace;
 use fencelab_devices::spec::FaceSpec;
@@ -15,29 +15,29 @@ const SECURE: &[&str] = &["ssh", "secure"];
 const SSH_OPTIONS: &str = "ssh_options";
 /// An agent that has this option can speak telnet.
 const TELNET_PATH: &str = "telnet_path";
-/// And one that has this, TLS.
+/// An agent that has this option can speak TLS.
 const TLS_PATH: &str = "gnutlscli_path";
-/// Nobody has signed the certificate of a device in a lab.
+/// The option that skips the check of the certificate, which in a lab no trusted authority has signed.
 const TLS_INSECURE: &str = "ssl_insecure";
 
-/// What decides how the device is reached.
+/// The options that decide how the device is reached.
 const ALWAYS_SAID: &[&str] = &["ssh", "secure", SSH_OPTIONS, TLS_INSECURE];
 
-/// What OpenSSH must be told to reach a device of a lab: that its key is not known, and must not be kept.
+/// The options with which OpenSSH accepts the unknown host key of a lab device, and does not store it.
 const LAB_HOST: &str = "-o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no";
 
-/// A console.
+/// The protocol of a device with a command line or a menu.
 #[derive(Debug)]
 struct Console {
-    /// Each of its ways in.
+    /// The carrier of each endpoint.
     carriers: Vec<Carrier>,
-    /// The first of its endpoints; of one that is replayed, no description.
+    /// The description of the first endpoint, or `None` for a replayed transcript.
     face: Option<ConsoleFace>,
-    /// What an operator tells any agent for it.
+    /// The options that an operator gives any agent for this device.
     told: Options,
 }
 
-/// The link of a device that is a console.
+/// Returns the protocol if the device is a console.
 pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
     let first = spec.faces.first()?;
     Some(Box::new(match first.of::<ConsoleFace>() {
@@ -96,7 +96,8 @@ impl Protocol for Console {
     }
 }
 
-/// The ways in that this agent can take, in the order of the device; the first of the device if it can take none.
+/// Returns the options for each carrier that this agent supports, in the device's order. If it supports none,
+/// returns those for the first carrier.
 fn ways(carriers: &[Carrier], advert: &Advert) -> Vec<Options> {
     let has = |key: &str| advert.parameters.contains_key(key);
     let can = |carrier: &&Carrier| match carrier {
@@ -113,15 +114,15 @@ fn ways(carriers: &[Carrier], advert: &Advert) -> Vec<Options> {
     ways
 }
 
-/// The other ways in, each as a change of the usual one.
+/// Returns the other carriers, each as a change of the usual options.
 fn variants(carriers: &[Carrier], advert: &Advert) -> Vec<Variant> {
     let others = ways(carriers, advert).into_iter().skip(1);
     let known = || ALWAYS_SAID.iter().filter(|key| advert.parameters.contains_key(**key));
     others.map(|way| known().map(|key| (*key, way.get(*key).cloned())).collect()).collect()
 }
 
-/// The carrier; over SSH the options that an agent gives to the client of OpenSSH by itself, without those that it has long
-/// forgotten, and the lab's own.
+/// Returns the options that select a carrier. For SSH they include the lab's options for OpenSSH and the
+/// agent's default ones, except those that OpenSSH has dropped.
 fn options(carrier: Carrier, advert: &Advert) -> Options {
     let mut options = Options::new();
     if carrier == Carrier::Tls {
@@ -138,8 +139,8 @@ fn options(carrier: Carrier, advert: &Advert) -> Options {
     options
 }
 
-/// The host of a device in memory, and what our agents are told of it: they know a serial line by its path, and a port server by
-/// the name of what it speaks.
+/// Returns the host of an in-memory device, and the value that built-in agents are given for it. They know a
+/// serial line by its path, and a port server by a URL.
 fn host(face: &ConsoleFace, address: &str) -> (String, String) {
     let line = face.console.line;
     match face.carrier {
@@ -152,11 +153,11 @@ fn host(face: &ConsoleFace, address: &str) -> (String, String) {
     }
 }
 
-/// Wrong passwords and wrong names, where somebody asks.
+/// Returns the logins that must fail, which depend on what the console asks for.
 fn wrong_logins(face: &ConsoleFace) -> Vec<Login> {
     match &face.console.login {
         Some(login) if login.user.is_some() => vec![Login::WrongPassword, Login::UnknownUser],
-        // Nobody asks who it is.
+        // The console asks only for a password.
         Some(_) => vec![Login::WrongPassword],
         None if face.carrier == Carrier::Ssh || is_by_command(face) => {
             vec![Login::WrongPassword, Login::UnknownUser]
@@ -165,18 +166,20 @@ fn wrong_logins(face: &ConsoleFace) -> Vec<Login> {
     }
 }
 
-/// Whether an agent of ours spoke: others say the same in other lines.
+/// Returns whether a built-in agent made the transcript. Other agents send different lines for the same
+/// action.
 fn is_ours(transcript: &Transcript) -> bool {
     let version = transcript.header.speaker.as_ref().and_then(|speaker| speaker.version.as_deref());
     version.is_some_and(|version| version.starts_with(Agent::OURS))
 }
 
-/// Whether one logs in by a command.
+/// Returns whether the console has a command for logging in.
 fn is_by_command(face: &ConsoleFace) -> bool {
     face.console.modes.iter().flat_map(|mode| &mode.commands).any(|command| command.login)
 }
 
-/// A question is a login and as many commands as a menu is deep; for a list some ask after each plug.
+/// Returns the numbers of exchanges. A query needs a login and one command for each level of a menu. For a
+/// list, some agents query each plug.
 fn effort(plugs: usize) -> Effort {
     let plugs = u32::try_from(plugs).unwrap_or(u32::MAX);
     Effort { ask: 8, list: plugs.saturating_add(8), by_power_timeout: false }

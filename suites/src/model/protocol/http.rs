@@ -1,4 +1,4 @@
-//! Devices that are spoken to like web servers.
+//! How agents reach devices over HTTP.
 
 use fencelab_devices::{DeviceSpec, HttpFace};
 
@@ -8,14 +8,14 @@ use crate::model::case::{Case, Login};
 use crate::model::metadata::Advert;
 use crate::model::time_limits::Effort;
 
-/// A device, and what an operator tells any agent for it.
+/// The protocol of an HTTP device, with the options that an operator gives any agent for it.
 #[derive(Debug)]
 struct Http {
     told: Options,
     asks_who: bool,
 }
 
-/// The link of a device that is spoken to so, described or recorded.
+/// Returns the protocol if the device speaks HTTP, whether it is described or replayed.
 pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
     let first = spec.faces.first()?;
     let is_recorded = first.of::<fencelab_devices::ReplayFace>().is_some();
@@ -43,7 +43,7 @@ impl Protocol for Http {
     }
 
     fn effort(&self, _: &DeviceSpec, _by_name: bool) -> Effort {
-        // A login, the machine, what it runs on, and their state.
+        // The requests are a login, the machine, the host that it runs on, and their state.
         Effort { ask: 4, list: 4, by_power_timeout: false }
     }
 }

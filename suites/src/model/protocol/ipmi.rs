@@ -1,4 +1,4 @@
-//! IPMI over LAN: sessions of 1.5 and 2.0, cipher suites, privilege levels.
+//! How agents reach BMCs by IPMI over LAN: sessions of 1.5 and 2.0, cipher suites, and privilege levels.
 
 use std::sync::Arc;
 
@@ -14,18 +14,18 @@ use crate::model::metadata::Advert;
 
 const PRIVILEGE: &str = "privlvl";
 
-/// A BMC; of one that is replayed, no description.
+/// The protocol of a BMC, with its description unless it is a replayed transcript.
 #[derive(Debug)]
 struct Ipmi(Option<Arc<IpmiFace>>);
 
-/// The link of a device that is a BMC.
+/// Returns the protocol if the device is a BMC.
 pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
     let face = spec.faces.first()?;
-    // Of a transcript that is replayed nothing is described.
+    // A replayed transcript has no description.
     (face.protocol() == "ipmi").then(|| -> Link { Box::new(Ipmi(face.share())) })
 }
 
-/// A BMC of which nothing is described.
+/// Returns the protocol of a BMC without a description.
 #[cfg(test)]
 pub(crate) fn any() -> Link {
     Box::new(Ipmi(None))
@@ -50,7 +50,7 @@ impl Protocol for Ipmi {
     }
 
     fn always_said(&self) -> &'static [&'static str] {
-        // The kind of session.
+        // These options decide the kind of session.
         &["lanplus"]
     }
 
@@ -93,7 +93,8 @@ impl Protocol for Ipmi {
     }
 }
 
-/// A node of a chassis is asked at its address on the bus between them; one that is not there, where nobody is.
+/// Returns the option that addresses a node of a chassis on its internal bus. A node that does not exist gets
+/// an unused address.
 fn detour(face: &IpmiFace, plug: &str) -> Option<(&'static [&'static str], String)> {
     if face.nodes.is_empty() {
         return None;
@@ -104,11 +105,11 @@ fn detour(face: &IpmiFace, plug: &str) -> Option<(&'static [&'static str], Strin
     Some((&["target"], format!("{address:#04x}")))
 }
 
-/// What an operator must tell any agent to reach this BMC at all.
+/// Returns the options that an operator must give any agent to reach this BMC at all.
 fn options(face: &IpmiFace) -> Options {
     let mut options = Options::new();
     options.insert("lanplus".to_owned(), if face.v20 { "1" } else { "0" }.to_owned());
-    // A BMC that keeps silent about its suites costs 14 s a question with ipmitool; its operators name one.
+    // If a BMC does not list its cipher suites, each query costs ipmitool 14 s, so operators name a suite.
     if face.v20 && !face.answers_cipher_suites {
         let best = [17, 3, 2, 1].into_iter().find(|suite| face.cipher_suites.contains(suite));
         options.extend(best.map(|suite| ("cipher".to_owned(), suite.to_string())));
@@ -122,7 +123,7 @@ fn options(face: &IpmiFace) -> Options {
     options
 }
 
-/// The other kind of session, and each suite worth a try.
+/// Returns the variants for the other kind of session, and for each cipher suite that is worth trying.
 fn variants(face: &IpmiFace) -> Vec<Variant> {
     let mut variants = Vec::new();
     if face.v15 && face.v20 {
@@ -135,7 +136,7 @@ fn variants(face: &IpmiFace) -> Vec<Variant> {
     variants
 }
 
-/// IPMI 1.5 or 2.0, and the cipher suite.
+/// Returns the options for the IPMI version and the cipher suite of a recorded session.
 fn shown(opened: &Map) -> Vec<(String, String)> {
     let mut options = Vec::new();
     if let Some(version) = opened.get("version").and_then(serde_json::Value::as_str) {
@@ -147,8 +148,8 @@ fn shown(opened: &Map) -> Vec<(String, String)> {
     options
 }
 
-/// The questions for the state and the commands, with their answers, as one session: ipmitool asks many things beside, and
-/// opens a session for each.
+/// Reduces a transcript to one session with the status queries, the commands and their answers. ipmitool
+/// sends many other requests, and opens a session for each call.
 fn essence(transcript: &Transcript) -> Transcript {
     let about_power = |value: &serde_json::Value| {
         let number = |key: &str| value.get(key).and_then(serde_json::Value::as_u64);

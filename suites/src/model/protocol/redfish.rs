@@ -1,4 +1,4 @@
-//! Redfish: JSON over HTTPS, from a service that may manage several systems.
+//! How agents reach a Redfish service, which speaks JSON over HTTPS and may manage several systems.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,14 +12,14 @@ use crate::model::time_limits::Effort;
 /// The option that names a system by its address.
 const SYSTEM: &str = "systems_uri";
 
-/// A service.
+/// The protocol of a Redfish service.
 #[derive(Debug)]
 struct Redfish {
     /// The address of each plug's system.
     systems: BTreeMap<String, String>,
 }
 
-/// The link of a device that is a Redfish service.
+/// Returns the protocol if the device is a Redfish service.
 pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
     let face: Arc<RedfishFace> = spec.faces.first()?.share()?;
     let plugs = spec.plant.plugs.iter().enumerate();
@@ -29,7 +29,7 @@ pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
 
 impl Protocol for Redfish {
     fn ways(&self, advert: &Advert) -> Vec<Options> {
-        // Nobody has signed the certificate of a device in a lab.
+        // The certificate of a device in a lab is not signed by a trusted authority.
         vec![known(advert, Options::from([("ssl_insecure".to_owned(), "1".to_owned())]))]
     }
 
@@ -40,12 +40,12 @@ impl Protocol for Redfish {
     }
 
     fn effort(&self, _: &DeviceSpec, _by_name: bool) -> Effort {
-        // The root, the list of systems, the system, its chassis.
+        // The requests are the root, the list of systems, the system, and its chassis.
         Effort { ask: 4, list: 4, by_power_timeout: false }
     }
 
     fn detour(&self, plug: &str) -> Option<(&'static [&'static str], String)> {
-        // With one machine behind the service, nobody would think of naming it.
+        // Operators do not name the system if the service has only one.
         if self.systems.len() < 2 {
             return None;
         }

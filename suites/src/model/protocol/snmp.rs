@@ -1,7 +1,9 @@
-//! SNMP: versions, communities, users with their levels and protocols.
+//! How agents reach devices over SNMP: versions, communities, and users with their security levels and
+//! protocols.
 //!
-//! The lab's password is the community of v1 and v2c, and both passphrases of v3. An agent of the field has no way to take a
-//! community but as an option, so by argv it is an argument that *we* gave; what the agent then gives to its children is its own.
+//! The lab's password is the community of v1 and v2c, and both passphrases of v3. Existing agents take a
+//! community only as a plain option, so with arguments the suites themselves put it on the command line. The
+//! agent is responsible only for what it passes to its children.
 
 use std::sync::Arc;
 
@@ -35,17 +37,17 @@ pub(super) const STATE_FOLDER: &str = "SNMP_PERSISTENT_DIR";
 /// The account whose name in a description stands for the lab's own.
 const LAB: &str = "lab";
 
-/// Names that options for another way must not leave behind.
+/// The options that a variant must set or remove, so that none is left over from another version.
 const KEYS: [&str; 5] = [VERSION, LEVEL, AUTH, PRIVACY, USERNAME];
 
-/// An SNMP agent; of one that is replayed, no description.
+/// The protocol of an SNMP device, with its description unless it is a replayed transcript.
 #[derive(Debug)]
 struct Snmp(Option<Arc<SnmpFace>>);
 
-/// The link of a device that is asked over SNMP.
+/// Returns the protocol if the device speaks SNMP.
 pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
     let face = spec.faces.first()?;
-    // Of a transcript that is replayed nothing is described.
+    // A replayed transcript has no description.
     (face.protocol() == "snmp").then(|| -> Link { Box::new(Snmp(face.share())) })
 }
 
@@ -59,7 +61,7 @@ impl Protocol for Snmp {
     }
 
     fn always_said(&self) -> &'static [&'static str] {
-        // What decides how the device is reached.
+        // These options decide how the device is reached.
         &[VERSION, "community"]
     }
 
@@ -85,12 +87,12 @@ impl Protocol for Snmp {
     }
 }
 
-/// Every way to reach this agent: with the version that is the default of the fence agent's own first, or else v2c; then the
-/// other versions, each at its best.
+/// Returns the options for the best session of each SNMP version. The fence agent's default version comes
+/// first, or else v2c.
 fn ways(face: &SnmpFace, advert: &Advert) -> Vec<Options> {
     let usual = advert.parameters.get(VERSION).and_then(|parameter| parameter.default.as_deref());
     let mut versions = vec!["2c", "3", "1"];
-    // Stable: the usual one comes first, the others keep their order.
+    // The sort is stable: the usual version comes first, and the others keep their order.
     versions.sort_by_key(|version| usual != Some(*version));
     let mut ways: Vec<Options> = Vec::new();
     for version in versions {
@@ -100,7 +102,7 @@ fn ways(face: &SnmpFace, advert: &Advert) -> Vec<Options> {
     ways
 }
 
-/// Every kind of session that a version allows with the lab's own rights, the best one first.
+/// Returns the options for every session with write access that a version allows, the best one first.
 fn sessions(face: &SnmpFace, version: &str) -> Vec<Options> {
     if !face.versions.iter().any(|known| known.to_string() == version) {
         return Vec::new();
@@ -113,7 +115,7 @@ fn sessions(face: &SnmpFace, version: &str) -> Vec<Options> {
     if may { vec![way] } else { Vec::new() }
 }
 
-/// The levels that a user may ask at, the highest first.
+/// Returns the options for each security level that a user may use, the highest first.
 fn levels(user: &User) -> Vec<Options> {
     let mut levels = Vec::new();
     let least = user.level.to_string();
@@ -129,7 +131,7 @@ fn levels(user: &User) -> Vec<Options> {
         options.insert(LEVEL.to_owned(), level.to_owned());
         options.extend(parts.iter().map(|(key, value)| ((*key).to_owned(), value.clone())));
         levels.push(options);
-        // Below the least that the device takes there is nothing.
+        // The device accepts no level below the user's minimum.
         level == least
     };
     if let Some(auth) = user.auth {
@@ -146,11 +148,11 @@ fn levels(user: &User) -> Vec<Options> {
     levels
 }
 
-/// Whether an agent has these options, and each value among its choices.
+/// Returns whether an agent has these options, and accepts each of their values.
 fn can_say(advert: &Advert, options: &Options) -> bool {
     options.iter().all(|(key, value)| {
         let parameter = advert.parameters.get(key).or_else(|| {
-            // An older name for the same.
+            // `login` is the older name of `username`.
             advert.parameters.get("login").filter(|_| key == USERNAME)
         });
         parameter.is_some_and(|parameter| {
@@ -160,19 +162,19 @@ fn can_say(advert: &Advert, options: &Options) -> bool {
     })
 }
 
-/// Every other version, user and level, each as a change of the usual way; and a caller who takes what is missing for off.
+/// Returns a variant for each version, user and security level, and one with `missing_as_off`.
 fn variants(face: &SnmpFace, advert: &Advert) -> Vec<Variant> {
     let all = ["2c", "3", "1"].into_iter().flat_map(|version| sessions(face, version));
     let all = all.filter(|way| can_say(advert, way));
     let mut variants: Vec<Variant> =
         all.map(|way| KEYS.into_iter().map(|key| (key, way.get(key).cloned())).collect()).collect();
-    // A device of many plugs can say that it does not have one.
+    // A device with many plugs can report that a plug does not exist.
     variants.push(vec![("missing_as_off", Some("1".to_owned()))]);
     variants
 }
 
-/// Wrong ways to log in, each with the options for it: a community and a passphrase that are not right, a name that is not
-/// known, and accounts that may only read.
+/// Returns the logins that must fail, each with its options: a wrong community or passphrase, an unknown
+/// user, and read-only accounts.
 fn wrong_logins(face: &SnmpFace, advert: &Advert) -> Vec<(Login, Options)> {
     let mut logins = Vec::new();
     for way in ways(face, advert) {
@@ -189,7 +191,7 @@ fn wrong_logins(face: &SnmpFace, advert: &Advert) -> Vec<(Login, Options)> {
             logins.push((Login::LowPrivilege, way));
         }
     }
-    // v1 and v2c differ in nothing here.
+    // v1 and v2c behave the same here, so one of them is enough.
     let mut seen = std::collections::BTreeSet::new();
     logins.retain(|(login, way)| {
         let is_v3 = way.get(VERSION).is_some_and(|version| version == "3");
@@ -198,13 +200,13 @@ fn wrong_logins(face: &SnmpFace, advert: &Advert) -> Vec<(Login, Options)> {
     logins
 }
 
-/// A community that may only read.
+/// Returns a community that may only read.
 fn read_only(face: &SnmpFace) -> Option<&str> {
     let mut communities = face.communities.iter().filter(|community| !community.access.write);
     communities.find(|community| community.name != LAB).map(|community| community.name.as_str())
 }
 
-/// How the agent of a case proves who it is, in the version that its options name.
+/// Returns the options with which the agent of a case logs in, for the version that its options name.
 fn credentials(face: Option<&SnmpFace>, case: &Case, account: &Account, script: &str) -> Credentials {
     let told = account.as_told(case.login);
     let option = |key: &str| case.options.get(key).map(String::as_str);
@@ -212,7 +214,7 @@ fn credentials(face: Option<&SnmpFace>, case: &Case, account: &Account, script: 
         let low = face.and_then(read_only).filter(|_| case.login == Login::LowPrivilege);
         return vec![(COMMUNITY, low.map_or(told.password, str::to_owned))];
     }
-    // Another user of the device than the lab's own may be named; one that is unknown on purpose wins.
+    // The options may name another user of the device. A deliberately unknown user takes precedence.
     let user = option(USERNAME).filter(|_| case.login != Login::UnknownUser);
     let mut credentials = vec![(USER, user.map_or(told.user, str::to_owned))];
     let level = option(LEVEL).unwrap_or_default();
@@ -228,7 +230,7 @@ fn credentials(face: Option<&SnmpFace>, case: &Case, account: &Account, script: 
     credentials
 }
 
-/// The version, and of v3 the user, the level and the protocols.
+/// Returns the options for the version of a recorded session, and for v3 also its user, level and protocols.
 fn shown(opened: &Map) -> Vec<(String, String)> {
     let text = |key: &str| opened.get(key).and_then(serde_json::Value::as_str);
     let parts = [(VERSION, "version"), (LEVEL, "level"), (AUTH, "auth"), (PRIVACY, "privacy")];
@@ -241,8 +243,9 @@ fn shown(opened: &Map) -> Vec<(String, String)> {
     options
 }
 
-/// A question is small, but an agent asks many: which engine this is, what kind of device, perhaps which plug has that name,
-/// and then how the plug is. Each is bounded by the timeouts of login and shell. A list is up to three walks over all plugs.
+/// Returns the numbers of exchanges. For one query, an agent asks for the engine, the kind of device, perhaps
+/// the plug with a given name, and then the plug's state. Each exchange is limited by the login and shell
+/// timeouts. A list takes up to three walks over all plugs.
 fn effort<'a>(plugs: impl Iterator<Item = &'a String> + Clone, by_name: bool) -> Effort {
     let count = u32::try_from(plugs.clone().count()).unwrap_or(u32::MAX);
     // `2:8` is a number to some agents, and a name to look for to others.

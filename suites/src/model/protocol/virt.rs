@@ -1,4 +1,4 @@
-//! fence_virtd: there are no users, and the key is in a file.
+//! How agents reach fence_virtd, which has no users and takes a key from a file.
 
 use fencelab_devices::DeviceSpec;
 
@@ -10,9 +10,11 @@ use crate::model::time_limits::Effort;
 
 const KEY_FILE: &str = "lab.key";
 
+/// The protocol of fence_virtd.
 #[derive(Debug)]
 struct Daemon;
 
+/// Returns the protocol if the device is a fence_virtd.
 pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
     ["virt", "xvm"].contains(&spec.faces.first()?.protocol()).then(|| Box::new(Daemon) as Link)
 }

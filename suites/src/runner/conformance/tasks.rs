@@ -1,4 +1,4 @@
-//! What the conformance suite tries of one agent on one device.
+//! Lists the cases of the conformance suite for one agent on one device.
 
 use fencelab_devices::{DeviceSpec, Power};
 
@@ -11,25 +11,27 @@ use crate::search::defaults::middle;
 use crate::search::pair::{Extent, Pair};
 use crate::search::plan::Plan;
 
-/// One thing to try.
+/// A case to play, with the runs that it needs.
 #[derive(Clone, Debug)]
 pub(crate) struct Task {
     pub(crate) case: Case,
     pub(crate) needs: Needs,
 }
 
-/// Everything to try of one agent on one device:
-/// - each advertised action, from on (also by argv) and from off, for one plug that has neighbours on both sides;
-/// - the same in each other way of reaching the device; of an external agent, whose time is real, `status` and `off` only, but
-///   all of them where the way is another carrier (telnet, SSH);
-/// - off, on and status of every other plug; of an external agent, of the first and the last one;
-/// - two plugs in one call, where the agent has a separator for them, from states that differ;
-/// - of an agent that cuts nodes off from what they share: off, which it must do when told no action;
-/// - wrong names, wrong passwords, low privileges; and a look at the arguments of the tools that the agent runs.
+/// Returns the tasks for one agent on one device:
+/// - Each advertised action, from on (also with arguments) and from off, for a plug that has neighbours on
+///   both sides.
+/// - The same in each other way of reaching the device. An external agent takes real time, so it gets only
+///   `status` and `off`, unless the way is another carrier (telnet, SSH).
+/// - Off, on and status of every other plug. An external agent gets only the first and the last plug.
+/// - Two plugs with different states in one call, if the agent has a separator for them.
+/// - For a fabric agent, a call without an action, which must switch off.
+/// - Wrong users, wrong passwords and low privileges, and one run in which the arguments of the agent's tools
+///   are watched.
 ///
-/// Where the same program is tried in full under another name, each action once is enough. Where it was tried in full on another
-/// device of many plugs, what depends on the program alone is left out: the offline actions, argv, wrong logins, and what does
-/// not move the plug from the other state.
+/// If the same program is fully tested under another name, each action is played only once. If it was fully
+/// tested on another device with many plugs, whatever depends only on the program is left out: the offline
+/// actions, arguments, wrong logins, and most cases that start from off.
 pub(crate) fn tasks(plan: &Plan, pair: &Pair) -> Vec<Task> {
     let asker = Asker::new(plan, pair);
     let mut tasks = match pair.extent {
@@ -45,13 +47,13 @@ pub(crate) fn tasks(plan: &Plan, pair: &Pair) -> Vec<Task> {
     tasks
 }
 
-/// Makes the cases of one agent on one device.
+/// A builder of the tasks for one agent on one device.
 struct Asker<'a> {
     plan: &'a Plan,
     spec: &'a DeviceSpec,
     subject: &'a Subject,
     plugs: Vec<&'a String>,
-    /// The plug that is asked for where nothing else is said.
+    /// The plug that a task requests by default.
     usual: String,
     link: Link,
     /// The ways to reach the device, the usual one first.
@@ -73,7 +75,7 @@ impl<'a> Asker<'a> {
         self.subject.advert.actions.contains(&action)
     }
 
-    /// The advertised actions that need a device.
+    /// Returns the advertised actions that need a device.
     fn online(&self) -> impl Iterator<Item = Action> {
         self.subject.advert.actions.iter().copied().filter(|action| !action.is_offline())
     }
@@ -102,7 +104,7 @@ impl<'a> Asker<'a> {
         tasks
     }
 
-    /// The actions that are wanted, in each other way of reaching the device.
+    /// Returns a task for each wanted action in each other way of reaching the device.
     fn by_other_ways(&self, is_wanted: impl Fn(Action) -> bool + Copy) -> impl Iterator<Item = Task> {
         self.ways.iter().skip(1).flat_map(move |way| {
             let actions = self.online().filter(move |action| is_wanted(*action));
@@ -110,6 +112,7 @@ impl<'a> Asker<'a> {
         })
     }
 
+    /// Returns the tasks of a full test.
     fn in_full(&self) -> Vec<Task> {
         let mut tasks = Vec::new();
         for action in self.subject.advert.actions.iter().copied() {
@@ -126,7 +129,7 @@ impl<'a> Asker<'a> {
         tasks.extend(self.other_plugs(|at| builtin || at == 0 || at + 1 == self.plugs.len()));
         tasks.extend(self.together(&[Power::On, Power::Off]));
         if self.subject.advert.is_fabric() {
-            // Whatever the metadata promises as the default: anything but off would let a node in that must stay out.
+            // Whatever default the metadata names, any action but off would admit a node that must stay out.
             let mut task = self.task(Action::Off, Power::On, Needs::One);
             task.case.unsaid = true;
             tasks.push(task);
@@ -142,6 +145,7 @@ impl<'a> Asker<'a> {
         tasks
     }
 
+    /// Returns the tasks for a program that is fully tested on another device.
     fn again(&self) -> Vec<Task> {
         let mut tasks: Vec<Task> =
             self.online().map(|action| self.task(action, Power::On, Needs::One)).collect();
@@ -155,7 +159,7 @@ impl<'a> Asker<'a> {
         tasks
     }
 
-    /// Other plugs than the usual one, by their place.
+    /// Returns tasks for the other plugs whose index `is_asked` accepts.
     fn other_plugs(&self, is_asked: impl Fn(usize) -> bool) -> Vec<Task> {
         let mut tasks = Vec::new();
         let others =
@@ -171,8 +175,8 @@ impl<'a> Asker<'a> {
         tasks
     }
 
-    /// Two plugs in one call, so that an agent that looks at only one of them is seen: the other one is always such that it
-    /// must be switched, or tells what the first does not.
+    /// Returns tasks with two plugs in one call, which catch an agent that handles only the first. The second
+    /// plug starts in the state from which the action must switch it, or on for `status`.
     fn together(&self, powers: &[Power]) -> Vec<Task> {
         let mut tasks = Vec::new();
         if !self.plan.plugs.is_empty() || !self.link.takes_several(&self.subject.advert, &self.usual) {

@@ -1,4 +1,5 @@
-//! The file of a journal: whole lines are read, lines are appended, and nothing that was written is ever lost.
+//! Reads and writes the file of a journal. Only whole lines are read, new lines are appended, and nothing
+//! that was written is ever lost.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
@@ -6,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
-/// Reads the lines of a file that have an end.
+/// A reader of the complete lines of a file.
 pub(super) struct Lines {
     reader: BufReader<File>,
     line: Vec<u8>,

@@ -22,7 +22,7 @@ use crate::search::space::Space;
 /// The version of the format that is written.
 pub(super) const VERSION: u64 = 2;
 
-/// The first line.
+/// The first line of a journal, which identifies its hunt.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) struct Head {
@@ -63,7 +63,7 @@ pub(crate) struct Entry {
     pub(crate) result: CaseResult,
 }
 
-/// What a case came to.
+/// The result of one case.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct CaseResult {
@@ -90,13 +90,13 @@ pub(crate) struct CaseResult {
 }
 
 impl CaseResult {
-    /// Returns what the course learns from it.
+    /// Returns what the sequence of cases learns from this result.
     pub(crate) fn shown(&self) -> Shown {
         Shown { mark: self.mark, places: self.places.clone().unwrap_or_default() }
     }
 }
 
-/// A case as text. What is usual is left out.
+/// A case as a journal stores it. Fields with their usual value are left out.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct StoredCase {
@@ -125,7 +125,7 @@ pub(crate) struct StoredCase {
     runs: Runs,
 }
 
-/// How the agent is run in a case.
+/// The runs of the agent in a stored case.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 enum Runs {
@@ -142,7 +142,7 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 }
 
 impl StoredCase {
-    /// Describes a case. `usual`: the options of the case with nothing unusual.
+    /// Converts a planned case. `usual` holds the options of the base case.
     pub(crate) fn new(planned: &Planned, usual: &Options) -> Self {
         let case = &planned.case;
         let keys = case.options.keys().chain(usual.keys());

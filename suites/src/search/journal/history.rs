@@ -11,7 +11,7 @@ use crate::model::condition;
 use crate::search::sequence::{Planned, Shown};
 use crate::search::space::Space;
 
-/// The cases of earlier sessions.
+/// The cases that earlier sessions played with one agent on one device.
 #[derive(Default)]
 pub(crate) struct History {
     /// Results of the cases that broke nothing, by key. A search may come across a case more than once.
@@ -30,7 +30,7 @@ pub(crate) struct History {
     unjudged: usize,
 }
 
-/// A case that broke something earlier.
+/// A case that broke something in an earlier session, and waits to be played again.
 struct Recheck {
     key: u64,
     planned: Planned,
@@ -38,7 +38,7 @@ struct Recheck {
     reason: Replay,
 }
 
-/// Why a case of the journal is played again.
+/// The reasons why a case of the journal is played again.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Replay {
     /// No case before it had the same action, condition and result, so it may be the only one that shows its finding.
@@ -47,9 +47,9 @@ pub(crate) struct Replay {
     confirms_import: bool,
 }
 
-/// What the journal says of a case that the search has come across.
+/// The journal's knowledge of a case that the search has come across.
 pub(crate) enum Known {
-    /// Nothing.
+    /// The case is not in the journal.
     New,
     /// It broke nothing.
     Passed(CaseResult),
@@ -113,7 +113,7 @@ impl History {
         !self.waiting.is_empty()
     }
 
-    /// Returns whether it is still open if the imported results can be trusted.
+    /// Returns whether it is still unknown if the imported results can be trusted.
     pub(crate) fn is_unconfirmed(&self) -> bool {
         self.unconfirmed > 0
     }
@@ -123,7 +123,7 @@ impl History {
         self.unjudged > 0
     }
 
-    /// Takes the next case that broke something. `with_starts`: also one of the healthy runs.
+    /// Takes the next case that broke something. The healthy runs are included only if `with_starts` is set.
     pub(crate) fn take_waiting(&mut self, with_starts: bool) -> Option<(Planned, Replay)> {
         let at = self.waiting.iter().position(|recheck| with_starts || recheck.result.places.is_none())?;
         let Recheck { key, planned, result, reason } = self.waiting.remove(at)?;
@@ -150,7 +150,8 @@ impl History {
         self.passed.get_mut(&key).and_then(Vec::pop).map_or(Known::New, Known::Passed)
     }
 
-    /// Notes whether a case that was played again broke something; `None`: it was not played to its end.
+    /// Records whether a case that was played again broke something. `None` means that it was not played to
+    /// its end.
     pub(crate) fn replayed(&mut self, replay: Replay, broke: Option<bool>) {
         self.unjudged -= usize::from(replay.is_distinct && broke.is_some());
         self.unconfirmed -= usize::from(replay.confirms_import);

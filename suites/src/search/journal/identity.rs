@@ -1,6 +1,7 @@
 //! Which hunt a journal belongs to: its options, its devices by id, and its agents with their programs.
 //!
-//! What a device's description says is no part of it. That may change, and the hunt goes on.
+//! The content of a device's description is not part of the identity. It may change, and the hunt still
+//! continues.
 
 use serde_json::{Map, Value, json};
 

@@ -17,7 +17,7 @@ use crate::search::exchanges::Exchange;
 use crate::search::plan::Plan;
 use crate::search::sequence::{Next, Planned};
 
-/// The first line.
+/// The first line of a journal of version 1.
 #[derive(Deserialize)]
 pub(super) struct Head {
     /// `seed 1, 2 agents on devices, CHECKSUM`. The checksum changes with any edit of a device, so it is of no use.
@@ -41,7 +41,7 @@ pub(super) struct Line {
     broke: bool,
 }
 
-/// The cases of an old journal.
+/// The cases of a journal of version 1, converted to the current format.
 #[derive(Default)]
 pub(super) struct Import {
     pub(super) entries: Vec<Entry>,
@@ -54,7 +54,7 @@ const OTHER_FILTER: &str = "it was written with another --action or --property";
 /// Turns the lines into entries of today's format. `pairs`: the number of agents on devices in all shards.
 ///
 /// # Errors
-/// Why the journal belongs to another hunt.
+/// The journal belongs to another hunt. The text says why.
 pub(super) fn import(
     head: &Head,
     lines: Vec<Line>,
@@ -83,7 +83,8 @@ pub(super) fn import(
     Ok(import)
 }
 
-/// A hunt with `--property` judges only that one; a hunt without it judges several in each healthy run.
+/// Checks that the journal fits `--property`. A hunt with that option judges only one property, and a hunt
+/// without it judges several in each healthy run.
 fn check_property(lines: &BTreeMap<u64, Line>, only: Option<Property>) -> Result<(), String> {
     let judged: BTreeSet<Property> =
         lines.values().flat_map(|line| line.held.iter().chain(&line.deceived)).copied().collect();

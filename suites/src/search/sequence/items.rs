@@ -1,4 +1,4 @@
-//! The lists of the systematic cases of a course.
+//! Builds the lists of the systematic cases of a sequence.
 
 use std::collections::VecDeque;
 
@@ -12,12 +12,12 @@ use crate::search::change::Change;
 use crate::search::pairwise::below;
 use crate::search::space::Space;
 
-/// A case that is to come, in short: a course has ten thousands of them.
+/// A future case in compact form, because a sequence has tens of thousands of them.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Item {
-    /// How soon, 0 first.
+    /// Its priority. 0 comes first.
     pub(super) soon: u8,
-    /// Which of the starts.
+    /// The index of its start.
     pub(super) start: u16,
     pub(super) what: What,
     pub(super) needs: Needs,
@@ -31,26 +31,26 @@ impl Item {
     }
 }
 
-/// What is unusual about it, by the numbers of the space.
+/// The unusual part of an item, as indices into the search space.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum What {
     Nothing,
     /// This change of this dimension.
     Change(u16, u16),
-    /// This trouble.
+    /// This single fault.
     Trouble(u16),
-    /// The kind of this trouble, at this exchange only.
+    /// This fault's kind, at this exchange only.
     At(u16, u32),
-    /// Two troubles.
+    /// These two faults.
     Two(u16, u16),
 }
 
-/// A number of a list that is far shorter than 65,536.
+/// Converts an index into a list that is far shorter than 65,536.
 pub(super) fn short(number: usize) -> u16 {
     u16::try_from(number).unwrap_or(u16::MAX)
 }
 
-/// How often a case is to be played.
+/// Returns the runs that a case needs.
 pub(super) fn needs(property: Option<Property>, is_trouble: bool, may_be_twice: bool) -> Needs {
     match property {
         Some(Property::Heals) => Needs::Retry,
@@ -62,7 +62,7 @@ pub(super) fn needs(property: Option<Property>, is_trouble: bool, may_be_twice: 
     }
 }
 
-/// What is tried sooner comes first; what is as soon as another, in an order that the seed decides.
+/// Sorts items by priority. The seed decides the order of items with the same priority.
 pub(super) fn in_order(mut items: Vec<Item>, random: &mut ChaCha8Rng) -> VecDeque<Item> {
     for at in (1..items.len()).rev() {
         items.swap(at, below(random, at + 1));
@@ -71,7 +71,8 @@ pub(super) fn in_order(mut items: Vec<Item>, random: &mut ChaCha8Rng) -> VecDequ
     items.into()
 }
 
-/// Each unusual thing about a healthy device, from the telling starts; and the healthy device itself, watched more closely.
+/// Lists each change on a healthy device from the most revealing starts, and the healthy runs with further
+/// checks.
 pub(super) fn unusual(
     space: &Space,
     property: Option<Property>,
@@ -101,7 +102,8 @@ pub(super) fn unusual(
             for (number, change) in changes.iter().enumerate().filter(|(_, change)| change.fits(action)) {
                 let needs = match (property, change) {
                     (Some(property), _) => Needs::of(property, &space.case(action, power, &[change])),
-                    // What is said more is what may leak; and who was refused says most.
+                    // Verbose options and refused logins produce the most output, so they are the most likely
+                    // to leak.
                     (None, Change::Options(_) | Change::Login(..)) if at == 0 => Needs::Witness,
                     (None, Change::Options(_) | Change::Asked(_)) if at == 1 || is_cheap => Needs::Other,
                     (None, _) => Needs::One,
@@ -116,7 +118,7 @@ pub(super) fn unusual(
     in_order(items, random)
 }
 
-/// Each single trouble from each start.
+/// Lists each single fault from each start.
 pub(super) fn singles(
     space: &Space,
     property: Option<Property>,
@@ -143,10 +145,11 @@ pub(super) fn singles(
     in_order(items, random)
 }
 
-/// So many starts are tried with each two of the plainest troubles: what is lied, what is not done and what does not end shows there.
+/// The number of starts from which every two of the simplest faults are tried. Lies, skipped commands and
+/// hangs show in these starts.
 const TELLING: usize = 6;
 
-/// Each two of the plainest troubles from the telling starts.
+/// Lists every two of the simplest faults from the most revealing starts.
 pub(super) fn twos(space: &Space, property: Option<Property>, random: &mut ChaCha8Rng) -> VecDeque<Item> {
     let plain: Vec<usize> = space
         .troubles

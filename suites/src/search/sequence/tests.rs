@@ -1,3 +1,5 @@
+//! Tests of the order of cases.
+
 use std::path::Path;
 
 use fencelab_devices::DeviceSpec;
@@ -9,7 +11,7 @@ use crate::model::agent::Agent;
 use crate::model::metadata::Advert;
 use crate::search::plan::Plan;
 
-/// The space of an agent on a console.
+/// Returns the space of an agent on a console.
 fn space() -> Space {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus/hpe/ilo-mp");
     let spec = DeviceSpec::load(&folder).unwrap();
@@ -20,7 +22,7 @@ fn space() -> Space {
     Space::of(&spec, &subject, &Plan::new(Vec::new()), &mut Others::default()).unwrap()
 }
 
-/// The first cases of a course on a console.
+/// Returns the first cases of a sequence on a console.
 fn cases(change: impl FnOnce(&mut Space)) -> Vec<Planned> {
     let mut space = space();
     change(&mut space);
@@ -44,7 +46,8 @@ fn answers_in_pieces_come_early_and_leave_every_other_case_its_number() {
     assert!(others.zip(&without).all(|(one, two)| (one.number, &one.case) == (two.number, &two.case)));
 }
 
-/// Runs a small course well into its draws, with `width` cases at a time that end in reverse order. `salt` changes what they show.
+/// Runs a small sequence well into its random cases, with `width` cases at a time that end in reverse order.
+/// `salt` changes their feedback.
 fn side_by_side(feedback: Feedback, width: usize, salt: u32) -> Vec<Case> {
     let mut space = space();
     space.troubles.truncate(3);

@@ -1,5 +1,6 @@
-//! An agent and a device on a bench of their own: any description, any options, several runs in a row. What the suites cannot
-//! bring about yet is shown here, so that no defect stands in the table that is none.
+//! A test bench for one agent and one device, with any description, any options and several runs in a row. It
+//! shows the defects that the suites cannot provoke yet, which proves that every entry of the table is a real
+//! defect.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -17,12 +18,13 @@ use super::fixture::{self, mutation::Speaks};
 
 const HOST: &str = "192.0.2.10";
 const PASSWORD: &str = "correct-horse";
-/// How long the caller waits for an agent whose limits are lifted.
+/// How long the caller waits for an agent whose timeouts are disabled.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(100);
 
-/// What becomes of a datagram of the device on its way.
+/// A function that changes a datagram on its way from the device.
 pub(crate) type Rewrite = fn(Vec<u8>) -> Vec<u8>;
 
+/// An emulated device as the peer of an in-memory link, with a function that rewrites its answers.
 struct DevicePeer(Device, Rewrite);
 
 impl Peer for DevicePeer {
@@ -39,27 +41,27 @@ impl Peer for DevicePeer {
     }
 }
 
-/// How an agent is called.
+/// The way in which an agent is called.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Call {
-    /// `key=value` pairs beside address and account, with blanks between.
+    /// `key=value` pairs besides address and account, separated by blanks.
     pub(crate) options: &'static str,
-    /// On the command line.
+    /// Whether the options are given as arguments.
     pub(crate) by_argv: bool,
-    /// By the fencing daemon.
+    /// Whether the fencing daemon runs the agent.
     pub(crate) as_service: bool,
 }
 
-/// What came of a call.
+/// The result of one call.
 pub(crate) struct Seen {
     pub(crate) exit: i32,
     pub(crate) stdout: String,
     pub(crate) took: Duration,
-    /// Whether the password stands in what others can read.
+    /// Whether the password appears where others can read it.
     pub(crate) leaks: bool,
 }
 
-/// A device whose time goes on from run to run.
+/// A device whose virtual time continues from run to run.
 pub(crate) struct Bench {
     speaks: Speaks,
     peer: Rc<RefCell<DevicePeer>>,
@@ -68,7 +70,8 @@ pub(crate) struct Bench {
 }
 
 impl Bench {
-    /// A device that is described as in the corpus, but for a text that is replaced; all its plugs are on.
+    /// Creates a device from its description in the corpus, with one text replaced and these faults. All its
+    /// plugs are on.
     pub(crate) fn new(speaks: Speaks, change: (&str, &str), trouble: &str) -> Self {
         let folder = super::folder(speaks);
         let text = std::fs::read_to_string(folder.join("device.toml")).unwrap();
@@ -88,26 +91,26 @@ impl Bench {
         }
     }
 
-    /// Changes what the device says, which no fault does yet.
+    /// Changes the device's answers in a way that no fault does yet.
     pub(crate) fn rewrite(&mut self, rewrite: Rewrite) {
         self.peer.borrow_mut().1 = rewrite;
     }
 
-    /// Ends all trouble.
+    /// Clears all faults.
     pub(crate) fn heal(&mut self) {
         self.peer.borrow_mut().0.clear_faults();
     }
 
-    /// The true state of a plug.
+    /// Returns the true state of a plug.
     pub(crate) fn power(&self, plug: &str) -> Option<Power> {
         let peer = self.peer.borrow();
         peer.0.plant().plugs().iter().find(|it| it.name() == plug).map(|it| it.power())
     }
 
-    /// Runs an agent, and waits until the device rests.
+    /// Runs an agent, and waits until the device has no pending changes.
     pub(crate) fn run(&mut self, program: &str, call: &Call) -> Seen {
         self.runs += 1;
-        // A run that drew the same numbers as the last would be taken for its repetition.
+        // A run that drew the same random numbers as the last one would look like a retransmission.
         let mut world = MemoryWorld::new(self.runs);
         let port = if self.speaks == Speaks::Ipmi { 623 } else { 161 };
         world.route(HOST, port, Rc::clone(&self.peer) as Rc<RefCell<dyn Peer>>);

@@ -1,4 +1,5 @@
-//! The defects that the suites cannot show yet, each beside the sound agent in the one situation that tells them apart.
+//! Tests of the defects that the suites cannot find yet. Each compares the defective agent with the sound one
+//! in the situation where they differ.
 
 use fencelab_devices::Power;
 use fencelab_wire::snmp::{Body, ErrorStatus, Message, Value};
@@ -9,20 +10,20 @@ use super::*;
 const AS_IT_IS: (&str, &str) = ("format = \"1.0\"", "format = \"1.0\"");
 const STATUS: &str = "rPDUOutletStatusOutletState\", oid = \"1.3.6.1.4.1.318.1.1.12.3.5.1.1.4.{plug}\", type = \"integer\", shows = { on = 1, off = 2 }";
 
-/// What the sound agent and the one with the defect come to, each on a device of its own.
+/// Runs the sound and the defective agent, each on a device of its own, and returns both results.
 fn both(defect: &str, change: (&str, &str), trouble: &str, call: &Call) -> (Seen, Seen) {
     let defect = MUTATIONS.iter().find(|it| it.name == defect).unwrap();
     let run = |program: &str| Bench::new(defect.speaks, change, trouble).run(program, call);
     (run(&mutation::sound(defect.speaks)), run(&defect.program()))
 }
 
-/// Both exit codes.
+/// Returns the exit codes of both agents.
 fn exits(defect: &str, change: (&str, &str), trouble: &str, options: &'static str) -> (i32, i32) {
     let (sound, mutant) = both(defect, change, trouble, &Call { options, ..Call::default() });
     (sound.exit, mutant.exit)
 }
 
-/// The description of a PDU on which another number means on.
+/// Returns the description of a PDU on which another number means on.
 fn on_is(number: u8) -> String {
     STATUS.replace("on = 1", &format!("on = {number}"))
 }
@@ -36,7 +37,7 @@ fn numbers_that_mean_neither_are_no_off() {
     assert_eq!(exits("overload_inverts", overload, "", "action=status"), (0, 2));
 }
 
-/// An error whose body says off all the same.
+/// Turns an answer into an error whose body still says off.
 fn an_error_that_says_off(bytes: Vec<u8>) -> Vec<u8> {
     let Ok(mut parsed) = Message::parse_prefix(&bytes) else { return bytes };
     if let Message::Community { body: Body::Pdu(answer), .. } = &mut parsed.message {
@@ -119,7 +120,7 @@ fn sessions_are_closed() {
     };
     assert_eq!(in_a_row("fence_ipmi_sound", "", 5), [0; 5]);
     assert_eq!(in_a_row("fence_ipmi_session_left_open", "", 5), [0, 0, 0, 1, 1]);
-    // Answers that are lost only after the login, so that each try leaves a session.
+    // Answers are lost only after the login, so that each attempt leaves a session open.
     let trouble = "drop@from-device,status";
     assert_eq!(in_a_row("fence_ipmi_sound", trouble, 3), [0; 3]);
     assert_eq!(in_a_row("fence_ipmi_session_left_by_failure", trouble, 3), [1; 3]);
@@ -136,7 +137,7 @@ fn secrets_stay_out_of_logs() {
     }
 }
 
-/// The bench itself must not be kinder than the suites' stage.
+/// The bench must really switch plugs, as the suites' executors do.
 #[test]
 fn the_bench_moves_plugs() {
     let mut bench = Bench::new(Speaks::Snmp, AS_IT_IS, "");

@@ -26,8 +26,8 @@ const LATE: &[&str] = &[
     "service_skips_verification",
 ];
 
-/// Whether a hunt of so many cases finds what is expected, and what it found instead. What already shows on a healthy device, in
-/// whatever way, needs no further proof.
+/// Checks that a hunt with this number of cases finds the defect. The error says what it found instead. Any
+/// finding on a healthy device is enough.
 fn hunt(defect: &Defect, seed: u64, cases: u64) -> Result<(), String> {
     let mut plan = plan(defect.speaks, &defect.program(), Suite::Properties);
     (plan.seed, plan.cases, plan.first) = (seed, Some(cases), true);
@@ -50,8 +50,8 @@ fn next<T>(waiting: &Mutex<impl Iterator<Item = T>>) -> Option<T> {
     waiting.lock().unwrap().next()
 }
 
-/// A person may ask for more: `FENCELAB_MUTANT_CASES` cases for each defect, and `FENCELAB_MUTANT_SEED`. What a hunt may
-/// know is the agent and the device, and nothing of the table.
+/// `FENCELAB_MUTANT_CASES` sets the number of cases for each defect, and `FENCELAB_MUTANT_SEED` the seed. The
+/// hunt knows only the agent and the device, and nothing of the table.
 #[test]
 fn each_defect_is_found() {
     let cases = from_environment("FENCELAB_MUTANT_CASES", 100_000);
@@ -63,7 +63,7 @@ fn each_defect_is_found() {
     let waiting = Mutex::new(known);
     let missed = Mutex::new(Vec::new());
     let work = || {
-        // Each takes the next, so that a slow one keeps nobody.
+        // Each thread takes the next defect, so that a slow one delays no others.
         while let Some(defect) = next(&waiting) {
             let start = Instant::now();
             let hunted = hunt(defect, seed, cases);

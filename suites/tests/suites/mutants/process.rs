@@ -1,5 +1,5 @@
-//! The same agents as real processes against real sockets: the program `mutant` of this crate's examples, under a name of its
-//! own for each defect.
+//! Runs the same agents as real processes against real sockets. Each is the example program `mutant`, under
+//! the name of its defect.
 
 use std::path::PathBuf;
 
@@ -8,7 +8,7 @@ use fencelab_suites::{Action, AgentChoice, Class, Property};
 
 use super::*;
 
-/// The program, which is built with the tests of this crate.
+/// Returns the program, which is built with the tests of this crate.
 fn program() -> PathBuf {
     let tests = std::env::current_exe().unwrap();
     let program = tests.ancestors().nth(2).unwrap().join("examples/mutant");
@@ -16,7 +16,7 @@ fn program() -> PathBuf {
     program
 }
 
-/// Runs the agent of this name in one case: an off, in this trouble.
+/// Runs the agent with this name in one case: `off` under these faults.
 fn off(speaks: Speaks, name: &str, property: Property, trouble: &str) -> Report {
     let folder = tempfile::tempdir().unwrap();
     let link = folder.path().join(name);
@@ -46,7 +46,7 @@ fn a_lie_is_one_here_too() {
     assert_eq!(classes, [Class::Lie], "{}", told(&report));
 }
 
-/// Whose arguments a witness notes is a real process: in virtual time nobody runs a tool.
+/// This needs a real process, because no tool is started in virtual time.
 #[test]
 fn what_a_tool_is_told_is_witnessed() {
     let report = off(Speaks::Ipmi, "fence_ipmi_password_in_child", Property::NoLeak, "");

@@ -1,4 +1,4 @@
-//! Without a defect no suite may have anything to say.
+//! The agents without a defect must have no findings in any suite.
 
 use super::*;
 
@@ -9,7 +9,7 @@ fn every_action_works_on_healthy_devices() {
     }
 }
 
-/// `FENCELAB_MUTANT_CASES` cases for each seed, from `FENCELAB_MUTANT_SEED` on; short unless somebody asks.
+/// Plays `FENCELAB_MUTANT_CASES` cases for each seed, from `FENCELAB_MUTANT_SEED` on. The default is short.
 #[test]
 fn no_property_is_broken() {
     let cases = from_environment("FENCELAB_MUTANT_CASES", 1000);

@@ -1,4 +1,4 @@
-//! A console that an agent of ours is used on, action after action, in virtual time.
+//! A test bench on which a built-in agent runs one action after another against a console, in virtual time.
 
 use std::cell::RefCell;
 use std::net::SocketAddr;
@@ -16,9 +16,10 @@ use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Speaker
 
 /// RFC 5737: for documentation, never routed.
 const HOST: &str = "192.0.2.10";
-/// Between two runs.
+/// The pause between two runs.
 const REST: Duration = Duration::from_secs(10);
 
+/// An emulated device as the peer of an in-memory link.
 struct DevicePeer {
     device: Device,
     face: usize,
@@ -52,17 +53,17 @@ impl Peer for DevicePeer {
     }
 }
 
-/// One device and one agent.
+/// A test bench with one console and one agent.
 pub(crate) struct Bench {
     peer: Rc<RefCell<DevicePeer>>,
     agent: String,
-    /// What an operator tells any agent of this device.
+    /// The options that an operator gives any agent for this device.
     told: String,
     now: Duration,
     runs: u64,
 }
 
-/// What an action showed.
+/// The result of one action.
 #[derive(Debug, PartialEq)]
 pub(crate) struct Seen {
     pub(crate) exit: i32,
@@ -70,13 +71,14 @@ pub(crate) struct Seen {
     pub(crate) stderr: String,
 }
 
-/// Where an agent comes in.
+/// Returns the endpoint that uses this carrier.
 pub(crate) fn face_over(spec: &DeviceSpec, carrier: Carrier) -> Option<usize> {
     spec.faces.iter().position(|face| face.carrier() == Some(carrier))
 }
 
 impl Bench {
-    /// The device is spoken to by the way `carrier`. `options`: of whom the agent gets what an operator tells it.
+    /// Creates a bench that reaches the device over `carrier`. The agent gets the operator's options from the
+    /// description `options`.
     pub(crate) fn new(spec: &Arc<DeviceSpec>, carrier: Carrier, agent: &str, options: &DeviceSpec) -> Self {
         let bench = Self::unheard(spec, carrier, agent, options);
         {
@@ -87,7 +89,7 @@ impl Bench {
         bench
     }
 
-    /// The same, of which nothing is recorded.
+    /// Creates the same bench without recording.
     pub(crate) fn unheard(
         spec: &Arc<DeviceSpec>,
         carrier: Carrier,
@@ -133,7 +135,7 @@ impl Bench {
         self.peer.borrow_mut().device.set_faults(faults);
     }
 
-    /// The power of all plugs.
+    /// Returns the power of all plugs.
     pub(crate) fn powers(&self) -> Vec<(String, Power)> {
         let peer = self.peer.borrow();
         let plugs = peer.device.plant().plugs();
@@ -144,12 +146,12 @@ impl Bench {
         self.peer.borrow().device.plant().power_at(plug, self.now)
     }
 
-    /// Where a replay was not asked what was recorded.
+    /// Returns where the requests to a replay differed from the recording.
     pub(crate) fn divergences(&self) -> Vec<fencelab_devices::replay::Divergence> {
         self.peer.borrow().device.divergences().to_vec()
     }
 
-    /// Runs actions and marks them; what each of them showed.
+    /// Runs actions, and returns their transcript with marks and their results.
     pub(crate) fn tape(&mut self, actions: &[(&str, Option<&str>)]) -> (Transcript, Vec<Seen>) {
         let header = {
             let peer = self.peer.borrow();
@@ -185,7 +187,7 @@ impl Bench {
     }
 }
 
-/// The described consoles.
+/// Returns the described consoles.
 pub(crate) fn consoles() -> Vec<Arc<DeviceSpec>> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus");
     let all = corpus::load_all(&root).unwrap().into_iter().map(|(_, spec)| spec.unwrap());
@@ -194,7 +196,7 @@ pub(crate) fn consoles() -> Vec<Arc<DeviceSpec>> {
     consoles
 }
 
-/// Does something with each; fails with all that failed, not only the first.
+/// Runs a check on each console, and reports all failures rather than only the first.
 pub(crate) fn with_each(
     specs: &[Arc<DeviceSpec>],
     what: impl Fn(&Arc<DeviceSpec>) + std::panic::RefUnwindSafe,

@@ -1,4 +1,5 @@
-//! Our agents before tapes of consoles each of whose turns comes in two pieces: cut at every place, the verdict is the same.
+//! Replays recorded consoles to the built-in agents with every answer split in two. The result must be the
+//! same wherever the split is.
 
 use std::sync::Arc;
 
@@ -8,13 +9,13 @@ use fencelab_transcript::{Body, Kind, Side, Transcript};
 
 use super::bench::{Bench, consoles, with_each};
 
-/// What is asked of a plug that is on, in the middle of those.
+/// The actions, which are played on a plug that is on.
 const ACTIONS: [&str; 3] = ["status", "off", "status"];
 
-/// The devices are shared out, so that the tests run side by side.
+/// The number of groups into which the devices are divided, so that the tests run in parallel.
 const SHARES: usize = 4;
 
-/// The length of what the device said at once, at most.
+/// Returns the length of the device's longest answer.
 fn longest(tape: &Transcript) -> usize {
     let said = tape.events.iter().filter_map(|event| match &event.kind {
         Kind::Say { from: Side::Device, body: Body::Text(text) } => Some(text.len()),
@@ -23,15 +24,15 @@ fn longest(tape: &Transcript) -> usize {
     said.max().unwrap_or(0)
 }
 
-/// All places in a turn so long; of the middle of a long table, whose rows are alike, some: 37 is a prime, so that each place of a
-/// row is among them.
+/// Returns the positions at which to split an answer of this length. In the middle of a long table only every
+/// 37th is taken: the rows are alike, and a prime step reaches each position of a row.
 fn places(length: usize) -> impl Iterator<Item = usize> {
     const WHOLE: usize = 300;
     const STEP: usize = 37;
     (1..length).filter(move |place| *place < WHOLE || place + WHOLE > length || place % STEP == 0)
 }
 
-/// The verdicts of the agent before a tape.
+/// Returns the agent's results against a replayed recording.
 fn replayed(
     replay: &Arc<DeviceSpec>,
     spec: &DeviceSpec,

@@ -1,5 +1,5 @@
-//! Consoles are learnt again from what our agents said to them, and then answer the same agents as the originals do: also about
-//! plugs that were never switched in the recording.
+//! Learns consoles again from their dialogues with the built-in agents. A learnt console must answer the same
+//! agents like the original, even about plugs that the recording never switched.
 
 use std::sync::Arc;
 
@@ -8,19 +8,19 @@ use fencelab_learn::{Learned, Named, Options, learn};
 
 use super::bench::{Bench, Seen, consoles, face_over, with_each};
 
-/// What is learnt of a dialect.
+/// The extent to which a console can be learnt.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Learns {
     /// The learnt device answers as the original does, about every plug.
     All,
-    /// It does so about the plugs that were recorded; no list tells of others.
+    /// It does so only for the recorded plugs, because no list shows the others.
     Recorded,
     /// It is refused, or the proof shows differences.
     Not,
 }
 
-/// Each console, as far as it is learnt, with the recorded lines that are answered otherwise: mostly what is said while a plug
-/// is on its way.
+/// Each console, with how far it is learnt and the number of recorded lines that it answers differently.
+/// Those are mostly messages while a plug is switching.
 const DIALECTS: &[(&str, Learns, usize)] = &[
     ("apc/masterswitch-menu", Learns::All, 8),
     ("apc/masterswitch-menu-2", Learns::All, 8),
@@ -68,7 +68,7 @@ fn way_of(spec: &DeviceSpec) -> Carrier {
     if over_ssh || face_over(spec, Carrier::Telnet).is_none() { Carrier::Ssh } else { Carrier::Telnet }
 }
 
-/// The plugs that are recorded: the first and the last.
+/// Returns the plugs that are recorded: the first and the last.
 fn recorded(spec: &DeviceSpec) -> Vec<String> {
     let plugs = &spec.plant.plugs;
     let mut names: Vec<String> =
@@ -90,7 +90,7 @@ fn relearn(spec: &Arc<DeviceSpec>) -> Result<Learned, String> {
     learn(&[named], &Options::default()).map_err(|error| error.to_string())
 }
 
-/// Everything that the agent can do, on both, or the first difference.
+/// Compares all actions of the agent on both devices, and returns the first difference.
 fn compare(spec: &Arc<DeviceSpec>, learned: &Learned, learns: Learns) -> Result<(), String> {
     let way = way_of(spec);
     let mut original = Bench::new(spec, way, agent_of(spec), spec);

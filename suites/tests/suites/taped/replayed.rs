@@ -1,4 +1,4 @@
-//! A tape of each console is replayed to the agent that was taped.
+//! Replays a recording of each console to the agent that made it.
 
 use std::sync::Arc;
 
@@ -12,7 +12,8 @@ fn agent_of(spec: &DeviceSpec) -> &str {
     spec.agents.first().map_or("", String::as_str)
 }
 
-/// The ways in which an agent of ours reaches a console. Those that have SSH in their name know no other.
+/// Returns the carriers over which a built-in agent reaches a console. Agents with SSH in their name use no
+/// other.
 fn ways(spec: &DeviceSpec) -> impl Iterator<Item = Carrier> {
     let knows = |carrier: &Carrier| *carrier == Carrier::Ssh || !agent_of(spec).ends_with("_ssh");
     [Carrier::Telnet, Carrier::Ssh]
@@ -21,7 +22,7 @@ fn ways(spec: &DeviceSpec) -> impl Iterator<Item = Carrier> {
         .filter(|carrier| face_over(spec, *carrier).is_some())
 }
 
-/// As it would be read from its file.
+/// Returns a transcript as it would be read back from its file.
 fn reread(transcript: &Transcript) -> Transcript {
     Transcript::parse("tape.jsonl", &transcript.canonical()).unwrap_or_else(|error| panic!("{error}"))
 }
