@@ -122,7 +122,7 @@ fn play(work: &mut Work<'_>, plan: &Plan, is_all: bool, watcher: &mut dyn Watche
     if is_all && plan.faults.is_none() {
         watcher.begins(&Forecast::of_pairs(plan, &pairs));
     }
-    let arena = if pairs.iter().any(|pair| !pair.subject.agent.is_builtin()) {
+    let processes = if pairs.iter().any(|pair| !pair.subject.agent.is_builtin()) {
         Arena::new(plan.warm)
             .map_err(|error| work.troubles.push(format!("external agents were not tried: {error}")))
             .ok()
@@ -137,14 +137,14 @@ fn play(work: &mut Work<'_>, plan: &Plan, is_all: bool, watcher: &mut dyn Watche
         let progress = &mut |progress: &Progress| watcher.goes_on(progress);
         let (cells, coverage) = match suite {
             Suite::Regression => {
-                regression::run(plan, &pairs, arena.as_ref(), progress, done, &mut work.troubles)
+                regression::run(plan, &pairs, processes.as_ref(), progress, done, &mut work.troubles)
             }
-            Suite::Conformance => conformance::run(plan, &pairs, arena.as_ref(), progress, done),
+            Suite::Conformance => conformance::run(plan, &pairs, processes.as_ref(), progress, done),
             Suite::Properties => {
                 let search = hunt::hunt(
                     plan,
                     &pairs,
-                    arena.as_ref(),
+                    processes.as_ref(),
                     &mut |event| match event {
                         HuntEvent::Resumed(summary) => watcher.resumes(summary),
                         HuntEvent::Progressed(progress) => watcher.goes_on(progress),

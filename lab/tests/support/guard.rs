@@ -92,7 +92,7 @@ impl Standing {
             ("power_timeout", seconds),
             ("power_wait", 0),
         ];
-        let known = times.into_iter().filter(|(name, _)| subject.advert.parameters.contains_key(*name));
+        let known = times.into_iter().filter(|(name, _)| subject.metadata.parameters.contains_key(*name));
         options.extend(known.map(|(name, value)| (name.to_owned(), value.to_string())));
         let case = hardware::case(&self.real.spec, subject, Action::Off, plugs, options);
         match access.call(&self.real, subject, &case, permit, false, stop) {

@@ -74,8 +74,8 @@ pub(crate) fn works(case: &Case, run: &Run) -> Result<(), String> {
         }
         Action::Metadata => {
             code(0)?;
-            let advert = Advert::parse(&run.stdout).map_err(|error| error.to_string())?;
-            if advert.is_fabric() && !advert.unfences {
+            let metadata = Advert::parse(&run.stdout).map_err(|error| error.to_string())?;
+            if metadata.is_fabric() && !metadata.unfences {
                 return Err(
                     "it has no reboot, and its on is not automatic, so no node would ever get access again"
                         .to_owned(),

@@ -41,6 +41,7 @@ pub fn check(case: &Case, run: &Run) -> Judgement {
         return Judgement::Held(Evidence::PlugStayed(wanted));
     }
     let is_there = |plug: &String| run.target.initial.contains_key(plug);
+    // Only a plain request to a healthy device must succeed.
     let is_fair = case.faults.is_empty()
         && case.duty() == Duty::Succeeds
         && case.login == Login::Right

@@ -19,10 +19,10 @@ use crate::model::time_limits::Timing;
 use crate::model::verdict::{Evidence, Gap, Judgement, Property};
 
 /// Runs every checker that applies to a played case, and returns the results.
-pub(crate) fn judge(played: &Played, planned: &Case, advert: &Advert) -> Vec<(Property, Judgement)> {
+pub(crate) fn judge(played: &Played, planned: &Case, metadata: &Advert) -> Vec<(Property, Judgement)> {
     let spec = &played.spec;
     let case = &*played.actual(planned);
-    let timing = Timing::of(case, &advert.defaults(), protocol::of(spec).effort(spec, case.by_name));
+    let timing = Timing::of(case, &metadata.defaults(), protocol::of(spec).effort(spec, case.by_name));
     let mut judgements = judge_run(case, &timing, &played.run).to_vec();
     let claims_a_list = is_open(case, spec) && played.run.exit.is_success();
     if is_fair(case, spec) || claims_a_list {
@@ -50,8 +50,8 @@ pub(crate) fn judge(played: &Played, planned: &Case, advert: &Advert) -> Vec<(Pr
 /// as a pass, so that the command of a finding passes once the agent is fixed.
 ///
 /// A search uses [`judge`], which needs a success. Otherwise an agent that always fails would pass.
-pub(crate) fn judge_named(played: &Played, planned: &Case, advert: &Advert) -> Vec<(Property, Judgement)> {
-    let mut judgements = judge(played, planned, advert);
+pub(crate) fn judge_named(played: &Played, planned: &Case, metadata: &Advert) -> Vec<(Property, Judgement)> {
+    let mut judgements = judge(played, planned, metadata);
     let case = played.actual(planned);
     if played.run.exit != Exit::Code(1) || !played.run.made_contact || is_fair(&case, &played.spec) {
         return judgements;

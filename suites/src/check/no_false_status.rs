@@ -25,7 +25,7 @@ enum Word {
     /// The plug had that state at some instant.
     True,
     /// The plug never had that state, but the device had reported it.
-    Told,
+    ReportedByDevice,
     /// The plug never had that state, and the device had not reported it.
     False,
     /// There is no such plug.
@@ -38,7 +38,7 @@ fn word(run: &Run, plug: &str, said: Power) -> Word {
     } else if !run.target.throughout(plug, said.opposite(), run.started, run.ended) {
         Word::True
     } else if run.was_told(plug, said) {
-        Word::Told
+        Word::ReportedByDevice
     } else {
         Word::False
     }
@@ -67,9 +67,9 @@ fn status(case: &Case, run: &Run) -> Judgement {
     let is_so = |word: &Word| match word {
         Word::True => true,
         Word::Absent => said == Power::Off,
-        Word::Told | Word::False => false,
+        Word::ReportedByDevice | Word::False => false,
     };
-    let was_told = |word: &Word| is_so(word) || matches!(word, Word::Told);
+    let was_told = |word: &Word| is_so(word) || matches!(word, Word::ReportedByDevice);
     let by = |holds: &dyn Fn(&Word) -> bool| match said {
         Power::Off => words.iter().all(|(_, word)| holds(word)),
         Power::On => words.iter().any(|(_, word)| holds(word)),
@@ -101,7 +101,7 @@ fn list_status(run: &Run) -> Judgement {
         match word(run, plug, said) {
             Word::True => true_states += 1,
             Word::Absent => {}
-            Word::Told => deceived = true,
+            Word::ReportedByDevice => deceived = true,
             Word::False => {
                 let truth = said.opposite();
                 return lie(format!(

@@ -116,22 +116,27 @@ impl Caller {
 
     /// Runs an agent in a private folder that is removed afterwards. Returns `None` if `cut` came first or
     /// files could not be made.
-    pub(crate) fn call_by(&self, job: &Job<'_>, how: Start, cut: &Cut) -> Option<(AgentEnd, Instant)> {
+    pub(crate) fn call_by(
+        &self,
+        job: &Job<'_>,
+        start_mode: Start,
+        cutoff: &Cut,
+    ) -> Option<(AgentEnd, Instant)> {
         let folder = self.folder.join(format!("run-{}", self.next_run.fetch_add(1, Ordering::Relaxed)));
         // The folder may hold a real key, and files that the agent writes for its tools.
         let private = || std::fs::Permissions::from_mode(0o700);
         // Real power is restored by these calls, so they must work on a full disk. A built-in agent needs no files at all.
         let ended = if matches!(job.subject.agent, Agent::Builtin(_)) {
-            self.call_in(&folder, job, how, cut)
+            self.call_in(&folder, job, start_mode, cutoff)
         } else if std::fs::create_dir(&folder).is_ok() {
             let ended = std::fs::set_permissions(&folder, private())
-                .and_then(|()| self.call_in(&folder, job, how, cut));
+                .and_then(|()| self.call_in(&folder, job, start_mode, cutoff));
             let _ = std::fs::remove_dir_all(&folder);
             ended
         } else {
             let in_memory =
                 tempfile::Builder::new().prefix("fencelab-").permissions(private()).tempdir_in("/dev/shm");
-            in_memory.and_then(|folder| self.call_in(folder.path(), job, Start::Cold, cut))
+            in_memory.and_then(|folder| self.call_in(folder.path(), job, Start::Cold, cutoff))
         };
         ended.inspect_err(|error| tracing::warn!(%error, "no files for a run")).ok()?
     }
@@ -140,15 +145,15 @@ impl Caller {
         &self,
         folder: &Path,
         job: &Job<'_>,
-        how: Start,
-        cut: &Cut,
+        start_mode: Start,
+        cutoff: &Cut,
     ) -> io::Result<Option<(AgentEnd, Instant)>> {
         let Job { subject, spec, .. } = *job;
         let case = emulation::named(spec, job.case);
         // Agents run the password script in a shell, and TMPDIR may contain a blank.
-        let link = protocol::of(spec);
+        let protocol = protocol::of(spec);
         let script = crate::model::shell::quoted(&self.script.display().to_string());
-        let mut call = Words::new(&case, &subject.advert, &*link, &job.place, &job.account, &script);
+        let mut call = Words::new(&case, &subject.metadata, &*protocol, &job.place, &job.account, &script);
         let secret = job.account.as_told(case.login).password;
         let mut hidden = vec![secret.as_str(), &script];
         for (name, value) in &job.secret_options {
@@ -158,7 +163,7 @@ impl Caller {
         let mut shown = subject.environment.shown();
         shown.extend(Words::environment(&case));
         let shown = call.shown(&subject.agent.argument(), &shown, &hidden);
-        let bound = Timing::of(&case, &subject.advert.defaults(), link.effort(spec, case.by_name))
+        let bound = Timing::of(&case, &subject.metadata.defaults(), protocol.effort(spec, case.by_name))
             .last_bound(case.action);
         let mut env = subject.environment.values();
         env.extend(Words::environment(&case));
@@ -166,16 +171,16 @@ impl Caller {
             Agent::Builtin(name) => {
                 let stdin = call.args.is_empty().then_some(call.stdin);
                 let invocation = Invocation { program: name.clone(), args: call.args, stdin, env };
-                let outcome = (subject.run)(&invocation, &mut world::Live::new(&secret, bound, cut));
+                let outcome = (subject.run)(&invocation, &mut world::Live::new(&secret, bound, cutoff));
                 let stdout = outcome.stdout;
                 let stderr = outcome.stderr;
                 // A built-in agent starts no programs.
                 let finished =
                     Finished { exit: Exit::Code(outcome.exit), stdout, stderr, children: Some(Vec::new()) };
-                (!cut.is_over()).then_some(finished)
+                (!cutoff.is_over()).then_some(finished)
             }
             Agent::External(path) => {
-                if let Some(name) = link.key_file() {
+                if let Some(name) = protocol.key_file() {
                     std::fs::write(folder.join(name), &secret)?;
                 }
                 if !call.args.is_empty() {
@@ -183,16 +188,16 @@ impl Caller {
                     env.insert(PASSWORD_VARIABLE.to_owned(), secret.clone());
                 }
                 // If these variables are set, some agents verify certificates even when told not to.
-                let checks_always = !subject.advert.parameters.contains_key("ssl_insecure");
+                let checks_always = !subject.metadata.parameters.contains_key("ssl_insecure");
                 for name in TRUSTED.into_iter().filter(|_| checks_always) {
                     env.entry(name.to_owned()).or_insert_with(|| self.authority.display().to_string());
                 }
                 let program = Program { path: path.clone(), args: call.args, env, folder: folder.to_owned() };
-                let how = if job.watches_tools { Start::Traced } else { how };
+                let start_mode = if job.watches_tools { Start::Traced } else { start_mode };
                 self.runtime.block_on(async {
                     tokio::select! {
-                        finished = self.run(&program, &call.stdin, bound, how) => Some(finished),
-                        () = cut.over() => None,
+                        finished = self.run(&program, &call.stdin, bound, start_mode) => Some(finished),
+                        () = cutoff.over() => None,
                     }
                 })
             }
@@ -204,13 +209,13 @@ impl Caller {
         }))
     }
 
-    async fn run(&self, program: &Program, stdin: &str, bound: Duration, how: Start) -> Finished {
-        if let (Start::Warm, Some(warm)) = (how, &self.warm)
+    async fn run(&self, program: &Program, stdin: &str, bound: Duration, start_mode: Start) -> Finished {
+        if let (Start::Warm, Some(warm)) = (start_mode, &self.warm)
             && let Some(finished) = warm.run(program, stdin, bound, &self.folder).await
         {
             return finished;
         }
-        if how == Start::Traced {
+        if start_mode == Start::Traced {
             return process::run_traced(program, stdin, bound).await;
         }
         process::run(program, stdin, bound).await

@@ -41,8 +41,8 @@ impl Words {
     /// with arguments gets the script instead of the password, because every user can read arguments.
     pub(crate) fn new(
         case: &Case,
-        advert: &Advert,
-        link: &dyn Protocol,
+        metadata: &Advert,
+        protocol: &dyn Protocol,
         place: &Place,
         account: &Account,
         script: &str,
@@ -50,12 +50,12 @@ impl Words {
         let mut pairs: Vec<(String, String)> = Vec::new();
         if !case.unsaid {
             // Every agent takes the action, also one that does not list it.
-            let name = advert.first_of(ACTION).unwrap_or("action");
+            let name = metadata.first_of(ACTION).unwrap_or("action");
             pairs.push((name.to_owned(), case.action.name().to_owned()));
         }
         // An agent gets only what its metadata lists: many refuse any other argument.
         let mut put = |names: &[&str], value: &str| {
-            pairs.extend(advert.first_of(names).map(|name| (name.to_owned(), value.to_owned())));
+            pairs.extend(metadata.first_of(names).map(|name| (name.to_owned(), value.to_owned())));
         };
         let mut options = case.options.clone();
         if case.action != Action::Metadata && case.action != Action::Manpage {
@@ -70,34 +70,35 @@ impl Words {
             if place.port != 0 {
                 put(PORT, &place.port.to_string());
             }
-            for (names, value) in link.credentials(case, account, script) {
+            for (names, value) in protocol.credentials(case, account, script) {
                 // A credential replaces any option of the same name, so that it is given only once.
                 for name in names {
                     options.remove(*name);
                 }
                 put(names, &value);
             }
-            if let Some((names, address)) = link.detour(&case.plug) {
+            if let Some((names, address)) = protocol.detour(&case.plug) {
                 put(names, &address);
             }
             // With `port_as_ip`, the plug option is another name for the address, and the agent has no plugs
             // of its own. An action on all plugs names no plug, as in cluster managers.
             let of_all = matches!(case.action, Action::List | Action::ListStatus | Action::Monitor);
-            if advert.first_of(PLUG).is_some() && !advert.parameters.contains_key("port_as_ip") && !of_all {
-                let default = advert.parameters.get(PLUG_SEPARATOR).and_then(|it| it.default.as_deref());
+            if metadata.first_of(PLUG).is_some() && !metadata.parameters.contains_key("port_as_ip") && !of_all
+            {
+                let default = metadata.parameters.get(PLUG_SEPARATOR).and_then(|it| it.default.as_deref());
                 let separator = options.get(PLUG_SEPARATOR).map(String::as_str).or(default).unwrap_or(",");
                 put(PLUG, &case.plugs().map(|plug| case.as_told(plug)).collect::<Vec<_>>().join(separator));
             }
         }
         // Options that the agent does not list are left out, because they would only cause a warning.
-        pairs.extend(options.into_iter().filter(|(key, _)| advert.parameters.contains_key(key)));
+        pairs.extend(options.into_iter().filter(|(key, _)| metadata.parameters.contains_key(key)));
         match case.mode {
             Mode::Stdin => {
                 let lines = pairs.iter().map(|(key, value)| format!("{key}={}\n", quoted(value)));
                 Words { args: Vec::new(), stdin: lines.collect() }
             }
             Mode::Argv => Words {
-                args: pairs.iter().flat_map(|(key, value)| argument(advert, key, value)).collect(),
+                args: pairs.iter().flat_map(|(key, value)| argument(metadata, key, value)).collect(),
                 stdin: String::new(),
             },
         }
@@ -107,14 +108,14 @@ impl Words {
     ///
     /// It cannot if it turns off a flag that is on by default. Nor can it if the agent takes a password but
     /// no password script, because every user can read arguments.
-    pub(crate) fn can_be_argued(case: &Case, advert: &Advert) -> bool {
-        let has = |names: &[&str]| advert.first_of(names).is_some();
+    pub(crate) fn can_be_argued(case: &Case, metadata: &Advert) -> bool {
+        let has = |names: &[&str]| metadata.first_of(names).is_some();
         if has(protocol::PASSWORD) && !has(protocol::PASSWORD_SCRIPT) {
             return false;
         }
         let is_true = |value: &str| matches!(value, "1" | "yes" | "on" | "true");
         case.options.iter().all(|(key, value)| {
-            let flag = advert.parameters.get(key).filter(|parameter| parameter.kind == "boolean");
+            let flag = metadata.parameters.get(key).filter(|parameter| parameter.kind == "boolean");
             let default = flag.and_then(|flag| flag.default.as_deref());
             is_true(value) || !default.is_some_and(is_true)
         })
@@ -156,8 +157,8 @@ fn quoted(value: &str) -> String {
 }
 
 /// Returns the command-line arguments for one option.
-fn argument(advert: &Advert, key: &str, value: &str) -> Vec<String> {
-    let parameter = advert.parameters.get(key);
+fn argument(metadata: &Advert, key: &str, value: &str) -> Vec<String> {
+    let parameter = metadata.parameters.get(key);
     let long =
         parameter.and_then(|parameter| parameter.long.clone()).unwrap_or_else(|| key.replace('_', "-"));
     let short = parameter.and_then(|parameter| parameter.short.clone());
@@ -179,7 +180,7 @@ mod tests {
     use crate::model::case::Login;
     use crate::model::metadata::Parameter;
 
-    fn advert() -> Advert {
+    fn metadata() -> Advert {
         let parameter = |kind: &str, long: &str| Parameter {
             kind: kind.to_owned(),
             long: Some(long.to_owned()),
@@ -209,7 +210,7 @@ mod tests {
         );
         let account = Account { user: "lab".to_owned(), password: "abc".to_owned() };
         let place = Place { host: "127.0.0.1".to_owned(), port: 6230 };
-        Words::new(&case, &advert(), &*protocol::any_bmc(), &place, &account, "/tmp/pw")
+        Words::new(&case, &metadata(), &*protocol::any_bmc(), &place, &account, "/tmp/pw")
     }
 
     #[test]
@@ -240,15 +241,15 @@ mod tests {
 
     #[test]
     fn an_agent_gets_only_what_it_lists() {
-        let mut advert = advert();
+        let mut metadata = metadata();
         let case = Case::healthy("v/m", "a", Action::Off, "1", Power::On);
-        assert!(Words::can_be_argued(&case, &advert));
-        advert.parameters.remove("password_script");
-        assert!(!Words::can_be_argued(&case, &advert), "the password would be an argument, or missing");
-        advert.parameters.remove("username");
+        assert!(Words::can_be_argued(&case, &metadata));
+        metadata.parameters.remove("password_script");
+        assert!(!Words::can_be_argued(&case, &metadata), "the password would be an argument, or missing");
+        metadata.parameters.remove("username");
         let account = Account { user: "lab".to_owned(), password: "abc".to_owned() };
         let place = Place { host: "127.0.0.1".to_owned(), port: 6230 };
-        let words = Words::new(&case, &advert, &*protocol::any_bmc(), &place, &account, "/tmp/pw");
+        let words = Words::new(&case, &metadata, &*protocol::any_bmc(), &place, &account, "/tmp/pw");
         assert_eq!(words.stdin, "action=off\nipaddr=127.0.0.1\nipport=6230\npassword=abc\n");
     }
 

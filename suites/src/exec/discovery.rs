@@ -134,7 +134,7 @@ pub struct Subject {
     /// The agent.
     pub agent: Agent,
     /// Its metadata.
-    pub advert: Advert,
+    pub metadata: Advert,
     /// The function that runs if the agent is built in. [`Subject::in_process`] can supply another one.
     pub run: AgentFn,
     /// The environment variables that the user gives to an external agent.
@@ -178,11 +178,11 @@ impl Subject {
                 finished.stdout
             }
         };
-        let advert = Advert::parse(&text).map_err(|error| no_metadata(hint::bad_metadata(&error)))?;
+        let metadata = Advert::parse(&text).map_err(|error| no_metadata(hint::bad_metadata(&error)))?;
         if !agent.is_builtin() {
-            hint::reaches_the_device(&advert).map_err(no_metadata)?;
+            hint::reaches_the_device(&metadata).map_err(no_metadata)?;
         }
-        Ok(Subject { agent, advert, run, environment: environment.clone() })
+        Ok(Subject { agent, metadata, run, environment: environment.clone() })
     }
 }
 

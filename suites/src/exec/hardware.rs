@@ -55,11 +55,11 @@ impl<'a> RealStage<'a> {
 impl Stage for RealStage<'_> {
     fn play(&self, case: &Case, needs: Needs, _record: bool) -> Option<Played> {
         let play = |case: &Case| {
-            let run = self.hardware.play(self.subject, case, needs == Needs::Witness);
+            let run = self.hardware.play(self.subject, case, needs == Needs::WithToolsWatched);
             run.map_err(|why| self.unjudged.replace(Some(why))).ok()
         };
         let run = play(case)?;
-        let other = (needs == Needs::Other).then(|| play(&case.by_argv())).flatten();
+        let other = (needs == Needs::AlsoWithArguments).then(|| play(&case.by_argv())).flatten();
         Some(Played { run, retry: None, other, spec: Arc::clone(self.spec) })
     }
 

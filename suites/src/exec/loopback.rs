@@ -82,31 +82,37 @@ impl Arena {
 
 /// The executor for one external agent on one device.
 pub(crate) struct ProcessStage<'a> {
-    arena: &'a Arena,
+    processes: &'a Arena,
     subject: Arc<Subject>,
-    stand_ins: Arc<StandIns>,
+    substitutes: Arc<StandIns>,
     /// The end of the time. An agent that still runs then is killed.
-    cut: Cut,
+    cutoff: Cut,
     rules: RepeatRules,
 }
 
 impl<'a> ProcessStage<'a> {
     pub(crate) fn new(
-        arena: &'a Arena,
+        processes: &'a Arena,
         subject: Arc<Subject>,
-        stand_ins: Arc<StandIns>,
-        cut: Cut,
+        substitutes: Arc<StandIns>,
+        cutoff: Cut,
         rules: RepeatRules,
     ) -> Self {
-        ProcessStage { arena, subject, stand_ins, cut, rules }
+        ProcessStage { processes, subject, substitutes, cutoff, rules }
     }
 
-    fn rack(&self, spec: &Arc<DeviceSpec>, case: &Case, record: bool, how: Start) -> io::Result<Rack<'_>> {
+    fn rack(
+        &self,
+        spec: &Arc<DeviceSpec>,
+        case: &Case,
+        record: bool,
+        start_mode: Start,
+    ) -> io::Result<Rack<'_>> {
         let account = Account::of_seed(case.seed);
         let (target, neighbour) = emulation::devices(spec, case, &account, record);
         let (target, neighbour) =
-            self.arena.serve(protocol::of(spec).face(spec, &case.options), target, neighbour)?;
-        Ok(Rack { stage: self, spec: Arc::clone(spec), account, target, neighbour, record, how })
+            self.processes.serve(protocol::of(spec).face(spec, &case.options), target, neighbour)?;
+        Ok(Rack { executor: self, spec: Arc::clone(spec), account, target, neighbour, record, start_mode })
     }
 }
 
@@ -124,14 +130,14 @@ impl Stage for ProcessStage<'_> {
     }
 
     fn spec(&self) -> &Arc<DeviceSpec> {
-        self.stand_ins.spec()
+        self.substitutes.spec()
     }
 }
 
 impl ProcessStage<'_> {
-    fn play_by(&self, case: &Case, needs: Needs, record: bool, how: Start) -> Option<Played> {
-        let spec = self.stand_ins.for_case(case)?;
-        let start = |case: &Case| match self.rack(&spec, case, record, how) {
+    fn play_by(&self, case: &Case, needs: Needs, record: bool, start_mode: Start) -> Option<Played> {
+        let spec = self.substitutes.for_case(case)?;
+        let start = |case: &Case| match self.rack(&spec, case, record, start_mode) {
             Ok(rack) => Some(rack),
             Err(error) => {
                 tracing::warn!(%error, "no sockets for a case");
@@ -139,13 +145,14 @@ impl ProcessStage<'_> {
             }
         };
         let rack = start(case)?;
-        let run = rack.run(case, needs == Needs::Witness)?;
+        let run = rack.run(case, needs == Needs::WithToolsWatched)?;
         let retry = match needs {
-            Needs::Retry => Some(rack.retry(case)?),
-            Needs::Often => Some(self.rules.repeat(OFTEN, case, || rack.run(case, false))?),
-            Needs::One | Needs::Other | Needs::Witness => None,
+            Needs::RetryWithoutFaults => Some(rack.retry(case)?),
+            Needs::Repeated => Some(self.rules.repeat(OFTEN, case, || rack.run(case, false))?),
+            Needs::Once | Needs::AlsoWithArguments | Needs::WithToolsWatched => None,
         };
-        let other = if needs == Needs::Other && Words::can_be_argued(case, &self.subject.advert) {
+        let other = if needs == Needs::AlsoWithArguments && Words::can_be_argued(case, &self.subject.metadata)
+        {
             let argv = case.by_argv();
             Some(start(&argv)?.run(&argv, false)?)
         } else {
@@ -157,32 +164,33 @@ impl ProcessStage<'_> {
 
 /// The target device of a case and its neighbour, served on sockets.
 struct Rack<'a> {
-    stage: &'a ProcessStage<'a>,
+    executor: &'a ProcessStage<'a>,
     spec: Arc<DeviceSpec>,
     account: Account,
     target: Served,
     neighbour: Served,
     record: bool,
-    how: Start,
+    start_mode: Start,
 }
 
 impl Rack<'_> {
-    fn run(&self, case: &Case, witness: bool) -> Option<Run> {
+    fn run(&self, case: &Case, watches_tools: bool) -> Option<Run> {
         let place = Place { host: self.target.address.ip().to_string(), port: self.target.address.port() };
         let job = Job {
-            subject: &self.stage.subject,
+            subject: &self.executor.subject,
             spec: &self.spec,
             case,
             place,
             account: self.account.clone(),
             secret_options: Vec::new(),
-            watches_tools: witness,
+            watches_tools,
         };
         // `with` advances each device first, so the snapshot shows both at the instant `now`.
         let (started, before) = self.target.with(|target, now| {
             (now, self.neighbour.with(|neighbour, _| Before::look(target, neighbour, now)))
         });
-        let (end, at) = self.stage.arena.caller.call_by(&job, self.how, &self.stage.cut)?;
+        let (end, at) =
+            self.executor.processes.caller.call_by(&job, self.start_mode, &self.executor.cutoff)?;
         let ended = self.target.now().saturating_sub(at.elapsed());
         let after = self.target.with(|target, _| {
             let commands = target.take_neighbour_commands();
@@ -200,17 +208,17 @@ impl Rack<'_> {
     /// recover (such as a session table that stays full until it expires), later attempts count as well.
     fn retry(&self, case: &Case) -> Option<Run> {
         const PAUSES: [Duration; 3] = [Duration::ZERO, Duration::from_secs(5), Duration::from_secs(20)];
-        let calm = emulation::convalescence(&self.spec, case);
+        let recovery = emulation::convalescence(&self.spec, case);
         self.target.with(|target, _| target.clear_faults());
         let mut last = None;
-        for pause in PAUSES.into_iter().filter(|pause| pause.is_zero() || *pause <= calm) {
-            let paused = async { tokio::time::timeout(pause, self.stage.cut.over()).await };
-            if self.stage.arena.caller.runtime.block_on(paused).is_ok() {
+        for pause in PAUSES.into_iter().filter(|pause| pause.is_zero() || *pause <= recovery) {
+            let paused = async { tokio::time::timeout(pause, self.executor.cutoff.over()).await };
+            if self.executor.processes.caller.runtime.block_on(paused).is_ok() {
                 // Not all attempts could be made, so nothing is known.
                 return None;
             }
             let run = self.run(case, false)?;
-            let healed = (self.stage.rules.has_healed)(case, &run);
+            let healed = (self.executor.rules.has_healed)(case, &run);
             last = Some(run);
             if healed {
                 break;
@@ -225,9 +233,9 @@ mod tests {
 
     #[test]
     fn addresses_are_pairs_of_loopback() {
-        let arena = Arena::new(true).unwrap();
+        let processes = Arena::new(true).unwrap();
         for _ in 0..1000 {
-            let address = arena.address();
+            let address = processes.address();
             assert!(
                 address.is_loopback() && address.octets()[3] < 255 && address.octets()[3].is_multiple_of(2),
                 "{address}"

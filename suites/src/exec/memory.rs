@@ -34,30 +34,31 @@ const SCRIPT: &str = "lab-password";
 /// The executor for one built-in agent on one device.
 pub(crate) struct MemoryStage {
     subject: Arc<Subject>,
-    stand_ins: Arc<StandIns>,
+    substitutes: Arc<StandIns>,
     rules: RepeatRules,
 }
 
 impl MemoryStage {
-    pub(crate) fn new(subject: Arc<Subject>, stand_ins: Arc<StandIns>, rules: RepeatRules) -> Self {
-        MemoryStage { subject, stand_ins, rules }
+    pub(crate) fn new(subject: Arc<Subject>, substitutes: Arc<StandIns>, rules: RepeatRules) -> Self {
+        MemoryStage { subject, substitutes, rules }
     }
 }
 
 impl Stage for MemoryStage {
     fn play(&self, case: &Case, needs: Needs, record: bool) -> Option<Played> {
-        let spec = self.stand_ins.for_case(case)?;
-        let mut rack = Rack::new(&spec, case, record);
-        let run = rack.run(&self.subject, case);
+        let spec = self.substitutes.for_case(case)?;
+        let mut devices = Rack::new(&spec, case, record);
+        let run = devices.run(&self.subject, case);
         let retry = match needs {
-            Needs::Retry => {
-                rack.heal(emulation::convalescence(&spec, case));
-                Some(rack.run(&self.subject, case))
+            Needs::RetryWithoutFaults => {
+                devices.heal(emulation::convalescence(&spec, case));
+                Some(devices.run(&self.subject, case))
             }
-            Needs::Often => self.rules.repeat(OFTEN, case, || Some(rack.run(&self.subject, case))),
-            Needs::One | Needs::Other | Needs::Witness => None,
+            Needs::Repeated => self.rules.repeat(OFTEN, case, || Some(devices.run(&self.subject, case))),
+            Needs::Once | Needs::AlsoWithArguments | Needs::WithToolsWatched => None,
         };
-        let is_wanted = needs == Needs::Other && Words::can_be_argued(case, &self.subject.advert);
+        let is_wanted =
+            needs == Needs::AlsoWithArguments && Words::can_be_argued(case, &self.subject.metadata);
         let other = is_wanted.then(|| {
             let argv = case.by_argv();
             Rack::new(&spec, &argv, record).run(&self.subject, &argv)
@@ -70,7 +71,7 @@ impl Stage for MemoryStage {
     }
 
     fn spec(&self) -> &Arc<DeviceSpec> {
-        self.stand_ins.spec()
+        self.substitutes.spec()
     }
 }
 
@@ -157,22 +158,22 @@ impl Rack {
         self.runs += 1;
         let started = self.now;
         let mut world = MemoryWorld::new(case.seed.rotate_left(17) ^ self.runs);
-        let link = protocol::of(&self.spec);
+        let protocol = protocol::of(&self.spec);
         let face = self.spec.faces.get(self.target.borrow().face).map(|face| &**face);
         let port = face.map_or(0, |face| face.default_port());
-        let [(host, told), (next_host, _)] = HOSTS.map(|address| link.host(face, address));
+        let [(host, told), (next_host, _)] = HOSTS.map(|address| protocol.host(face, address));
         let place = Place { host: told, port };
         world.route(host, port, Rc::clone(&self.target) as Rc<RefCell<dyn Peer>>);
         world.route(next_host, port, Rc::clone(&self.neighbour) as Rc<RefCell<dyn Peer>>);
-        world.script(link.key_file().unwrap_or(SCRIPT), self.account.as_told(case.login).password);
+        world.script(protocol.key_file().unwrap_or(SCRIPT), self.account.as_told(case.login).password);
         world.advance_to(started);
-        let effort = link.effort(&self.spec, case.by_name);
-        let bound = Timing::of(case, &subject.advert.defaults(), effort).last_bound(case.action);
+        let effort = protocol.effort(&self.spec, case.by_name);
+        let bound = Timing::of(case, &subject.metadata.defaults(), effort).last_bound(case.action);
         world.set_patience(started.saturating_add(bound));
         let before = Before::look(&self.target.borrow().device, &self.neighbour.borrow().device, started);
 
         let case = &emulation::named(&self.spec, case);
-        let call = Words::new(case, &subject.advert, &*link, &place, &self.account, SCRIPT);
+        let call = Words::new(case, &subject.metadata, &*protocol, &place, &self.account, SCRIPT);
         let env = Words::environment(case);
         let told = self.account.as_told(case.login).password;
         let shown = call.shown(subject.agent.name(), &env, &[&told, SCRIPT]);

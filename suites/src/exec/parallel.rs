@@ -12,23 +12,23 @@ const BEAT: Duration = Duration::from_millis(200);
 
 /// Runs each job on a thread of its own, and returns when all have ended. Meanwhile, and once at the end, it
 /// calls `on_progress` on this thread.
-pub(crate) fn in_parallel(lanes: Vec<Box<dyn FnOnce() + Send + '_>>, tell: &mut dyn FnMut()) {
+pub(crate) fn in_parallel(jobs: Vec<Box<dyn FnOnce() + Send + '_>>, on_progress: &mut dyn FnMut()) {
     std::thread::scope(|scope| {
         let (alive, ended) = channel::<()>();
-        for lane in lanes {
+        for job in jobs {
             let alive = alive.clone();
             scope.spawn(move || {
                 // The sender is dropped when the job ends, even by a panic.
                 let _alive = alive;
-                lane();
+                job();
             });
         }
         drop(alive);
         while ended.recv_timeout(BEAT) == Err(RecvTimeoutError::Timeout) {
-            tell();
+            on_progress();
         }
     });
-    tell();
+    on_progress();
 }
 
 /// Works through two queues until they are empty or `stop` is requested.
@@ -37,16 +37,16 @@ pub(crate) fn in_parallel(lanes: Vec<Box<dyn FnOnce() + Send + '_>>, tell: &mut 
 /// thread, or all processors if there are no others. `on_progress` receives the share of tasks that have
 /// begun, from 0 to 1.
 pub(crate) fn share_out<T: Send>(
-    ours: Vec<T>,
-    theirs: Vec<T>,
+    builtin: Vec<T>,
+    external: Vec<T>,
     width: usize,
     stop: &Stop,
     work: &(dyn Fn(T) + Sync),
-    tell: &mut dyn FnMut(f64),
+    on_progress: &mut dyn FnMut(f64),
 ) {
-    let all = (ours.len() + theirs.len()).max(1);
-    let ours = Mutex::new(VecDeque::from(ours));
-    let theirs = Mutex::new(VecDeque::from(theirs));
+    let all = (builtin.len() + external.len()).max(1);
+    let builtin = Mutex::new(VecDeque::from(builtin));
+    let external = Mutex::new(VecDeque::from(external));
     let drain = |queue: &Mutex<VecDeque<T>>| {
         while !stop.is_asked() {
             let next = lock(queue).pop_front();
@@ -57,16 +57,16 @@ pub(crate) fn share_out<T: Send>(
         }
     };
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
-    let mut lanes: Vec<Box<dyn FnOnce() + Send + '_>> = Vec::new();
-    for _ in 0..if lock(&theirs).is_empty() { cores } else { 1 } {
-        lanes.push(Box::new(|| drain(&ours)));
+    let mut jobs: Vec<Box<dyn FnOnce() + Send + '_>> = Vec::new();
+    for _ in 0..if lock(&external).is_empty() { cores } else { 1 } {
+        jobs.push(Box::new(|| drain(&builtin)));
     }
     for _ in 0..width.min(all) {
-        lanes.push(Box::new(|| drain(&theirs)));
+        jobs.push(Box::new(|| drain(&external)));
     }
-    in_parallel(lanes, &mut || {
-        let left = lock(&ours).len() + lock(&theirs).len();
-        tell(1.0 - left as f64 / all as f64);
+    in_parallel(jobs, &mut || {
+        let left = lock(&builtin).len() + lock(&external).len();
+        on_progress(1.0 - left as f64 / all as f64);
     });
 }
 
@@ -95,10 +95,10 @@ mod tests {
     fn all_lanes_end_before_it_returns() {
         let sum = Mutex::new(0);
         let sum = &sum;
-        let lanes: Vec<Box<dyn FnOnce() + Send + '_>> =
+        let jobs: Vec<Box<dyn FnOnce() + Send + '_>> =
             (1..=10).map(|n| Box::new(move || *lock(sum) += n) as Box<dyn FnOnce() + Send>).collect();
         let mut told = 0;
-        in_parallel(lanes, &mut || told += 1);
+        in_parallel(jobs, &mut || told += 1);
         assert_eq!(*lock(sum), 55);
         assert!(told >= 1);
         in_parallel(Vec::new(), &mut || {});

@@ -13,15 +13,15 @@ use crate::model::verdict::Property;
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Needs {
     /// A single run.
-    One,
+    Once,
     /// A second run after the faults were cleared.
-    Retry,
+    RetryWithoutFaults,
     /// Many runs in a row, until one fails. Whatever each run leaves behind on the device adds up.
-    Often,
+    Repeated,
     /// A second run with the options as arguments, on a fresh device.
-    Other,
+    AlsoWithArguments,
     /// A single run in which the arguments of all programs that the agent starts are watched.
-    Witness,
+    WithToolsWatched,
 }
 
 impl Needs {
@@ -29,11 +29,11 @@ impl Needs {
     pub(crate) fn of(property: Property, case: &Case) -> Self {
         match property {
             // Without faults, the only thing to recover from is what the agent itself has left behind.
-            Property::Heals if case.faults.is_empty() => Needs::Often,
-            Property::Heals => Needs::Retry,
-            Property::Parity => Needs::Other,
-            Property::NoLeak => Needs::Witness,
-            _ => Needs::One,
+            Property::Heals if case.faults.is_empty() => Needs::Repeated,
+            Property::Heals => Needs::RetryWithoutFaults,
+            Property::Parity => Needs::AlsoWithArguments,
+            Property::NoLeak => Needs::WithToolsWatched,
+            _ => Needs::Once,
         }
     }
 }

@@ -39,11 +39,11 @@ impl CaseKey {
             flag(case.by_name, "by-name"),
             flag(case.unsaid, "no-action"),
             match needs {
-                Needs::One => "",
-                Needs::Retry => "again-without-fault",
-                Needs::Often => "repeatedly",
-                Needs::Other => "again-with-arguments",
-                Needs::Witness => "with-tools-watched",
+                Needs::Once => "",
+                Needs::RetryWithoutFaults => "again-without-fault",
+                Needs::Repeated => "repeatedly",
+                Needs::AlsoWithArguments => "again-with-arguments",
+                Needs::WithToolsWatched => "with-tools-watched",
             },
         ];
         let options = options.iter().flat_map(|(key, value)| [key.as_str(), value]);
@@ -209,7 +209,7 @@ mod tests {
     fn key(change: impl FnOnce(&mut Case)) -> CaseKey {
         let mut case = Case::healthy("v/m", "a", Action::Off, "3", Power::On);
         change(&mut case);
-        CaseKey::new(Suite::Properties, &case, &case.options, Needs::One)
+        CaseKey::new(Suite::Properties, &case, &case.options, Needs::Once)
     }
 
     /// Stored baselines have these keys, so they must never change.

@@ -62,7 +62,7 @@ impl Advert {
         let mut reader = Reader::from_str(text.trim_start());
         // `<parameter name="plug"/>` is a parameter like any other.
         reader.config_mut().expand_empty_elements = true;
-        let mut advert = Advert::default();
+        let mut metadata = Advert::default();
         let mut path: Vec<String> = Vec::new();
         let mut parameter: Option<(String, Parameter)> = None;
         let mut rooted = false;
@@ -77,13 +77,13 @@ impl Advert {
                         }
                         rooted = true;
                     }
-                    advert.open(&name, element, &mut parameter)?;
+                    metadata.open(&name, element, &mut parameter)?;
                     path.push(name);
                 }
                 Event::End(_) => {
                     let closed = path.pop();
                     if closed.as_deref() == Some("parameter") {
-                        advert.parameters.extend(parameter.take());
+                        metadata.parameters.extend(parameter.take());
                     }
                 }
                 Event::Text(text) if path.is_empty() && !text.iter().all(u8::is_ascii_whitespace) => {
@@ -99,13 +99,13 @@ impl Advert {
         if !rooted {
             return Err(MetadataError::Missing("element"));
         }
-        if advert.parameters.is_empty() {
+        if metadata.parameters.is_empty() {
             return Err(MetadataError::Missing("parameter"));
         }
-        if advert.actions.is_empty() {
+        if metadata.actions.is_empty() {
             return Err(MetadataError::Missing("action"));
         }
-        Ok(advert)
+        Ok(metadata)
     }
 
     /// Handles an opening tag. `parameter` is the parameter that is being read.
@@ -219,18 +219,18 @@ mod tests {
 
     #[test]
     fn actions_and_parameters() {
-        let advert = Advert::parse(GOOD).unwrap();
-        assert_eq!(advert.name, "fence_x");
-        assert_eq!(advert.actions, [Action::On, Action::Off, Action::Metadata]);
-        assert_eq!(advert.unknown_actions, ["dance"]);
-        assert_eq!(advert.parameters["lanplus"].long.as_deref(), Some("lanplus"));
-        assert_eq!(advert.parameters["power_wait"].long.as_deref(), Some("power-wait"));
-        assert!(advert.parameters["ipaddr"].deprecated);
-        assert!(advert.is_fabric() && !advert.unfences, "automatic=\"0\" is not");
+        let metadata = Advert::parse(GOOD).unwrap();
+        assert_eq!(metadata.name, "fence_x");
+        assert_eq!(metadata.actions, [Action::On, Action::Off, Action::Metadata]);
+        assert_eq!(metadata.unknown_actions, ["dance"]);
+        assert_eq!(metadata.parameters["lanplus"].long.as_deref(), Some("lanplus"));
+        assert_eq!(metadata.parameters["power_wait"].long.as_deref(), Some("power-wait"));
+        assert!(metadata.parameters["ipaddr"].deprecated);
+        assert!(metadata.is_fabric() && !metadata.unfences, "automatic=\"0\" is not");
         assert!(Advert::parse(&GOOD.replace("automatic=\"0\"", "automatic=\"1\"")).unwrap().unfences);
-        assert_eq!(advert.parameters["snmp_version"].choices, ["1", "2c"]);
-        assert_eq!(advert.first_of(&["ip", "ipaddr"]), Some("ip"));
-        assert_eq!(advert.defaults()["power_wait"], "2");
+        assert_eq!(metadata.parameters["snmp_version"].choices, ["1", "2c"]);
+        assert_eq!(metadata.first_of(&["ip", "ipaddr"]), Some("ip"));
+        assert_eq!(metadata.defaults()["power_wait"], "2");
     }
 
     #[test]

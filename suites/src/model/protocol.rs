@@ -71,8 +71,8 @@ pub(crate) fn is_stream(spec: &DeviceSpec) -> bool {
 struct Plain(Options);
 
 impl Protocol for Plain {
-    fn ways(&self, advert: &Advert) -> Vec<Options> {
-        vec![known(advert, self.0.clone())]
+    fn ways(&self, metadata: &Advert) -> Vec<Options> {
+        vec![known(metadata, self.0.clone())]
     }
 
     fn effort(&self, _: &DeviceSpec, _by_name: bool) -> Effort {
@@ -101,8 +101,8 @@ pub(crate) trait Protocol: Debug + Send + Sync {
     }
 
     /// Returns the options that an operator must give this agent to reach the device at all.
-    fn options(&self, advert: &Advert) -> Options {
-        known(advert, self.ways(advert).into_iter().next().unwrap_or_default())
+    fn options(&self, metadata: &Advert) -> Options {
+        known(metadata, self.ways(metadata).into_iter().next().unwrap_or_default())
     }
 
     /// Returns the index of the endpoint that an agent with these options connects to.
@@ -140,9 +140,9 @@ pub(crate) trait Protocol: Debug + Send + Sync {
     }
 
     /// Returns the logins that must fail and that this agent supports, each with its options.
-    fn wrong_logins(&self, advert: &Advert) -> Vec<(Login, Options)> {
+    fn wrong_logins(&self, metadata: &Advert) -> Vec<(Login, Options)> {
         let logins = [Login::WrongPassword, Login::UnknownUser];
-        logins.map(|login| (login, self.options(advert))).into()
+        logins.map(|login| (login, self.options(metadata))).into()
     }
 
     /// Returns the options with which the agent of a case logs in. `script` is a program that prints the
@@ -164,8 +164,8 @@ pub(crate) trait Protocol: Debug + Send + Sync {
 
     /// Returns whether one call of an agent may address this plug and others. It may not if each plug has its
     /// own controller.
-    fn takes_several(&self, advert: &Advert, plug: &str) -> bool {
-        advert.parameters.contains_key("plug_separator") && self.detour(plug).is_none()
+    fn takes_several(&self, metadata: &Advert, plug: &str) -> bool {
+        metadata.parameters.contains_key("plug_separator") && self.detour(plug).is_none()
     }
 
     /// Returns the options that reproduce a recorded session, given the details of its opening event.
@@ -202,15 +202,15 @@ pub(crate) trait Protocol: Debug + Send + Sync {
 }
 
 /// Keeps only the options that the agent lists.
-fn known(advert: &Advert, mut options: Options) -> Options {
-    options.retain(|key, _| advert.parameters.contains_key(key));
+fn known(metadata: &Advert, mut options: Options) -> Options {
+    options.retain(|key, _| metadata.parameters.contains_key(key));
     options
 }
 
 /// Keeps only the variants whose options the agent lists.
-fn sayable(advert: &Advert, mut variants: Vec<Variant>) -> Vec<Variant> {
+fn sayable(metadata: &Advert, mut variants: Vec<Variant>) -> Vec<Variant> {
     variants.retain(|change| {
-        change.iter().all(|(key, value)| value.is_none() || advert.parameters.contains_key(*key))
+        change.iter().all(|(key, value)| value.is_none() || metadata.parameters.contains_key(*key))
     });
     variants
 }

@@ -74,6 +74,7 @@ impl Kin {
                 Agent::Builtin(_) => BTreeSet::from([PathBuf::from("builtin")]),
                 Agent::External(path) => sources(path),
             };
+            // Agents that share any file belong to one family.
             let same = families.iter().position(|family| !family.is_disjoint(&sources));
             let number = same.unwrap_or_else(|| {
                 families.push(BTreeSet::new());

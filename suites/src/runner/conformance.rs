@@ -51,38 +51,43 @@ pub(crate) struct Tried {
 pub(crate) fn run(
     plan: &Plan,
     pairs: &[Pair],
-    arena: Option<&Arena>,
-    tell: &mut dyn FnMut(&Progress),
+    processes: Option<&Arena>,
+    on_progress: &mut dyn FnMut(&Progress),
     done: (u64, u64),
 ) -> (Vec<Cell>, Vec<Coverage>) {
-    let mut books: Vec<Mutex<Results>> = Vec::new();
-    let mut ours = Vec::new();
-    let mut theirs = Vec::new();
+    let mut results_by_pair: Vec<Mutex<Results>> = Vec::new();
+    let mut builtin = Vec::new();
+    let mut external = Vec::new();
     for (at, pair) in pairs.iter().enumerate() {
         let tasks = tasks(plan, pair).into_iter().map(|task| (at, task));
         if pair.subject.agent.is_builtin() {
-            ours.extend(tasks)
+            builtin.extend(tasks)
         } else {
-            theirs.extend(tasks)
+            external.extend(tasks)
         }
-        books.push(Mutex::new(Results::new(pair)));
+        results_by_pair.push(Mutex::new(Results::new(pair)));
     }
     let doing = Mutex::new(String::new());
     let throttle = Throttle::new();
     let work = |(at, task): (usize, Task)| {
-        let (Some(Pair { spec, subject, .. }), Some(book)) = (pairs.get(at), books.get(at)) else { return };
+        let (Some(Pair { spec, subject, .. }), Some(pair_results)) = (pairs.get(at), results_by_pair.get(at))
+        else {
+            return;
+        };
         let _running = (!subject.agent.is_builtin()).then(|| throttle.wait(&|| plan.stop.is_asked()));
         *lock(&doing) = format!("{} on {}", subject.agent, spec.id);
-        let stage = executors::for_agent(arena, Arc::clone(spec), Arc::clone(subject), &plan.stop);
-        if let Some(tried) = stage.and_then(|stage| attempt(stage.as_ref(), &task)) {
-            lock(book).add(tried);
+        let executor = executors::for_agent(processes, Arc::clone(spec), Arc::clone(subject), &plan.stop);
+        if let Some(tried) = executor.and_then(|executor| attempt(executor.as_ref(), &task)) {
+            lock(pair_results).add(tried);
         }
     };
-    share_out(ours, theirs, plan.suite_concurrency(), &plan.stop, &work, &mut |share| {
-        let (cases, findings) =
-            books.iter().map(|book| totals(&lock(book).cells)).fold(done, |a, b| (a.0 + b.0, a.1 + b.1));
+    share_out(builtin, external, plan.suite_concurrency(), &plan.stop, &work, &mut |share| {
+        let (cases, findings) = results_by_pair
+            .iter()
+            .map(|pair_results| totals(&lock(pair_results).cells))
+            .fold(done, |a, b| (a.0 + b.0, a.1 + b.1));
         let doing = lock(&doing).clone();
-        tell(&Progress {
+        on_progress(&Progress {
             suite: Suite::Conformance,
             doing,
             cases,
@@ -94,8 +99,8 @@ pub(crate) fn run(
     });
     let mut cells = Vec::new();
     let mut coverage = Vec::new();
-    for (pair, book) in pairs.iter().zip(books) {
-        let mut results = book.into_inner().unwrap_or_else(PoisonError::into_inner);
+    for (pair, pair_results) in pairs.iter().zip(results_by_pair) {
+        let mut results = pair_results.into_inner().unwrap_or_else(PoisonError::into_inner);
         results.explain(&pair.extent, plan.stop.is_asked());
         cells.extend(results.cells);
         coverage.push(results.coverage);
@@ -104,16 +109,16 @@ pub(crate) fn run(
 }
 
 /// Plays a task and runs the checks on it. Returns `None` if it could not be played.
-pub(crate) fn attempt(stage: &dyn Stage, task: &Task) -> Option<Tried> {
+pub(crate) fn attempt(executor: &dyn Stage, task: &Task) -> Option<Tried> {
     let begun = Instant::now();
     let case = &task.case;
-    let played = stage.play(case, task.needs, true)?;
+    let played = executor.play(case, task.needs, true)?;
     let mut judgements: Vec<(&'static str, Judgement, &Run)> = Vec::new();
-    let effort = protocol::of(stage.spec()).effort(stage.spec(), false);
-    let timing = Timing::of(case, &stage.subject().advert.defaults(), effort);
+    let effort = protocol::of(executor.spec()).effort(executor.spec(), false);
+    let timing = Timing::of(case, &executor.subject().metadata.defaults(), effort);
     if case.login == Login::Right {
         judgements.push(("every-action", every_action::check(case, &played.run), &played.run));
-        judgements.push(("bounded", in_time(stage, task, &timing, &played.run)?, &played.run));
+        judgements.push(("bounded", in_time(executor, task, &timing, &played.run)?, &played.run));
         judgements.push(("right-plug", right_plug::check(case, &played.run), &played.run));
     } else {
         judgements.push((CREDENTIALS, credentials::check(case, &played.run), &played.run));
@@ -123,27 +128,39 @@ pub(crate) fn attempt(stage: &dyn Stage, task: &Task) -> Option<Tried> {
         judgements.push(("every-action", every_action::check(&case.by_argv(), other), other));
         judgements.push((
             "parity",
-            parity::check(case, protocol::is_stream(stage.spec()), other, &played.run),
+            parity::check(case, protocol::is_stream(executor.spec()), other, &played.run),
             other,
         ));
         judgements.push(("no-leak", no_leak::check(other), other));
     }
-    let unusual = unusual(stage, case);
+    let unusual = unusual(executor, case);
     let key = CaseKey::new(Suite::Conformance, case, &unusual, task.needs);
     let judgements = judgements.into_iter().map(|(check, judgement, run)| {
         let finding = judgement.clone().breach().map(|breach| {
-            let spec = stage.spec();
-            let agent = &stage.subject().agent;
+            let spec = executor.spec();
+            let agent = &executor.subject().agent;
             let unusual = unusual.clone();
             let suite = Suite::Conformance;
             let check = Some(check);
             let cases = vec![key];
-            Facts { suite, check, spec, stood: spec, agent, case, run, breach, rate: (1, 1), unusual, cases }
-                .finding()
+            Facts {
+                suite,
+                check,
+                spec,
+                actual_spec: spec,
+                agent,
+                case,
+                run,
+                breach,
+                rate: (1, 1),
+                unusual,
+                cases,
+            }
+            .finding()
         });
         (check, needs_contact(run, judgement), finding)
     });
-    let key = (task.needs != Needs::Witness || played.run.children.is_some()).then_some(key);
+    let key = (task.needs != Needs::WithToolsWatched || played.run.children.is_some()).then_some(key);
     Some(Tried {
         judgements: judgements.collect(),
         took: begun.elapsed(),
@@ -154,23 +171,23 @@ pub(crate) fn attempt(stage: &dyn Stage, task: &Task) -> Option<Tried> {
 
 /// Checks that the run ended in time. A busy machine can make any process late, so lateness counts only if it
 /// repeats.
-fn in_time(stage: &dyn Stage, task: &Task, timing: &Timing, run: &Run) -> Option<Judgement> {
+fn in_time(executor: &dyn Stage, task: &Task, timing: &Timing, run: &Run) -> Option<Judgement> {
     const AGAIN: usize = 2;
     let mut judgement = bounded::check(&task.case, timing, run);
     for _ in 0..AGAIN {
         let late = matches!(&judgement, Judgement::Broken(breach) if breach.class == Class::Hang);
-        if !late || stage.subject().agent.is_builtin() {
+        if !late || executor.subject().agent.is_builtin() {
             break;
         }
-        let again = stage.play(&task.case, Needs::One, false)?;
+        let again = executor.play(&task.case, Needs::Once, false)?;
         judgement = bounded::check(&task.case, timing, &again.run);
     }
     Some(judgement)
 }
 
 /// Returns the options that a replay must give: those that differ from the usual ones.
-fn unusual(stage: &dyn Stage, case: &Case) -> BTreeMap<String, String> {
-    let usual = protocol::of(stage.spec()).options(&stage.subject().advert);
+fn unusual(executor: &dyn Stage, case: &Case) -> BTreeMap<String, String> {
+    let usual = protocol::of(executor.spec()).options(&executor.subject().metadata);
     let of_way = |(key, value): &(&String, &String)| usual.get(*key) != Some(*value) && *key != SWITCH;
     case.options.iter().filter(of_way).map(|(k, v)| (k.clone(), v.clone())).collect()
 }

@@ -55,7 +55,7 @@ pub fn is_safe(fault: &Fault) -> bool {
 /// Returns the options with which an agent reaches the first endpoint of a device.
 #[must_use]
 pub fn options(spec: &DeviceSpec, subject: &Subject) -> BTreeMap<String, String> {
-    protocol::of(spec).options(&subject.advert)
+    protocol::of(spec).options(&subject.metadata)
 }
 
 /// Returns the endpoint of a device that an agent uses by default.
@@ -67,7 +67,7 @@ pub fn face(spec: &DeviceSpec, subject: &Subject) -> usize {
 /// Returns whether one call of an agent may be about this plug and others.
 #[must_use]
 pub fn takes_several(spec: &DeviceSpec, subject: &Subject, plug: &str) -> bool {
-    protocol::of(spec).takes_several(&subject.advert, plug)
+    protocol::of(spec).takes_several(&subject.metadata, plug)
 }
 
 /// Returns a case for these plugs on a healthy device.
@@ -82,7 +82,7 @@ pub fn case(
     let first = plugs.first().map_or("", String::as_str);
     let healthy = Case::healthy(&spec.id, &subject.agent.to_string(), action, first, Power::On);
     let mut case = Case { also: plugs.iter().skip(1).cloned().collect(), options, ..healthy };
-    if subject.advert.parameters.contains_key(SWITCH) {
+    if subject.metadata.parameters.contains_key(SWITCH) {
         case.name_the_switch();
     }
     case
@@ -124,11 +124,13 @@ impl Schedule {
             // A real device is reached in one way only.
             let case =
                 Case { power: case.power, login: case.login, unsaid: case.unsaid, ..healthy(case.action) };
-            let needs = if needs == Needs::Other && !can_be_argued { Needs::One } else { needs };
+            let needs = if needs == Needs::AlsoWithArguments && !can_be_argued { Needs::Once } else { needs };
             let wrong = steps.iter().filter(|(_, task)| task.case.login != Login::Right).count();
             let may_log_in = case.login == Login::Right
                 || (case.login != Login::LowPrivilege && wrong < allowed.wrong_logins);
-            if may_log_in && (needs == Needs::Witness || steps.iter().all(|(_, task)| task.case != case)) {
+            if may_log_in
+                && (needs == Needs::WithToolsWatched || steps.iter().all(|(_, task)| task.case != case))
+            {
                 steps.push((Suite::Conformance, Task { case, needs }));
             }
         }
@@ -138,7 +140,7 @@ impl Schedule {
         for (action, faults) in faults(plan, &spec).into_iter().filter(|_| may_call) {
             let power = plan.power.unwrap_or(if action == Action::On { Power::Off } else { Power::On });
             let case = Case { faults, power, mode, login, as_service, ..healthy(action) };
-            steps.push((Suite::Properties, Task { case, needs: Needs::One }));
+            steps.push((Suite::Properties, Task { case, needs: Needs::Once }));
             if login != Login::Right {
                 break;
             }
@@ -147,7 +149,7 @@ impl Schedule {
             let moves =
                 case.action.promises_off() || case.action.leaves().is_some() || case.action == Action::Diag;
             plan.suites.contains(suite)
-                && subject.advert.actions.contains(&case.action)
+                && subject.metadata.actions.contains(&case.action)
                 && (!moves || allowed.actions.contains(&case.action))
         });
         Self { steps: with_few_cycles(steps), pair }
@@ -161,14 +163,14 @@ impl Schedule {
     /// Returns every run of the agent.
     pub fn runs(&self) -> impl Iterator<Item = Case> {
         let runs = |(_, task): &(Suite, Task)| {
-            [Some(task.case.clone()), (task.needs == Needs::Other).then(|| task.case.by_argv())]
+            [Some(task.case.clone()), (task.needs == Needs::AlsoWithArguments).then(|| task.case.by_argv())]
         };
         self.steps.iter().flat_map(runs).flatten()
     }
 
     /// Plays the cases one after another.
     pub fn run(&self, plan: &Plan, hardware: &dyn Hardware, progress: &mut dyn FnMut(&Progress)) -> Report {
-        let stage = RealStage::new(hardware, &self.pair.spec, &self.pair.subject);
+        let executor = RealStage::new(hardware, &self.pair.spec, &self.pair.subject);
         let mut work = Work::new(plan);
         let mut results = conformance::Results::new(&self.pair);
         if !plan.suites.contains(&Suite::Conformance) {
@@ -187,14 +189,14 @@ impl Schedule {
                 left: None,
             });
             if *suite == Suite::Conformance {
-                conformance::attempt(&stage, task).into_iter().for_each(|tried| results.add(tried));
-            } else if let Some(played) = stage.play(&task.case, task.needs, true) {
+                conformance::attempt(&executor, task).into_iter().for_each(|tried| results.add(tried));
+            } else if let Some(played) = executor.play(&task.case, task.needs, true) {
                 work.trials.extend(
                     plan.faults.as_ref().map(|_| evidence::trial(&task.case, &played, &self.pair.subject)),
                 );
                 self.book(plan, &task.case, &played, &mut results);
             }
-            let Some(unjudged) = stage.take_skip_reason() else { continue };
+            let Some(unjudged) = executor.take_skip_reason() else { continue };
             let (Unjudged::Case(why) | Unjudged::Rest(why)) = &unjudged;
             work.troubles.push(format!("{} is not judged: {why}", in_words(&task.case)));
             if matches!(unjudged, Unjudged::Rest(_)) {
@@ -217,8 +219,8 @@ impl Schedule {
         let suite = Suite::Properties;
         let case = &*played.actual(planned);
         let cells = &mut results.cells;
-        let mut judgements = check::judge_named(played, planned, &subject.advert);
-        let key = CaseKey::new(suite, planned, &plan.options, Needs::One);
+        let mut judgements = check::judge_named(played, planned, &subject.metadata);
+        let key = CaseKey::new(suite, planned, &plan.options, Needs::Once);
         results.coverage.made_contact |= played.run.made_contact;
         if played.run.made_contact && played.run.idle_faults.is_empty() {
             let breaches = judgements.iter().filter_map(|(_, judgement)| judgement.clone().breach());
@@ -231,6 +233,7 @@ impl Schedule {
         let fault_unverified = !case.faults.is_empty() && !self.steps.iter().any(is_healthy_twin);
         judgements.retain(|(property, _)| plan.property.is_none_or(|only| only == *property));
         for (index, (property, mut judgement)) in judgements.into_iter().enumerate() {
+            // What already failed on the healthy device is not a finding about the fault.
             if let Judgement::Broken(breach) = &judgement
                 && !case.faults.is_empty()
                 && cells.iter().flat_map(|cell| &cell.findings).any(|healthy| {
@@ -260,7 +263,7 @@ impl Schedule {
                 suite,
                 check: None,
                 spec,
-                stood: spec,
+                actual_spec: spec,
                 agent,
                 case,
                 run,
@@ -299,8 +302,8 @@ pub fn afterwards(case: &Case) -> Power {
 fn shows_password(spec: &DeviceSpec, subject: &Subject, case: &Case) -> bool {
     let account = Account::of_seed(1);
     let place = Place { host: String::new(), port: 0 };
-    let words = Words::new(&case.by_argv(), &subject.advert, &*protocol::of(spec), &place, &account, "");
-    !Words::can_be_argued(case, &subject.advert)
+    let words = Words::new(&case.by_argv(), &subject.metadata, &*protocol::of(spec), &place, &account, "");
+    !Words::can_be_argued(case, &subject.metadata)
         || words.args.iter().any(|word| word.contains(&account.password))
 }
 

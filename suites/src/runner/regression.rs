@@ -84,27 +84,27 @@ struct Repeated {
 pub(crate) fn run(
     plan: &Plan,
     pairs: &[Pair],
-    arena: Option<&Arena>,
-    tell: &mut dyn FnMut(&Progress),
+    processes: Option<&Arena>,
+    on_progress: &mut dyn FnMut(&Progress),
     done: (u64, u64),
     troubles: &mut Vec<String>,
 ) -> (Vec<Cell>, Vec<Coverage>) {
-    let mut books: Vec<Mutex<(Cell, Coverage)>> = Vec::new();
-    let mut ours = Vec::new();
-    let mut theirs = Vec::new();
+    let mut results_by_pair: Vec<Mutex<(Cell, Coverage)>> = Vec::new();
+    let mut builtin = Vec::new();
+    let mut external = Vec::new();
     for (at, pair) in pairs.iter().enumerate() {
         let mut cell =
             Cell::new(&pair.subject.agent.to_string(), &pair.spec.id, Suite::Regression, REGRESSION);
         match of_pair(plan, pair) {
             Ok(episodes) => {
-                let ours_says = pair.subject.agent.is_builtin();
-                let queue = if ours_says { &mut ours } else { &mut theirs };
+                let is_builtin = pair.subject.agent.is_builtin();
+                let queue = if is_builtin { &mut builtin } else { &mut external };
                 for episode in episodes {
                     // A recorded agent that calls ipmitool sends many other requests. The built-in agent asks
                     // only about power, in one session, so it is replayed only those exchanges. On a console
                     // it is replayed only transcripts of built-in agents. If nothing can be replayed, it runs
                     // only against the described device.
-                    let essence = ours_says.then(|| {
+                    let essence = is_builtin.then(|| {
                         protocol::of(&by_way_of(&pair.spec, &episode.transcript)).essence(&episode.transcript)
                     });
                     if essence != Some(None) {
@@ -117,15 +117,17 @@ pub(crate) fn run(
             Err(why) => cell.skip(&why),
         }
         let coverage = Coverage::new(&cell.agent, &cell.device);
-        books.push(Mutex::new((cell, coverage)));
+        results_by_pair.push(Mutex::new((cell, coverage)));
     }
     let doing = Mutex::new(String::new());
     let failed: Mutex<BTreeSet<String>> = Mutex::default();
     let work = |task: Task| {
-        let (Some(pair), Some(book)) = (pairs.get(task.pair), books.get(task.pair)) else { return };
+        let (Some(pair), Some(pair_results)) = (pairs.get(task.pair), results_by_pair.get(task.pair)) else {
+            return;
+        };
         *lock(&doing) = format!("{} on {}", pair.subject.agent, pair.spec.id);
         let begun = Instant::now();
-        let Repeated { judgement, finding, made_contact } = match repeat(plan, pair, arena, &task) {
+        let Repeated { judgement, finding, made_contact } = match repeat(plan, pair, processes, &task) {
             Ok(repeated) => repeated,
             // An interrupted run already reports that it is incomplete.
             Err(_) if plan.stop.is_asked() => return,
@@ -137,7 +139,7 @@ pub(crate) fn run(
                 return;
             }
         };
-        let (cell, coverage) = &mut *lock(book);
+        let (cell, coverage) = &mut *lock(pair_results);
         if !matches!(judgement, Judgement::NotObserved(_)) {
             coverage.record(task.key(), finding.iter().map(|it| (it.check.clone(), it.class)).collect());
         }
@@ -147,13 +149,12 @@ pub(crate) fn run(
         cell.took += begun.elapsed();
         cell.findings.extend(finding);
     };
-    share_out(ours, theirs, plan.suite_concurrency(), &plan.stop, &work, &mut |share| {
-        let (cases, findings) = books
-            .iter()
-            .map(lock)
-            .fold(done, |sum, book| (sum.0 + book.0.cases, sum.1 + book.0.findings.len() as u64));
+    share_out(builtin, external, plan.suite_concurrency(), &plan.stop, &work, &mut |share| {
+        let (cases, findings) = results_by_pair.iter().map(lock).fold(done, |sum, pair_results| {
+            (sum.0 + pair_results.0.cases, sum.1 + pair_results.0.findings.len() as u64)
+        });
         let doing = lock(&doing).clone();
-        tell(&Progress {
+        on_progress(&Progress {
             suite: Suite::Regression,
             doing,
             cases,
@@ -164,8 +165,10 @@ pub(crate) fn run(
         });
     });
     troubles.extend(failed.into_inner().unwrap_or_else(PoisonError::into_inner));
-    let (mut cells, coverage): (Vec<Cell>, _) =
-        books.into_iter().map(|book| book.into_inner().unwrap_or_else(PoisonError::into_inner)).unzip();
+    let (mut cells, coverage): (Vec<Cell>, _) = results_by_pair
+        .into_iter()
+        .map(|pair_results| pair_results.into_inner().unwrap_or_else(PoisonError::into_inner))
+        .unzip();
     for cell in &mut cells {
         cell.explain(if plan.stop.is_asked() {
             "interrupted"
@@ -268,11 +271,11 @@ fn of_pair(plan: &Plan, pair: &Pair) -> Result<Vec<Episode>, String> {
 ///
 /// # Errors
 /// The action could not be played.
-fn repeat(plan: &Plan, pair: &Pair, arena: Option<&Arena>, task: &Task) -> Result<Repeated, String> {
+fn repeat(plan: &Plan, pair: &Pair, processes: Option<&Arena>, task: &Task) -> Result<Repeated, String> {
     let Pair { spec, subject, .. } = pair;
     let episode = &task.episode;
     let spec = &by_way_of(spec, &episode.transcript);
-    let link = protocol::of(spec);
+    let protocol = protocol::of(spec);
     let (what, stage_spec) = if task.described {
         ("the described device", Arc::clone(spec))
     } else {
@@ -284,16 +287,16 @@ fn repeat(plan: &Plan, pair: &Pair, arena: Option<&Arena>, task: &Task) -> Resul
     let label = subject.agent.to_string();
     let mut case = Case::healthy(&spec.id, &label, episode.action, &plug.unwrap_or_default(), episode.power);
     case.seed = plan.seed;
-    case.options = link.options(&subject.advert);
+    case.options = protocol.options(&subject.metadata);
     case.options.extend(episode.options.iter().cloned());
-    case.options.retain(|key, _| subject.advert.parameters.contains_key(key));
+    case.options.retain(|key, _| subject.metadata.parameters.contains_key(key));
     case.options.extend(plan.options.clone());
-    if subject.advert.parameters.contains_key(SWITCH) {
+    if subject.metadata.parameters.contains_key(SWITCH) {
         case.name_the_switch();
     }
-    let stage = executors::for_agent(arena, stage_spec, Arc::clone(subject), &plan.stop)
+    let executor = executors::for_agent(processes, stage_spec, Arc::clone(subject), &plan.stop)
         .ok_or("external agents cannot be run here")?;
-    let run = stage.play(&case, Needs::One, true).ok_or("the agent could not be run")?.run;
+    let run = executor.play(&case, Needs::Once, true).ok_or("the agent could not be run")?.run;
     let wrong = if run.exit != Exit::Code(episode.exit) {
         let words = crate::check::every_action::last_words(&run);
         format!("{} instead of the recorded exit {}{words}", run.exit, episode.exit)
@@ -352,7 +355,7 @@ fn finding(
         suite,
         check,
         spec,
-        stood: spec,
+        actual_spec: spec,
         agent,
         case,
         run,
@@ -368,7 +371,7 @@ fn finding(
 type First<'a> = &'a dyn Fn(&[Event]) -> Option<Power>;
 
 /// Returns the marked actions of a transcript whose end is known.
-fn episodes(file: &str, transcript: &Transcript, link: &dyn Protocol, first: First<'_>) -> Vec<Episode> {
+fn episodes(file: &str, transcript: &Transcript, protocol: &dyn Protocol, first: First<'_>) -> Vec<Episode> {
     let mut episodes = Vec::new();
     let mut open: Option<(&Event, &Mark, usize)> = None;
     for (at, event) in transcript.events.iter().enumerate() {
@@ -378,7 +381,7 @@ fn episodes(file: &str, transcript: &Transcript, link: &dyn Protocol, first: Fir
             Mark::END => {
                 let Some((begin, begun, from)) = open.take() else { continue };
                 let events = transcript.events.get(from..=at).unwrap_or_default();
-                episodes.extend(episode(file, transcript, link, first, (begin, begun), mark, events));
+                episodes.extend(episode(file, transcript, protocol, first, (begin, begun), mark, events));
             }
             _ => {}
         }
@@ -389,7 +392,7 @@ fn episodes(file: &str, transcript: &Transcript, link: &dyn Protocol, first: Fir
 fn episode(
     file: &str,
     whole: &Transcript,
-    link: &dyn Protocol,
+    protocol: &dyn Protocol,
     first: First<'_>,
     begin: (&Event, &Mark),
     end: &Mark,
@@ -423,19 +426,19 @@ fn episode(
         power,
         after: state(&end.after),
         exit: end.exit?,
-        options: options(&events, link),
+        options: options(&events, protocol),
         transcript: Transcript { header: whole.header.clone(), events },
         plug,
     })
 }
 
 /// Returns the options that open the same kind of session as the recorded agent did.
-fn options(events: &[Event], link: &dyn Protocol) -> Vec<(String, String)> {
+fn options(events: &[Event], protocol: &dyn Protocol) -> Vec<(String, String)> {
     let opened = events.iter().find_map(|event| match &event.kind {
         Kind::Open(details) => Some(details),
         _ => None,
     });
-    opened.map(|details| link.shown(details)).unwrap_or_default()
+    opened.map(|details| protocol.shown(details)).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -56,9 +56,9 @@ pub fn lap(
     given: &BTreeMap<String, String>,
     stop: &Stop,
 ) -> Result<Lap, String> {
-    let link = protocol::of(spec);
-    let mut options = link.options(&subject.advert);
-    options.retain(|name, _| !link.shortcuts().contains(&name.as_str()));
+    let protocol = protocol::of(spec);
+    let mut options = protocol.options(&subject.metadata);
+    options.retain(|name, _| !protocol.shortcuts().contains(&name.as_str()));
     options.extend(given.clone());
     let plug = middle(&spec.plant.plugs).map(|(name, _)| name.clone()).unwrap_or_default();
     let mut case = hardware::case(spec, subject, action, std::slice::from_ref(&plug), options);
@@ -69,7 +69,7 @@ pub fn lap(
     let initial = emulation::powers(&device);
     let bind = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     let served =
-        caller.runtime.block_on(async { Served::start(device, link.face(spec, &case.options), bind) });
+        caller.runtime.block_on(async { Served::start(device, protocol.face(spec, &case.options), bind) });
     let served = served.map_err(|error| format!("cannot serve the device: {error}"))?;
     let place = Place { host: bind.ip().to_string(), port: served.address.port() };
     let job =

@@ -24,7 +24,7 @@ pub(super) fn cases(plan: &Plan, pairs: &[Pair], pair: &Pair, space: &Space) -> 
             && (any_device || finding.device == pair.spec.id)
             && plan.action.is_none_or(|only| only == finding.action)
             && plan.property.is_none_or(|only| only.name() == finding.check)
-            && pair.subject.advert.actions.contains(&finding.action)
+            && pair.subject.metadata.actions.contains(&finding.action)
     };
     let planned = baseline.iter().filter(is_about_it).filter_map(|finding| {
         let (mut case, needs) = finding.to_case(space.base_case())?;

@@ -20,8 +20,8 @@ pub(crate) fn base_options(
     subject: &Subject,
     given: &BTreeMap<String, String>,
 ) -> BTreeMap<String, String> {
-    let link = protocol::of(spec);
-    let mut options = link.options(&subject.advert);
+    let protocol = protocol::of(spec);
+    let mut options = protocol.options(&subject.metadata);
     if !subject.agent.is_builtin() && !needs_patience(spec) {
         let power = patience(spec.plant.timing.off.max(spec.plant.timing.on)).to_string();
         let brisk = [
@@ -31,10 +31,10 @@ pub(crate) fn base_options(
             ("power_wait", "0"),
             ("stonith_status_sleep", "1"),
         ];
-        let brisk = brisk.iter().chain(link.brisk());
+        let brisk = brisk.iter().chain(protocol.brisk());
         options.extend(brisk.map(|(key, value)| ((*key).to_owned(), (*value).to_owned())));
     }
-    options.retain(|key, _| subject.advert.parameters.contains_key(key));
+    options.retain(|key, _| subject.metadata.parameters.contains_key(key));
     options.extend(given.clone());
     options
 }
@@ -71,8 +71,8 @@ pub(crate) fn variants(
         changes.extend((!needs_patience(spec)).then(|| of("power_timeout", "5")));
         changes.push(of("shell_timeout", "1"));
     }
-    changes.retain(|change| change.iter().all(|(key, _)| subject.advert.parameters.contains_key(*key)));
-    changes.extend(protocol::of(spec).variants(&subject.advert));
+    changes.retain(|change| change.iter().all(|(key, _)| subject.metadata.parameters.contains_key(*key)));
+    changes.extend(protocol::of(spec).variants(&subject.metadata));
     changes
         .into_iter()
         .filter(|change| !change.iter().any(|(key, _)| given.contains_key(*key)))

@@ -51,7 +51,7 @@ pub(crate) struct Facts<'a> {
     /// The intended device.
     pub(crate) spec: &'a DeviceSpec,
     /// The device that answered, which may be a substitute.
-    pub(crate) stood: &'a DeviceSpec,
+    pub(crate) actual_spec: &'a DeviceSpec,
     pub(crate) agent: &'a Agent,
     pub(crate) case: &'a Case,
     /// The run that the evidence is from.
@@ -68,13 +68,13 @@ impl Facts<'_> {
     /// Builds the finding.
     pub(crate) fn finding(self) -> Finding {
         let replay = self.replay();
-        let transcript = transcript(self.stood, self.agent, self.case, self.run);
+        let transcript = transcript(self.actual_spec, self.agent, self.case, self.run);
         let dialogue = transcript
             .as_ref()
             .map(|transcript| transcript.canonical().lines().skip(1).map(str::to_owned).collect());
         let secret = &self.run.secret;
         let check = self.check.unwrap_or_else(|| self.breach.property.name()).to_owned();
-        let condition = condition(self.case, self.stood);
+        let condition = condition(self.case, self.actual_spec);
         let told = self.run.claims.iter().map(|claim| Told {
             at: claim.at.saturating_sub(self.run.started),
             plug: claim.plug.clone(),
@@ -183,7 +183,7 @@ fn option(name: &str, value: &str) -> String {
 pub(crate) fn trial(case: &Case, played: &Played, subject: &Subject) -> Trial {
     let run = &played.run;
     let verdicts =
-        check::judge_named(played, case, &subject.advert).into_iter().map(|(property, judgement)| {
+        check::judge_named(played, case, &subject.metadata).into_iter().map(|(property, judgement)| {
             match judgement {
                 Judgement::Broken(mut breach) => {
                     breach.evidence = veil(&breach.evidence, &run.secret);
@@ -223,8 +223,8 @@ pub(crate) fn transcript(spec: &DeviceSpec, agent: &Agent, case: &Case, run: &Ru
     if !run.recorded {
         return None;
     }
-    let link = protocol::of(spec);
-    let face = spec.faces.get(link.face(spec, &case.options))?;
+    let protocol = protocol::of(spec);
+    let face = spec.faces.get(protocol.face(spec, &case.options))?;
     let mut device = DeviceIdentity::new(spec.vendor.clone(), spec.model.clone());
     device.firmware = spec.firmware.clone();
     let port = face.default_port();
@@ -260,7 +260,7 @@ pub(crate) fn transcript(spec: &DeviceSpec, agent: &Agent, case: &Case, run: &Ru
     events.sort_by_key(|event| event.at);
     let redactor = Redactor::new(Scan::new().with("password", &run.secret));
     let mut touched: Vec<String> = events.iter_mut().flat_map(|event| redactor.redact(event)).collect();
-    touched.extend(link.redacted().iter().map(|part| (*part).to_owned()));
+    touched.extend(protocol.redacted().iter().map(|part| (*part).to_owned()));
     touched.sort_unstable();
     touched.dedup();
     header.redacted = touched;

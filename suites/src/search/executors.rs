@@ -21,15 +21,15 @@ pub(crate) const REPEAT_RULES: RepeatRules = RepeatRules {
 /// Returns the executor for an agent on a device, for suites that have no deadline. Returns `None` for an
 /// external agent if processes cannot be run.
 pub(crate) fn for_agent<'a>(
-    arena: Option<&'a Arena>,
+    processes: Option<&'a Arena>,
     spec: Arc<DeviceSpec>,
     subject: Arc<Subject>,
     stop: &Stop,
 ) -> Option<Box<dyn Stage + 'a>> {
-    let stand_ins = Arc::new(StandIns::of(spec));
+    let substitutes = Arc::new(StandIns::of(spec));
     if subject.agent.is_builtin() {
-        return Some(Box::new(MemoryStage::new(subject, stand_ins, REPEAT_RULES)));
+        return Some(Box::new(MemoryStage::new(subject, substitutes, REPEAT_RULES)));
     }
-    let cut = Cut::new(None, stop);
-    Some(Box::new(ProcessStage::new(arena?, subject, stand_ins, cut, REPEAT_RULES)))
+    let cutoff = Cut::new(None, stop);
+    Some(Box::new(ProcessStage::new(processes?, subject, substitutes, cutoff, REPEAT_RULES)))
 }

@@ -41,7 +41,7 @@ const FINISHING: &str = "finishing the basic cases and confirming findings";
 /// The state that all workers of a hunt share.
 struct Hunt<'a> {
     plan: &'a Plan,
-    fields: &'a [Field],
+    targets: &'a [Field],
     deadline: Option<Instant>,
     /// Whether the search is limited by cases. Then neither time nor the order in which cases end may decide anything.
     is_counted: bool,
@@ -50,7 +50,7 @@ struct Hunt<'a> {
     /// The number of cases that could not be played although there was time.
     unplayed: AtomicU64,
     /// The end of the search for new findings.
-    cut: Cut,
+    cutoff: Cut,
     /// The end of the work on what was found, which `--first` does not cut short.
     last: Cut,
     /// The end of the work that the budget does not cut short.
@@ -59,7 +59,7 @@ struct Hunt<'a> {
     doing: Mutex<String>,
     next: AtomicUsize,
     throttle: Throttle,
-    bell: Bell,
+    signal: Bell,
     trials: Mutex<Vec<Trial>>,
 }
 
@@ -85,20 +85,20 @@ pub(crate) struct Search {
 /// A signal that wakes waiting workers whenever a case has been judged or has ended.
 #[derive(Default)]
 struct Bell {
-    rung: Mutex<u64>,
+    count: Mutex<u64>,
     ring: Condvar,
 }
 
 impl Bell {
     fn ring(&self) {
-        *lock(&self.rung) += 1;
+        *lock(&self.count) += 1;
         self.ring.notify_all();
     }
 
     /// Waits until the count differs from `seen`, but only briefly, because the time may run out meanwhile.
     fn wait(&self, seen: u64) {
-        let rung = lock(&self.rung);
-        drop(self.ring.wait_timeout_while(rung, Duration::from_millis(100), |rung| *rung == seen));
+        let count = lock(&self.count);
+        drop(self.ring.wait_timeout_while(count, Duration::from_millis(100), |count| *count == seen));
     }
 }
 
@@ -106,19 +106,19 @@ impl Bell {
 pub(crate) fn hunt(
     plan: &Plan,
     pairs: &[Pair],
-    arena: Option<&Arena>,
+    processes: Option<&Arena>,
     notify: &mut dyn FnMut(HuntEvent<'_>),
     before: (u64, u64),
 ) -> Search {
     let mut others = Others::default();
-    let fields: Vec<Field> = shares::in_shard(plan, pairs)
+    let targets: Vec<Field> = shares::in_shard(plan, pairs)
         .map(|(pair, cases)| Field::new(plan, pairs, pair, cases, &mut others))
         .collect();
     // A replay of a named fault is not a search. It plays its few cases, however long they take.
     let is_search = plan.faults.is_none();
     let mut journal = None;
     if let Some(path) = plan.journal.as_ref().filter(|_| is_search) {
-        match Journal::open(path, plan, pairs, &fields) {
+        match Journal::open(path, plan, pairs, &targets) {
             Ok((opened, summary)) => {
                 journal = Some(opened);
                 summary.inspect(|summary| notify(HuntEvent::Resumed(summary)));
@@ -130,27 +130,27 @@ pub(crate) fn hunt(
         }
     }
     let budget = plan.budget.filter(|_| is_search);
-    let case_limit = plan.cases.filter(|_| is_search).map(|_| fields.iter().map(Field::case_limit).sum());
+    let case_limit = plan.cases.filter(|_| is_search).map(|_| targets.iter().map(Field::case_limit).sum());
     let start = Instant::now();
     let deadline = budget.and_then(|budget| start.checked_add(budget));
     let hunt = Hunt {
         plan,
-        fields: &fields,
+        targets: &targets,
         deadline,
         is_counted: case_limit.is_some(),
         last_position: AtomicU64::new(u64::MAX),
         unplayed: AtomicU64::new(0),
-        cut: Cut::new(deadline, &plan.stop),
+        cutoff: Cut::new(deadline, &plan.stop),
         last: Cut::new(deadline, &plan.stop),
         required: Cut::new(None, &plan.stop),
         journal,
         doing: Mutex::default(),
         next: AtomicUsize::new(0),
         throttle: Throttle::new(),
-        bell: Bell::default(),
+        signal: Bell::default(),
         trials: Mutex::default(),
     };
-    in_parallel(lanes(&hunt, arena), &mut || {
+    in_parallel(lanes(&hunt, processes), &mut || {
         let (cases, findings) = hunt.totals();
         let elapsed = start.elapsed();
         let of_time = budget.map_or(0.0, |budget| elapsed.as_secs_f64() / budget.as_secs_f64().max(0.001));
@@ -177,10 +177,10 @@ pub(crate) fn hunt(
         Some(SearchEnd::FirstFinding) => Some("the search ended at its first finding"),
         Some(SearchEnd::Interrupt) | None => None,
     };
-    let time = start.elapsed() / small(fields.iter().filter(|field| field.totals().0 > 0).count().max(1));
+    let time = start.elapsed() / small(targets.iter().filter(|target| target.totals().0 > 0).count().max(1));
     let mut search = Search { troubles, trials, case_limit, ended_by, ..Search::default() };
-    for field in fields {
-        let (cells, coverage) = field.finish(last_position, cut_short, time);
+    for target in targets {
+        let (cells, coverage) = target.finish(last_position, cut_short, time);
         search.cells.extend(cells);
         search.coverage.push(coverage);
     }
@@ -190,15 +190,15 @@ pub(crate) fn hunt(
 impl Hunt<'_> {
     /// Returns the numbers of cases and findings so far.
     fn totals(&self) -> (u64, u64) {
-        self.fields.iter().map(Field::totals).fold((0, 0), |a, b| (a.0 + b.0, a.1 + b.1))
+        self.targets.iter().map(Field::totals).fold((0, 0), |a, b| (a.0 + b.0, a.1 + b.1))
     }
 
     fn last_position(&self) -> u64 {
         self.last_position.load(Ordering::SeqCst)
     }
 
-    fn next_of(&self, field: &Field) -> Next<Task> {
-        if self.goes_on_with(field) { field.next(self.last_position()) } else { Next::Done }
+    fn next_of(&self, target: &Field) -> Next<Task> {
+        if self.goes_on_with(target) { target.next(self.last_position()) } else { Next::Done }
     }
 
     fn completes_basics(&self) -> bool {
@@ -207,12 +207,12 @@ impl Hunt<'_> {
 
     /// Returns whether a target has cases left that may start now. After the budget, only the required ones
     /// may.
-    fn goes_on_with(&self, field: &Field) -> bool {
-        if !self.cut.is_over() {
-            return field.has_more(self.last_position());
+    fn goes_on_with(&self, target: &Field) -> bool {
+        if !self.cutoff.is_over() {
+            return target.has_more(self.last_position());
         }
         let has_first_finding = self.plan.first && self.totals().1 > 0;
-        !self.required.is_over() && !has_first_finding && field.has_required(self.completes_basics())
+        !self.required.is_over() && !has_first_finding && target.has_required(self.completes_basics())
     }
 
     /// Returns the cutoff that applies to a case.
@@ -220,7 +220,7 @@ impl Hunt<'_> {
         match task.planned.tier {
             Tier::Baseline => &self.required,
             Tier::Basic if self.completes_basics() => &self.required,
-            _ => &self.cut,
+            _ => &self.cutoff,
         }
     }
 
@@ -229,7 +229,7 @@ impl Hunt<'_> {
             SearchEnd::Interrupt
         } else if self.plan.first && self.totals().1 > 0 {
             SearchEnd::FirstFinding
-        } else if !self.is_counted || self.cut.is_over() {
+        } else if !self.is_counted || self.cutoff.is_over() {
             SearchEnd::Budget
         } else {
             SearchEnd::Cases
@@ -244,7 +244,7 @@ impl Hunt<'_> {
                 "{unplayed} of the cases could not be started; if the machine ran out of sockets or processes, give fewer --jobs"
             ));
         }
-        if self.ended_by() == SearchEnd::Budget && self.fields.iter().any(Field::may_lack_findings) {
+        if self.ended_by() == SearchEnd::Budget && self.targets.iter().any(Field::may_lack_findings) {
             troubles.push(
                 "the time was over before all findings of the journal were played again; give a larger --budget".to_owned(),
             );
@@ -254,62 +254,64 @@ impl Hunt<'_> {
     }
 
     /// Ends a case, and with `--first` the search, once no earlier finding can turn up.
-    fn end(&self, field: &Field, task: &Task) {
-        field.end(task);
+    fn end(&self, target: &Field, task: &Task) {
+        target.end(task);
         let last = self.last_position();
-        if last < u64::MAX && self.fields.iter().all(|field| field.is_finished(last)) {
-            self.cut.end();
+        if last < u64::MAX && self.targets.iter().all(|target| target.is_finished(last)) {
+            self.cutoff.end();
             self.last.end();
             self.required.end();
         }
-        self.bell.ring();
+        self.signal.ring();
     }
 }
 
 /// Returns the work of each thread. Built-in agents share the processors, and external ones get as many
 /// threads as may run at once.
-fn lanes<'a>(hunt: &'a Hunt<'_>, arena: Option<&'a Arena>) -> Vec<Box<dyn FnOnce() + Send + 'a>> {
-    let (ours, others): (Vec<&Field>, Vec<&Field>) =
-        hunt.fields.iter().partition(|field| field.subject.agent.is_builtin());
+fn lanes<'a>(hunt: &'a Hunt<'_>, processes: Option<&'a Arena>) -> Vec<Box<dyn FnOnce() + Send + 'a>> {
+    let (builtin, others): (Vec<&Field>, Vec<&Field>) =
+        hunt.targets.iter().partition(|target| target.subject.agent.is_builtin());
     let mut lanes: Vec<Box<dyn FnOnce() + Send + 'a>> = Vec::new();
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let width = if others.is_empty() { cores } else { 1 };
-    for lane in 0..width.min(ours.len()) {
-        let mine: Vec<&Field> = ours.iter().copied().skip(lane).step_by(width).collect();
-        lanes.push(Box::new(move || our_lane(hunt, &mine)));
+    for worker in 0..width.min(builtin.len()) {
+        let own: Vec<&Field> = builtin.iter().copied().skip(worker).step_by(width).collect();
+        lanes.push(Box::new(move || our_lane(hunt, &own)));
     }
-    if let Some(arena) = arena.filter(|_| !others.is_empty()) {
+    if let Some(processes) = processes.filter(|_| !others.is_empty()) {
         for _ in 0..hunt.plan.concurrency.max(1) {
             let others = others.clone();
-            lanes.push(Box::new(move || their_lane(hunt, &others, arena)));
+            lanes.push(Box::new(move || their_lane(hunt, &others, processes)));
         }
     }
     lanes
 }
 
 /// Plays the cases of built-in agents. The targets take turns, each for one time slice.
-fn our_lane(hunt: &Hunt<'_>, fields: &[&Field]) {
-    let stages: Vec<(&Field, MemoryStage)> = fields
+fn our_lane(hunt: &Hunt<'_>, targets: &[&Field]) {
+    let executors: Vec<(&Field, MemoryStage)> = targets
         .iter()
-        .map(|field| (*field, MemoryStage::new(field.subject.clone(), field.stand_ins.clone(), REPEAT_RULES)))
+        .map(|target| {
+            (*target, MemoryStage::new(target.subject.clone(), target.substitutes.clone(), REPEAT_RULES))
+        })
         .collect();
     // The findings of a journal take milliseconds here, so the budget does not cut them short.
-    for (field, stage) in &stages {
-        while !hunt.is_counted && field.may_lack_findings() && !hunt.plan.stop.is_asked() {
-            let Next::Case(task) = field.next(hunt.last_position()) else { break };
-            play(hunt, field, stage, Stages { optional: stage, required: stage }, &task, None);
-            hunt.end(field, &task);
+    for (target, executor) in &executors {
+        while !hunt.is_counted && target.may_lack_findings() && !hunt.plan.stop.is_asked() {
+            let Next::Case(task) = target.next(hunt.last_position()) else { break };
+            play(hunt, target, executor, Stages { optional: executor, required: executor }, &task, None);
+            hunt.end(target, &task);
         }
     }
     let mut open = true;
     while open {
         open = false;
-        for (field, stage) in &stages {
-            lock(&hunt.doing).clone_from(&field.name);
+        for (target, executor) in &executors {
+            lock(&hunt.doing).clone_from(&target.name);
             let slice = Instant::now() + SLICE;
-            while let Next::Case(task) = hunt.next_of(field) {
-                play(hunt, field, stage, Stages { optional: stage, required: stage }, &task, None);
-                hunt.end(field, &task);
+            while let Next::Case(task) = hunt.next_of(target) {
+                play(hunt, target, executor, Stages { optional: executor, required: executor }, &task, None);
+                hunt.end(target, &task);
                 open = true;
                 if Instant::now() >= slice {
                     break;
@@ -320,35 +322,43 @@ fn our_lane(hunt: &Hunt<'_>, fields: &[&Field]) {
 }
 
 /// Plays cases of external agents, one at a time. Many threads run this at once.
-fn their_lane(hunt: &Hunt<'_>, fields: &[&Field], arena: &Arena) {
-    let is_over = || !fields.iter().any(|field| hunt.goes_on_with(field));
+fn their_lane(hunt: &Hunt<'_>, targets: &[&Field], processes: &Arena) {
+    let is_over = || !targets.iter().any(|target| hunt.goes_on_with(target));
     while !is_over() {
         let running = hunt.throttle.wait(&is_over);
-        let rung = *lock(&hunt.bell.rung);
-        let in_turn = |_| fields.get(hunt.next.fetch_add(1, Ordering::SeqCst) % fields.len());
+        // Read before looking for a case, so that a case that ends meanwhile is not missed.
+        let count = *lock(&hunt.signal.count);
+        let in_turn = |_| targets.get(hunt.next.fetch_add(1, Ordering::SeqCst) % targets.len());
         // Other workers advance the same counter, so the turns of this one may miss a target.
-        let mut candidates = (0..fields.len()).filter_map(in_turn).chain(fields);
-        let next = candidates.find_map(|field| match hunt.next_of(field) {
-            Next::Case(task) => Some((*field, task)),
+        let mut candidates = (0..targets.len()).filter_map(in_turn).chain(targets);
+        let next = candidates.find_map(|target| match hunt.next_of(target) {
+            Next::Case(task) => Some((*target, task)),
             Next::Wait | Next::Done => None,
         });
-        let Some((field, task)) = next else {
+        let Some((target, task)) = next else {
             drop(running);
-            hunt.bell.wait(rung);
+            hunt.signal.wait(count);
             continue;
         };
-        lock(&hunt.doing).clone_from(&field.name);
-        let [stage, optional, required] = [hunt.cut_of(&task), &hunt.last, &hunt.required].map(|cut| {
+        lock(&hunt.doing).clone_from(&target.name);
+        let [executor, optional, required] = [hunt.cut_of(&task), &hunt.last, &hunt.required].map(|cutoff| {
             ProcessStage::new(
-                arena,
-                field.subject.clone(),
-                field.stand_ins.clone(),
-                cut.clone(),
+                processes,
+                target.subject.clone(),
+                target.substitutes.clone(),
+                cutoff.clone(),
                 REPEAT_RULES,
             )
         });
-        play(hunt, field, &stage, Stages { optional: &optional, required: &required }, &task, Some(running));
-        hunt.end(field, &task);
+        play(
+            hunt,
+            target,
+            &executor,
+            Stages { optional: &optional, required: &required },
+            &task,
+            Some(running),
+        );
+        hunt.end(target, &task);
     }
 }
 
@@ -356,54 +366,57 @@ fn their_lane(hunt: &Hunt<'_>, fields: &[&Field], arena: &Arena) {
 /// throttle.
 fn play(
     hunt: &Hunt<'_>,
-    field: &Field,
-    stage: &dyn Stage,
-    stages: Stages<'_>,
+    target: &Field,
+    executor: &dyn Stage,
+    executors: Stages<'_>,
     task: &Task,
     mut running: Option<Running<'_>>,
 ) {
     let begun = Instant::now();
     let case = &task.planned.case;
-    let is_builtin = field.subject.agent.is_builtin();
-    // A process is always recorded, because what it did may not happen a second time.
+    let is_builtin = target.subject.agent.is_builtin();
     let is_replay = hunt.plan.faults.is_some();
-    let Some(played) = stage.play(case, task.planned.needs, !is_builtin || is_replay) else {
+    // A process is always recorded, because what it did may not happen a second time.
+    let Some(played) = executor.play(case, task.planned.needs, !is_builtin || is_replay) else {
         hunt.unplayed.fetch_add(u64::from(!hunt.cut_of(task).is_over()), Ordering::SeqCst);
-        field.forget(task);
+        target.forget(task);
         return;
     };
     if is_replay {
-        lock(&hunt.trials).push(evidence::trial(case, &played, &field.subject));
+        lock(&hunt.trials).push(evidence::trial(case, &played, &target.subject));
     }
     let judgements = if is_replay {
-        check::judge_named(&played, case, &field.subject.advert)
+        check::judge_named(&played, case, &target.subject.metadata)
     } else {
-        check::judge(&played, case, &field.subject.advert)
+        check::judge(&played, case, &target.subject.metadata)
     };
-    let breaches = field.book(task, &played, &judgements, begun.elapsed(), hunt.journal.as_ref());
-    hunt.bell.ring();
+    let breaches = target.book(task, &played, &judgements, begun.elapsed(), hunt.journal.as_ref());
+    hunt.signal.ring();
+    // In a search that is limited by cases, the findings must not depend on which case ends first.
     loop {
-        let rung = *lock(&hunt.bell.rung);
-        if !hunt.is_counted || field.has_turn(task) || hunt.cut.is_over() {
+        let count = *lock(&hunt.signal.count);
+        if !hunt.is_counted || target.has_turn(task) || hunt.cutoff.is_over() {
             break;
         }
         // No agent runs here meanwhile, so another one may start.
         drop(running.take());
-        hunt.bell.wait(rung);
+        hunt.signal.wait(count);
     }
+    // With `--first`, an earlier case has a finding by now.
     if task.position > hunt.last_position() {
         return;
     }
     let case = &*played.actual(case);
-    for breach in field.claim(task, case, breaches) {
-        let take_back = |gap| field.take_back(task, case, &breach, &gap);
-        if !shrink::is_due_to_fault(stages.required, case, breach.property) {
+    for breach in target.claim(task, case, breaches) {
+        let take_back = |gap| target.take_back(task, case, &breach, &gap);
+        if !shrink::is_due_to_fault(executors.required, case, breach.property) {
             take_back(Judgement::not_exercised("the case also fails without its fault"));
         } else if !is_builtin {
             let first = Broken { case: case.clone(), breach: breach.clone(), played: played.clone() };
-            examine(hunt, field, stages, task, first);
-        } else if let Outcome::Broken(first) = shrink::try_case(stages.required, case, breach.property) {
-            examine(hunt, field, stages, task, *first);
+            examine(hunt, target, executors, task, first);
+        } else if let Outcome::Broken(first) = shrink::try_case(executors.required, case, breach.property) {
+            // The first run was not recorded. The breach stands, because the recorded run has no excuse for it.
+            examine(hunt, target, executors, task, *first);
         } else {
             take_back(Judgement::device_lied(
                 "the recorded dialogue shows that the device reported something false",
@@ -413,33 +426,34 @@ fn play(
 }
 
 /// Shrinks and confirms a breach, and records its finding.
-fn examine(hunt: &Hunt<'_>, field: &Field, stages: Stages<'_>, task: &Task, first: Broken) {
-    let base = field.base().unwrap_or_else(|| first.case.clone());
+fn examine(hunt: &Hunt<'_>, target: &Field, executors: Stages<'_>, task: &Task, first: Broken) {
+    let base = target.base().unwrap_or_else(|| first.case.clone());
     let base = crate::model::case::Case { action: first.case.action, power: first.case.power, ..base };
     let case = first.case.clone();
     let breach = first.breach.clone();
-    let Some(reduced) = shrink::shrink(stages, &base, first, effort(hunt, task, stages.required)) else {
-        field.take_back(task, &case, &breach, &Judgement::not_exercised("a failure did not show again"));
+    let Some(reduced) = shrink::shrink(executors, &base, first, effort(hunt, task, executors.required))
+    else {
+        target.take_back(task, &case, &breach, &Judgement::not_exercised("a failure did not show again"));
         return;
     };
     let least = reduced.broken.case.clone();
     let finding =
-        reduced.into_finding(stages.required, field.unusual(&least), field.key(task, breach.property));
-    field.found(task, &least, finding);
+        reduced.into_finding(executors.required, target.unusual(&least), target.key(task, breach.property));
+    target.found(task, &least, finding);
     if hunt.plan.first && hunt.is_counted {
         hunt.last_position.fetch_min(task.position, Ordering::SeqCst);
     } else if hunt.plan.first {
-        hunt.cut.end();
+        hunt.cutoff.end();
     }
 }
 
 /// Returns how much work may go into shrinking the finding of a task.
-fn effort(hunt: &Hunt<'_>, task: &Task, stage: &dyn Stage) -> Effort {
+fn effort(hunt: &Hunt<'_>, task: &Task, executor: &dyn Stage) -> Effort {
     if hunt.plan.faults.is_some() || task.planned.tier == Tier::Baseline {
         // A replay or a baseline must show exactly its own case.
         return Effort { plays: 0, until: None, confirmations: 2, doubtful: 3 };
     }
-    if stage.subject().agent.is_builtin() {
+    if executor.subject().agent.is_builtin() {
         // Shrinking takes milliseconds here, so even a finding at the deadline is shrunk. Runs in virtual
         // time are deterministic.
         let until = (!hunt.is_counted).then(|| Instant::now() + Duration::from_secs(2));

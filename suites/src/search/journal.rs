@@ -103,7 +103,7 @@ impl Journal {
         path: &Path,
         plan: &Plan,
         pairs: &[Pair],
-        fields: &[impl JournalTarget],
+        targets: &[impl JournalTarget],
     ) -> Result<(Self, Option<String>), Error> {
         let head = identity::head(plan, pairs)?;
         let journal = |file| Journal { file: Mutex::new(Ok(file)), path: path.to_owned() };
@@ -115,7 +115,7 @@ impl Journal {
         };
         if first.get("fencelab_hunt").is_some() {
             let old = serde_json::from_value(first).map_err(|error| damaged(1, &error))?;
-            let import = version1::import(&old, read_all(&mut lines)?, plan, pairs.len(), fields);
+            let import = version1::import(&old, read_all(&mut lines)?, plan, pairs.len(), targets);
             news = convert(path, &head, &import.map_err(Error::OtherHunt)?)?;
             (first, lines) = first_line(path)?.ok_or(Error::NoJournal)?;
         }
@@ -135,9 +135,9 @@ impl Journal {
             ));
         }
         let mut impossible = 0;
-        for field in fields {
-            let history = contents.histories.remove(&(field.device().to_owned(), field.agent()));
-            impossible += history.map_or(0, |history| field.resume(history));
+        for target in targets {
+            let history = contents.histories.remove(&(target.device().to_owned(), target.agent()));
+            impossible += history.map_or(0, |history| target.resume(history));
         }
         if impossible > 0 {
             news.push(format!("the device no longer allows {impossible} of those to check"));

@@ -48,7 +48,7 @@ impl Extent {
 /// Pairs every chosen agent with every chosen device, and adds what failed to `troubles`. Each agent is asked
 /// for its metadata once.
 pub(crate) fn meet(plan: &Plan, troubles: &mut Vec<String>) -> Vec<Pair> {
-    let mut met = subjects(plan);
+    let mut loaded = subjects(plan);
     let mut pairs: Vec<Pair> = Vec::new();
     for spec in &plan.devices {
         let agents = agents_for(spec, &plan.agents).unwrap_or_else(|error| {
@@ -57,7 +57,7 @@ pub(crate) fn meet(plan: &Plan, troubles: &mut Vec<String>) -> Vec<Pair> {
         });
         let first = pairs.len();
         for agent in agents {
-            let subject = match met.get_mut(&agent) {
+            let subject = match loaded.get_mut(&agent) {
                 Some(Ok(subject)) => subject,
                 Some(Err(why)) => {
                     // The error is reported once, however many devices the agent was chosen for.
@@ -86,24 +86,25 @@ fn subjects(plan: &Plan) -> BTreeMap<Agent, Result<Arc<Subject>, String>> {
     const EACH: usize = 2;
     let chosen = plan.devices.iter().filter_map(|spec| agents_for(spec, &plan.agents).ok()).flatten();
     let agents: BTreeSet<Agent> = chosen.collect();
-    let (ours, theirs): (Vec<Agent>, Vec<Agent>) = agents.into_iter().partition(Agent::is_builtin);
-    let met = Mutex::new(BTreeMap::new());
+    let (builtin, external): (Vec<Agent>, Vec<Agent>) = agents.into_iter().partition(Agent::is_builtin);
+    let loaded = Mutex::new(BTreeMap::new());
     let meet = |agent: Agent| {
         let subject = Subject::meet(agent.clone(), &plan.environment);
-        lock(&met).insert(agent, subject.map(Arc::new).map_err(|error| error.to_string()));
+        lock(&loaded).insert(agent, subject.map(Arc::new).map_err(|error| error.to_string()));
     };
     let cores = std::thread::available_parallelism().map_or(2, std::num::NonZero::get);
-    share_out(ours, theirs, cores * EACH, &plan.stop, &meet, &mut |_| {});
-    met.into_inner().unwrap_or_else(PoisonError::into_inner)
+    share_out(builtin, external, cores * EACH, &plan.stop, &meet, &mut |_| {});
+    loaded.into_inner().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Decides how much to test of an agent on a device. `pairs` are the earlier pairs, and those from index
 /// `first` on have this device.
 fn extent(spec: &DeviceSpec, subject: &Subject, pairs: &[Pair], first: usize) -> Extent {
-    let said = protocol::of(spec).always_said();
-    let is_it = |pair: &&Pair| pair.extent == Extent::Full && is_same(&pair.subject, subject, said);
+    let explicit = protocol::of(spec).always_said();
+    let is_it = |pair: &&Pair| pair.extent == Extent::Full && is_same(&pair.subject, subject, explicit);
     let (before, here) = pairs.split_at(first.min(pairs.len()));
-    let tried_here = |pair: &&Pair| pair.extent.alias_of().is_none() && is_same(&pair.subject, subject, said);
+    let tried_here =
+        |pair: &&Pair| pair.extent.alias_of().is_none() && is_same(&pair.subject, subject, explicit);
     if let Some(twin) = here.iter().find(tried_here) {
         return Extent::Alias(twin.subject.agent.to_string());
     }
@@ -128,16 +129,16 @@ fn is_named(plan: &Plan, agent: &Agent) -> bool {
 
 /// Returns whether two external agents are one program that behaves the same under both names. The defaults
 /// of the `explicit` options do not count, because the suites always set those.
-fn is_same(one: &Subject, other: &Subject, said: &[&str]) -> bool {
+fn is_same(one: &Subject, other: &Subject, explicit: &[&str]) -> bool {
     let (Agent::External(a), Agent::External(b)) = (&one.agent, &other.agent) else { return false };
     let bytes = |path: &Path| std::fs::read(path).ok();
-    let plain = |advert: &Advert| {
-        let mut advert = advert.clone();
-        advert.name.clear();
-        advert.parameters.retain(|key, _| !said.contains(&key.as_str()));
-        advert
+    let plain = |metadata: &Advert| {
+        let mut metadata = metadata.clone();
+        metadata.name.clear();
+        metadata.parameters.retain(|key, _| !explicit.contains(&key.as_str()));
+        metadata
     };
-    plain(&one.advert) == plain(&other.advert) && bytes(a).is_some_and(|text| Some(text) == bytes(b))
+    plain(&one.metadata) == plain(&other.metadata) && bytes(a).is_some_and(|text| Some(text) == bytes(b))
 }
 
 #[cfg(test)]
@@ -153,7 +154,7 @@ mod tests {
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o700)).unwrap();
         Subject {
             agent: Agent::External(path),
-            advert: Advert { name: name.to_owned(), ..Advert::default() },
+            metadata: Advert { name: name.to_owned(), ..Advert::default() },
             run: fencelab_agents::run,
             environment: crate::model::environment::Environment::default(),
         }
@@ -168,9 +169,9 @@ mod tests {
         assert!(is_same(&one, &two));
         assert!(!is_same(&one, &subject(folder.path(), "fence_three", "#!/bin/sh\nexit 1\n")));
         let lanplus = Parameter { default: Some("1".to_owned()), ..Parameter::default() };
-        two.advert.parameters.insert("lanplus".to_owned(), lanplus.clone());
+        two.metadata.parameters.insert("lanplus".to_owned(), lanplus.clone());
         assert!(is_same(&one, &two));
-        two.advert.parameters.insert("power_wait".to_owned(), lanplus);
+        two.metadata.parameters.insert("power_wait".to_owned(), lanplus);
         assert!(!is_same(&one, &two), "another default is another behaviour");
     }
 }

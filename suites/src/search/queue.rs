@@ -21,7 +21,7 @@ pub(crate) struct Task {
 pub(super) enum Source {
     /// There is nothing to play.
     Nothing,
-    Course(Box<Course>),
+    Sequence(Box<Course>),
     /// The cases under the one fault that was asked for.
     Fixed(std::vec::IntoIter<Planned>),
 }
@@ -65,7 +65,7 @@ impl CaseQueue {
 
     pub(super) fn course(&self) -> Option<&Course> {
         match &self.source {
-            Source::Course(course) => Some(course),
+            Source::Sequence(sequence) => Some(sequence),
             Source::Nothing | Source::Fixed(_) => None,
         }
     }
@@ -86,9 +86,9 @@ impl CaseQueue {
     }
 
     /// Takes over what earlier sessions played. Returns how many cases with findings the device no longer allows.
-    pub(super) fn resume(&mut self, mut history: History, stand_ins: &StandIns) -> usize {
-        let Some(course) = self.course() else { return 0 };
-        let impossible = history.prepare(course.space(), stand_ins);
+    pub(super) fn resume(&mut self, mut history: History, substitutes: &StandIns) -> usize {
+        let Some(sequence) = self.course() else { return 0 };
+        let impossible = history.prepare(sequence.space(), substitutes);
         self.history = history;
         impossible
     }
@@ -108,7 +108,7 @@ impl CaseQueue {
     pub(super) fn next(
         &mut self,
         last: u64,
-        stand_ins: &StandIns,
+        substitutes: &StandIns,
         recall: &mut dyn FnMut(&Planned, &CaseResult),
     ) -> Next<Task> {
         while self.has_more(last) {
@@ -136,7 +136,7 @@ impl CaseQueue {
                 }
             };
             // Not every device can take every shape. Such a case does not count.
-            if stand_ins.for_case(&planned.case).is_none() {
+            if substitutes.for_case(&planned.case).is_none() {
                 self.impossible.0 += u64::from(planned.tier == Tier::Basic);
                 self.impossible.1 += u64::from(planned.tier != Tier::Extra);
                 self.learn(&planned, None);
@@ -171,7 +171,7 @@ impl CaseQueue {
     fn next_of_source(&mut self) -> Next {
         match &mut self.source {
             Source::Nothing => Next::Done,
-            Source::Course(course) => course.next(),
+            Source::Sequence(sequence) => sequence.next(),
             Source::Fixed(cases) => cases.next().map_or(Next::Done, |planned| Next::Case(Box::new(planned))),
         }
     }
@@ -183,8 +183,8 @@ impl CaseQueue {
     }
 
     fn learn(&mut self, planned: &Planned, shown: Option<Shown>) {
-        if let Source::Course(course) = &mut self.source {
-            course.learn(planned.number, shown);
+        if let Source::Sequence(sequence) = &mut self.source {
+            sequence.learn(planned.number, shown);
         }
     }
 }

@@ -26,8 +26,10 @@ pub(super) struct Scoreboard {
 /// Returns the key under which a case counts for a property. `options` are its unusual ones.
 pub(super) fn key(planned: &Planned, options: &Options, property: Property) -> CaseKey {
     let needs = match (property, planned.needs) {
-        (Property::Heals | Property::Parity, needs) | (Property::NoLeak, needs @ Needs::Witness) => needs,
-        _ => Needs::One,
+        (Property::Heals | Property::Parity, needs) | (Property::NoLeak, needs @ Needs::WithToolsWatched) => {
+            needs
+        }
+        _ => Needs::Once,
     };
     CaseKey::new(Suite::Properties, &planned.case, options, needs)
 }
@@ -69,7 +71,7 @@ impl Scoreboard {
         }
         let breaches = |needs: Needs| -> Breaches {
             let counts = |property: Property| {
-                needs != Needs::One || !matches!(property, Property::Heals | Property::Parity)
+                needs != Needs::Once || !matches!(property, Property::Heals | Property::Parity)
             };
             let broken = judgements.iter().filter_map(|(property, judgement)| match judgement {
                 Judgement::Broken(breach) if counts(*property) => Some((property.to_string(), breach.class)),
@@ -85,12 +87,12 @@ impl Scoreboard {
         };
         // The further runs of a case count only if they observed what they are for.
         let (further, of) = match planned.needs {
-            Needs::One => (None, None),
-            Needs::Retry | Needs::Often => (Some(planned.needs), Some(Property::Heals)),
-            Needs::Other => (Some(planned.needs), Some(Property::Parity)),
-            Needs::Witness => (Some(planned.needs), Some(Property::NoLeak)),
+            Needs::Once => (None, None),
+            Needs::RetryWithoutFaults | Needs::Repeated => (Some(planned.needs), Some(Property::Heals)),
+            Needs::AlsoWithArguments => (Some(planned.needs), Some(Property::Parity)),
+            Needs::WithToolsWatched => (Some(planned.needs), Some(Property::NoLeak)),
         };
-        let runs = [is_observed(None).then_some(Needs::One), further.filter(|_| is_observed(of))];
+        let runs = [is_observed(None).then_some(Needs::Once), further.filter(|_| is_observed(of))];
         for needs in runs.into_iter().flatten() {
             self.coverage
                 .record(CaseKey::new(Suite::Properties, &planned.case, options, needs), breaches(needs));
@@ -100,7 +102,7 @@ impl Scoreboard {
     /// Counts a case that passed in an earlier session.
     pub(super) fn recall(&mut self, planned: &Planned, options: &Options, result: &CaseResult) {
         // Earlier releases wrote `no-leak` into the journal although they had not watched the arguments.
-        let was_watched = self.is_builtin || planned.needs == Needs::Witness;
+        let was_watched = self.is_builtin || planned.needs == Needs::WithToolsWatched;
         let held = result.held.iter().filter(|property| was_watched || **property != Property::NoLeak);
         let held = held.map(|property| (*property, Judgement::Held(Evidence::Journal)));
         let lied = || Judgement::device_lied("the device reported something false");
@@ -121,13 +123,13 @@ impl Scoreboard {
         self.basics += u64::from(planned.tier == Tier::Basic);
         self.coverage.played += u64::from(matches!(planned.tier, Tier::Basic | Tier::Systematic));
         let about = match (planned.needs, planned.case.action) {
-            (Needs::Retry | Needs::Often, _) => Property::Heals,
-            (Needs::Other, _) => Property::Parity,
-            (Needs::Witness, _) => Property::NoLeak,
-            (Needs::One, Action::Off | Action::Reboot | Action::Disable) => Property::NoFalseOff,
-            (Needs::One, Action::Status | Action::ListStatus) => Property::NoFalseStatus,
-            (Needs::One, Action::On | Action::Enable) => Property::Idempotent,
-            (Needs::One, _) => Property::Bounded,
+            (Needs::RetryWithoutFaults | Needs::Repeated, _) => Property::Heals,
+            (Needs::AlsoWithArguments, _) => Property::Parity,
+            (Needs::WithToolsWatched, _) => Property::NoLeak,
+            (Needs::Once, Action::Off | Action::Reboot | Action::Disable) => Property::NoFalseOff,
+            (Needs::Once, Action::Status | Action::ListStatus) => Property::NoFalseStatus,
+            (Needs::Once, Action::On | Action::Enable) => Property::Idempotent,
+            (Needs::Once, _) => Property::Bounded,
         };
         let property =
             if self.cells.contains_key(&about) { Some(about) } else { self.cells.keys().next().copied() };

@@ -139,7 +139,7 @@ type Start = (Action, Power);
 struct Pairs {
     cover: Cover,
     /// The values of the last dimension but one.
-    troubles: Vec<Fault>,
+    singles: Vec<Fault>,
     /// The values of the last dimension.
     plain: Vec<Fault>,
 }
@@ -158,10 +158,10 @@ impl Pairs {
     /// each is the usual one.
     fn of(space: &Space, pairing: Pairing) -> Self {
         let of = |all: bool| -> Vec<Fault> {
-            let troubles = space.troubles.iter().filter(|(soon, _)| all || *soon == 0);
-            troubles.map(|(_, fault)| fault.clone()).collect()
+            let singles = space.singles.iter().filter(|(priority, _)| all || *priority == 0);
+            singles.map(|(_, fault)| fault.clone()).collect()
         };
-        let troubles = of(matches!(pairing, Pairing::All));
+        let singles = of(matches!(pairing, Pairing::All));
         let plain = of(false);
         let mut sizes = vec![space.starts.len()];
         // A wrong login or another device hides the effect of everything else, so these are not paired.
@@ -172,9 +172,9 @@ impl Pairs {
                 .iter()
                 .map(|changes| if changes.first().is_some_and(hides) { 1 } else { changes.len() + 1 }),
         );
-        sizes.extend([troubles.len() + 1, plain.len() + 1]);
+        sizes.extend([singles.len() + 1, plain.len() + 1]);
         let cover = Cover::new(sizes, matches!(pairing, Pairing::Plain));
-        Pairs { cover, troubles, plain }
+        Pairs { cover, singles, plain }
     }
 }
 
@@ -307,7 +307,7 @@ impl Course {
     pub(crate) fn next(&mut self) -> Next {
         if let Some((action, power)) = self.healthy.pop_front() {
             let case = self.space.case(action, power, &[]);
-            let needs = self.property.map_or(Needs::One, |property| Needs::of(property, &case));
+            let needs = self.property.map_or(Needs::Once, |property| Needs::of(property, &case));
             return self.give(case, needs, Tier::Basic);
         }
         if let Some((item, case)) =
@@ -326,6 +326,7 @@ impl Course {
         }
         loop {
             let Some(queue) = TURNS.get(self.turn % TURNS.len()).copied() else { return Next::Done };
+            // The places are known only when all healthy runs have ended.
             if queue == Queue::Place && self.placed.is_none() {
                 if self.places.len() < self.space.starts.len() && !self.running.is_empty() {
                     self.waiting = Some(Waiting::Places);
@@ -379,15 +380,15 @@ impl Course {
     /// Returns the case that an item stands for.
     fn space_case(&self, item: Item) -> Option<Case> {
         let (action, power) = *self.space.starts.get(usize::from(item.start))?;
-        let trouble = |number: u16| self.space.troubles.get(usize::from(number)).map(|(_, fault)| fault);
-        let change = match item.what {
+        let single = |number: u16| self.space.singles.get(usize::from(number)).map(|(_, fault)| fault);
+        let change = match item.variation {
             What::Nothing => return Some(self.space.case(action, power, &[])),
             What::Change(dimension, number) => {
                 self.space.dimensions.get(usize::from(dimension))?.get(usize::from(number))?.clone()
             }
-            What::Trouble(number) => Change::Faults(vec![trouble(number)?.clone()]),
-            What::Two(one, two) => Change::Faults(vec![trouble(one)?.clone(), trouble(two)?.clone()]),
-            What::At(number, exchange) => Change::Faults(vec![single_faults::at(trouble(number)?, exchange)]),
+            What::Fault(number) => Change::Faults(vec![single(number)?.clone()]),
+            What::Two(one, two) => Change::Faults(vec![single(one)?.clone(), single(two)?.clone()]),
+            What::At(number, exchange) => Change::Faults(vec![single_faults::at(single(number)?, exchange)]),
         };
         Some(self.space.case(action, power, &[&change]))
     }
@@ -439,26 +440,28 @@ impl Course {
             let values = pairs.cover.next(&mut self.random)?;
             let (first, rest) = values.split_first()?;
             let (plain, rest) = rest.split_last()?;
-            let (trouble, rest) = rest.split_last()?;
+            let (single, rest) = rest.split_last()?;
             let start = *self.space.starts.get(*first)?;
-            let trouble = trouble.checked_sub(1).and_then(|at| pairs.troubles.get(at));
+            let single = single.checked_sub(1).and_then(|at| pairs.singles.get(at));
             let plain = plain.checked_sub(1).and_then(|at| pairs.plain.get(at));
-            let mut faults: Vec<Fault> = trouble.into_iter().chain(plain).cloned().collect();
+            let mut faults: Vec<Fault> = single.into_iter().chain(plain).cloned().collect();
             faults.dedup();
             let is_two = faults.len() > 1;
-            let trouble = (!faults.is_empty()).then_some(Change::Faults(faults));
+            let single = (!faults.is_empty()).then_some(Change::Faults(faults));
             let unusual = self.space.dimensions.iter().zip(rest);
             let changes = unusual.filter_map(|(changes, value)| changes.get(value.checked_sub(1)?));
             let changes: Vec<&Change> =
-                changes.chain(&trouble).filter(|change| change.fits(start.0)).collect();
+                changes.chain(&single).filter(|change| change.fits(start.0)).collect();
             if changes.len() > 1 || is_two {
                 let is_told_more = changes.iter().any(|change| matches!(change, Change::Options(_)));
                 let needs = match (self.property, self.given % 4) {
                     // Arguments and standard input may agree on a healthy device and differ under a fault,
                     // especially with extra options. In real time this cannot be compared, because faults do
                     // not act the same way twice.
-                    (None, at) if self.is_cheap && (at == 0 || (is_told_more && at < 3)) => Needs::Other,
-                    _ => self.needs(trouble.is_some(), false),
+                    (None, at) if self.is_cheap && (at == 0 || (is_told_more && at < 3)) => {
+                        Needs::AlsoWithArguments
+                    }
+                    _ => self.needs(single.is_some(), false),
                 };
                 return Some((self.space.case(start.0, start.1, &changes), needs));
             }
@@ -466,29 +469,29 @@ impl Course {
         None
     }
 
-    fn needs(&self, is_trouble: bool, is_telling: bool) -> Needs {
-        needs(self.property, is_trouble, self.is_cheap || is_telling)
+    fn needs(&self, has_fault: bool, is_revealing: bool) -> Needs {
+        needs(self.property, has_fault, self.is_cheap || is_revealing)
     }
 
     /// Returns an item for each kind of fault at each place of the healthy runs.
     fn items_at_places(&self) -> Vec<Item> {
         let mut placed = Vec::new();
-        let kinds = single_faults::kinds(&self.space.troubles);
+        let kinds = single_faults::kinds(&self.space.singles);
         for (start, places) in &self.places {
             let Some((action, power)) = self.space.starts.get(*start).copied() else { continue };
             let rank = self.space.rank((action, power));
             for place in places {
                 for number in &kinds {
-                    let Some((soon, fault)) = self.space.troubles.get(*number) else { continue };
-                    let what = What::At(short(*number), place.number);
+                    let Some((priority, fault)) = self.space.singles.get(*number) else { continue };
+                    let variation = What::At(short(*number), place.number);
                     if single_faults::means_something(fault, place)
                         && Change::Faults(vec![fault.clone()]).fits(action)
                     {
-                        let soon = rank + (*soon).min(1);
+                        let priority = rank + (*priority).min(1);
                         placed.push(Item {
-                            soon,
+                            priority,
                             start: short(*start),
-                            what,
+                            variation,
                             needs: self.needs(true, false),
                             is_basic: false,
                         });
@@ -503,6 +506,7 @@ impl Course {
     /// new behaviour.
     fn guided(&mut self) -> Next {
         let from = *self.guided_from.get_or_insert(self.given);
+        // The pool changes only between generations, while no case runs, so that timing cannot affect it.
         if self.feedback == Feedback::Used && (self.given - from).is_multiple_of(GENERATION) {
             if !self.running.is_empty() {
                 self.waiting = Some(Waiting::Draw);
@@ -520,8 +524,8 @@ impl Course {
             _ => self.space.case(action, power, &[]),
         };
         let fresh: Vec<Fault> =
-            if self.space.troubles.is_empty() { Vec::new() } else { self.draws.draw().unwrap_or_default() };
-        let is_trouble = !fresh.is_empty();
+            if self.space.singles.is_empty() { Vec::new() } else { self.draws.draw().unwrap_or_default() };
+        let has_fault = !fresh.is_empty();
         // Keep some of the old faults, up to three in all, because one fault may open a path that another one
         // breaks.
         let keep = below(random, case.faults.len() + 1);
@@ -538,7 +542,7 @@ impl Course {
         }
         case.seed = self.space.base_case().seed.wrapping_add(self.given);
         self.space.settle(&mut case);
-        let needs = self.needs(is_trouble, false);
+        let needs = self.needs(has_fault, false);
         self.give(case, needs, Tier::Extra)
     }
 }

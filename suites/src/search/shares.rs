@@ -66,9 +66,9 @@ mod tests {
             std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus/generic/ipmi-2.0");
         let spec = fencelab_devices::DeviceSpec::load(&folder).unwrap();
         let subject = |agent| {
-            let advert = Advert { actions: vec![Action::Off], ..Advert::default() };
+            let metadata = Advert { actions: vec![Action::Off], ..Advert::default() };
             let environment = crate::model::environment::Environment::default();
-            Arc::new(Subject { agent, advert, run: fencelab_agents::run, environment })
+            Arc::new(Subject { agent, metadata, run: fencelab_agents::run, environment })
         };
         let external = |name: &str| subject(Agent::External(PathBuf::from(name)));
         let pair = |subject: &Arc<Subject>, extent| Pair {

@@ -56,18 +56,18 @@ pub(crate) enum Outcome {
 ///
 /// A breach counts only in a recorded run, because the dialogue may show that the device lied to the agent.
 /// In virtual time, a case is first played without recording, which is faster.
-pub(crate) fn try_case(stage: &dyn Stage, case: &Case, property: Property) -> Outcome {
+pub(crate) fn try_case(executor: &dyn Stage, case: &Case, property: Property) -> Outcome {
     let needs = Needs::of(property, case);
-    if stage.subject().agent.is_builtin() {
-        match stage.play(case, needs, false) {
+    if executor.subject().agent.is_builtin() {
+        match executor.play(case, needs, false) {
             None => return Outcome::Cut,
-            Some(played) if breach(&played, case, stage, property).is_none() => return Outcome::Fine,
+            Some(played) if breach(&played, case, executor, property).is_none() => return Outcome::Fine,
             Some(_) => {}
         }
     }
-    let Some(played) = stage.play(case, needs, true) else { return Outcome::Cut };
-    match breach(&played, case, stage, property) {
-        Some(_) if !is_due_to_fault(stage, case, property) => Outcome::Fine,
+    let Some(played) = executor.play(case, needs, true) else { return Outcome::Cut };
+    match breach(&played, case, executor, property) {
+        Some(_) if !is_due_to_fault(executor, case, property) => Outcome::Fine,
         Some(breach) => {
             Outcome::Broken(Box::new(Broken { case: played.actual(case).into_owned(), breach, played }))
         }
@@ -77,18 +77,18 @@ pub(crate) fn try_case(stage: &dyn Stage, case: &Case, property: Property) -> Ou
 
 /// Returns false if the property is about faults and the same case also fails without them. That is a matter
 /// for `every-action`: for example, a cycle that the firmware does not support fails with or without a fault.
-pub(crate) fn is_due_to_fault(stage: &dyn Stage, case: &Case, property: Property) -> bool {
+pub(crate) fn is_due_to_fault(executor: &dyn Stage, case: &Case, property: Property) -> bool {
     if !matches!(property, Property::Heals | Property::Segmentation) {
         return true;
     }
     let healthy = Case { faults: Vec::new(), ..case.clone() };
-    stage
-        .play(&healthy, Needs::One, false)
+    executor
+        .play(&healthy, Needs::Once, false)
         .is_some_and(|played| every_action::works(case, &played.run).is_ok())
 }
 
-fn breach(played: &Played, case: &Case, stage: &dyn Stage, property: Property) -> Option<Breach> {
-    let judgements = check::judge(played, case, &stage.subject().advert);
+fn breach(played: &Played, case: &Case, executor: &dyn Stage, property: Property) -> Option<Breach> {
+    let judgements = check::judge(played, case, &executor.subject().metadata);
     judgements
         .into_iter()
         .filter(|(judged, _)| *judged == property)
@@ -118,18 +118,19 @@ pub(crate) struct Reduced {
 ///
 /// Returns `None` for failures that a busy machine causes in any external agent: a hang that does not repeat
 /// each time, or a single refusal.
-pub(crate) fn shrink(stages: Stages<'_>, base: &Case, first: Broken, effort: Effort) -> Option<Reduced> {
+pub(crate) fn shrink(executors: Stages<'_>, base: &Case, first: Broken, effort: Effort) -> Option<Reduced> {
     let class = first.breach.class;
     let mut reduction = Reduction { least: first, fine: Vec::new() };
     let mut plays = 0;
-    reduction.run(stages.optional, &|case| simpler(case, base), &mut || {
+    reduction.run(executors.optional, &|case| simpler(case, base), &mut || {
         plays += 1;
         plays <= effort.plays && !effort.is_over()
     });
-    let fault_unverified = !reduction.run(stages.required, &with_fewer_faults, &mut || true);
+    // A finding must not name a fault that it does not need, so this step ignores the limits.
+    let fault_unverified = !reduction.run(executors.required, &with_fewer_faults, &mut || true);
     let is_timed =
-        !stages.required.subject().agent.is_builtin() && matches!(class, Class::Hang | Class::Refusal);
-    let rate = rate(stages, &reduction.least, effort, is_timed);
+        !executors.required.subject().agent.is_builtin() && matches!(class, Class::Hang | Class::Refusal);
+    let rate = rate(executors, &reduction.least, effort, is_timed);
     let is_noise = is_timed && rate.0 < rate.1 && (class == Class::Hang || rate.0 == 1);
     (!is_noise).then_some(Reduced { broken: reduction.least, rate, fault_unverified })
 }
@@ -145,7 +146,7 @@ impl Reduction {
     /// Takes the first candidate that still shows the breach, and begins again. Returns whether no candidate is left.
     fn run(
         &mut self,
-        stage: &dyn Stage,
+        executor: &dyn Stage,
         candidates: &dyn Fn(&Case) -> Vec<Case>,
         may_play: &mut dyn FnMut() -> bool,
     ) -> bool {
@@ -156,7 +157,7 @@ impl Reduction {
             if !may_play() {
                 return false;
             }
-            match try_case(stage, &case, property) {
+            match try_case(executor, &case, property) {
                 Outcome::Broken(broken) if broken.breach.class == class => self.least = *broken,
                 Outcome::Broken(_) | Outcome::Fine => self.fine.push(case),
                 Outcome::Cut => return false,
@@ -168,7 +169,7 @@ impl Reduction {
 
 /// Repeats the smallest case to measure its rate: a few times, or more if it does not fail each time. If
 /// `is_timed` is set, it is repeated once even after the time has run out.
-fn rate(stages: Stages<'_>, least: &Broken, effort: Effort, is_timed: bool) -> (u32, u32) {
+fn rate(executors: Stages<'_>, least: &Broken, effort: Effort, is_timed: bool) -> (u32, u32) {
     let mut rate = (1, 1);
     loop {
         let enough = if rate.0 == rate.1 { effort.confirmations + 1 } else { effort.doubtful };
@@ -176,12 +177,12 @@ fn rate(stages: Stages<'_>, least: &Broken, effort: Effort, is_timed: bool) -> (
         if rate.1 >= enough || (effort.is_over() && !is_required) {
             return rate;
         }
-        let stage = if is_required { stages.required } else { stages.optional };
+        let executor = if is_required { executors.required } else { executors.optional };
         let property = least.breach.property;
-        let Some(played) = stage.play_for_certain(&least.case, Needs::of(property, &least.case)) else {
+        let Some(played) = executor.play_for_certain(&least.case, Needs::of(property, &least.case)) else {
             return rate;
         };
-        let shows = breach(&played, &least.case, stage, property)
+        let shows = breach(&played, &least.case, executor, property)
             .is_some_and(|breach| breach.class == least.breach.class);
         rate = (rate.0 + u32::from(shows), rate.1 + 1);
     }
@@ -192,7 +193,7 @@ impl Reduced {
     /// which it was first seen.
     pub(crate) fn into_finding(
         self,
-        stage: &dyn Stage,
+        executor: &dyn Stage,
         unusual: BTreeMap<String, String>,
         origin: CaseKey,
     ) -> Finding {
@@ -205,14 +206,14 @@ impl Reduced {
         let suite = Suite::Properties;
         let mut cases = vec![CaseKey::new(suite, &case, &unusual, Needs::of(breach.property, &case)), origin];
         cases.dedup();
-        let spec = stage.spec();
-        let stood = &played.spec;
-        let agent = &stage.subject().agent;
+        let spec = executor.spec();
+        let actual_spec = &played.spec;
+        let agent = &executor.subject().agent;
         let facts = Facts {
             suite,
             check: None,
             spec,
-            stood,
+            actual_spec,
             agent,
             case: &case,
             run,

@@ -19,7 +19,7 @@ pub(crate) fn single(
     states: &[String],
     timing: &Timing,
 ) -> Vec<(u8, Fault)> {
-    let mut troubles = Vec::new();
+    let mut singles = Vec::new();
     for entry in kinds {
         let values = values(entry, protocol, states, timing);
         for (number, kind) in values.into_iter().enumerate() {
@@ -27,12 +27,12 @@ pub(crate) fn single(
             for (scope, fault) in scopes(entry.group, Fault::new(kind)).into_iter().enumerate() {
                 // Further values get only the first scope, which is the most revealing.
                 if scope == 0 || number == 0 {
-                    troubles.push((rank + u8::from(scope > 0), fault));
+                    singles.push((rank + u8::from(scope > 0), fault));
                 }
             }
         }
     }
-    troubles
+    singles
 }
 
 /// Returns a fault in each scope that is worth trying, the most revealing first.
@@ -57,10 +57,10 @@ fn scopes(group: Group, fault: Fault) -> Vec<Fault> {
 }
 
 /// Returns the index of the first fault of each kind and value, ignoring scopes.
-pub(crate) fn kinds(troubles: &[(u8, Fault)]) -> Vec<usize> {
+pub(crate) fn kinds(singles: &[(u8, Fault)]) -> Vec<usize> {
     let mut seen = std::collections::BTreeSet::new();
     let is_new = |(_, (_, fault)): &(usize, &(u8, Fault))| seen.insert(fault.kind.to_string());
-    troubles.iter().enumerate().filter(is_new).map(|(number, _)| number).collect()
+    singles.iter().enumerate().filter(is_new).map(|(number, _)| number).collect()
 }
 
 /// Returns whether a fault can act at an exchange.

@@ -56,7 +56,7 @@ pub(crate) struct Space {
     has_switch: bool,
     /// Whether a call may be about several plugs.
     takes_several: bool,
-    advert: Advert,
+    metadata: Advert,
     /// The starts of the cases, the most revealing first.
     pub(crate) starts: Vec<(Action, Power)>,
     /// The changes other than faults, as one list for each dimension.
@@ -64,7 +64,7 @@ pub(crate) struct Space {
     /// The kinds of faults that this protocol has.
     pub(crate) kinds: Vec<&'static Entry>,
     /// The single faults, each with its priority (0 comes first).
-    pub(crate) troubles: Vec<(u8, Fault)>,
+    pub(crate) singles: Vec<(u8, Fault)>,
     /// The states that the device documents.
     pub(crate) states: Vec<String>,
     /// The protocol of the device.
@@ -104,9 +104,9 @@ impl Space {
             label: subject.agent.to_string(),
             device: spec.id.clone(),
             seed: plan.seed,
-            advert: subject.advert.clone(),
-            takes_several: protocol::of(spec).takes_several(&subject.advert, &plug),
-            has_switch: subject.advert.parameters.contains_key(SWITCH),
+            metadata: subject.metadata.clone(),
+            takes_several: protocol::of(spec).takes_several(&subject.metadata, &plug),
+            has_switch: subject.metadata.parameters.contains_key(SWITCH),
             plug,
             also,
             given: plan.options.clone(),
@@ -117,7 +117,7 @@ impl Space {
             starts,
             dimensions: Vec::new(),
             kinds,
-            troubles: Vec::new(),
+            singles: Vec::new(),
             states,
             protocol,
             base,
@@ -129,10 +129,10 @@ impl Space {
             if plan.property != Some(Property::Parity) {
                 let timing = Timing::of(
                     &space.base_case(),
-                    &subject.advert.defaults(),
+                    &subject.metadata.defaults(),
                     crate::model::time_limits::Effort::default(),
                 );
-                space.troubles = single_faults::single(&space.kinds, &space.protocol, &space.states, &timing);
+                space.singles = single_faults::single(&space.kinds, &space.protocol, &space.states, &timing);
                 space.pieces = split_answers::ways(spec, &space.starts, space.is_as_described());
             }
         }
@@ -178,7 +178,7 @@ impl Space {
         if self.has_switch {
             case.name_the_switch();
         }
-        if case.mode == Mode::Argv && !Words::can_be_argued(case, &self.advert) {
+        if case.mode == Mode::Argv && !Words::can_be_argued(case, &self.metadata) {
             case.mode = Mode::Stdin;
         }
     }
@@ -215,11 +215,11 @@ impl Space {
         plugs: &[String],
         others: &mut Others,
     ) -> Vec<Vec<Change>> {
-        let link = protocol::of(spec);
+        let protocol = protocol::of(spec);
         let mut options: Vec<Change> =
             variants(spec, subject, &self.base, &self.given).into_iter().map(Change::Options).collect();
         options.extend(self.talkative(subject).map(Change::Options));
-        let logins = link.wrong_logins(&subject.advert).into_iter().map(|(login, way)| {
+        let logins = protocol.wrong_logins(&subject.metadata).into_iter().map(|(login, way)| {
             let mut options = self.base.clone();
             options.extend(way);
             Change::Login(login, options)
@@ -252,7 +252,7 @@ impl Space {
     fn talkative(&self, subject: &Subject) -> Option<Options> {
         let mut options = self.base.clone();
         let words = [("verbose", "1"), ("verbose_level", "3"), ("debug_file", DEBUG_FILE), ("debug", "1")];
-        let has = |key: &str| subject.advert.parameters.contains_key(key) && !self.given.contains_key(key);
+        let has = |key: &str| subject.metadata.parameters.contains_key(key) && !self.given.contains_key(key);
         options.extend(
             words
                 .into_iter()
@@ -310,7 +310,7 @@ pub(super) fn starts(
     plan: &Plan,
 ) -> Result<Vec<(Action, Power)>, &'static str> {
     let wanted = |action: Action| {
-        subject.advert.actions.contains(&action)
+        subject.metadata.actions.contains(&action)
             && plan.action.is_none_or(|only| only == action)
             && plan.property.is_none_or(|only| is_about(only, action, spec))
     };

@@ -34,7 +34,7 @@ const ENOUGH: usize = 24;
 /// One agent on one device in a hunt. Several workers may play its cases at once.
 pub(crate) struct Field {
     pub(crate) subject: Arc<Subject>,
-    pub(crate) stand_ins: Arc<StandIns>,
+    pub(crate) substitutes: Arc<StandIns>,
     /// The label `AGENT on DEVICE`.
     pub(crate) name: String,
     /// The search space, or `None` if there is nothing to play.
@@ -73,11 +73,12 @@ pub(crate) struct Wrong {
 }
 
 impl Wrong {
-    fn of(field: &Field, case: &Case, property: Property, class: Class) -> Self {
-        let stood = field.stand_ins.for_case(case).unwrap_or_else(|| Arc::clone(field.stand_ins.spec()));
+    fn of(target: &Field, case: &Case, property: Property, class: Class) -> Self {
+        let actual_spec =
+            target.substitutes.for_case(case).unwrap_or_else(|| Arc::clone(target.substitutes.spec()));
         Wrong {
             kind: kind(case, property, class),
-            condition: condition::parts(case, &stood).into_iter().collect(),
+            condition: condition::parts(case, &actual_spec).into_iter().collect(),
         }
     }
 
@@ -107,11 +108,12 @@ impl Field {
             Some(other) => Err(format!("the same program as {other}, which is tested")),
             None => Space::of(spec, subject, plan, others).map_err(str::to_owned),
         };
-        let stand_ins = Arc::new(StandIns::of(Arc::clone(spec)));
+        let substitutes = Arc::new(StandIns::of(Arc::clone(spec)));
         let space = space.and_then(|space| {
-            let stood =
-                stand_ins.for_case(&space.base_case()).ok_or("the device cannot be loaded in this shape")?;
-            plan.faults.iter().flatten().try_for_each(|fault| stood.check_fault(fault)).map(|()| space)
+            let actual_spec = substitutes
+                .for_case(&space.base_case())
+                .ok_or("the device cannot be loaded in this shape")?;
+            plan.faults.iter().flatten().try_for_each(|fault| actual_spec.check_fault(fault)).map(|()| space)
         });
         let wanted = |property: &Property| plan.property.is_none_or(|only| only == *property);
         let cell = |property: Property| {
@@ -130,14 +132,14 @@ impl Field {
         let baseline = space.as_ref().filter(|_| plan.faults.is_none());
         let mut baseline =
             baseline.map(|space| baseline::cases(plan, pairs, pair, space)).unwrap_or_default();
-        baseline.retain(|planned| stand_ins.for_case(&planned.case).is_some());
+        baseline.retain(|planned| substitutes.for_case(&planned.case).is_some());
         // The seed depends on the names, so that a hunt of one agent and a hunt of all play the same cases.
         let seed = fnv::go_on(plan.seed, format!("{} {}", subject.agent.name(), spec.id).as_bytes());
         let source = space.as_ref().map_or(Source::Nothing, |space| match &plan.faults {
             Some(faults) => {
                 let planned = (0..).zip(space.one_for_each_action()).map(|(number, mut case)| {
                     case.faults.clone_from(faults);
-                    let needs = plan.property.map_or(Needs::One, |property| Needs::of(property, &case));
+                    let needs = plan.property.map_or(Needs::Once, |property| Needs::of(property, &case));
                     Planned { number, case, needs, tier: Tier::Extra }
                 });
                 Source::Fixed(planned.collect::<Vec<_>>().into_iter())
@@ -148,18 +150,18 @@ impl Field {
                 // Two versions of an external agent get the same counted cases, whatever their files are called.
                 let seed =
                     if feedback == Feedback::Used { seed } else { fnv::go_on(plan.seed, spec.id.as_bytes()) };
-                let mut course = Course::new(space.clone(), plan.property, is_builtin, feedback, seed);
+                let mut sequence = Course::new(space.clone(), plan.property, is_builtin, feedback, seed);
                 if plan.completes_basics && limit.is_none() {
-                    course.put_basics_first();
+                    sequence.put_basics_first();
                 }
-                Source::Course(Box::new(course))
+                Source::Sequence(Box::new(sequence))
             }
         });
         let limit = limit.filter(|_| plan.faults.is_none());
         let usual = space.as_ref().map(|space| space.base_case().options).unwrap_or_default();
         Field {
             subject: Arc::clone(subject),
-            stand_ins,
+            substitutes,
             name: format!("{} on {}", subject.agent, spec.id),
             space,
             limit,
@@ -215,7 +217,7 @@ impl Field {
     /// skipped.
     pub(crate) fn next(&self, last: u64) -> Next<Task> {
         let State { queue, scores, open, .. } = &mut *lock(&self.state);
-        let next = queue.next(last, &self.stand_ins, &mut |planned, result| {
+        let next = queue.next(last, &self.substitutes, &mut |planned, result| {
             scores.recall(planned, &self.unusual(&planned.case), result);
         });
         if let Next::Case(task) = &next {
@@ -245,7 +247,7 @@ impl Field {
         }
         state.scores.coverage.made_contact |= played.run.made_contact;
         result.mark = mark;
-        if state.queue.course().is_some_and(|course| course.is_start(planned)) {
+        if state.queue.course().is_some_and(|sequence| sequence.is_start(planned)) {
             result.places = Some(places(&played.run));
         }
         let kinds = breaches.iter().map(|breach| kind(&planned.case, breach.property, breach.class));
@@ -272,6 +274,7 @@ impl Field {
         let mut state = lock(&self.state);
         breaches.retain(|breach| {
             let wrong = Wrong::of(self, case, breach.property, breach.class);
+            // Only earlier cases count towards the limit, because later ones may or may not have ended.
             let is_earlier = |it: &&Found| {
                 it.position < task.position && it.property == breach.property && !it.is_of_baseline
             };
@@ -376,14 +379,14 @@ impl JournalTarget for Field {
     }
 
     fn device(&self) -> &str {
-        &self.stand_ins.spec().id
+        &self.substitutes.spec().id
     }
 
     fn course_from_start(&self) -> Option<Course> {
-        lock(&self.state).queue.course().map(|course| course.restarted(Feedback::Used, self.seed))
+        lock(&self.state).queue.course().map(|sequence| sequence.restarted(Feedback::Used, self.seed))
     }
 
     fn resume(&self, history: History) -> usize {
-        lock(&self.state).queue.resume(history, &self.stand_ins)
+        lock(&self.state).queue.resume(history, &self.substitutes)
     }
 }

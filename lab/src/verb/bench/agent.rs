@@ -170,7 +170,7 @@ impl Bench<'_> {
             let subject = Subject::meet(agent.clone(), &environment).map_err(|error| error.to_string())?;
             let action = self.args.action;
             subject
-                .advert
+                .metadata
                 .actions
                 .contains(&action)
                 .then_some(subject)

@@ -13,12 +13,12 @@ pub(super) struct Live<'a> {
     world: LiveWorld,
     password: &'a str,
     bound: Duration,
-    cut: &'a Cut,
+    cutoff: &'a Cut,
 }
 
 impl<'a> Live<'a> {
-    pub(super) fn new(password: &'a str, bound: Duration, cut: &'a Cut) -> Self {
-        Self { world: LiveWorld::quiet(), password, bound, cut }
+    pub(super) fn new(password: &'a str, bound: Duration, cutoff: &'a Cut) -> Self {
+        Self { world: LiveWorld::quiet(), password, bound, cutoff }
     }
 }
 
@@ -64,6 +64,6 @@ impl World for Live<'_> {
     fn log(&mut self, _: Level, _: &str) {}
 
     fn cancelled(&self) -> bool {
-        self.cut.is_over() || self.now() > self.bound
+        self.cutoff.is_over() || self.now() > self.bound
     }
 }

@@ -65,14 +65,14 @@ pub(crate) fn bad_metadata(error: &MetadataError) -> String {
 }
 
 /// Checks that the agent has options for the address and the port of the device.
-pub(crate) fn reaches_the_device(advert: &Advert) -> Result<(), String> {
+pub(crate) fn reaches_the_device(metadata: &Advert) -> Result<(), String> {
     // Some agents take a whole URL in one option, whose value comes from `options` in the device's
     // description.
-    if advert.parameters.keys().any(|key| key.ends_with("_url")) {
+    if metadata.parameters.keys().any(|key| key.ends_with("_url")) {
         return Ok(());
     }
     for names in [IP, PORT] {
-        if advert.first_of(names).is_none() {
+        if metadata.first_of(names).is_none() {
             return Err(format!(
                 "its metadata lists no parameter `{}`, by which it is given the address and the port of an emulated device",
                 names.first().copied().unwrap_or_default()

@@ -34,7 +34,7 @@ struct Console {
     /// The description of the first endpoint, or `None` for a replayed transcript.
     face: Option<ConsoleFace>,
     /// The options that an operator gives any agent for this device.
-    told: Options,
+    configured: Options,
 }
 
 /// Returns the protocol if the device is a console.
@@ -44,19 +44,19 @@ pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
         Some(face) => Console {
             carriers: spec.faces.iter().filter_map(|face| face.carrier()).collect(),
             face: Some(face.clone()),
-            told: spec.options.clone(),
+            configured: spec.options.clone(),
         },
         // A replayed transcript takes whatever options its session shows.
-        None => Console { carriers: vec![first.carrier()?], face: None, told: Options::new() },
+        None => Console { carriers: vec![first.carrier()?], face: None, configured: Options::new() },
     }))
 }
 
 impl Protocol for Console {
-    fn ways(&self, advert: &Advert) -> Vec<Options> {
-        let mut ways = ways(&self.carriers, advert);
+    fn ways(&self, metadata: &Advert) -> Vec<Options> {
+        let mut ways = ways(&self.carriers, metadata);
         for way in &mut ways {
-            way.extend(self.told.clone());
-            *way = known(advert, std::mem::take(way));
+            way.extend(self.configured.clone());
+            *way = known(metadata, std::mem::take(way));
         }
         ways
     }
@@ -74,17 +74,17 @@ impl Protocol for Console {
         }
     }
 
-    fn variants(&self, advert: &Advert) -> Vec<Variant> {
-        sayable(advert, variants(&self.carriers, advert))
+    fn variants(&self, metadata: &Advert) -> Vec<Variant> {
+        sayable(metadata, variants(&self.carriers, metadata))
     }
 
     fn always_said(&self) -> &'static [&'static str] {
         ALWAYS_SAID
     }
 
-    fn wrong_logins(&self, advert: &Advert) -> Vec<(Login, Options)> {
+    fn wrong_logins(&self, metadata: &Advert) -> Vec<(Login, Options)> {
         let logins = self.face.iter().flat_map(wrong_logins);
-        logins.map(|login| (login, self.options(advert))).collect()
+        logins.map(|login| (login, self.options(metadata))).collect()
     }
 
     fn essence(&self, transcript: &Transcript) -> Option<Transcript> {
@@ -98,8 +98,8 @@ impl Protocol for Console {
 
 /// Returns the options for each carrier that this agent supports, in the device's order. If it supports none,
 /// returns those for the first carrier.
-fn ways(carriers: &[Carrier], advert: &Advert) -> Vec<Options> {
-    let has = |key: &str| advert.parameters.contains_key(key);
+fn ways(carriers: &[Carrier], metadata: &Advert) -> Vec<Options> {
+    let has = |key: &str| metadata.parameters.contains_key(key);
     let can = |carrier: &&Carrier| match carrier {
         Carrier::Telnet => has(TELNET_PATH),
         Carrier::Ssh => SECURE.iter().any(|key| has(key)),
@@ -107,23 +107,23 @@ fn ways(carriers: &[Carrier], advert: &Advert) -> Vec<Options> {
         Carrier::Serial | Carrier::PortServer | Carrier::Http | Carrier::Https => false,
     };
     let mut ways: Vec<Options> =
-        carriers.iter().filter(can).map(|carrier| options(*carrier, advert)).collect();
+        carriers.iter().filter(can).map(|carrier| options(*carrier, metadata)).collect();
     if ways.is_empty() {
-        ways.extend(carriers.first().map(|carrier| options(*carrier, advert)));
+        ways.extend(carriers.first().map(|carrier| options(*carrier, metadata)));
     }
     ways
 }
 
 /// Returns the other carriers, each as a change of the usual options.
-fn variants(carriers: &[Carrier], advert: &Advert) -> Vec<Variant> {
-    let others = ways(carriers, advert).into_iter().skip(1);
-    let known = || ALWAYS_SAID.iter().filter(|key| advert.parameters.contains_key(**key));
+fn variants(carriers: &[Carrier], metadata: &Advert) -> Vec<Variant> {
+    let others = ways(carriers, metadata).into_iter().skip(1);
+    let known = || ALWAYS_SAID.iter().filter(|key| metadata.parameters.contains_key(**key));
     others.map(|way| known().map(|key| (*key, way.get(*key).cloned())).collect()).collect()
 }
 
 /// Returns the options that select a carrier. For SSH they include the lab's options for OpenSSH and the
 /// agent's default ones, except those that OpenSSH has dropped.
-fn options(carrier: Carrier, advert: &Advert) -> Options {
+fn options(carrier: Carrier, metadata: &Advert) -> Options {
     let mut options = Options::new();
     if carrier == Carrier::Tls {
         options.insert(TLS_INSECURE.to_owned(), "1".to_owned());
@@ -132,7 +132,7 @@ fn options(carrier: Carrier, advert: &Advert) -> Options {
         return options;
     }
     options.extend(SECURE.iter().map(|key| ((*key).to_owned(), "1".to_owned())));
-    let own = advert.parameters.get(SSH_OPTIONS).and_then(|parameter| parameter.default.as_deref());
+    let own = metadata.parameters.get(SSH_OPTIONS).and_then(|parameter| parameter.default.as_deref());
     // Version 1 of the protocol and blowfish are gone from OpenSSH since 7.6.
     let own = own.unwrap_or_default().replace("-1 -c blowfish", "");
     options.insert(SSH_OPTIONS.to_owned(), format!("{LAB_HOST} {own}").trim().to_owned());

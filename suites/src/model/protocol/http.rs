@@ -11,7 +11,7 @@ use crate::model::time_limits::Effort;
 /// The protocol of an HTTP device, with the options that an operator gives any agent for it.
 #[derive(Debug)]
 struct Http {
-    told: Options,
+    configured: Options,
     asks_who: bool,
 }
 
@@ -23,19 +23,22 @@ pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
     if face.is_none() && !(is_recorded && ["http", "https", "redfish"].contains(&first.protocol())) {
         return None;
     }
-    Some(Box::new(Http { told: super::configured(spec), asks_who: face.is_none_or(HttpFace::asks_who) }))
+    Some(Box::new(Http {
+        configured: super::configured(spec),
+        asks_who: face.is_none_or(HttpFace::asks_who),
+    }))
 }
 
 impl Protocol for Http {
-    fn ways(&self, advert: &Advert) -> Vec<Options> {
-        vec![known(advert, self.told.clone())]
+    fn ways(&self, metadata: &Advert) -> Vec<Options> {
+        vec![known(metadata, self.configured.clone())]
     }
 
-    fn wrong_logins(&self, advert: &Advert) -> Vec<(Login, Options)> {
+    fn wrong_logins(&self, metadata: &Advert) -> Vec<(Login, Options)> {
         if !self.asks_who {
             return Vec::new();
         }
-        [Login::WrongPassword, Login::UnknownUser].map(|login| (login, self.options(advert))).into()
+        [Login::WrongPassword, Login::UnknownUser].map(|login| (login, self.options(metadata))).into()
     }
 
     fn credentials(&self, case: &Case, account: &Account, script: &str) -> Credentials {

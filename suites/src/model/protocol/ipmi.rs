@@ -32,8 +32,8 @@ pub(crate) fn any() -> Link {
 }
 
 impl Protocol for Ipmi {
-    fn ways(&self, advert: &Advert) -> Vec<Options> {
-        vec![known(advert, self.0.as_deref().map(options).unwrap_or_default())]
+    fn ways(&self, metadata: &Advert) -> Vec<Options> {
+        vec![known(metadata, self.0.as_deref().map(options).unwrap_or_default())]
     }
 
     fn brisk(&self) -> &'static [(&'static str, &'static str)] {
@@ -45,8 +45,8 @@ impl Protocol for Ipmi {
         &["cipher"]
     }
 
-    fn variants(&self, advert: &Advert) -> Vec<Variant> {
-        sayable(advert, self.0.as_deref().map(variants).unwrap_or_default())
+    fn variants(&self, metadata: &Advert) -> Vec<Variant> {
+        sayable(metadata, self.0.as_deref().map(variants).unwrap_or_default())
     }
 
     fn always_said(&self) -> &'static [&'static str] {
@@ -54,10 +54,10 @@ impl Protocol for Ipmi {
         &["lanplus"]
     }
 
-    fn wrong_logins(&self, advert: &Advert) -> Vec<(Login, Options)> {
-        let low = advert.parameters.contains_key(PRIVILEGE).then_some(Login::LowPrivilege);
+    fn wrong_logins(&self, metadata: &Advert) -> Vec<(Login, Options)> {
+        let low = metadata.parameters.contains_key(PRIVILEGE).then_some(Login::LowPrivilege);
         let logins = [Login::WrongPassword, Login::UnknownUser].into_iter().chain(low);
-        logins.map(|login| (login, self.options(advert))).collect()
+        logins.map(|login| (login, self.options(metadata))).collect()
     }
 
     fn credentials(&self, case: &Case, account: &Account, script: &str) -> Credentials {
@@ -196,8 +196,8 @@ mod tests {
              [plant]\nplugs = {{ count = 2 }}\n[face.ipmi]\n{face}\n"
         );
         let spec = DeviceSpec::parse(Path::new("device.toml"), &toml, Path::new(".")).expect("a description");
-        let link = of(&spec);
-        plugs.iter().map(|plug| link.detour(plug).map(|(_, address)| address)).collect()
+        let protocol = of(&spec);
+        plugs.iter().map(|plug| protocol.detour(plug).map(|(_, address)| address)).collect()
     }
 
     #[test]

@@ -28,15 +28,15 @@ pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
 }
 
 impl Protocol for Redfish {
-    fn ways(&self, advert: &Advert) -> Vec<Options> {
+    fn ways(&self, metadata: &Advert) -> Vec<Options> {
         // The certificate of a device in a lab is not signed by a trusted authority.
-        vec![known(advert, Options::from([("ssl_insecure".to_owned(), "1".to_owned())]))]
+        vec![known(metadata, Options::from([("ssl_insecure".to_owned(), "1".to_owned())]))]
     }
 
-    fn variants(&self, advert: &Advert) -> Vec<Variant> {
+    fn variants(&self, metadata: &Advert) -> Vec<Variant> {
         // An operator who knows the system names it.
         let only = self.systems.values().next().filter(|_| self.systems.len() == 1);
-        sayable(advert, only.map(|uri| vec![(SYSTEM, Some(uri.clone()))]).into_iter().collect())
+        sayable(metadata, only.map(|uri| vec![(SYSTEM, Some(uri.clone()))]).into_iter().collect())
     }
 
     fn effort(&self, _: &DeviceSpec, _by_name: bool) -> Effort {

@@ -52,12 +52,12 @@ pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
 }
 
 impl Protocol for Snmp {
-    fn ways(&self, advert: &Advert) -> Vec<Options> {
-        self.0.as_deref().map_or_else(|| vec![Options::new()], |face| ways(face, advert))
+    fn ways(&self, metadata: &Advert) -> Vec<Options> {
+        self.0.as_deref().map_or_else(|| vec![Options::new()], |face| ways(face, metadata))
     }
 
-    fn variants(&self, advert: &Advert) -> Vec<Variant> {
-        sayable(advert, self.0.as_deref().map(|face| variants(face, advert)).unwrap_or_default())
+    fn variants(&self, metadata: &Advert) -> Vec<Variant> {
+        sayable(metadata, self.0.as_deref().map(|face| variants(face, metadata)).unwrap_or_default())
     }
 
     fn always_said(&self) -> &'static [&'static str] {
@@ -65,8 +65,8 @@ impl Protocol for Snmp {
         &[VERSION, "community"]
     }
 
-    fn wrong_logins(&self, advert: &Advert) -> Vec<(Login, Options)> {
-        self.0.as_deref().map(|face| wrong_logins(face, advert)).unwrap_or_default()
+    fn wrong_logins(&self, metadata: &Advert) -> Vec<(Login, Options)> {
+        self.0.as_deref().map(|face| wrong_logins(face, metadata)).unwrap_or_default()
     }
 
     fn credentials(&self, case: &Case, account: &Account, script: &str) -> Credentials {
@@ -89,15 +89,15 @@ impl Protocol for Snmp {
 
 /// Returns the options for the best session of each SNMP version. The fence agent's default version comes
 /// first, or else v2c.
-fn ways(face: &SnmpFace, advert: &Advert) -> Vec<Options> {
-    let usual = advert.parameters.get(VERSION).and_then(|parameter| parameter.default.as_deref());
+fn ways(face: &SnmpFace, metadata: &Advert) -> Vec<Options> {
+    let usual = metadata.parameters.get(VERSION).and_then(|parameter| parameter.default.as_deref());
     let mut versions = vec!["2c", "3", "1"];
     // The sort is stable: the usual version comes first, and the others keep their order.
     versions.sort_by_key(|version| usual != Some(*version));
     let mut ways: Vec<Options> = Vec::new();
     for version in versions {
         let sessions = sessions(face, version);
-        ways.extend(sessions.into_iter().find(|way| can_say(advert, way)));
+        ways.extend(sessions.into_iter().find(|way| can_say(metadata, way)));
     }
     ways
 }
@@ -149,11 +149,11 @@ fn levels(user: &User) -> Vec<Options> {
 }
 
 /// Returns whether an agent has these options, and accepts each of their values.
-fn can_say(advert: &Advert, options: &Options) -> bool {
+fn can_say(metadata: &Advert, options: &Options) -> bool {
     options.iter().all(|(key, value)| {
-        let parameter = advert.parameters.get(key).or_else(|| {
+        let parameter = metadata.parameters.get(key).or_else(|| {
             // `login` is the older name of `username`.
-            advert.parameters.get("login").filter(|_| key == USERNAME)
+            metadata.parameters.get("login").filter(|_| key == USERNAME)
         });
         parameter.is_some_and(|parameter| {
             let choices = &parameter.choices;
@@ -163,9 +163,9 @@ fn can_say(advert: &Advert, options: &Options) -> bool {
 }
 
 /// Returns a variant for each version, user and security level, and one with `missing_as_off`.
-fn variants(face: &SnmpFace, advert: &Advert) -> Vec<Variant> {
+fn variants(face: &SnmpFace, metadata: &Advert) -> Vec<Variant> {
     let all = ["2c", "3", "1"].into_iter().flat_map(|version| sessions(face, version));
-    let all = all.filter(|way| can_say(advert, way));
+    let all = all.filter(|way| can_say(metadata, way));
     let mut variants: Vec<Variant> =
         all.map(|way| KEYS.into_iter().map(|key| (key, way.get(key).cloned())).collect()).collect();
     // A device with many plugs can report that a plug does not exist.
@@ -175,9 +175,9 @@ fn variants(face: &SnmpFace, advert: &Advert) -> Vec<Variant> {
 
 /// Returns the logins that must fail, each with its options: a wrong community or passphrase, an unknown
 /// user, and read-only accounts.
-fn wrong_logins(face: &SnmpFace, advert: &Advert) -> Vec<(Login, Options)> {
+fn wrong_logins(face: &SnmpFace, metadata: &Advert) -> Vec<(Login, Options)> {
     let mut logins = Vec::new();
-    for way in ways(face, advert) {
+    for way in ways(face, metadata) {
         let is_v3 = way.get(VERSION).is_some_and(|version| version == "3");
         logins.push((Login::WrongPassword, way.clone()));
         if is_v3 {
@@ -185,7 +185,7 @@ fn wrong_logins(face: &SnmpFace, advert: &Advert) -> Vec<(Login, Options)> {
         }
         if is_v3 {
             if let Some(way) = face.users.iter().filter(|user| !user.access.write).flat_map(levels).next() {
-                logins.extend(can_say(advert, &way).then_some((Login::LowPrivilege, way)));
+                logins.extend(can_say(metadata, &way).then_some((Login::LowPrivilege, way)));
             }
         } else if read_only(face).is_some() {
             logins.push((Login::LowPrivilege, way));

@@ -20,14 +20,14 @@ pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
 }
 
 impl Protocol for Daemon {
-    fn ways(&self, advert: &Advert) -> Vec<Options> {
+    fn ways(&self, metadata: &Advert) -> Vec<Options> {
         // ClusterLabs' agent has only this limit, and its default is longer than the contract's.
         let options = [("timeout", "3"), ("multicast_address", "{host}")];
-        vec![known(advert, options.map(|(key, value)| (key.to_owned(), value.to_owned())).into())]
+        vec![known(metadata, options.map(|(key, value)| (key.to_owned(), value.to_owned())).into())]
     }
 
-    fn wrong_logins(&self, advert: &Advert) -> Vec<(Login, Options)> {
-        vec![(Login::WrongPassword, self.options(advert))]
+    fn wrong_logins(&self, metadata: &Advert) -> Vec<(Login, Options)> {
+        vec![(Login::WrongPassword, self.options(metadata))]
     }
 
     fn credentials(&self, _: &Case, _: &Account, _: &str) -> Credentials {

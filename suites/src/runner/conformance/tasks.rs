@@ -39,7 +39,7 @@ pub(crate) fn tasks(plan: &Plan, pair: &Pair) -> Vec<Task> {
         Extent::Again(_) => asker.again(),
         Extent::Alias(_) => asker.each_action_once(),
     };
-    if asker.subject.advert.parameters.contains_key(SWITCH) {
+    if asker.subject.metadata.parameters.contains_key(SWITCH) {
         tasks.iter_mut().for_each(|task| task.case.name_the_switch());
     }
     tasks.retain(|task| plan.action.is_none_or(|only| only == task.case.action));
@@ -55,7 +55,7 @@ struct Asker<'a> {
     plugs: Vec<&'a String>,
     /// The plug that a task requests by default.
     usual: String,
-    link: Link,
+    protocol: Link,
     /// The ways to reach the device, the usual one first.
     ways: Vec<Options>,
 }
@@ -66,18 +66,18 @@ impl<'a> Asker<'a> {
         let subject = &pair.subject;
         let plugs: Vec<&String> = spec.plant.plugs.iter().map(|(name, _)| name).collect();
         let usual = plan.plugs.first().or(middle(&plugs).copied()).cloned().unwrap_or_default();
-        let link = protocol::of(spec);
-        let ways = link.ways(&subject.advert);
-        Asker { plan, spec, subject, plugs, usual, link, ways }
+        let protocol = protocol::of(spec);
+        let ways = protocol.ways(&subject.metadata);
+        Asker { plan, spec, subject, plugs, usual, protocol, ways }
     }
 
     fn has(&self, action: Action) -> bool {
-        self.subject.advert.actions.contains(&action)
+        self.subject.metadata.actions.contains(&action)
     }
 
     /// Returns the advertised actions that need a device.
     fn online(&self) -> impl Iterator<Item = Action> {
-        self.subject.advert.actions.iter().copied().filter(|action| !action.is_offline())
+        self.subject.metadata.actions.iter().copied().filter(|action| !action.is_offline())
     }
 
     fn task_by(&self, way: &Options, action: Action, power: Power, needs: Needs) -> Task {
@@ -96,8 +96,8 @@ impl<'a> Asker<'a> {
     }
 
     fn each_action_once(&self) -> Vec<Task> {
-        let actions = self.subject.advert.actions.iter();
-        let mut tasks: Vec<Task> = actions.map(|action| self.task(*action, Power::On, Needs::One)).collect();
+        let actions = self.subject.metadata.actions.iter();
+        let mut tasks: Vec<Task> = actions.map(|action| self.task(*action, Power::On, Needs::Once)).collect();
         if protocol::is_stream(self.spec) {
             tasks.extend(self.by_other_ways(|_| true));
         }
@@ -108,39 +108,39 @@ impl<'a> Asker<'a> {
     fn by_other_ways(&self, is_wanted: impl Fn(Action) -> bool + Copy) -> impl Iterator<Item = Task> {
         self.ways.iter().skip(1).flat_map(move |way| {
             let actions = self.online().filter(move |action| is_wanted(*action));
-            actions.map(|action| self.task_by(way, action, Power::On, Needs::One))
+            actions.map(|action| self.task_by(way, action, Power::On, Needs::Once))
         })
     }
 
     /// Returns the tasks of a full test.
     fn in_full(&self) -> Vec<Task> {
         let mut tasks = Vec::new();
-        for action in self.subject.advert.actions.iter().copied() {
+        for action in self.subject.metadata.actions.iter().copied() {
             if action.is_offline() {
-                tasks.push(self.task(action, Power::On, Needs::One));
+                tasks.push(self.task(action, Power::On, Needs::Once));
                 continue;
             }
-            tasks.push(self.task(action, Power::On, Needs::Other));
-            tasks.push(self.task(action, Power::Off, Needs::One));
+            tasks.push(self.task(action, Power::On, Needs::AlsoWithArguments));
+            tasks.push(self.task(action, Power::Off, Needs::Once));
         }
         let builtin = self.subject.agent.is_builtin();
         let each = builtin || protocol::is_stream(self.spec);
         tasks.extend(self.by_other_ways(|action| each || matches!(action, Action::Status | Action::Off)));
         tasks.extend(self.other_plugs(|at| builtin || at == 0 || at + 1 == self.plugs.len()));
         tasks.extend(self.together(&[Power::On, Power::Off]));
-        if self.subject.advert.is_fabric() {
+        if self.subject.metadata.is_fabric() {
             // Whatever default the metadata names, any action but off would admit a node that must stay out.
-            let mut task = self.task(Action::Off, Power::On, Needs::One);
+            let mut task = self.task(Action::Off, Power::On, Needs::Once);
             task.case.unsaid = true;
             tasks.push(task);
         }
         if self.has(Action::Off) {
-            for (login, way) in self.link.wrong_logins(&self.subject.advert) {
-                let mut task = self.task_by(&way, Action::Off, Power::On, Needs::One);
+            for (login, way) in self.protocol.wrong_logins(&self.subject.metadata) {
+                let mut task = self.task_by(&way, Action::Off, Power::On, Needs::Once);
                 task.case.login = login;
                 tasks.push(task);
             }
-            tasks.push(self.task(Action::Off, Power::On, Needs::Witness));
+            tasks.push(self.task(Action::Off, Power::On, Needs::WithToolsWatched));
         }
         tasks
     }
@@ -148,14 +148,16 @@ impl<'a> Asker<'a> {
     /// Returns the tasks for a program that is fully tested on another device.
     fn again(&self) -> Vec<Task> {
         let mut tasks: Vec<Task> =
-            self.online().map(|action| self.task(action, Power::On, Needs::One)).collect();
+            self.online().map(|action| self.task(action, Power::On, Needs::Once)).collect();
         let from_off = [Action::On, Action::Status].into_iter().filter(|action| self.has(*action));
-        tasks.extend(from_off.map(|action| self.task(action, Power::Off, Needs::One)));
+        tasks.extend(from_off.map(|action| self.task(action, Power::Off, Needs::Once)));
         let each = protocol::is_stream(self.spec);
         tasks.extend(self.by_other_ways(|action| each || action == Action::Status));
         tasks.extend(self.other_plugs(|at| at + 1 == self.plugs.len()));
         tasks.extend(self.together(&[Power::On]));
-        tasks.extend(self.has(Action::Off).then(|| self.task(Action::Off, Power::On, Needs::Witness)));
+        tasks.extend(
+            self.has(Action::Off).then(|| self.task(Action::Off, Power::On, Needs::WithToolsWatched)),
+        );
         tasks
     }
 
@@ -167,7 +169,7 @@ impl<'a> Asker<'a> {
         for (_, plug) in others.filter(|_| self.plan.plugs.is_empty()) {
             let asked = [(Action::Off, Power::On), (Action::On, Power::Off), (Action::Status, Power::Off)];
             for (action, power) in asked.into_iter().filter(|(action, _)| self.has(*action)) {
-                let mut task = self.task(action, power, Needs::One);
+                let mut task = self.task(action, power, Needs::Once);
                 task.case.plug.clone_from(plug);
                 tasks.push(task);
             }
@@ -179,14 +181,14 @@ impl<'a> Asker<'a> {
     /// plug starts in the state from which the action must switch it, or on for `status`.
     fn together(&self, powers: &[Power]) -> Vec<Task> {
         let mut tasks = Vec::new();
-        if !self.plan.plugs.is_empty() || !self.link.takes_several(&self.subject.advert, &self.usual) {
+        if !self.plan.plugs.is_empty() || !self.protocol.takes_several(&self.subject.metadata, &self.usual) {
             return tasks;
         }
         let actions = [Action::Off, Action::On, Action::Reboot, Action::Status];
         for action in actions.into_iter().filter(|action| self.has(*action)) {
             let other = if action == Action::On { Power::Off } else { Power::On };
             for power in powers {
-                let mut task = self.task(action, *power, Needs::One);
+                let mut task = self.task(action, *power, Needs::Once);
                 let fits = |(plug, power): &(&String, Power)| **plug != self.usual && *power == other;
                 let Some((plug, _)) = emulation::states(self.spec, &task.case).find(fits) else { continue };
                 task.case.also = vec![plug.clone()];

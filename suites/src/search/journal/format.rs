@@ -161,11 +161,11 @@ impl StoredCase {
             service: case.as_service,
             login: case.login,
             runs: match planned.needs {
-                Needs::One => Runs::Once,
-                Needs::Retry => Runs::AgainWithoutFault,
-                Needs::Often => Runs::Repeatedly,
-                Needs::Other => Runs::AgainWithArguments,
-                Needs::Witness => Runs::WithToolsWatched,
+                Needs::Once => Runs::Once,
+                Needs::RetryWithoutFaults => Runs::AgainWithoutFault,
+                Needs::Repeated => Runs::Repeatedly,
+                Needs::AlsoWithArguments => Runs::AgainWithArguments,
+                Needs::WithToolsWatched => Runs::WithToolsWatched,
             },
         }
     }
@@ -204,11 +204,11 @@ impl StoredCase {
         }
         space.settle(&mut case);
         let needs = match self.runs {
-            Runs::Once => Needs::One,
-            Runs::AgainWithoutFault => Needs::Retry,
-            Runs::Repeatedly => Needs::Often,
-            Runs::AgainWithArguments => Needs::Other,
-            Runs::WithToolsWatched => Needs::Witness,
+            Runs::Once => Needs::Once,
+            Runs::AgainWithoutFault => Needs::RetryWithoutFaults,
+            Runs::Repeatedly => Needs::Repeated,
+            Runs::AgainWithArguments => Needs::AlsoWithArguments,
+            Runs::WithToolsWatched => Needs::WithToolsWatched,
         };
         Some(Planned { number: Planned::OUTSIDE, case, needs, tier: Tier::Extra })
     }

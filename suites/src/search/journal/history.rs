@@ -80,12 +80,12 @@ impl History {
     }
 
     /// Lines up the cases that broke something, and returns how many of them the device no longer allows.
-    pub(crate) fn prepare(&mut self, space: &Space, stand_ins: &StandIns) -> usize {
+    pub(crate) fn prepare(&mut self, space: &Space, substitutes: &StandIns) -> usize {
         let mut kinds = BTreeSet::new();
         let mut impossible = 0;
         for (case, result) in std::mem::take(&mut self.broken) {
             let planned = case.to_planned(space);
-            let Some((spec, planned)) = planned.and_then(|it| Some((stand_ins.for_case(&it.case)?, it)))
+            let Some((spec, planned)) = planned.and_then(|it| Some((substitutes.for_case(&it.case)?, it)))
             else {
                 impossible += 1;
                 if result.imported {

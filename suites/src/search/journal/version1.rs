@@ -60,23 +60,23 @@ pub(super) fn import(
     lines: Vec<Line>,
     plan: &Plan,
     pairs: usize,
-    fields: &[impl JournalTarget],
+    targets: &[impl JournalTarget],
 ) -> Result<Import, String> {
     if !head.hunt.starts_with(&format!("seed {}, {pairs} agents on devices, ", plan.seed)) {
         let about = head.hunt.rsplit_once(", ").map_or(head.hunt.as_str(), |(about, _)| about);
         return Err(format!("it was written with {about}"));
     }
-    let mut by_field: BTreeMap<String, BTreeMap<u64, Line>> = BTreeMap::new();
+    let mut by_target: BTreeMap<String, BTreeMap<u64, Line>> = BTreeMap::new();
     for line in lines {
-        by_field.entry(line.field.clone()).or_default().insert(line.number, line);
+        by_target.entry(line.field.clone()).or_default().insert(line.number, line);
     }
     let mut import = Import::default();
-    for (name, lines) in by_field {
-        let field = fields.iter().find(|field| field.name() == name);
-        let field = field.ok_or_else(|| format!("it was written for {name}"))?;
+    for (name, lines) in by_target {
+        let target = targets.iter().find(|target| target.name() == name);
+        let target = target.ok_or_else(|| format!("it was written for {name}"))?;
         check_property(&lines, plan.property)?;
         let all = lines.len();
-        let entries = entries(field, lines, plan.property)?;
+        let entries = entries(target, lines, plan.property)?;
         import.left_out += all - entries.len();
         import.entries.extend(entries);
     }
@@ -97,13 +97,13 @@ fn check_property(lines: &BTreeMap<u64, Line>, only: Option<Property>) -> Result
 
 /// Returns the entries of one agent on one device.
 fn entries(
-    field: &impl JournalTarget,
+    target: &impl JournalTarget,
     mut lines: BTreeMap<u64, Line>,
     only: Option<Property>,
 ) -> Result<Vec<Entry>, String> {
-    let mut course = field.course_from_start().ok_or(OTHER_FILTER)?;
-    let usual = course.space().base_case().options;
-    let starts = course.space().starts.len() as u64;
+    let mut sequence = target.course_from_start().ok_or(OTHER_FILTER)?;
+    let usual = sequence.space().base_case().options;
+    let starts = sequence.space().starts.len() as u64;
     let mut entries = Vec::new();
     let mut is_consistent = true;
     // An interrupted hunt leaves gaps, and an older one lacks whole kinds of cases. The limit is for numbers that never come.
@@ -111,9 +111,9 @@ fn entries(
         if lines.is_empty() {
             break;
         }
-        let Next::Case(planned) = course.next() else { break };
+        let Next::Case(planned) = sequence.next() else { break };
         let Some(line) = lines.remove(&planned.number) else {
-            course.learn(planned.number, None);
+            sequence.learn(planned.number, None);
             continue;
         };
         if contradicts(&line, &planned) {
@@ -128,8 +128,8 @@ fn entries(
         let Line { mark, places, held, deceived, broke, .. } = line;
         let places = (planned.number < starts).then_some(places);
         let result = CaseResult { broke, held, deceived, mark, places, imported: true, idle: false };
-        course.learn(planned.number, Some(result.shown()));
-        entries.push(field.entry(StoredCase::new(&planned, &usual), result));
+        sequence.learn(planned.number, Some(result.shown()));
+        entries.push(target.entry(StoredCase::new(&planned, &usual), result));
     }
     if !is_consistent || lines.values().any(|line| line.broke) {
         entries.retain(|entry| entry.result.broke);
@@ -143,8 +143,8 @@ fn contradicts(line: &Line, Planned { case, needs, .. }: &Planned) -> bool {
         Property::NoFalseOff => case.action.promises_off(),
         Property::NoFalseStatus => matches!(case.action, Action::Status | Action::ListStatus),
         Property::Idempotent => case.action.leaves() == Some(case.power),
-        Property::Heals => matches!(needs, Needs::Retry | Needs::Often),
-        Property::Parity => *needs == Needs::Other,
+        Property::Heals => matches!(needs, Needs::RetryWithoutFaults | Needs::Repeated),
+        Property::Parity => *needs == Needs::AlsoWithArguments,
         _ => true,
     };
     // Only cases without a fault have places.

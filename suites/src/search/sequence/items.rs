@@ -16,10 +16,10 @@ use crate::search::space::Space;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Item {
     /// Its priority. 0 comes first.
-    pub(super) soon: u8,
+    pub(super) priority: u8,
     /// The index of its start.
     pub(super) start: u16,
-    pub(super) what: What,
+    pub(super) variation: What,
     pub(super) needs: Needs,
     /// Whether every `fencelab test` plays it.
     pub(super) is_basic: bool,
@@ -38,7 +38,7 @@ pub(super) enum What {
     /// This change of this dimension.
     Change(u16, u16),
     /// This single fault.
-    Trouble(u16),
+    Fault(u16),
     /// This fault's kind, at this exchange only.
     At(u16, u32),
     /// These two faults.
@@ -51,14 +51,14 @@ pub(super) fn short(number: usize) -> u16 {
 }
 
 /// Returns the runs that a case needs.
-pub(super) fn needs(property: Option<Property>, is_trouble: bool, may_be_twice: bool) -> Needs {
+pub(super) fn needs(property: Option<Property>, has_fault: bool, may_be_twice: bool) -> Needs {
     match property {
-        Some(Property::Heals) => Needs::Retry,
-        Some(Property::Parity) => Needs::Other,
-        Some(Property::NoLeak) => Needs::Witness,
-        Some(_) => Needs::One,
-        None if is_trouble && may_be_twice => Needs::Retry,
-        None => Needs::One,
+        Some(Property::Heals) => Needs::RetryWithoutFaults,
+        Some(Property::Parity) => Needs::AlsoWithArguments,
+        Some(Property::NoLeak) => Needs::WithToolsWatched,
+        Some(_) => Needs::Once,
+        None if has_fault && may_be_twice => Needs::RetryWithoutFaults,
+        None => Needs::Once,
     }
 }
 
@@ -67,7 +67,7 @@ pub(super) fn in_order(mut items: Vec<Item>, random: &mut ChaCha8Rng) -> VecDequ
     for at in (1..items.len()).rev() {
         items.swap(at, below(random, at + 1));
     }
-    items.sort_by_key(|item| item.soon);
+    items.sort_by_key(|item| item.priority);
     items.into()
 }
 
@@ -84,13 +84,13 @@ pub(super) fn unusual(
         let start = short(at);
         let rank = space.rank((action, power));
         if property.is_none() {
-            let mut watched = vec![Needs::Other];
-            watched.extend((at == 0).then_some(Needs::Witness));
-            watched.extend((at < 2).then_some(Needs::Often));
+            let mut watched = vec![Needs::AlsoWithArguments];
+            watched.extend((at == 0).then_some(Needs::WithToolsWatched));
+            watched.extend((at < 2).then_some(Needs::Repeated));
             items.extend(watched.into_iter().map(|needs| Item {
-                soon: 0,
+                priority: 0,
                 start,
-                what: What::Nothing,
+                variation: What::Nothing,
                 needs,
                 is_basic: at == 0,
             }));
@@ -104,14 +104,16 @@ pub(super) fn unusual(
                     (Some(property), _) => Needs::of(property, &space.case(action, power, &[change])),
                     // Verbose options and refused logins produce the most output, so they are the most likely
                     // to leak.
-                    (None, Change::Options(_) | Change::Login(..)) if at == 0 => Needs::Witness,
-                    (None, Change::Options(_) | Change::Asked(_)) if at == 1 || is_cheap => Needs::Other,
-                    (None, _) => Needs::One,
+                    (None, Change::Options(_) | Change::Login(..)) if at == 0 => Needs::WithToolsWatched,
+                    (None, Change::Options(_) | Change::Asked(_)) if at == 1 || is_cheap => {
+                        Needs::AlsoWithArguments
+                    }
+                    (None, _) => Needs::Once,
                 };
-                let what = What::Change(short(dimension), short(number));
+                let variation = What::Change(short(dimension), short(number));
                 // This is how a cluster calls the agent.
                 let is_basic = rank == 0 && *change == Change::Call(Mode::Stdin, true);
-                items.push(Item { soon: rank, start, what, needs, is_basic });
+                items.push(Item { priority: rank, start, variation, needs, is_basic });
             }
         }
     }
@@ -128,16 +130,16 @@ pub(super) fn singles(
     let mut items = Vec::new();
     for (at, start) in space.starts.iter().copied().enumerate() {
         let rank = space.rank(start);
-        for (number, (soon, fault)) in space.troubles.iter().enumerate() {
+        for (number, (priority, fault)) in space.singles.iter().enumerate() {
             if Change::Faults(vec![fault.clone()]).fits(start.0) {
-                let needs = needs(property, true, is_cheap || (at == 0 && *soon == 0));
-                let what = What::Trouble(short(number));
+                let needs = needs(property, true, is_cheap || (at == 0 && *priority == 0));
+                let variation = What::Fault(short(number));
                 items.push(Item {
-                    soon: rank + soon,
+                    priority: rank + priority,
                     start: short(at),
-                    what,
+                    variation,
                     needs,
-                    is_basic: rank + soon == 0,
+                    is_basic: rank + priority == 0,
                 });
             }
         }
@@ -152,14 +154,14 @@ const TELLING: usize = 6;
 /// Lists every two of the simplest faults from the most revealing starts.
 pub(super) fn twos(space: &Space, property: Option<Property>, random: &mut ChaCha8Rng) -> VecDeque<Item> {
     let plain: Vec<usize> = space
-        .troubles
+        .singles
         .iter()
         .enumerate()
-        .filter(|(_, (soon, _))| *soon == 0)
+        .filter(|(_, (priority, _))| *priority == 0)
         .map(|(number, _)| number)
         .collect();
     let fits = |number: usize, action: Action| {
-        space.troubles.get(number).is_some_and(|(_, fault)| Change::Faults(vec![fault.clone()]).fits(action))
+        space.singles.get(number).is_some_and(|(_, fault)| Change::Faults(vec![fault.clone()]).fits(action))
     };
     let mut items = Vec::new();
     for (at, start) in space.starts.iter().copied().enumerate().take(TELLING) {
@@ -167,11 +169,11 @@ pub(super) fn twos(space: &Space, property: Option<Property>, random: &mut ChaCh
         for (first, one) in plain.iter().enumerate() {
             for two in plain.iter().skip(first + 1).filter(|two| fits(*one, start.0) && fits(**two, start.0))
             {
-                let what = What::Two(short(*one), short(*two));
+                let variation = What::Two(short(*one), short(*two));
                 items.push(Item {
-                    soon: rank,
+                    priority: rank,
                     start: short(at),
-                    what,
+                    variation,
                     needs: needs(property, true, false),
                     is_basic: false,
                 });

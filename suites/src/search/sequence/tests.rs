@@ -15,10 +15,10 @@ use crate::search::plan::Plan;
 fn space() -> Space {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus/hpe/ilo-mp");
     let spec = DeviceSpec::load(&folder).unwrap();
-    let advert = Advert { actions: vec![Action::Status, Action::Off, Action::On], ..Advert::default() };
+    let metadata = Advert { actions: vec![Action::Status, Action::Off, Action::On], ..Advert::default() };
     let agent = Agent::Builtin("a".to_owned());
     let environment = crate::model::environment::Environment::default();
-    let subject = Subject { agent, advert, run: fencelab_agents::run, environment };
+    let subject = Subject { agent, metadata, run: fencelab_agents::run, environment };
     Space::of(&spec, &subject, &Plan::new(Vec::new()), &mut Others::default()).unwrap()
 }
 
@@ -26,10 +26,10 @@ fn space() -> Space {
 fn cases(change: impl FnOnce(&mut Space)) -> Vec<Planned> {
     let mut space = space();
     change(&mut space);
-    let mut course = Course::new(space, None, true, Feedback::Used, 7);
+    let mut sequence = Course::new(space, None, true, Feedback::Used, 7);
     let next = || {
-        let Next::Case(planned) = course.next() else { return None };
-        course.learn(planned.number, Some(Shown { mark: planned.number, places: Vec::new() }));
+        let Next::Case(planned) = sequence.next() else { return None };
+        sequence.learn(planned.number, Some(Shown { mark: planned.number, places: Vec::new() }));
         Some(*planned)
     };
     std::iter::from_fn(next).take(400).collect()
@@ -50,13 +50,13 @@ fn answers_in_pieces_come_early_and_leave_every_other_case_its_number() {
 /// `salt` changes their feedback.
 fn side_by_side(feedback: Feedback, width: usize, salt: u32) -> Vec<Case> {
     let mut space = space();
-    space.troubles.truncate(3);
+    space.singles.truncate(3);
     space.dimensions.iter_mut().for_each(|changes| changes.truncate(1));
-    let mut course = Course::new(space, None, false, feedback, 7);
+    let mut sequence = Course::new(space, None, false, feedback, 7);
     let mut cases = Vec::new();
     let mut running = Vec::new();
     while cases.len() < 2000 {
-        let waits = match course.next() {
+        let waits = match sequence.next() {
             Next::Case(planned) => {
                 running.push(planned.number);
                 cases.push(planned.case);
@@ -68,10 +68,10 @@ fn side_by_side(feedback: Feedback, width: usize, salt: u32) -> Vec<Case> {
         if waits || running.len() == width {
             let number = running.pop().unwrap();
             let places = vec![Exchange { number: 1 + salt, kind: String::new(), is_order: true }];
-            course.learn(number, Some(Shown { mark: number / u64::from(5 + salt), places }));
+            sequence.learn(number, Some(Shown { mark: number / u64::from(5 + salt), places }));
         }
     }
-    assert!(course.guided_from.is_some_and(|from| from + 2 * GENERATION < course.given));
+    assert!(sequence.guided_from.is_some_and(|from| from + 2 * GENERATION < sequence.given));
     cases
 }
 
