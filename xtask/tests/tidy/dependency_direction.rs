@@ -32,6 +32,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "fencelab-transcript",
         ],
     ),
+    ("fencelab-simulation", &[]),
     ("fencelab-splits", &["fencelab-process", "fencelab-quorum", "fencelab-ticket"]),
     ("fencelab-ocf", &["fencelab-cib", "fencelab-host"]),
     ("fencelab-kdump", &["fencelab-blackbox", "fencelab-host"]),
