@@ -3,17 +3,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use fencelab_simulation::SeededDice;
 use fencelab_ticket::config::{Member, Ticket};
 use fencelab_ticket::lease::{Effect, Event, State};
 use fencelab_ticket::wire::{Command, Message, Reason};
-
-use crate::scenario::Dice;
 
 pub(crate) struct Booth<'a> {
     members: &'a [Member],
     ticket: &'a Ticket,
     own: usize,
-    dice: Dice,
+    dice: SeededDice,
     now: Duration,
     effects: Vec<Effect>,
     leader: Option<usize>,
@@ -41,7 +40,7 @@ impl<'a> Booth<'a> {
             members,
             ticket,
             own,
-            dice: Dice::new(seed.into()),
+            dice: SeededDice::new(seed.into()),
             now: Duration::ZERO,
             effects: Vec::new(),
             leader: stored.holder,

@@ -4,15 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use fencelab_quorum::Nodes;
+use fencelab_simulation::{EventQueue, ScenarioFinding, SeededDice};
 
-use crate::Finding;
-use crate::scenario::{Dice, Scenario, Trouble};
+use crate::scenario::{Scenario, Trouble};
 
 const TICK: Duration = Duration::from_millis(100);
 
 pub(crate) struct Network<'a, M> {
     pub(crate) now: Duration,
-    pub(crate) dice: Dice,
+    pub(crate) dice: SeededDice,
     /// The nodes that stay connected, and since when.
     pub(crate) calm: Option<(Nodes, Duration)>,
     pub(crate) down: Nodes,
@@ -23,8 +23,7 @@ pub(crate) struct Network<'a, M> {
     cuts: BTreeSet<(u32, u32)>,
     loss: u32,
     delay: u32,
-    flying: BTreeMap<(Duration, u64), (u32, u32, M)>,
-    sent: u64,
+    in_flight: EventQueue<(u32, u32, M)>,
     last_arrivals: BTreeMap<(u32, u32), Duration>,
     story: Vec<(Duration, String)>,
 }
@@ -34,7 +33,7 @@ impl<'a, M> Network<'a, M> {
         let zeros = vec![Duration::ZERO; scenario.clocks.len()];
         Self {
             now: Duration::ZERO,
-            dice: Dice::new(!scenario.seed),
+            dice: SeededDice::new(!scenario.seed),
             calm: None,
             down: Nodes::new(),
             scenario,
@@ -44,8 +43,7 @@ impl<'a, M> Network<'a, M> {
             cuts: BTreeSet::new(),
             loss: 0,
             delay: 0,
-            flying: BTreeMap::new(),
-            sent: 0,
+            in_flight: EventQueue::default(),
             last_arrivals: BTreeMap::new(),
             story: Vec::new(),
         }
@@ -92,7 +90,7 @@ impl<'a, M> Network<'a, M> {
                 self.down.retain(|node| !is_in(node));
                 self.ill_until.fill(self.now);
                 // The network is calm only after the delayed messages have arrived.
-                let since = self.flying.keys().last().map_or(self.now, |(at, _)| *at);
+                let since = self.in_flight.last_time().unwrap_or(self.now);
                 (self.loss, self.delay, self.calm) = (0, 0, Some((nodes.clone(), since)));
             }
         }
@@ -124,15 +122,10 @@ impl<'a, M> Network<'a, M> {
         self.now + Duration::from_millis((1 + self.dice.below(self.delay + 1)).into())
     }
 
-    fn queue(&mut self, at: Duration, message: (u32, u32, M)) {
-        self.sent += 1;
-        self.flying.insert((at, self.sent), message);
-    }
-
     pub(crate) fn send_datagram(&mut self, from: u32, to: u32, message: M) {
         if self.reaches(from, to) && self.dice.below(100) >= self.loss {
             let at = self.arrival();
-            self.queue(at, (from, to, message));
+            self.in_flight.schedule(at, (from, to, message));
         }
     }
 
@@ -143,23 +136,28 @@ impl<'a, M> Network<'a, M> {
             at += TICK * 3;
         }
         let at = *self.last_arrivals.entry((from, to)).and_modify(|last| *last = at.max(*last)).or_insert(at);
-        self.queue(at, (from, to, message));
+        self.in_flight.schedule(at, (from, to, message));
     }
 
     /// Returns the sender, receiver and content of a message that arrives now.
     pub(crate) fn receive(&mut self) -> Option<(u32, u32, M)> {
-        self.flying.first_entry().filter(|first| first.key().0 <= self.now).map(|first| first.remove())
+        self.in_flight.pop_due(self.now).map(|(_, message)| message)
     }
 
     pub(crate) fn note(&mut self, what: impl ToString) {
         self.story.push((self.now, what.to_string()));
     }
 
-    pub(crate) fn require(&self, holds: bool, property: &'static str, scenario: &str) -> Result<(), Finding> {
+    pub(crate) fn require(
+        &self,
+        holds: bool,
+        property: &'static str,
+        scenario: &str,
+    ) -> Result<(), ScenarioFinding> {
         if holds {
             Ok(())
         } else {
-            Err(Finding { property, scenario: scenario.to_owned(), story: self.story.clone() })
+            Err(ScenarioFinding { property, scenario: scenario.to_owned(), story: self.story.clone() })
         }
     }
 }

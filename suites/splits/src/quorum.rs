@@ -14,10 +14,11 @@ use fencelab_quorum::device::{Device, Model};
 use fencelab_quorum::qnet::{Ring, RingId, TlsMode};
 use fencelab_quorum::rules::Rules;
 use fencelab_quorum::{Nodes, list};
+use fencelab_simulation::ScenarioFinding;
 
 use crate::network::Network;
 use crate::scenario::Scenario;
-use crate::{Finding, steps};
+use crate::steps;
 
 const FFSPLIT: &str = "device {\nmodel: net\nvotes: 1\nnet {\nhost: arbiter\n}\n}";
 const LMS: &str = "device {\nmodel: net\nnet {\nhost: arbiter\nalgorithm: lms\n}\n}";
@@ -44,7 +45,7 @@ struct World<'a> {
     rings: u64,
 }
 
-pub(crate) fn run(scenario: &Scenario) -> Result<usize, Finding> {
+pub(crate) fn run(scenario: &Scenario) -> Result<usize, ScenarioFinding> {
     let mut network = Network::new(scenario);
     let options = network.dice.pick(&["wait_for_all: 0", "wait_for_all: 1", FFSPLIT, FFSPLIT, LMS, LMS]);
     let read = Section::parse(&steps::file(&vec![1; scenario.size as usize], options))

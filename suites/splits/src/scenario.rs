@@ -4,37 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use fencelab_quorum::{Nodes, list};
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
-
-pub(crate) struct Dice(ChaCha8Rng);
-
-impl Dice {
-    pub(crate) fn new(seed: u64) -> Self {
-        Self(ChaCha8Rng::seed_from_u64(seed))
-    }
-
-    pub(crate) fn below(&mut self, limit: u32) -> u32 {
-        self.0.next_u32() % limit
-    }
-
-    pub(crate) fn pick<T: Clone>(&mut self, items: &[T]) -> T {
-        items[self.below(items.len() as u32) as usize].clone()
-    }
-
-    /// Returns `count` of the nodes, or all if there are fewer.
-    pub(crate) fn choose(&mut self, nodes: &Nodes, count: u32) -> Nodes {
-        let mut shuffled: Vec<u32> = nodes.iter().copied().collect();
-        shuffled.sort_by_cached_key(|_| self.0.next_u32());
-        shuffled.into_iter().take(count as usize).collect()
-    }
-
-    /// Returns between one and half of the nodes.
-    pub(crate) fn some(&mut self, nodes: &Nodes) -> Nodes {
-        let count = 1 + self.below((nodes.len() as u32 / 2).max(1));
-        self.choose(nodes, count)
-    }
-}
+use fencelab_simulation::SeededDice;
 
 /// Nodes count from 1. Node 0 is the arbiter, if there is one.
 #[derive(Clone)]
@@ -82,7 +52,7 @@ pub(crate) struct Scenario {
 
 impl Scenario {
     pub(crate) fn draw(seed: u64) -> Self {
-        let mut dice = Dice::new(seed);
+        let mut dice = SeededDice::new(seed);
         let size = dice.pick(&[3, 3, 3, 4, 4, 5, 6, 7, 8, 9]);
         let nodes: Nodes = (1..=size).collect();
         let with_arbiter: Nodes = (0..=size).collect();
@@ -90,8 +60,8 @@ impl Scenario {
         let mut at = Duration::from_secs(5);
         for _ in 0..3 + dice.below(12) {
             let trouble = match dice.below(15) {
-                0..3 => Trouble::Split(dice.some(&nodes)),
-                3..5 => Trouble::OneWay(dice.some(&with_arbiter), dice.some(&with_arbiter)),
+                0..3 => Trouble::Split(dice.choose_some(&nodes)),
+                3..5 => Trouble::OneWay(dice.choose_some(&with_arbiter), dice.choose_some(&with_arbiter)),
                 5..8 => Trouble::Heal,
                 8 => Trouble::Loss(dice.pick(&[10, 30, 60])),
                 9 => Trouble::Delay(dice.pick(&[300, 2000, 15_000])),

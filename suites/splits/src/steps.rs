@@ -4,8 +4,7 @@ use fencelab_quorum::Nodes;
 use fencelab_quorum::device::Model;
 use fencelab_quorum::simulation::{Outcome, Setup};
 use fencelab_quorum::step::Step;
-
-use crate::scenario::Dice;
+use fencelab_simulation::{SeededDice, ShrinkStrategy, shrink};
 
 /// Returns a `corosync.conf` for nodes with these votes. It has no addresses, so that corosync-vqsim starts no node by itself.
 #[must_use]
@@ -32,7 +31,7 @@ pub fn sequences(setup: &Setup) -> u64 {
 /// A device whose vote cannot be predicted votes for one partition only.
 #[must_use]
 pub fn split_brain(setup: &Setup, start: &Outcome<'_>, seed: u64) -> Option<Vec<Step>> {
-    let mut dice = Dice::new(seed);
+    let mut dice = SeededDice::new(seed);
     let mut outcome = start.clone();
     let mut steps = Vec::new();
     for _ in 0..12 {
@@ -41,7 +40,7 @@ pub fn split_brain(setup: &Setup, start: &Outcome<'_>, seed: u64) -> Option<Vec<
         outcome = next;
         steps.push(step);
         if outcome.cluster.has_split_brain() {
-            return Some(crate::shrink(steps, |fewer| {
+            return Some(shrink(steps, ShrinkStrategy::SinglesAndPairs, |fewer| {
                 fewer.iter().try_fold(start.clone(), after).is_some_and(|end| end.cluster.has_split_brain())
             }));
         }
@@ -49,10 +48,10 @@ pub fn split_brain(setup: &Setup, start: &Outcome<'_>, seed: u64) -> Option<Vec<
     None
 }
 
-fn draw_step(setup: &Setup, outcome: &Outcome<'_>, dice: &mut Dice) -> Step {
+fn draw_step(setup: &Setup, outcome: &Outcome<'_>, dice: &mut SeededDice) -> Step {
     let all: Nodes = setup.rules.votes.keys().copied().collect();
     let ring = dice.pick(&outcome.cluster.rings().into_iter().chain([all.clone()]).collect::<Vec<_>>());
-    let some = dice.some(&ring);
+    let some = dice.choose_some(&ring);
     match (dice.below(9), setup.model()) {
         (0..3, _) => Step::Split([&ring - &some, some].into_iter().filter(|part| !part.is_empty()).collect()),
         (3, _) => Step::Split(vec![if ring == all { ring } else { &all - &ring }]),

@@ -3,17 +3,17 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use fencelab_simulation::ScenarioFinding;
 use fencelab_ticket::config::Config;
 use fencelab_ticket::lease::{Effect, Event, Lease, State, Stored};
 
-use crate::Finding;
 use crate::booth::Booth;
 use crate::network::Network;
 use crate::scenario::Scenario;
 
 type Daemon<'a> = Box<dyn FnMut(Duration, Event) -> Vec<Effect> + 'a>;
 
-pub(crate) fn run(scenario: &Scenario, is_booth: bool) -> Result<usize, Finding> {
+pub(crate) fn run(scenario: &Scenario, is_booth: bool) -> Result<usize, ScenarioFinding> {
     let mut network = Network::new(scenario);
     let size = scenario.size;
     // Every majority includes a site.

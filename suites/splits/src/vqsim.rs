@@ -10,8 +10,8 @@ use fencelab_quorum::conf::Section;
 use fencelab_quorum::rules::Rules;
 use fencelab_quorum::voter::Event;
 use fencelab_quorum::{Nodes, list};
+use fencelab_simulation::SeededDice;
 
-use crate::scenario::Dice;
 use program::Program;
 
 /// The window of `last_man_standing` and the timeout of the device, which pass in real time.
@@ -42,7 +42,7 @@ enum Change {
     Wait,
 }
 
-fn draw_file(dice: &mut Dice, with_timers: bool) -> (Vec<u32>, String) {
+fn draw_file(dice: &mut SeededDice, with_timers: bool) -> (Vec<u32>, String) {
     let size = 2 + dice.below(8);
     let most_votes = dice.pick(&[1, 1, 1, 1, 1, 1, 1, 3, 3, 200]);
     let votes: Vec<u32> = (0..size).map(|_| 1 + dice.below(most_votes)).collect();
@@ -148,7 +148,7 @@ impl Run {
 /// # Errors
 /// corosync-vqsim is missing or fails.
 pub fn compare(seed: u64, with_timers: bool) -> anyhow::Result<Comparison> {
-    let mut dice = Dice::new(seed);
+    let mut dice = SeededDice::new(seed);
     let (rules, file, options) = loop {
         let (votes, options) = draw_file(&mut dice, with_timers);
         let file = crate::steps::file(&votes, &options);
@@ -167,7 +167,7 @@ pub fn compare(seed: u64, with_timers: bool) -> anyhow::Result<Comparison> {
         has_split_brain: false,
     };
     all.iter().try_for_each(|id| run.start(*id))?;
-    run.shift(&if dice.below(5) == 0 { dice.some(&all) } else { all.clone() }, 0)?;
+    run.shift(&if dice.below(5) == 0 { dice.choose_some(&all) } else { all.clone() }, 0)?;
     for _ in 0..8 {
         let id = 1 + dice.below(all.len() as u32);
         let running = run.places.keys().copied().collect();
@@ -177,7 +177,7 @@ pub fn compare(seed: u64, with_timers: bool) -> anyhow::Result<Comparison> {
             (_, 1) => run.shift(&running, 0)?,
             (Some(ring), 2) => run.shift(&ring, dice.below(3))?,
             (Some(ring), 3 | 4) if rules.device_votes > 0 => run.vote(&dice.choose(&ring, id))?,
-            (Some(ring), _) => run.shift(&dice.some(&ring), dice.below(3))?,
+            (Some(ring), _) => run.shift(&dice.choose_some(&ring), dice.below(3))?,
         }
     }
     drop(run.program);
@@ -194,7 +194,7 @@ fn is_explained(
     rules: &Rules,
     history: &[(Change, BTreeMap<u32, bool>)],
     orders: usize,
-    dice: &mut Dice,
+    dice: &mut SeededDice,
 ) -> bool {
     let possible = history.iter().fold(HashSet::from([Cluster::cold(rules)]), |possible, (change, seen)| {
         possible
@@ -213,7 +213,7 @@ fn agrees(
     cluster: &mut Cluster<'_>,
     change: &Change,
     seen: &BTreeMap<u32, bool>,
-    mut dice: Option<&mut Dice>,
+    mut dice: Option<&mut SeededDice>,
 ) -> bool {
     let mut form = |cluster: &mut Cluster<'_>, ring| match dice.as_deref_mut() {
         Some(dice) => form_by_chance(cluster, ring, dice),
@@ -240,7 +240,7 @@ fn agrees(
 }
 
 /// In vqsim a node ends its synchronization as soon as it has sent its status, and it may have heard others before.
-fn form_by_chance(cluster: &mut Cluster<'_>, ring: &Nodes, dice: &mut Dice) {
+fn form_by_chance(cluster: &mut Cluster<'_>, ring: &Nodes, dice: &mut SeededDice) {
     cluster.deliver(ring, &Event::Ring(ring.clone().into()));
     let mut voters: Vec<_> =
         cluster.voters.iter_mut().filter(|(id, _)| ring.contains(id)).map(|(_, voter)| (voter, 0)).collect();

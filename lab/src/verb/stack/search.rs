@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use fencelab_fenced::search::{Tally, play};
-use fencelab_splits::{Finding, Subject};
+use fencelab_simulation::ScenarioFinding;
+use fencelab_splits::Subject;
 use fencelab_suites::Stop;
 use indicatif::ProgressBar;
 
@@ -70,7 +71,7 @@ pub(super) fn run(args: &SearchArgs) -> Result<Exit, Failure> {
         .then(|| tracing::dispatcher::set_default(&tracing::Dispatch::none()));
     for seed in seeds {
         let result = match args.part {
-            Part::Fencing => play(seed, &mut tally).map(|()| 0).map_err(|it| Finding {
+            Part::Fencing => play(seed, &mut tally).map(|()| 0).map_err(|it| ScenarioFinding {
                 property: it.property,
                 scenario: it.scenario,
                 story: it.story,
@@ -80,12 +81,9 @@ pub(super) fn run(args: &SearchArgs) -> Result<Exit, Failure> {
             Part::Booth => Subject::Booth.play(seed),
         };
         gains += result.as_ref().unwrap_or(&0);
-        if let Some(Finding { property, scenario, story }) =
-            result.err().filter(|finding| broken.insert(finding.property))
-        {
-            let story: String =
-                story.iter().map(|(at, what)| format!("{:9.3} s  {what}\n", at.as_secs_f64())).collect();
-            bar.suspend(|| output::line(format!("{property} is broken in {scenario}\n{story}again: fencelab stack search {name} --seed {seed} --scenarios 1\n")))?;
+        if let Some(finding) = result.err().filter(|finding| broken.insert(finding.property)) {
+            let again = format!("fencelab stack search {name} --seed {seed} --scenarios 1");
+            bar.suspend(|| output::line(format!("{finding}again: {again}\n")))?;
         }
     }
     let played = bar.position();

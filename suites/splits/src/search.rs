@@ -1,0 +1,83 @@
+//! Plays the scenario of a seed, and removes the troubles that a finding does not need.
+
+use fencelab_simulation::{ScenarioFinding, ShrinkStrategy, shrink};
+
+use crate::scenario::Scenario;
+use crate::{quorum, tickets};
+
+/// What is searched.
+#[derive(Clone, Copy, Debug)]
+pub enum Subject {
+    /// votequorum's rules, with our device and arbiter.
+    Quorum,
+    /// Our ticket daemon.
+    Tickets,
+    /// A model of the rules of booth 1.2.
+    Booth,
+}
+
+impl Subject {
+    /// Plays the scenario of a seed, and returns how often the quorum or the ticket was gained.
+    ///
+    /// # Errors
+    /// A property is broken.
+    pub fn play(self, seed: u64) -> Result<usize, ScenarioFinding> {
+        self.search(Scenario::draw(seed))
+    }
+
+    fn search(self, scenario: Scenario) -> Result<usize, ScenarioFinding> {
+        let run = |troubles: &[_]| {
+            let scenario = Scenario { troubles: troubles.to_vec(), ..scenario.clone() };
+            match self {
+                Self::Quorum => quorum::run(&scenario),
+                Self::Tickets => tickets::run(&scenario, false),
+                Self::Booth => tickets::run(&scenario, true),
+            }
+        };
+        run(&scenario.troubles).or_else(|first| {
+            run(&shrink(scenario.troubles.clone(), ShrinkStrategy::SinglesAndPairs, |fewer| {
+                run(fewer).is_err_and(|it| it.property == first.property)
+            }))
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn our_cores_keep_their_word() {
+        for subject in [Subject::Quorum, Subject::Tickets] {
+            let gains: usize = (0..100)
+                .map(|seed| subject.play(seed).unwrap_or_else(|finding| panic!("{seed}: {finding:#?}")))
+                .sum();
+            assert!(gains > 150, "{subject:?} was gained only {gains} times");
+        }
+    }
+
+    #[test]
+    fn two_candidates_do_not_block_each_other() {
+        Subject::Tickets.play(2136).unwrap();
+    }
+
+    #[test]
+    fn a_clock_far_beyond_the_limit_is_found() {
+        for (subject, property) in [(Subject::Quorum, "one-quorum"), (Subject::Tickets, "one-holder")] {
+            let findings = (0..300).map(Scenario::draw).filter_map(|mut scenario| {
+                scenario.clocks[1] = 150;
+                subject.search(scenario).err()
+            });
+            assert!(findings.into_iter().any(|finding| finding.property == property), "{subject:?}");
+        }
+    }
+
+    #[test]
+    fn booth_grants_twice_after_a_reconnection() {
+        assert!(
+            (5500..6000)
+                .filter_map(|seed| Subject::Booth.play(seed).err())
+                .any(|finding| finding.property == "one-holder-after-reconnection")
+        );
+    }
+}
