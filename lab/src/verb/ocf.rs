@@ -9,6 +9,7 @@ use std::time::Duration;
 use anyhow::Context;
 use fencelab_ocf::{Recipe, Search, Step};
 use fencelab_suites::Stop;
+use fencelab_suites::model::expected::like;
 use indicatif::ProgressBar;
 
 use crate::exit::{Exit, Failure, OrExit};
@@ -157,7 +158,7 @@ pub(crate) fn run(args: &OcfArgs) -> Result<Exit, Failure> {
         search.test(recipe)
     });
     bar.finish_and_clear();
-    expected.mark(&mut outcomes).into_iter().filter(|_| args.steps.is_empty()).for_each(tell);
+    expected.mark(&mut outcomes, like).into_iter().filter(|_| args.steps.is_empty()).for_each(tell);
     output::line(report::text(&outcomes))?;
     for (path, content) in files.into_iter().zip([
         report::json(seed, &outcomes),

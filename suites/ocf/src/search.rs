@@ -5,8 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use fencelab_host::{Limit, side_by_side};
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
+use fencelab_simulation::{SearchReport, SeededDice, ShrinkStrategy, shrink};
 use serde::Serialize;
 
 use crate::action::ExitCode;
@@ -103,6 +102,27 @@ pub struct Outcome {
     pub not_observed: BTreeSet<Property>,
     /// What it does wrong, gravest first.
     pub findings: Vec<Finding>,
+}
+
+impl SearchReport for Outcome {
+    fn agent(&self) -> &str {
+        &self.agent
+    }
+
+    fn has_checked(&self, property: &str) -> bool {
+        self.untested.is_none() && self.not_observed.iter().all(|it| it.name() != property)
+    }
+
+    fn mark_expected(&mut self, property: &str, accepted: impl Fn(&str) -> bool, reason: &str) -> bool {
+        let mut is_found = false;
+        for finding in &mut self.findings {
+            if finding.property.name() == property && accepted(&finding.condition) {
+                finding.expected = Some(reason.to_owned());
+                is_found = true;
+            }
+        }
+        is_found
+    }
 }
 
 /// How to test.
@@ -236,11 +256,8 @@ impl Search<'_> {
         if !self.steps.is_empty() {
             return vec![self.steps.to_vec()];
         }
-        let mut dice = ChaCha8Rng::seed_from_u64(self.seed);
-        let mut draw = |_| {
-            RANDOM[dice.next_u32() as usize % RANDOM.len()]
-                .replace('@', &format!("@{}", 30 + dice.next_u32() % 71))
-        };
+        let mut dice = SeededDice::new(self.seed);
+        let mut draw = |_| dice.pick(&RANDOM).replace('@', &format!("@{}", 30 + dice.below(71)));
         let random = (0..self.random)
             .map(|_| steps(&((0..6).map(&mut draw).collect::<Vec<_>>().join(" ") + " monitor stop")));
         let applies = |step: &Step| match (step, step.calls().first()) {
@@ -269,37 +286,32 @@ impl Search<'_> {
         seen: &[Observation],
         violation: &Violation,
     ) -> (Finding, BTreeSet<Condition>) {
-        let mut steps = case.steps[..violation.steps].to_vec();
-        let mut best = finding(case, seen, violation);
-        let mut tries = |steps: &mut Vec<Step>, fewer: Vec<Step>| {
-            let Some(Ok((case, seen))) =
-                (self.steps.is_empty() && fewer.len() < steps.len()).then(|| self.play(case, fewer))
-            else {
-                return;
+        let steps = &case.steps[..violation.steps];
+        let mut best = (finding(case, seen, violation), conditions(steps));
+        // The last step shows the violation, so it stays. Steps that the user gave are played only as they are.
+        let Some((last, earlier)) = steps.split_last().filter(|_| self.steps.is_empty()) else { return best };
+        let mut fails = |earlier: &[Step]| {
+            let fewer = earlier.iter().chain([last]).cloned().collect();
+            let Ok((case, seen)) = self.play(case, fewer) else { return false };
+            let judged = judge(&case, metadata, &seen);
+            let Some(again) = judged.violations.iter().find(|it| {
+                (it.property, it.action, it.steps) == (violation.property, violation.action, case.steps.len())
+            }) else {
+                return false;
             };
-            if let Some(again) = judge(&case, metadata, &seen).violations.iter().find(|it| {
-                (it.property, &it.action, it.steps)
-                    == (violation.property, &violation.action, case.steps.len())
-            }) {
-                (best, *steps) = (finding(&case, &seen, again), case.steps);
-            }
+            best = (finding(&case, &seen, again), conditions(&case.steps));
+            true
         };
-        // Most steps only look, so it saves time to try without all of those first.
+        // Most steps change nothing, so it saves time to try without all of those first.
         let changes = |step: &&Step| {
             step.condition().is_some()
                 || step.calls().iter().any(|action| matches!(action, Action::Start | Action::Stop))
         };
-        let fewer = steps[..steps.len() - 1].iter().filter(changes).chain(steps.last()).cloned().collect();
-        tries(&mut steps, fewer);
-        let mut before = usize::MAX;
-        while steps.len() < before {
-            before = steps.len();
-            for at in (0..before - 1).rev() {
-                let fewer = [&steps[..at], &steps[at + 1..]].concat();
-                tries(&mut steps, fewer);
-            }
-        }
-        (best, conditions(&steps))
+        let changing: Vec<Step> = earlier.iter().filter(changes).cloned().collect();
+        let start =
+            if changing.len() < earlier.len() && fails(&changing) { changing } else { earlier.to_vec() };
+        shrink(start, ShrinkStrategy::RepeatedPasses, fails);
+        best
     }
 }
 

@@ -34,7 +34,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ),
     ("fencelab-simulation", &[]),
     ("fencelab-splits", &["fencelab-process", "fencelab-quorum", "fencelab-simulation", "fencelab-ticket"]),
-    ("fencelab-ocf", &["fencelab-cib", "fencelab-host"]),
+    ("fencelab-ocf", &["fencelab-cib", "fencelab-host", "fencelab-simulation"]),
     ("fencelab-kdump", &["fencelab-blackbox", "fencelab-host"]),
     ("fencelab-agents", &["fencelab-blackbox", "fencelab-link", "fencelab-wire"]),
     ("fencelab-fabric", &["fencelab-process"]),
