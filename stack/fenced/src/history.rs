@@ -8,16 +8,24 @@ use crate::message::Record;
 
 const RECORDS_MAX: usize = 500;
 
-/// Of two versions of a record, the later one in this order is right. Only a peer that has seen a success reports one.
+/// How far a fencing operation has come.
+///
+/// If two versions of a record differ, the one with the later variant is right, because a peer reports a success only if it
+/// has seen one.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) enum Progress {
+pub enum Progress {
+    /// It has not ended.
     Pending,
+    /// It has failed.
     Failed,
+    /// It has succeeded.
     Done,
 }
 
 impl Record {
-    pub(crate) fn progress(&self) -> Progress {
+    /// Returns how far the operation has come.
+    #[must_use]
+    pub fn progress(&self) -> Progress {
         match &self.completion {
             None => Progress::Pending,
             Some(completion) if completion.outcome.is_ok() => Progress::Done,

@@ -1,5 +1,5 @@
-//! The core of a fencing daemon that speaks Pacemaker's protocols. It reads no clock and opens no socket: the program in `bin`, the
-//! [`simulation`] and the [`search`] all drive the same [`Fencer`].
+//! The core of a fencing daemon that speaks Pacemaker's protocols. It reads no clock and opens no socket, so the program in
+//! `bin`, the [`simulation`] and the search in `fencelab-fencing` all drive the same [`Fencer`].
 //!
 //! Pacemaker's tests and people's log filters look for some phrases in the log, so those are part of the interface.
 #![forbid(unsafe_code)]
@@ -17,7 +17,6 @@ mod offer;
 mod outcome;
 pub mod pattern;
 mod runner;
-pub mod search;
 pub mod simulation;
 pub mod topology;
 
@@ -26,5 +25,6 @@ pub use configuration::{Configuration, UnreadableDevice};
 pub use error::{ConfigError, Problem};
 pub use fencelab_cib::Element;
 pub use fencer::{Fencer, Input, Output};
+pub use history::Progress;
 pub use outcome::{Outcome, Status};
 pub use runner::Run;

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use fencelab_fenced::search::{Tally, play};
-use fencelab_simulation::ScenarioFinding;
+use fencelab_fencing::{Tally, play};
 use fencelab_splits::Subject;
 use fencelab_suites::Stop;
 use indicatif::ProgressBar;
@@ -71,11 +70,7 @@ pub(super) fn run(args: &SearchArgs) -> Result<Exit, Failure> {
         .then(|| tracing::dispatcher::set_default(&tracing::Dispatch::none()));
     for seed in seeds {
         let result = match args.part {
-            Part::Fencing => play(seed, &mut tally).map(|()| 0).map_err(|it| ScenarioFinding {
-                property: it.property,
-                scenario: it.scenario,
-                story: it.story,
-            }),
+            Part::Fencing => play(seed, &mut tally).map(|()| 0),
             Part::Quorum => Subject::Quorum.play(seed),
             Part::Tickets => Subject::Tickets.play(seed),
             Part::Booth => Subject::Booth.play(seed),

@@ -11,7 +11,7 @@ use super::inventory::Inventory;
 use super::operation::Operation;
 use super::task::Task;
 use crate::history::History;
-use crate::message::{ClientEvent, ClientMessage, PeerMessage, Reply, Subject};
+use crate::message::{ClientEvent, ClientMessage, PeerMessage, Record, Reply, Subject};
 use crate::runner::Runner;
 use crate::{Configuration, Outcome, Run};
 
@@ -80,7 +80,7 @@ pub struct Fencer {
     pub(super) operations: Vec<Operation>,
     /// All unfinished operations in the order on which the peers agree, and when each counts as abandoned.
     pub(super) queue: Vec<(Subject, Duration)>,
-    pub(crate) history: History,
+    pub(super) history: History,
 }
 
 impl Fencer {
@@ -137,6 +137,12 @@ impl Fencer {
         let operations = self.operations.iter().flat_map(Operation::times);
         let queue = self.queue.iter().map(|(_, until)| *until);
         self.runner.times().chain(operations).chain(queue).filter(|at| *at > self.now).min()
+    }
+
+    /// Returns the history of fencing as this daemon knows it, sorted by id.
+    #[must_use]
+    pub fn records(&self) -> Vec<Record> {
+        self.history.list(None)
     }
 
     pub(super) fn new_id(&mut self) -> String {

@@ -1,62 +1,43 @@
 //! Plays a scenario, and removes the events that a finding does not need.
 
-use std::time::Duration;
+use fencelab_simulation::{ScenarioFinding, ShrinkStrategy, shrink};
 
-use super::cluster::{self, Tampering};
-use super::properties;
-use super::scenario::Scenario;
-
-/// What has come of the requests in scenarios without a finding.
-#[derive(Debug, Default)]
-pub struct Tally {
-    /// The number of requests.
-    pub requests: usize,
-    /// The number of those that succeeded.
-    pub successes: usize,
-    /// The number of successes that rest on an agent's lie, which no daemon can see.
-    pub deceived: usize,
-}
-
-/// A broken property.
-#[derive(Debug)]
-pub struct Finding {
-    /// Its name.
-    pub property: &'static str,
-    /// The scenario, without the events that do not matter.
-    pub scenario: String,
-    /// What happened up to then.
-    pub story: Vec<(Duration, String)>,
-}
+use crate::cluster::{self, Tampering};
+use crate::properties::{self, Tally};
+use crate::scenario::Scenario;
 
 /// Plays the scenario of a seed.
 ///
 /// # Errors
 /// A property is broken.
-pub fn play(seed: u64, tally: &mut Tally) -> Result<(), Finding> {
+pub fn play(seed: u64, tally: &mut Tally) -> Result<(), ScenarioFinding> {
     play_with(seed, tally, |_| {})
 }
 
-fn play_with(seed: u64, tally: &mut Tally, tampering: Tampering) -> Result<(), Finding> {
+fn play_with(seed: u64, tally: &mut Tally, tampering: Tampering) -> Result<(), ScenarioFinding> {
     let judge = |scenario: &Scenario, tally: &mut Tally| {
         properties::check(scenario, &cluster::run(scenario, tampering), tally)
     };
-    let mut scenario = Scenario::draw(seed);
+    let scenario = Scenario::draw(seed);
     let Err(mut finding) = judge(&scenario, tally) else { return Ok(()) };
-    for at in (0..scenario.events.len()).rev() {
-        let event = scenario.events.remove(at);
-        match judge(&scenario, &mut Tally::default()) {
-            Err(shorter) if shorter.property == finding.property => finding = shorter,
-            _ => scenario.events.insert(at, event),
+    shrink(scenario.events.clone(), ShrinkStrategy::OnePass, |fewer| {
+        match judge(&Scenario { events: fewer.to_vec(), ..scenario }, &mut Tally::default()) {
+            Err(shorter) if shorter.property == finding.property => {
+                finding = shorter;
+                true
+            }
+            _ => false,
         }
-    }
+    });
     Err(finding)
 }
 
 #[cfg(test)]
 mod tests {
+    use fencelab_fenced::message::{Delay, PeerMessage};
+    use fencelab_fenced::{Action, Outcome};
+
     use super::*;
-    use crate::message::{Delay, PeerMessage};
-    use crate::{Action, Outcome};
 
     #[test]
     fn the_core_keeps_its_word() {

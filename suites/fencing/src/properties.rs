@@ -2,11 +2,22 @@
 
 use std::time::Duration;
 
-use super::cluster::{Asked, Observed, Order, name};
-use super::scenario::{DEVICES, Request, Scenario};
-use super::{Finding, Tally};
-use crate::Action;
-use crate::history::Progress;
+use fencelab_fenced::{Action, Progress};
+use fencelab_simulation::ScenarioFinding;
+
+use crate::cluster::{Asked, Observed, Order, name};
+use crate::scenario::{DEVICES, Request, Scenario};
+
+/// What has come of the requests in scenarios without a finding.
+#[derive(Debug, Default)]
+pub struct Tally {
+    /// The number of requests.
+    pub requests: usize,
+    /// The number of those that succeeded.
+    pub successes: usize,
+    /// The number of successes that rest on an agent's lie, which no daemon can see.
+    pub deceived: usize,
+}
 
 impl Order {
     fn action(&self) -> Action {
@@ -18,12 +29,12 @@ impl Order {
     }
 }
 
-pub(super) fn check(scenario: &Scenario, seen: &Observed, tally: &mut Tally) -> Result<(), Finding> {
+pub(crate) fn check(scenario: &Scenario, seen: &Observed, tally: &mut Tally) -> Result<(), ScenarioFinding> {
     let require = |holds: bool, property, at: Duration| {
         if holds {
             Ok(())
         } else {
-            Err(Finding { property, scenario: format!("{scenario:?}"), story: story(seen, at) })
+            Err(ScenarioFinding { property, scenario: format!("{scenario:?}"), story: story(seen, at) })
         }
     };
     for asked in seen.asked.iter().filter(|asked| !asked.is_orphan) {

@@ -2,42 +2,24 @@
 
 use std::time::Duration;
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
+use fencelab_fenced::Action;
+use fencelab_simulation::SeededDice;
 
-use crate::Action;
-
-pub(super) const DEVICES: [&str; 3] = ["bmc", "pdu-a", "pdu-b"];
+pub(crate) const DEVICES: [&str; 3] = ["bmc", "pdu-a", "pdu-b"];
 /// The timeout of each request, in seconds.
-pub(super) const TIMEOUT: u32 = 20;
-
-pub(super) struct Dice(ChaCha8Rng);
-
-impl Dice {
-    pub(super) fn new(seed: u64) -> Self {
-        Self(ChaCha8Rng::seed_from_u64(seed))
-    }
-
-    pub(super) fn below(&mut self, limit: u64) -> u64 {
-        self.0.next_u64() % limit
-    }
-
-    pub(super) fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
-        choices[self.below(choices.len() as u64) as usize]
-    }
-}
+pub(crate) const TIMEOUT: u32 = 20;
 
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Request {
-    pub(super) peer: usize,
-    pub(super) action: Action,
+pub(crate) struct Request {
+    pub(crate) peer: usize,
+    pub(crate) action: Action,
     /// The number of a peer, or of a node that runs no daemon.
-    pub(super) target: usize,
-    pub(super) delay: u32,
+    pub(crate) target: usize,
+    pub(crate) delay: u32,
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Event {
+pub(crate) enum Event {
     Ask(Request),
     /// The peers whose bits are set are cut off from the others.
     Split(u64),
@@ -47,20 +29,20 @@ pub(super) enum Event {
 }
 
 #[derive(Debug)]
-pub(super) struct Scenario {
-    pub(super) seed: u64,
-    pub(super) peers: usize,
-    pub(super) levels: &'static [&'static str],
+pub(crate) struct Scenario {
+    pub(crate) seed: u64,
+    pub(crate) peers: usize,
+    pub(crate) levels: &'static [&'static str],
     /// The `pcmk_delay_base` of all devices.
-    pub(super) delay: u32,
+    pub(crate) delay: u32,
     /// The percentage of runs in which an agent is slow, hangs, fails or lies.
-    pub(super) trouble: u64,
-    pub(super) events: Vec<(Duration, Event)>,
+    pub(crate) trouble: u64,
+    pub(crate) events: Vec<(Duration, Event)>,
 }
 
 impl Scenario {
-    pub(super) fn draw(seed: u64) -> Self {
-        let mut dice = Dice::new(seed);
+    pub(crate) fn draw(seed: u64) -> Self {
+        let mut dice = SeededDice::new_wide(seed);
         let peers = dice.pick(&[3, 5]);
         let kinds = dice.pick(&[4, 8]);
         let mut at = Duration::from_secs(1);
@@ -93,7 +75,7 @@ impl Scenario {
     }
 
     /// Returns whether all peers hear all messages all the time.
-    pub(super) fn is_calm(&self) -> bool {
+    pub(crate) fn is_calm(&self) -> bool {
         self.events.iter().all(|(_, event)| matches!(event, Event::Ask(_)))
     }
 }

@@ -1,59 +1,59 @@
 //! Daemons, their network and their agents, on one queue of events.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::scenario::{DEVICES, Dice, Event, Request, Scenario, TIMEOUT};
-use crate::device::Device;
-use crate::history::Progress;
-use crate::message::{ClientEvent, ClientMessage, Delay, Header, Job, PeerMessage};
-use crate::pattern::Pattern;
-use crate::topology::{Level, LevelKey, Target};
-use crate::{Configuration, Fencer, Input, Outcome, Output, Run, Status};
+use fencelab_fenced::device::Device;
+use fencelab_fenced::message::{ClientEvent, ClientMessage, Delay, Header, Job, PeerMessage};
+use fencelab_fenced::pattern::Pattern;
+use fencelab_fenced::topology::{Level, LevelKey, Target};
+use fencelab_fenced::{Configuration, Fencer, Input, Outcome, Output, Progress, Run, Status};
+use fencelab_simulation::{EventQueue, SeededDice};
+
+use crate::scenario::{DEVICES, Event, Request, Scenario, TIMEOUT};
 
 /// Changes a message on its way. Tests make the daemons misbehave with it, to show that the properties notice.
-pub(super) type Tampering = fn(&mut PeerMessage);
+pub(crate) type Tampering = fn(&mut PeerMessage);
 
 const METADATA: &str = "<agent><action name='on'/><action name='off'/><action name='reboot'/></agent>";
 /// All requests must have ended this long after the last event.
 const SETTLING: Duration = Duration::from_secs(30 * TIMEOUT as u64);
 
 /// A request as its client saw it.
-pub(super) struct Asked {
-    pub(super) request: Request,
-    pub(super) at: Duration,
-    pub(super) answers: Vec<(Duration, bool)>,
+pub(crate) struct Asked {
+    pub(crate) request: Request,
+    pub(crate) at: Duration,
+    pub(crate) answers: Vec<(Duration, bool)>,
     /// Its daemon was restarted before it answered.
-    pub(super) is_orphan: bool,
+    pub(crate) is_orphan: bool,
 }
 
 /// A run of an agent as the device saw it.
-pub(super) struct Order {
-    pub(super) peer: usize,
-    pub(super) device: String,
-    pub(super) run: Run,
-    pub(super) from: Duration,
-    pub(super) until: Duration,
-    pub(super) is_ok: bool,
-    pub(super) is_lie: bool,
+pub(crate) struct Order {
+    pub(crate) peer: usize,
+    pub(crate) device: String,
+    pub(crate) run: Run,
+    pub(crate) from: Duration,
+    pub(crate) until: Duration,
+    pub(crate) is_ok: bool,
+    pub(crate) is_lie: bool,
 }
 
 #[derive(Default)]
-pub(super) struct Observed {
-    pub(super) asked: Vec<Asked>,
-    pub(super) orders: Vec<Order>,
+pub(crate) struct Observed {
+    pub(crate) asked: Vec<Asked>,
+    pub(crate) orders: Vec<Order>,
     /// The progress of each record at each peer, at the end.
-    pub(super) histories: Vec<Vec<(String, Progress)>>,
+    pub(crate) histories: Vec<Vec<(String, Progress)>>,
 }
 
 struct Cluster<'a> {
     scenario: &'a Scenario,
     tampering: Tampering,
-    dice: Dice,
+    dice: SeededDice<u64>,
     now: Duration,
     fencers: Vec<Fencer>,
-    due: BTreeMap<(Duration, usize), (usize, Input)>,
-    count: usize,
+    /// The inputs that are on their way, each with the number of its receiver.
+    due: EventQueue<(usize, Input)>,
     /// When the last message arrives. Later ones arrive later, as in corosync.
     wire: Duration,
     split: u64,
@@ -61,21 +61,20 @@ struct Cluster<'a> {
     seen: Observed,
 }
 
-pub(super) fn name(node: usize) -> String {
+pub(crate) fn name(node: usize) -> String {
     format!("n{node}")
 }
 
-pub(super) fn run(scenario: &Scenario, tampering: Tampering) -> Observed {
+pub(crate) fn run(scenario: &Scenario, tampering: Tampering) -> Observed {
     let now = Duration::ZERO;
     let fencers = (0..scenario.peers).map(|peer| Fencer::new(&name(peer), 0)).collect();
     let mut cluster = Cluster {
         scenario,
         tampering,
-        dice: Dice::new(scenario.seed),
+        dice: SeededDice::new_wide(scenario.seed),
         now,
         fencers,
-        due: BTreeMap::new(),
-        count: 0,
+        due: EventQueue::default(),
         wire: now,
         split: 0,
         loss: 0,
@@ -93,9 +92,8 @@ pub(super) fn run(scenario: &Scenario, tampering: Tampering) -> Observed {
         [Event::Lose(0), Event::Split(1), Event::Split(0)].into_iter().for_each(|event| cluster.apply(event));
         cluster.run_until(cluster.now + Duration::from_secs(5));
     }
-    let history = |fencer: &Fencer| {
-        fencer.history.list(None).iter().map(|it| (it.subject.id.clone(), it.progress())).collect()
-    };
+    let history =
+        |fencer: &Fencer| fencer.records().iter().map(|it| (it.subject.id.clone(), it.progress())).collect();
     Observed { histories: cluster.fencers.iter().map(history).collect(), ..cluster.seen }
 }
 
@@ -147,7 +145,7 @@ impl Cluster<'_> {
             Event::Split(split) => self.regroup(split),
             Event::Lose(loss) => self.loss = loss,
             Event::Restart(peer) => {
-                self.due.retain(|_, (receiver, _)| *receiver != peer);
+                self.due.retain(|(receiver, _)| *receiver != peer);
                 self.seen
                     .asked
                     .iter_mut()
@@ -165,8 +163,7 @@ impl Cluster<'_> {
     }
 
     fn schedule(&mut self, at: Duration, peer: usize, input: Input) {
-        self.count += 1;
-        self.due.insert((at, self.count), (peer, input));
+        self.due.schedule(at, (peer, input));
     }
 
     fn run_until(&mut self, end: Duration) {
@@ -178,11 +175,10 @@ impl Cluster<'_> {
                 .filter_map(|(peer, fencer)| Some((fencer.next_tick()?, peer)))
                 .min()
                 .filter(|(at, _)| *at <= end);
-            let (at, (peer, input)) = match (self.due.first_entry(), tick) {
-                (Some(entry), _) if entry.key().0 <= tick.map_or(end, |(at, _)| at) => {
-                    (entry.key().0, entry.remove())
-                }
-                (_, Some((at, peer))) => (at, (peer, Input::Tick)),
+            // At the same time, an input goes before a tick.
+            let (at, (peer, input)) = match (self.due.pop_due(tick.map_or(end, |(at, _)| at)), tick) {
+                (Some(due), _) => due,
+                (None, Some((at, peer))) => (at, (peer, Input::Tick)),
                 _ => break,
             };
             self.now = at;
