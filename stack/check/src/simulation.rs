@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use fencelab_fenced::simulation::{self, AgentModel, Behaviour, RandomDelay, Request};
+use fencelab_fenced::dry_run::{self, AgentModel, Behaviour, RandomDelay, Request};
 use fencelab_fenced::{Action, Configuration, Outcome, Run};
 
 use crate::agents::Hardware;
@@ -79,7 +79,7 @@ impl<'a> Simulation<'a> {
             ..Request::new(asked, self.action, plan.name)
         };
         let played =
-            simulation::play(&members, &request, &mut ModelledAgents { setup: self.setup, plan, scenario });
+            dry_run::play(&members, &request, &mut ModelledAgents { setup: self.setup, plan, scenario });
         let orders = played.calls.into_iter().filter(|call| call.run.action.is_order()).map(|call| Order {
             command: command(&call.run).to_owned(),
             action: call.run.action,

@@ -1,5 +1,5 @@
 //! The core of a fencing daemon that speaks Pacemaker's protocols. It reads no clock and opens no socket, so the program in
-//! `bin`, the [`simulation`] and the search in `fencelab-fencing` all drive the same [`Fencer`].
+//! `bin`, the [`dry_run`] and the search in `fencelab-fencing` all drive the same [`Fencer`].
 //!
 //! Pacemaker's tests and people's log filters look for some phrases in the log, so those are part of the interface.
 #![forbid(unsafe_code)]
@@ -8,6 +8,7 @@ mod action;
 pub mod cib;
 mod configuration;
 pub mod device;
+pub mod dry_run;
 mod error;
 mod fencer;
 pub mod frame;
@@ -17,7 +18,6 @@ mod offer;
 mod outcome;
 pub mod pattern;
 mod runner;
-pub mod simulation;
 pub mod topology;
 
 pub use action::{Action, UnknownAction};

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use super::inventory::Inventory;
 use crate::cib::Cib;
+use crate::dry_run::{AgentModel, Behaviour, Cluster, Played, RandomDelay, Request};
 use crate::message::Change;
-use crate::simulation::{AgentModel, Behaviour, Cluster, Played, RandomDelay, Request};
 use crate::topology::Level;
 use crate::{Action, Configuration, Element, Outcome, Run, Status};
 
