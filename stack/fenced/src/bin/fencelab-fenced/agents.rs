@@ -11,7 +11,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use crate::daemon::{Event, Inbox};
+use crate::inbox::{Event, Inbox};
 use crate::secrets;
 
 const OUTPUT_MAX: usize = 256 * 1024;

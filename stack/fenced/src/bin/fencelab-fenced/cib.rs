@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use fencelab_fenced::Element;
 use fencelab_fenced::frame::Ipc;
 
-use crate::daemon::{Event, Inbox};
+use crate::inbox::{Event, Inbox};
 use crate::sys::client::Connection;
 
 /// The call is answered at once, and from the copy of this node.

@@ -4,39 +4,21 @@ use std::collections::VecDeque;
 use std::hash::{BuildHasher, RandomState};
 use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixDatagram;
-use std::sync::{Arc, mpsc};
+use std::sync::mpsc;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use anyhow::Result;
-use fencelab_fenced::{Element, Fencer, Input, Output};
+use fencelab_fenced::{Fencer, Input, Output};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::clients::Clients;
 use crate::cluster::{Cluster, host_name};
+use crate::inbox::{Event, Inbox};
 use crate::source::CibSource;
 use crate::{Options, agents, cib, file, refusal};
 
 /// How soon a full buffer is tried again.
 const RETRY: Duration = Duration::from_millis(10);
-
-/// What other threads have for the loop.
-pub(crate) enum Event {
-    Input(Box<Input>),
-    /// The CIB has changed.
-    Cib(Element),
-    Stop,
-}
-
-/// The way from other threads into the loop.
-#[derive(Clone)]
-pub(crate) struct Inbox(mpsc::Sender<Event>, Arc<UnixDatagram>);
-
-impl Inbox {
-    pub(crate) fn send(&self, event: Event) {
-        // These fail if the loop has ended, or is about to wake anyway.
-        let _ = (self.0.send(event), self.1.send(&[0]));
-    }
-}
 
 pub(crate) fn run(options: &Options) -> Result<()> {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
@@ -44,7 +26,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let (bell, woken) = UnixDatagram::pair()?;
     let _inside = runtime.enter();
     [&bell, &woken].into_iter().try_for_each(|socket| socket.set_nonblocking(true))?;
-    let inbox = Inbox(sender, Arc::new(bell));
+    let inbox = Inbox::new(sender, bell);
     let mut inputs = VecDeque::new();
     let mut cluster = (!options.stand_alone).then(Cluster::join).transpose()?;
     let name = cluster.as_ref().map_or_else(host_name, Cluster::name);

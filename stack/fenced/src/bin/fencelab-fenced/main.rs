@@ -6,6 +6,7 @@ mod clients;
 mod cluster;
 mod daemon;
 mod file;
+mod inbox;
 mod refusal;
 mod secrets;
 mod source;

@@ -1,0 +1,35 @@
+//! The channel through which other threads reach the main loop.
+
+use std::os::unix::net::UnixDatagram;
+use std::sync::{Arc, mpsc};
+
+use fencelab_fenced::{Element, Input};
+
+/// A message from another thread to the main loop.
+pub(crate) enum Event {
+    /// An input for the core.
+    Input(Box<Input>),
+    /// The CIB has changed.
+    Cib(Element),
+    /// A signal has asked the daemon to end.
+    Stop,
+}
+
+/// A handle that sends events to the main loop, and wakes it.
+#[derive(Clone)]
+pub(crate) struct Inbox {
+    sender: mpsc::Sender<Event>,
+    /// The loop waits on descriptors, not on the channel. A byte on this socket wakes it.
+    bell: Arc<UnixDatagram>,
+}
+
+impl Inbox {
+    pub(crate) fn new(sender: mpsc::Sender<Event>, bell: UnixDatagram) -> Self {
+        Self { sender, bell: Arc::new(bell) }
+    }
+
+    pub(crate) fn send(&self, event: Event) {
+        // These fail if the loop has ended, or is about to wake anyway.
+        let _ = (self.sender.send(event), self.bell.send(&[0]));
+    }
+}
