@@ -7,8 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use fencelab_cib::edit::COUNTERS;
-use fencelab_cib::{Element, load};
+use fencelab_cib::{COUNTERS, Element, load};
 use fencelab_host::{command, file};
 
 const CIB: &str = "cib.xml";

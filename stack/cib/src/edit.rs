@@ -1,10 +1,9 @@
 //! The changes of `cibadmin`.
 
 use crate::index::ChildIndex;
+use crate::version::version;
 use crate::{Element, Error, Kind, Place, Result, patch, xpath};
 
-/// The attributes that make up the version of a CIB.
-pub const COUNTERS: [&str; 3] = ["admin_epoch", "epoch", "num_updates"];
 const SECTIONS: [&str; 10] = [
     "crm_config",
     "nodes",
@@ -95,10 +94,6 @@ pub fn empty(schema: &str) -> Element {
         .with("num_updates", 0)
         .with("admin_epoch", 0)
         .holding([configuration, Element::new("status")])
-}
-
-pub(crate) fn version(cib: &Element) -> [u64; 3] {
-    COUNTERS.map(|name| cib.number(name))
 }
 
 /// Adds 1 to a counter.

@@ -15,9 +15,11 @@ pub mod load;
 pub mod patch;
 mod secret;
 mod text;
+mod version;
 pub mod xpath;
 
 pub use element::{Element, Place, is_name, is_true};
 pub use encoding::decode_xml;
 pub use error::{Error, Kind, Result};
 pub use secret::is_secret;
+pub use version::COUNTERS;

@@ -5,8 +5,8 @@ mod changes;
 use std::cmp::Ordering;
 use std::collections::{HashMap, HashSet};
 
-use crate::edit::{COUNTERS, version};
 use crate::index::ChildIndex;
+use crate::version::{COUNTERS, version};
 use crate::{Element, Kind, Result};
 use changes::Operation;
 

@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_cib::Element;
-use fencelab_cib::edit::COUNTERS;
+use fencelab_cib::{COUNTERS, Element};
 
 use crate::Files;
 use crate::node::{CLOCK, PROBLEMS};

@@ -12,8 +12,7 @@ use std::process::ExitCode;
 use anyhow::{Context, bail, ensure};
 use clap::Parser;
 use fencelab_cib::agent::AgentMetadata;
-use fencelab_cib::edit::COUNTERS;
-use fencelab_cib::{Error, Kind, cman, ldap, load, patch};
+use fencelab_cib::{COUNTERS, Error, Kind, cman, ldap, load, patch};
 use fencelab_host::terminal::{harmless, harmless_lines};
 
 use files::{print, read};
