@@ -69,7 +69,7 @@ pub fn check(
     }
     let setup = Setup::new(cib, find_agent);
     let simulation = Simulation::new(&setup);
-    let plans: Vec<_> = setup.cib.nodes.iter().map(|node| NodePlan::new(&setup, &simulation, node)).collect();
+    let plans: Vec<_> = setup.cib.nodes.iter().map(|node| simulation.plan(node)).collect();
     let subject = Subject {
         root: &root,
         setup: &setup,

@@ -1,15 +1,32 @@
 //! How one node is fenced.
 
-use fencelab_fenced::cib::{Node, NodeKind, Placement};
+use fencelab_fenced::Action;
 use fencelab_fenced::topology::{Level, Target};
 
 use crate::agents::Hardware;
 use crate::fix::Change;
 use crate::report::{AgentCall, Fenceable, NodeReport, Route, RouteDevice};
-use crate::setup::{Candidate, Claim, Setup};
-use crate::simulation::{Scenario, Simulation, Trace};
+use crate::setup::Candidate;
 
 const LEVEL_MAX: u8 = 9;
+
+/// One run of an agent that switches a plug. Unlike the daemon's record, it holds no options.
+pub(crate) struct Order {
+    pub(crate) device: String,
+    pub(crate) runner: String,
+    pub(crate) action: Action,
+    /// The action as the agent gets it.
+    pub(crate) command: String,
+    pub(crate) start: u64,
+}
+
+/// What has come of a request.
+#[derive(Default)]
+pub(crate) struct Trace {
+    pub(crate) calls: Vec<Order>,
+    pub(crate) is_fenced: bool,
+    pub(crate) seconds: u64,
+}
 
 pub(crate) struct NodePlan<'a> {
     pub(crate) name: &'a str,
@@ -25,51 +42,6 @@ pub(crate) struct NodePlan<'a> {
 }
 
 impl<'a> NodePlan<'a> {
-    pub(crate) fn new(setup: &'a Setup, simulation: &Simulation<'_>, node: &'a Node) -> Self {
-        let name = node.name.as_str();
-        let mut plan = Self {
-            name,
-            candidates: Vec::new(),
-            levels: Vec::new(),
-            routes: Vec::new(),
-            fenceable: Fenceable::Guest,
-            best: Trace::default(),
-            worst: Trace::default(),
-        };
-        if node.kind == NodeKind::Guest {
-            return plan;
-        }
-        let levels = setup.cib.topology.levels(name);
-        let has_no_levels = levels.as_ref().is_ok_and(Vec::is_empty);
-        let is_unreadable =
-            |it: &Placement| matches!(it, Placement::Unreadable(device) if device.may_fence(name));
-        let is_in_doubt = levels.is_err()
-            || setup.cib.devices.iter().flat_map(|it| it.placements.values()).any(is_unreadable);
-        (plan.candidates, plan.levels) = (setup.candidates(name), levels.unwrap_or_default());
-        plan.routes = plan.levels.iter().map(|level| level.devices.clone()).collect();
-        plan.best = simulation.play(&plan, &Scenario::Healthy);
-        plan.worst = simulation.play(&plan, &Scenario::Slowest);
-        if has_no_levels {
-            let mut ids: Vec<_> = plan.candidates.iter().map(Candidate::id).collect();
-            ids.sort_by_key(|id| {
-                plan.worst.calls.iter().position(|call| call.device == *id).unwrap_or(usize::MAX)
-            });
-            plan.routes = ids.into_iter().map(|id| vec![id.to_owned()]).collect();
-        }
-        let asked: Vec<_> =
-            plan.candidates.iter().filter(|it| it.claim == Claim::Asked).map(Candidate::id).collect();
-        plan.fenceable = if is_in_doubt || !plan.best.is_fenced && setup.cib.options.uses_watchdog {
-            Fenceable::Unknown
-        } else if !plan.best.is_fenced {
-            Fenceable::No
-        } else if asked.is_empty() || simulation.play(&plan, &Scenario::Silent(asked)).is_fenced {
-            Fenceable::Yes
-        } else {
-            Fenceable::Unknown
-        };
-        plan
-    }
-
     pub(crate) fn candidate(&self, id: &str) -> Option<&Candidate<'a>> {
         self.candidates.iter().find(|candidate| candidate.id() == id)
     }

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use fencelab_fenced::cib::{Node, NodeKind, Placement};
 use fencelab_fenced::dry_run::{self, AgentModel, Behaviour, RandomDelay, Request};
 use fencelab_fenced::{Action, Configuration, Outcome, Run};
 
 use crate::agents::Hardware;
-use crate::plan::NodePlan;
-use crate::setup::Setup;
+use crate::plan::{NodePlan, Order, Trace};
+use crate::report::Fenceable;
+use crate::setup::{Candidate, Claim, Setup};
 
 /// What the devices and the other nodes do.
 pub(crate) enum Scenario<'a> {
@@ -20,24 +22,6 @@ pub(crate) enum Scenario<'a> {
     Silent(Vec<&'a str>),
     /// This member is down, too.
     Down(&'a str),
-}
-
-/// One run of an agent that switches a plug. Unlike the daemon's record, it holds no options.
-pub(crate) struct Order {
-    pub(crate) device: String,
-    pub(crate) runner: String,
-    pub(crate) action: Action,
-    /// The action as the agent gets it.
-    pub(crate) command: String,
-    pub(crate) start: u64,
-}
-
-/// What has come of a request.
-#[derive(Default)]
-pub(crate) struct Trace {
-    pub(crate) calls: Vec<Order>,
-    pub(crate) is_fenced: bool,
-    pub(crate) seconds: u64,
 }
 
 pub(crate) struct Simulation<'a> {
@@ -56,6 +40,53 @@ impl<'a> Simulation<'a> {
             action: setup.cib.options.fencing_action().unwrap_or(Action::Reboot),
             timeout: setup.cib.options.fencing_timeout().unwrap_or(60),
         }
+    }
+
+    /// Finds the devices and routes of a node, and plays its fencing at best and at worst.
+    pub(crate) fn plan(&self, node: &'a Node) -> NodePlan<'a> {
+        let setup = self.setup;
+        let name = node.name.as_str();
+        let mut plan = NodePlan {
+            name,
+            candidates: Vec::new(),
+            levels: Vec::new(),
+            routes: Vec::new(),
+            fenceable: Fenceable::Guest,
+            best: Trace::default(),
+            worst: Trace::default(),
+        };
+        if node.kind == NodeKind::Guest {
+            return plan;
+        }
+        let levels = setup.cib.topology.levels(name);
+        let has_no_levels = levels.as_ref().is_ok_and(Vec::is_empty);
+        let is_unreadable =
+            |it: &Placement| matches!(it, Placement::Unreadable(device) if device.may_fence(name));
+        let is_in_doubt = levels.is_err()
+            || setup.cib.devices.iter().flat_map(|it| it.placements.values()).any(is_unreadable);
+        (plan.candidates, plan.levels) = (setup.candidates(name), levels.unwrap_or_default());
+        plan.routes = plan.levels.iter().map(|level| level.devices.clone()).collect();
+        plan.best = self.play(&plan, &Scenario::Healthy);
+        plan.worst = self.play(&plan, &Scenario::Slowest);
+        if has_no_levels {
+            let mut ids: Vec<_> = plan.candidates.iter().map(Candidate::id).collect();
+            ids.sort_by_key(|id| {
+                plan.worst.calls.iter().position(|call| call.device == *id).unwrap_or(usize::MAX)
+            });
+            plan.routes = ids.into_iter().map(|id| vec![id.to_owned()]).collect();
+        }
+        let asked: Vec<_> =
+            plan.candidates.iter().filter(|it| it.claim == Claim::Asked).map(Candidate::id).collect();
+        plan.fenceable = if is_in_doubt || !plan.best.is_fenced && setup.cib.options.uses_watchdog {
+            Fenceable::Unknown
+        } else if !plan.best.is_fenced {
+            Fenceable::No
+        } else if asked.is_empty() || self.play(&plan, &Scenario::Silent(asked)).is_fenced {
+            Fenceable::Yes
+        } else {
+            Fenceable::Unknown
+        };
+        plan
     }
 
     pub(crate) fn play(&self, plan: &NodePlan<'_>, scenario: &Scenario<'_>) -> Trace {
