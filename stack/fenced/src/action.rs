@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-/// What the daemon can ask of an agent.
+/// An action that the daemon can ask a fence agent to perform.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub enum Action {
     /// Switches a node off and on again.
@@ -22,7 +22,7 @@ pub enum Action {
     Metadata,
 }
 
-/// A name that is no [`Action`].
+/// The error for a name that is not an [`Action`].
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("the action {0:?} is not known")]
 pub struct UnknownAction(String);

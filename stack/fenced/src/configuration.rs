@@ -1,4 +1,4 @@
-//! What one daemon knows about devices and levels.
+//! The devices and levels that one daemon is configured with.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +22,7 @@ pub struct Configuration {
 pub struct UnreadableDevice {
     /// The reason.
     pub error: ConfigError,
-    /// The only nodes that it can be meant for, if that much is known.
+    /// The only nodes that it can be meant for, if they are known.
     pub targets: Option<Vec<String>>,
 }
 

@@ -1,4 +1,8 @@
-//! Plays requests on a cluster of daemons in virtual time. Messages take no time, and the caller decides what the agents do.
+//! Dry runs: plays requests on a cluster of daemons in virtual time, to show which agents would run and how
+//! long that takes.
+//!
+//! Messages take no time, and the caller decides what the agents do. `fencelab check` and the tests of the
+//! core use this; the daemon's program does not.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -10,7 +14,7 @@ use crate::{Action, Configuration, Fencer, Input, Outcome, Output, Run, Status};
 /// The number of runs of agents after which a request is given up. Only an absurd number of retries reaches it.
 const CALLS_MAX: usize = 10_000;
 
-/// What the agents and their devices do.
+/// A model of the agents and their devices, which takes the place of real processes.
 pub trait AgentModel {
     /// Returns the output of the action `metadata`, or `None` if the agent has none.
     fn metadata(&mut self, agent: &str) -> Option<String>;
@@ -19,7 +23,7 @@ pub trait AgentModel {
     fn run(&mut self, node: &str, run: &Run) -> Behaviour;
 }
 
-/// What one run of an agent does.
+/// The duration and the outcome of one modelled run of an agent.
 #[derive(Clone, Debug)]
 pub struct Behaviour {
     /// How long it takes. If that is more than the run allows, it is killed at that limit.
@@ -28,7 +32,7 @@ pub struct Behaviour {
     pub outcome: Outcome,
 }
 
-/// Which value each random delay takes.
+/// The value that each random delay takes in a dry run.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum RandomDelay {
     /// `pcmk_delay_base`.
@@ -37,7 +41,7 @@ pub enum RandomDelay {
     Longest,
 }
 
-/// A request, as the controller or `stonith_admin` sends it.
+/// A request to fence or unfence a node, as the controller or `stonith_admin` sends it.
 #[derive(Clone, Debug)]
 pub struct Request {
     /// The member that is asked.
@@ -75,7 +79,7 @@ impl Request {
 /// One run of an agent on a device.
 #[derive(Clone)]
 pub struct AgentCall {
-    /// The member that has run it.
+    /// The member that ran it.
     pub node: String,
     /// The id of the device.
     pub device: String,
@@ -89,7 +93,7 @@ pub struct AgentCall {
     pub outcome: Outcome,
 }
 
-/// What has come of a request.
+/// The result of a dry run of one request.
 #[derive(Clone)]
 pub struct Played {
     /// The runs that started before the answer, in that order, including `list` and `status`.
@@ -109,7 +113,8 @@ pub fn play(
     Cluster::new(members.clone()).play(request, agents)
 }
 
-/// Daemons that keep what they learn from one request to the next, such as that the `list` of a device fails.
+/// A cluster of daemons in virtual time. They keep what they learn from one request to the next, such as that
+/// the `list` of a device fails.
 pub struct Cluster {
     members: BTreeMap<String, Configuration>,
     fencers: BTreeMap<String, Fencer>,
@@ -167,6 +172,8 @@ impl Cluster {
         Played { calls, outcome, duration: self.now - begun }
     }
 
+    /// Configures each daemon with fixed delays in place of the random ones, and queues the request of a new
+    /// client.
     fn submit(&mut self, request: &Request) {
         for (name, configuration) in &self.members {
             let mut configuration = configuration.clone();
@@ -210,6 +217,7 @@ impl Cluster {
         Some((node.clone(), Input::Tick))
     }
 
+    /// Starts a modelled agent. Returns the call, unless it is only for metadata.
     fn start(
         &mut self,
         node: &str,

@@ -1,10 +1,11 @@
-//! The parts of a configuration that the daemon does not understand.
+//! Errors in the fencing configuration.
 
 use crate::Element;
 use crate::device::DeviceError;
 use crate::pattern::PatternError;
 
-/// A part of the configuration that cannot be evaluated. The requests that depend on it fail with this text.
+/// An error in one element of the configuration. The requests that depend on that element fail with this
+/// text.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("{element} {id:?}: {problem}")]
 pub struct ConfigError {
@@ -16,7 +17,7 @@ pub struct ConfigError {
     pub problem: Problem,
 }
 
-/// What is wrong with a part of the configuration. No variant holds the value of an agent's option.
+/// The cause of a [`ConfigError`]. No variant holds the value of an agent's option.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum Problem {
     /// A required attribute or child is missing.
@@ -27,13 +28,13 @@ pub enum Problem {
     Invalid {
         /// The name of the attribute.
         name: String,
-        /// What would be understood.
+        /// A description of the valid values.
         expected: &'static str,
     },
-    /// A reference leads nowhere.
+    /// The target of a reference is missing, or of the wrong kind.
     #[error("it refers to {0:?}, which is missing or of the wrong kind")]
     BrokenReference(String),
-    /// Pacemaker may know this, but the daemon does not.
+    /// Pacemaker may support this, but the daemon does not.
     #[error("{0} is not supported")]
     Unsupported(String),
     /// A regular expression is not understood.
@@ -49,6 +50,7 @@ impl Problem {
         Self::Invalid { name: name.to_owned(), expected }
     }
 
+    /// Returns this problem as the error of an element.
     pub(crate) fn at(self, element: &Element) -> ConfigError {
         let id = element.attribute("id").or(element.attribute("id-ref")).unwrap_or("without an id");
         ConfigError { element: element.name.clone(), id: id.to_owned(), problem: self }

@@ -1,7 +1,7 @@
-//! The state of one daemon.
+//! The state machine of one daemon.
 //!
-//! The peer that a client asks leads an *operation*: it queries all peers, has one step after another carried out, and announces the
-//! result. What a peer does with its own devices is a *task*.
+//! The peer that a client asks leads an *operation*: it queries all peers for their devices, orders one step
+//! after another, and announces the result. The work that a peer does with its own devices is a *task*.
 
 mod clients;
 mod inventory;

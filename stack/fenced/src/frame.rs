@@ -1,4 +1,5 @@
-//! The binary headers before the XML, for clients and for peers. Numbers have the byte order of the machine.
+//! The binary headers that precede the XML in messages of clients and of peers. Numbers have the byte order
+//! of the machine.
 
 use std::io::Read;
 
@@ -19,7 +20,8 @@ fn word(bytes: &[u8], at: usize) -> Option<u32> {
     Some(u32::from_ne_bytes(*bytes.get(at..)?.first_chunk()?))
 }
 
-/// Returns a header with these words and the total size, followed by the body.
+/// Returns a header of `size` bytes, followed by the body. The header has the `words` at their offsets, and
+/// the total size.
 fn framed(size: usize, words: &[(usize, u32)], body: &[u8]) -> Vec<u8> {
     let mut bytes = [&vec![0; size], body].concat();
     for (at, word) in words.iter().chain(&[(8, bytes.len() as u32)]) {
@@ -32,6 +34,7 @@ fn until_nul(bytes: &[u8]) -> &[u8] {
     bytes.split(|byte| *byte == 0).next().unwrap_or_default()
 }
 
+/// Parses the XML of a body, which may be compressed with bzip2.
 fn unpack(body: &[u8], is_compressed: bool) -> Option<Element> {
     let mut plain = Vec::new();
     if is_compressed {
@@ -40,16 +43,18 @@ fn unpack(body: &[u8], is_compressed: bool) -> Option<Element> {
     Element::parse(&String::from_utf8_lossy(until_nul(if is_compressed { &plain } else { body }))).ok()
 }
 
-/// One end of an IPC connection.
+/// The codec for one end of an IPC connection.
 #[derive(Default)]
 pub struct Ipc {
-    /// Since 3.0.1 Pacemaker has another header, and sends long messages in parts instead of compressing them.
+    /// Whether the other end is Pacemaker 3.0.1 or later, which has another header and splits long messages
+    /// instead of compressing them.
     pub has_parts: bool,
     parts: Vec<u8>,
 }
 
 impl Ipc {
-    /// Takes a frame. Returns the message if it is whole, with its id if the sender waits for a response.
+    /// Decodes a frame. Returns the message once it is complete, with its id if the sender waits for a
+    /// response.
     pub fn read(&mut self, frame: &[u8]) -> Option<(Option<u32>, Element)> {
         let (header, body) = frame.split_at_checked(IPC_HEADER)?;
         // The older header has its version where the newer one has padding.
@@ -113,19 +118,20 @@ impl Ipc {
     }
 }
 
-/// A message in the process group. Every member gets it, whoever it is for.
+/// A message in the process group, with its sender and receiver. corosync delivers it to every member,
+/// whatever the receiver.
 #[derive(Debug, Eq, PartialEq)]
 pub struct Letter {
     /// The name of the sender.
     pub from: String,
-    /// The name and node id of the receiver. Either may be missing, and without both the letter is for all.
+    /// The name and node id of the receiver. Either may be missing, and without both the message is for all.
     pub to: (String, u32),
     /// The message.
     pub message: Element,
 }
 
 impl Letter {
-    /// Reads one.
+    /// Decodes the header and the XML.
     #[must_use]
     pub fn read(bytes: &[u8]) -> Option<Self> {
         let (header, body) = bytes.split_at_checked(PEER_HEADER)?;
@@ -137,7 +143,7 @@ impl Letter {
         })
     }
 
-    /// Returns its bytes.
+    /// Encodes the message for the sending process `process`.
     #[must_use]
     pub fn write(&self, process: u32) -> Vec<u8> {
         const FENCER: u32 = 9;

@@ -1,4 +1,4 @@
-//! The history of fencing.
+//! The history of fencing operations, which all peers share.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use crate::message::Record;
 
 const RECORDS_MAX: usize = 500;
 
-/// How far a fencing operation has come.
+/// The state of a fencing operation in the history.
 ///
 /// If two versions of a record differ, the one with the later variant is right, because a peer reports a success only if it
 /// has seen one.
@@ -42,11 +42,12 @@ impl Record {
     }
 }
 
+/// The records of recent operations, by their ids.
 #[derive(Default)]
 pub(crate) struct History(BTreeMap<String, Record>);
 
 impl History {
-    /// Takes a record, and returns whether it was news.
+    /// Stores a record unless the known version is at least as advanced, and returns whether it did.
     pub(crate) fn merge(&mut self, record: Record) -> bool {
         if self.get(&record.subject.id).is_some_and(|known| known.progress() >= record.progress()) {
             return false;
@@ -69,6 +70,7 @@ impl History {
         self.0.values().filter(|record| record.is_about(target)).cloned().collect()
     }
 
+    /// Removes the finished records about one node, or about all.
     pub(crate) fn clear(&mut self, target: Option<&str>) {
         self.0.retain(|_, record| record.completion.is_none() || !record.is_about(target));
     }

@@ -1,26 +1,26 @@
-//! What peers offer for a request, and the attempts that follow from it.
+//! The devices that peers offer for a request, and the attempts that the leader plans from them.
 
 use std::collections::VecDeque;
 
 use crate::Action;
 use crate::message::DeviceOffer;
 
-/// One action on one device.
+/// One action that one peer runs on one device.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct Step {
     pub(crate) peer: String,
     pub(crate) device: String,
     pub(crate) action: Action,
-    /// In seconds.
+    /// The timeout in seconds.
     pub(crate) timeout: u32,
     /// The longest delay of the device, in seconds.
     pub(crate) delay: u32,
 }
 
-/// Steps that must all succeed.
+/// A sequence of steps that must all succeed.
 pub(crate) type Attempt = VecDeque<Step>;
 
-/// The answers to a query.
+/// The offers that the peers have made in answer to a query.
 pub(crate) struct Offers {
     /// The timeout of devices that have none of their own.
     timeout: u32,
@@ -62,7 +62,8 @@ impl Offers {
         self.steps(action).find(|step| step.device == device)
     }
 
-    /// Returns the attempts in their order. A level that lacks a device is left out, because it would switch some feeds in vain.
+    /// Returns the attempts in their order. A level that lacks a device is left out, because it would switch
+    /// off only some of the feeds.
     pub(crate) fn attempts(&self, levels: &[Vec<String>], action: Action) -> VecDeque<Attempt> {
         let required = self.required(action);
         if levels.is_empty() && required.is_empty() {
@@ -91,7 +92,8 @@ impl Offers {
         required
     }
 
-    /// Returns an attempt for each peer, with the required devices and no others. Other peers run those that it lacks.
+    /// Returns an attempt for each peer, with the required devices and no others. Other peers run the devices
+    /// that it lacks.
     fn unfencing(&self, required: &[String]) -> VecDeque<Attempt> {
         let mut attempts = VecDeque::new();
         for (peer, _) in &self.devices {

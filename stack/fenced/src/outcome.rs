@@ -1,23 +1,23 @@
-//! How an action has ended.
+//! The result of an agent or of a request.
 
 use std::fmt;
 
 use crate::Element;
 
-/// Whether an agent has run to its end, or why not.
+/// The execution status of an action: whether the agent ran to its end, or why not.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Status {
-    /// It has, and its exit code counts.
+    /// The agent ran to its end, and its exit code counts.
     Done,
-    /// The time was over.
+    /// The action timed out.
     Timeout,
     /// Something else went wrong.
     Error,
-    /// The agent is not there.
+    /// The agent is not installed.
     NotInstalled,
     /// The request or the configuration is not understood.
     Invalid,
-    /// No device can do it.
+    /// No device can perform the action.
     NoDevice,
     /// A secret of the device cannot be read.
     NoSecrets,
@@ -61,22 +61,23 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// A request has succeeded.
+    /// The outcome of a successful request.
     pub const SUCCESS: Self = Self { status: Status::Done, code: 0, reason: None, output: String::new() };
 
-    /// An agent has ended with this exit code and standard output.
+    /// Returns the outcome of an agent that exited with this code and standard output.
     #[must_use]
     pub fn exited(code: i32, output: String) -> Self {
         Self { status: Status::Done, code, reason: None, output }
     }
 
-    /// An action has failed without an exit code.
+    /// Returns the outcome of an action that failed without an exit code.
     #[must_use]
     pub fn failed(status: Status, reason: impl ToString) -> Self {
         let code = if status == Status::Invalid { 2 } else { 1 };
         Self { status, code, reason: Some(reason.to_string()), output: String::new() }
     }
 
+    /// Returns the outcome of a request for which the client lacks the privilege.
     pub(crate) fn denied() -> Self {
         Self { code: 4, ..Self::failed(Status::Invalid, "only root and hacluster may do this") }
     }

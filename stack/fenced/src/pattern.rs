@@ -12,7 +12,7 @@ const CLASSES: [&str; 12] = [
     "xdigit",
 ];
 
-/// A pattern that is invalid, or has no exact translation.
+/// The error for a pattern that is invalid, or has no exact translation.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("the pattern {pattern:?} has {flaw}")]
 pub struct PatternError {
@@ -88,13 +88,14 @@ fn take(rest: &mut &str) -> Option<char> {
     Some(character)
 }
 
+/// Translates a pattern into the syntax of the `regex` crate, or returns its flaw.
 fn translate(mut rest: &str) -> Result<String, &'static str> {
     if rest.len() > 4096 {
         return Err("more than 4096 bytes");
     }
     let mut output = String::new();
     let mut open_groups = Vec::new();
-    // Where the piece starts that a repetition would apply to.
+    // The position in the output of the piece that a following repetition would apply to.
     let mut piece = None;
     while let Some(character) = take(&mut rest) {
         let start = output.len();

@@ -1,4 +1,4 @@
-//! The queue of calls of agents: delays, limits, retries and timeouts.
+//! The queue of agent calls, which applies delays, limits, retries and timeouts.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,7 +9,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// The exit code by which `status` reports that a plug is off.
 pub(crate) const STATUS_OFF: i32 = 2;
 
-/// One process of an agent. The shell must kill it after `timeout`, and report its end in any case.
+/// An order to run one agent process. The shell must kill it after `timeout`, and report its end in any case.
 #[derive(Clone)]
 pub struct Run {
     /// The number under which its end is reported.
@@ -18,7 +18,8 @@ pub struct Run {
     pub device: Option<String>,
     /// The name of the agent.
     pub agent: String,
-    /// What the daemon wants. `pcmk_ACTION_action` can give the agent another `action` in its input.
+    /// The action that the daemon wants. `pcmk_ACTION_action` can give the agent another `action` in its
+    /// input.
     pub action: Action,
     /// The node that it is about.
     pub target: Option<String>,
@@ -28,13 +29,14 @@ pub struct Run {
     pub timeout: Duration,
 }
 
-/// An action with all its attempts.
+/// A queued or running action of an agent, over all its attempts.
 pub(crate) struct Call {
     run: Run,
     not_before: Duration,
-    /// Time in the queue counts, so that no order starts after its sender has given it up.
+    /// The time by which it must end. Time in the queue counts, so that no order starts after its sender has
+    /// given it up.
     deadline: Duration,
-    /// The number of calls that may run on the device.
+    /// The number of calls that may run on the device at once.
     limit: Option<usize>,
     attempts_max: u32,
     attempts: u32,
@@ -48,10 +50,11 @@ impl Call {
     }
 }
 
+/// The calls that wait or run, and the results of those that have ended.
 #[derive(Default)]
 pub(crate) struct Runner {
     calls: Vec<Call>,
-    /// The results that nobody has fetched yet.
+    /// The results that have not been fetched yet, by the ids of their calls.
     pub(crate) ended: BTreeMap<u64, Outcome>,
 }
 
@@ -92,6 +95,8 @@ impl Runner {
         runs
     }
 
+    /// Returns whether a call may start: its device is below its limit, and no other call switches the same
+    /// node.
     fn has_room(&self, call: &Call) -> bool {
         let running = || self.calls.iter().filter(|other| other.is_running).map(|other| &other.run);
         let switched =
@@ -102,6 +107,7 @@ impl Runner {
             && (target.is_none() || running().all(|other| switched(other) != target))
     }
 
+    /// Handles the end of an agent process: queues another attempt, or stores the result.
     pub(crate) fn end(&mut self, now: Duration, id: u64, outcome: Outcome) {
         let Some(call) = self.calls.extract_if(.., |call| call.run.id == id).next() else { return };
         let Run { agent, action, timeout, .. } = &call.run;
@@ -119,6 +125,7 @@ impl Runner {
         self.ended.insert(id, outcome);
     }
 
+    /// Returns the times at which a waiting call starts or times out.
     pub(crate) fn times(&self) -> impl Iterator<Item = Duration> {
         self.calls.iter().filter(|call| !call.is_running).flat_map(|call| [call.not_before, call.deadline])
     }

@@ -1,4 +1,4 @@
-//! Levels: the sets of devices that are tried for a node, one after another.
+//! Fencing levels: the sets of devices that are tried for a node, one after another.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,7 +6,7 @@ use crate::error::required;
 use crate::pattern::Pattern;
 use crate::{ConfigError, Element, Problem};
 
-/// Which nodes a level is for. If several targets match a node, the first in this order counts.
+/// The nodes that a level applies to. If several targets match a node, the first in this order counts.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub enum Target {
     /// The node of this name, in any case. As in Pacemaker, each spelling has its own levels.
@@ -32,7 +32,7 @@ impl Target {
     }
 }
 
-/// Identifies a level.
+/// The target and the index that identify a level.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub struct LevelKey {
     /// The nodes that it is for.
@@ -49,7 +49,7 @@ impl LevelKey {
     }
 }
 
-/// Devices that must all succeed.
+/// A fencing level: a list of devices that must all succeed.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Level {
     /// Its target and index.
@@ -73,11 +73,11 @@ impl Level {
     }
 }
 
-/// All levels, including those that could not be read.
+/// All fencing levels of a cluster, including those that could not be read.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Topology {
     levels: BTreeMap<LevelKey, Vec<String>>,
-    /// Each has its target, if that could be read.
+    /// The errors of the unreadable levels, each with its target if that could be read.
     unreadable: Vec<(Option<Target>, ConfigError)>,
     /// The node, name and value of each permanent attribute. Pacemaker's levels ignore the rules on them.
     attributes: BTreeSet<[String; 3]>,
@@ -151,6 +151,8 @@ impl Topology {
         }
         let chosen = exact.or(matching.first()).copied();
         let is_chosen_by_name = matches!(chosen, Some(Target::Name(_)));
+        // Levels for a name override all others, so an unreadable pattern or attribute matters only without
+        // them.
         let may_count = |target: &Option<Target>| match target {
             Some(target @ Target::Name(_)) => self.matches(target, node),
             Some(target) => !is_chosen_by_name && self.matches(target, node),

@@ -1,10 +1,11 @@
-//! The `date_expression` of rules.
+//! Evaluates the `date_expression` elements of rules.
 
 use jiff::civil::{Date, DateTime, ISOWeekDate, Time, Weekday};
 use jiff::{Span, Timestamp, Zoned};
 
 use crate::{ConfigError, Element, Problem};
 
+/// Returns whether a `date_expression` is true at the time `now`.
 pub(super) fn holds(expression: &Element, now: &Zoned) -> Result<bool, ConfigError> {
     let bound = |name| {
         let invalid = || Problem::invalid(name, "a date such as 2030-12-31 23:59:00 +01:00").at(expression);
@@ -64,6 +65,7 @@ fn fields(element: &Element) -> impl Iterator<Item = (&str, &str)> {
     element.attributes.iter().filter(|(name, _)| name != "id").map(|(name, value)| (&**name, &**value))
 }
 
+/// Returns `start` plus the time that a `duration` element gives.
 fn after(start: &Zoned, duration: &Element) -> Result<Zoned, ConfigError> {
     let mut span = Span::new();
     for (name, value) in fields(duration) {
@@ -83,6 +85,7 @@ fn after(start: &Zoned, duration: &Element) -> Result<Zoned, ConfigError> {
     start.checked_add(span).map_err(|_| Problem::invalid("its end", "before the year 10000").at(duration))
 }
 
+/// Returns whether `now` is within all ranges of a `date_spec` element.
 fn fits(specification: &Element, now: &Zoned) -> Result<bool, ConfigError> {
     let week = now.date().iso_week_date();
     let mut fits_all = true;
@@ -106,6 +109,7 @@ fn fits(specification: &Element, now: &Zoned) -> Result<bool, ConfigError> {
     Ok(fits_all)
 }
 
+/// Returns whether a number is in a range such as `3`, `1-5` or `9-`, or `None` if the range is invalid.
 fn contains(range: &str, actual: i32) -> Option<bool> {
     match range.split_once('-') {
         None => Some(actual == range.parse::<i32>().ok()?),

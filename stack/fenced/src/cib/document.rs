@@ -1,4 +1,4 @@
-//! The XML of a configuration, with its references.
+//! The XML of a configuration, with an index that resolves references.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -7,7 +7,7 @@ use jiff::Zoned;
 
 use crate::{ConfigError, Element, Problem};
 
-/// A `configuration` element at one point in time.
+/// A `configuration` element, with the time at which its rules are evaluated.
 pub(super) struct Document<'a> {
     configuration: &'a Element,
     /// The elements by their names and ids.
@@ -33,7 +33,7 @@ impl<'a> Document<'a> {
         self.configuration.named(name).next()
     }
 
-    /// Returns the children of a section that have a name.
+    /// Returns the children of a section that have the element name `name`.
     pub(super) fn entries(&self, section: &'static str, name: &'static str) -> Vec<&'a Element> {
         self.configuration.named(section).flat_map(|section| section.named(name)).collect()
     }
@@ -48,6 +48,7 @@ impl<'a> Document<'a> {
         self.find(&element.name, id).ok_or_else(|| Problem::BrokenReference(id.to_owned()).at(element))
     }
 
+    /// Returns the time of the evaluation, and records that the result depends on it.
     pub(super) fn now(&self) -> &Zoned {
         self.has_read_time.set(true);
         self.now

@@ -11,23 +11,23 @@ use super::score::Score;
 use crate::pattern::Pattern;
 use crate::{ConfigError, Element, Problem};
 
-/// A constraint as it applies to one resource.
+/// A location constraint as it applies to one resource.
 #[derive(Clone)]
 struct Constraint<'a> {
-    /// Its place among all constraints.
+    /// Its position among all constraints.
     position: usize,
     element: &'a Element,
     /// The set that names the resource. Its score and role replace those of the constraint.
     set: Option<&'a Element>,
     groups: Groups,
-    /// Why it is not certain that the constraint is about the resource.
+    /// The error that leaves it uncertain whether the constraint applies to the resource.
     doubt: Option<ConfigError>,
 }
 
 /// The location constraints by the ids of their resources.
 pub(super) struct Locations<'a>(BTreeMap<&'a str, Vec<Constraint<'a>>>);
 
-/// What the constraints say about a device on a node.
+/// The decision of the constraints on whether a node may use a device.
 pub(super) enum Permission {
     Allowed,
     /// The ids of the constraints with negative scores.
@@ -35,17 +35,20 @@ pub(super) enum Permission {
     NotOptedIn,
 }
 
-/// The score that one constraint, or the health of the node, gives to a resource of a lineage.
+/// The score that one constraint, or the health of the node, gives to a device or to a resource that contains
+/// it.
 struct Vote<'a> {
     position: usize,
     source: &'a str,
-    /// The place of the resource in the lineage.
+    /// The position of that resource in the device's lineage, where 0 is the outermost.
     depth: usize,
     score: Score,
     is_exclusive: bool,
 }
 
 impl<'a> Locations<'a> {
+    /// Reads all location constraints, and files each under the resources that it names directly or by a tag,
+    /// template, set or pattern.
     pub(super) fn read(document: &Document<'a>, primitives: &[Resource<'a>]) -> Self {
         let mut derived: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for Resource { element, .. } in primitives {
@@ -99,6 +102,7 @@ impl<'a> Locations<'a> {
         self.0.entry(id).or_default().push(constraint);
     }
 
+    /// Adds a constraint that could not be read to all resources that it might apply to.
     fn add_doubt(&mut self, ids: impl Iterator<Item = &'a str>, plain: &Constraint<'a>, error: &ConfigError) {
         ids.for_each(|id| self.add(id, Constraint { doubt: Some(error.clone()), ..plain.clone() }));
     }
@@ -133,6 +137,8 @@ impl<'a> Locations<'a> {
         let lineage = device.lineage();
         let votes = self.votes(document, options, &lineage, node)?;
         let start = if options.is_symmetric()? { Some(node.score.clone()?) } else { None };
+        // The total for the resource at one depth. It is `None` if the cluster is not symmetric and nothing
+        // gives a score.
         let total = |depth: usize| -> Result<Option<Score>, ConfigError> {
             let mut total = start;
             for vote in votes.iter().filter(|vote| vote.depth <= depth) {

@@ -15,7 +15,7 @@ use crate::error::required;
 use crate::topology::Topology;
 use crate::{ConfigError, Configuration, Element, Problem, UnreadableDevice};
 
-/// What a CIB says about fencing at one point in time.
+/// The fencing configuration of a CIB, evaluated at one point in time.
 #[derive(Clone, Debug)]
 pub struct Cib {
     /// The options of the cluster.
@@ -41,14 +41,14 @@ pub struct FenceResource {
     pub options: Values,
     /// The device that these options describe, wherever it may run.
     pub device: Result<Device, ConfigError>,
-    /// What it is to each cluster node, by the name of the node.
+    /// Its placement on each cluster node, by the name of the node.
     pub placements: BTreeMap<String, Placement>,
 }
 
-/// Whether a node may use a device.
+/// The answer to whether a node may use a device.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Placement {
-    /// It may, with these options.
+    /// The node may use it, with these options.
     Allowed(Box<Device>),
     /// The resource is stopped by its `target-role`.
     Disabled,
@@ -124,6 +124,7 @@ impl Cib {
     }
 }
 
+/// Returns the listed nodes, and the remote nodes and guests that resources define.
 fn nodes<'a>(
     document: &Document<'a>,
     options: &ClusterOptions,
@@ -170,6 +171,7 @@ fn topology(document: &Document<'_>) -> Topology {
     topology
 }
 
+/// The context that turns a resource into a [`FenceResource`].
 struct DeviceReader<'a, 'r> {
     document: &'r Document<'a>,
     options: &'r ClusterOptions,
@@ -178,7 +180,7 @@ struct DeviceReader<'a, 'r> {
 }
 
 impl<'a> DeviceReader<'a, '_> {
-    /// Returns `None` for a resource that is certainly no fence device.
+    /// Reads a resource. Returns `None` if it is certainly not a fence device.
     fn read(&self, resource: &Resource<'a>) -> Option<FenceResource> {
         let agent = resource.agent().ok();
         let is_device =
@@ -233,6 +235,7 @@ impl<'a> DeviceReader<'a, '_> {
             .map_err(|error| Problem::from(error).at(resource.element))
     }
 
+    /// Returns the nodes that a device with unreadable options might be meant for, or `None` for any node.
     fn targets(&self, resource: &Resource<'a>, node: &Node) -> Option<Vec<String>> {
         resource.agent().ok()?;
         let options = resource.parameters(self.document, Some(&node.attributes));

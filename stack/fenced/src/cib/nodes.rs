@@ -7,7 +7,7 @@ use super::score::Score;
 use super::values::Values;
 use crate::{ConfigError, Element, Problem};
 
-/// How a node takes part in the cluster.
+/// The way in which a node takes part in the cluster.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum NodeKind {
     /// It runs corosync and a fencer.
@@ -18,7 +18,7 @@ pub enum NodeKind {
     Guest,
 }
 
-/// A node.
+/// A node of the cluster as the CIB defines it.
 #[derive(Clone, Debug)]
 pub struct Node {
     /// Its name.
@@ -80,6 +80,7 @@ impl Node {
         Self { name: name.to_owned(), id: id.to_owned(), kind, attributes, score: Ok(Score::ZERO) }
     }
 
+    /// Sets `#site-name` from `site-name`, or else from the name of the cluster.
     fn with_site(mut self) -> Self {
         let known = self.attributes.clone();
         for source in ["site-name", "#cluster-name"] {

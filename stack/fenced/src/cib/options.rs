@@ -13,10 +13,12 @@ use crate::{Action, ConfigError, Problem};
 pub struct ClusterOptions {
     /// All options.
     pub values: Values,
-    /// Whether the cluster takes a node for fenced once its watchdog has had time to reset it. The daemon refuses such a cluster.
+    /// Whether the cluster considers a node fenced once its watchdog has had time to reset it. The daemon
+    /// refuses such a cluster.
     pub uses_watchdog: bool,
 }
 
+/// Parses a boolean in any of Pacemaker's spellings.
 pub(super) fn boolean(text: &str) -> Option<bool> {
     let is_false = ["false", "off", "no", "n", "0"].iter().any(|word| word.eq_ignore_ascii_case(text));
     if is_false { Some(false) } else { fencelab_cib::is_true(text).then_some(true) }
@@ -38,6 +40,8 @@ impl ClusterOptions {
         Self { values, uses_watchdog }
     }
 
+    /// Returns the parsed value of an option, or `default` if it is not set. `expected` describes valid
+    /// values for the error.
     fn parsed<T>(
         &self,
         name: &str,
@@ -132,6 +136,7 @@ impl ClusterOptions {
     }
 }
 
+/// A value of the option `node-health-strategy`.
 #[derive(Clone, Copy)]
 enum HealthStrategy {
     None,

@@ -12,7 +12,7 @@ pub(super) const KINDS: [&str; 5] = ["primitive", "group", "clone", "master", "b
 #[derive(Clone)]
 pub(super) struct Resource<'a> {
     pub(super) element: &'a Element,
-    /// The outermost comes first.
+    /// The resources that contain it, the outermost first.
     parents: Vec<&'a Element>,
     template: Option<&'a Element>,
 }
@@ -97,6 +97,7 @@ impl<'a> Resource<'a> {
         value.ok_or_else(|| Problem::invalid(name, "true or false").at(self.element))
     }
 
+    /// Returns whether the `target-role` keeps the resource from running.
     pub(super) fn is_disabled(&self, document: &Document<'a>) -> Result<bool, ConfigError> {
         match self.meta(document, None).get("target-role")?.map(Role::parse) {
             None | Some(Some(Role::Started | Role::Promoted)) => Ok(false),

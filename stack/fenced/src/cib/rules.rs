@@ -1,4 +1,4 @@
-//! Rules and their expressions.
+//! Evaluates the rules of a CIB and their expressions.
 //!
 //! A result is true, false or an error. An error in one part does not matter if the other parts decide the rule.
 
@@ -10,13 +10,15 @@ use super::values::Values;
 use crate::error::required;
 use crate::{ConfigError, Element, Problem};
 
-/// The number of parts that one rule may have. References can make a rule contain itself.
+/// The greatest number of parts that one rule may have. References can make a rule contain itself.
 const PARTS_MAX: usize = 1000;
 const DEPTH_MAX: usize = 64;
 
+/// Whether a rule holds, or why it cannot be evaluated.
 type Verdict = Result<bool, ConfigError>;
 
-/// What a rule can refer to. As in Pacemaker, an expression about something that is not in scope is false.
+/// The values that a rule can refer to. As in Pacemaker, an expression about something that is not in scope
+/// is false.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Scope<'a> {
     /// The attributes of the node.
@@ -26,14 +28,14 @@ pub(super) struct Scope<'a> {
     pub(super) location: Option<&'a LocationScope<'a>>,
 }
 
-/// What only the rules of a location constraint can refer to.
+/// The additional values that the rules of a location constraint can refer to.
 pub(super) struct LocationScope<'a> {
     pub(super) parameters: &'a Values,
     pub(super) meta: &'a Values,
     pub(super) groups: &'a Groups,
 }
 
-/// What `%0` to `%9` in the name of an attribute stand for.
+/// The submatches of a resource pattern, which replace `%0` to `%9` in the name of an attribute.
 #[derive(Clone)]
 pub(super) enum Groups {
     /// The constraint has no pattern, so they stand for themselves.
@@ -43,6 +45,7 @@ pub(super) enum Groups {
 }
 
 impl Groups {
+    /// Replaces `%0` to `%9` in a name.
     pub(super) fn expand(&self, name: &str) -> Result<String, Problem> {
         let mut parts = name.split('%');
         let mut expanded: String = parts.next().into_iter().collect();
@@ -87,6 +90,7 @@ pub(super) fn holds<'a>(document: &Document<'a>, rule: &'a Element, scope: &Scop
     evaluate(document, rule, scope, 0, &mut 0)
 }
 
+/// Evaluates a rule or an expression. `count` is the number of parts that have been evaluated so far.
 fn evaluate<'a>(
     document: &Document<'a>,
     part: &'a Element,
@@ -123,6 +127,7 @@ fn evaluate<'a>(
     }
 }
 
+/// Evaluates an `expression` element, which tests an attribute of the node.
 fn attribute_holds(expression: &Element, scope: &Scope<'_>) -> Verdict {
     let name = required(expression, "attribute")?;
     let operation = required(expression, "operation")?;
@@ -158,6 +163,7 @@ fn attribute_holds(expression: &Element, scope: &Scope<'_>) -> Verdict {
     compare(kind, actual, wanted).map(accepts).map_err(|problem| problem.at(expression))
 }
 
+/// Returns the value with which an expression compares the attribute.
 fn wanted_value<'a>(expression: &'a Element, scope: &Scope<'a>) -> Result<Option<&'a str>, ConfigError> {
     let value = expression.attribute("value");
     let Some(location) = scope.location else { return Ok(value) };
@@ -170,7 +176,7 @@ fn wanted_value<'a>(expression: &'a Element, scope: &Scope<'a>) -> Result<Option
     }
 }
 
-/// Returns the longest start of a text that is a number, as C's `strtoll` and `strtod` do.
+/// Parses the longest prefix of a text that is a number, as C's `strtoll` and `strtod` do.
 fn leading<T: std::str::FromStr>(text: &str) -> Option<T> {
     let text = text.trim_start();
     (1..=text.len().min(64)).rev().find_map(|end| text.get(..end)?.parse().ok())
@@ -192,10 +198,11 @@ fn compare(kind: &str, left: &str, right: &str) -> Result<Ordering, Problem> {
         }
         _ => return Err(Problem::invalid("type", "string, integer, number or version")),
     };
-    // Pacemaker compares as text what is no number.
+    // Pacemaker compares values as text if one is not a number.
     Ok(as_numbers.unwrap_or_else(|| left.to_ascii_lowercase().cmp(&right.to_ascii_lowercase())))
 }
 
+/// Parses a version, and drops zeros at its end, so that 1.0 equals 1.
 fn version(text: &str) -> Option<Vec<u32>> {
     let mut numbers: Vec<u32> = text.split('.').map(|part| part.parse().ok()).collect::<Option<_>>()?;
     while numbers.pop_if(|last| *last == 0).is_some() {}

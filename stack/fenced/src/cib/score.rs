@@ -2,7 +2,7 @@
 
 use std::ops::Add;
 
-/// A number between minus and plus infinity.
+/// A Pacemaker score: a whole number between -INFINITY and INFINITY, which is 1,000,000.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(super) struct Score(i32);
 
@@ -29,6 +29,7 @@ impl Add for Score {
     type Output = Self;
 
     fn add(self, other: Self) -> Self {
+        // An infinite score absorbs the other one, and -INFINITY wins over INFINITY.
         let infinite = [Self::BAN, Self::INFINITY].into_iter().find(|it| [self, other].contains(it));
         infinite.unwrap_or(Self::clamped((self.0 + other.0).into()))
     }

@@ -8,11 +8,12 @@ use super::rules::{self, Scope};
 use super::score::Score;
 use crate::{ConfigError, Element, Problem};
 
-/// The values of several sets. If the rule of a set cannot be evaluated, only the names in that set are unknown.
+/// The names and values of several `nvpair` sets, merged. If the rule of a set cannot be evaluated, only the
+/// names in that set are unknown.
 #[derive(Clone, Default, Eq, PartialEq)]
 pub struct Values {
     values: BTreeMap<String, Result<String, ConfigError>>,
-    /// A set could not be read at all, so any name may be affected.
+    /// The error of a set that could not be read at all. It may affect any name.
     error: Option<ConfigError>,
 }
 
@@ -97,7 +98,8 @@ impl Values {
     }
 }
 
-/// Returns the sets in the order in which they count: the cluster's own options, then by score, and then the last one first.
+/// Returns the sets in order of precedence: `cib-bootstrap-options`, then by score, and among equal scores
+/// the last one first.
 fn ranked<'a>(
     document: &Document<'a>,
     sets: impl IntoIterator<Item = &'a Element>,

@@ -1,10 +1,10 @@
-//! What the metadata of an agent says.
+//! The part of a fence agent's metadata that the daemon uses.
 
 use std::collections::BTreeSet;
 
 use crate::{Action, Element};
 
-/// The actions and parameters of an agent.
+/// The actions and parameters that a fence agent declares.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct AgentMetadata {
     actions: BTreeSet<Action>,

@@ -1,6 +1,6 @@
-//! Which nodes a device fences: host lists, host maps and the output of `list`.
+//! The options that say which nodes a device can fence: host lists, host maps and the output of `list`.
 
-/// How the daemon finds out whether a device can fence a node.
+/// The method by which the daemon finds out whether a device can fence a node (`pcmk_host_check`).
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum HostCheck {
     /// The node must be in `pcmk_host_list` or `pcmk_host_map`.
@@ -25,12 +25,13 @@ impl HostCheck {
     }
 }
 
-/// A value for each node, written as `node1:1;node2=2,3`.
+/// A map from node names to values, written as `node1:1;node2=2,3`.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct HostMap(Vec<(String, String)>);
 
 impl HostMap {
-    /// Returns `None` unless each entry has exactly one name and one value. A backslash escapes the next character.
+    /// Parses a map. Returns `None` unless each entry has exactly one name and one value. A backslash escapes
+    /// the next character.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let mut entries = Vec::new();
         let mut name = None;

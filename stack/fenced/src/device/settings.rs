@@ -1,4 +1,4 @@
-//! A device as it is configured.
+//! A fence device with its parsed `pcmk_*` options.
 
 use std::collections::BTreeMap;
 
@@ -6,10 +6,10 @@ use super::hosts::{self, HostCheck, HostMap};
 use super::{AgentMetadata, seconds};
 use crate::Action;
 
-/// The options of a device are not understood. The text quotes no value, because values may be secrets.
+/// An error in the options of a device. The text quotes no value, because values may be secrets.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum DeviceError {
-    /// The agent would be another program than a fence agent.
+    /// The agent's name could make the daemon run a program that is not a fence agent.
     #[error("the agent must be a name that starts with fence_")]
     Agent,
     /// The device is Pacemaker's stand-in for a watchdog.
@@ -23,7 +23,7 @@ pub enum DeviceError {
     Value {
         /// The name of the option.
         option: String,
-        /// What would be understood.
+        /// A description of the valid values.
         expected: &'static str,
     },
 }
@@ -62,15 +62,15 @@ impl DelayBase {
 /// The options `pcmk_ACTION_*` of one action.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct ActionSettings {
-    /// What the agent is told instead of the action's name.
+    /// The action that the agent gets in place of this one.
     pub command: Option<String>,
-    /// The seconds that all attempts together may take, instead of those of the request.
+    /// The seconds that all attempts together may take. It overrides the timeout of the request.
     pub timeout: Option<u32>,
-    /// The number of attempts, instead of two.
+    /// The number of attempts. The default is two.
     pub attempts: Option<u32>,
 }
 
-/// A device whose options have all been understood.
+/// A fence device whose options are all valid.
 #[derive(Clone, Eq, PartialEq)]
 #[non_exhaustive]
 pub struct Device {
@@ -112,11 +112,12 @@ fn is_word(text: &str) -> bool {
     !text.is_empty() && text.chars().all(|it| it.is_alphanumeric() || "_-.:".contains(it))
 }
 
-/// An empty delay is none, as in Pacemaker.
+/// Parses a delay. An empty one is 0, as in Pacemaker.
 fn delay(text: &str) -> Option<u32> {
     if text.is_empty() { Some(0) } else { seconds(text) }
 }
 
+/// Returns the parsed value of an option, or the error that names the option.
 fn understood<T>(option: &str, value: Option<T>, expected: &'static str) -> Result<T, DeviceError> {
     value.ok_or_else(|| DeviceError::Value { option: option.to_owned(), expected })
 }
@@ -167,6 +168,7 @@ impl Device {
         Ok(device)
     }
 
+    /// Applies one option. Those that are not meant for Pacemaker become parameters of the agent.
     fn set(&mut self, name: &str, value: &str) -> Result<(), DeviceError> {
         const TIME: &str = "a time such as 20s";
         match name {
@@ -225,7 +227,7 @@ impl Device {
         Ok(())
     }
 
-    /// Returns what the agent is told for an action.
+    /// Returns the name that the agent gets for an action.
     #[must_use]
     pub fn command(&self, action: Action) -> &str {
         self.actions.get(&action).and_then(|it| it.command.as_deref()).unwrap_or(action.name())
@@ -237,7 +239,7 @@ impl Device {
         self.actions.get(&action)?.timeout
     }
 
-    /// Returns how often an action is tried at most.
+    /// Returns the greatest number of attempts at an action.
     #[must_use]
     pub fn attempts(&self, action: Action) -> u32 {
         self.actions.get(&action).and_then(|it| it.attempts).unwrap_or(2)

@@ -1,6 +1,6 @@
-//! Times, as Pacemaker's options have them.
+//! Parses the durations in Pacemaker's options.
 
-/// Reads a time such as `20`, `1500ms` or `PT2M` as whole seconds, rounded up.
+/// Parses a duration such as `20`, `1500ms` or `PT2M` into whole seconds, rounded up.
 #[must_use]
 pub fn seconds(text: &str) -> Option<u32> {
     let text = text.trim().to_lowercase();

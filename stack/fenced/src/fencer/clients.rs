@@ -9,6 +9,7 @@ use crate::message::{
 };
 use crate::{Outcome, Status};
 
+/// The core's state for one connected client.
 pub(super) struct Client {
     id: String,
     /// The name in its first message, with the id of its process.
@@ -66,6 +67,7 @@ impl Fencer {
         self.reply(&asker, Reply { verb, header, outcome, body });
     }
 
+    /// Returns the history, and asks the peers to clear or share theirs if the flags say so.
     fn serve_history(&mut self, header: &Header, target: Option<String>) -> Vec<Record> {
         let target = self.node_name(header, target);
         if header.options.has(CallOptions::CLEAR) {
@@ -76,6 +78,7 @@ impl Fencer {
         self.history.list(target.as_deref())
     }
 
+    /// Applies a client's change of devices or levels, and notifies the subscribers.
     fn change(&mut self, change: Change) -> Outcome {
         let (topic, name) = match &change {
             Change::AddDevice(id, _) => (Topic::DeviceAdded, id.clone()),
@@ -98,10 +101,12 @@ impl Fencer {
         id.and_then(|id| self.node_ids.get(&id.parse().ok()?).cloned()).or(target)
     }
 
+    /// Returns the job with the target's name in place of its id.
     pub(super) fn with_node_name(&self, header: &Header, job: Job) -> Job {
         Job { target: self.node_name(header, job.target), ..job }
     }
 
+    /// Sends a notice to the clients that have subscribed to its topic.
     pub(super) fn notify(&mut self, notice: &Notice) {
         let subscribers =
             self.clients.iter().filter(|(_, client)| client.subscriptions.contains(&notice.topic()));

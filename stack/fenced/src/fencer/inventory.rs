@@ -7,22 +7,24 @@ use crate::message::Change;
 use crate::topology::Level;
 use crate::{Action, ConfigError, Configuration, Outcome};
 
-/// A client has tried to remove a level that it has not added.
+/// The error for a client that tries to remove a level from the CIB or the file of devices.
 #[derive(Debug, thiserror::Error)]
 #[error("the level is in the CIB or in the file of devices; remove it there")]
 pub(super) struct ConfiguredLevel;
 
-/// What the action `list` of a device has brought so far.
+/// The last usable result of a device's action `list`.
 enum Listing {
     Plugs(Vec<String>),
     /// It has never succeeded.
     Failed,
 }
 
+/// The devices and levels from the configuration and from clients, with the metadata and plugs that are known
+/// for them.
 #[derive(Default)]
 pub(super) struct Inventory {
     configured: Configuration,
-    /// What clients have added.
+    /// The devices and levels that clients have added.
     registered: Configuration,
     /// The devices that have answered this node.
     pub(super) verified: BTreeSet<String>,
@@ -32,6 +34,7 @@ pub(super) struct Inventory {
 }
 
 impl Inventory {
+    /// Replaces the configured devices and levels, and forgets the plugs of each device that has changed.
     pub(super) fn configure(&mut self, new: Configuration) {
         if new == self.configured {
             return;
@@ -88,12 +91,12 @@ impl Inventory {
         Ok(topology.levels(target)?.into_iter().map(|Level { devices, .. }| devices).collect())
     }
 
-    /// Returns why a device cannot be used, if that is because it is not understood.
+    /// Returns the error in the configuration of a device, if it has one.
     pub(super) fn error_of(&self, id: &str) -> Option<&ConfigError> {
         self.configured.unreadable.get(id).map(|device| &device.error)
     }
 
-    /// Returns the error of a device that is not understood and that a request might have used.
+    /// Returns the error of an unreadable device that a request for this target might have used.
     pub(super) fn error_for(&self, target: &str, action: Action) -> Option<&ConfigError> {
         let in_levels = self.levels(target).ok().map(|levels| levels.concat()).filter(|ids| !ids.is_empty());
         // Unfencing also uses devices that are in no level.
@@ -115,7 +118,8 @@ impl Inventory {
         })
     }
 
-    /// Takes the result of `list`, and returns whether the device has a plug for the target. After a failure the last list counts.
+    /// Stores the result of `list`, and returns whether the device has a plug for the target. After a
+    /// failure, the last list is used.
     pub(super) fn is_listed(&mut self, id: &str, target: &str, outcome: &Outcome) -> bool {
         if outcome.is_ok() {
             self.listings.insert(id.to_owned(), Listing::Plugs(listed_plugs(outcome.output())));

@@ -1,6 +1,8 @@
-//! Leading a request to fence a node, up to its first step and from its result on.
+//! The leader's side of a fencing operation: the query, the wait for its turn, and the result. `steps` has
+//! the part between.
 //!
-//! Operations on one node take turns, in the order of their queries. One that waits behind an equal one takes its result.
+//! Operations on one node run one at a time, in the order of their queries. One that waits for an equal
+//! operation shares its result.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -12,20 +14,23 @@ use crate::message::{
 use crate::offer::{Attempt, Offers, Step};
 use crate::{Action, Outcome, Status};
 
-/// How long a silent peer is waited for, if the others have offered all that is needed. Messages get the same time to travel.
+/// The time to wait for a silent peer once the others have offered all that is needed. It is also the
+/// allowance for messages to travel.
 const GRACE: Duration = Duration::from_secs(2);
 
+/// The stage that an operation has reached.
 pub(super) enum Stage {
     Querying,
     /// An earlier operation on the node has not ended.
     Queued,
     Running(Step),
-    /// This node is the target, so another one leads.
+    /// This node is the target, so another node leads the operation.
     Relayed,
     /// The result is on its way to all peers. The client gets it after them.
     Announced(Box<Announcement>),
 }
 
+/// A request to fence or unfence a node that this daemon leads.
 pub(super) struct Operation {
     /// The client, unless a peer has relayed the request.
     asker: Option<Asker>,
@@ -34,7 +39,7 @@ pub(super) struct Operation {
     pub(super) job: Job,
     stage: Stage,
     pub(super) begun: Duration,
-    /// When the stage is given up.
+    /// The time at which the current stage times out.
     deadline: Duration,
     /// Without levels, no further peer is tried after this time.
     pub(super) last_attempt: Duration,
@@ -73,6 +78,7 @@ impl Operation {
         }
     }
 
+    /// Returns the times at which the operation needs a tick.
     pub(super) fn times(&self) -> [Duration; 2] {
         [self.begun + GRACE, self.deadline]
     }
@@ -132,6 +138,8 @@ impl Fencer {
         self.operations.push(operation);
     }
 
+    /// Queries all peers for their devices. If this node is to be fenced itself, relays the request to
+    /// another member instead.
     fn query_or_relay(&mut self, operation: &mut Operation, relayed: Option<String>) {
         match self.inventory.levels(&operation.subject.target) {
             Ok(levels) => operation.levels = levels,
@@ -159,7 +167,7 @@ impl Fencer {
         }
     }
 
-    /// Enters a stage, and tells the client how much longer to wait.
+    /// Enters a stage that may take `seconds`, and extends the timeout of a client that waits asynchronously.
     pub(super) fn enter(&mut self, operation: &mut Operation, stage: Stage, seconds: u64) {
         let allowed = Duration::from_secs(seconds) * 6 / 5 + GRACE;
         operation.stage = stage;
@@ -170,15 +178,18 @@ impl Fencer {
         }
     }
 
+    /// Ends an operation by announcing its result to all peers.
     pub(super) fn end(&mut self, operation: &mut Operation, outcome: Outcome) {
         let result = self.announce(&operation.subject, operation.delegate.clone(), outcome);
         self.enter(operation, Stage::Announced(Box::new(result)), operation.job.timeout.into());
     }
 
-    /// Returns the operations that are ahead of one, or `None` if its own query has not come back yet.
+    /// Returns the operations on the same node that must end before this one, or `None` if its own query has
+    /// not come back yet.
     fn ahead(&self, own: &Subject) -> Option<Vec<&Subject>> {
         let place = self.queue.iter().position(|(subject, _)| subject.id == own.id)?;
-        // A node that is to be fenced cannot be relied on to lead that itself.
+        // A node that is to be fenced cannot be relied on to lead its own fencing, so other nodes do not wait
+        // for it.
         let is_ahead = |other: &&Subject| {
             other.target.eq_ignore_ascii_case(&own.target)
                 && (other.origin != own.target || other.origin == self.name || other.action == Action::On)
@@ -193,7 +204,9 @@ impl Fencer {
         self.operations = operations;
     }
 
-    /// Takes a result that was announced just now. One from a history may be old, and must not answer a new request.
+    /// Answers the operation whose result was just announced, and merges equal ones that wait for it. A
+    /// result from a shared history must not be passed here: it may be old, and must not answer a new
+    /// request.
     pub(super) fn settle_operations(&mut self, ended: &Subject, delegate: Option<&str>, outcome: &Outcome) {
         self.each_operation(|fencer, operation| {
             let own = &operation.subject;
@@ -221,7 +234,8 @@ impl Fencer {
         });
     }
 
-    /// Returns whether an operation waits behind one that has ended, and only behind equal ones.
+    /// Returns whether an operation waits for the one that has ended, and all operations before it have the
+    /// same action.
     fn follows(&self, own: &Subject, ended: &Subject) -> bool {
         self.ahead(own).is_some_and(|ahead| {
             ahead.iter().any(|other| other.id == ended.id)
@@ -229,6 +243,7 @@ impl Fencer {
         })
     }
 
+    /// Handles a peer's offers for a query, or its result of a step.
     pub(super) fn receive_reply(&mut self, peer: &str, reply: &Reply) {
         self.each_operation(|fencer, operation| {
             match (&operation.stage, &reply.body) {
@@ -252,6 +267,7 @@ impl Fencer {
         });
     }
 
+    /// Moves on each operation whose offers are complete, whose turn has come, or whose time is over.
     pub(super) fn advance_operations(&mut self) {
         let mut undelivered = Vec::new();
         self.each_operation(|fencer, operation| {
@@ -280,6 +296,8 @@ impl Fencer {
         undelivered.into_iter().for_each(|result| self.receive_result(result));
     }
 
+    /// Returns whether the query can end: all members have answered, or the grace period is over and other
+    /// nodes cover all levels.
     fn has_enough_offers(&self, operation: &Operation) -> bool {
         let Operation { offers, levels, subject, .. } = operation;
         let is_by_others = |attempt: &&Attempt| attempt.iter().all(|step| step.peer != subject.target);
@@ -291,6 +309,8 @@ impl Fencer {
                     >= levels.len().max(1))
     }
 
+    /// Starts the first attempt if no earlier operation on the node is open. Otherwise the operation waits
+    /// until its deadline.
     fn take_turn(&mut self, operation: &mut Operation) {
         operation.attempts = operation.offers.attempts(&operation.levels, operation.subject.action);
         let total = operation.total();
@@ -310,7 +330,7 @@ impl Fencer {
                 operation,
                 Outcome::failed(Status::Timeout, "an earlier request for the node has not ended"),
             );
-            // Its result may have been lost.
+            // The result of the earlier operation may have been lost.
             self.share_history(false);
         }
     }

@@ -1,4 +1,4 @@
-//! The messages of peers, and the history that they share.
+//! Handles the messages of peers, and keeps the history in step with theirs.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use crate::message::{
 };
 use crate::{Outcome, Status};
 
-/// An operation of a peer that hangs holds up others for at most this many times its timeout.
+/// An unfinished operation blocks later ones for at most this multiple of its timeout.
 const ABANDONED: u32 = 10;
 
 /// Returns the operation that a query or an order belongs to.
@@ -66,6 +66,7 @@ impl Fencer {
         }
     }
 
+    /// Merges a record into the history, and returns whether that changed it.
     fn record(&mut self, record: Record) -> bool {
         self.queue.retain(|(subject, _)| record.completion.is_none() || subject.id != record.subject.id);
         let is_news = self.history.merge(record);
@@ -75,7 +76,7 @@ impl Fencer {
         is_news
     }
 
-    /// Tells all peers the result of an operation, and returns what they get.
+    /// Sends the result of an operation to all peers, and returns the announcement.
     pub(super) fn announce(
         &mut self,
         subject: &Subject,
@@ -112,11 +113,14 @@ impl Fencer {
         self.broadcast(PeerMessage::History { records: self.history.list(None), is_answer });
     }
 
+    /// Merges a peer's history, and answers with this daemon's if the peer lacks a part of it.
     fn receive_history(&mut self, peer: &str, records: &[Record], is_answer: bool) {
         self.notify(&Notice::Plain(Topic::HistoryShared));
         let foreign = if peer == self.name { &[] } else { records };
         for record in foreign {
             let is_news = !self.leads(&record.subject.id) && self.record(record.clone());
+            // This daemon is named as the leader but does not know the operation, so it must have been
+            // restarted.
             if is_news && record.completion.is_none() && record.subject.origin == self.name {
                 let outcome = Outcome::failed(Status::Error, "the daemon that led it was restarted");
                 let result = self.announce(&record.subject, None, outcome);

@@ -1,4 +1,4 @@
-//! The inputs and outputs of a daemon.
+//! The core of the daemon, with its inputs and outputs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::message::{ClientEvent, ClientMessage, PeerMessage, Record, Reply, Sub
 use crate::runner::Runner;
 use crate::{Configuration, Outcome, Run};
 
-/// What happens to a daemon.
+/// An event that the shell passes to the core.
 pub enum Input {
     /// A client has connected.
     Connected {
@@ -44,7 +44,7 @@ pub enum Input {
     Tick,
 }
 
-/// What a daemon has to do.
+/// A command that the core returns for the shell to carry out.
 pub enum Output {
     /// Send a client the response with this id, or else an event.
     Client(u64, Option<u32>, ClientEvent),
@@ -54,14 +54,14 @@ pub enum Output {
     Run(Run),
 }
 
-/// Who gets the reply to a request.
+/// The client or peer that gets the reply to a request.
 #[derive(Clone)]
 pub(super) enum Asker {
     Client(u64, Option<u32>),
     Peer(String),
 }
 
-/// One fencing daemon.
+/// The state machine of one fencing daemon. It takes an [`Input`] and a time, and returns [`Output`]s.
 pub struct Fencer {
     pub(super) name: String,
     pub(super) now: Duration,
@@ -106,7 +106,7 @@ impl Fencer {
         }
     }
 
-    /// Takes an input. `now` is a monotonic time, and `date` the time since 1970.
+    /// Handles an input. `now` is a monotonic time, and `date` the time since 1970.
     pub fn handle(&mut self, now: Duration, date: Duration, input: Input) -> Vec<Output> {
         (self.now, self.date) = (now, date);
         match input {

@@ -1,4 +1,4 @@
-//! Carrying out an operation: one attempt after another, and in each attempt one step after another.
+//! Carries out an operation: one attempt after another, and in each attempt one step after another.
 
 use std::time::Duration;
 
@@ -34,6 +34,7 @@ impl Fencer {
         self.next_step(operation);
     }
 
+    /// Orders a peer to run the next step, or ends the operation with success if there is none.
     fn next_step(&mut self, operation: &mut Operation) {
         let Some(mut step) = operation.steps.pop_front() else {
             return self.end(operation, Outcome::SUCCESS);
@@ -46,7 +47,8 @@ impl Fencer {
         let Step { peer, action, device, timeout, .. } = &step;
         tracing::info!("Asking {peer} to perform '{action}' action targeting {target} using {device}");
         operation.number += 1;
-        // The client's delay is due once, unless the step that had it has come back too early.
+        // The client's delay applies only once, unless the step that had it returned before the delay was
+        // over.
         let has_waited =
             operation.number > 1 && (self.now - operation.begun).as_secs() >= operation.job.delay.seconds();
         let delay = match operation.job.delay {
@@ -56,16 +58,18 @@ impl Fencer {
         let header = Header { call: Some(operation.number), ..operation.header.clone() };
         let job = Job { device: Some(device.clone()), delay, ..Job::new(*action, target, *timeout) };
         self.send(peer, PeerMessage::Order { header, job, origin: self.name.clone() });
-        // Pacemaker 2.1 offers its delays as 0, so ours for the device count too.
+        // Pacemaker 2.1 reports its delays as 0, so this daemon's own delay for the device counts too.
         let own_delay = self.inventory.device(device).map_or(0, |device| device.delays(*action, target).1);
         let seconds = u64::from(*timeout) + u64::from(step.delay.max(own_delay)) + delay.seconds();
         self.enter(operation, Stage::Running(step), seconds);
     }
 
+    /// Handles the result of a step, and goes on with the next step or the next attempt.
     pub(super) fn after_step(&mut self, operation: &mut Operation, step: Step, outcome: Outcome) {
         let target = operation.subject.target.clone();
+        // A reboot with several devices runs in two phases: all off, then all on.
         let is_phase = step.action != operation.subject.action;
-        // A node that does not come on again is fenced all the same.
+        // A node that is not switched on again is still fenced.
         let is_optional = is_phase && step.action == Action::On;
         let goes_on = outcome.is_ok() || is_optional;
         if !is_optional {
@@ -86,7 +90,7 @@ impl Fencer {
         if goes_on { self.next_step(operation) } else { self.next_attempt(operation, outcome) }
     }
 
-    /// Returns the step that switches a device on again after a reboot.
+    /// Returns the step that switches a device on again in a reboot, unless the node is to stay off.
     fn step_back(&self, operation: &Operation, device: &str) -> Option<Step> {
         let target = &operation.subject.target;
         let (_, offer) = operation.offers.devices.iter().find(|(_, offer)| offer.id == device)?;

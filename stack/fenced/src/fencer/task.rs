@@ -1,4 +1,4 @@
-//! What a peer does with its own devices: find those that reach a node, and run their agents.
+//! Tasks: a daemon finds which of its own devices can fence a node, and runs their agents.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -17,16 +17,17 @@ const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
 /// A device that may serve a task.
 struct Candidate {
     device: String,
-    /// The call that has yet to show whether the device reaches the target.
+    /// The action and id of the pending call that shows whether the device can fence the target.
     check: Option<(Action, u64)>,
 }
 
+/// A query or an order that this daemon serves with its own devices.
 pub(super) struct Task {
     asker: Asker,
     verb: Verb,
     header: Header,
     job: Job,
-    /// When the time for the next device has begun.
+    /// The time from which the delay and the timeout of the next device count.
     since: Duration,
     /// The devices that are left, once the metadata of their agents is known.
     candidates: Option<Vec<Candidate>>,
@@ -44,7 +45,7 @@ fn supported(agent: Option<&AgentMetadata>, action: Action) -> Action {
 }
 
 impl Fencer {
-    /// Asks the agents for their metadata that have not given it yet.
+    /// Requests the metadata of each agent for which it is neither known nor pending.
     pub(super) fn describe_agents(&mut self) {
         for device in self.inventory.devices().into_values() {
             let agent = &device.agent;
@@ -105,6 +106,8 @@ impl Fencer {
         }
     }
 
+    /// Advances all tasks and the queue of calls. It repeats while calls time out in the queue, because tasks
+    /// wait for those results.
     pub(super) fn advance_tasks(&mut self) {
         loop {
             self.collect_metadata();
@@ -118,7 +121,7 @@ impl Fencer {
         }
     }
 
-    /// Returns the task if it has to wait.
+    /// Advances a task as far as it can go. Returns it if it has to wait, and `None` if it is finished.
     fn advance_task(&mut self, mut task: Task) -> Option<Task> {
         let Some(mut candidates) = task.candidates.take().or_else(|| self.candidates(&task)) else {
             return Some(task);
@@ -155,7 +158,8 @@ impl Fencer {
         None
     }
 
-    /// Takes the result of a candidate's check, if it has come.
+    /// Handles the result of a candidate's check, if there is one yet, and returns whether the candidate
+    /// remains.
     fn is_still_candidate(&mut self, task: &mut Task, candidate: &mut Candidate) -> bool {
         let (Some((action, call)), Some(target)) = (candidate.check, &task.job.target) else { return true };
         let Some(outcome) = self.runner.ended.remove(&call) else { return true };
@@ -167,7 +171,7 @@ impl Fencer {
         }
     }
 
-    /// Notes the result of a device, and keeps the candidates that are still needed.
+    /// Records the result of a device, and keeps the candidates that are still needed.
     fn after_action(&mut self, job: &Job, device: &str, outcome: &Outcome, candidates: &mut Vec<Candidate>) {
         if job.action.is_order() || !outcome.is_ok() {
             let target = job.target.as_deref().unwrap_or("no node");
@@ -187,9 +191,10 @@ impl Fencer {
         }
     }
 
+    /// Sends the result of a task to the client or peer that asked for it.
     fn finish(&mut self, task: &Task, device: Option<String>, outcome: Outcome) {
         let Task { asker, verb, header, job, .. } = task;
-        // A leader that is the target cannot announce its own end.
+        // A leader that is also the target cannot announce its own fencing, so this node does.
         if let Asker::Peer(leader) = asker
             && let Some(subject) = subject(header, job, leader).filter(|subject| subject.target == *leader)
             && *verb == Verb::Fence
@@ -221,6 +226,8 @@ impl Fencer {
         Some(ids.into_iter().filter_map(|id| self.candidate(task, id)).collect())
     }
 
+    /// Returns a device as a candidate unless it certainly cannot serve the task, and starts its `list` or
+    /// `status` if one is needed.
     fn candidate(&mut self, task: &Task, id: String) -> Option<Candidate> {
         let Some(target) = task.job.target.as_ref().filter(|_| task.job.device.is_none()) else {
             return Some(Candidate { device: id, check: None });
@@ -251,6 +258,7 @@ impl Fencer {
         }
     }
 
+    /// Returns whether an action is unfencing that cannot succeed without this device.
     fn is_required(&self, id: &str, action: Action) -> bool {
         action == Action::On
             && self.inventory.described(id).is_some_and(|(device, agent)| {
@@ -258,6 +266,7 @@ impl Fencer {
             })
     }
 
+    /// Returns the offer of a device for a query.
     fn offer(&self, task: &Task, id: &str) -> Option<DeviceOffer> {
         let (device, agent) = self.inventory.described(id)?;
         // The leader may be banned from the device, and then does not know its options.
@@ -309,6 +318,7 @@ impl Fencer {
                 input.insert("nodeid".to_owned(), number.to_string());
             }
             let (base, max) = device.delays(action, target);
+            // The id of the call is random, so it also provides the random part of the delay.
             if let (Delay::Added(requested), true) = (task.job.delay, action.is_order()) {
                 delay = u64::from(requested) + u64::from(base) + id % u64::from(max - base).max(1);
             }

@@ -10,7 +10,8 @@ use crate::message::Change;
 use crate::topology::Level;
 use crate::{Action, Configuration, Element, Outcome, Run, Status};
 
-/// Agents that take the option `takes` in seconds, or 1, and fail the actions in the option `fails`.
+/// A model of agents that run for the seconds in their option `takes` (default 1), and fail the actions in
+/// their option `fails`.
 #[derive(Default)]
 struct Agents {
     is_list_broken: bool,

@@ -1,4 +1,4 @@
-//! What local clients send and receive.
+//! The messages that local clients send and receive.
 
 use super::xml::Attributes;
 use super::{Header, Job, MessageError, Reply, Subject, Verb};
@@ -6,42 +6,42 @@ use crate::device::Device;
 use crate::topology::{Level, LevelKey};
 use crate::{Element, Outcome};
 
-/// A message of a client.
+/// A message from a client.
 #[derive(Clone, Debug)]
 pub struct ClientMessage {
     /// Its kind, if that is known.
     pub verb: Option<Verb>,
-    /// What the reply repeats.
+    /// The attributes that the reply repeats.
     pub header: Header,
-    /// What it asks for, or why that is not understood.
+    /// The request, or the reason why it is not understood.
     pub request: Result<ClientRequest, MessageError>,
 }
 
-/// What a client asks for.
+/// A request of a client.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum ClientRequest {
-    /// Its id.
+    /// Asks for the client's id.
     Register,
-    /// A change of its subscriptions. Topics that the daemon never sends are left out.
+    /// Changes the client's subscriptions. Topics that the daemon never sends are left out.
     Subscribe {
         /// The topic to add.
         add: Option<Topic>,
         /// The topic to remove.
         remove: Option<Topic>,
     },
-    /// The devices of this node that can serve a job.
+    /// Asks for the devices of this node that can serve a job.
     Query(Job),
-    /// An action on a device of this node.
+    /// Runs an action on a device of this node.
     Execute(Job),
-    /// That the cluster fences or unfences a node.
+    /// Asks the cluster to fence or unfence a node.
     Fence(Job),
-    /// The history of one node or of all. The flags may ask to clear or share it.
+    /// Asks for the history of one node or of all. The flags may ask to clear or share it.
     History(Option<String>),
-    /// A change of the devices or levels.
+    /// Changes the devices or levels.
     Change(Change),
 }
 
-/// A change that only privileged clients may make.
+/// A change of the devices or levels, which only privileged clients may make.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Change {
     /// Adds or replaces the device with this id.
@@ -116,7 +116,7 @@ fn device(data: &Element) -> Result<Device, MessageError> {
     Ok(Device::new(&data.required::<String>("agent")?, &options, provides_unfencing)?)
 }
 
-/// What a client can subscribe to.
+/// A kind of notice that a client can subscribe to.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub enum Topic {
     /// An operation has ended.
@@ -159,12 +159,12 @@ impl Topic {
     }
 }
 
-/// What the subscribers of a topic get.
+/// A notification for the subscribers of a topic.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Notice {
-    /// Only the topic.
+    /// A notice that has no data except its topic.
     Plain(Topic),
-    /// An operation has ended: what was asked, the peer that has done it, and the result.
+    /// An operation has ended. The fields are the request, the peer that carried it out, and the result.
     Fenced(Box<Subject>, Option<String>, Outcome),
     /// A device or level has changed.
     Changed {
@@ -203,18 +203,18 @@ impl Notice {
     }
 }
 
-/// What a client receives.
+/// A message to a client.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum ClientEvent {
-    /// Its id.
+    /// The client is registered under this id.
     Registered(String),
-    /// Its subscriptions have changed.
+    /// The client's subscriptions have changed.
     Subscribed,
     /// The reply to a request.
     Reply(Reply),
     /// The reply to a call may take this many seconds more.
     LongerTimeout(Option<i32>, u64),
-    /// News about a topic.
+    /// A notice about a subscribed topic.
     Notice(Notice),
 }
 

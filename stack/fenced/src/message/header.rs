@@ -1,4 +1,4 @@
-//! What requests and their replies have in common.
+//! The parts that requests and their replies have in common.
 
 use super::MessageError;
 use super::xml::Attributes;
@@ -29,7 +29,7 @@ pub enum Verb {
     AddLevel,
     /// Removes a level.
     RemoveLevel,
-    /// Tells the peers the name of the sender.
+    /// Announces the name of the sender to the peers.
     Poke,
 }
 

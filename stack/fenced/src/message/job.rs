@@ -1,4 +1,4 @@
-//! A request that concerns devices.
+//! The part of a request that names the action, the target and the device.
 
 use super::MessageError;
 use super::xml::Attributes;
@@ -25,7 +25,7 @@ impl Delay {
     }
 }
 
-/// What a query, an order or a request to fence asks for.
+/// The action, target and time limits of a query, an order or a request to fence.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Job {
     /// The action.
@@ -38,7 +38,7 @@ pub struct Job {
     pub timeout: u32,
     /// The delay before the first order.
     pub delay: Delay,
-    /// An equal success within this many seconds is enough.
+    /// If the same action succeeded within this number of seconds, it is not repeated.
     pub tolerance: u32,
 }
 

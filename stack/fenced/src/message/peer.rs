@@ -1,11 +1,12 @@
-//! What the daemons of a cluster send each other.
+//! The messages that the daemons of a cluster send each other.
 
 use super::record::state;
 use super::xml::Attributes;
 use super::{CallOptions, Header, Job, MessageError, Record, Reply, Subject, Verb};
 use crate::{Element, Outcome};
 
-/// This marks a history that answers another one. Pacemaker ignores those that have its own mark for that.
+/// The attribute that marks a history as the answer to another one. Pacemaker's own mark is not used, because
+/// Pacemaker ignores histories that have it.
 const ANSWER: &str = "fencelab_answer";
 
 /// A message between daemons.
@@ -15,25 +16,25 @@ pub enum PeerMessage {
     Poke,
     /// The leader of an operation asks all peers for their devices.
     Query {
-        /// What the replies repeat.
+        /// The attributes that the replies repeat.
         header: Header,
-        /// What the devices are needed for.
+        /// The job for which the devices are needed.
         job: Job,
         /// The leader.
         origin: String,
         /// The id under which the target has relayed the request.
         relayed: Option<String>,
     },
-    /// The leader has one peer run a device, or any of its devices.
+    /// The leader orders one peer to run a device, or any of its devices.
     Order {
-        /// What the reply repeats.
+        /// The attributes that the reply repeats.
         header: Header,
         /// What to run.
         job: Job,
         /// The leader.
         origin: String,
     },
-    /// The target of a request has another peer lead it.
+    /// The target of a request asks another peer to lead it.
     Relay(Header, Job),
     /// The reply to a query or an order.
     Reply(Reply),
@@ -50,12 +51,12 @@ pub enum PeerMessage {
     },
 }
 
-/// The end of an operation.
+/// The result of an operation, as it is sent to all peers.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Announcement {
     /// The id of the operation.
     pub id: String,
-    /// What was asked. Pacemaker garbles this if the delegate announces the result.
+    /// The request. Pacemaker garbles it if the delegate announces the result.
     pub subject: Option<Subject>,
     /// The peer that has run the last device.
     pub delegate: Option<String>,

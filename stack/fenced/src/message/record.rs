@@ -10,7 +10,7 @@ const PENDING: u8 = 0;
 const DONE: u8 = 2;
 const FAILED: u8 = 4;
 
-/// Who has asked for what in an operation.
+/// The identity of an operation: its id, target and action, and the leader and client that asked for it.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Subject {
     /// The id of the operation.
@@ -54,7 +54,7 @@ impl Subject {
     }
 }
 
-/// The end of an operation.
+/// The result of a finished operation, with its time.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Completion {
     /// The peer that has run the last device.
@@ -65,15 +65,16 @@ pub struct Completion {
     pub date: Duration,
 }
 
-/// An operation in the history.
+/// An entry of the history, which describes one operation.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Record {
-    /// What was asked.
+    /// The request.
     pub subject: Subject,
-    /// How it has ended, unless it is pending.
+    /// The result, unless the operation is pending.
     pub completion: Option<Completion>,
 }
 
+/// Returns Pacemaker's number for the state of an operation that ended with this outcome.
 pub(super) fn state(outcome: &Outcome) -> u8 {
     if outcome.is_ok() { DONE } else { FAILED }
 }

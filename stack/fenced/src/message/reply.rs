@@ -4,7 +4,7 @@ use super::xml::Attributes;
 use super::{Header, MessageError, Record, Verb};
 use crate::{Action, Element, Outcome};
 
-/// The bits by which an offer says which actions the agent has.
+/// The bits by which an offer states which actions the agent has.
 const SUPPORT_BITS: [(Action, u32); 4] =
     [(Action::List, 1), (Action::Status, 2), (Action::Reboot, 4), (Action::On, 1 << 5)];
 
@@ -17,7 +17,7 @@ pub struct Reply {
     pub header: Header,
     /// The result.
     pub outcome: Outcome,
-    /// What else it says.
+    /// The part that depends on the kind of request.
     pub body: ReplyBody,
 }
 
@@ -30,7 +30,7 @@ pub enum ReplyBody {
     Offers(Vec<DeviceOffer>),
     /// The history.
     History(Vec<Record>),
-    /// What a daemon has run on its own devices.
+    /// The device and the target of an action that a daemon has run itself.
     Run {
         /// The last device that was tried.
         device: Option<String>,
@@ -41,7 +41,7 @@ pub enum ReplyBody {
     Delegate(String),
 }
 
-/// The conditions on which a peer runs an action on a device. Times are in seconds.
+/// The timeout, delays and restrictions with which a peer runs an action on a device. Times are in seconds.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub struct Terms {
     /// The timeout, if the device has its own.
@@ -87,9 +87,10 @@ pub struct DeviceOffer {
     pub id: String,
     /// Its agent.
     pub agent: Option<String>,
-    /// Whether it has answered the peer before.
+    /// Whether the device has answered the peer before.
     pub is_verified: bool,
-    /// Which of `list`, `status`, `reboot` and `on` the agent has. Pacemaker before 2.1.5 does not say.
+    /// Which of `list`, `status`, `reboot` and `on` the agent has. Pacemaker before 2.1.5 does not report
+    /// this.
     pub supported: Option<Vec<Action>>,
     /// The terms for the action of the query.
     pub terms: Terms,

@@ -1,4 +1,4 @@
-//! Tables of messages.
+//! Tests of reading and writing the XML of messages.
 
 use std::time::Duration;
 

@@ -1,17 +1,17 @@
-//! Reading and writing the attributes of messages.
+//! Helpers that read and write the XML attributes of messages.
 
 use std::str::FromStr;
 
 use crate::device::DeviceError;
 use crate::{ConfigError, Element, UnknownAction};
 
-/// A message is not understood.
+/// An error in a message of a client or a peer.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum MessageError {
     /// A required attribute is missing.
     #[error("the message lacks {0}")]
     Missing(&'static str),
-    /// An attribute is no number where one is needed, or has control characters.
+    /// An attribute is not a number where one is needed, or has control characters.
     #[error("the message has an invalid {0}")]
     Invalid(&'static str),
     /// The kind of message is not known.
@@ -28,6 +28,7 @@ pub enum MessageError {
     Level(#[from] Box<ConfigError>),
 }
 
+/// Methods of [`Element`] for the attributes and the data of a message.
 pub(super) trait Attributes: Sized {
     /// Returns an attribute, unless it is missing or empty. Names reach agents and logs, so control characters are refused.
     fn optional<T: FromStr>(&self, name: &'static str) -> Result<Option<T>, MessageError>;
@@ -36,7 +37,8 @@ pub(super) trait Attributes: Sized {
         self.optional(name)?.ok_or(MessageError::Missing(name))
     }
 
-    /// Returns the data of a message, which some messages have in their own attributes.
+    /// Returns the element that holds the data of a message: the child of `st_calldata`, or else the message
+    /// itself.
     fn data(&self) -> &Self;
 
     fn with_data(self, data: Self) -> Self;

@@ -1,4 +1,4 @@
-//! Agents as processes.
+//! Runs fence agents as child processes.
 
 use std::io;
 use std::path::Path;
@@ -16,6 +16,7 @@ use crate::secrets;
 
 const OUTPUT_MAX: usize = 256 * 1024;
 
+/// Starts an agent from `folder` in the background, and sends its outcome to the inbox.
 pub(crate) fn start(folder: &Path, mut run: Run, inbox: Inbox) {
     let program = folder.join(&run.agent);
     tokio::spawn(async move {
@@ -28,6 +29,7 @@ pub(crate) fn start(folder: &Path, mut run: Run, inbox: Inbox) {
     });
 }
 
+/// Runs an agent within its timeout, and turns each failure into an outcome.
 async fn supervise(program: &Path, run: &Run, secrets: &[String]) -> Outcome {
     match timeout(run.timeout, execute(program, run, secrets)).await {
         Ok(Ok(outcome)) => outcome,
@@ -42,6 +44,7 @@ async fn supervise(program: &Path, run: &Run, secrets: &[String]) -> Outcome {
     }
 }
 
+/// Runs an agent until it exits. The `secrets` are masked in what it prints.
 async fn execute(program: &Path, run: &Run, secrets: &[String]) -> io::Result<Outcome> {
     let mut command = Command::new(program);
     let mut child = command
@@ -51,10 +54,10 @@ async fn execute(program: &Path, run: &Run, secrets: &[String]) -> io::Result<Ou
         .stderr(Stdio::piped())
         .process_group(0)
         .spawn()?;
-    // Neither the agent nor its children may give an order after the daemon has given up.
+    // Neither the agent nor its children may switch a plug after the daemon has given up.
     let group = KillOnDrop::new(child.id());
     if let Some(mut input) = child.stdin.take() {
-        // An agent need not read it.
+        // An agent does not have to read its input, so a failed write is no error.
         let _ = input
             .write_all(
                 run.input
@@ -67,11 +70,11 @@ async fn execute(program: &Path, run: &Run, secrets: &[String]) -> io::Result<Ou
     }
     let mut stdout = child.stdout.take();
     let mut stderr = child.stderr.take();
-    let mut said = Vec::new();
+    let mut printed = Vec::new();
     let mut errors = Vec::new();
     let status = {
         let mut reading = std::pin::pin!(async {
-            tokio::join!(collect(stdout.as_mut(), &mut said), collect(stderr.as_mut(), &mut errors))
+            tokio::join!(collect(stdout.as_mut(), &mut printed), collect(stderr.as_mut(), &mut errors))
         });
         tokio::select! {
             _ = &mut reading => {}
@@ -91,17 +94,18 @@ async fn execute(program: &Path, run: &Run, secrets: &[String]) -> io::Result<Ou
         .filter(|line| !line.is_empty())
         .for_each(|line| tracing::warn!("{} says: {}", run.agent, line.escape_debug()));
     // The names in a list must stay whole, even if a password is a part of one.
-    let said = if !matches!(run.action, Action::List | Action::Metadata) {
-        hidden(&said)
+    let printed = if !matches!(run.action, Action::List | Action::Metadata) {
+        hidden(&printed)
     } else {
-        String::from_utf8_lossy(&said).into_owned()
+        String::from_utf8_lossy(&printed).into_owned()
     };
     Ok(status.code().map_or_else(
         || Outcome::failed(Status::Error, format!("{} ended with {status}", run.agent)),
-        |code| Outcome::exited(code, said),
+        |code| Outcome::exited(code, printed),
     ))
 }
 
+/// Reads a pipe to its end, and keeps the first `OUTPUT_MAX` bytes.
 async fn collect(mut pipe: Option<impl AsyncRead + Unpin>, bytes: &mut Vec<u8>) {
     while let Some(pipe) = &mut pipe
         && let Ok(1..) = pipe.read_buf(bytes).await

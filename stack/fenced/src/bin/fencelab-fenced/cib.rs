@@ -1,4 +1,5 @@
-//! Follows the CIB. It is fetched anew after each change of the configuration, which spares applying patches.
+//! Follows the CIB. It is fetched again after each change of the configuration, so no patches have to be
+//! applied.
 
 use std::process::Command;
 use std::sync::mpsc;
@@ -11,10 +12,10 @@ use fencelab_fenced::frame::Ipc;
 use crate::inbox::{Event, Inbox};
 use crate::sys::client::Connection;
 
-/// The call is answered at once, and from the copy of this node.
+/// The flags of a call that is answered at once, from this node's copy of the CIB.
 const SYNCHRONOUS_AND_LOCAL: u32 = 0x1100;
 
-/// Returns the present CIB, and sends later ones to the inbox.
+/// Returns the current CIB, and starts a thread that sends later versions to the inbox.
 pub(crate) fn follow(inbox: Inbox) -> Result<Element> {
     let (sender, received) = mpsc::channel();
     std::thread::spawn(move || {
@@ -33,20 +34,23 @@ pub(crate) fn follow(inbox: Inbox) -> Result<Element> {
         .context("the CIB does not answer; start Pacemaker, or use --devices FILE")
 }
 
-/// A client speaks first, so it has to know the header beforehand.
+/// Returns whether Pacemaker is 3.0.1 or later, and so uses the newer IPC header. A client sends the first
+/// message, so it has to know this in advance.
 fn has_parts() -> bool {
-    let said = Command::new("/usr/sbin/cibadmin")
+    let printed = Command::new("/usr/sbin/cibadmin")
         .arg("--version")
         .output()
         .map(|output| output.stdout)
         .unwrap_or_default();
-    String::from_utf8_lossy(&said)
+    String::from_utf8_lossy(&printed)
         .split(|c: char| !c.is_ascii_digit())
         .flat_map(str::parse::<u32>)
         .take(3)
         .ge([3, 0, 1])
 }
 
+/// Connects to the CIB manager, and passes the configuration to `take` now and after each change, until an
+/// error occurs.
 fn watch(has_parts: bool, mut take: impl FnMut(Element)) -> Result<()> {
     let connection = Connection::open(c"cib_rw")?;
     let mut codec = Ipc::default();

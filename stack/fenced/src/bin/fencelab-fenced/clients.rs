@@ -15,6 +15,7 @@ use crate::sys::server::{Event, Server};
 /// A client that has this many unread frames is disconnected.
 const BACKLOG_MAX: usize = 5000;
 
+/// The connection of one client.
 #[derive(Default)]
 struct Client {
     codec: Ipc,
@@ -22,6 +23,7 @@ struct Client {
     backlogs: [VecDeque<Vec<u8>>; 2],
 }
 
+/// The IPC server with all its connections, by their numbers.
 pub(crate) struct Clients {
     server: Server,
     privileged: Vec<u32>,
@@ -29,6 +31,7 @@ pub(crate) struct Clients {
 }
 
 impl Clients {
+    /// Opens the fencer's IPC socket. Root, `hacluster` and the daemon's own user are privileged.
     pub(crate) fn listen() -> Result<Self> {
         let cluster = User::from_name("hacluster").unwrap_or_default();
         let privileged =
@@ -63,6 +66,7 @@ impl Clients {
         events.into_iter().filter_map(input).collect()
     }
 
+    /// Queues the response with this id for a client, or an event if there is no id.
     pub(crate) fn send(&mut self, number: u64, id: Option<u32>, event: &ClientEvent) {
         if let Some(client) = self.all.get_mut(&number) {
             client.backlogs[usize::from(id.is_none())].extend(client.codec.write(
@@ -73,7 +77,7 @@ impl Clients {
         }
     }
 
-    /// Sends what fits, and returns whether that was all.
+    /// Sends as many queued frames as the clients accept, and returns whether none is left.
     pub(crate) fn flush(&mut self) -> bool {
         for (number, client) in &mut self.all {
             for (backlog, is_event) in client.backlogs.iter_mut().zip([false, true]).rev() {

@@ -1,4 +1,4 @@
-//! The peers, by a process group of corosync.
+//! Exchanges messages with the other daemons through a process group of corosync.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
@@ -12,6 +12,7 @@ use fencelab_fenced::message::PeerMessage;
 
 use crate::sys::cpg::{Event, Group};
 
+/// The connection to the peers, with their names and the messages that have not been sent yet.
 pub(crate) struct Cluster {
     group: Group,
     names: BTreeMap<u32, String>,
@@ -67,6 +68,7 @@ impl Cluster {
         ]
     }
 
+    /// Returns the changes of membership and the messages for this node that have arrived, without waiting.
     pub(crate) fn receive(&mut self) -> Result<Vec<Input>> {
         let mut inputs = Vec::new();
         for event in self.group.receive().context("the connection to corosync is lost")? {
@@ -96,6 +98,7 @@ impl Cluster {
         Ok(inputs)
     }
 
+    /// Queues a message for one peer, or for all.
     pub(crate) fn send(&mut self, to: Option<String>, message: &PeerMessage) {
         let message = message.write();
         self.backlog.push_back(
@@ -103,7 +106,8 @@ impl Cluster {
         );
     }
 
-    /// Sends what corosync takes, and returns whether that was all. It takes nothing while it forms a new ring.
+    /// Sends the queued messages, and returns whether none is left. corosync accepts none while it forms a
+    /// new ring.
     pub(crate) fn flush(&mut self) -> Result<bool> {
         while let Some(bytes) = self.backlog.front()
             && self.group.send(bytes)?

@@ -1,4 +1,5 @@
-//! The loop that feeds the core. Clients and peers are served here, and all that may block runs in other threads.
+//! The main loop, which feeds the core. It serves clients and peers itself; anything that may block runs in
+//! other threads.
 
 use std::collections::VecDeque;
 use std::hash::{BuildHasher, RandomState};
@@ -17,9 +18,10 @@ use crate::inbox::{Event, Inbox};
 use crate::source::CibSource;
 use crate::{Options, agents, cib, file, refusal};
 
-/// How soon a full buffer is tried again.
+/// The time after which sending to a full buffer is tried again.
 const RETRY: Duration = Duration::from_millis(10);
 
+/// Runs the daemon until a signal stops it.
 pub(crate) fn run(options: &Options) -> Result<()> {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
     let (sender, received) = mpsc::channel();
@@ -30,7 +32,8 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let mut inputs = VecDeque::new();
     let mut cluster = (!options.stand_alone).then(Cluster::join).transpose()?;
     let name = cluster.as_ref().map_or_else(host_name, Cluster::name);
-    // Without the levels, one feed of two could pass for fencing. So nobody is served before they are known.
+    // Without the levels, switching off one of two power feeds could count as fencing. So no client is served
+    // before the configuration is known.
     let mut source = None;
     if let Some(path) = &options.devices {
         inputs.push_back(Input::Configured(file::read(path)?));
@@ -64,6 +67,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
                 }
             }
         }
+        // `&` does not short-circuit, so both are flushed.
         let is_flushed = clients.flush() & cluster.as_mut().map_or(Ok(true), Cluster::flush)?;
         let tick = fencer.next_tick().unwrap_or(Duration::MAX).saturating_sub(start.elapsed());
         let others: Vec<_> = cluster.iter().map(Cluster::descriptor).chain([woken.as_raw_fd()]).collect();
@@ -79,6 +83,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     }
 }
 
+/// Stops the loop on SIGTERM and SIGINT, and reloads the file of devices on SIGHUP.
 fn catch_signals(options: &Options, inbox: Inbox) -> Result<()> {
     // Administrators send these to all daemons of Pacemaker to get their blackboxes. Ours is always readable.
     for kind in

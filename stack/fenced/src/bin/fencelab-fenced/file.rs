@@ -1,4 +1,4 @@
-//! Devices and levels from a TOML file.
+//! Reads devices and levels from the TOML file that `--devices` names.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -9,6 +9,7 @@ use fencelab_fenced::device::Device;
 use fencelab_fenced::topology::{Level, LevelKey, Target};
 use toml::{Spanned, Value};
 
+/// The content of the file: the options of each device, and the levels of each node.
 #[derive(serde::Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
@@ -52,7 +53,8 @@ fn device(table: &BTreeMap<String, Spanned<Value>>) -> Result<Device> {
     Ok(Device::new(&agent, &options, provides.is_some())?)
 }
 
-/// Returns the text of an option. A value is refused if the agent would get it in another form than the file has it.
+/// Returns the value of an option as text. A value is refused if the agent would get it in another form than
+/// the file has it.
 fn text(name: &str, value: &Spanned<Value>) -> Result<String> {
     match value.get_ref() {
         Value::String(text) => Ok(text.clone()),

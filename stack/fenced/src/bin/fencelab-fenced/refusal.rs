@@ -1,10 +1,11 @@
-//! The situations in which the daemon ends, because it could report a node as fenced that is not.
+//! The situations in which the daemon refuses to run, because it could wrongly report a node as fenced.
 
 use anyhow::{Context, Result};
 
 /// After this exit code, pacemakerd stops the cluster on the node instead of starting the daemon again.
 pub(crate) const EXIT_CODE: u8 = 100;
 
+/// A reason why the daemon must not run.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Refusal {
     #[error(
@@ -18,7 +19,8 @@ pub(crate) enum Refusal {
     Pacemaker,
 }
 
-/// Fails if pacemakerd runs. It adopts whatever listens on the fencer's socket, and opens its own socket before it looks.
+/// Fails if pacemakerd runs. pacemakerd adopts any process that listens on the fencer's socket, and opens its
+/// own socket before it looks for one.
 pub(crate) fn check_that_pacemaker_is_absent() -> Result<()> {
     let sockets =
         std::fs::read("/proc/net/unix").context("cannot read /proc/net/unix to look for Pacemaker")?;

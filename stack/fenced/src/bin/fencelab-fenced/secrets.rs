@@ -1,4 +1,4 @@
-//! The values that `cibsecret` keeps outside the CIB.
+//! Reads the secret options that `cibsecret` keeps outside the CIB.
 
 use std::path::Path;
 
@@ -7,7 +7,7 @@ use fencelab_fenced::Run;
 use md5::{Digest, Md5};
 
 pub(crate) const FOLDER: &str = "/var/lib/pacemaker/lrm/secrets";
-/// What the CIB has in the place of a secret.
+/// The value that the CIB has in place of a secret.
 const PLACEHOLDER: &str = "lrm://";
 
 /// Puts the stored secrets into the input of an agent. Returns all values that must not reach the log.
@@ -26,6 +26,7 @@ pub(crate) fn substitute(folder: &Path, run: &mut Run) -> Result<Vec<String>> {
     Ok(secrets)
 }
 
+/// Reads one stored secret, and checks it against the MD5 sum in its `.sign` file.
 fn read(folder: &Path, device: &str, name: &str) -> Result<String> {
     ensure!(!device.contains('/') && device != "..", "the id of the device is no file name");
     let text = |file: &str| {

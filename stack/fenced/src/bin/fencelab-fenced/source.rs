@@ -1,4 +1,5 @@
-//! Turns the last CIB into the configuration of this node, and again whenever its rules about dates may have changed.
+//! Turns the latest CIB into the configuration of this node, and repeats that whenever its date rules may
+//! give another result.
 
 use anyhow::Result;
 use fencelab_fenced::cib::Cib;
@@ -7,6 +8,7 @@ use jiff::{Timestamp, Zoned};
 
 use crate::refusal::Refusal;
 
+/// The time for which the last evaluation of a CIB stays valid.
 enum Validity {
     Unread,
     /// It has rules about dates, which were evaluated in this second.
@@ -14,6 +16,7 @@ enum Validity {
     Lasting,
 }
 
+/// The latest CIB, as the source of this node's configuration.
 pub(crate) struct CibSource {
     root: Element,
     validity: Validity,

@@ -1,10 +1,12 @@
 //! Bindings to libqb and libcpg. They are loaded at run time, so building needs neither.
 //!
-//! Each object stays in the thread that made it. Callbacks only note what happened, and no state is borrowed during a call into C.
+//! Each object stays in the thread that made it. Callbacks only record what happened, and no state is
+//! borrowed during a call into C.
 
 /// Declares `Api`, a table of functions of a library. The types must be those of the library's header.
 macro_rules! api {
     ($file:literal: $(fn $name:ident($($argument:ty),*) $(-> $result:ty)?;)*) => {
+        /// The functions that are loaded from the library.
         #[derive(Clone, Copy)]
         struct Api {
             $($name: unsafe extern "C" fn($($argument),*) $(-> $result)?,)*
@@ -28,9 +30,10 @@ pub(crate) mod client;
 pub(crate) mod cpg;
 pub(crate) mod server;
 
+/// An opaque pointer to an object of a C library.
 type Pointer = *mut std::ffi::c_void;
 
-/// Copies an array of C, which may be null if it is empty.
+/// Copies a C array, whose pointer may be null if it is empty.
 unsafe fn copied<T: Clone>(start: *const T, length: usize) -> Vec<T> {
     // SAFETY: the caller vouches for both.
     if length == 0 { Vec::new() } else { unsafe { std::slice::from_raw_parts(start, length) }.to_vec() }

@@ -19,9 +19,11 @@ api! {
     fn qb_ipcc_event_recv(Pointer, *mut u8, usize, i32) -> isize;
 }
 
+/// An open IPC connection to one of Pacemaker's daemons.
 pub(crate) struct Connection(Api, Pointer);
 
 impl Connection {
+    /// Connects to the server of this name, which must run as root or `hacluster`.
     pub(crate) fn open(name: &CStr) -> Result<Self> {
         let api = Api::load()?;
         let mut user = u32::MAX;

@@ -14,10 +14,12 @@ const TRY_AGAIN: i32 = 6;
 const DISPATCH_ALL: i32 = 2;
 const AGREED_ORDER: i32 = 2;
 
+/// The name of a group with its length (`struct cpg_name`).
 #[repr(C)]
 struct Name(u32, [u8; 128]);
-/// Each has a node, a process and a reason.
+/// An array of `struct cpg_address`. Each entry has a node id, a process id and a reason.
 type Addresses = *const [u32; 3];
+/// The functions that libcpg calls for a message and for a change of members (`cpg_callbacks_t`).
 #[repr(C)]
 struct Callbacks {
     deliver: unsafe extern "C" fn(u64, *const Name, u32, u32, *const u8, usize),
@@ -34,6 +36,7 @@ api! {
     fn cpg_mcast_joined(u64, i32, *const IoSlice<'_>, u32) -> i32;
 }
 
+/// A message with the id of its sender, or the ids of the new members.
 pub(crate) enum Event {
     Message(u32, Vec<u8>),
     Members(Vec<u32>),
@@ -67,6 +70,7 @@ fn is_done(code: i32) -> Result<bool> {
     Ok(code == OK)
 }
 
+/// Repeats a call for as long as corosync answers "try again".
 fn insist(mut call: impl FnMut() -> i32) -> Result<()> {
     while !is_done(call())? {
         std::thread::sleep(Duration::from_millis(100));
@@ -74,7 +78,7 @@ fn insist(mut call: impl FnMut() -> i32) -> Result<()> {
     Ok(())
 }
 
-/// A membership, which ends with the process.
+/// This process's membership in a group. It ends with the process.
 pub(crate) struct Group {
     api: Api,
     handle: u64,
@@ -102,13 +106,13 @@ impl Group {
         Ok(Self { api, handle, node, descriptor })
     }
 
-    /// Returns what has come, without waiting.
+    /// Returns the events that have arrived, without waiting.
     pub(crate) fn receive(&self) -> Result<Vec<Event>> {
         // SAFETY: the handle is open.
         is_done(unsafe { (self.api.cpg_dispatch)(self.handle, DISPATCH_ALL) }).map(|_| EVENTS.take())
     }
 
-    /// Returns whether corosync has taken the message.
+    /// Sends a message to all members, and returns whether corosync has accepted it.
     pub(crate) fn send(&self, bytes: &[u8]) -> Result<bool> {
         // SAFETY: an `IoSlice` is an iovec.
         is_done(unsafe { (self.api.cpg_mcast_joined)(self.handle, AGREED_ORDER, &IoSlice::new(bytes), 1) })

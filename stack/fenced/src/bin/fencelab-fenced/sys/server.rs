@@ -12,9 +12,12 @@ use super::{Pointer, copied};
 
 const SHARED_MEMORY: i32 = 1;
 
+/// The function of libqb that handles a descriptor once it is ready.
 type Dispatch = unsafe extern "C" fn(i32, i32, Pointer) -> i32;
+/// The callback by which libqb asks to have a descriptor polled.
 type Watch = extern "C" fn(i32, i32, i32, Pointer, Dispatch) -> i32;
 
+/// The callbacks that connect libqb to our poll loop (`struct qb_ipcs_poll_handlers`).
 #[repr(C)]
 struct PollHandlers {
     /// libqb needs jobs only to repeat a `closed` that has failed.
@@ -24,6 +27,7 @@ struct PollHandlers {
     remove: extern "C" fn(i32) -> i32,
 }
 
+/// The callbacks for the life of a connection (`struct qb_ipcs_service_handlers`).
 #[repr(C)]
 struct Handlers {
     accept: unsafe extern "C" fn(Pointer, u32, u32) -> i32,
@@ -33,7 +37,7 @@ struct Handlers {
     destroyed: extern "C" fn(Pointer),
 }
 
-/// The process of a client, followed by counters.
+/// The statistics of a connection: the client's process id, followed by counters.
 #[derive(Default)]
 #[repr(C)]
 struct Statistics(u32, [u64; 7]);
@@ -51,12 +55,14 @@ api! {
     fn qb_ipcs_disconnect(Pointer);
 }
 
+/// Something that a client has done.
 pub(crate) enum Event {
     Connected { user: u32, process: u32 },
     Frame(Vec<u8>),
     Closed,
 }
 
+/// The state that the callbacks share with the server. It is thread-local.
 #[derive(Default)]
 struct State {
     api: Option<Api>,
@@ -86,7 +92,8 @@ fn note(connection: Pointer, event: Event) {
     });
 }
 
-/// Whether a user is in the group is left to the permissions of the buffers, as in Pacemaker.
+/// Accepts a connection. As in Pacemaker, the permissions of the buffers decide whether a user is in the
+/// group.
 unsafe extern "C" fn accept(connection: Pointer, user: u32, _: u32) -> i32 {
     let (Some(api), group) = STATE.with_borrow(|state| (state.api, state.group)) else {
         return -libc::EACCES;
@@ -129,7 +136,7 @@ fn connection(number: u64) -> Option<Pointer> {
     })
 }
 
-/// The only server of its thread.
+/// An IPC server. A thread can have only one.
 pub(crate) struct Server(Api, Pointer);
 
 impl Server {
@@ -191,7 +198,7 @@ impl Server {
         STATE.with_borrow_mut(|state| std::mem::take(&mut state.events))
     }
 
-    /// Returns false if the frame has to be sent again later.
+    /// Sends a response or an event. Returns false if the frame has to be sent again later.
     pub(crate) fn send(&self, number: u64, is_event: bool, frame: &[u8]) -> bool {
         let send = if is_event { self.0.qb_ipcs_event_send } else { self.0.qb_ipcs_response_send };
         // SAFETY: the connection is open, and the length is that of the frame.
