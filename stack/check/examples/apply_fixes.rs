@@ -10,7 +10,7 @@ use common::{MISTAKES, checked, edited, kinds};
 use fencelab_check::{Fix, Severity};
 use fencelab_cib::Element;
 
-/// Fixes the gravest finding until none is left. Returns the number of commands that were run.
+/// Fixes the most severe finding until none is left. Returns the number of commands that were run.
 fn repair(edits: &str, commands: fn(&Fix) -> &Vec<String>) -> Result<usize, String> {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("cib.xml");

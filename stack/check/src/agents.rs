@@ -1,4 +1,5 @@
-//! What is known about agents: their metadata, the hardware that they switch, and the time that they need.
+//! What the check knows about agents: their metadata, the hardware that they switch, and the time that they
+//! need.
 
 use std::collections::BTreeMap;
 
@@ -6,25 +7,25 @@ use fencelab_cib::agent::AgentMetadata;
 pub(crate) use fencelab_cib::hardware::Hardware;
 use fencelab_cib::load;
 
-/// Where metadata is from.
+/// The source of an agent's metadata.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub enum MetadataOrigin {
-    /// The agent on this machine has printed it.
+    /// The agent that is installed on this machine printed it.
     Installed,
-    /// It is that of ClusterLabs' fence-agents 4.12.1.
+    /// It is the built-in copy from ClusterLabs' fence-agents 4.12.1.
     BuiltIn,
 }
 
-/// A fence agent.
+/// The metadata of a fence agent, with its source.
 #[derive(Clone, Debug)]
 pub struct Agent {
     /// Its metadata.
     pub metadata: AgentMetadata,
-    /// Where that is from.
+    /// The source of the metadata.
     pub origin: MetadataOrigin,
 }
 
-/// Returns an agent of the built-in table.
+/// Returns an agent from the built-in table.
 #[must_use]
 pub fn known_agent(name: &str) -> Option<Agent> {
     AgentMetadata::known(name).map(|metadata| Agent { metadata, origin: MetadataOrigin::BuiltIn })
@@ -39,7 +40,7 @@ pub fn installed_or_known(name: &str) -> Option<Agent> {
         .or_else(|| known_agent(name))
 }
 
-/// The options of a device, as its agent understands them.
+/// The options of a device, with the older names and the defaults from its agent's metadata.
 #[derive(Clone, Copy)]
 pub(crate) struct AgentOptions<'a> {
     pub(crate) given: &'a BTreeMap<String, String>,
@@ -66,7 +67,8 @@ impl<'a> AgentOptions<'a> {
         self.get(name).is_some_and(fencelab_cib::is_true)
     }
 
-    /// Returns the time in an option. It is 0 if the agent has no such option. A value that the agent refuses is a finding of its own.
+    /// Returns the duration in an option, in seconds. It is 0 if the agent has no such option or refuses the
+    /// value; that is reported as a separate finding.
     pub(crate) fn seconds(self, name: &str) -> u32 {
         let value = self.get(name).filter(|_| self.metadata.is_none() || self.takes(name));
         let value =
@@ -84,7 +86,7 @@ impl<'a> AgentOptions<'a> {
         if action == "on" { 0 } else { self.seconds("delay") }
     }
 
-    /// Returns the options whose times the agent may wait for until the power is off.
+    /// Returns the options that can make the agent wait before the power is off, each with its seconds.
     pub(crate) fn waits(self) -> Vec<(&'static str, u32)> {
         let names = ["delay", "login_timeout", "power_timeout", "power_wait", "timeout"];
         names.into_iter().map(|name| (name, self.seconds(name))).filter(|(_, time)| *time > 0).collect()

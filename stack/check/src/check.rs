@@ -1,4 +1,4 @@
-//! A whole check.
+//! Runs a check: reads the configuration, simulates the fencing of each node, and applies the rules.
 
 use fencelab_cib::Element;
 use fencelab_fenced::ConfigError;
@@ -15,12 +15,12 @@ use crate::setup::Setup;
 use crate::simulation::Simulation;
 use crate::{Input, Report, Verdict};
 
-/// The work grows with the product of these.
+/// The limits on the size of a cluster. The work grows with their product.
 const MEMBERS_MAX: usize = 64;
 const NODES_MAX: usize = 1024;
 const DEVICES_MAX: usize = 1024;
 
-/// Why a configuration cannot be checked.
+/// An error that keeps a configuration from being checked.
 #[derive(Debug, thiserror::Error)]
 pub enum CheckError {
     /// The CIB has no configuration.
@@ -29,7 +29,7 @@ pub enum CheckError {
     /// corosync would refuse the syntax of its file.
     #[error("corosync.conf: {0}")]
     Corosync(String),
-    /// The two files are of different clusters.
+    /// The two files belong to different clusters.
     #[error("corosync.conf has none of the nodes of the CIB; use the file of the same cluster")]
     OtherCluster,
     /// The cluster is larger than the limits.
@@ -97,7 +97,7 @@ pub fn check(
     })
 }
 
-/// The containers of a bundle are listed as remote nodes, but they are guests.
+/// Marks the containers of bundles as guests. The CIB lists them as remote nodes.
 fn mark_bundles(root: &Element, cib: &mut Cib) {
     let bundles = root.all("bundle");
     for node in cib.nodes.iter_mut().filter(|node| node.kind == NodeKind::Remote) {

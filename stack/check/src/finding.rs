@@ -1,14 +1,14 @@
-//! What a check can find.
+//! The findings of a check, with their kinds and severities.
 
 use serde::Serialize;
 
 use crate::fix::{Change, Fix};
 
-/// How much a finding matters. The gravest comes first.
+/// The severity of a finding. The most severe comes first.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Severity {
-    /// Fencing fails, or reports a success that is not true, although all hardware works.
+    /// Fencing fails, or reports a false success, although all hardware works.
     Error,
     /// Fencing can fail in a likely situation, or a setting has no effect.
     Warning,
@@ -19,7 +19,7 @@ pub enum Severity {
 }
 
 impl Severity {
-    /// Returns the word for it.
+    /// Returns its name in reports.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -49,7 +49,7 @@ macro_rules! kinds {
                 match self { $(Self::$kind => $name,)* }
             }
 
-            /// Returns how much it matters.
+            /// Returns its severity.
             #[must_use]
             pub fn severity(self) -> Severity {
                 match self { $(Self::$kind => Severity::$severity,)* }
@@ -63,7 +63,7 @@ kinds! {
     FencingDisabled "fencing-disabled" Error,
     /// Nothing can fence a node.
     UnfenceableNode "unfenceable-node" Error,
-    /// A host map, host list or level names something that is no node.
+    /// A host map, host list or level names something that is not a node.
     UnknownNode "unknown-node" Error,
     /// A level has a device that is missing, or is not for the node.
     BrokenLevel "broken-level" Error,
@@ -107,7 +107,8 @@ kinds! {
     SharedPower "shared-power" Note,
 }
 
-/// One finding. No text in it holds the value of an option, except for addresses, plugs, names of nodes, and times.
+/// A mistake or risk in the configuration, with its fix. No text in it holds the value of an option, except
+/// for addresses, plugs, names of nodes, and times.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize)]
 pub struct Finding {
     /// Its kind.
@@ -144,7 +145,7 @@ impl Finding {
     }
 }
 
-/// Writes words as `a, b and c`.
+/// Joins words as `a, b and c`.
 pub(crate) fn listed(words: impl IntoIterator<Item = impl ToString>) -> String {
     let mut words: Vec<_> = words.into_iter().map(|word| word.to_string()).collect();
     let last = words.pop().unwrap_or_default();

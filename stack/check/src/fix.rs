@@ -1,11 +1,11 @@
-//! Changes of the configuration, as commands of pcs and crmsh.
+//! Changes to the configuration, written as commands of pcs and crmsh.
 
 use serde::Serialize;
 
-/// One change. Words in capitals stand for what only the administrator knows.
+/// One change to the configuration. Words in capitals are placeholders for what only the administrator knows.
 #[derive(Clone, Debug)]
 pub(crate) enum Change {
-    /// An empty value removes an option.
+    /// Sets options of a device. An empty value removes an option.
     Options {
         device: String,
         values: Vec<(String, String)>,
@@ -29,7 +29,7 @@ pub(crate) enum Change {
     DeleteConstraint {
         id: String,
     },
-    /// The target is written as pcs takes it.
+    /// Adds a level. The target is in the syntax of pcs.
     AddLevel {
         index: u8,
         target: String,
@@ -73,6 +73,7 @@ impl Change {
         }
     }
 
+    /// Returns the commands for crmsh, or `None` if it cannot make this change.
     fn crm(&self) -> Option<Vec<String>> {
         match self {
             Self::Options { device, values } => {
@@ -108,7 +109,8 @@ fn line(command: &str, words: impl IntoIterator<Item = impl AsRef<str>>) -> Stri
     words.into_iter().fold(command.to_owned(), |line, word| format!("{line} {}", quoted(word.as_ref())))
 }
 
-/// crmsh parses its arguments again and passes them to a shell, so quotes do not protect them.
+/// Returns a command for crmsh, or `None` if a word has special characters. crmsh parses its arguments again
+/// and passes them to a shell, so quotes do not protect them.
 fn crm_line(command: &str, words: &[&str]) -> Option<String> {
     words.iter().all(|word| word.chars().all(|c| is_plain(c) || c == ';')).then(|| line(command, words))
 }

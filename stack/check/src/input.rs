@@ -12,22 +12,22 @@ use fencelab_host::{command, file};
 
 const CIB: &str = "cib.xml";
 const COROSYNC: &str = "corosync.conf";
-/// The most that is read of a report, and the most that is kept of it.
+/// The limits, in bytes, on what is read from a report and on what is kept in memory.
 const ARCHIVE_MAX: u64 = 2 << 30;
 const KEPT_MAX: usize = 256 << 20;
-/// A report has its files at most this far below its top.
+/// The greatest depth of folders at which the files of a report are searched.
 const DEPTH_MAX: usize = 6;
 
-/// Why an input cannot be used.
+/// An error in reading the input of a check.
 #[derive(Debug, thiserror::Error)]
 pub enum InputError {
     /// It cannot be read or unpacked.
     #[error(transparent)]
     Io(#[from] io::Error),
-    /// It is no XML document.
+    /// It is not an XML document.
     #[error(transparent)]
     Document(#[from] fencelab_cib::Error),
-    /// It is another XML document.
+    /// It is an XML document, but not a CIB.
     #[error("it is <{0}>, not a whole CIB; save one with `pcs cluster cib FILE` or `cibadmin --query`")]
     NotCib(String),
     /// It is an archive or folder without a CIB.
@@ -43,7 +43,7 @@ pub enum InputError {
     },
 }
 
-/// The configuration of a cluster.
+/// The input of a check: the configuration files of a cluster.
 #[derive(Debug)]
 pub struct Input {
     /// The CIB.
@@ -107,6 +107,7 @@ fn whole_cib(stream: impl Read) -> Result<Element, InputError> {
     }
 }
 
+/// Returns the stream decompressed, if it starts like gzip, bzip2 or xz.
 fn unpacked<'a>(stream: impl Read + 'a) -> io::Result<Box<dyn Read + 'a>> {
     let mut stream = BufReader::new(stream);
     Ok(match stream.fill_buf()? {
@@ -126,7 +127,8 @@ fn unpacked<'a>(stream: impl Read + 'a) -> io::Result<Box<dyn Read + 'a>> {
     })
 }
 
-/// The copies of the two files in a report. They stay in memory, so no name in an archive reaches the file system.
+/// All copies of `cib.xml` and `corosync.conf` in a report. They stay in memory, so no name in an archive
+/// reaches the file system.
 #[derive(Default)]
 struct ReportFiles {
     contents: BTreeMap<PathBuf, Vec<u8>>,

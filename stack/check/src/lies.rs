@@ -1,6 +1,6 @@
 //! The known lies of ClusterLabs' fence-agents 4.12.1. Each has a page in `docs/findings`.
 
-/// When an agent lies.
+/// The condition under which an agent lies.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Condition {
     /// No option prevents it.
@@ -13,10 +13,11 @@ pub(crate) enum Condition {
     NoSystem,
 }
 
+/// A known way in which some agents report a success or a state that is not true.
 pub(crate) struct Lie {
     agents: &'static str,
     pub(crate) condition: Condition,
-    /// This continues a sentence that begins with the name of the agent.
+    /// The end of a sentence that begins with the name of the agent.
     pub(crate) effect: &'static str,
     pub(crate) page: &'static str,
 }
@@ -108,6 +109,7 @@ const LIES: [Lie; 15] = [
     },
 ];
 
+/// Returns the known lies of an agent, whose name starts with `fence_`.
 pub(crate) fn of_agent(agent: &str) -> impl Iterator<Item = &'static Lie> {
     let name = agent.strip_prefix("fence_");
     LIES.iter().filter(move |lie| lie.agents.split(' ').any(|known| Some(known) == name))

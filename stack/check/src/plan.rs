@@ -1,4 +1,4 @@
-//! How one node is fenced.
+//! The plan for fencing one node: its devices, its routes, and the simulated results.
 
 use fencelab_fenced::Action;
 use fencelab_fenced::topology::{Level, Target};
@@ -20,7 +20,7 @@ pub(crate) struct Order {
     pub(crate) start: u64,
 }
 
-/// What has come of a request.
+/// The result of one simulated request to fence a node.
 #[derive(Default)]
 pub(crate) struct Trace {
     pub(crate) calls: Vec<Order>,
@@ -28,6 +28,7 @@ pub(crate) struct Trace {
     pub(crate) seconds: u64,
 }
 
+/// The devices and routes that can fence one node, with the simulated best and worst case.
 pub(crate) struct NodePlan<'a> {
     pub(crate) name: &'a str,
     pub(crate) candidates: Vec<Candidate<'a>>,
@@ -35,9 +36,9 @@ pub(crate) struct NodePlan<'a> {
     /// The ids of the devices of each level. Without levels, each candidate is a route.
     pub(crate) routes: Vec<Vec<String>>,
     pub(crate) fenceable: Fenceable,
-    /// All devices work.
+    /// The result if all devices work.
     pub(crate) best: Trace,
-    /// Every agent runs until its timeout.
+    /// The result if every agent runs until its timeout.
     pub(crate) worst: Trace,
 }
 
@@ -85,6 +86,7 @@ impl<'a> NodePlan<'a> {
         deleted.chain(added).collect()
     }
 
+    /// Returns the plan as it appears in the report.
     pub(crate) fn report(&self) -> NodeReport {
         let device = |id: &String| {
             let candidate = self.candidate(id);

@@ -11,11 +11,11 @@ pub struct Report {
     pub cluster: Option<String>,
     /// The conclusion from the findings.
     pub verdict: Verdict,
-    /// How each node is fenced.
+    /// The routes and times of each node.
     pub nodes: Vec<NodeReport>,
-    /// The findings, with the gravest first.
+    /// The findings, the most severe first.
     pub findings: Vec<Finding>,
-    /// What was read, and what was assumed.
+    /// Notes on which files were read, and on what was assumed.
     pub remarks: Vec<String>,
 }
 
@@ -41,7 +41,7 @@ impl Verdict {
     }
 }
 
-/// Whether the other nodes can fence a node while all devices work.
+/// The answer to whether the other nodes can fence a node while all devices work.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Fenceable {
@@ -55,7 +55,7 @@ pub enum Fenceable {
     Guest,
 }
 
-/// How one node is fenced.
+/// The part of a report that shows how one node is fenced.
 #[derive(Clone, Debug, Serialize)]
 pub struct NodeReport {
     /// Its name.
@@ -72,7 +72,7 @@ pub struct NodeReport {
     pub worst_seconds: Option<u64>,
 }
 
-/// Devices that must all succeed.
+/// One way to fence a node: a list of devices that must all succeed.
 #[derive(Clone, Debug, Serialize)]
 pub struct Route {
     /// The index of the level, if the node has levels.
@@ -96,7 +96,7 @@ pub struct RouteDevice {
     pub from: Vec<String>,
 }
 
-/// One run of an agent.
+/// One simulated run of an agent.
 #[derive(Clone, Debug, Serialize)]
 pub struct AgentCall {
     /// The id of the device.

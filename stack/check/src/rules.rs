@@ -1,4 +1,5 @@
-//! The rules. Each file has those about one subject.
+//! The rules of the check. Each is a function that returns findings, and each file has the rules on one
+//! topic.
 
 mod coverage;
 mod names;

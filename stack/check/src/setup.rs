@@ -9,11 +9,11 @@ use fencelab_fenced::device::{AgentMetadata, Device, HostCheck};
 
 use crate::agents::{Agent, AgentOptions, Hardware};
 
-/// An agent without metadata is played as a usual one.
+/// The metadata that is assumed for an agent that has none.
 const USUAL_METADATA: &str = "<resource-agent><parameter name='port'/><action name='on'/><action name='off'/>\
                               <action name='reboot'/><action name='status'/><action name='list'/></resource-agent>";
 
-/// Besides the address and the plug, these options say what an agent switches.
+/// The options that select what an agent switches, besides the address and the plug.
 const SELECTORS: [&str; 17] = [
     "ipport",
     "switch",
@@ -34,24 +34,25 @@ const SELECTORS: [&str; 17] = [
     "status_file",
 ];
 
+/// The fencing configuration of a cluster, with the metadata of the agents that it uses.
 pub(crate) struct Setup {
     pub(crate) cib: Cib,
     /// The agents that have metadata, with that metadata as the daemon reads it.
     agents: BTreeMap<String, (Agent, String)>,
 }
 
-/// Why a device counts for a node.
+/// The reason why a device may fence a node.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Claim {
     /// Its host list or host map names the node.
     Named,
-    /// It takes any node.
+    /// It accepts any node.
     AnyNode,
     /// Pacemaker asks the device.
     Asked,
 }
 
-/// A device that may fence a node.
+/// A device as it would be used to fence one node.
 #[derive(Clone)]
 pub(crate) struct Candidate<'a> {
     pub(crate) resource: &'a FenceResource,
@@ -68,7 +69,8 @@ pub(crate) struct Candidate<'a> {
     argument: Option<(&'a str, &'a str)>,
 }
 
-/// One piece of hardware. Several resources can use the same one. It may hold any value, so it must not be printed.
+/// The identity of one piece of hardware, which several resources can share. It may hold any option's value,
+/// so it must not be printed.
 #[derive(Clone, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) struct Unit<'a> {
     /// The address, or the agent if it has none.
@@ -124,6 +126,8 @@ impl Setup {
         self.cib.devices.iter().filter_map(|resource| self.candidate(resource, node)).collect()
     }
 
+    /// Returns a resource as a candidate for a node, with the address and plug that its agent would use,
+    /// unless it is not for that node.
     fn candidate<'a>(&'a self, resource: &'a FenceResource, node: &'a str) -> Option<Candidate<'a>> {
         let is_static = |device: &Device| {
             device.check(None) == HostCheck::StaticList
@@ -147,7 +151,7 @@ impl Setup {
         let mut address = value(&["ip", "ipaddr"]);
         let mut plug = value(&["plug", "port"]);
         if options.takes("port_as_ip") {
-            // Such an agent is for one machine, and takes the plug only as its address.
+            // Such an agent controls one machine, and uses the plug only as its address.
             address = plug.take().filter(|_| options.is_set("port_as_ip")).or(address);
         } else if options.metadata.is_some() && !options.takes("plug") && !options.takes("port") {
             plug = options.takes("nodename").then(|| options.explicit("nodename").unwrap_or(node));
@@ -191,14 +195,14 @@ impl Setup {
     }
 }
 
-/// A forgotten quote can put `password=…` after a plug.
+/// Cuts a plug before the `=` of a secret. A forgotten quote can put `password=…` after a plug.
 fn without_secret(plug: &str) -> &str {
     let before =
         plug.match_indices('=').map(|(at, _)| &plug[..at]).find(|name| fencelab_cib::is_secret(name));
     before.unwrap_or(plug)
 }
 
-/// Returns the start of a text, as far as it can be the name of a host.
+/// Returns the longest prefix of a text that can be a host name.
 pub(crate) fn host_name(text: &str) -> &str {
     text.split(|c: char| !c.is_alphanumeric() && !"-._".contains(c)).next().unwrap_or_default()
 }
@@ -238,7 +242,8 @@ impl<'a> Candidate<'a> {
         Unit { place, selectors: SELECTORS.map(selector) }
     }
 
-    /// Returns what the agent is told for `off`, which is also the first half of a reboot by several devices.
+    /// Returns the action that the agent gets for `off`, which is also the first half of a reboot by several
+    /// devices.
     pub(crate) fn off_command(&self) -> String {
         self.device.command(Action::Off).to_lowercase()
     }
@@ -249,7 +254,8 @@ impl<'a> Candidate<'a> {
         self.plug.into_iter().flat_map(|plug| plug.split(separator)).map(str::trim).collect()
     }
 
-    /// Returns what is switched. There is nothing if the options do not say.
+    /// Returns the hardware and plug of each outlet that is switched. The list is empty if the options do not
+    /// determine them.
     pub(crate) fn outlets(&self) -> Vec<(Unit<'a>, Option<&'a str>)> {
         if self.plug.is_none() && self.address.is_some() {
             return vec![(self.unit(), None)];

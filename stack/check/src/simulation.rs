@@ -1,4 +1,4 @@
-//! Has the daemons of the other nodes fence a node, in virtual time.
+//! Simulates the fencing of each node by the daemons of the other nodes, in virtual time.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::plan::{NodePlan, Order, Trace};
 use crate::report::Fenceable;
 use crate::setup::{Candidate, Claim, Setup};
 
-/// What the devices and the other nodes do.
+/// The behaviour of the devices and the other nodes in one simulation.
 pub(crate) enum Scenario<'a> {
     /// All of them work, and each device that is asked knows the node.
     Healthy,
@@ -24,6 +24,7 @@ pub(crate) enum Scenario<'a> {
     Down(&'a str),
 }
 
+/// The configuration of each member's daemon, ready to simulate requests.
 pub(crate) struct Simulation<'a> {
     setup: &'a Setup,
     members: BTreeMap<&'a str, Configuration>,
@@ -32,7 +33,8 @@ pub(crate) struct Simulation<'a> {
 }
 
 impl<'a> Simulation<'a> {
-    /// An option of the cluster that cannot be read is a finding, and its default is played.
+    /// Prepares the simulation. The default is used for a cluster option that cannot be read; a rule reports
+    /// that option.
     pub(crate) fn new(setup: &'a Setup) -> Self {
         Self {
             setup,
@@ -69,12 +71,15 @@ impl<'a> Simulation<'a> {
         plan.best = self.play(&plan, &Scenario::Healthy);
         plan.worst = self.play(&plan, &Scenario::Slowest);
         if has_no_levels {
+            // Without levels, the slowest scenario shows the order in which the daemon tries the devices.
             let mut ids: Vec<_> = plan.candidates.iter().map(Candidate::id).collect();
             ids.sort_by_key(|id| {
                 plan.worst.calls.iter().position(|call| call.device == *id).unwrap_or(usize::MAX)
             });
             plan.routes = ids.into_iter().map(|id| vec![id.to_owned()]).collect();
         }
+        // The node is only certain to be fenced if that also works without the devices that might not know
+        // it.
         let asked: Vec<_> =
             plan.candidates.iter().filter(|it| it.claim == Claim::Asked).map(Candidate::id).collect();
         plan.fenceable = if is_in_doubt || !plan.best.is_fenced && setup.cib.options.uses_watchdog {
@@ -89,6 +94,7 @@ impl<'a> Simulation<'a> {
         plan
     }
 
+    /// Simulates one request to fence the node of a plan.
     pub(crate) fn play(&self, plan: &NodePlan<'_>, scenario: &Scenario<'_>) -> Trace {
         // The only member of a cluster has to fence itself.
         let is_alone = self.members.len() == 1;
@@ -126,7 +132,7 @@ impl<'a> Simulation<'a> {
     }
 }
 
-/// Leaves out the devices of other nodes, which would only cost time.
+/// Returns a configuration without the devices of other nodes, which would only cost time.
 fn relevant_part(all: &Configuration, plan: &NodePlan<'_>) -> Configuration {
     let devices =
         plan.candidates.iter().filter_map(|it| Some((it.id().to_owned(), all.devices.get(it.id())?.clone())));
@@ -141,6 +147,7 @@ fn command(run: &Run) -> &str {
     run.input.get("action").map_or(run.action.name(), String::as_str)
 }
 
+/// A model of the agents, which behave as their options and the scenario say.
 struct ModelledAgents<'a> {
     setup: &'a Setup,
     plan: &'a NodePlan<'a>,

@@ -1,4 +1,4 @@
-//! A report for a terminal.
+//! Formats a report as text for a terminal.
 
 use std::fmt;
 

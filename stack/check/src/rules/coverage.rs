@@ -1,4 +1,4 @@
-//! Whether each node has a device that another node can run.
+//! Rules that check that each node has a device which another node can run.
 
 use std::collections::BTreeSet;
 
@@ -12,6 +12,7 @@ use crate::plan::NodePlan;
 use crate::report::Fenceable;
 use crate::setup::{Candidate, Claim};
 
+/// Finds that `stonith-enabled` is false.
 pub(super) fn disabled_fencing(subject: &Subject<'_>) -> Vec<Finding> {
     let reason = "stonith-enabled is false, so no node is ever fenced. The resources of a lost node are started elsewhere \
                   while it may still run them.";
@@ -20,6 +21,7 @@ pub(super) fn disabled_fencing(subject: &Subject<'_>) -> Vec<Finding> {
     (subject.setup.cib.options.is_fencing_enabled() == Ok(false)).then_some(finding).into_iter().collect()
 }
 
+/// Finds the nodes that nothing can fence.
 pub(super) fn unfenceable_nodes(subject: &Subject<'_>) -> Vec<Finding> {
     let unfenceable = subject.plans.iter().filter(|plan| plan.fenceable == Fenceable::No);
     let finding = |plan: &NodePlan<'_>| {
@@ -33,6 +35,7 @@ pub(super) fn unfenceable_nodes(subject: &Subject<'_>) -> Vec<Finding> {
     unfenceable.map(finding).collect()
 }
 
+/// Returns why a node cannot be fenced, and the changes that fix it.
 fn cause(subject: &Subject<'_>, plan: &NodePlan<'_>) -> (String, Vec<Change>) {
     let switches = |it: &&Candidate<'_>| it.hardware != Hardware::CrashWatcher;
     let stranded: Vec<_> = plan.used().filter(switches).filter(|it| it.runners.is_empty()).collect();
@@ -121,6 +124,7 @@ pub(super) fn allow_elsewhere(
     bans.into_iter().map(|id| Change::DeleteConstraint { id: id.clone() }).chain(changes).collect()
 }
 
+/// Finds the devices that no node can run, or only their own target.
 pub(super) fn misplaced_devices(subject: &Subject<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
     let has_peers = subject.setup.members().count() > 1;
@@ -132,7 +136,8 @@ pub(super) fn misplaced_devices(subject: &Subject<'_>) -> Vec<Finding> {
             if placements.is_empty() || placements.values().any(|it| matches!(it, Placement::Unreadable(_))) {
                 continue;
             }
-            // Such a device is for the other nodes, and takes this one only because it has no host list.
+            // Such a device is meant for the other nodes, and accepts this one only because it has no host
+            // list.
             if candidate.runs_on_target
                 && (!has_peers || candidate.claim != Claim::Named && plan.levels.is_empty())
             {
@@ -160,6 +165,7 @@ pub(super) fn misplaced_devices(subject: &Subject<'_>) -> Vec<Finding> {
     findings
 }
 
+/// Finds levels with a device that is missing, or is not for the node.
 pub(super) fn broken_levels(subject: &Subject<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
     for plan in subject.plans {

@@ -1,4 +1,4 @@
-//! Names that are no nodes.
+//! Rules that find names in devices and levels which are not nodes of the cluster.
 
 use fencelab_fenced::cib::FenceResource;
 use fencelab_fenced::device::{DelayBase, Device};
@@ -36,10 +36,11 @@ fn intended<'a>(
             .position(|it| *it)
     };
     let best = plans.filter_map(|plan| Some((rank(plan)?, plan.name))).min();
-    // A forgotten quote can put a password into the option, and its entry must not be repeated.
+    // A forgotten quote can put a password into the option. Its entry must not appear in the fix.
     best.map(|(_, node)| node).filter(|_| !fencelab_cib::is_secret(name))
 }
 
+/// Finds unknown names in host lists, host maps and delays.
 pub(super) fn in_devices(subject: &Subject<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
     let devices = subject.setup.cib.devices.iter().filter_map(|it| Some((it, it.device.as_ref().ok()?)));
@@ -51,7 +52,7 @@ pub(super) fn in_devices(subject: &Subject<'_>) -> Vec<Finding> {
     findings
 }
 
-/// A name, with its value if the option is a map.
+/// One entry of a host list or host map: a name, with its value if the option is a map.
 type Entry<'a> = (&'a str, Option<String>);
 
 fn options_with_names(device: &Device) -> [(&'static str, Vec<Entry<'_>>); 3] {
@@ -73,6 +74,7 @@ fn options_with_names(device: &Device) -> [(&'static str, Vec<Entry<'_>>); 3] {
     ]
 }
 
+/// Returns the finding for the unknown names in one option, with a corrected value as its fix.
 fn in_option(
     subject: &Subject<'_>,
     resource: &FenceResource,
@@ -112,7 +114,7 @@ fn in_option(
     }
     let is_map = entries.first().filter(|_| !wrong.is_empty())?.1.is_some();
     let value = match (corrected.is_empty(), option) {
-        // Without the option, the device would take any node.
+        // Without the option, the device would accept any node.
         (true, "pcmk_host_list") => "NODE".to_owned(),
         (true, "pcmk_host_map") => "NODE:PLUG".to_owned(),
         _ => corrected.join(if is_map { ";" } else { "," }),
@@ -126,6 +128,7 @@ fn in_option(
     Some(finding.fixed_by([Change::option(&resource.id, option, value)]))
 }
 
+/// Finds the levels that are never used, because of their target.
 pub(super) fn in_levels(subject: &Subject<'_>) -> Vec<Finding> {
     let topology = &subject.setup.cib.topology;
     let mut findings = Vec::new();

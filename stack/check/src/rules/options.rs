@@ -1,4 +1,4 @@
-//! The options of single devices.
+//! Rules that check the options of single devices.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,7 @@ use crate::lies::{self, Condition, Lie};
 use crate::plan::NodePlan;
 use crate::setup::Candidate;
 
-/// Pacemaker takes these for any device, besides those in the metadata of its fencer.
+/// The options that Pacemaker accepts for any device, besides those in the metadata of its fencer.
 const OLD_OPTIONS: [&str; 4] = ["action", "priority", "provides", "stonith-timeout"];
 /// These actions leave a node running.
 const HARMLESS_ACTIONS: [&str; 12] = [
@@ -36,10 +36,11 @@ const HARMLESS_ACTIONS: [&str; 12] = [
     "diag",
     "null",
 ];
-/// `fence-agents` has none of these agents.
+/// The agents for which our program `fence-agents` has no replacement.
 const WITHOUT_REPLACEMENT: [&str; 8] =
     ["cisco_ucs", "ibmz", "pve", "rhevm", "skalar", "vmware_rest", "vmware_soap", "vmware_vcloud"];
 
+/// Finds unknown agents, and options that are unknown, missing or invalid according to the agent's metadata.
 pub(super) fn against_metadata(subject: &Subject<'_>) -> Vec<Finding> {
     let fencer = Element::parse(&fencelab_fenced::device::metadata()).unwrap_or_default();
     let of_pacemaker: Vec<_> =
@@ -166,7 +167,7 @@ pub(super) fn default_command(resource: &FenceResource, action: Action) -> Chang
     Change::Options { device: resource.id.clone(), values: given.map(|name| (name, String::new())).collect() }
 }
 
-/// Finds settings with which an agent does something else than to fence.
+/// Finds settings that make an agent do something other than fencing.
 pub(super) fn wrong_orders(subject: &Subject<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
     for plan in subject.plans {
@@ -231,6 +232,7 @@ pub(super) fn idle_routes(subject: &Subject<'_>) -> Vec<Finding> {
     subject.plans.iter().filter_map(of_plan).collect()
 }
 
+/// Finds devices whose agents may wait longer than Pacemaker allows them.
 pub(super) fn short_timeouts(subject: &Subject<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
     for plan in subject.plans {
@@ -257,6 +259,7 @@ pub(super) fn short_timeouts(subject: &Subject<'_>) -> Vec<Finding> {
     findings
 }
 
+/// Finds the agents that are known to lie, always or with their present options.
 pub(super) fn known_lies(subject: &Subject<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut liars = BTreeMap::<&str, BTreeSet<&str>>::new();
@@ -311,7 +314,8 @@ fn lying_option(
     Some(Finding::new(FindingKind::LyingOption, reason).devices([id]).fixed_by(changes))
 }
 
-/// Leaves the first plug to the device, and puts a copy for each further plug into the same levels.
+/// Returns the changes that leave the first plug to the device, and put a copy for each further plug into the
+/// same levels.
 pub(super) fn one_device_for_each_plug(
     subject: &Subject<'_>,
     plan: &NodePlan<'_>,

@@ -1,4 +1,4 @@
-//! Whether the plugs that are switched are exactly those of the node.
+//! Rules that check that fencing a node switches all of its plugs, and no others.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,6 +14,7 @@ use crate::fix::Change;
 use crate::plan::NodePlan;
 use crate::setup::{Candidate, Claim};
 
+/// Finds the plugs that are switched for more than one node.
 pub(super) fn shared_plugs(subject: &Subject<'_>) -> Vec<Finding> {
     let mut users = BTreeMap::<_, Vec<(&str, &Candidate<'_>)>>::new();
     for plan in subject.plans {
@@ -72,6 +73,7 @@ fn shared_plug(
     Some(Finding::new(FindingKind::SharedPlug, reason).nodes(nodes).devices(devices).fixed_by([change]))
 }
 
+/// Finds nodes with a level that switches off only some of their power feeds or storage paths.
 pub(super) fn split_feeds(subject: &Subject<'_>) -> Vec<Finding> {
     let of_plan = |plan| [Hardware::Pdu, Hardware::Fabric].map(|hardware| split_feed(plan, hardware));
     subject.plans.iter().flat_map(of_plan).flatten().collect()

@@ -1,4 +1,4 @@
-//! What two nodes do when they lose contact.
+//! The rule for clusters of two nodes, which may both fence, or neither, when they lose contact.
 
 use fencelab_quorum::cluster::Cluster;
 use fencelab_quorum::rules::Rules;
@@ -10,7 +10,8 @@ use crate::finding::{Finding, FindingKind};
 use crate::fix::Change;
 use crate::plan::NodePlan;
 
-/// With a smaller head start in seconds, both orders may be on their way before either takes effect.
+/// The seconds by which one node must be ahead. With less, both orders may be under way before either takes
+/// effect.
 const HEAD_START_MIN: u64 = 3;
 const ADVISED_DELAY: u64 = 15;
 
@@ -33,6 +34,7 @@ fn order_time(subject: &Subject<'_>, plan: &NodePlan<'_>) -> Option<(u64, u64)> 
     Some((call.start + u64::from(candidate.options.delay(&call.command)), (most - least).into()))
 }
 
+/// Finds that neither of two nodes has quorum alone, or that both would fence at the same time.
 pub(super) fn two_nodes(subject: &Subject<'_>) -> Vec<Finding> {
     let options = &subject.setup.cib.options;
     let members: Vec<_> =

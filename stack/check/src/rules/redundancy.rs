@@ -1,4 +1,4 @@
-//! Whether a node can still be fenced after one more failure.
+//! Rules that check whether a node can still be fenced after one more failure.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,8 @@ use crate::plan::NodePlan;
 use crate::setup::Candidate;
 use crate::simulation::Scenario;
 
-/// With a watchdog, a node whose devices fail resets itself.
+/// Returns the plans that these rules apply to. There are none with a watchdog, because a node whose devices
+/// fail then resets itself.
 fn plans<'a>(subject: &Subject<'a>) -> impl Iterator<Item = &'a NodePlan<'a>> {
     let has_fallback = subject.setup.cib.options.uses_watchdog;
     let setup = subject.setup;
@@ -19,6 +20,7 @@ fn plans<'a>(subject: &Subject<'a>) -> impl Iterator<Item = &'a NodePlan<'a>> {
     subject.plans.iter().filter(move |plan| plan.best.is_fenced && !has_fallback && has_peer(plan))
 }
 
+/// Finds the nodes whose fencing depends on one device, or on one other node.
 pub(super) fn single_failures(subject: &Subject<'_>) -> Vec<Finding> {
     plans(subject)
         .flat_map(|plan| [silent_device(subject, plan), lost_runner(subject, plan)])
@@ -78,7 +80,8 @@ fn lost_runner(subject: &Subject<'_>, plan: &NodePlan<'_>) -> Option<Finding> {
     Some(finding.fixed_by(allow_elsewhere(subject, candidate.resource, Some(plan.name))))
 }
 
-/// A node whose only PDU is dead is off, but neither the PDU nor the BMC can confirm that.
+/// Finds the nodes that have one PDU and a BMC. If that PDU is dead the node is off, but neither the PDU nor
+/// the BMC can confirm it.
 pub(super) fn shared_power(subject: &Subject<'_>) -> Vec<Finding> {
     let depends_on_one_pdu = |plan: &&NodePlan<'_>| {
         let pdus: BTreeSet<_> =

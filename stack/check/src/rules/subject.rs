@@ -1,4 +1,4 @@
-//! What the rules look at, and the list of all rules.
+//! The data that the rules examine, and the list of all rules.
 
 use std::collections::BTreeSet;
 
@@ -11,13 +11,14 @@ use crate::plan::NodePlan;
 use crate::setup::Setup;
 use crate::simulation::Simulation;
 
+/// Everything that a rule can examine: the configuration, the plan of each node, and the quorum rules.
 pub(crate) struct Subject<'a> {
     pub(crate) root: &'a Element,
     pub(crate) setup: &'a Setup,
     pub(crate) simulation: &'a Simulation<'a>,
     pub(crate) plans: &'a [NodePlan<'a>],
     pub(crate) quorum: Option<&'a Rules>,
-    /// Why the rules of a corosync.conf could not be read.
+    /// The reason why the quorum rules of a corosync.conf could not be read.
     pub(crate) quorum_error: Option<String>,
 }
 
@@ -45,6 +46,7 @@ const RULES: [fn(&Subject<'_>) -> Vec<Finding>; 21] = [
     unknowns::cluster,
 ];
 
+/// Applies all rules, and returns their findings without duplicates, the most severe first.
 pub(crate) fn findings(subject: &Subject<'_>) -> Vec<Finding> {
     let mut findings: Vec<_> = RULES.iter().flat_map(|rule| rule(subject)).collect();
     let mut seen = BTreeSet::new();

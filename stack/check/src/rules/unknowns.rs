@@ -1,4 +1,4 @@
-//! What the configuration leaves open.
+//! Rules that report what the check cannot decide from the configuration.
 
 use fencelab_fenced::cib::Placement;
 use fencelab_fenced::device::DeviceError;
@@ -17,6 +17,7 @@ fn not_evaluated(error: &ConfigError) -> Finding {
     )
 }
 
+/// Finds the options, levels and devices that cannot be evaluated.
 pub(super) fn unreadable_parts(subject: &Subject<'_>) -> Vec<Finding> {
     let cib = &subject.setup.cib;
     let options = &subject.setup.cib.options;
@@ -66,6 +67,7 @@ pub(super) fn unreadable_parts(subject: &Subject<'_>) -> Vec<Finding> {
     findings
 }
 
+/// Finds the devices that Pacemaker asks for their nodes at run time.
 pub(super) fn asked_devices(subject: &Subject<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
     for resource in &subject.setup.cib.devices {
@@ -91,6 +93,8 @@ pub(super) fn asked_devices(subject: &Subject<'_>) -> Vec<Finding> {
     findings
 }
 
+/// Finds what cannot be checked for the whole cluster: it has no nodes, uses a watchdog, or has unreadable
+/// quorum rules.
 pub(super) fn cluster(subject: &Subject<'_>) -> Vec<Finding> {
     let reasons = [
         (

@@ -1,4 +1,4 @@
-//! Mistakes that are planted in the example of the manual.
+//! Mistakes that the tests plant in the example configuration of the manual.
 
 use fencelab_check::{FindingKind, Input, Report, Severity, check, known_agent};
 use fencelab_cib::{Element, xpath};
