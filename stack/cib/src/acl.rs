@@ -1,34 +1,34 @@
-//! Access rules, in the syntax of schema 2.0 and in the one before.
+//! Pacemaker's access control lists, in the syntax of schema 2.0 and in the older one.
 
 use std::collections::{HashMap, VecDeque};
 
 use crate::{Element, Kind, Place, Result, xpath};
 
-/// What a user may do with an element. Of two rules for the same element, the later variant wins.
+/// The access that a user has to an element. Of two rules for the same element, the later variant wins.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub enum Access {
-    /// Read it.
+    /// The user may read it.
     Read,
-    /// Read and change it.
+    /// The user may read and change it.
     Write,
-    /// Nothing.
+    /// The user may do neither.
     Deny,
 }
 
-/// The rules for one user.
+/// The access rules for one user.
 pub struct Acl {
     user: String,
     rules: Vec<(Access, String)>,
 }
 
-/// A document, with the elements that the rules name.
+/// A document, with the access that the rules give to each element that they select.
 pub struct Marked<'a> {
     root: &'a Element,
     marks: HashMap<Place, Access>,
 }
 
 impl Acl {
-    /// Returns the rules for a user, unless that user may do everything.
+    /// Returns the rules for a user, or `None` if that user may do everything.
     pub fn of(cib: &Element, user: &str, is_in_group: impl Fn(&str) -> bool) -> Option<Self> {
         let mut options = cib.all("crm_config").into_iter().flat_map(|options| options.all("nvpair"));
         if ["", "root", "hacluster"].contains(&user)
@@ -77,17 +77,17 @@ impl Acl {
         Ok(Marked { root, marks })
     }
 
-    /// Returns what the user may read.
+    /// Returns the part of a CIB that the user may read.
     ///
     /// # Errors
-    /// That is nothing.
+    /// The user may read nothing.
     pub fn readable(&self, cib: &Element) -> Result<Element> {
         self.mark(cib)?
             .readable(&[])
             .ok_or_else(|| Kind::Denied.because(format!("{} may not read the CIB", self.user)))
     }
 
-    /// Checks a change.
+    /// Checks that the user may change `old` into `new`.
     ///
     /// # Errors
     /// The user may not make it.
@@ -101,6 +101,7 @@ impl Acl {
     }
 }
 
+/// Parses a permission into its access and its XPath.
 fn rule(element: &Element) -> Option<(Access, String)> {
     let access = match element.attribute("kind").unwrap_or(&element.name) {
         "read" => Access::Read,
@@ -126,11 +127,12 @@ fn below(place: &[usize], at: usize) -> Place {
     [place, &[at]].concat()
 }
 
-/// A check that fails with the path of what is forbidden.
+/// The result of an access check. The error is the path of the forbidden element.
 type Check = std::result::Result<(), String>;
 
 impl Marked<'_> {
-    /// Returns what the user may do at a place: the most that is granted below the nearest denial.
+    /// Returns the user's access to an element: the highest that is granted on it or its ancestors, up to the
+    /// nearest denial.
     #[must_use]
     pub fn access(&self, place: &[usize]) -> Access {
         let upwards = (0..=place.len()).rev().filter_map(|depth| self.marks.get(&place[..depth]).copied());
@@ -164,6 +166,8 @@ impl Marked<'_> {
     }
 }
 
+/// Compares two versions of an element, and checks that the user may make each change, creation, move and
+/// deletion.
 fn check(old: &Marked<'_>, old_place: &[usize], new: &Marked<'_>, new_place: &[usize]) -> Check {
     let before = old.root.at(old_place);
     let after = new.root.at(new_place);
@@ -182,6 +186,7 @@ fn check(old: &Marked<'_>, old_place: &[usize], new: &Marked<'_>, new_place: &[u
             new.may_create(&below(new_place, position))?;
             continue;
         };
+        // These two children have changed their order, which needs the right to write one of them.
         if at < last_in_place {
             old.may_write(&below(old_place, at))
                 .or_else(|_| old.may_write(&below(old_place, last_in_place)))?;

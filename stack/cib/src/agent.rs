@@ -1,4 +1,4 @@
-//! What the metadata of fence agents says.
+//! The metadata of fence agents: their actions and parameters.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use crate::{Element, Kind, Result};
 /// The metadata of ClusterLabs' agents, for machines that do not have them. Its first lines explain the format.
 const KNOWN: &str = include_str!("../agents.tsv");
 
-/// The values that a parameter takes.
+/// The type of the values that a parameter accepts.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub enum ValueType {
     /// Any text.
@@ -163,7 +163,7 @@ impl AgentMetadata {
         newer.map_or(name, |(newer, _)| newer)
     }
 
-    /// Returns what a parameter must be, if the agent refuses this value.
+    /// Returns a description of the valid values of a parameter, if the agent refuses this value.
     #[must_use]
     pub fn expectation(&self, name: &str, value: &str) -> Option<String> {
         // Agents remove quotes, and only warn about a wrong `verbose_level`.

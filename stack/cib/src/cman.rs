@@ -14,7 +14,7 @@ use crate::{Element, Kind, Result, edit};
 pub use source::Fate;
 use source::{Definitions, Source};
 
-/// What a `cluster.conf` becomes.
+/// The result of converting a `cluster.conf`.
 pub struct Converted {
     /// The CIB.
     pub cib: Element,
@@ -24,13 +24,13 @@ pub struct Converted {
     pub fates: Vec<Fate>,
 }
 
-/// Returns the metadata of a fence agent, if there is such an agent.
+/// A function that returns the metadata of a fence agent, if there is such an agent.
 pub type MetadataSource<'a> = &'a dyn Fn(&str) -> Option<AgentMetadata>;
 
 /// Converts a file. `with_dummies` replaces each agent of a service by one that does nothing, and turns fencing off.
 ///
 /// # Errors
-/// It is no `cluster.conf`, or refers to something that it does not define.
+/// It is not a `cluster.conf`, or refers to something that it does not define.
 pub fn convert(root: &Element, with_dummies: bool, metadata: MetadataSource<'_>) -> Result<Converted> {
     if root.name != "cluster" {
         return Err(Kind::Invalid
@@ -57,9 +57,10 @@ pub fn convert(root: &Element, with_dummies: bool, metadata: MetadataSource<'_>)
     Ok(Converted { cib: output.cib, corosync, fates: source.fates() })
 }
 
+/// The names and values of options, in their order.
 type Pairs<'a> = Vec<(&'a str, String)>;
 
-/// The CIB while it is built.
+/// The CIB under construction, with the ids that are taken.
 struct Output {
     cib: Element,
     ids: HashSet<String>,

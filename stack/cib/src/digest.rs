@@ -1,10 +1,10 @@
-//! The digests of Pacemaker 2.1.
+//! Computes the digests of a CIB as Pacemaker 2.1 does.
 
 use md5::{Digest, Md5};
 
 use crate::Element;
 
-/// These differ between the nodes of a cluster.
+/// The attributes that differ between the nodes of a cluster.
 const LOCAL: [&str; 5] =
     ["crm-debug-origin", "cib-last-written", "update-origin", "update-client", "update-user"];
 
@@ -22,6 +22,7 @@ impl Element {
         if version.lt([3_u32, 0, 5]) { self.file_digest() } else { md5(&self.digested(&LOCAL)) }
     }
 
+    /// Returns the text that Pacemaker hashes, without the attributes in `left_out`.
     fn digested(&self, left_out: &[&str]) -> String {
         let mut text = String::new();
         let _ = self.write(&mut text, None, &|out, name, value| {

@@ -1,4 +1,4 @@
-//! The changes of `cibadmin`.
+//! The changes that `cibadmin` makes to a CIB.
 
 use crate::index::ChildIndex;
 use crate::version::version;
@@ -23,12 +23,12 @@ const INFINITY: i64 = 1_000_000;
 pub enum Scope<'a> {
     /// A section such as `resources`, or `cib` for all.
     Section(&'a str),
-    /// What an XPath matches.
+    /// The elements that an XPath matches.
     Matches(&'a str),
 }
 
 impl Scope<'_> {
-    /// Returns its elements.
+    /// Returns the positions of its elements.
     ///
     /// # Errors
     /// There are none, or the XPath is wrong.
@@ -60,7 +60,7 @@ pub fn parent_of(section: &str) -> Result<&'static str> {
     }
 }
 
-/// A change.
+/// A kind of change to a CIB, as an option of `cibadmin` selects it.
 #[derive(Clone, Copy, Eq, PartialEq)]
 pub enum Change {
     /// Add the input.
@@ -136,7 +136,7 @@ fn missing(input: &Element) -> Error {
 }
 
 impl Change {
-    /// Returns the changed CIB, whose version has yet to be [counted](count).
+    /// Returns the changed CIB. The caller must then raise its version with [`count`].
     ///
     /// # Errors
     /// The input is missing, or does not fit the CIB.
@@ -262,6 +262,7 @@ fn modify(cib: &mut Element, scope: Scope<'_>, input: &Element, may_create: bool
     Ok(())
 }
 
+/// Merges the attributes and children of the input into an element, recursively.
 fn merge(target: &mut Element, input: &Element) {
     for (name, value) in &input.attributes {
         target.set(name, expanded(name, target.get(name), value));

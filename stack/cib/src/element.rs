@@ -1,14 +1,14 @@
-//! Pacemaker's kind of XML: elements with ordered attributes and without text.
+//! The XML tree that Pacemaker uses: elements with ordered attributes and without text.
 
 use std::str::FromStr;
 
 /// A comment is an element of this name, with one attribute of this name.
 pub(crate) const COMMENT: &str = "!--";
 
-/// Where an element is: the position among its siblings at each level below the root.
+/// The position of an element in a tree: its index among its siblings at each level below the root.
 pub type Place = Vec<usize>;
 
-/// An element. `{}` displays it in one line, and `{:#}` indented.
+/// An XML element with its attributes and children. `{}` displays it in one line, and `{:#}` indented.
 #[derive(Clone, Debug, Default, Eq)]
 pub struct Element {
     /// Its name.
@@ -50,7 +50,7 @@ impl Element {
         self
     }
 
-    /// Takes over attributes of another element.
+    /// Copies the named attributes from another element.
     #[must_use]
     pub fn copying(self, other: &Self, names: &[&str]) -> Self {
         names.iter().fold(self, |element, name| element.with(name, other.get(name)))
@@ -120,23 +120,24 @@ impl Element {
         self.children.iter_mut().for_each(|child| child.visit(change));
     }
 
-    /// Returns the element at a place that was found in this one.
+    /// Returns the element at a position below this one.
     #[must_use]
     pub fn at(&self, place: &[usize]) -> &Self {
         place.iter().fold(self, |element, at| &element.children[*at])
     }
 
-    /// Does what [`at`](Self::at) does, for changes.
+    /// Returns the element at a position below this one, mutably.
     pub fn at_mut(&mut self, place: &[usize]) -> &mut Self {
         place.iter().fold(self, |element, at| &mut element.children[*at])
     }
 
-    /// Returns a place as XPath.
+    /// Returns the XPath of the element at a position.
     #[must_use]
     pub fn path(&self, place: &[usize]) -> String {
         (0..=place.len()).map(|depth| self.at(&place[..depth]).step()).collect()
     }
 
+    /// Returns this element's step in an XPath, such as `/node[@id='1']`.
     pub(crate) fn step(&self) -> String {
         match self.attribute("id") {
             Some(id) => format!("/{}[@id='{id}']", self.name),
@@ -145,7 +146,7 @@ impl Element {
         }
     }
 
-    /// Returns what distinguishes an element from its siblings.
+    /// Returns the name and id that distinguish an element from its siblings.
     pub(crate) fn key(&self) -> (&str, Option<&str>) {
         (&self.name, self.attribute("id").or(self.attribute(COMMENT)))
     }
@@ -155,7 +156,7 @@ impl Element {
         self.name == pattern.name && (pattern.key().1.is_none() || self.key() == pattern.key())
     }
 
-    /// Returns the first element at or below this one that fits.
+    /// Returns the position of the first element at or below this one for which `fits` is true.
     pub(crate) fn find(&self, fits: &impl Fn(&Self) -> bool) -> Option<Place> {
         fits(self).then(Vec::new).or_else(|| self.find_below(fits))
     }
@@ -169,7 +170,8 @@ impl Element {
         place.split_last().map(|(at, parent)| self.at_mut(parent).children.remove(*at))
     }
 
-    /// Returns the first child that fits, after adding `new` if there is none.
+    /// Returns the first child for which `fits` is true. If there is none, adds an element named `new` and
+    /// returns that.
     pub(crate) fn child_or(&mut self, fits: impl Fn(&Self) -> bool, new: &str) -> &mut Self {
         let at = self.children.iter().position(fits).unwrap_or_else(|| {
             self.children.push(Self::new(new));

@@ -28,6 +28,7 @@ fn declaration(bytes: &[u8]) -> Option<String> {
     Some(head.split_once("encoding")?.1.split(['"', '\'']).nth(1)?.to_owned())
 }
 
+/// Decodes a document in the encoding that its declaration names.
 fn declared(bytes: &[u8], label: &str) -> Result<String> {
     let plain = label.to_ascii_lowercase().replace(['-', '_'], "");
     let encoding = Encoding::for_label(label.as_bytes())
@@ -47,6 +48,7 @@ fn declared(bytes: &[u8], label: &str) -> Result<String> {
     if plain.contains("ascii") || plain.starts_with("ansi") {
         return if bytes.is_ascii() { decode(bytes, UTF_8, label) } else { Err(mismatch(label)) };
     }
+    // The code pages have letters at 0x80 to 0x9f, where ISO 8859 has control characters.
     let is_control = |byte: &u8| (0x80..0xa0).contains(byte);
     let runs = bytes.chunk_by(|a, b| is_control(a) == is_control(b)).map(|run| match run {
         [first, ..] if is_control(first) => Ok(run.iter().copied().map(char::from).collect()),

@@ -11,7 +11,7 @@ pub enum Kind {
     Denied = 4,
     /// The command line is wrong.
     Usage = 64,
-    /// The request makes no sense.
+    /// The request is invalid or incomplete.
     Argument = 70,
     /// A document is malformed, or does not fit its schema.
     Invalid = 78,
@@ -32,7 +32,7 @@ impl Kind {
     }
 }
 
-/// An error.
+/// An error in reading or changing a CIB, with a message and an exit code.
 #[derive(Debug, Eq, PartialEq)]
 pub struct Error {
     /// Its kind.

@@ -1,6 +1,6 @@
 //! The kinds of hardware that fence agents switch.
 
-/// What an agent switches.
+/// The kind of hardware that a fence agent switches.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Hardware {
     /// A management controller, which is powered by its server.
@@ -37,7 +37,7 @@ impl Hardware {
         !matches!(self, Self::CrashWatcher | Self::Nothing)
     }
 
-    /// Returns what the agent of this name switches.
+    /// Returns the hardware that the agent of this name switches.
     #[must_use]
     pub fn of_agent(agent: &str) -> Self {
         // Our own agent is linked under a name that begins like this.

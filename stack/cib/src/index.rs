@@ -4,7 +4,8 @@ use std::collections::HashMap;
 
 use crate::Element;
 
-/// The position of the first child with each name and id, and with each name.
+/// An index of an element's children: the position of the first child with each name and id, and with each
+/// name.
 #[derive(Default)]
 pub(crate) struct ChildIndex(HashMap<(String, Option<String>), usize>);
 
@@ -29,7 +30,8 @@ impl ChildIndex {
         self.0.get(&key(pattern)).copied()
     }
 
-    /// Returns that child. If there is none, an empty one is added, which the caller gives the id of the pattern.
+    /// Returns the first child that a pattern names. If there is none, adds an empty one, to which the caller
+    /// gives the pattern's id.
     pub(crate) fn find_or_add<'a>(&mut self, parent: &'a mut Element, pattern: &Element) -> &'a mut Element {
         let at = self.find(pattern).unwrap_or_else(|| {
             self.add(pattern, parent.children.len());

@@ -1,6 +1,7 @@
-//! A CIB or `cluster.conf` as LDAP entries, in the cluster schema of 2008.
+//! Converts a CIB or `cluster.conf` to and from LDAP entries, in the cluster schema of 2008.
 //!
-//! That schema has neither order nor resources. What it lacks stands in `description`, so a server needs no further schema.
+//! That schema has neither order nor resources. What it lacks is stored in `description`, so a server needs
+//! no further schema.
 
 mod ldif;
 
@@ -34,7 +35,8 @@ const CLASSES: [(&str, &str, &str, &str); 10] = [
     ("node", "rhcsNode", "uname:name id:rhcsNodeid", ""),
     ("primitive", "rhcsFencedevice", "id:name type:rhcsAgent", ""),
 ];
-/// The container of 2008 is unknown to OpenLDAP. This one is in every server.
+/// The class of entries that have no class of their own. OpenLDAP does not know the container class of 2008,
+/// but every server has this one.
 const CONTAINER: &str = "applicationProcess";
 
 fn pairs(text: &str) -> impl Iterator<Item = (&str, &str)> {
@@ -63,6 +65,7 @@ pub fn export(root: &Element, base: &str) -> String {
     entries.iter().map(Entry::to_string).collect()
 }
 
+/// Appends the entries of an element and its children. `taken` has the names that its siblings already use.
 fn write(
     element: &Element,
     position: usize,
@@ -141,7 +144,7 @@ pub fn import(text: &str) -> Result<Element> {
     for entry in &entries {
         let name = entry.name();
         require(name.len() < DEPTH_MAX, || format!("entries are nested deeper than {DEPTH_MAX}"))?;
-        // corosync's own options stood beside the cluster.
+        // In 2008, the options of corosync were siblings of the cluster's entry, not its children.
         let is_beside = name[1..] == top[1..] && ["cn=totem", "cn=logging"].contains(&name[0].as_str());
         tree.children
             .entry(if is_beside { top.clone() } else { name[1..].to_vec() })
@@ -171,6 +174,7 @@ fn notes<'a>(entry: &'a Entry, kind: &'a str) -> impl Iterator<Item = (usize, &'
     })
 }
 
+/// The entries that have not been read yet, by the name of their parent, and the number of those that have.
 #[derive(Default)]
 struct Tree<'a> {
     children: HashMap<Vec<String>, Vec<&'a Entry>>,

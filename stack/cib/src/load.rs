@@ -66,7 +66,7 @@ pub fn installed_agent(folder: &Path, name: &str) -> Result<Option<AgentMetadata
     metadata.map(Some).map_err(|error| Kind::Invalid.because(format!("{}: {error}", path.display())))
 }
 
-/// These programs are only named like agents.
+/// The programs whose names start with `fence_`, but that are not agents.
 const NO_AGENTS: [&str; 8] =
     ["ack_manual", "check", "kdump_send", "legacy", "node", "sanlockd", "tool", "virtd"];
 

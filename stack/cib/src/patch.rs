@@ -1,4 +1,4 @@
-//! Pacemaker's patches. Format 2 is written, and both formats are applied.
+//! Creates and applies Pacemaker's patches. Format 2 is written; formats 1 and 2 are applied.
 
 mod changes;
 
@@ -36,6 +36,7 @@ fn is_ambiguous(parent: &Element) -> bool {
     })
 }
 
+/// Appends the changes that turn `old` into `new`, which are both at `path`.
 fn compare(old: &Element, new: &Element, path: &str, changes: &mut Vec<Element>) {
     let change = |operation: Operation, step: &str| {
         Element::new("change").with("operation", operation.name()).with("path", format!("{path}{step}"))
@@ -62,7 +63,7 @@ fn compare(old: &Element, new: &Element, path: &str, changes: &mut Vec<Element>)
     if old.children == new.children {
         return;
     }
-    // What has no path of its own is deleted and created again.
+    // A child that has no unique path is deleted and created again.
     let is_rebuilt = is_ambiguous(old) || is_ambiguous(new);
     if !is_rebuilt && old.children.iter().map(Element::key).eq(new.children.iter().map(Element::key)) {
         return old
@@ -141,6 +142,7 @@ pub fn apply(document: &Element, patch: &Element) -> Result<Element> {
     })
 }
 
+/// Applies the `diff-removed` part of a patch in format 1.
 fn subtract(parent: &mut Element, removed: &Element) {
     let index = ChildIndex::new(removed);
     parent.children.retain_mut(|child| {
@@ -151,6 +153,7 @@ fn subtract(parent: &mut Element, removed: &Element) {
     });
 }
 
+/// Applies the `diff-added` part of a patch in format 1.
 fn add(parent: &mut Element, added: &Element) {
     let mut index = ChildIndex::new(parent);
     for part in &added.children {

@@ -1,6 +1,7 @@
-//! Which parameters of agents are secret.
+//! Decides which parameters of agents are secret.
 
-/// Returns whether the value of a parameter is secret. Where a secret is stored is not secret.
+/// Returns whether the value of a parameter is secret. A parameter that only says where a secret is stored is
+/// not.
 #[must_use]
 pub fn is_secret(name: &str) -> bool {
     fencelab_secrets::names::is_secret(name)

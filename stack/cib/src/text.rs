@@ -1,4 +1,4 @@
-//! Reads and writes elements.
+//! Parses XML text into elements, and writes elements as text.
 
 use std::fmt::{self, Write};
 
@@ -10,7 +10,7 @@ use crate::{Element, Kind, Result};
 
 pub(crate) const DEPTH_MAX: usize = 64;
 
-/// Writes an attribute.
+/// A function that writes one attribute, given its name and value.
 pub(crate) type Writer<'a> = &'a dyn Fn(&mut dyn Write, &str, &str) -> fmt::Result;
 
 impl Element {
@@ -63,6 +63,8 @@ fn start(tag: &BytesStart<'_>, line: usize, is_strict: bool) -> quick_xml::Resul
     Ok(element)
 }
 
+/// Parses a text. A document keeps its comments and is read to its end; otherwise reading stops after the
+/// first element.
 fn read(text: &str, is_document: bool) -> Result<Element> {
     let mut reader = quick_xml::Reader::from_str(text);
     let mut open = Vec::<Element>::new();

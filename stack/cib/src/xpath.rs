@@ -1,4 +1,4 @@
-//! The part of XPath 1.0 that access rules and scripts use.
+//! Evaluates the subset of XPath 1.0 that access rules and scripts use.
 
 mod parse;
 
@@ -24,9 +24,11 @@ pub fn select(root: &Element, xpath: &str) -> Result<Vec<Place>> {
     Ok(places)
 }
 
-/// An element or, without a place, the document; and the position of an attribute.
+/// A node of XPath: the position of an element (`None` for the document itself), and the index of an
+/// attribute if it is one.
 type Node = (Option<Place>, Option<usize>);
 
+/// The value of an expression.
 enum Value {
     Nodes(BTreeSet<Node>),
     Text(String),
@@ -49,6 +51,7 @@ impl Value {
     }
 }
 
+/// An evaluator of expressions on the document with this root.
 struct Document<'a>(&'a Element);
 
 impl Document<'_> {
@@ -66,6 +69,7 @@ impl Document<'_> {
         }
     }
 
+    /// Returns the nodes on an axis of a node.
     fn along(&self, axis: Axis, node: &Node) -> Vec<Node> {
         let onwards =
             |first, then| self.along(first, node).iter().flat_map(|next| self.along(then, next)).collect();

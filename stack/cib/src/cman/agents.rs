@@ -1,4 +1,4 @@
-//! The counterparts of rgmanager's agents.
+//! Maps the resource agents of rgmanager to those of Pacemaker.
 
 use super::{Pairs, Source};
 use crate::Result;

@@ -1,14 +1,14 @@
-//! The nodes, quorum and timing.
+//! Converts the nodes, quorum, timing and logging into a `corosync.conf`.
 
 use std::collections::HashSet;
 
 use super::{Output, Pairs, Source};
 use crate::{Element, Kind, Result};
 
-/// The values that corosync takes for an option.
+/// The values that corosync accepts for an option.
 #[derive(Clone, Copy)]
 enum Values {
-    /// A number of at least this.
+    /// A number with this minimum.
     Number(u32),
     /// A boolean, with the words for false and true.
     Switch([&'static str; 2]),
@@ -51,7 +51,7 @@ const LOGGING: [(&str, Values); 7] = [
 ];
 
 impl Values {
-    /// Returns a value as corosync wants it written.
+    /// Returns a value in corosync's spelling, or `None` if corosync would refuse it.
     fn spell(self, value: &str) -> Option<String> {
         let word = value.trim().to_ascii_lowercase();
         match self {
@@ -68,7 +68,8 @@ impl Values {
     }
 }
 
-/// Takes the options of a table from an element, but for those whose value corosync would refuse.
+/// Takes the options of a table from an element. Those whose value corosync would refuse are recorded as
+/// losses.
 fn checked<'a>(source: &Source<'_>, table: &[(&'a str, Values)]) -> Pairs<'a> {
     let option = |(name, values): &(&'a str, Values)| {
         let value = values.spell(source.take(name)?);
@@ -158,6 +159,7 @@ fn quorum<'a>(cluster: &Source<'a>) -> Pairs<'a> {
     with_defaults(&[("provider", "corosync_votequorum")], given)
 }
 
+/// Returns the section `nodelist`, and adds the nodes to the CIB.
 fn node_list(cluster: &Source<'_>, output: &mut Output) -> Result<String> {
     let nodes = cluster.below("clusternodes/clusternode");
     if nodes.is_empty() {

@@ -1,11 +1,12 @@
-//! Fits the options of a fence device to the metadata of today's agent.
+//! Adapts the options of a fence device to the metadata of the current agent.
 
 use std::collections::BTreeMap;
 
 use super::Source;
 use crate::agent::AgentMetadata;
 
-/// Names that agents of cman's time had, and the names of today. They count only where an agent lacks the old name.
+/// The names that options had in cman's time, and their current names. An option is renamed only if the agent
+/// lacks the old name.
 const RENAMED: [(&str, &str); 10] = [
     ("hostname", "ip"),
     ("udpport", "ipport"),
@@ -19,18 +20,18 @@ const RENAMED: [(&str, &str); 10] = [
     ("vmname", "plug"),
 ];
 
-/// These say which device and action is meant, and are no options.
+/// The attributes that select the device and the action. They are not options of the agent.
 const STRUCTURAL: [&str; 4] = ["name", "agent", "action", "option"];
 
 /// The options of one use of a device: those of the device, overridden by those of the node.
 #[derive(Default)]
 pub(super) struct FenceOptions<'a> {
-    /// By the agent's current name for it, each option as it will be written.
+    /// The name and value of each option as it will be written, by the agent's current name for that option.
     by_meaning: BTreeMap<String, (&'a str, &'a str)>,
 }
 
 impl<'a> FenceOptions<'a> {
-    /// Without metadata, all options are copied.
+    /// Merges the options of the device and of its use. Without metadata, all options are copied.
     pub(super) fn new(sources: [&Source<'a>; 2], metadata: Option<&AgentMetadata>) -> Self {
         let mut options = Self::default();
         for source in sources {
@@ -61,6 +62,7 @@ impl<'a> FenceOptions<'a> {
     }
 }
 
+/// Returns the name under which the agent accepts an old option, if it does.
 fn fitting_name<'a>(old: &'a str, metadata: &AgentMetadata) -> Option<&'a str> {
     // fence_xvm still lists `domain`, but fails if it also gets the plug that Pacemaker adds.
     if metadata.takes(old)

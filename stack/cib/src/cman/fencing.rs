@@ -1,4 +1,4 @@
-//! Each fence method becomes a level, and each use of a device a resource.
+//! Converts fencing: each fence method becomes a level, and each use of a device becomes a resource.
 
 use std::collections::HashMap;
 
@@ -20,15 +20,16 @@ const NO_DEVICES: [(&str, &str); 3] = [
     ("fence_pcmk", "fence_pcmk, which only handed over to Pacemaker (copy the devices from the old CIB)"),
 ];
 
-/// These agents can do with the name of the node, which Pacemaker passes if there is no plug.
+/// The agents that work with the name of the node, which Pacemaker passes if there is no plug.
 const TAKE_NODE_NAMES: [&str; 4] = ["fence_sbd", "fence_scsi", "fence_virt", "fence_xvm"];
 
+/// The action that a `<device>` element asks for.
 #[derive(Clone, Copy, Eq, PartialEq)]
 enum Action {
     On,
     Off,
     Reboot,
-    /// This does not fence, as `status` does not.
+    /// An action that does not fence, such as `status`.
     Other,
 }
 
@@ -42,6 +43,7 @@ struct DeviceUse<'a> {
 }
 
 impl DeviceUse<'_> {
+    /// Returns whether the use `on` switches the same plug of the same device.
     fn is_undone_by(&self, on: &Self) -> bool {
         std::ptr::eq(self.device, on.device) && self.options.plug() == on.options.plug()
     }
@@ -69,7 +71,7 @@ impl DeviceUse<'_> {
         }
     }
 
-    /// Reports it if this use cannot become a device.
+    /// Returns whether this use can become a device, and records a loss if not.
     fn can_fence(&self) -> bool {
         let no_device = NO_DEVICES.iter().find(|(agent, _)| *agent == self.agent);
         if let Some((_, loss)) = no_device {
@@ -81,15 +83,16 @@ impl DeviceUse<'_> {
     }
 }
 
+/// The state of the conversion of all nodes' fence methods.
 struct FenceConverter<'a, 'o> {
     definitions: &'o Definitions<'a>,
     source_of_metadata: MetadataSource<'o>,
-    /// Asking an agent takes a process, so each is asked once.
+    /// The metadata by agent. Asking an agent starts a process, so each is asked only once.
     metadata: HashMap<&'a str, Option<AgentMetadata>>,
     output: &'o mut Output,
 }
 
-/// Returns whether any node can be fenced.
+/// Adds the devices and levels of all nodes, and returns whether any node can be fenced.
 pub(super) fn convert<'a>(
     cluster: &'a Source<'a>,
     definitions: &Definitions<'a>,
@@ -139,7 +142,7 @@ impl<'a> FenceConverter<'a, '_> {
         sources.into_iter().map(read).collect()
     }
 
-    /// Returns the number of levels.
+    /// Adds a level for each usable method of a node, and returns their number.
     fn add_levels(&mut self, node: &'a Source<'a>, needs_delay: bool) -> Result<usize> {
         let name = node.require("name")?;
         let unfencing = self.uses(node.below("unfence/device"))?;
@@ -185,7 +188,7 @@ impl<'a> FenceConverter<'a, '_> {
         Ok(index)
     }
 
-    /// Returns the id of the resource.
+    /// Adds the resource for one use of a device, and returns its id.
     fn add_device(
         &mut self,
         it: &DeviceUse<'a>,
@@ -230,6 +233,7 @@ impl<'a> FenceConverter<'a, '_> {
     }
 }
 
+/// Records a loss for each use that switches on a plug which no other use switches off.
 fn note_unpaired<'a>(on: &[DeviceUse<'a>], off: &[DeviceUse<'a>]) {
     let unpaired = on.iter().filter(|on| off.iter().all(|off| !off.is_undone_by(on)));
     unpaired.for_each(|on| on.source.loses("switching on what no method switches off"));

@@ -1,4 +1,4 @@
-//! Each service becomes a group, and its failover domain becomes location constraints.
+//! Converts services: each becomes a group, and its failover domain becomes location constraints.
 
 use std::collections::HashMap;
 
@@ -6,13 +6,15 @@ use super::agents::{START_ORDER, translate};
 use super::{Definitions, Output, Pairs, Source, monitor};
 use crate::{Element, Result, is_true};
 
-/// The score between two priorities. It outweighs the stickiness of a group, which is 1 for each member.
+/// The difference in score between two priorities. It outweighs the stickiness of a group, which is 1 for
+/// each member.
 const STEP: usize = 1000;
 
+/// A resource group under construction, for one service.
 struct Group<'a, 'o> {
     cluster: &'a Source<'a>,
     definitions: &'o Definitions<'a>,
-    /// The first resource with each agent and parameters.
+    /// The id of the first resource with each combination of agent and parameters.
     instances: &'o mut HashMap<(String, Pairs<'a>), String>,
     output: &'o mut Output,
     with_dummies: bool,
@@ -20,6 +22,7 @@ struct Group<'a, 'o> {
     element: Element,
 }
 
+/// Adds a group for each service and virtual machine, and the constraints between the groups.
 pub(super) fn convert<'a>(
     cluster: &'a Source<'a>,
     definitions: &Definitions<'a>,
@@ -96,6 +99,7 @@ pub(super) fn convert<'a>(
     Ok(())
 }
 
+/// Returns the meta attributes that stand for a service's recovery policy.
 fn recovery<'a>(service: &Source<'a>) -> Pairs<'a> {
     let mut restarts = service
         .take("max_restarts")
@@ -114,6 +118,7 @@ fn recovery<'a>(service: &Source<'a>) -> Pairs<'a> {
 }
 
 impl<'a> Group<'a, '_> {
+    /// Adds the resources inside an element, in the order in which rgmanager starts them.
     fn add_children(&mut self, parent: &'a Source<'a>, parents: &[&'a Source<'a>]) -> Result<()> {
         let mut children: Vec<_> = parent
             .children
@@ -133,6 +138,7 @@ impl<'a> Group<'a, '_> {
         children.into_iter().try_for_each(|child| self.add(child, parents))
     }
 
+    /// Adds one resource, and then those inside it.
     fn add(&mut self, source: &'a Source<'a>, parents: &[&'a Source<'a>]) -> Result<()> {
         let tag = source.tag();
         let resource = source.take("ref").map_or(Ok(source), |name| {

@@ -1,4 +1,5 @@
-//! The elements of `cluster.conf`. Each notes which attributes were used, so that nothing is lost silently.
+//! The elements of `cluster.conf`. Each records which of its attributes were used, so that nothing is lost
+//! silently.
 
 use std::cell::RefCell;
 use std::collections::{HashMap, HashSet};
@@ -6,7 +7,7 @@ use std::collections::{HashMap, HashSet};
 use super::Pairs;
 use crate::{Element, Error, Kind, Result};
 
-/// What to do about elements and attributes that have no counterpart.
+/// Advice for the elements and attributes that have no counterpart.
 const ADVICE: [(&str, &str); 9] = [
     ("quorumd", "use a quorum device instead of a quorum disk"),
     ("heuristic", "give it to a quorum device"),
@@ -19,7 +20,7 @@ const ADVICE: [(&str, &str); 9] = [
     ("path", "set the parameter config to the XML file of the machine"),
 ];
 
-/// What became of one element.
+/// The report on one element of `cluster.conf`: what it became, and what was lost.
 #[derive(Debug)]
 pub struct Fate {
     /// The line on which it starts.
@@ -32,6 +33,7 @@ pub struct Fate {
     pub losses: Vec<String>,
 }
 
+/// An element of `cluster.conf`, with the record of its conversion so far.
 pub(super) struct Source<'a> {
     pub(super) element: &'a Element,
     pub(super) children: Vec<Source<'a>>,
@@ -75,6 +77,7 @@ impl<'a> Source<'a> {
         Kind::Invalid.because(format!("line {}: {reason}", self.element.line))
     }
 
+    /// Returns an attribute unless it is empty, and marks it as used.
     pub(super) fn take(&self, name: &str) -> Option<&'a str> {
         self.unused.borrow_mut().retain(|own| *own != name);
         self.element.attribute(name).filter(|value| !value.is_empty())
@@ -103,14 +106,18 @@ impl<'a> Source<'a> {
         names.filter_map(|(old, new)| Some((new, self.take(old)?.to_owned()))).collect()
     }
 
+    /// Records what the element has become.
     pub(super) fn becomes(&self, what: impl ToString) {
         self.results.borrow_mut().push(what.to_string());
     }
 
+    /// Records something of the element that is not converted.
     pub(super) fn loses(&self, what: impl ToString) {
         self.losses.borrow_mut().push(what.to_string());
     }
 
+    /// Returns the reports on this element and all below it. Attributes that were never taken count as
+    /// losses.
     pub(super) fn fates(&self) -> Vec<Fate> {
         let advised = |name: &str, what: &str| {
             ADVICE
@@ -153,9 +160,9 @@ fn seconds(text: &str) -> Option<u32> {
     })
 }
 
-/// The fence devices, failover domains and resources that other elements refer to.
+/// An index of the fence devices, failover domains and resources that other elements refer to.
 pub(super) struct Definitions<'a> {
-    /// By path and name: the element, and its attribute that has the name.
+    /// The element and the attribute that holds its name, by path and name.
     by_name: HashMap<(String, &'a str), (&'a Source<'a>, &'static str)>,
 }
 

@@ -6,7 +6,7 @@ use data_encoding::BASE64;
 
 use crate::{Kind, Result};
 
-/// An entry. Its first attribute is `dn`.
+/// An LDAP entry, as a list of attributes and values. The first attribute is `dn`.
 #[derive(Default)]
 pub(super) struct Entry(pub(super) Vec<(String, String)>);
 

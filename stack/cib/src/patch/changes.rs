@@ -1,4 +1,5 @@
-//! Applies the changes of format 2, in a time that grows in line with the document and the patch.
+//! Applies the changes of a patch in format 2, in a time that is linear in the sizes of the document and the
+//! patch.
 //!
 //! Children keep their positions while the changes are read. Each parent is rearranged once, at the end.
 
@@ -6,7 +7,7 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 
 use crate::{Element, Error, Kind, Place, Result};
 
-/// What a `<change>` does.
+/// The operation of a `<change>` element.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Operation {
     Create,
@@ -30,6 +31,7 @@ impl Operation {
     }
 }
 
+/// The effect of the patch on one existing child.
 #[derive(Clone, Copy, Eq, PartialEq)]
 enum ChildState {
     InPlace,
@@ -37,18 +39,19 @@ enum ChildState {
     Deleted,
 }
 
+/// A child that the patch inserts at a position.
 enum Arrival<'a> {
     Created(&'a Element),
     /// The child that was at this position.
     Moved(usize),
 }
 
-/// The children of one parent.
+/// The pending changes to the children of one parent.
 struct Siblings<'a> {
     /// The children that each step of a path can mean, in order.
     by_step: HashMap<String, VecDeque<usize>>,
     states: Vec<ChildState>,
-    /// What goes to which position of the result.
+    /// The children to insert, each with its position in the result.
     arrivals: Vec<(usize, Arrival<'a>)>,
 }
 
@@ -76,6 +79,7 @@ impl Siblings<'_> {
         })
     }
 
+    /// Applies the pending changes. Returns `None` if a child is moved twice, or moved and deleted.
     fn rearrange(mut self, parent: &mut Element) -> Option<()> {
         let mut old: Vec<_> = std::mem::take(&mut parent.children).into_iter().map(Some).collect();
         let in_place = old.iter_mut().zip(&self.states).filter(|(_, state)| **state == ChildState::InPlace);
@@ -96,9 +100,10 @@ impl Siblings<'_> {
     }
 }
 
-/// This bounds the work for a step that matches nothing.
+/// The number of slashes up to which a step is searched. It bounds the work for a step that matches nothing.
 const SLASHES_MAX: usize = 64;
 
+/// The state of applying one patch: the document, and the pending changes of each parent.
 struct Patcher<'a> {
     outer: &'a mut Element,
     parents: BTreeMap<Place, Siblings<'a>>,
@@ -120,7 +125,8 @@ impl<'a> Patcher<'a> {
         Some(place).filter(|place| !place.is_empty())
     }
 
-    /// What does not exist needs no deletion. A comment has no id, so a position says which one is meant.
+    /// Marks a child as deleted. A comment has no id, so a position says which one is meant. Deleting
+    /// something that does not exist is no error.
     fn delete(&mut self, mut place: Place, position: Option<usize>) -> Option<()> {
         let is_comment = self.outer.at(&place).is_comment();
         let mut at = place.pop()?;

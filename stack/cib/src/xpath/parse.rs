@@ -1,6 +1,7 @@
-//! The syntax of XPath.
+//! Parses XPath expressions.
 
-/// This keeps the recursion of parsing and evaluation within the stack.
+/// The limit on the parts of an expression. It keeps the recursion of parsing and evaluation within the
+/// stack.
 const PARTS_MAX: usize = 200;
 /// The operators, from the loosest to the tightest.
 const OPERATORS: [&[&str]; 5] = [&["or"], &["and"], &["=", "!="], &["<=", ">=", "<", ">"], &["|"]];
@@ -26,6 +27,7 @@ const AXES: [(&str, Axis); 9] = [
     ("ancestor-or-self::", Axis::AncestorOrOwn),
 ];
 
+/// The direction in which a step selects nodes. `Own` is XPath's `self`.
 #[derive(Clone, Copy)]
 pub(super) enum Axis {
     Own,
@@ -38,12 +40,14 @@ pub(super) enum Axis {
     AncestorOrOwn,
 }
 
+/// One step of a path: an axis, a name to match, and predicates.
 pub(super) struct Step<'a> {
     pub(super) axis: Axis,
     pub(super) name: Option<&'a str>,
     pub(super) predicates: Vec<Expression<'a>>,
 }
 
+/// A parsed XPath expression.
 pub(super) enum Expression<'a> {
     Root,
     Here,
@@ -55,12 +59,13 @@ pub(super) enum Expression<'a> {
     Call(&'a str, Vec<Self>),
 }
 
-/// Returns the expression, or the text that cannot be read.
+/// Parses an expression. The error is the rest of the text, from where it cannot be read.
 pub(super) fn parse(text: &str) -> Result<Expression<'_>, &str> {
     let mut parser = Parser { rest: text, parts: 0 };
     parser.expression(0).filter(|_| parser.rest.trim().is_empty()).ok_or(parser.rest)
 }
 
+/// A recursive-descent parser, with the text that is left and the number of parts so far.
 #[derive(Clone)]
 struct Parser<'a> {
     rest: &'a str,
@@ -68,6 +73,7 @@ struct Parser<'a> {
 }
 
 impl<'a> Parser<'a> {
+    /// Consumes a token if it comes next, and returns whether it did.
     fn takes(&mut self, token: &str) -> bool {
         self.rest.trim_start().strip_prefix(token).map(|rest| self.rest = rest).is_some()
     }

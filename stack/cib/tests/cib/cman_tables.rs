@@ -1,4 +1,4 @@
-//! What single settings of a cluster.conf become.
+//! Tests of how single settings of a cluster.conf are converted.
 
 use fencelab_cib::agent::AgentMetadata;
 use fencelab_cib::{cman, xpath};

@@ -1,4 +1,5 @@
-//! `suites/cluster/configuration.sh` tries the converters with a real cluster and directory.
+//! Tests of the converters for cluster.conf and LDIF. `suites/cluster/configuration.sh` tries them with a
+//! real cluster and directory.
 
 use fencelab_cib::agent::AgentMetadata;
 use fencelab_cib::{cman, ldap, xpath};

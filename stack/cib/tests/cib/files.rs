@@ -1,4 +1,4 @@
-//! How the program replaces a CIB.
+//! Tests of how the program replaces a CIB file, with its signature and backups.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -1,4 +1,4 @@
-//! The library alone. The test program `cluster` compares it with Pacemaker's tools.
+//! Tests that need none of Pacemaker's tools. The test program `cluster` has the comparisons with those.
 
 mod cman_tables;
 #[path = "../common/mod.rs"]

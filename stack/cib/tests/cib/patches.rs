@@ -1,4 +1,4 @@
-//! Random edits and random text.
+//! Property tests of patches and parsing, with random edits and random text.
 
 use fencelab_cib::{Element, ldap, patch, xpath};
 use proptest::prelude::*;

@@ -1,4 +1,4 @@
-//! The same calls with our cibadmin and with Pacemaker's.
+//! Makes the same calls with our cibadmin and with Pacemaker's, and compares the results.
 
 use std::fs;
 use std::process::Command;
@@ -6,7 +6,7 @@ use std::process::Command;
 use crate::common::{example, xml};
 use crate::run;
 
-/// Each line is one call, with ` ; ` between its arguments.
+/// Asserts that both programs agree. Each line of `calls` is one call, with ` ; ` between its arguments.
 fn both_agree(schema: &str, calls: &str) {
     let folder = tempfile::tempdir().unwrap();
     let files = ["ours", "theirs"].map(|name| folder.path().join(name));

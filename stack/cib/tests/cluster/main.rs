@@ -1,4 +1,4 @@
-//! The library and the program beside Pacemaker's tools.
+//! Tests that compare the library and the program with Pacemaker's tools.
 
 mod admin;
 #[path = "../common/mod.rs"]

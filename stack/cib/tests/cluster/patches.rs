@@ -1,4 +1,5 @@
-//! Random edits, whose patches go to crm_diff and come from it. `FENCELAB_CIBS` names a folder with further CIBs.
+//! Exchanges the patches of random edits with crm_diff, in both directions. `FENCELAB_CIBS` names a folder
+//! with further CIBs.
 
 use std::fs;
 use std::process::Command;

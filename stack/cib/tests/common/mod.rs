@@ -1,4 +1,4 @@
-//! What both test programs need.
+//! The example CIB and the random edits that both test programs use.
 
 use fencelab_cib::agent::AgentMetadata;
 use fencelab_cib::{Element, cman, xpath};

@@ -1,4 +1,4 @@
-//! The options of `cibadmin`.
+//! The verb `admin`, which does to a file what `cibadmin` does.
 
 use std::env::{var, var_os};
 use std::fs::File;
@@ -12,6 +12,7 @@ use nix::unistd::{Group, geteuid};
 
 use crate::{files, schema};
 
+// The flags of which exactly one selects the action. (clap would show a doc comment as help.)
 #[derive(clap::Args)]
 #[group(required = true, multiple = false)]
 struct Action {
@@ -56,6 +57,7 @@ struct Action {
     md5_sum_versioned: bool,
 }
 
+// The options of `admin`, which are those of cibadmin.
 #[derive(clap::Args)]
 #[command(disable_version_flag = true)]
 pub(crate) struct Options {
@@ -101,6 +103,7 @@ pub(crate) struct Options {
     _values: Option<String>,
 }
 
+/// Returns the file that `CIB_shadow` or `CIB_file` names.
 fn cib_file() -> anyhow::Result<PathBuf> {
     let path = match (var("CIB_shadow").ok().filter(|name| !name.is_empty()), var_os("CIB_file")) {
         (Some(name), _) => {
@@ -125,7 +128,8 @@ fn cib_file() -> anyhow::Result<PathBuf> {
     Ok(path)
 }
 
-/// Repairs two slips that libxml2 forgives and that scripts rely on: a backslash before `/>`, and a single tag without its `/`.
+/// Repairs two mistakes that libxml2 tolerates and that scripts rely on: a backslash before `/>`, and a
+/// single tag without its `/`.
 fn repaired(text: &str) -> String {
     let single =
         text.trim().strip_suffix('>').filter(|tag| tag.matches('<').count() == 1 && !tag.ends_with('/'));
@@ -133,7 +137,7 @@ fn repaired(text: &str) -> String {
 }
 
 impl Options {
-    /// Returns what to print.
+    /// Carries out the request, and returns the text to print.
     pub(crate) fn run(&self) -> anyhow::Result<String> {
         let action = &self.action;
         if let Some(name) = &action.empty {
@@ -153,7 +157,8 @@ impl Options {
             return Ok(if action.md5_sum { input.file_digest() } else { input.digest() } + "\n");
         }
         let path = cib_file()?;
-        // The file itself is replaced, so a lock on it would not keep two changes apart.
+        // The folder is locked, not the file. The file is replaced, so a lock on it would not keep two
+        // changes apart.
         let _lock = path
             .canonicalize()
             .and_then(|path| File::open(path.with_file_name("")))
@@ -183,7 +188,7 @@ impl Options {
         acl.map_or(Ok(()), |acl| acl.check(&old, &new))?;
         edit::count(&old, &mut new)?;
         schema::validate(&mut new).context("the result was not saved")?;
-        // Writing would push a useful backup out.
+        // An unchanged CIB is not written, because that would displace a useful backup.
         if new != old {
             files::write(&path, &new).map_err(|error| Kind::Failed.because(error))?;
         }

@@ -1,4 +1,4 @@
-//! Input and output.
+//! Reads and writes the program's files, with backups and signatures as Pacemaker keeps them.
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, IsTerminal, Write};
@@ -10,7 +10,7 @@ use fencelab_host::{file, terminal};
 
 use crate::transaction::Transaction;
 
-/// Pacemaker keeps as many.
+/// The number of backups, which is the same as Pacemaker's.
 const BACKUPS: u32 = 100;
 
 fn bytes(path: &Path) -> anyhow::Result<Vec<u8>> {

@@ -1,4 +1,4 @@
-//! Works on files of Pacemaker's configuration.
+//! The program `fencelab-cib`, which queries, changes and converts files of Pacemaker's configuration.
 
 mod admin;
 mod files;
@@ -98,7 +98,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// Returns whether there is a difference or a loss.
+/// Runs a verb, and returns whether it found a difference or a loss.
 fn run(verb: Verb) -> anyhow::Result<bool> {
     match verb {
         Verb::Admin(options) => print(options.run()?)?,

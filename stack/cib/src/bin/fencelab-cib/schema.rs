@@ -44,12 +44,12 @@ pub(crate) fn latest() -> anyhow::Result<String> {
     Ok(all()?.pop().unwrap_or_default())
 }
 
-/// Returns what a schema objects to.
+/// Validates a CIB with xmllint, and returns the first errors if it is invalid.
 fn objection(cib: &Element, schema: &str) -> anyhow::Result<Option<String>> {
     let mut xmllint = Command::new("xmllint");
     xmllint.args(["--nonet", "--noout", "--relaxng"]).arg(folder().join(format!("{schema}.rng"))).arg("-");
     let ended = command::start(&mut xmllint, format!("{cib:#}").as_bytes())?.end(LIMIT);
-    // Other lines can quote the document with its passwords.
+    // Only these lines are kept, because the others can quote the document with its passwords.
     let lines = ended.errors.lines().filter_map(|line| line.strip_prefix("-:")).take(5);
     Ok((ended.code != Some(0)).then(|| lines.map(|line| format!("\n  line {line}")).collect()))
 }
@@ -86,6 +86,7 @@ pub(crate) fn upgrade(old: &Element) -> anyhow::Result<Element> {
         };
         let mut sheets: Vec<_> = file_names().filter(is_step).collect();
         sheets.sort_by_key(|name| (!name.contains("enter"), name.contains("leave"), name.clone()));
+        // The style sheets are applied only if the CIB is not valid in the next schema as it is.
         if !sheets.is_empty() && objection(&cib, &pair[1])?.is_some() {
             for sheet in sheets {
                 let mut xsltproc = Command::new("xsltproc");

@@ -15,7 +15,8 @@ struct Replacement {
     old: Option<TempPath>,
 }
 
-/// Everything that needs space is written before the first file is replaced.
+/// A set of files that are replaced together. Everything that needs disk space is written before the first
+/// file is replaced.
 #[derive(Default)]
 pub(crate) struct Transaction(Vec<Replacement>);
 
@@ -30,7 +31,7 @@ impl Transaction {
         self.prepare(path, |target| {
             let mut file = Builder::new().tempfile_in(target.with_file_name(""))?;
             if let Some(model) = fs::metadata(target).ok().as_ref().or(model) {
-                // Only root may give a file away.
+                // This may fail, because only root may change the owner of a file.
                 let _ = fchown(&file, Some(model.uid()), Some(model.gid()));
                 file.as_file().set_permissions(model.permissions())?;
             }
