@@ -9,7 +9,7 @@ use crate::qnet::{
     Vote,
 };
 
-/// Why a connection gives no vote any more.
+/// The reason why a connection no longer provides a vote.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages describe the variants")]
 pub enum ClientError {
@@ -25,7 +25,7 @@ pub enum ClientError {
     Unexpected,
 }
 
-/// What a device tells its arbiter.
+/// The settings that a quorum device needs to talk to its arbiter.
 #[derive(Clone)]
 pub struct Settings {
     /// The name of the cluster.
@@ -44,7 +44,7 @@ impl Settings {
     }
 }
 
-/// What corosync and the heuristics say at a node now.
+/// The current state of a node, as corosync and the heuristics report it.
 #[derive(Clone, Copy)]
 pub struct NodeState<'a> {
     /// The nodes of the configuration.
@@ -55,6 +55,7 @@ pub struct NodeState<'a> {
     pub passes: Option<bool>,
 }
 
+/// The progress of the handshake with the arbiter.
 #[derive(Clone, Copy, PartialEq)]
 enum Phase {
     Greeting,
@@ -62,21 +63,25 @@ enum Phase {
     Admitted,
 }
 
-/// One connection. After an error, the device has no vote and has to connect again.
+/// The state machine of a quorum device for one connection to its arbiter. After an error, the device has no
+/// vote and has to connect again.
 pub struct Client {
     settings: Settings,
     node: u32,
     phase: Phase,
-    /// What the arbiter has been told.
+    /// The configured nodes as they were last reported to the arbiter. The same holds for `ring` and
+    /// `passes`.
     configured: Nodes,
     ring: Ring,
     passes: bool,
     vote: Option<bool>,
     sequence: u32,
-    /// When the last echo that was answered had been sent. The arbiter has heard this node since then.
+    /// The time at which the last answered echo was sent. The arbiter has received a message from this node
+    /// since then.
     confirmed: Duration,
     unanswered: Option<Duration>,
-    /// What to send, after corosync has been given the current vote. The caller starts TLS after [`Body::StartTls`].
+    /// The messages to send, after corosync has been given the current vote. The caller starts TLS after
+    /// [`Body::StartTls`].
     pub outbox: Vec<Message>,
 }
 
@@ -154,10 +159,10 @@ impl Client {
         Ok(self.vote.filter(|_| *state.ring == self.ring))
     }
 
-    /// Takes in a message.
+    /// Handles a message of the arbiter.
     ///
     /// # Errors
-    /// It is a refusal, or does not fit.
+    /// It is a refusal, or is not expected in this phase.
     pub fn receive(&mut self, message: &Message) -> Result<(), ClientError> {
         match (self.phase, &message.body) {
             (_, Body::Error(refusal) | Body::InitReply(Err(refusal))) => {
@@ -205,6 +210,7 @@ impl Client {
         Ok(())
     }
 
+    /// Stores a vote, if it is a yes or a no for the current ring.
     fn note(&mut self, verdict: Verdict) {
         if verdict.ring == self.ring.id && matches!(verdict.vote, Vote::Yes | Vote::No) {
             self.vote = Some(verdict.vote == Vote::Yes);

@@ -1,4 +1,4 @@
-//! The quorum services of all nodes of a cluster.
+//! A model of votequorum on all nodes of a cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -8,7 +8,7 @@ use crate::rules::Rules;
 use crate::step::{Step, StepError};
 use crate::voter::{Decision, Event, Voter};
 
-/// A cluster.
+/// The modelled quorum services of all nodes, with the delivery of messages between them.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
 pub struct Cluster<'a> {
     rules: &'a Rules,
@@ -62,7 +62,7 @@ impl<'a> Cluster<'a> {
         rings.next().is_some_and(|first| rings.any(|other| other != first))
     }
 
-    /// Gives an event to those of the nodes that run.
+    /// Delivers an event to those of the nodes that run.
     pub fn deliver(&mut self, nodes: &Nodes, event: &Event) {
         self.deliver_all(nodes, std::slice::from_ref(event));
     }
@@ -75,7 +75,7 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    /// Has these nodes form a ring. One that is down starts in a ring of its own first.
+    /// Forms a ring of these nodes. A node that is down first starts in a ring of its own.
     pub fn form(&mut self, ring: &Nodes) {
         for id in ring {
             if !self.voters.contains_key(id) {
@@ -100,7 +100,8 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    /// Has a node send its status to its ring, as it does when its device registers or changes its vote.
+    /// Sends the status of a node to its ring, as the node does when its device registers or changes its
+    /// vote.
     pub(crate) fn announce(&mut self, id: u32) {
         let Some(voter) = self.voters.get(&id) else { return };
         let ring = voter.ring().clone();
@@ -109,7 +110,7 @@ impl<'a> Cluster<'a> {
         members.for_each(|voter| voter.handle(event.clone()));
     }
 
-    /// Has the partitions of these nodes go on without them.
+    /// Forms the partitions of these nodes again without them.
     fn part_from(&mut self, nodes: &Nodes) {
         self.rings()
             .iter()
@@ -128,14 +129,15 @@ impl<'a> Cluster<'a> {
         self.voters.keys().copied().collect()
     }
 
-    /// Returns the largest of the partitions with a node that fits. Of equal ones, it is that with the lowest node.
+    /// Returns the largest partition that has a node for which `fits` is true. The lowest node breaks a tie.
     pub(crate) fn largest_ring(&self, fits: impl Fn(&Voter<'_>) -> bool) -> Nodes {
         let rings = self.voters.values().filter(|voter| fits(voter)).map(Voter::ring);
         let largest = rings.min_by_key(|ring| (std::cmp::Reverse(ring.len()), ring.first()));
         largest.map(|ring| Nodes::clone(ring)).unwrap_or_default()
     }
 
-    /// Takes a step whose nodes are all in the rules. The votes of a device stay as they are, unless the step sets them.
+    /// Applies a step whose nodes are all in the rules. The votes of a device stay as they are, unless the
+    /// step sets them.
     pub(crate) fn take(&mut self, step: &Step) -> Result<(), StepError> {
         let running = self.running();
         match step {

@@ -1,22 +1,22 @@
-//! The syntax of `corosync.conf`.
+//! Parses the syntax of `corosync.conf`.
 
 use crate::NODES_MAX;
 
 const DEPTH_MAX: usize = 16;
 
-/// What is wrong with a `corosync.conf`.
+/// An error in a `corosync.conf`.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum ConfigError {
     /// A line goes on after the brace that opens a section.
     #[error("line {0}: corosync allows nothing after `{{`; move the rest to the next line")]
     TextAfterBrace(usize),
-    /// There are too many sections within each other.
+    /// Sections are nested too deeply.
     #[error("line {0}: sections are nested deeper than {DEPTH_MAX}")]
     TooDeep(usize),
-    /// A closing brace is too many.
+    /// A closing brace has no open section.
     #[error("line {0}: this `}}` closes no section")]
     StrayBrace(usize),
-    /// A line is no option and no brace.
+    /// A line is neither an option nor a brace.
     #[error("line {0}: expected `name: value`, `name {{` or `}}`; a comment starts with `#`")]
     BadLine(usize),
     /// The section with this line and name is not closed.
@@ -56,7 +56,7 @@ pub enum ConfigError {
     Conflict(#[from] Conflict),
 }
 
-/// Options that are valid alone, but not together.
+/// A conflict between options that are each valid alone.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages describe the variants")]
 pub enum Conflict {
@@ -84,7 +84,7 @@ pub enum Conflict {
     NoHeuristics,
 }
 
-/// Reads a switch as corosync-qdevice does.
+/// Parses a boolean as corosync-qdevice does.
 pub(crate) fn switch(text: &str) -> Option<bool> {
     match text.to_ascii_lowercase().as_str() {
         "on" | "yes" | "1" => Some(true),
@@ -93,7 +93,7 @@ pub(crate) fn switch(text: &str) -> Option<bool> {
     }
 }
 
-/// A section, or the whole file.
+/// A section of `corosync.conf` with its options and subsections, or the whole file.
 #[derive(Debug, Default)]
 pub struct Section {
     name: String,

@@ -1,4 +1,4 @@
-//! What a `corosync.conf` says about the quorum device.
+//! The settings of the quorum device in a `corosync.conf`.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -32,22 +32,22 @@ const HEURISTICS: &str = "quorum.device.heuristics";
 const COMMAND_PREFIX: &str = "exec_";
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The section `quorum.device`.
+/// The settings of a quorum device, from the section `quorum.device`.
 #[derive(Debug)]
 pub struct Device {
     /// The name of the cluster.
     pub cluster: String,
     /// Where the vote comes from.
     pub model: Model,
-    /// For how long corosync keeps a vote that the device does not repeat.
+    /// The time for which corosync keeps a vote that the device does not repeat.
     pub timeout: Duration,
     /// The heuristics.
     pub heuristics: Heuristics,
-    /// What the device ignores in the file.
+    /// Warnings about options that the device ignores.
     pub warnings: Vec<String>,
 }
 
-/// Where a vote comes from.
+/// The source of a quorum device's vote (the option `model`).
 #[derive(Debug)]
 pub enum Model {
     /// An arbiter gives it.
@@ -60,7 +60,7 @@ pub enum Model {
     Http(String),
 }
 
-/// The section `quorum.device.net`.
+/// The settings for the connection to an arbiter, from the section `quorum.device.net`.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct NetOptions {
     /// The name or address of the arbiter.
@@ -69,7 +69,7 @@ pub struct NetOptions {
     pub port: u16,
     /// The addresses of the host that may be used.
     pub ip_version: IpVersion,
-    /// The time for opening a connection, unless it is one heartbeat.
+    /// The time limit for opening a connection. The default is one heartbeat.
     pub connect_timeout: Option<Duration>,
     /// Whether the connection is encrypted.
     pub tls: TlsMode,
@@ -100,7 +100,7 @@ impl IpVersion {
     }
 }
 
-/// When heuristics run.
+/// The occasions on which heuristics run.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum HeuristicsMode {
     /// Never.
@@ -111,7 +111,7 @@ pub enum HeuristicsMode {
     On,
 }
 
-/// The section `quorum.device.heuristics`.
+/// The commands that test a node's health, from the section `quorum.device.heuristics`.
 #[derive(Debug)]
 pub struct Heuristics {
     /// When the commands run.
@@ -122,7 +122,7 @@ pub struct Heuristics {
     pub interval: Duration,
     /// The time after which a command has failed.
     pub timeout: Duration,
-    /// That time in a new ring.
+    /// The same limit for the run in a new ring.
     pub sync_timeout: Duration,
 }
 

@@ -1,4 +1,5 @@
-//! Decides who may run after a split. Nothing in this library does I/O; `docs/stack/quorum.md` describes the programs.
+//! Decides which nodes may run after a split: votequorum's rules, a quorum device and its arbiter. Nothing in
+//! this library does I/O; `docs/stack/quorum.md` describes the programs.
 
 pub mod arbiter;
 pub mod client;
@@ -18,7 +19,7 @@ const NODES_MAX: usize = 128;
 /// A set of node ids.
 pub type Nodes = std::collections::BTreeSet<u32>;
 
-/// Writes node ids as `1,2,3`.
+/// Formats node ids as `1,2,3`.
 #[must_use]
 pub fn list(nodes: &Nodes) -> String {
     nodes.iter().map(u32::to_string).collect::<Vec<_>>().join(",")

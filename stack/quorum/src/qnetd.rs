@@ -7,20 +7,20 @@ use crate::Nodes;
 use crate::device::NetOptions;
 use crate::qnet::{Algorithm, HeuristicsResult, TieBreaker};
 
-/// What qnetd learns about a node.
+/// A report to qnetd about one node.
 #[derive(Clone, Debug)]
 pub(crate) enum Report {
     /// The node is in this ring. If it was not connected, it is now.
     Ring(Rc<Nodes>, HeuristicsResult),
     /// The result of its heuristics has changed.
     Heuristics(HeuristicsResult),
-    /// corosync has finished a ring there, or has gained or lost its quorum.
+    /// corosync on the node has finished forming a ring, or has gained or lost quorum.
     Quorum,
     /// Its connection has ended.
     Closed,
 }
 
-/// What lms remembers of its last answer to a node.
+/// The last answer that the algorithm lms gave to a node.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum Answer {
     None,
@@ -28,6 +28,7 @@ enum Answer {
     Vote(bool),
 }
 
+/// qnetd's record of one connected node.
 #[derive(Clone, Debug, Eq, PartialEq)]
 struct Client {
     ring: Rc<Nodes>,
@@ -45,7 +46,7 @@ struct Partition<'a> {
 /// The votes that qnetd sends, in their order.
 pub(crate) type Votes = Vec<(u32, bool)>;
 
-/// What qnetd knows about one cluster.
+/// A model of qnetd's state for one cluster.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub(crate) struct Qnetd {
     clients: BTreeMap<u32, Client>,
@@ -73,7 +74,7 @@ impl Qnetd {
         self.clients.contains_key(&id)
     }
 
-    /// Returns everything about a node that can make it matter whether its report comes last.
+    /// Returns a key that is equal for two nodes if it makes no difference which of them reports last.
     pub(crate) fn traits(&self, options: &NetOptions, id: u32) -> impl Eq + use<> {
         let ids = || self.clients.keys();
         let may_break_tie = [ids().next(), ids().next_back()].contains(&Some(&id))
@@ -87,7 +88,7 @@ impl Qnetd {
         self.clients.iter_mut().for_each(|(id, client)| client.answer = Answer::Vote(nodes.contains(id)));
     }
 
-    /// Takes in a report about one of the `configured` nodes.
+    /// Handles a report about one of the `configured` nodes, and returns the votes that qnetd sends.
     pub(crate) fn receive(
         &mut self,
         options: &NetOptions,
@@ -132,7 +133,7 @@ impl Qnetd {
         votes
     }
 
-    /// Lets the timers of lms run out, which answer the nodes that were told to wait.
+    /// Expires the timers of lms, which answer the nodes that were asked to wait.
     pub(crate) fn answer_waiting(&mut self, options: &NetOptions) -> Votes {
         let waiting = self.clients.iter().filter(|(_, client)| client.answer == Answer::Wait);
         let waiting: Vec<_> = waiting.map(|(id, client)| (*id, client.ring.clone())).collect();
@@ -205,7 +206,8 @@ impl Qnetd {
             } else if own.answer == Answer::None
                 && elsewhere.any(|(_, client)| client.answer == Answer::Vote(true))
             {
-                // A node that has just connected takes the vote from nobody, and stays new.
+                // A node that has just connected does not take the vote from another one, and still counts as
+                // new.
                 return Some((id, false));
             } else {
                 let leader = sole_leader(&partitions, |it| it.score)
@@ -224,7 +226,8 @@ impl Qnetd {
 
     fn wins_lms_tie(&self, tie_breaker: TieBreaker, id: u32, ring: &Rc<Nodes>) -> bool {
         let Some(favourite) = tie_breaker.among(self.clients.keys().copied()) else { return false };
-        // The other members of its partition get nothing from a node that is named by its id.
+        // If the tie breaker is a node id, only that node wins the tie, not the other members of its
+        // partition.
         let shares = !matches!(tie_breaker, TieBreaker::Node(_));
         favourite == id || shares && self.clients.get(&favourite).is_some_and(|client| client.ring == *ring)
     }

@@ -1,4 +1,4 @@
-//! What a `corosync.conf` says about quorum.
+//! The settings of votequorum in a `corosync.conf`.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -22,7 +22,7 @@ const KNOWN_NAMES: [&str; 12] = [
     "wait_for_all",
 ];
 
-/// Which half stays quorate.
+/// The rule of `auto_tie_breaker` for which half stays quorate.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
 pub(crate) enum TieBreaker {
     Lowest,
@@ -30,7 +30,7 @@ pub(crate) enum TieBreaker {
     FirstOf(Vec<u32>),
 }
 
-/// The options that are in effect.
+/// The options of votequorum that are in effect, and the votes of the nodes.
 #[derive(Debug, Eq, Hash, PartialEq)]
 pub struct Rules {
     /// The votes of each node.
@@ -39,7 +39,7 @@ pub struct Rules {
     pub names: BTreeMap<String, u32>,
     /// The votes of the quorum device, or 0.
     pub device_votes: u64,
-    /// What corosync ignores in the file.
+    /// Warnings about options that corosync ignores.
     pub warnings: Vec<String>,
     pub(crate) expected: u64,
     /// Whether one of two nodes is quorate alone.
@@ -90,6 +90,7 @@ impl Rules {
         };
         rules.read_nodes(file)?;
         let listed = rules.votes.values().sum();
+        // Without a node list, the nodes follow from `expected_votes`.
         if rules.votes.is_empty() {
             let each = number("votes")?.unwrap_or(1).max(1);
             let of_nodes = stated.unwrap_or(0).saturating_sub(number("device.votes")?.unwrap_or(0));
@@ -198,6 +199,7 @@ pub(crate) mod tests {
 
     #[test]
     fn options_take_effect_as_in_corosync() {
+        /// A test of the effect that some options have.
         type Effect = fn(&Rules) -> bool;
         let table: [(&[u32], &str, Effect); 12] = [
             (&[1, 2, 3], "", |rules| rules.expected == 6 && rules.warnings.is_empty()),

@@ -1,4 +1,4 @@
-//! A cluster with its quorum device, as `fencelab quorum` plays it.
+//! Simulates a cluster with its quorum device, for `fencelab quorum`.
 //!
 //! The answers of corosync-qnetd can depend on the order in which the nodes report, so a step can have several outcomes.
 
@@ -15,12 +15,12 @@ use crate::step::{Step, StepError};
 
 const OUTCOMES_MAX: usize = 256;
 
-/// A file that can be simulated.
+/// A `corosync.conf` that is ready to be simulated: its rules and its quorum device.
 #[derive(Debug)]
 pub struct Setup {
     /// The rules of votequorum.
     pub rules: Rules,
-    /// What is ignored in the file, and what the simulation assumes.
+    /// Warnings about what is ignored in the file, and what the simulation assumes.
     pub warnings: Vec<String>,
     device: Option<Device>,
     nodes: Nodes,
@@ -93,7 +93,7 @@ fn check_net(file: &Section, rules: &Rules, net: &NetOptions) -> Result<(), Conf
     }
 }
 
-/// One state that the cluster can be in.
+/// One state that the simulated cluster and its arbiter can be in.
 #[derive(Clone, Debug)]
 pub struct Outcome<'a> {
     setup: &'a Setup,
@@ -113,7 +113,7 @@ impl PartialEq for Outcome<'_> {
     }
 }
 
-/// Which orders of reports are played.
+/// The choice of whether only the first or all relevant orders of reports are simulated.
 #[derive(Clone, Copy, PartialEq)]
 enum Orders {
     First,
@@ -148,7 +148,7 @@ impl<'a> Outcome<'a> {
             .try_fold(self, |outcome, part| Ok(outcome.take(part, Orders::First)?.swap_remove(0)))
     }
 
-    /// Returns at least one outcome.
+    /// Applies one part of a step, and returns at least one outcome.
     fn take(mut self, step: &Step, orders: Orders) -> Result<Vec<Self>, StepError> {
         let model = self.setup.model();
         let mode = self.setup.heuristics_mode();
@@ -189,7 +189,7 @@ impl<'a> Outcome<'a> {
         Ok(vec![self])
     }
 
-    /// Gives a step to votequorum, and returns the nodes that are in a new ring afterwards.
+    /// Applies a step to votequorum, and returns the nodes that are in a new ring afterwards.
     fn change_rings(&mut self, step: &Step) -> Result<Nodes, StepError> {
         let before = self.cluster.rings();
         self.cluster.take(step)?;
@@ -242,6 +242,7 @@ impl<'a> Outcome<'a> {
         }
     }
 
+    /// Applies a step to a cluster whose device asks qnetd, once for each order of reports.
     fn take_with_arbiter(
         mut self,
         net: &NetOptions,

@@ -1,10 +1,10 @@
-//! What can happen to a simulated cluster.
+//! The steps of a simulation: splits, failures and other changes of a cluster.
 
 use std::fmt;
 
 use crate::{Nodes, list};
 
-/// One step. It is displayed as the option of `fencelab quorum`.
+/// One change of a simulated cluster. It is displayed as the option of `fencelab quorum`.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Step {
     /// Each set becomes a partition, and its nodes start if they are down. Other nodes stay where they are.
@@ -23,7 +23,7 @@ pub enum Step {
     Wait,
     /// An administrator sets the expected votes at a node.
     Expect(u64, u32),
-    /// One after the other, these nodes lose their way to the arbiter.
+    /// One after the other, these nodes lose their connection to the arbiter.
     LoseArbiter(Nodes),
     /// One after the other, these nodes reach the arbiter again.
     ReachArbiter(Nodes),
@@ -71,7 +71,7 @@ impl fmt::Display for Step {
     }
 }
 
-/// Why a step is not possible.
+/// The reason why a step is not possible.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages describe the variants")]
 pub enum StepError {

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use crate::Nodes;
 use crate::rules::{Rules, TieBreaker};
 
-/// What a node sends to all members, itself included.
+/// The status that a node sends to all members, including itself.
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
 pub struct Status {
     id: u32,
@@ -18,7 +18,7 @@ pub struct Status {
     has_device_vote: bool,
 }
 
-/// What happens to a node.
+/// An input to the quorum service of a node.
 #[derive(Clone, Debug)]
 pub enum Event {
     /// It is now in a ring with these members.
@@ -27,7 +27,7 @@ pub enum Event {
     Status(Status),
     /// The synchronization of the ring has ended.
     Synchronized,
-    /// A member says that it shuts down.
+    /// A member announces that it shuts down.
     Leaves(u32),
     /// The window of `last_man_standing` has passed.
     WindowPassed,
@@ -37,7 +37,7 @@ pub enum Event {
     Expect(u64),
 }
 
-/// The rule that has decided.
+/// The rule that decided whether a node is quorate.
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
 enum Reason {
     #[default]
@@ -50,7 +50,7 @@ enum Reason {
     MasterWins,
 }
 
-/// Whether a node is quorate. It is displayed as the reason.
+/// A node's decision on whether it is quorate. It is displayed as the reason.
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
 pub struct Decision {
     /// The votes that the node counts.
@@ -90,16 +90,17 @@ impl fmt::Display for Decision {
     }
 }
 
-/// How the number of needed votes may change.
+/// The way in which a new count may change the number of needed votes.
 #[derive(Clone, Copy, PartialEq)]
 enum Threshold {
     Rises,
     Follows,
-    /// The cluster now consists of the members.
+    /// The expected votes shrink to the number of members.
     Shrinks,
 }
 
-/// The other members of a ring, with the sums that each count needs. Without those, forming a ring would take cubic time.
+/// The other members of a ring, with running sums of their votes. Without the sums, forming a ring would take
+/// cubic time.
 #[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]
 struct Peers {
     statuses: BTreeMap<u32, Status>,
@@ -110,7 +111,7 @@ struct Peers {
 }
 
 impl Peers {
-    /// Stores a status, and returns whether it is news.
+    /// Stores a status, and returns whether it has changed.
     fn update(&mut self, status: Status) -> bool {
         match self.statuses.insert(status.id, status) {
             Some(old) if old == status => return false,
@@ -142,7 +143,7 @@ impl Peers {
     }
 }
 
-/// The quorum service of one node.
+/// A model of votequorum on one node.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
 pub struct Voter<'a> {
     rules: &'a Rules,
@@ -152,11 +153,12 @@ pub struct Voter<'a> {
     previous_ring: Rc<Nodes>,
     /// The lowest and the highest member when the votes last sufficed.
     last_majority: Option<(u32, u32)>,
-    /// This differs from `own` after the node has received an outdated status of itself.
+    /// Whether `wait_for_all` is waiting. It differs from the flag in `own` after the node has received an
+    /// outdated status of itself.
     is_waiting: bool,
     is_window_open: bool,
     has_met_heavy_node: bool,
-    /// `allow_downscale` does not go below this.
+    /// The expected votes below which `allow_downscale` does not go.
     floor: u64,
     /// The highest expected votes, which a node with `expected_votes_tracking` stores.
     pub(crate) tracked: u64,
@@ -164,7 +166,7 @@ pub struct Voter<'a> {
 }
 
 impl<'a> Voter<'a> {
-    /// Starts a node of the rules, which has stored `tracked` expected votes or 0.
+    /// Starts the node with this id. `tracked` is the number of expected votes that it has stored, or 0.
     #[must_use]
     pub fn new(rules: &'a Rules, id: u32, tracked: u64) -> Self {
         let expected = if tracked > 0 { tracked } else { rules.expected };
@@ -210,7 +212,7 @@ impl<'a> Voter<'a> {
         self.decision
     }
 
-    /// Takes in an event.
+    /// Handles an event.
     pub fn handle(&mut self, event: Event) {
         match event {
             Event::Ring(ring) => self.enter(ring),
@@ -255,6 +257,7 @@ impl<'a> Voter<'a> {
         (self.is_waiting, self.own.is_waiting) = (is_waiting, is_waiting);
     }
 
+    /// Enters a new ring, and opens the window of `last_man_standing` if the ring may survive.
     fn enter(&mut self, ring: Rc<Nodes>) {
         for id in self.ring.difference(&ring) {
             self.others.remove(*id);
@@ -267,6 +270,7 @@ impl<'a> Voter<'a> {
         self.previous_ring = std::mem::replace(&mut self.ring, ring);
     }
 
+    /// Handles the status of a member, which may be this node itself.
     fn hear(&mut self, mut status: Status) {
         let joins_quorum = status.is_quorate && !self.decision.is_quorate();
         let threshold = if joins_quorum { Threshold::Follows } else { Threshold::Rises };
@@ -288,6 +292,7 @@ impl<'a> Voter<'a> {
         }
     }
 
+    /// Counts the votes, and decides whether this node is quorate.
     fn count(&mut self, threshold: Threshold) {
         let rules = self.rules;
         let size = self.others.statuses.len() as u64 + 1;

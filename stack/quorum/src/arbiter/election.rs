@@ -1,4 +1,4 @@
-//! The nodes of one cluster, and the choice among their partitions.
+//! The arbiter's view of one cluster, and its choice among the partitions.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -13,9 +13,10 @@ use crate::{NODES_MAX, Nodes, list};
 
 const HEARTBEATS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(120);
 
-/// Returns for how long a node may use a vote after the arbiter has last heard it.
+/// Returns the time for which a node may use a vote after its last message to the arbiter.
 fn lease(heartbeat: Duration) -> Duration {
-    // corosync-qdevice notices a missing echo within two heartbeats. The rest allows for different clocks.
+    // corosync-qdevice notices a missing echo within two heartbeats. The extra quarter allows for clocks that
+    // run at different rates.
     heartbeat * 9 / 4
 }
 
@@ -23,18 +24,20 @@ fn checked(heartbeat: Duration) -> Result<Duration, Refusal> {
     if HEARTBEATS.contains(&heartbeat) { Ok(heartbeat) } else { Err(Refusal::Heartbeat) }
 }
 
+/// The state of a node's connection: open with this number, or ended.
 #[derive(Clone, Copy, PartialEq)]
 enum Presence {
     Connected(u64),
     Gone(Ending),
 }
 
+/// The arbiter's record of one node.
 struct Node {
     presence: Presence,
     heard: Duration,
     heartbeat: Duration,
     configured: Nodes,
-    /// It has no members until the node has reported them.
+    /// Its ring, which has no members until the node has reported them.
     ring: Ring,
     heuristics: HeuristicsResult,
     /// The last vote that was sent for its ring, with the number of that message.
@@ -51,7 +54,7 @@ impl Node {
     }
 }
 
-/// What makes a partition better, the most important first.
+/// The rank of a partition. The fields are compared in order, so the most important is first.
 #[derive(Eq, Ord, PartialEq, PartialOrd)]
 struct Rank {
     healthy_nodes: usize,
@@ -61,6 +64,7 @@ struct Rank {
     lowest_node: Reverse<u32>,
 }
 
+/// The election of one cluster: its nodes, its options, and the partition that has the vote.
 pub(super) struct Election {
     nodes: BTreeMap<u32, Node>,
     algorithm: Algorithm,
@@ -72,7 +76,7 @@ pub(super) struct Election {
 }
 
 impl Election {
-    /// Returns an election without nodes, for the cluster of this one.
+    /// Returns an election without nodes, with the options from a node's `Init`.
     pub(super) fn new(init: &Init) -> Self {
         Self {
             nodes: BTreeMap::new(),
@@ -92,6 +96,7 @@ impl Election {
         self.nodes.iter().filter(|(_, node)| node.connection().is_some())
     }
 
+    /// Adds a node that has introduced itself, unless it conflicts with the connected ones.
     pub(super) fn admit(&mut self, now: Duration, connection: u64, init: &Init) -> Result<(), Refusal> {
         let has_others = self.connected().next().is_some();
         let objections = [
@@ -128,7 +133,7 @@ impl Election {
         silent.filter_map(|(_, node)| node.connection()).collect()
     }
 
-    /// Takes in a message of an admitted node, and returns the reply if it needs one.
+    /// Handles a message of an admitted node, and returns the reply if it needs one.
     pub(super) fn answer(
         &mut self,
         now: Duration,
@@ -187,10 +192,10 @@ impl Election {
         })
     }
 
-    /// Returns whether a node might still use a vote beside the partition `winner`.
+    /// Returns whether a node outside the partition `winner` might still use a vote.
     fn is_rival(&self, node: &Node, winner: &Ring) -> bool {
-        // corosync counts a vote only in the ring for which it was cast, and a device that has closed its connection casts no
-        // further one. So nobody has to wait for a node that has shut down.
+        // corosync counts a vote only in the ring for which it was cast, and a device that has closed its
+        // connection casts no further one. So there is no need to wait for a node that has shut down.
         let has_left = node.presence == Presence::Gone(Ending::ClosedByNode)
             && self.connected().any(|(_, other)| other.ring.supersedes(&node.ring));
         !(node.has_confirmed_no || node.ring == *winner || has_left)
@@ -198,13 +203,15 @@ impl Election {
 
     /// Sends the votes that have changed: at once to the losers, and to the winners when that is safe.
     pub(super) fn decide(&mut self, now: Duration, name: &str, outbox: &mut Vec<(u64, Output)>) {
-        // One node stands for all that have reported the same.
+        // One node represents all that have reported the same ring and configuration.
         let mut delegates: Vec<&Node> = Vec::new();
         for (_, node) in self.connected() {
             if !delegates.iter().any(|other| other.ring == node.ring && other.configured == node.configured) {
                 delegates.push(node);
             }
         }
+        // While the members of a ring disagree about it, some reports are still on their way, so nothing is
+        // decided.
         let is_contradicted = |ring: &Ring| {
             self.connected().any(|(id, other)| ring.members.contains(id) && other.ring != *ring)
         };
@@ -214,6 +221,8 @@ impl Election {
         let ranked = delegates.into_iter().filter_map(|node| Some((self.rank(node)?, node)));
         let best = ranked.max_by(|a, b| a.0.cmp(&b.0)).map(|(_, node)| node);
         let is_safe = best.is_some_and(|best| {
+            // After a restart of the arbiter, a node that has not connected yet may still have a vote, for up
+            // to one lease.
             let knows_all =
                 now > lease(best.heartbeat) || best.configured.iter().all(|id| self.nodes.contains_key(id));
             knows_all && !self.nodes.values().any(|node| self.is_rival(node, &best.ring))

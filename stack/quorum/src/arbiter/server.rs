@@ -1,4 +1,4 @@
-//! The connections of an arbiter, from the greeting to the end.
+//! The arbiter's handling of connections, from the greeting to the close.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use crate::qnet::{Body, Init, Message, Refusal, TlsMode};
 const CLUSTERS_MAX: usize = 1000;
 const CLUSTER_NAME_MAX: usize = 255;
 
-/// What to do with a connection.
+/// An action that the shell must take on a connection.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Output {
     /// Send this message.
@@ -18,7 +18,7 @@ pub enum Output {
     Close,
 }
 
-/// How a connection has ended.
+/// The way in which a connection has ended.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Ending {
     /// The node has closed it, so its device knows that it has no arbiter.
@@ -27,19 +27,19 @@ pub enum Ending {
     Broken,
 }
 
-/// A connection that has named its cluster.
+/// The state of a connection that has named its cluster.
 struct Session {
     cluster: String,
     /// The node, after it has been admitted.
     node: Option<u32>,
 }
 
-/// An arbiter. Its time counts from its start.
+/// The state machine of an arbiter for any number of clusters. All times are measured from its start.
 pub struct Arbiter {
     tls: TlsMode,
     elections: BTreeMap<String, Election>,
     sessions: BTreeMap<u64, Session>,
-    /// What to do with which connection.
+    /// The actions for the shell, each with the number of its connection.
     pub outbox: Vec<(u64, Output)>,
 }
 
@@ -50,13 +50,14 @@ impl Arbiter {
         Self { tls, elections: BTreeMap::new(), sessions: BTreeMap::new(), outbox: Vec::new() }
     }
 
-    /// Returns whether a node has been admitted on a connection. The arbiter closes such a one when it falls silent.
+    /// Returns whether a node has been admitted on a connection. The arbiter itself closes such a connection
+    /// when it falls silent.
     #[must_use]
     pub fn is_admitted(&self, connection: u64) -> bool {
         self.sessions.get(&connection).is_some_and(|session| session.node.is_some())
     }
 
-    /// Takes in a message. If it came through TLS, `certified` is the common name in the node's certificate.
+    /// Handles a message. If it came through TLS, `certified` is the common name in the node's certificate.
     pub fn receive(&mut self, now: Duration, connection: u64, certified: Option<&str>, message: &Message) {
         match self.answer(now, connection, certified, message) {
             Ok(body) => self.outbox.extend(body.map(|body| (connection, Output::Send(message.reply(body))))),
@@ -74,7 +75,7 @@ impl Arbiter {
         }
     }
 
-    /// Answers bytes that are no message, and ends their connection.
+    /// Refuses bytes that cannot be decoded, and ends their connection.
     pub fn refuse(&mut self, connection: u64, refusal: Refusal) {
         self.refuse_with(connection, refusal, Message { sequence: None, body: Body::Error(refusal) });
     }
@@ -95,7 +96,7 @@ impl Arbiter {
         self.outbox.push((connection, Output::Close));
     }
 
-    /// Lets time pass.
+    /// Drops the nodes that have been silent for too long, and sends the votes that are now safe.
     pub fn tick(&mut self, now: Duration) {
         let silent: Vec<_> =
             self.elections.values_mut().flat_map(|election| election.forget_silent(now)).collect();

@@ -1,4 +1,4 @@
-//! The arbiter with real clients, in virtual time.
+//! Tests of the arbiter with real clients, in virtual time.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use crate::{Nodes, list};
 
 const TICK: Duration = Duration::from_millis(100);
 
-/// A cluster whose nodes use their ids as the numbers of their connections.
+/// A test cluster with its arbiter. The nodes use their ids as the numbers of their connections.
 struct Site {
     arbiter: Arbiter,
     now: Duration,

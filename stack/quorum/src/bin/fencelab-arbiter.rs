@@ -1,4 +1,4 @@
-//! The arbiter on TCP.
+//! The program `fencelab-arbiter`, which serves the arbiter's core on TCP, with or without TLS.
 
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -17,7 +17,8 @@ use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::time::{MissedTickBehavior, timeout};
 
 const CERTIFICATE: &str = "/etc/corosync/qnetd/fencelab.pem";
-/// The request is everything up to the admission of a node. After that, its heartbeat is its deadline.
+/// The limits on connections. `request_time` applies until a node is admitted; after that, its heartbeat sets
+/// its deadline.
 const LIMITS: ConnectionLimits = ConnectionLimits { capacity: 1000, request_time: Duration::from_secs(10) };
 const TICK: Duration = Duration::from_millis(100);
 const QUEUE_SIZE: usize = 64;
@@ -82,7 +83,7 @@ async fn listen(address: Option<SocketAddr>, tls: TlsMode) -> anyhow::Result<Tcp
         .with_context(|| format!("cannot listen on {}", addresses[0]))
 }
 
-/// What the task of a connection reports.
+/// A report from the task of a connection to the main loop.
 enum Event {
     /// A message, and the name in the certificate if it came through TLS.
     Received(Message, Option<String>),
@@ -90,12 +91,14 @@ enum Event {
     Ended(Ending, String),
 }
 
+/// The main loop's handle on one connection.
 struct Peer {
     address: SocketAddr,
     /// Dropping this ends the task of the connection.
     queue: Sender<Message>,
 }
 
+/// The state of the main loop: the arbiter's core and the open connections.
 struct Server {
     arbiter: Arbiter,
     peers: ConnectionSet<Peer>,
@@ -122,7 +125,8 @@ async fn serve(options: &Options) -> anyhow::Result<()> {
         tokio::select! {
             accepted = listener.accept(), if can_accept => match accepted {
                 Ok((stream, address)) => server.accept(started.elapsed(), stream, address),
-                // The process is probably out of descriptors. It goes on when one is free, or with the next tick.
+                // The process is probably out of descriptors. It accepts again when one is free, or at the
+                // next tick.
                 Err(error) => {
                     tracing::debug!("Cannot accept a connection: {error}");
                     let oldest = server.peers.remove_oldest_idle();
@@ -188,13 +192,14 @@ impl Server {
         }
     }
 
+    /// Carries out the actions in the arbiter's outbox.
     fn flush(&mut self) {
         for (id, output) in std::mem::take(&mut self.arbiter.outbox) {
             match (output, self.peers.get(id)) {
                 (_, None) => {}
                 (Output::Close, Some(_)) => drop(self.peers.remove(id)),
                 (Output::Send(message), Some(peer)) => {
-                    // If the task has ended, its report of how that happened is on the way.
+                    // If the task has ended, its report of the reason is already on the way.
                     if !peer.queue.is_closed() && peer.queue.try_send(message).is_err() {
                         tracing::info!("Closing connection {id}, because its node does not read");
                         self.peers.remove(id);
@@ -221,13 +226,13 @@ impl Relay {
             Ok(()) => Event::Ended(Ending::ClosedByNode, "the node has closed it".to_owned()),
             Err(error) => Event::Ended(Ending::Broken, error.to_string()),
         };
-        // This is an alert of TLS, if anything.
+        // If any bytes are left, they are a TLS alert.
         let _ = self.stream.try_write(&self.channel.unsent);
         drop(self.stream);
         let _ = self.events.send((self.id, event)).await;
     }
 
-    /// Returns without an error when the node closes the connection.
+    /// Moves messages in both directions. Returns `Ok` when the node closes the connection.
     async fn carry(&mut self, queued: &mut Receiver<Message>) -> anyhow::Result<()> {
         self.stream.set_nodelay(true)?;
         let mut bytes = [0; 4096];

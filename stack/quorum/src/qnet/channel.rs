@@ -1,4 +1,4 @@
-//! One connection, which starts in clear text and can change to TLS.
+//! The framing of one connection, which starts in clear text and can change to TLS.
 
 use std::io::{self, Read, Write};
 
@@ -7,10 +7,10 @@ use super::message::Message;
 use super::server_name::take_records;
 use super::tls::common_name;
 
-/// Why a connection cannot go on.
+/// An error that ends a connection.
 #[derive(Debug, thiserror::Error)]
 pub enum ChannelError {
-    /// The peer has sent something that is no message.
+    /// The peer has sent bytes that are not a message.
     #[error(transparent)]
     Decode(#[from] DecodeError),
     /// The handshake or a record has failed.
@@ -21,20 +21,20 @@ pub enum ChannelError {
     Buffer(#[from] io::Error),
 }
 
-/// Turns messages into the bytes of a socket, and back.
+/// The buffers and TLS state of one connection, which turn messages into the bytes of a socket and back.
 #[derive(Default)]
 pub struct Channel {
     tls: Option<rustls::Connection>,
-    /// Bytes from a node that are no complete record of TLS yet.
+    /// Bytes from a node that are not yet a complete TLS record.
     partial_record: Vec<u8>,
-    /// Clear text that is no complete message yet.
+    /// Clear text that is not yet a complete message.
     received: Vec<u8>,
-    /// What to write to the socket. The caller removes what it has written.
+    /// The bytes to write to the socket. The caller removes what it has written.
     pub unsent: Vec<u8>,
 }
 
 impl Channel {
-    /// Takes in bytes from the socket.
+    /// Processes bytes from the socket.
     ///
     /// # Errors
     /// TLS fails. `unsent` then has the alert for the peer.
@@ -84,10 +84,11 @@ impl Channel {
         Ok(())
     }
 
-    /// Changes to TLS. Bytes that have arrived already count as TLS, so nobody can slip in clear text.
+    /// Changes to TLS. Bytes that have already arrived are treated as TLS, so that an attacker cannot inject
+    /// clear text.
     ///
     /// # Errors
-    /// Those bytes are no handshake.
+    /// Those bytes are not a handshake.
     pub fn start_tls(&mut self, mut tls: rustls::Connection) -> Result<(), ChannelError> {
         drain(&mut tls, &mut self.unsent)?;
         self.tls = Some(tls);

@@ -1,4 +1,5 @@
-//! Messages as bytes. A message and each of its fields consist of a type, a length and a value, in big-endian order.
+//! Encodes and decodes the messages. A message and each of its fields consist of a type, a length and a
+//! value, in big-endian order.
 
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ const HEADER_SIZE: usize = 6;
 /// The longest body of a message. corosync-qdevice refuses an arbiter that allows less.
 const BODY_MAX: u32 = 1 << 15;
 
-/// Why bytes are no message.
+/// An error in decoding a message.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages describe the variants")]
 pub enum DecodeError {
@@ -62,7 +63,7 @@ mod kind {
     pub(super) const HEURISTICS_REPLY: u16 = 17;
 }
 
-/// The types of fields. The protocol has a receiver skip those that it does not know.
+/// The type of a field. The protocol requires a receiver to skip those that it does not know.
 #[derive(Clone, Copy)]
 enum Field {
     Sequence = 0,
@@ -87,7 +88,7 @@ enum Field {
     KeepsActive = 23,
 }
 
-/// The value of a field.
+/// A type that can be the value of a field.
 trait Value: Sized {
     fn to_bytes(&self) -> Vec<u8>;
     fn from_bytes(bytes: &[u8]) -> Option<Self>;
@@ -223,6 +224,7 @@ impl Value for TieBreaker {
     }
 }
 
+/// The body of a message while it is encoded.
 #[derive(Default)]
 struct FieldWriter(Vec<u8>);
 
@@ -295,6 +297,7 @@ impl FieldWriter {
     }
 }
 
+/// The type and the bytes of each field in the body of a message.
 struct FieldReader<'a>(Vec<(u16, &'a [u8])>);
 
 impl<'a> FieldReader<'a> {

@@ -1,4 +1,4 @@
-//! The messages and their values.
+//! The messages of the qnetd protocol, and the values in them.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ pub struct RingId {
     pub sequence: u64,
 }
 
-/// A membership of corosync.
+/// A ring: one membership of corosync, with its id and its nodes.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Ring {
     /// Its identity.
@@ -29,12 +29,12 @@ impl Ring {
     }
 }
 
-/// How an arbiter chooses.
+/// The algorithm by which an arbiter chooses a partition.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Algorithm {
-    /// A partition needs at least half of the nodes.
+    /// Fifty-fifty split: a partition needs at least half of the nodes.
     Ffsplit,
-    /// Any partition can get the vote.
+    /// Last man standing: any partition can get the vote.
     Lms,
 }
 
@@ -50,7 +50,7 @@ pub enum TieBreaker {
 }
 
 impl TieBreaker {
-    /// Returns that node. The ids must ascend.
+    /// Returns the id of that node. `ids` must be in ascending order.
     pub(crate) fn among(self, mut ids: impl DoubleEndedIterator<Item = u32>) -> Option<u32> {
         match self {
             Self::Lowest => ids.next(),
@@ -82,7 +82,7 @@ pub enum HeuristicsResult {
     Fail,
 }
 
-/// What an arbiter says about its vote.
+/// An arbiter's answer on whether a node has its vote.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Vote {
     /// The node has it.
@@ -106,7 +106,7 @@ pub struct Verdict {
     pub vote: Vote,
 }
 
-/// How a node introduces itself.
+/// The data with which a node introduces itself.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Init {
     /// Its id.
@@ -130,7 +130,7 @@ pub struct Options {
     pub keeps_active: Option<bool>,
 }
 
-/// What a list of nodes is about.
+/// The kind of a [`NodeList`].
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 #[expect(missing_docs, reason = "NodeList describes the variants")]
 pub enum ListKind {
@@ -164,7 +164,7 @@ impl NodeList {
     }
 }
 
-/// Why an arbiter refuses a message.
+/// The reason why an arbiter refuses a message.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages describe the variants")]
 pub enum Refusal {
@@ -200,7 +200,7 @@ pub enum Refusal {
     Other(u16),
 }
 
-/// What a message says.
+/// The type and the content of a message.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Body {
     /// A device names its cluster.
@@ -219,9 +219,9 @@ pub enum Body {
     SetOption(Options),
     /// The arbiter confirms them.
     SetOptionReply(Options),
-    /// A node shows that it lives.
+    /// A node shows that it is alive.
     Echo,
-    /// The arbiter shows that it lives.
+    /// The arbiter shows that it is alive.
     EchoReply,
     /// A node sends a list.
     NodeList(NodeList),
@@ -241,12 +241,12 @@ pub enum Body {
     HeuristicsReply(HeuristicsResult, Verdict),
 }
 
-/// A message.
+/// A message between a quorum device and its arbiter.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Message {
     /// The number of a request, which its reply repeats.
     pub sequence: Option<u32>,
-    /// What it says.
+    /// Its type and content.
     pub body: Body,
 }
 

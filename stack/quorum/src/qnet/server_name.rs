@@ -10,7 +10,7 @@ use rustls::crypto::hash::{Context, Hash, HashAlgorithm, Output};
 use rustls::crypto::{CipherSuiteCommon, ring};
 use rustls::{SupportedCipherSuite, Tls12CipherSuite, Tls13CipherSuite};
 
-/// The whole extension of RFC 6066 §3, with its type and lengths.
+/// The bytes of the whole `server_name` extension (RFC 6066 §3), with its type and lengths.
 type Extension = [u8; 21];
 const SENT: &Extension = b"\x00\x00\x00\x11\x00\x0f\x00\x00\x0cQnetd Server";
 const ACCEPTED: &Extension = b"\x00\x00\x00\x11\x00\x0f\x00\x00\x0cQnetd-Server";
@@ -44,7 +44,8 @@ pub(super) fn take_records(received: &mut Vec<u8>) -> Vec<u8> {
     received.drain(..end).collect()
 }
 
-/// A hash, or one of its contexts, that sees a ClientHello as it was sent.
+/// A wrapper of a hash, or of one of its contexts, that restores the original server name before it hashes a
+/// ClientHello.
 struct Restoring<T>(T);
 
 impl Hash for Restoring<&'static dyn Hash> {

@@ -1,6 +1,6 @@
 //! Certificates as qnetd uses them: one authority signs those of the arbiter and of all clusters.
 //!
-//! They have no alternative names, so the common name says who the peer is.
+//! They have no alternative names, so the common name identifies the peer.
 
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ use super::server_name::CIPHER_SUITES;
 /// The common name that corosync-qdevice expects of its arbiter.
 const ARBITER_NAME: &str = "Qnetd Server";
 
-/// Why a PEM file cannot be used. No message quotes the file, because it holds a key.
+/// An error in a PEM file. No message quotes the file, because it holds a key.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages describe the variants")]
 pub enum CredentialsError {
@@ -45,6 +45,7 @@ pub enum CredentialsError {
 #[derive(Clone)]
 pub struct Credentials(Side);
 
+/// The TLS configuration of a node, which is the client, or of an arbiter, which is the server.
 #[derive(Clone)]
 enum Side {
     Node(Arc<ClientConfig>),
@@ -176,7 +177,8 @@ fn has_name(certificate: &[u8], name: &str) -> bool {
     common_name(certificate).is_some_and(|own| own.eq_ignore_ascii_case(name))
 }
 
-/// Checks an arbiter's certificate as rustls does, but compares the common name instead of the name of the host.
+/// A verifier that checks an arbiter's certificate as rustls does, but compares the common name instead of
+/// the host name.
 #[derive(Debug)]
 struct ArbiterVerifier {
     authorities: RootCertStore,
@@ -248,6 +250,7 @@ mod tests {
         parameters
     }
 
+    /// A certificate authority for tests.
     struct Authority {
         issuer: Issuer<'static, KeyPair>,
         certificate: String,

@@ -1,4 +1,4 @@
-//! The program `fencelab-arbiter` on loopback.
+//! Tests of the program `fencelab-arbiter` on loopback.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use fencelab_quorum::qnet::{Algorithm, Body, Init, Message, Refusal, RingId, TieBreaker, TlsMode};
 
+/// A running `fencelab-arbiter`, with its log.
 struct Arbiter {
     process: Child,
     address: String,
-    /// What it has logged up to now, and the rest.
+    /// The part of its log that has been read, and the reader for the rest.
     log: (String, BufReader<ChildStderr>),
 }
 

@@ -1,4 +1,4 @@
-//! The library and the arbiter from outside.
+//! Tests of the library's public interface, and of the arbiter's program.
 
 mod arbiter;
 mod steps;

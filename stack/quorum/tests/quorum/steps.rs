@@ -1,11 +1,11 @@
-//! Who is quorate after some steps, with a table for each rule.
+//! Tests of which nodes are quorate after some steps, with a table for each rule.
 
 use fencelab_quorum::conf::{ConfigError, Conflict, Section};
 use fencelab_quorum::simulation::{Outcome, Setup, take_step};
 use fencelab_quorum::step::{Step, StepError};
 use fencelab_quorum::{Nodes, list};
 
-/// Semicolons separate the lines of `options`.
+/// Returns the setup of a cluster with `size` nodes. Semicolons separate the lines of `options`.
 fn setup(size: u32, options: &str) -> Result<Setup, ConfigError> {
     let nodes: String = (1..=size).map(|id| format!("node {{;nodeid: {id};}};")).collect();
     let text = format!(

@@ -1,7 +1,8 @@
-//! Heuristics, the command and the HTTP address. All that are configured must agree.
+//! Runs the checks that decide a node's vote: the heuristics, the command and the HTTP address. All that are
+//! configured must pass.
 //!
-//! They run in a second process, which stays root as the heuristics of corosync-qdevice do. It reads the commands from the file
-//! itself, and takes nothing but numbers from the process that talks to the network.
+//! They run in a second process, which stays root as the heuristics of corosync-qdevice do. It reads the
+//! commands from the file itself, and accepts only numbers from the process that talks to the network.
 
 use std::io::{self, BufRead, BufReader, Write};
 use std::path::Path;
@@ -16,10 +17,12 @@ use fencelab_quorum::device::{Device, HeuristicsMode, Model};
 use fencelab_quorum::qnet::Ring;
 use fencelab_quorum::{Nodes, list};
 
-/// The address comes from standard input, because it may contain a password.
+/// The script that asks the HTTP address. It gets the address on standard input, because the address may
+/// contain a password.
 const HTTP: &str = r#"test 200 = "$(curl -q --config - --silent --output /dev/null --write-out '%{http_code}' --get \
     --data-urlencode "cluster=$QDEVICE_CLUSTER" --data "node=$QDEVICE_NODE&members=$QDEVICE_MEMBERS&ring=$QDEVICE_RING")""#;
 
+/// One shell script that must succeed, with its standard input.
 struct Check<'a> {
     name: &'a str,
     script: &'a str,
@@ -36,7 +39,7 @@ fn checks(device: &Device) -> Vec<Check<'_>> {
     heuristics.map(|(name, script)| Check { name, script, input: String::new() }).chain(of_model).collect()
 }
 
-/// Reads lines in a thread, so that nobody has to block for them.
+/// Reads lines in a thread, so that the caller does not have to block.
 fn lines_of(input: impl io::Read + Send + 'static) -> Receiver<String> {
     let (sender, lines) = mpsc::channel();
     thread::spawn(move || {
@@ -45,7 +48,7 @@ fn lines_of(input: impl io::Read + Send + 'static) -> Receiver<String> {
     lines
 }
 
-/// The ring for which the checks are to run. It travels as the line `NODE SEQUENCE MEMBERS`.
+/// A request to run the checks for a ring. It is sent as the line `NODE SEQUENCE MEMBERS`.
 struct Request {
     node: u32,
     sequence: u64,
@@ -60,7 +63,8 @@ impl Request {
     }
 }
 
-/// Runs all checks side by side, and returns the names of those that fail. They are killed as soon as `is_obsolete` says so.
+/// Runs all checks in parallel, and returns the names of those that fail. They are killed as soon as
+/// `is_obsolete` returns true.
 fn failures<'a>(
     device: &'a Device,
     request: &Request,
@@ -87,7 +91,8 @@ fn failures<'a>(
     failed.collect()
 }
 
-/// Is the second process. After each run it prints the sequence number of the ring and the names of the checks that fail.
+/// Runs the main loop of the second process. After each run it prints the sequence number of the ring and the
+/// names of the checks that fail.
 pub(crate) fn serve(device: &Device) -> anyhow::Result<()> {
     let lines = lines_of(io::stdin());
     let heuristics = &device.heuristics;
@@ -105,6 +110,7 @@ pub(crate) fn serve(device: &Device) -> anyhow::Result<()> {
         };
         let request = request.as_ref().context("the device has sent no valid ring")?;
         next = Err(RecvTimeoutError::Timeout);
+        // A new ring, or the end of the input, makes the running checks obsolete.
         let failed = failures(device, request, limit, || {
             if next == Err(RecvTimeoutError::Timeout) {
                 next = lines.recv_timeout(Duration::ZERO);
@@ -118,9 +124,9 @@ pub(crate) fn serve(device: &Device) -> anyhow::Result<()> {
     }
 }
 
-/// The first process's view of the checks.
+/// The main process's handle on the process that runs the checks, with their last result.
 pub(crate) struct Checks {
-    /// There is no second process if there is nothing to check. It ends when its input is closed.
+    /// The second process and its output, unless there is nothing to check. It ends when its input is closed.
     runner: Option<(Child, Receiver<String>)>,
     sequence: u64,
     passes: Option<bool>,
@@ -147,7 +153,7 @@ impl Checks {
         })
     }
 
-    /// Has the checks run for a new ring.
+    /// Starts the checks for a new ring.
     pub(crate) fn enter(&mut self, node: u32, ring: &Ring) -> anyhow::Result<()> {
         (self.sequence, self.passes) = (ring.id.sequence, None);
         let Some(input) = self.runner.as_mut().and_then(|(child, _)| child.stdin.as_mut()) else {

@@ -1,4 +1,4 @@
-//! The device's registration with corosync.
+//! Registers the quorum device with corosync, and casts its votes.
 
 use std::net::Ipv4Addr;
 use std::sync::mpsc::{self, Receiver};
@@ -11,13 +11,14 @@ use rust_corosync::cmap::{self, Data};
 use rust_corosync::votequorum::{self, Callbacks};
 use rust_corosync::{CsError, DispatchFlags, NodeId, TrackFlags, cfg};
 
-/// corosync-qdevice has the same name, so that a cluster can change over node by node.
+/// The name of the device. corosync-qdevice has the same one, so that a cluster can migrate node by node.
 const NAME: &str = "Qdevice";
 const NODE_LIST_INTERVAL: Duration = Duration::from_millis(500);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// These pauses add up to twice the default of `sync_timeout`.
 const RETRIES_MAX: usize = 600;
-/// The callbacks of rust-corosync cannot capture anything.
+/// The last ring that corosync has announced. It is static because the callbacks of rust-corosync cannot
+/// capture anything.
 static NEW_RING: Mutex<Option<Ring>> = Mutex::new(None);
 
 fn note_ring(_: &votequorum::Handle, _: u64, id: votequorum::RingId, members: Vec<NodeId>) {
@@ -101,7 +102,8 @@ fn watch_node_list(cmap: cmap::Handle) -> Receiver<Nodes> {
     let (sender, lists) = mpsc::channel();
     std::thread::spawn(move || {
         loop {
-            // A reload between two keys would give a mixture, which the second reading does not repeat.
+            // A reload between two keys would mix the old and the new list, so a list counts only if it is
+            // read twice.
             if let Some(nodes) = read_nodes(&cmap).filter(|nodes| !nodes.is_empty())
                 && read_nodes(&cmap).as_ref() == Some(&nodes)
                 && sender.send(nodes).is_err()

@@ -13,21 +13,24 @@ use fencelab_quorum::qnet::{Body, Channel, Credentials, TlsMode};
 const CERTIFICATE: &str = "/etc/corosync/qdevice/net/fencelab.pem";
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
+/// One open TCP connection, with its TLS channel and its protocol state.
 struct Connection {
     stream: TcpStream,
     channel: Channel,
     client: Client,
 }
 
+/// The link to the arbiter, which connects again after each failure.
 pub(crate) struct Link {
     settings: Settings,
     credentials: Option<Credentials>,
-    /// Why a connection that is in clear text is so.
+    /// The reason to log if a connection is in clear text.
     clear_text_reason: String,
     started: Instant,
     connecting: Option<JoinHandle<io::Result<TcpStream>>>,
     connection: Option<Connection>,
-    /// corosync-qnetd gives the vote away as soon as a connection closes, so it stays open until corosync has dropped the vote.
+    /// A connection that has failed. corosync-qnetd gives the vote away as soon as a connection closes, so it
+    /// stays open until corosync has dropped the vote.
     failed: Option<Connection>,
     last_error: String,
 }
@@ -81,6 +84,7 @@ impl Link {
         }
     }
 
+    /// Connects if necessary, handles what the arbiter has sent, and returns the vote.
     fn advance(&mut self, node: u32, state: NodeState<'_>) -> anyhow::Result<Option<bool>> {
         let now = self.started.elapsed();
         if let Some(Ok(stream)) = self.connecting.take_if(|thread| thread.is_finished()).map(JoinHandle::join)
@@ -103,7 +107,7 @@ impl Link {
         }
         let was_admitted = client.is_admitted();
         while let Some(message) = channel.receive()? {
-            // TLS starts with the next flush, and no reply to what follows can be there yet.
+            // TLS starts with the next flush, so no genuine reply to a later message can have arrived yet.
             if client.outbox.iter().any(|unsent| unsent.body == Body::StartTls) {
                 bail!("the arbiter goes on in clear text after it has offered TLS");
             }
@@ -120,10 +124,11 @@ impl Link {
         Ok(client.tick(now, state)?)
     }
 
-    /// Sends what is due. corosync must have the last result of [`Self::vote`] by now, because the messages confirm it.
+    /// Sends the queued messages. corosync must already have the last result of [`Self::vote`], because the
+    /// messages confirm it.
     pub(crate) fn flush(&mut self) {
         if let Some(mut failed) = self.failed.take() {
-            // This is an alert of TLS, if anything.
+            // If any bytes are left, they are a TLS alert.
             let _ = failed.stream.write(&failed.channel.unsent);
         }
         if let Some(Err(error)) = self.connection.as_mut().map(|it| it.flush(self.credentials.as_ref())) {
@@ -140,7 +145,7 @@ impl Connection {
                 self.channel.start_tls(credentials.context("there is no certificate")?.connection()?)?;
             }
         }
-        // The messages are small, so a full buffer means that the arbiter has long stopped reading.
+        // The messages are small, so a full buffer means that the arbiter stopped reading long ago.
         Ok(self.stream.write_all(&std::mem::take(&mut self.channel.unsent))?)
     }
 }

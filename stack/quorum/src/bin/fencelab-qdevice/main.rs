@@ -25,7 +25,7 @@ use corosync::Corosync;
 use link::Link;
 
 const TICK: Duration = Duration::from_millis(25);
-/// An arbiter accepts the heartbeats that follow from these.
+/// The valid timeouts of the device. An arbiter accepts the heartbeats that follow from them.
 const TIMEOUTS: RangeInclusive<Duration> = Duration::from_millis(1250)..=Duration::from_secs(150);
 
 /// Give corosync the vote of an arbiter, of heuristics, of a command or of an HTTP address.
@@ -108,7 +108,8 @@ async fn run(options: &Options) -> anyhow::Result<()> {
             _ = terminate.recv() => {}
             _ = interrupt.recv() => {}
             _ = hangup.recv() => {}
-            // An error waits for one more tick, because a signal to all processes of the service ends the checks first.
+            // An error is reported one tick later. A signal to all processes of the service may end the
+            // checks first, and that is not a failure.
             () = tokio::time::sleep(TICK) => {
                 if result.is_err() {
                     break;
@@ -130,6 +131,7 @@ async fn run(options: &Options) -> anyhow::Result<()> {
     result
 }
 
+/// The state of the running quorum device.
 struct Daemon {
     corosync: Corosync,
     checks: Checks,
@@ -143,6 +145,7 @@ struct Daemon {
 }
 
 impl Daemon {
+    /// Follows corosync's ring and node list, and casts the vote if it has changed or must be repeated.
     fn tick(&mut self) -> anyhow::Result<()> {
         let node = self.corosync.node;
         if let Some(ring) = self.corosync.new_ring().context("corosync has ended")? {
