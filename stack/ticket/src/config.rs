@@ -1,10 +1,10 @@
-//! booth's configuration file.
+//! Parses booth's configuration file.
 
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Why a file cannot be used.
+/// An error in booth's configuration file.
 #[derive(Debug, Eq, PartialEq, thiserror::Error)]
 pub enum ConfigError {
     /// The line of this number is wrong.
@@ -23,7 +23,7 @@ pub enum ConfigError {
     SlowRenewal(String),
 }
 
-/// What is wrong with a line.
+/// An error in one line of the file.
 #[derive(Debug, Eq, PartialEq, thiserror::Error)]
 pub enum LineError {
     /// It has no `=`.
@@ -54,7 +54,7 @@ pub enum LineError {
     Duplicate(String),
 }
 
-/// A site or an arbitrator.
+/// A member of a booth cluster: a site or an arbitrator.
 #[derive(Clone, Debug)]
 pub struct Member {
     /// Its address.
@@ -75,7 +75,7 @@ impl Member {
     }
 }
 
-/// Who wants a site to get a ticket.
+/// The initiator of a grant.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum GrantKind {
     /// An administrator.
@@ -84,7 +84,7 @@ pub(crate) enum GrantKind {
     Automatic,
 }
 
-/// What an attribute must be for a site to get a ticket.
+/// A condition on an attribute that a site must meet to get a ticket (`attr-prereq`).
 #[derive(Clone, Debug)]
 pub(crate) struct Prerequisite {
     pub(crate) kind: GrantKind,
@@ -131,7 +131,7 @@ pub struct Ticket {
     pub timeout: Duration,
     /// How often to repeat a request.
     pub retries: u32,
-    /// The program or folder that is asked before each grant and renewal, with its arguments.
+    /// The program or folder that is run before each grant and renewal, with its arguments.
     pub handler: Vec<String>,
     /// Whether only an administrator moves it.
     pub is_manual: bool,
@@ -146,14 +146,15 @@ impl Ticket {
         self.renewal.unwrap_or(self.expire / 2)
     }
 
-    /// Returns for how long the holder uses a lease. The rest allows for different clocks, rounding, and writing the CIB.
+    /// Returns the time for which the holder uses a lease. The rest of `expire` allows for different clocks,
+    /// rounding, and writing the CIB.
     #[must_use]
     pub fn hold(&self) -> Duration {
         self.expire - (self.expire / 10).max(Duration::from_secs(1))
     }
 }
 
-/// The whole file.
+/// The content of booth's configuration file.
 #[derive(Clone, Debug)]
 pub struct Config {
     /// The port for UDP and TCP.
@@ -170,13 +171,13 @@ pub struct Config {
     pub site_credentials: Credentials,
     /// The account of an arbitrator.
     pub arbitrator_credentials: Credentials,
-    /// Messages count in seconds, unless a time in the file needs milliseconds.
+    /// The unit of times in messages: seconds, unless a time in the file needs milliseconds.
     pub(crate) unit: Duration,
 }
 
 const DEFAULTS: &str = "__defaults__";
 
-/// A configuration that is being read.
+/// The state of the parser, with the configuration that it has read so far.
 struct Parser<R> {
     config: Config,
     resolve: R,

@@ -1,11 +1,14 @@
-//! One member's part in one ticket.
+//! The state machine that one member runs for one ticket.
 //!
-//! A member that acknowledges a heartbeat promises to acknowledge no other site for `expire`, counted from the arrival. The site
-//! holds the ticket for less than that, counted from the sending, and only if a majority has promised. Two majorities share a
-//! member, so two sites never hold it together, and each new holder has a higher term. Votes only keep sites from competing.
+//! A member that acknowledges a heartbeat promises to acknowledge no other site for `expire`, counted from
+//! the arrival. The site holds the ticket for less than that, counted from the sending, and only if a
+//! majority has promised. Two majorities share a member, so two sites never hold it together, and each new
+//! holder has a higher term. Votes serve only to keep sites from competing.
 //!
-//! A site that has missed a revocation must not get the ticket back. So only an administrator's grant is given as a reason that
-//! overrides a revocation, an election waits for the objections of all members, and what only a state file says has to be confirmed.
+//! A site that has missed a revocation must not get the ticket back. Three rules ensure this: only an
+//! administrator's grant is sent with a reason that overrides a revocation, an election waits for the
+//! objections of all members, and a holder that is known only from a state file has to be confirmed by other
+//! members.
 
 mod follower;
 mod leader;
@@ -20,7 +23,7 @@ use std::time::Duration;
 use crate::config::{Member, Ticket};
 use crate::wire::{Command, Message, Status};
 
-/// What has to survive a restart.
+/// The state of a ticket at one member, which has to survive a restart.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub struct State {
     /// The site that has or last had the ticket, unless it is revoked.
@@ -33,10 +36,10 @@ pub struct State {
     pub left: Duration,
 }
 
-/// What a member finds at its start.
+/// The stored state that a member finds when it starts, and where it was found.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Stored {
-    /// It has never heard of the ticket.
+    /// The member has no record of the ticket.
     Nothing,
     /// The CIB has this state, so the site's cluster has been running since.
     InCib(State),
@@ -44,7 +47,7 @@ pub enum Stored {
     InFile(State),
 }
 
-/// What happens to a member.
+/// An input to the state machine.
 #[derive(Clone, Copy, Debug)]
 pub enum Event {
     /// Time has passed.
@@ -62,7 +65,7 @@ pub enum Event {
     Checked(bool),
 }
 
-/// What the shell has to do, in this order.
+/// An action for the shell, which must carry out the actions in their order.
 #[derive(Clone, Copy, Debug)]
 pub enum Effect {
     /// Store this. Until that has succeeded, nothing may be sent.
@@ -75,7 +78,7 @@ pub enum Effect {
     Answer(Status),
 }
 
-/// A request to all other members.
+/// A request to all other members, with the record of their answers.
 struct Round {
     message: Message,
     started: Duration,
@@ -88,7 +91,7 @@ struct Round {
     without_holder: BTreeSet<usize>,
 }
 
-/// One member's part in one ticket. Its time counts from its start.
+/// The state machine of one member for one ticket. All times are measured from its start.
 pub struct Lease<'a> {
     members: &'a [Member],
     ticket: &'a Ticket,
@@ -106,7 +109,7 @@ pub struct Lease<'a> {
     /// When this member learned of the revocation, or started.
     revoked_at: Duration,
     promised_until: Duration,
-    /// Until when a majority backs this site.
+    /// The time until which a majority backs this site.
     backed_until: Option<Duration>,
     is_granted: bool,
     /// Unless all sites answer, only a round that starts after this grants the ticket.
@@ -187,13 +190,13 @@ impl<'a> Lease<'a> {
         }
     }
 
-    /// Returns the site that this member is bound to.
+    /// Returns the site that this member's promise binds it to, or this site while it leads.
     #[must_use]
     pub fn leader(&self) -> Option<usize> {
         self.holder.filter(|_| self.ticket.is_manual || self.is_leading() || self.now < self.promised_until)
     }
 
-    /// Takes in an event.
+    /// Handles an event, and returns the effects.
     pub fn handle(&mut self, now: Duration, event: Event) -> Vec<Effect> {
         self.now = now;
         if !self.ticket.is_manual && self.backed_until.is_some_and(|until| now >= until) {
@@ -234,6 +237,7 @@ impl<'a> Lease<'a> {
         self.effects.push(Effect::Store(self.state()));
     }
 
+    /// Ends the administrator's request, if there is one, with this result.
     fn answer(&mut self, result: Status) {
         if self.request_ends.take().is_some() {
             (self.is_grant_requested, self.is_revoking) = (false, false);
@@ -263,7 +267,8 @@ impl<'a> Lease<'a> {
             .extend((0..self.members.len()).filter(|to| *to != self.own).map(|to| Effect::Send(to, message)));
     }
 
-    /// Has the sites try one after the other, starting at `time`.
+    /// Schedules this site's next attempt to get the ticket. The sites try one after the other, starting at
+    /// `time`.
     fn schedule_election(&mut self, time: Duration) {
         let place = self.members[..self.own].iter().filter(|member| member.is_site).count();
         self.next_try = time + self.ticket.timeout / 2 * (1 + place as u32);

@@ -15,7 +15,7 @@ const RESERVED: [&str; 8] =
     ["id", "granted", "last-granted", "standby", "owner", "expires", "term", "booth-cfg-name"];
 const NO_OWNER: i32 = -1;
 
-/// Why a text is no record.
+/// An error in parsing a `<ticket_state>` element.
 #[derive(Debug, Eq, PartialEq, thiserror::Error)]
 pub enum RecordError {
     /// It has no well-formed element of the right name.
@@ -26,7 +26,7 @@ pub enum RecordError {
     Number(&'static str, String),
 }
 
-/// What one `<ticket_state>` says. An attribute that is missing is `None`.
+/// The content of one `<ticket_state>` element. An attribute that is missing is `None`.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Record {
     /// Whether the ticket is granted to this site.
@@ -51,7 +51,7 @@ pub fn owner(config: &Config, holder: Option<usize>) -> i32 {
     holder.map_or(NO_OWNER, |holder| config.members[holder].id().cast_signed())
 }
 
-/// Returns the content of a state file. Without a state, it is that of a member which has not heard of the ticket yet.
+/// Returns the content of a state file. `None` stands for a member that does not know the ticket yet.
 #[must_use]
 pub fn file_content(config: &Config, state: Option<State>) -> String {
     let empty = Element::new(ELEMENT);
@@ -83,7 +83,8 @@ impl FromStr for Record {
     }
 }
 
-/// Returns what a member knows at its start. `clock` is the time since 1970.
+/// Combines the records from the state file and the CIB into the state with which a member starts. `clock` is
+/// the time since 1970.
 #[must_use]
 pub fn recall(config: &Config, file: &Record, cib: &Record, clock: Duration) -> Stored {
     let file_has_revocation = file.owner == Some(NO_OWNER) && !cib.is_granted;

@@ -1,4 +1,4 @@
-//! What the search and the runs beside booth do not show.
+//! Tests of cases that neither the search nor the comparisons with booth cover.
 
 use std::collections::VecDeque;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! How a member answers the others.
+//! The follower's side of a lease: how a member handles the messages of the others.
 
 use std::time::Duration;
 
@@ -37,14 +37,16 @@ impl Lease<'_> {
         }
     }
 
+    /// Promises to back no other site for `time`, and schedules this site's own attempt after that.
     pub(super) fn promise(&mut self, time: Duration, is_to_booth: bool) {
-        // boothd counts from the arrival of our answer, and looks at the end of its lease only once in each timeout.
+        // boothd counts from the arrival of our answer, and checks the end of its lease only once in each
+        // timeout.
         let lateness = self.ticket.timeout * if is_to_booth { 2 } else { 0 };
         self.promised_until = self.promised_until.max(self.now + time + lateness + self.ticket.acquire_after);
         self.schedule_election(self.promised_until);
     }
 
-    /// Ends whatever this site has tried or held, because the ticket is somewhere else now.
+    /// Records the holder and the term, and ends any lease, round or requested grant of this site.
     pub(super) fn follow(&mut self, holder: Option<usize>, term: u32) {
         (self.holder, self.term, self.is_over) = (holder, term, holder.is_none());
         (self.backed_until, self.is_granted, self.round, self.is_grant_requested) =
@@ -61,15 +63,16 @@ impl Lease<'_> {
     }
 
     fn report_state(&mut self, to: usize, request: &Message) {
-        // A boothd that hears of an expired lease starts an election that overrides a revocation. So one that knows of no holder hears
-        // only of a lease that is known to be valid, as it would from another boothd.
+        // A boothd that learns of an expired lease starts an election that overrides a revocation. So a
+        // boothd that knows of no holder is only sent a lease that is known to be valid, as another boothd
+        // would do.
         let may_be_outdated = self.holder.is_some() && (self.leader().is_none() || self.witnesses.is_some());
         let is_withheld = request.is_from_boothd() && request.leader.is_none() && may_be_outdated;
         let state = if is_withheld { Message::new(Command::State) } else { self.message(Command::State) };
         self.reply(to, request, state);
     }
 
-    /// Notes whether a member's state supports what the state file says.
+    /// Counts a member as a witness if its state supports the holder in the state file.
     fn count_witness(&mut self, from: usize, state: &Message) {
         let majority = self.majority();
         let Some(witnesses) = &mut self.witnesses else { return };
@@ -80,7 +83,7 @@ impl Lease<'_> {
         self.witnesses.take_if(|witnesses| witnesses.len() >= majority);
     }
 
-    /// Takes over what another member knows, if that is newer and breaks no promise.
+    /// Adopts the holder and the term of another member, if they are newer and break no promise.
     pub(super) fn learn(&mut self, message: &Message) {
         let is_newer = message.term > self.term || self.knows_nothing() && !message.valid_for.is_zero();
         if is_newer && message.leader.is_some() && self.leader().is_none() && self.request_ends.is_none() {
@@ -103,6 +106,7 @@ impl Lease<'_> {
         self.reply(to, request, rejection);
     }
 
+    /// Answers a request for a vote.
     fn vote(&mut self, from: usize, request: &Message) {
         let has_missed_revocation = if request.is_from_boothd() {
             request.reason == Reason::Lost
@@ -129,8 +133,8 @@ impl Lease<'_> {
                 }
                 self.round = None;
             }
-            // boothd acts on votes alone, so it gets an exclusive one. It is not renewed at once, or a site that hears nothing
-            // could keep it permanently.
+            // boothd acts on votes alone, so it gets an exclusive one. That vote is not renewed at once, or a
+            // site that receives nothing could keep it permanently.
             let time = self.ticket.timeout * 3 + Duration::from_secs(1);
             if request.is_from_boothd()
                 && self.ballot.is_none_or(|(site, until)| site != from || self.now > until + time)
@@ -147,6 +151,7 @@ impl Lease<'_> {
         }
     }
 
+    /// Answers a heartbeat or an update: promises to back the sender, or rejects it.
     fn back(&mut self, from: usize, request: &Message) {
         let is_known = (self.holder, self.term) == (Some(from), request.term);
         // A site sends updates only when a majority backs it, so all leases of lower terms have ended.

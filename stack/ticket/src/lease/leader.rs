@@ -1,4 +1,4 @@
-//! How a site gets a ticket, keeps it, and gives it up.
+//! The leader's side of a lease: how a site gets a ticket, keeps it, and gives it up.
 
 use std::time::Duration;
 
@@ -7,6 +7,7 @@ use crate::config::GrantKind;
 use crate::wire::{Command, Message, Reason, Refusal, Status};
 
 impl Lease<'_> {
+    /// Returns the time that a round may take with all its repetitions.
     pub(super) fn round_time(&self) -> Duration {
         self.ticket.timeout * (self.ticket.retries + 1)
     }
@@ -16,19 +17,22 @@ impl Lease<'_> {
         relevant.all(|it| it.holds(self.attributes.get(&it.name)))
     }
 
+    /// Asks the shell to run the handler, unless it is running.
     pub(super) fn check(&mut self) {
         if !std::mem::replace(&mut self.is_checking, true) {
             self.effects.push(Effect::Check);
         }
     }
 
+    /// Handles an administrator's request to grant the ticket to this site.
     pub(super) fn grant(&mut self, is_forced: bool) {
         let result = if !self.members[self.own].is_site {
             Status::Failed
         } else if self.leader().is_some() && !(self.ticket.is_manual && is_forced) {
             Status::AlreadyGranted
         } else if self.meets_prerequisites(GrantKind::Manual) {
-            // A site that does not answer may hold the ticket from a time that all others have forgotten.
+            // A site that does not answer may hold a lease that all other members have forgotten, so the
+            // grant may have to wait for its end.
             self.grant_after =
                 if is_forced { self.now } else { self.now + self.ticket.expire + self.ticket.acquire_after };
             (self.is_grant_requested, self.next_try, self.round) = (true, self.now, None);
@@ -40,6 +44,7 @@ impl Lease<'_> {
         self.effects.push(Effect::Answer(result));
     }
 
+    /// Gives up the ticket, and informs the other members.
     pub(super) fn release(&mut self, why: &str) {
         tracing::warn!("Releasing {}: {why}", self.ticket.name);
         self.follow(self.holder, self.term);
@@ -50,6 +55,7 @@ impl Lease<'_> {
         self.answer(Status::Failed);
     }
 
+    /// Starts a new round by sending a message to all other members.
     pub(super) fn start(&mut self, mut message: Message) {
         self.rounds = self.rounds.wrapping_add(1).max(1);
         message.round = self.rounds;
@@ -65,7 +71,7 @@ impl Lease<'_> {
         self.broadcast(message);
     }
 
-    /// Sends each member what it has not answered yet.
+    /// Sends each member the messages of the round that it has not answered yet.
     fn repeat(&mut self) {
         let Some(round) = &mut self.round else { return };
         round.sent = self.now;
@@ -120,6 +126,7 @@ impl Lease<'_> {
         }
     }
 
+    /// Returns whether this site may start an election now.
     fn may_stand(&self) -> bool {
         let may_take_over = |holder| holder == self.own || self.meets_prerequisites(GrantKind::Automatic);
         (self.is_grant_requested || self.witnesses.is_none() && self.holder.is_some_and(may_take_over))
@@ -128,6 +135,7 @@ impl Lease<'_> {
             && !self.is_bound_to_other_than(self.own)
     }
 
+    /// Handles the result of the handler: renews the lease, starts an election, or gives up.
     pub(super) fn checked(&mut self, passes: bool) {
         self.is_checking = false;
         if !passes {
@@ -143,6 +151,7 @@ impl Lease<'_> {
         }
     }
 
+    /// Starts an election in a new term, with this site as the candidate.
     fn stand(&mut self) {
         self.highest_term = self.highest_term.saturating_add(1);
         // boothd objects to a revoked ticket only if the reason is that it was lost, so the last holder gives that one, too.
@@ -172,7 +181,7 @@ impl Lease<'_> {
         self.start(Message { term, valid_for: self.ticket.expire, ..self.message(Command::Heartbeat) });
     }
 
-    /// Takes in an answer to the current round.
+    /// Handles an answer to the current round.
     pub(super) fn count(&mut self, from: usize, answer: &Message) {
         let majority = self.majority();
         let Some(round) = self
@@ -213,6 +222,7 @@ impl Lease<'_> {
         }
     }
 
+    /// Extends the lease after a majority has acknowledged the heartbeat that was sent at `started`.
     fn backed(&mut self, term: u32, started: Duration, has_all_sites: bool, is_news: bool) {
         let until = started + self.ticket.hold();
         let is_granted = self.is_granted || has_all_sites || started >= self.grant_after;

@@ -1,6 +1,7 @@
-//! How an administrator takes a ticket away.
+//! The revocation of a ticket by an administrator.
 //!
-//! What a member knows may be outdated, even if it knows of no holder. So the request succeeds only when a majority agrees.
+//! A member's knowledge may be outdated, even if it knows of no holder. So the request succeeds only when a
+//! majority agrees.
 
 use super::{Effect, Lease};
 use crate::wire::{Command, Message, Reason, Status};
@@ -30,7 +31,7 @@ impl Lease<'_> {
         self.start(Message { reason: Reason::Administrator, ..self.message(Command::Revocation) });
     }
 
-    /// Takes in a member's state while an administrator waits for a revocation.
+    /// Handles a member's state while an administrator waits for a revocation.
     pub(super) fn learn_while_revoking(&mut self, from: usize, state: &Message) {
         if state.leader.is_none() && state.is_from_boothd() {
             // boothd does not acknowledge the revocation of a ticket that was never granted.
@@ -59,7 +60,8 @@ impl Lease<'_> {
             return;
         };
         let confirmed = &round.agreed | &round.without_holder;
-        // A boothd without a holder may have forgotten one, so it does not speak for a site that is silent.
+        // A boothd without a holder may have forgotten one, so its answer cannot replace that of a silent
+        // site.
         let has_all_sites =
             self.members.iter().enumerate().all(|(at, member)| !member.is_site || confirmed.contains(&at));
         if round.agreed.len() >= self.majority() || confirmed.len() >= self.majority() && has_all_sites {

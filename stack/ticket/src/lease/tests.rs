@@ -1,4 +1,5 @@
-//! A table for each rule. The member under test is site 0. Member 1 is the other site, and member 2 is the arbitrator.
+//! Tests of the lease, with a table for each rule. The member under test is site 0. Member 1 is the other
+//! site, and member 2 is the arbitrator.
 
 use std::sync::LazyLock;
 
@@ -13,13 +14,13 @@ static CONFIG: LazyLock<Config> = LazyLock::new(|| {
         ticket = manual\nmode = manual";
     Config::parse(text, |_| None).unwrap()
 });
-/// The round of a message says which daemon has sent it.
+/// The round number of all messages from boothd. It shows which daemon has sent a message.
 const BOOTHD: u32 = 0;
 const OURS: u32 = 7;
 /// By this second each promise of the start has ended.
 const LATER: u64 = 30;
 
-/// A member whose handler always passes, and what it has done since the last event.
+/// The member under test, whose handler always passes, with its effects since the last event.
 struct Member {
     lease: Lease<'static>,
     sent: Vec<(usize, Message)>,
@@ -68,7 +69,7 @@ impl Member {
         reply.refusal
     }
 
-    /// Has another member agree to a request.
+    /// Delivers another member's agreement to a request.
     fn agree(&mut self, second: u64, from: usize, request: Message) -> &mut Self {
         let command = if request.command == Command::AskVote { Command::Vote } else { Command::Ack };
         self.at(second, Event::Message(from, Message { command, request: Some(request.command), ..request }))

@@ -1,4 +1,4 @@
-//! The bytes of the messages.
+//! Encodes, signs, verifies and decodes booth's messages.
 
 use std::time::Duration;
 
@@ -24,18 +24,18 @@ const REPLY: u32 = u32::from_be_bytes(*b"Rslt");
 const FORCED: u32 = 1;
 const WAITS_FOR_CIB: u32 = 6;
 
-/// Why an `authfile` cannot be used.
+/// An error in the key of an `authfile`.
 #[derive(Debug, Eq, PartialEq, thiserror::Error)]
 pub enum KeyError {
     /// It is too short.
     #[error("the authfile must have 8 bytes or more")]
     Short,
-    /// boothd takes it for no key.
+    /// It starts with a zero byte, which boothd treats as no key.
     #[error("booth signs nothing with a key that starts with a zero byte; make a new authfile")]
     StartsWithZero,
 }
 
-/// Why bytes are no message.
+/// An error in decoding a message.
 #[derive(Debug, Eq, PartialEq, thiserror::Error)]
 pub enum DecodeError {
     /// The header is not that of booth.
@@ -58,12 +58,12 @@ pub enum DecodeError {
     Text,
 }
 
-/// Something that was read, and when its sender has signed it.
+/// A decoded message, with the time at which its sender signed it.
 #[derive(Debug, Eq, PartialEq)]
 pub struct Signed<T> {
     /// The time since 1970, unless there is no key.
     pub time: Option<Duration>,
-    /// What was read.
+    /// The message.
     pub content: T,
 }
 
@@ -85,6 +85,7 @@ struct Frame<'a> {
     body: Reader<'a>,
 }
 
+/// A cursor over the bytes of a message that have not been read yet.
 struct Reader<'a>(&'a [u8]);
 
 impl Reader<'_> {
@@ -121,7 +122,8 @@ pub fn announced_size(header: &[u8]) -> Result<usize, DecodeError> {
     }
 }
 
-/// Reads and writes the messages of one configuration. Each `clock` is the time since 1970, and each `from` the sender.
+/// The encoder and decoder for the messages of one configuration. In its methods, `clock` is the time since
+/// 1970, and `from` the sender.
 pub struct Codec {
     /// The configuration.
     pub config: Config,
@@ -129,7 +131,7 @@ pub struct Codec {
 }
 
 impl Codec {
-    /// Takes a configuration and the content of its `authfile`.
+    /// Returns the codec for a configuration and the content of its `authfile`.
     ///
     /// # Errors
     /// The key cannot be used.
@@ -323,6 +325,7 @@ impl Codec {
         bytes
     }
 
+    /// Verifies the signature of a message, and splits it into its header and body.
     fn open<'a>(&self, mut bytes: &'a [u8]) -> Result<Frame<'a>, DecodeError> {
         announced_size(bytes)?;
         if let Some(key) = &self.key {

@@ -42,7 +42,7 @@ codes! {
 }
 
 codes! {
-    /// Why a member sends a message.
+    /// The reason that a member gives for a message.
     pub enum Reason {
         Unstated = b"\0\0\0\0", "no reason is given";
         Administrator = b"Admn", "an administrator wants it";
@@ -56,7 +56,7 @@ codes! {
 }
 
 codes! {
-    /// Why a member rejects a request of another one.
+    /// The reason why a member rejects the request of another one.
     pub enum Refusal {
         OldTerm = b"TOdt", "the term is too low";
         StillValid = b"TVld", "a site has a lease";

@@ -1,19 +1,19 @@
-//! What members and clients say. Members are given by their position in the configuration.
+//! The messages of members and clients. A member is identified by its position in the configuration.
 
 use std::time::Duration;
 
 use super::{Command, Reason, Refusal, Status};
 
-/// What one member tells another about a ticket.
+/// A message from one member to another about a ticket.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Message {
-    /// What it is.
+    /// Its kind.
     pub command: Command,
-    /// What it answers.
+    /// The kind of the request that it answers.
     pub request: Option<Command>,
     /// The number of the round, which our answers repeat. boothd always sends 0, and we never start a round with that.
     pub round: u32,
-    /// Why it is sent.
+    /// The reason why it is sent.
     pub reason: Reason,
     /// In a rejection, why the request is rejected.
     pub refusal: Option<Refusal>,
@@ -56,18 +56,18 @@ pub struct Datagram {
     pub from: usize,
     /// The name of the ticket.
     pub ticket: String,
-    /// What it says.
+    /// The message.
     pub message: Message,
 }
 
-/// What a client asks a member for.
+/// A client's request to a member.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Request {
-    /// The holder of each ticket.
+    /// Asks for the holder of each ticket.
     List,
-    /// When each other member was last heard.
+    /// Asks for the time of the last message from each other member.
     Peers,
-    /// Something that concerns the ticket of this name.
+    /// A request that concerns the ticket of this name.
     Ticket(String, TicketRequest),
 }
 
@@ -102,7 +102,7 @@ impl Request {
     }
 }
 
-/// What a member answers a client.
+/// A member's reply to a client.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Reply {
     /// The result.

@@ -1,4 +1,4 @@
-//! One ticket in the CIB of a site, through `crm_ticket`.
+//! Reads and writes one ticket in the CIB of a site, through `crm_ticket`.
 
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
@@ -16,9 +16,10 @@ use crate::site::clock;
 const COMMAND_TIME: Duration = Duration::from_secs(10);
 const NO_SUCH_TICKET: i32 = 105;
 
+/// A ticket in the CIB, with the timers that revoke it when its lease ends.
 pub(crate) struct CibTicket {
     ticket: &'static Ticket,
-    /// After a write that has failed, it is not known.
+    /// Whether the CIB may have the ticket as granted. After a failed write, that is not known.
     pub(crate) may_be_granted: bool,
     /// The processes of `expiry.sh`: one for the lease in the CIB, and one for each later write that has failed.
     timers: Vec<Child>,
@@ -55,7 +56,7 @@ impl CibTicket {
         Ok((Self { ticket, may_be_granted: record.is_granted, timers: Vec::new() }, record))
     }
 
-    /// Writes a state whose lease ends at a time since 1970.
+    /// Writes a state to the CIB. `end` is the end of its lease, as the time since 1970.
     pub(crate) fn write(&mut self, state: State, owner: i32, end: Duration) -> anyhow::Result<()> {
         let name = &self.ticket.name;
         let expires = end.as_secs().to_string();
@@ -63,6 +64,8 @@ impl CibTicket {
         self.timers.retain_mut(|timer| matches!(timer.try_wait(), Ok(None)));
         let earlier_timers = self.timers.len();
         let mut limit = COMMAND_TIME;
+        // The timer starts before the grant, in a process group of its own, so that the ticket also expires
+        // if the daemon dies.
         if state.is_granted && !self.ticket.is_manual {
             let left = end.saturating_sub(clock());
             limit = limit.min(left);
@@ -81,6 +84,7 @@ impl CibTicket {
         self.may_be_granted |= state.is_granted;
         command::output(&mut write, &[], limit)?;
         self.may_be_granted = state.is_granted;
+        // The write has succeeded, so the timers of earlier leases are obsolete.
         for mut timer in self.timers.drain(..earlier_timers) {
             GroupId::of_leader(timer.id()).kill();
             let _ = timer.wait();

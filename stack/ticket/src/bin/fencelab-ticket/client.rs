@@ -1,4 +1,4 @@
-//! The administrator's requests.
+//! The client, which sends an administrator's request to a daemon.
 
 use std::io::Write;
 use std::net::TcpStream;
@@ -14,6 +14,7 @@ use crate::site::{Site, clock, read_message};
 /// The time for the connection, and then for the first reply.
 const REPLY_TIME: Duration = Duration::from_secs(15);
 
+// The verbs of the client. (clap would show a doc comment as help.)
 #[derive(clap::Subcommand)]
 pub(crate) enum Verb {
     /// Show who holds each ticket.
@@ -67,6 +68,7 @@ impl Verb {
         Ok(Request::Ticket(ticket, request))
     }
 
+    /// Sends the request, follows a redirection to the holder, and prints the reply.
     pub(crate) fn run(self, site: &Site) -> anyhow::Result<()> {
         let request = self.request()?;
         let ask = |member| {
@@ -76,7 +78,8 @@ impl Verb {
         let mut reply = ask(site.own)?;
         if let (Status::Elsewhere, Some(holder)) = (reply.status, reply.leader) {
             reply = ask(holder)?;
-            // A boothd says this without asking anybody, while the first member still expects to replace it.
+            // A boothd gives this answer without asking other members, while the first member still expects
+            // to take over from it.
             if reply.status == Status::NotGranted && !is_for_manual_ticket(site, &request) {
                 reply.status = Status::NoMajority;
             }

@@ -1,4 +1,5 @@
-//! A site or arbitrator beside those of booth, and a client for both.
+//! The program `fencelab-ticket`: a site or arbitrator that works together with those of booth, and a client
+//! for both.
 
 mod cib;
 mod client;
@@ -29,6 +30,7 @@ struct Options {
     verb: Verb,
 }
 
+// The verbs of the program: the daemon, and those of the client.
 #[derive(Subcommand)]
 enum Verb {
     /// Run a site or an arbitrator in the foreground.

@@ -23,18 +23,21 @@ use crate::worker::{Input, Worker};
 
 const LIMITS: ConnectionLimits = ConnectionLimits { capacity: 64, request_time: Duration::from_secs(5) };
 const REQUEST_SIZE_MAX: usize = 1024;
-/// The time for a request that needs no other member. It allows for one `crm_ticket` that hangs, and is less than a client waits.
+/// The time limit for a request that needs no other member. It allows for one `crm_ticket` that hangs, and is
+/// less than a client waits.
 const LOCAL_TIME: Duration = Duration::from_secs(12);
-/// How often a client hears that its grant or revocation is still running.
+/// The interval at which a client is informed that its grant or revocation is still running.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 
+/// The daemon's router, which passes messages and requests to the worker of each ticket.
 struct Server {
     site: &'static Site,
     workers: BTreeMap<&'static str, SyncSender<Input>>,
-    /// When each member was last heard, in seconds since 1970.
+    /// The time of the last message from each member, in seconds since 1970.
     heard: Vec<AtomicU64>,
 }
 
+/// Runs the daemon. It opens its sockets and state files before it drops root.
 pub(crate) fn run(site: &'static Site, folder: &Path) -> anyhow::Result<()> {
     let address = site.address(site.own);
     let sockets = UdpSocket::bind(address).and_then(|socket| Ok((socket, TcpListener::bind(address)?)));
@@ -91,6 +94,8 @@ impl Server {
         signed.is_none_or(|time| time + self.site.config().skew_max > clock())
     }
 
+    /// Checks a datagram, and passes it to the worker of its ticket. `newest` has the time at which each
+    /// member signed its last one.
     fn route(&self, bytes: &[u8], newest: &mut [Duration]) -> anyhow::Result<()> {
         let Signed { time, content: Datagram { from, ticket, message } } =
             self.site.codec.decode_message(bytes)?;
@@ -142,6 +147,7 @@ impl Server {
         self.workers.values().map(line).collect::<Option<String>>().map_or(Status::Busy.into(), Reply::from)
     }
 
+    /// Reads, authenticates and answers the request on one client connection.
     fn serve(&self, mut connection: Connection<'_, TcpStream>) -> anyhow::Result<()> {
         let Site { codec, own, .. } = self.site;
         let request = match codec.decode_request(&read_message(&mut connection.socket, REQUEST_SIZE_MAX)?) {

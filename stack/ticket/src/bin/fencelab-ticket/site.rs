@@ -12,6 +12,7 @@ use fencelab_ticket::wire::{self, Codec, HEADER_SIZE};
 
 const BOOTH_FOLDER: &str = "/etc/booth";
 
+/// The member that this program is or talks to, with the configuration and the key.
 pub(crate) struct Site {
     pub(crate) codec: Codec,
     pub(crate) path: PathBuf,
@@ -65,7 +66,8 @@ fn config_path(given: &Path) -> PathBuf {
     }
 }
 
-/// Returns the addresses of the interfaces. Trying to bind would not do, because `ip_nonlocal_bind` lets any address succeed.
+/// Returns the addresses of this machine's interfaces. Trying to bind would not work, because
+/// `ip_nonlocal_bind` lets any address succeed.
 fn local_addresses(config: &Config) -> nix::Result<Vec<IpAddr>> {
     let assigned = nix::ifaddrs::getifaddrs()?.filter_map(|interface| {
         let address = interface.address?;

@@ -1,7 +1,8 @@
 //! The file in which a member keeps its promise for one ticket.
 //!
-//! The daemon opens it as root, and later overwrites it in place. So its user needs no access to the folder, and a full disk does
-//! not matter. The content has a fixed size within the first sector, which a disk writes as a whole.
+//! The daemon opens it as root, and later overwrites it in place. So its user needs no access to the folder,
+//! and a full disk does not matter. The content has a fixed size within the first sector, which a disk writes
+//! atomically.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -17,12 +18,13 @@ use crate::site::Site;
 
 const SIZE: usize = 128;
 
+/// The open state file of one ticket.
 pub(crate) struct StateFile {
     path: PathBuf,
     file: File,
-    /// What the file said when it was opened.
+    /// The content of the file when it was opened.
     pub(crate) initial: Record,
-    /// What this process has last written successfully.
+    /// The content that this process last wrote successfully.
     written: Option<String>,
 }
 

@@ -1,4 +1,4 @@
-//! Where a member keeps a ticket: in a file, and at a site also in the CIB.
+//! Stores the state of a ticket in a file, and at a site also in the CIB.
 //!
 //! A site needs both, because its daemon can move to another node, and because a cluster forgets its tickets when it restarts.
 
@@ -14,11 +14,12 @@ use crate::cib::{self, CibTicket};
 use crate::site::{Site, clock};
 use crate::state_file::StateFile;
 
+/// The persistent storage of one ticket.
 pub(crate) struct Store {
     site: &'static Site,
     ticket: &'static Ticket,
     file: StateFile,
-    /// An arbitrator has none.
+    /// The ticket in the CIB. An arbitrator has no CIB.
     cib: Option<CibTicket>,
 }
 
@@ -36,7 +37,7 @@ impl Store {
         Ok((Self { site, ticket, file, cib }, stored, in_cib.attributes))
     }
 
-    /// Stores the state of a time since 1970.
+    /// Stores a state that was current at `time`, which is the time since 1970.
     pub(crate) fn save(&mut self, time: Duration, state: State) -> anyhow::Result<()> {
         let owner = record::owner(self.site.config(), state.holder);
         // The CIB comes first, because a broken disk must not keep a site from giving up a ticket.

@@ -1,4 +1,5 @@
-//! The thread of one ticket. A slow command for one ticket does not delay the others.
+//! The worker thread of one ticket. Each ticket has its own, so that a slow command for one does not delay
+//! the others.
 
 use std::net::UdpSocket;
 use std::os::unix::fs::MetadataExt;
@@ -16,6 +17,7 @@ use crate::site::{Site, clock, local_time};
 use crate::state_file::StateFile;
 use crate::store::Store;
 
+/// A message to the worker of a ticket.
 pub(crate) enum Input {
     Event(Event),
     /// A client wants the ticket's line of `list`.
@@ -23,6 +25,7 @@ pub(crate) enum Input {
     Request(TicketRequest, Sender<Reply>),
 }
 
+/// The shell around one ticket's [`Lease`], which carries out its effects.
 pub(crate) struct Worker {
     site: &'static Site,
     ticket: &'static Ticket,
@@ -31,7 +34,7 @@ pub(crate) struct Worker {
     socket: UdpSocket,
     inbox: SyncSender<Input>,
     started: Instant,
-    /// When storing last failed, unless it has succeeded since.
+    /// The time of the last failure to store, unless storing has succeeded since.
     failed: Option<Instant>,
     client: Option<Sender<Reply>>,
 }
@@ -64,6 +67,7 @@ impl Worker {
         }
     }
 
+    /// Passes an event to the lease, and carries out the effects. No message is sent while storing fails.
     fn handle(&mut self, event: Event) {
         if !matches!(event, Event::Tick) {
             tracing::debug!("{}: {event:?}", self.ticket.name);
@@ -99,6 +103,7 @@ impl Worker {
         }
     }
 
+    /// Runs the ticket's handler in a thread, which sends the result to the inbox.
     fn check(&self) {
         let site = self.site;
         let ticket = self.ticket;
@@ -168,6 +173,7 @@ impl Worker {
         Status::Ok
     }
 
+    /// Returns the ticket's line in the output of `list`.
     fn line(&self) -> String {
         let state = self.lease.state();
         let is_manual = self.ticket.is_manual;
