@@ -1,11 +1,11 @@
-//! The actions of an agent, and their exit codes.
+//! The actions of a resource agent, and their exit codes.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
 named_enum! {
-    /// A way to call an agent.
+    /// An action with which a test calls a resource agent.
     #[derive(Deserialize, Serialize)]
     pub enum Action {
         Start = "start", "Starts the service.";
@@ -42,7 +42,7 @@ impl Action {
     }
 }
 
-/// What an exit code means.
+/// The meaning of an agent's exit code, in OCF or in LSB.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(crate) enum ExitCode {
     Success,
@@ -97,12 +97,12 @@ impl ExitCode {
         }
     }
 
-    /// Returns whether a monitor with this code says that the service runs.
+    /// Returns whether a monitor with this code reports that the service runs.
     pub(crate) fn says_running(self) -> bool {
         matches!(self, Self::Success | Self::Promoted)
     }
 
-    /// Returns whether a monitor with this code says that the service does not run.
+    /// Returns whether a monitor with this code reports that the service does not run.
     pub(crate) fn says_stopped(self) -> bool {
         matches!(self, Self::NotRunning | Self::DeadWithPidFile | Self::DeadWithLockFile | Self::LsbStopped)
     }

@@ -1,4 +1,4 @@
-//! What is true in a sandbox, whatever the agent says.
+//! Observes the true state of a sandbox, independently of what the agent reports.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Recipe;
 
-/// Facts such as `port 0.0.0.0:80`. The first word is the kind.
+/// A set of facts about a sandbox, such as `port 0.0.0.0:80`. The first word of each is its kind.
 pub(crate) type Facts = BTreeSet<String>;
 
 /// Each kind, the command that lists its facts, and the one that destroys the fact `$1`.
@@ -41,6 +41,7 @@ pub(crate) enum State {
 }
 
 impl State {
+    /// Returns the state of a service, given the facts that make it up and those that are true now.
     pub(crate) fn of(service: &Facts, facts: &Facts) -> Self {
         if service.is_disjoint(facts) {
             Self::Stopped
@@ -52,6 +53,7 @@ impl State {
     }
 }
 
+/// A live process in the sandbox. It counts as a daemon if its parent is process 1.
 pub(crate) struct Process {
     pub(crate) id: i32,
     pub(crate) is_daemon: bool,
@@ -99,7 +101,8 @@ pub(crate) fn destroy(service: &Facts) {
     }
 }
 
-/// Returns what a service consists of, from the facts before a start, after it, after a stop, and after a second start.
+/// Returns the facts that make up a service, from those before a start, after it, after a stop, and after a
+/// second start.
 pub(crate) fn service([before, first, stopped, second]: [&Facts; 4]) -> Facts {
     let gained = &(if (second - stopped).is_empty() { first.clone() } else { first & second }) - before;
     let (files, others): (Facts, Facts) = gained.into_iter().partition(|fact| fact.starts_with("file"));
@@ -107,7 +110,8 @@ pub(crate) fn service([before, first, stopped, second]: [&Facts; 4]) -> Facts {
         others.iter().cloned().partition(|fact| fact.starts_with("process") || fact.starts_with("port"));
     let (attributes, files): (Facts, Facts) =
         (&files - stopped).into_iter().partition(|file| file.starts_with("file /run/attribute-"));
-    // Beside an address, a process only announces it. Files count for agents that manage nothing else.
+    // If the service has an address, a process usually only announces it. Files count only for agents that
+    // manage nothing else.
     let candidates = [&objects - stopped, daemons.clone(), objects, files, attributes];
     if has(&daemons, "port") {
         daemons

@@ -17,11 +17,11 @@ use crate::facts::{self, Facts, Process, State};
 use crate::{Action, Recipe, Step, memory};
 
 const LAST_ID: &str = "/dev/.lab/last-pid";
-/// How long a service may take to become what its agent has said.
+/// The time that a service may take to reach the state that its agent has reported.
 const GRACE: Duration = Duration::from_secs(1);
 const NOBODY: u32 = 65534;
 
-/// Why a case cannot be played.
+/// An error that keeps a case from being played.
 #[derive(Debug, thiserror::Error)]
 pub enum PlayError {
     /// This process does not run in a sandbox.
@@ -38,19 +38,21 @@ pub enum PlayError {
     ReuseIds(io::Error),
 }
 
+/// One test of an agent: its recipe, the steps to play, and what is known about its service.
 #[derive(Clone, Default, Deserialize, Serialize)]
 pub(crate) struct Case {
     pub(crate) recipe: Recipe,
     pub(crate) steps: Vec<Step>,
     pub(crate) timeout: Duration,
-    /// This and the following are empty until a first case has shown them.
+    /// The facts that make up the service. This and the following fields are empty until a first case has
+    /// shown them.
     pub(crate) service: Facts,
     pub(crate) programs: BTreeSet<PathBuf>,
     /// The number of processes that each action starts.
     pub(crate) forks: BTreeMap<Action, u32>,
 }
 
-/// What is true before the first step, or after a step.
+/// The exit codes and the true state after a step, or the state before the first step.
 #[derive(Default, Deserialize, Serialize)]
 pub(crate) struct Observation {
     /// The exit code of each action, or `None` if it has not ended.
@@ -64,6 +66,7 @@ pub(crate) struct Observation {
     pub(crate) has_killed_other: bool,
 }
 
+/// The state of playing one case inside its sandbox.
 struct Player {
     case: Case,
     /// The processes of the preparation, and this one.
@@ -73,10 +76,10 @@ struct Player {
     is_uninstalled: bool,
 }
 
-/// Reads a case, plays it, and prints what was seen.
+/// Reads a case from standard input, plays it, and prints the observations.
 ///
 /// # Errors
-/// This is no sandbox, or the agent cannot be run.
+/// This process is not in a sandbox, or the agent cannot be run.
 pub fn play_from_stdin() -> Result<(), PlayError> {
     if !Path::new(LAST_ID).exists() {
         return Err(PlayError::NoSandbox);
@@ -121,7 +124,8 @@ impl Player {
             recipe.variables().for_each(|(name, _)| _ = command.env_remove(name));
         }
         if action == Action::Metadata && self.is_uninstalled {
-            // Tools ask as any user. The folder of an agent that is not installed yet may be private.
+            // Tools ask for metadata as an ordinary user. The folder of an agent that is not installed yet
+            // may be private.
             recipe
                 .path
                 .ancestors()
@@ -133,6 +137,7 @@ impl Player {
         command::start(&mut command, &[]).map_err(PlayError::Agent)
     }
 
+    /// Plays one step, and observes the state after it.
     fn play(&mut self, step: &Step) -> Result<Observation, PlayError> {
         let mut seen = Observation::default();
         let mut claim = None;
@@ -167,7 +172,8 @@ impl Player {
                 let end = first_id + self.case.forks.get(action).unwrap_or(&1) * u32::from(*percent) / 100;
                 let _ =
                     self.start(*action)?.end_when(|elapsed| last_id() >= end || elapsed > self.case.timeout);
-                // What the action has set in motion is not the work of the next one.
+                // What the killed action has started gets time to finish, so that it is not attributed to the
+                // next one.
                 thread::sleep(GRACE / 2);
             }
             Step::Crash | Step::Reuse => {
@@ -183,6 +189,7 @@ impl Player {
         Ok(self.look(seen, claim))
     }
 
+    /// Destroys the service. With `reuses_ids`, starts unrelated processes under the ids that it had.
     fn crash(&mut self, reuses_ids: bool) -> io::Result<()> {
         let victims = self.processes();
         if let Some(crash) = &self.case.recipe.crash {
@@ -207,17 +214,19 @@ impl Player {
         fs::write(LAST_ID, last.max(last_id()).to_string())?;
         for mut other in others {
             self.others.push(other.id().cast_signed());
-            // An agent that has killed it would wait for the zombie until its timeout.
+            // The process is reaped here, or else an agent that has killed it would wait for the zombie until
+            // its timeout.
             thread::spawn(move || other.wait());
         }
         Ok(())
     }
 
+    /// Observes the facts, and waits up to `GRACE` for them to match the state that the agent has claimed.
     fn look(&mut self, mut seen: Observation, claim: Option<State>) -> Observation {
         let service = &self.case.service;
         let started = Instant::now();
         if service.is_empty() && claim == Some(State::Running) {
-            // This shows a service that comes late, and leaves out helpers that end soon.
+            // The wait includes a service that starts late, and leaves out helpers that end soon.
             thread::sleep(GRACE * 3);
         }
         loop {

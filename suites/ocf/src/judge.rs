@@ -1,4 +1,4 @@
-//! Compares what an agent has said with what was true.
+//! Judges a case by comparing what the agent reported with the true state.
 
 #[cfg(test)]
 mod tests;
@@ -13,7 +13,7 @@ use crate::inside::{Case, Observation};
 use crate::metadata::Metadata;
 use crate::{Action, Property, Step};
 
-/// What an action does wrong.
+/// A way in which an action misbehaves.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Fault {
     KillsOther,
@@ -41,6 +41,7 @@ impl fmt::Display for Fault {
     }
 }
 
+/// A property that one action of a case has broken.
 pub(crate) struct Violation {
     /// The number of steps up to and including the wrong one.
     pub(crate) steps: usize,
@@ -57,10 +58,10 @@ pub(crate) struct CaseResult {
     pub(crate) observed: BTreeSet<Property>,
 }
 
-/// One action, with what was true around it.
+/// One call of the agent, with the true state before and after it.
 struct Call {
     action: Action,
-    /// It has none if it has not ended.
+    /// Its exit code, or `None` if it did not end.
     code: Option<ExitCode>,
     before: State,
     after: State,
@@ -72,7 +73,7 @@ struct Call {
     has_killed_other: bool,
 }
 
-/// What the earlier steps of a case have left.
+/// The effects of a case's earlier steps, which decide what the next action must do.
 #[derive(Default)]
 struct Past {
     had_trouble: bool,
@@ -128,7 +129,7 @@ pub(crate) fn judge(case: &Case, metadata: &Metadata, seen: &[Observation]) -> C
     result
 }
 
-/// A property that an action could break, and how it does so, if it does.
+/// The result of one check: a property that an action could break, and the fault if it does.
 type Check = (Property, Option<Fault>);
 
 impl Call {
@@ -137,7 +138,7 @@ impl Call {
         let code = self.code?;
         let after = self.after;
         let (property, fault, is_lie) = match (self.action, code, self.before) {
-            // To stop a service that is not there shows nothing.
+            // Stopping a service that does not run cannot break this property.
             (Action::Stop, ExitCode::Success, before) if [before, after] != [Stopped; 2] => {
                 (Property::NoFalseStop, Fault::LeavesService, after != Stopped)
             }
@@ -183,6 +184,7 @@ impl Past {
         ]
     }
 
+    /// Records the effect of a call.
     fn note(&mut self, call: &Call) {
         match (call.action, call.code) {
             (Action::Stop, Some(ExitCode::Success)) if !call.is_concurrent => {
@@ -196,7 +198,8 @@ impl Past {
         }
     }
 
-    /// Returns the exit codes that an action may have now, the best one first, unless any is right.
+    /// Returns the exit codes that an action may have now, the best one first, or `None` if any is
+    /// acceptable.
     fn right_codes(
         &self,
         call: &Call,

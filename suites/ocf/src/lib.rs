@@ -1,6 +1,7 @@
 //! Tests resource agents, and judges them by what their service really does. `docs/resource-agents.md` describes how.
 //!
-//! Each case runs in a sandbox of its own, where this program plays its steps and notes the facts after each.
+//! Each case runs in a sandbox of its own, where this program plays its steps and records the true state
+//! after each.
 
 #[macro_use]
 mod named_enum;

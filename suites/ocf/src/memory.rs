@@ -1,4 +1,5 @@
-//! Ends a sandbox whose processes together use too much memory. The kernel limits only each single one.
+//! Ends a sandbox whose processes together use too much memory. The kernel limits only each process by
+//! itself.
 
 use std::time::Duration;
 use std::{fs, process, thread};

@@ -1,9 +1,10 @@
-//! What an agent says about itself.
+//! Reads the metadata of a resource agent, and checks it against the OCF standard.
 
 use fencelab_cib::Element;
 
 use crate::Action;
 
+/// The actions and required parameters of a resource agent, and the faults in its metadata.
 #[derive(Default)]
 pub(crate) struct Metadata {
     /// The listed actions that a step can call.

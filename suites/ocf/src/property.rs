@@ -1,9 +1,9 @@
-//! What a sound agent does.
+//! The properties that a correct resource agent has.
 
 use serde::Serialize;
 
 named_enum! {
-    /// A property of a sound agent. The gravest comes first.
+    /// A rule that a resource agent must follow. The most severe comes first.
     #[derive(Serialize)]
     pub enum Property {
         NoFalseStop = "no-false-stop", "After a successful stop, nothing of the service is left.";

@@ -1,4 +1,4 @@
-//! What an agent needs to run.
+//! Recipes: the parameters and the preparation that an agent needs to run in a sandbox.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
@@ -9,7 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 const MEMORY_MIB: u32 = 2048;
 
-/// Why there is no recipe.
+/// An error in finding an agent or its recipe.
 #[derive(Debug, thiserror::Error)]
 pub enum RecipeError {
     /// A file of recipes cannot be read.
@@ -23,7 +23,8 @@ pub enum RecipeError {
     NotExecutable(PathBuf),
 }
 
-/// A fraction is not among these, because `1.10` would reach the agent as `1.1`.
+/// The value of a parameter in a file of recipes. Fractions are not allowed, because `1.10` would reach the
+/// agent as `1.1`.
 #[derive(Deserialize)]
 #[serde(
     untagged,
@@ -44,7 +45,7 @@ fn parameters<'de, D: Deserializer<'de>>(table: D) -> Result<BTreeMap<String, St
     Ok(BTreeMap::deserialize(table)?.into_iter().map(|(name, value)| (name, text(value))).collect())
 }
 
-/// An agent with its parameters. The commands run in the sandbox.
+/// The instructions for testing one agent: its path, its parameters, and commands that run in the sandbox.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Recipe {
@@ -61,11 +62,11 @@ pub struct Recipe {
     pub alive: Option<String>,
     /// A command that destroys the service.
     pub crash: Option<String>,
-    /// The timeout that its actions need at least.
+    /// The least timeout that its actions need, in seconds.
     pub seconds: u16,
     /// The MiB that the processes of a sandbox may use, unless it is the default.
     pub memory: Option<NonZeroU32>,
-    /// What the agent needs that a sandbox does not have.
+    /// A description of what the agent needs that a sandbox does not have. Such an agent is skipped.
     pub needs: Option<String>,
 }
 
@@ -130,7 +131,8 @@ impl Recipe {
         self.memory.map_or(MEMORY_MIB, NonZeroU32::get)
     }
 
-    /// Some agents have roles only in some configurations, and a cluster does not promote the others.
+    /// Returns whether cases may promote the service. Some agents have roles only in some configurations, and
+    /// a cluster does not promote the others.
     pub(crate) fn may_be_promoted(&self) -> bool {
         self.parameters.get("CRM_meta_promotable").is_none_or(|value| value != "false")
     }

@@ -9,7 +9,7 @@ use crate::inside::{Case, Observation};
 use crate::recipe::ocf_root;
 use crate::{Recipe, memory};
 
-/// Why a sandbox has no result.
+/// The reason why a sandbox gave no result.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SandboxError {
     #[error("{0:#}")]
@@ -63,6 +63,7 @@ pub fn shell(recipe: &Recipe, text: &str) -> Command {
     command
 }
 
+/// Plays a case in a new sandbox. Returns the observation before the first step, and one after each step.
 pub(crate) fn play(case: &Case, is_stopped: &dyn Fn() -> bool) -> Result<Vec<Observation>, SandboxError> {
     if is_stopped() {
         return Err(SandboxError::Interrupted);

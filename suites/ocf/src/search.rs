@@ -16,7 +16,7 @@ use crate::metadata::Metadata;
 use crate::sandbox::{self, SandboxError};
 use crate::{Action, Condition, Property, Recipe, Step};
 
-/// The first three cover what ocf-tester does.
+/// The fixed cases. The first three cover what ocf-tester does.
 const CASES: [&str; 15] = [
     "validate-all unconfigured unknown probe monitor start monitor probe stop monitor start start monitor stop monitor stop monitor",
     "start notify demote promote monitor promote demote demote monitor reload monitor+monitor migrate_to",
@@ -50,10 +50,10 @@ const RANDOM: [&str; 14] = [
     "stop@",
     "monitor@",
 ];
-/// Removing one of these would break the agent itself.
+/// The programs that `uninstall` never removes, because the agent itself needs them.
 const SHARED_PROGRAMS: [&str; 7] = ["sh", "bash", "dash", "python", "perl", "sleep", "busybox"];
 
-/// Why an agent was not tested completely.
+/// The reason why an agent was not tested completely.
 #[derive(Debug, thiserror::Error)]
 enum SkipReason {
     #[error(transparent)]
@@ -68,12 +68,12 @@ enum SkipReason {
     NoService,
 }
 
-/// A broken property, with the steps that show it.
+/// A property that an agent has broken, with the steps that show it, as it appears in reports.
 #[derive(Debug, Serialize)]
 pub struct Finding {
     /// The property.
     pub property: Property,
-    /// The trouble under which it shows, or `none`.
+    /// The condition under which it appears, or `none`.
     pub condition: String,
     /// What the agent does wrong.
     pub what: String,
@@ -81,26 +81,26 @@ pub struct Finding {
     pub steps: String,
     /// Each step with its exit codes, the true state after it, and what the agent has printed.
     pub story: Vec<[String; 4]>,
-    /// Why it is expected, if it is.
+    /// The reason from the file of expected findings, if it is listed there.
     pub expected: Option<String>,
 }
 
-/// The result for one agent.
+/// The result of testing one agent.
 #[derive(Debug, Default, Serialize)]
 pub struct Outcome {
     /// Its name.
     pub agent: String,
     /// Its file.
     pub path: PathBuf,
-    /// What its service consists of.
+    /// The facts that make up its service.
     pub service: BTreeSet<String>,
     /// The number of cases that were played.
     pub cases: usize,
-    /// Why not all were.
+    /// The reason why not all cases were played.
     pub untested: Option<String>,
     /// The properties that no case could have broken.
     pub not_observed: BTreeSet<Property>,
-    /// What it does wrong, gravest first.
+    /// Its findings, the most severe first.
     pub findings: Vec<Finding>,
 }
 
@@ -125,7 +125,7 @@ impl SearchReport for Outcome {
     }
 }
 
-/// How to test.
+/// The settings of a search, with which any number of agents can be tested.
 pub struct Search<'a> {
     /// The timeout of each action.
     pub timeout: Duration,
@@ -139,7 +139,7 @@ pub struct Search<'a> {
     pub jobs: Limit,
     /// Returns whether to end early.
     pub is_stopped: &'a (dyn Fn() -> bool + Sync),
-    /// Is called after each sandbox.
+    /// A function that is called after each sandbox.
     pub progress: &'a (dyn Fn() + Sync),
 }
 
@@ -169,6 +169,7 @@ impl Search<'_> {
         Ok((case, seen))
     }
 
+    /// Plays and judges all cases, and records the results in `outcome`.
     fn fill(&self, recipe: &Recipe, outcome: &mut Outcome) -> Result<(), SkipReason> {
         let mut base = Case {
             recipe: recipe.clone(),
@@ -196,6 +197,8 @@ impl Search<'_> {
         }
         self.learn(&mut base, &metadata)?;
         outcome.service.clone_from(&base.service);
+        // A violation is new unless a finding has the same cause, and needs only conditions that this case
+        // has too.
         let mut known = Vec::<(Cause, BTreeSet<Condition>)>::new();
         let mut result = Ok(());
         let cases = self.cases(&base, &metadata).into_iter();
@@ -220,6 +223,7 @@ impl Search<'_> {
         result
     }
 
+    /// Finds out what the service consists of, by starting it twice, and stores that in `base`.
     fn learn(&self, base: &mut Case, metadata: &Metadata) -> Result<(), SkipReason> {
         if let Some(needs) = &base.recipe.needs {
             return Err(SkipReason::Needs(needs.clone()));
@@ -252,6 +256,7 @@ impl Search<'_> {
         Ok(())
     }
 
+    /// Returns the fixed and the random cases, without the steps that do not apply to this agent.
     fn cases(&self, base: &Case, metadata: &Metadata) -> Vec<Vec<Step>> {
         if !self.steps.is_empty() {
             return vec![self.steps.to_vec()];
@@ -315,7 +320,7 @@ impl Search<'_> {
     }
 }
 
-/// Violations with the same cause are one finding.
+/// The key by which violations are grouped. Those with the same key are one finding.
 type Cause = (Property, Option<Action>);
 
 fn cause(violation: &Violation) -> Cause {

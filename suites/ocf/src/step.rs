@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::Action;
 
 named_enum! {
-    /// A kind of trouble under which a finding shows.
+    /// A kind of disturbance under which a finding appears.
     #[derive(Serialize)]
     pub enum Condition {
         Concurrent = "concurrent", "Actions run at the same time.";
@@ -20,7 +20,7 @@ named_enum! {
     }
 }
 
-/// One step. It is written as `start`, `start@40`, `start+monitor` or `crash`.
+/// One step of a case. It is written as `start`, `start@40`, `start+monitor` or `crash`.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub enum Step {
     /// Call these actions at the same time.
@@ -40,7 +40,7 @@ pub enum Step {
 /// The steps that do not call the agent.
 const TROUBLES: [Step; 4] = [Step::Crash, Step::Reuse, Step::Freeze, Step::Uninstall];
 
-/// Why a text is no step.
+/// An error in parsing a step.
 #[derive(Debug, Eq, PartialEq, thiserror::Error)]
 pub enum StepError {
     /// No action or trouble has this name.
