@@ -8,6 +8,7 @@ use fencelab_ticket::config::{Member, Ticket};
 use fencelab_ticket::lease::{Effect, Event, State};
 use fencelab_ticket::wire::{Command, Message, Reason};
 
+/// A model of one boothd for one ticket. It takes the same events and returns the same effects as our lease.
 pub(crate) struct Booth<'a> {
     members: &'a [Member],
     ticket: &'a Ticket,
@@ -23,7 +24,7 @@ pub(crate) struct Booth<'a> {
     voted_for: Option<usize>,
     /// The reason of the last election, which a holder gives again after it has lost the ticket.
     reason: Reason,
-    /// The open request, how often it was repeated, and whom each answer names.
+    /// The open request, the number of its repetitions, and the leader that each member's answer names.
     request: Option<(Command, u32, BTreeMap<usize, Option<usize>>)>,
     wakes: Duration,
 }
@@ -133,6 +134,8 @@ impl<'a> Booth<'a> {
         self.wakes = self.now + self.ticket.timeout + self.jitter();
     }
 
+    /// Handles the timer: ends an expired lease, counts the votes, repeats a request, renews, or starts an
+    /// election.
     fn wake(&mut self) {
         let renewal = (self.expires + self.ticket.renewal()).saturating_sub(self.ticket.expire);
         match self.request.take() {

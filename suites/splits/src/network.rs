@@ -1,4 +1,4 @@
-//! Virtual time, and a network that suffers the troubles of a scenario.
+//! A simulated network in virtual time, which applies the faults of a scenario.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,6 +10,7 @@ use crate::scenario::{Scenario, Trouble};
 
 const TICK: Duration = Duration::from_millis(100);
 
+/// The network and the clocks of a simulated cluster, with the log of events for a finding. `M` is a message.
 pub(crate) struct Network<'a, M> {
     pub(crate) now: Duration,
     pub(crate) dice: SeededDice,
@@ -49,7 +50,8 @@ impl<'a, M> Network<'a, M> {
         }
     }
 
-    /// Advances the time until the scenario ends, and returns the nodes whose daemons have stopped or started.
+    /// Advances the time by one tick, and returns the nodes whose daemons have stopped or started. Returns
+    /// `None` at the end of the scenario.
     pub(crate) fn tick(&mut self) -> Option<Nodes> {
         self.now += TICK;
         let mut changed = Nodes::new();
@@ -122,6 +124,7 @@ impl<'a, M> Network<'a, M> {
         self.now + Duration::from_millis((1 + self.dice.below(self.delay + 1)).into())
     }
 
+    /// Sends like UDP: a message may be lost, or overtake another one.
     pub(crate) fn send_datagram(&mut self, from: u32, to: u32, message: M) {
         if self.reaches(from, to) && self.dice.below(100) >= self.loss {
             let at = self.arrival();
@@ -144,10 +147,12 @@ impl<'a, M> Network<'a, M> {
         self.in_flight.pop_due(self.now).map(|(_, message)| message)
     }
 
+    /// Adds a line to the story of a finding.
     pub(crate) fn note(&mut self, what: impl ToString) {
         self.story.push((self.now, what.to_string()));
     }
 
+    /// Returns a finding with the story so far, unless a property holds.
     pub(crate) fn require(
         &self,
         holds: bool,

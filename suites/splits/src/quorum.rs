@@ -1,4 +1,5 @@
-//! Nodes with votequorum's rules, and with our device and arbiter in most scenarios.
+//! Plays a scenario on nodes with votequorum's rules, and in most scenarios with our quorum device and
+//! arbiter.
 //!
 //! Membership is modelled: nodes that all reach each other form a ring, up to three seconds after a change. Until then a node
 //! keeps its old decision, as in corosync, so only complete rings are judged.
@@ -24,14 +25,16 @@ const FFSPLIT: &str = "device {\nmodel: net\nvotes: 1\nnet {\nhost: arbiter\n}\n
 const LMS: &str = "device {\nmodel: net\nnet {\nhost: arbiter\nalgorithm: lms\n}\n}";
 const TIME_TO_RECOVER: Duration = Duration::from_secs(45);
 
+/// One running node, with its ring and its connection to the arbiter.
 #[derive(Default)]
 struct Node {
     ring: Ring,
-    /// corosync reports no quorum in a new ring before the device has voted.
+    /// Whether the device has voted in this ring. corosync reports no quorum in a new ring before that.
     has_voted: bool,
     connection: Option<(u64, Client)>,
 }
 
+/// The simulated nodes, arbiter and network of one scenario.
 struct World<'a> {
     network: Network<'a, (u64, Output)>,
     configured: Nodes,
@@ -40,11 +43,12 @@ struct World<'a> {
     arbiter: Arbiter,
     /// The node of each connection, and whether it has broken towards the arbiter and towards the node.
     connections: Vec<(u32, [bool; 2])>,
-    /// When each missing ring will form.
+    /// The time at which each ring that does not exist yet will form.
     forming: BTreeMap<Nodes, Duration>,
     rings: u64,
 }
 
+/// Plays a scenario, and returns the number of times that a partition became quorate.
 pub(crate) fn run(scenario: &Scenario) -> Result<usize, ScenarioFinding> {
     let mut network = Network::new(scenario);
     let options = network.dice.pick(&["wait_for_all: 0", "wait_for_all: 1", FFSPLIT, FFSPLIT, LMS, LMS]);
@@ -96,6 +100,7 @@ pub(crate) fn run(scenario: &Scenario) -> Result<usize, ScenarioFinding> {
 }
 
 impl World<'_> {
+    /// Resets a node, or the arbiter, whose daemon has stopped or started.
     fn reset(&mut self, id: u32) {
         if id == 0 {
             self.arbiter = Arbiter::new(TlsMode::Off);
@@ -130,6 +135,7 @@ impl World<'_> {
         rings.into_values().filter(|ring| self.is_complete(ring)).map(|ring| ring.members.clone()).collect()
     }
 
+    /// Groups the nodes that reach each other, and forms each new ring after a random delay.
     fn form_rings(&mut self) {
         let mut wanted: Vec<Nodes> = self.network.calm.iter().map(|(nodes, _)| nodes.clone()).collect();
         for &id in self.nodes.keys() {
@@ -187,6 +193,7 @@ impl World<'_> {
         }
     }
 
+    /// Runs the arbiter and the quorum device of each node for one tick.
     fn run_devices(&mut self, settings: &Settings) {
         self.deliver();
         self.arbiter.tick(self.network.clock(0));

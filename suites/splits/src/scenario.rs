@@ -1,4 +1,4 @@
-//! What happens to a cluster, drawn from a seed.
+//! The scenarios of the searches: the size of a cluster, its clocks and its faults, drawn from a seed.
 
 use std::fmt;
 use std::time::Duration;
@@ -6,7 +6,8 @@ use std::time::Duration;
 use fencelab_quorum::{Nodes, list};
 use fencelab_simulation::SeededDice;
 
-/// Nodes count from 1. Node 0 is the arbiter, if there is one.
+/// A fault of the network or of a node, or its end. Nodes count from 1, and node 0 is the arbiter, if there
+/// is one.
 #[derive(Clone)]
 pub(crate) enum Trouble {
     Split(Nodes),
@@ -40,11 +41,12 @@ impl fmt::Display for Trouble {
     }
 }
 
+/// A cluster's size and clocks, and the faults that it goes through, each with its time.
 #[derive(Clone)]
 pub(crate) struct Scenario {
     pub(crate) seed: u64,
     pub(crate) size: u32,
-    /// How many milliseconds the clock of each node counts in a second.
+    /// The number of milliseconds that the clock of each node counts in a second.
     pub(crate) clocks: Vec<u32>,
     pub(crate) troubles: Vec<(Duration, Trouble)>,
     pub(crate) end: Duration,

@@ -1,11 +1,11 @@
-//! Plays the scenario of a seed, and removes the troubles that a finding does not need.
+//! Plays the scenario of a seed, and removes the faults that a finding does not need.
 
 use fencelab_simulation::{ScenarioFinding, ShrinkStrategy, shrink};
 
 use crate::scenario::Scenario;
 use crate::{quorum, tickets};
 
-/// What is searched.
+/// The part of the stack that a search tests.
 #[derive(Clone, Copy, Debug)]
 pub enum Subject {
     /// votequorum's rules, with our device and arbiter.
@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn our_cores_keep_their_word() {
+    fn our_quorum_and_tickets_break_no_property() {
         for subject in [Subject::Quorum, Subject::Tickets] {
             let gains: usize = (0..100)
                 .map(|seed| subject.play(seed).unwrap_or_else(|finding| panic!("{seed}: {finding:#?}")))

@@ -18,7 +18,8 @@ pub fn file(votes: &[u32], options: &str) -> String {
     )
 }
 
-/// Returns the number of sequences to try. A step takes time in the square of the nodes, so large clusters get fewer.
+/// Returns the number of sequences to try. The time of a step is quadratic in the number of nodes, so large
+/// clusters get fewer.
 #[must_use]
 pub fn sequences(setup: &Setup) -> u64 {
     const USUAL: u64 = 3000;
@@ -26,7 +27,7 @@ pub fn sequences(setup: &Setup) -> u64 {
     USUAL.min(USUAL * USUAL_UP_TO_NODES / setup.rules.votes.len() as u64)
 }
 
-/// Plays the steps of a seed. If they end in a split brain, it returns those that matter.
+/// Plays the random steps of a seed. If they end in a split brain, returns the steps that are needed for it.
 ///
 /// A device whose vote cannot be predicted votes for one partition only.
 #[must_use]
@@ -68,6 +69,8 @@ fn draw_step(setup: &Setup, outcome: &Outcome<'_>, dice: &mut SeededDice) -> Ste
     }
 }
 
+/// Applies a step, unless it is impossible or would give the device's vote to nodes that are not one
+/// partition.
 fn after<'a>(outcome: Outcome<'a>, step: &Step) -> Option<Outcome<'a>> {
     let splits_vote = matches!(step, Step::Vote(ring) if !outcome.cluster.rings().contains(ring));
     if splits_vote { None } else { outcome.after(step).ok() }

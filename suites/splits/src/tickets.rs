@@ -1,4 +1,5 @@
-//! Sites and arbitrators with one ticket, which an administrator grants to the first site.
+//! Plays a scenario on sites and arbitrators with one ticket, which an administrator grants to the first
+//! site.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -11,8 +12,10 @@ use crate::booth::Booth;
 use crate::network::Network;
 use crate::scenario::Scenario;
 
+/// The state machine of one member, ours or the model of booth, as a function from an event to effects.
 type Daemon<'a> = Box<dyn FnMut(Duration, Event) -> Vec<Effect> + 'a>;
 
+/// Plays a scenario, and returns the number of times that the ticket was granted.
 pub(crate) fn run(scenario: &Scenario, is_booth: bool) -> Result<usize, ScenarioFinding> {
     let mut network = Network::new(scenario);
     let size = scenario.size;
@@ -36,7 +39,7 @@ pub(crate) fn run(scenario: &Scenario, is_booth: bool) -> Result<usize, Scenario
             let mut booth = Booth::new(members, ticket, own, state, seed);
             return Box::new(move |now, event| booth.handle(now, event));
         }
-        // A site that does not hold the ticket is taken to have lost its CIB, which is the harder case.
+        // A site that does not hold the ticket is assumed to have lost its CIB, which is the harder case.
         let stored = match state {
             State { is_granted: true, .. } => Stored::InCib(state),
             State { holder: None, term: 0, .. } => Stored::Nothing,

@@ -1,4 +1,4 @@
-//! Compares our engine with votequorum's own code in corosync-vqsim.
+//! Compares our model of votequorum with votequorum's own code, which runs in corosync-vqsim.
 
 mod program;
 
@@ -19,12 +19,13 @@ const TIMER_MS: u64 = 400;
 /// The number of orders of messages that are tried for each step.
 const ORDERS: usize = 3000;
 
-/// The result of one sequence.
+/// The result of playing one sequence of steps in both vqsim and our model.
 #[derive(Debug)]
 pub struct Comparison {
-    /// Whether each node was as quorate as the engine says, after each step.
+    /// Whether the model and vqsim agreed after each step on which nodes are quorate.
     pub is_same: bool,
-    /// Whether that holds at least when the engine gets the messages in another order. vqsim's order is a matter of chance.
+    /// Whether they agree at least when the model gets the messages in another order. vqsim's order is
+    /// random.
     pub is_explained: bool,
     /// Whether vqsim had two quorate partitions.
     pub has_split_brain: bool,
@@ -34,6 +35,7 @@ pub struct Comparison {
     pub story: String,
 }
 
+/// A change that was made in vqsim, in the form in which it is repeated in the model.
 enum Change {
     Start(u32),
     /// These rings form, after a node has stopped if one is given.
@@ -69,6 +71,7 @@ fn draw_file(dice: &mut SeededDice, with_timers: bool) -> (Vec<u32>, String) {
     )
 }
 
+/// One sequence in vqsim, with the record of its changes and their results.
 struct Run {
     program: Program,
     /// The partition of each running node.
@@ -131,7 +134,8 @@ impl Run {
         self.order(&format!("down {id}"), &ring, Change::Rings(Some(id), vec![&ring - &[id].into()]))
     }
 
-    /// The device of vqsim does not follow a new ring, so its vote is withdrawn before the next step.
+    /// Lets the device vote for these nodes, and withdraws the vote again, because vqsim's device does not
+    /// follow a new ring.
     fn vote(&mut self, nodes: &Nodes) -> anyhow::Result<()> {
         for (word, voting) in [("on", nodes.clone()), ("off", Nodes::new())] {
             let command = format!("qdevice {word} {}", list(nodes));
@@ -143,7 +147,8 @@ impl Run {
     }
 }
 
-/// Plays the sequence of a seed in both. `with_timers` includes the options that need real time.
+/// Plays the sequence of a seed in vqsim and in the model. `with_timers` includes the options that need real
+/// time.
 ///
 /// # Errors
 /// corosync-vqsim is missing or fails.
@@ -190,6 +195,7 @@ pub fn compare(seed: u64, with_timers: bool) -> anyhow::Result<Comparison> {
     Ok(Comparison { is_same, is_explained, has_split_brain: run.has_split_brain, options, story: run.story })
 }
 
+/// Returns whether some random orders of messages make the model agree with vqsim at every step.
 fn is_explained(
     rules: &Rules,
     history: &[(Change, BTreeMap<u32, bool>)],
@@ -208,7 +214,8 @@ fn is_explained(
     !possible.is_empty()
 }
 
-/// Makes a change in the engine, with messages in corosync's order or in a random one of vqsim.
+/// Makes a change in the model, and returns whether the result is the one that was seen. Messages come in
+/// corosync's order, or with dice in a random one, as in vqsim.
 fn agrees(
     cluster: &mut Cluster<'_>,
     change: &Change,
@@ -239,7 +246,8 @@ fn agrees(
     cluster.voters.iter().all(|(id, voter)| seen.get(id) == Some(&voter.decision().is_quorate()))
 }
 
-/// In vqsim a node ends its synchronization as soon as it has sent its status, and it may have heard others before.
+/// Forms a ring with messages in a random order. In vqsim a node ends its synchronization as soon as it has
+/// sent its status, and it may have received those of others before.
 fn form_by_chance(cluster: &mut Cluster<'_>, ring: &Nodes, dice: &mut SeededDice) {
     cluster.deliver(ring, &Event::Ring(ring.clone().into()));
     let mut voters: Vec<_> =

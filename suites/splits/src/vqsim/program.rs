@@ -1,4 +1,4 @@
-//! A running corosync-vqsim, which has one process for each node.
+//! Drives the program corosync-vqsim, which has one process for each node.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
@@ -13,11 +13,12 @@ use fencelab_quorum::Nodes;
 
 const LIMIT: Duration = Duration::from_secs(30);
 
+/// A running corosync-vqsim, with the last state that each node has reported.
 pub(super) struct Program {
     processes: ProcessGroup,
     stream: BufReader<UnixStream>,
     _folder: tempfile::TempDir,
-    /// What each node has last reported.
+    /// Whether each node was quorate in its last report.
     pub(super) quorate: BTreeMap<u32, bool>,
     /// The number of reports that each node has yet to give.
     owed: BTreeMap<u32, i32>,
@@ -27,7 +28,7 @@ impl Program {
     pub(super) fn start(file: &str) -> anyhow::Result<Self> {
         let folder = tempfile::tempdir()?;
         let (ours, theirs) = UnixStream::pair()?;
-        // It refuses a path of eight characters or more.
+        // vqsim refuses a path of eight characters or more.
         std::fs::write(
             folder.path().join("c"),
             format!("{file}logging {{\nto_syslog: no\nto_stderr: no\nblackbox: off\n}}\n"),
@@ -69,7 +70,7 @@ impl Program {
         Ok(line)
     }
 
-    /// Gives a command, and waits until these nodes have a new ring or have ended.
+    /// Sends a command, and waits until these nodes have a new ring or have ended.
     pub(super) fn order(&mut self, command: &str, nodes: &Nodes) -> anyhow::Result<()> {
         self.owed = nodes.iter().map(|id| (*id, if command.starts_with("up") { 2 } else { 1 })).collect();
         writeln!(self.stream.get_mut(), "{command}")?;
@@ -79,7 +80,8 @@ impl Program {
         self.settle()
     }
 
-    /// Waits until no process has run between two looks, because the program does not say when the nodes have heard each other.
+    /// Waits until none of the processes has run between two checks, because vqsim does not report when the
+    /// nodes have exchanged their messages.
     pub(super) fn settle(&mut self) -> anyhow::Result<()> {
         let id = self.processes.id().to_string();
         let started = Instant::now();

@@ -1,4 +1,4 @@
-//! Our quorum engine beside corosync's simulator.
+//! Tests that compare our model of votequorum with corosync-vqsim.
 
 use fencelab_splits::vqsim;
 
