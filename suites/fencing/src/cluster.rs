@@ -1,4 +1,5 @@
-//! Daemons, their network and their agents, on one queue of events.
+//! Plays a scenario on simulated daemons, with their network and their agents, and records what clients and
+//! devices observe.
 
 use std::time::Duration;
 
@@ -11,23 +12,24 @@ use fencelab_simulation::{EventQueue, SeededDice};
 
 use crate::scenario::{DEVICES, Event, Request, Scenario, TIMEOUT};
 
-/// Changes a message on its way. Tests make the daemons misbehave with it, to show that the properties notice.
+/// A function that changes each message between daemons. Tests use it to make the daemons misbehave, and so
+/// show that the properties notice.
 pub(crate) type Tampering = fn(&mut PeerMessage);
 
 const METADATA: &str = "<agent><action name='on'/><action name='off'/><action name='reboot'/></agent>";
-/// All requests must have ended this long after the last event.
+/// The time after the last event by which all requests must have ended.
 const SETTLING: Duration = Duration::from_secs(30 * TIMEOUT as u64);
 
-/// A request as its client saw it.
+/// A request with its answers, as its client observed it.
 pub(crate) struct Asked {
     pub(crate) request: Request,
     pub(crate) at: Duration,
     pub(crate) answers: Vec<(Duration, bool)>,
-    /// Its daemon was restarted before it answered.
+    /// Whether its daemon was restarted before it answered.
     pub(crate) is_orphan: bool,
 }
 
-/// A run of an agent as the device saw it.
+/// A run of an agent, as the device observed it.
 pub(crate) struct Order {
     pub(crate) peer: usize,
     pub(crate) device: String,
@@ -38,6 +40,7 @@ pub(crate) struct Order {
     pub(crate) is_lie: bool,
 }
 
+/// Everything that the clients and devices observed in one scenario, and the final histories.
 #[derive(Default)]
 pub(crate) struct Observed {
     pub(crate) asked: Vec<Asked>,
@@ -46,6 +49,7 @@ pub(crate) struct Observed {
     pub(crate) histories: Vec<Vec<(String, Progress)>>,
 }
 
+/// The simulated daemons and their network, in virtual time.
 struct Cluster<'a> {
     scenario: &'a Scenario,
     tampering: Tampering,
@@ -54,7 +58,7 @@ struct Cluster<'a> {
     fencers: Vec<Fencer>,
     /// The inputs that are on their way, each with the number of its receiver.
     due: EventQueue<(usize, Input)>,
-    /// When the last message arrives. Later ones arrive later, as in corosync.
+    /// The arrival time of the last message. No later message overtakes it, as in corosync.
     wire: Duration,
     split: u64,
     loss: u64,
@@ -65,6 +69,7 @@ pub(crate) fn name(node: usize) -> String {
     format!("n{node}")
 }
 
+/// Plays a scenario until all requests must have ended.
 pub(crate) fn run(scenario: &Scenario, tampering: Tampering) -> Observed {
     let now = Duration::ZERO;
     let fencers = (0..scenario.peers).map(|peer| Fencer::new(&name(peer), 0)).collect();
@@ -87,7 +92,8 @@ pub(crate) fn run(scenario: &Scenario, tampering: Tampering) -> Observed {
         cluster.apply(*event);
     }
     cluster.run_until(cluster.now + SETTLING);
-    // corosync reports the loss of messages as a change of the members.
+    // corosync reports the loss of messages as a change of the members. Such a change makes the daemons share
+    // their histories.
     if !scenario.is_calm() {
         [Event::Lose(0), Event::Split(1), Event::Split(0)].into_iter().for_each(|event| cluster.apply(event));
         cluster.run_until(cluster.now + Duration::from_secs(5));
@@ -98,6 +104,7 @@ pub(crate) fn run(scenario: &Scenario, tampering: Tampering) -> Observed {
 }
 
 impl Cluster<'_> {
+    /// Starts or restarts the daemon of a peer.
     fn boot(&mut self, peer: usize) {
         let mut configuration = Configuration::default();
         // Each device is banned from one peer.
@@ -115,10 +122,12 @@ impl Cluster<'_> {
         self.feed(peer, Input::Configured(configuration));
     }
 
+    /// Returns the peers on the same side of the current split as this one.
     fn side(&self, peer: usize) -> Vec<usize> {
         (0..self.scenario.peers).filter(|other| (self.split >> other ^ self.split >> peer) & 1 == 0).collect()
     }
 
+    /// Splits the network, and informs each peer of its new members.
     fn regroup(&mut self, split: u64) {
         self.split = split;
         for peer in 0..self.scenario.peers {
@@ -166,6 +175,7 @@ impl Cluster<'_> {
         self.due.schedule(at, (peer, input));
     }
 
+    /// Delivers the inputs and ticks that are due up to `end`, in order.
     fn run_until(&mut self, end: Duration) {
         loop {
             let tick = self
@@ -187,6 +197,7 @@ impl Cluster<'_> {
         self.now = end;
     }
 
+    /// Passes an input to a daemon, and carries out its outputs.
     fn feed(&mut self, peer: usize, input: Input) {
         for output in self.fencers[peer].handle(self.now, self.now, input) {
             match output {
@@ -210,6 +221,7 @@ impl Cluster<'_> {
         }
     }
 
+    /// Draws what an agent does, and schedules its end.
     fn start(&mut self, peer: usize, run: Run) {
         let Some(device) = run.device.clone() else {
             return self.schedule(
@@ -218,6 +230,8 @@ impl Cluster<'_> {
                 Input::Ended(run.id, Outcome::exited(0, METADATA.to_owned())),
             );
         };
+        // Each has the longest time in ms, the exit code, and whether it lies: slow, hanging, two failures,
+        // and a lie.
         let troubles = [
             (40_000, 0, false),
             (u32::MAX.into(), 0, false),
@@ -231,7 +245,7 @@ impl Cluster<'_> {
             (1000, 0, false)
         };
         let takes = Duration::from_millis(1 + self.dice.below(longest));
-        // What an agent prints must not count.
+        // The agent always prints "Success", which the daemon must ignore.
         let outcome = if takes > run.timeout {
             Outcome::failed(Status::Timeout, "killed")
         } else {

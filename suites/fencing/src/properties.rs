@@ -1,4 +1,5 @@
-//! The properties. They use only what clients and devices have seen.
+//! The properties that the daemons must have. They are checked against what clients and devices observed, and
+//! against the final histories.
 
 use std::time::Duration;
 
@@ -8,14 +9,14 @@ use fencelab_simulation::ScenarioFinding;
 use crate::cluster::{Asked, Observed, Order, name};
 use crate::scenario::{DEVICES, Request, Scenario};
 
-/// What has come of the requests in scenarios without a finding.
+/// The counts of requests and their results, summed over scenarios.
 #[derive(Debug, Default)]
 pub struct Tally {
     /// The number of requests.
     pub requests: usize,
     /// The number of those that succeeded.
     pub successes: usize,
-    /// The number of successes that rest on an agent's lie, which no daemon can see.
+    /// The number of successes that are based on an agent's lie, which no daemon can detect.
     pub deceived: usize,
 }
 
@@ -29,6 +30,8 @@ impl Order {
     }
 }
 
+/// Checks all properties, and adds the scenario's requests to the tally. The error is the first broken
+/// property.
 pub(crate) fn check(scenario: &Scenario, seen: &Observed, tally: &mut Tally) -> Result<(), ScenarioFinding> {
     let require = |holds: bool, property, at: Duration| {
         if holds {
@@ -58,7 +61,7 @@ pub(crate) fn check(scenario: &Scenario, seen: &Observed, tally: &mut Tally) -> 
                 && asked.at + Duration::from_secs((own + asked.request.delay).into()) <= order.from
         };
         require(seen.asked.iter().any(is_due), "delays-hold", order.from)?;
-        // Peers that do not hear each other cannot take turns.
+        // Peers that cannot reach each other cannot take turns.
         let overlaps = |other: &Order| {
             other.target() == order.target()
                 && other.until > order.from
@@ -105,6 +108,7 @@ fn is_backed(scenario: &Scenario, seen: &Observed, asked: &Asked, counts: impl F
     })
 }
 
+/// Returns the requests, answers and runs of agents up to a time, as text.
 fn story(seen: &Observed, until: Duration) -> Vec<(Duration, String)> {
     let mut story = Vec::new();
     let word = |is_ok| if is_ok { "succeeded" } else { "failed" };

@@ -1,4 +1,7 @@
-//! What a cluster is made of, and what happens to it.
+//! The scenarios of the search: the configuration of a cluster and its events, drawn from a seed.
+//!
+//! A finding shows its scenario in the `Debug` form, so the names of these types and fields are part of the
+//! output.
 
 use std::time::Duration;
 
@@ -9,6 +12,7 @@ pub(crate) const DEVICES: [&str; 3] = ["bmc", "pdu-a", "pdu-b"];
 /// The timeout of each request, in seconds.
 pub(crate) const TIMEOUT: u32 = 20;
 
+/// A client's request to one peer, to fence or unfence a node.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Request {
     pub(crate) peer: usize,
@@ -18,6 +22,7 @@ pub(crate) struct Request {
     pub(crate) delay: u32,
 }
 
+/// An event of a scenario.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Event {
     Ask(Request),
@@ -28,6 +33,7 @@ pub(crate) enum Event {
     Lose(u64),
 }
 
+/// The size and configuration of a cluster, and its events with their times.
 #[derive(Debug)]
 pub(crate) struct Scenario {
     pub(crate) seed: u64,
@@ -44,6 +50,7 @@ impl Scenario {
     pub(crate) fn draw(seed: u64) -> Self {
         let mut dice = SeededDice::new_wide(seed);
         let peers = dice.pick(&[3, 5]);
+        // With four kinds all events are requests. With eight, half of them are faults.
         let kinds = dice.pick(&[4, 8]);
         let mut at = Duration::from_secs(1);
         let event = |_| {
@@ -74,7 +81,7 @@ impl Scenario {
         Self { seed, peers, levels, delay: dice.pick(&[0, 3]), trouble: dice.pick(&[0, 30, 70]), events }
     }
 
-    /// Returns whether all peers hear all messages all the time.
+    /// Returns whether the scenario has only requests, so that all peers always receive all messages.
     pub(crate) fn is_calm(&self) -> bool {
         self.events.iter().all(|(_, event)| matches!(event, Event::Ask(_)))
     }

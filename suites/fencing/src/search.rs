@@ -6,7 +6,7 @@ use crate::cluster::{self, Tampering};
 use crate::properties::{self, Tally};
 use crate::scenario::Scenario;
 
-/// Plays the scenario of a seed.
+/// Plays the scenario of a seed, and adds its requests to the tally.
 ///
 /// # Errors
 /// A property is broken.
@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_core_keeps_its_word() {
+    fn the_daemons_break_no_property() {
         let mut tally = Tally::default();
         for seed in 0..300 {
             play(seed, &mut tally).unwrap_or_else(|finding| panic!("seed {seed}: {finding:#?}"));
