@@ -36,6 +36,12 @@ fn exported(transcript: &Transcript) -> String {
     exported.text
 }
 
+/// Returns the root of the subtree that a warning names as left out.
+fn private_subtree<'a>(warning: &'a str, file: &str) -> Option<&'a str> {
+    let note = warning.strip_suffix("is left out, because it may hold passwords")?;
+    note.strip_prefix(file)?.split_whitespace().nth(1)
+}
+
 #[test]
 fn recorded_walks_import_and_export_again() {
     for path in captures::all("snmprec") {
@@ -44,7 +50,12 @@ fn recorded_walks_import_and_export_again() {
         let text = std::fs::read_to_string(&path).unwrap();
         let lines = text.lines().filter(|line| !line.starts_with('#') && !line.trim().is_empty()).count();
         let skipped = warnings.iter().filter(|warning| warning.ends_with("the line is skipped")).count();
-        assert_eq!(objects + skipped, lines, "{name}: no line is lost without a warning");
+        let is_private = |line: &&str| {
+            let mut roots = warnings.iter().filter_map(|warning| private_subtree(warning, &name));
+            roots.any(|root| line.strip_prefix(root).is_some_and(|rest| rest.starts_with('.')))
+        };
+        let private = text.lines().filter(is_private).count();
+        assert_eq!(objects + skipped + private, lines, "{name}: no line is lost without a warning");
         assert!(skipped * 100 < lines, "{name}: {warnings:?}");
         assert_clean(&name, &transcript, &communities(&[]));
         let bindings = bindings(&transcript);
