@@ -26,7 +26,6 @@ use fencelab_transcript::scan::Scan;
 use crate::inventory::RealDevice;
 use crate::lock;
 use relay::{Endpoint, Relay};
-pub(crate) use upstream::way;
 
 /// Why the guard has dropped a request.
 #[derive(Clone, Debug, Eq, PartialEq)]

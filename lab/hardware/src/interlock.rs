@@ -8,7 +8,7 @@ use fencelab_devices::{Command, Power};
 use crate::inventory::Node;
 use crate::journal::{Journal, Unfinished};
 use crate::reservation::{self, PlaceShare};
-use crate::supervisor::SupervisorLink;
+use crate::supervisor_link::SupervisorLink;
 use crate::{Error, Store, clock};
 
 /// Why an order is given.

@@ -1,10 +1,8 @@
 //! The devices and nodes of a lab, and what may be done with them.
 
 mod identity;
-mod logins;
-mod read;
-mod snapshot;
-mod written;
+mod load;
+pub(crate) mod logins;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,13 +10,14 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
-use fencelab_devices::{DeviceLogin, DeviceSpec, Power};
-use fencelab_link::Target;
+use fencelab_devices::spec::Transport;
+use fencelab_devices::{Carrier, ConsoleFace, DeviceLogin, DeviceSpec, Power};
+use fencelab_link::{SshLogin, Target, Way};
 use fencelab_suites::Action;
 
 use crate::Error;
+pub(crate) use load::{Load, LoadAt};
 use logins::Logins;
-pub(crate) use written::{Load, LoadAt};
 
 /// A lab's file, checked.
 pub struct Lab {
@@ -27,8 +26,8 @@ pub struct Lab {
     /// Its nodes, in the order of their names.
     pub nodes: Vec<Arc<Node>>,
     pub(crate) text: String,
-    protected_outlets: Vec<Outlet>,
-    protected_serials: Vec<String>,
+    pub(crate) protected_outlets: Vec<Outlet>,
+    pub(crate) protected_serials: Vec<String>,
 }
 
 impl Lab {
@@ -94,6 +93,27 @@ impl RealDevice {
             serial_at: Vec::new(),
             agent: None,
             options: BTreeMap::new(),
+        }
+    }
+
+    /// Returns how a stream to the device is opened.
+    pub(crate) fn stream_transport(&self) -> Way {
+        let face = &self.spec.faces[0];
+        let is_telnet = face
+            .of::<ConsoleFace>()
+            .is_some_and(|face| face.carrier == Carrier::Telnet && face.console.negotiates);
+        let login = self.login.credentials();
+        match face.transport() {
+            Transport::Tcp if is_telnet => Way::Telnet,
+            Transport::Tcp | Transport::Udp => face.line().map_or(Way::Tcp, Way::PortServer),
+            // The certificates of such devices are self-signed. The lab knows a device by its serial number.
+            Transport::Tls => Way::Tls { is_checked: false },
+            Transport::Ssh => Way::Ssh(SshLogin {
+                user: login.user,
+                password: Some(login.password.into()),
+                ..SshLogin::default()
+            }),
+            Transport::Serial => Way::Serial(face.line().unwrap_or_default()),
         }
     }
 

@@ -14,6 +14,7 @@ pub mod import;
 mod interlock;
 pub mod inventory;
 mod journal;
+mod lab_file;
 #[cfg_attr(not(feature = "labgrid"), path = "without_labgrid.rs")]
 mod labgrid;
 pub mod machine;
@@ -26,6 +27,7 @@ mod settings;
 mod status;
 mod store;
 mod supervisor;
+mod supervisor_link;
 mod witness;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};

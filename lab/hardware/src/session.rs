@@ -1,7 +1,7 @@
 //! A node in the hands of one run: from its reservation until it is restored.
 
-mod play;
-mod truth;
+mod cases;
+mod timeline;
 
 use std::fs::File;
 use std::process::Command;
@@ -14,7 +14,7 @@ use crate::access::Access;
 use crate::guard::Permit;
 use crate::interlock::{Interlock, Purpose};
 use crate::inventory::Node;
-use crate::supervisor::Supervisor;
+use crate::supervisor_link::Supervisor;
 use crate::witness::{BRISK, Watch};
 use crate::{Error, Status, Store, clock, lock, reservation};
 

@@ -120,7 +120,7 @@ impl Relay {
         let answer = move |bytes| device.with(|_, now| this.with(|relay| relay.answer(now, peer, bytes)));
         self.threads.retain(|thread| !thread.is_finished());
         self.threads.push(std::thread::spawn(move || upstream::run(&real, &requests, &answer)));
-        let mut telnet = (upstream::way(&self.real) == Way::Telnet).then(|| Telnet::new(Config::device()));
+        let mut telnet = (self.real.stream_transport() == Way::Telnet).then(|| Telnet::new(Config::device()));
         let opening = telnet.as_mut().map(Telnet::open).unwrap_or_default();
         let screen = self.is_stream().then(|| self.screen.copy());
         self.clients.insert(

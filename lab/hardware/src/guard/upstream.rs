@@ -3,10 +3,8 @@
 use std::sync::mpsc::{Receiver, TryRecvError};
 use std::time::{Duration, Instant};
 
-use fencelab_devices::spec::Transport;
-use fencelab_devices::{Carrier, ConsoleFace};
 use fencelab_link::live::LiveWorld;
-use fencelab_link::{Datagrams, Heard, LinkError, SshLogin, Stream, Way, World};
+use fencelab_link::{Datagrams, Heard, LinkError, Stream, World};
 use fencelab_wire::virt::{self, Hash};
 
 use crate::inventory::RealDevice;
@@ -27,27 +25,6 @@ impl Outgoing {
     }
 }
 
-/// Returns how a stream to the device is opened.
-pub(crate) fn way(device: &RealDevice) -> Way {
-    let face = &device.spec.faces[0];
-    let is_telnet = face
-        .of::<ConsoleFace>()
-        .is_some_and(|face| face.carrier == Carrier::Telnet && face.console.negotiates);
-    let login = device.login.credentials();
-    match face.transport() {
-        Transport::Tcp if is_telnet => Way::Telnet,
-        Transport::Tcp | Transport::Udp => face.line().map_or(Way::Tcp, Way::PortServer),
-        // The certificates of such devices are self-signed. The lab knows a device by its serial number.
-        Transport::Tls => Way::Tls { is_checked: false },
-        Transport::Ssh => Way::Ssh(SshLogin {
-            user: login.user,
-            password: Some(login.password.into()),
-            ..SshLogin::default()
-        }),
-        Transport::Serial => Way::Serial(face.line().unwrap_or_default()),
-    }
-}
-
 /// Passes on `requests` until their sender is gone or the device hangs up.
 pub(super) fn run(device: &RealDevice, requests: &Receiver<Outgoing>, answer: &dyn Fn(Vec<u8>)) {
     if let Err(error) = open(device, requests).and_then(|mut link| relay(&mut *link, requests, answer)) {
@@ -65,7 +42,7 @@ fn open(device: &RealDevice, requests: &Receiver<Outgoing>) -> Result<Box<dyn St
         return Ok(Box::new(Unconnected(world.datagrams(&device.target)?)));
     }
     if face.call_back().is_none() {
-        return world.stream(&device.target, &way(device), PATIENCE);
+        return world.stream(&device.target, &device.stream_transport(), PATIENCE);
     }
     // The daemon connects to the address in the request, which must be ours.
     let request =

@@ -36,12 +36,12 @@ impl RealDevice {
 
     /// Returns whether both are at one port of one host, or at the usual ports of their protocols there. Other ports of a host may
     /// lead to other devices, as those of a console server do.
-    pub(super) fn has_same_address(&self, other: &Self) -> bool {
+    pub(crate) fn has_same_address(&self, other: &Self) -> bool {
         (self.target.port == other.target.port || (self.has_usual_port() && other.has_usual_port()))
             && is_same_host(&self.target, &other.target)
     }
 
-    pub(super) fn has_same_serial(&self, other: &Self) -> bool {
+    pub(crate) fn has_same_serial(&self, other: &Self) -> bool {
         !self.serial.is_empty() && normal_serial(&self.serial) == normal_serial(&other.serial)
     }
 }

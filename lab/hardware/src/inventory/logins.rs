@@ -11,7 +11,7 @@ use crate::{Error, settings};
 pub(crate) type Logins = BTreeMap<String, DeviceLogin>;
 
 /// Reads the logins. Errors never quote the file.
-pub(super) fn read(path: &Path) -> Result<Logins, Error> {
+pub(crate) fn read(path: &Path) -> Result<Logins, Error> {
     let keys = [&DeviceLogin::OTHER_KEYS[..], &DeviceLogin::SECRET_KEYS].concat();
     let mut logins = Logins::new();
     let mut section = None;

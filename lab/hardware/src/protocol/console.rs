@@ -7,7 +7,6 @@ use fencelab_link::{Heard, World};
 use regex::Regex;
 
 use super::{Answer, PATIENCE, Protocol};
-use crate::guard;
 use crate::inventory::{LoadAt, Outlet, RealDevice};
 
 pub(super) struct Console;
@@ -61,7 +60,7 @@ pub(super) fn converse(device: &RealDevice, texts: &[String], pause: Duration) -
     let _turn = device.take_turn();
     let mut world = LiveWorld::quiet();
     let login = device.login.credentials();
-    let mut stream = world.stream(&device.target, &guard::way(device), PATIENCE)?;
+    let mut stream = world.stream(&device.target, &device.stream_transport(), PATIENCE)?;
     let mut said = Vec::new();
     for text in std::iter::once(&String::new()).chain(texts) {
         stream.send(text.replace("{user}", &login.user).replace("{password}", &login.password).as_bytes())?;

@@ -7,7 +7,6 @@ use fencelab_wire::http::{Request, Responses};
 use serde_json::Value;
 
 use super::{Answer, PATIENCE, Protocol};
-use crate::guard;
 use crate::inventory::{LoadAt, Outlet, RealDevice};
 use crate::settings::Watts;
 
@@ -100,7 +99,7 @@ fn get(device: &RealDevice, uri: &str) -> Answer<Value> {
         .with("Host", device.target.to_string())
         .with("Accept", "application/json")
         .with("Authorization", format!("Basic {basic}"));
-    let mut stream = LiveWorld::quiet().stream(&device.target, &guard::way(device), PATIENCE)?;
+    let mut stream = LiveWorld::quiet().stream(&device.target, &device.stream_transport(), PATIENCE)?;
     stream.send(&request.bytes())?;
     let mut responses = Responses::default();
     let response = loop {

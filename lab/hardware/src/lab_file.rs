@@ -1,5 +1,8 @@
 //! Checks a lab's file.
 
+mod schema;
+mod snapshot;
+
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
@@ -10,11 +13,11 @@ use fencelab_devices::{DeviceLogin, DeviceSpec, Labels, Shape};
 use fencelab_link::Target;
 use fencelab_suites::{Action, is_secret_option};
 
-use super::logins::{self, Logins};
-use super::written::{self, Feed, File};
-use super::{Lab, Limits, Node, Outlet, RealDevice, snapshot};
+use crate::inventory::logins::{self, Logins};
+use crate::inventory::{Lab, Limits, Node, Outlet, RealDevice};
 use crate::settings::{self, Seconds};
 use crate::{Error, protocol};
+use schema::{Feed, File};
 
 /// The letters in the names that outlets have from the factory.
 const DEFAULT_NAMES: [&str; 11] =
@@ -31,12 +34,7 @@ impl Lab {
         Self::parse(path, settings::read(path)?, None, corpus)
     }
 
-    pub(super) fn parse(
-        path: &Path,
-        text: String,
-        logins: Option<Logins>,
-        corpus: &Corpus,
-    ) -> Result<Self, Error> {
+    fn parse(path: &Path, text: String, logins: Option<Logins>, corpus: &Corpus) -> Result<Self, Error> {
         let file: File = settings::parse(path, &text)?;
         let table: toml::Table = settings::parse(path, &text)?;
         let wrong =
@@ -109,19 +107,19 @@ impl Reader<'_> {
         })
     }
 
-    fn device(&self, name: &str, written: &written::Device, corpus: &Corpus) -> Result<RealDevice, String> {
-        if written.like.is_empty() {
+    fn device(&self, name: &str, entry: &schema::Device, corpus: &Corpus) -> Result<RealDevice, String> {
+        if entry.like.is_empty() {
             return Err("`like` is empty; name a device that `fencelab list` shows, or a folder that `fencelab learn` made".to_owned());
         }
         let beside = |path: &str| self.path.with_file_name("").join(path);
-        let folder = beside(&written.like);
+        let folder = beside(&entry.like);
         let spec = if folder.join("device.toml").is_file() {
             DeviceSpec::load(folder.as_path())
         } else {
-            corpus.find(&written.like)
+            corpus.find(&entry.like)
         };
         let mut spec = spec.map_err(|error| error.to_string())?;
-        if let Some(shape) = &written.shape {
+        if let Some(shape) = &entry.shape {
             let shape = shape.parse::<Shape>().map_err(|error| error.to_string())?;
             spec = DeviceSpec::load_shaped(&spec.folder, &shape).map_err(|error| error.to_string())?;
         }
@@ -137,17 +135,17 @@ impl Reader<'_> {
         let spec = spec.labelled(&Labels { serial: None, names });
         let protocols: Vec<&str> = spec.faces.iter().map(|face| face.protocol()).collect();
         let has_its_port =
-            |face: &usize| written.address.ends_with(&format!(":{}", spec.faces[*face].default_port()));
-        let face = match &written.protocol {
+            |face: &usize| entry.address.ends_with(&format!(":{}", spec.faces[*face].default_port()));
+        let face = match &entry.protocol {
             Some(wanted) => protocols.iter().position(|own| wanted.eq_ignore_ascii_case(own)),
             None => (0..protocols.len()).find(has_its_port).or(Some(0)),
         };
         let face =
             face.ok_or_else(|| format!("`protocol` must be one of these: {}", protocols.join(", ")))?;
-        if let Some(option) = written.options.keys().find(|option| is_secret_option(option)) {
+        if let Some(option) = entry.options.keys().find(|option| is_secret_option(option)) {
             return Err(format!("`{option}` is a secret; it belongs into {}", self.credentials.display()));
         }
-        let target = target(&written.address, spec.faces[face].default_port())
+        let target = target(&entry.address, spec.faces[face].default_port())
             .ok_or("write `address` as HOST, HOST:PORT, or the path of a serial port")?;
         let agent = |agent: &String| match std::path::absolute(beside(agent)) {
             Ok(path) if agent.contains('/') => path.display().to_string(),
@@ -155,15 +153,15 @@ impl Reader<'_> {
         };
         let mut device = RealDevice {
             name: name.to_owned(),
-            serial: written.serial.trim().to_owned(),
-            serial_at: written.serial_at.clone(),
-            load_at: written.load_at.clone(),
-            agent: written.agent.as_ref().map(agent),
-            options: written.options.clone(),
-            ..RealDevice::new(&spec, face, target, self.login(written.login.as_deref().unwrap_or(name))?)
+            serial: entry.serial.trim().to_owned(),
+            serial_at: entry.serial_at.clone(),
+            load_at: entry.load_at.clone(),
+            agent: entry.agent.as_ref().map(agent),
+            options: entry.options.clone(),
+            ..RealDevice::new(&spec, face, target, self.login(entry.login.as_deref().unwrap_or(name))?)
         };
         protocol::of(&device).options(&device).map_err(|what| format!("its login cannot be used: {what}"))?;
-        if let Some(load_at) = &written.load_at {
+        if let Some(load_at) = &entry.load_at {
             let protocol = protocol::of(&device);
             protocol.check_load_at(load_at).map_err(|what| format!("`load-at` is wrong: {what}"))?;
             device.turn = protocol.takes_turns().then(Arc::default);
@@ -217,9 +215,9 @@ impl Reader<'_> {
         feed.outlet.check(&outlet.device.spec.plant).map(|()| outlet)
     }
 
-    fn limits(&self, own: &written::Limits) -> Limits {
+    fn limits(&self, own: &schema::Limits) -> Limits {
         let all = &self.file.limits;
-        let time = |of: fn(&written::Limits) -> Option<Seconds>, default| {
+        let time = |of: fn(&schema::Limits) -> Option<Seconds>, default| {
             of(own).or(of(all)).map_or(default, |time| time.0)
         };
         Limits {
@@ -243,22 +241,17 @@ impl Reader<'_> {
         Ok(Outlet { device: Arc::new(device), ..bmc.clone() })
     }
 
-    fn node(&self, name: &str, written: &written::Node, lab: &Lab) -> Result<Node, String> {
-        let bmc = written
-            .bmc
-            .as_ref()
-            .map(|bmc| self.outlet(bmc, written.bmc_plug.as_deref(), None))
-            .transpose()?;
-        let reader =
-            written.witness.bmc.as_ref().map(|login| self.reader(bmc.as_ref(), login)).transpose()?;
+    fn node(&self, name: &str, entry: &schema::Node, lab: &Lab) -> Result<Node, String> {
+        let bmc =
+            entry.bmc.as_ref().map(|bmc| self.outlet(bmc, entry.bmc_plug.as_deref(), None)).transpose()?;
+        let reader = entry.witness.bmc.as_ref().map(|login| self.reader(bmc.as_ref(), login)).transpose()?;
         let outlets: Vec<Outlet> =
-            written.feeds.iter().map(|feed| self.feed(feed)).chain(bmc.map(Ok)).collect::<Result<_, _>>()?;
+            entry.feeds.iter().map(|feed| self.feed(feed)).chain(bmc.map(Ok)).collect::<Result<_, _>>()?;
         let is_protected = outlets.iter().any(|outlet| lab.protects(outlet));
-        let metered = &outlets[..if written.feeds.is_empty() { outlets.len() } else { written.feeds.len() }];
-        let meters =
-            metered.iter().filter(|_| written.witness.load.is_some()).map(|outlet| self.meter(outlet));
+        let metered = &outlets[..if entry.feeds.is_empty() { outlets.len() } else { entry.feeds.len() }];
+        let meters = metered.iter().filter(|_| entry.witness.load.is_some()).map(|outlet| self.meter(outlet));
         let meters = meters.collect::<Result<_, _>>()?;
-        let place = written
+        let place = entry
             .reserve
             .as_ref()
             .map(|text| text.strip_prefix("labgrid:").ok_or("write `reserve` as \"labgrid:PLACE\""))
@@ -267,20 +260,20 @@ impl Reader<'_> {
         let node = Node {
             name: name.to_owned(),
             file: self.path.canonicalize().unwrap_or_else(|_| self.path.to_owned()),
-            allow: if is_protected { Vec::new() } else { written.allow.clone() },
+            allow: if is_protected { Vec::new() } else { entry.allow.clone() },
             is_protected,
             protected_serials: lab.protected_serials.clone(),
             outlets,
-            afterwards: written.afterwards,
-            limits: self.limits(&written.limits),
+            afterwards: entry.afterwards,
+            limits: self.limits(&entry.limits),
             place: place.map(|place| (coordinator.unwrap_or("127.0.0.1:20408".to_owned()), place.to_owned())),
-            beats: written
+            beats: entry
                 .witness
                 .beats
                 .as_ref()
                 .map(|text| beats(text).ok_or("write `beats` as \"udp:PORT\" or \"udp:ADDRESS:PORT\""))
                 .transpose()?,
-            load: written.witness.load,
+            load: entry.witness.load,
             meters,
             reader,
             snapshot: String::new(),

@@ -8,7 +8,7 @@ use fencelab_suites::model::run::{Exit, Run};
 use fencelab_suites::model::timeline::{Change, Mover, Truth, Witnessed};
 use fencelab_suites::{Case, Plan, Progress, Report, Stop, Subject};
 
-use super::truth::Course;
+use super::timeline::Course;
 use super::{Session, States};
 use crate::access::Called;
 use crate::guard::{Dropped, Permit, veiled};

@@ -5,9 +5,9 @@ use std::path::Path;
 use fencelab_devices::corpus::Corpus;
 use toml::{Table, Value};
 
-use super::logins::Logins;
-use super::{Lab, Node};
 use crate::Error;
+use crate::inventory::logins::Logins;
+use crate::inventory::{Lab, Node};
 
 /// Returns the snapshot of a node. It has no comments, in which somebody may have noted a password.
 pub(super) fn take(mut file: Table, node: &Node, credentials: &Path) -> String {

@@ -7,7 +7,8 @@ use fencelab_devices::Power;
 use fencelab_suites::Action;
 use serde::Deserialize;
 
-use crate::settings::{PlugName, Seconds, Watts};
+use crate::inventory::{Load, LoadAt};
+use crate::settings::{PlugName, Seconds};
 
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -56,23 +57,6 @@ pub(super) struct Device {
     pub(super) options: BTreeMap<String, String>,
 }
 
-/// Where a console or a Redfish service shows the load of a plug. `{plug}` stands for the plug in `ask` and `find`.
-#[derive(Clone, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct LoadAt {
-    /// The texts to type, or the path of one resource.
-    pub(crate) ask: Vec<String>,
-    /// A regular expression with a group for the number, or a JSON pointer.
-    pub(crate) find: String,
-    /// The load for which the number 1 stands.
-    #[serde(default = "one_watt")]
-    pub(crate) unit: Watts,
-}
-
-fn one_watt() -> Watts {
-    Watts(1.0)
-}
-
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Node {
@@ -101,19 +85,4 @@ pub(super) struct Witnesses {
     pub(super) beats: Option<String>,
     pub(super) load: Option<Load>,
     pub(super) bmc: Option<String>,
-}
-
-/// When the load of a node's feeds means on or off.
-#[derive(Clone, Copy, Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Load {
-    pub(crate) on_above: Watts,
-    pub(crate) off_below: Watts,
-    /// How old a reading may be.
-    #[serde(default = "usual_lag")]
-    pub(crate) lag: Seconds,
-}
-
-fn usual_lag() -> Seconds {
-    Seconds(2.0)
 }

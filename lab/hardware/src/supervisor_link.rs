@@ -1,0 +1,72 @@
+//! The test's side of the supervisor: starts that process and keeps it informed.
+//!
+//! The test sends lines of JSON through a pipe: first a [`Handover`], and then the journals before each order.
+
+use std::collections::BTreeMap;
+use std::io::{BufRead, BufReader, Write};
+use std::path::PathBuf;
+use std::process::{Child, ChildStdin, Command, Stdio};
+use std::sync::{Arc, Mutex};
+
+use serde::{Deserialize, Serialize};
+
+use crate::inventory::Node;
+use crate::{Error, Store, lock};
+
+/// The first message. It has the logins, because their file may be gone when they are needed.
+#[derive(Deserialize, Serialize)]
+pub(crate) struct Handover {
+    pub(crate) state: PathBuf,
+    pub(crate) file: PathBuf,
+    pub(crate) snapshot: String,
+    pub(crate) logins: BTreeMap<String, BTreeMap<String, String>>,
+}
+
+/// The test's end of the pipe.
+#[derive(Clone)]
+pub(crate) struct SupervisorLink(Arc<Mutex<Option<ChildStdin>>>);
+
+impl SupervisorLink {
+    pub(crate) fn send(&self, message: &impl Serialize) -> Result<(), Error> {
+        let line = serde_json::to_string(message).map_err(|error| Error::System(error.to_string()))? + "\n";
+        match lock(&self.0).as_mut().map(|pipe| pipe.write_all(line.as_bytes())) {
+            Some(Ok(())) => Ok(()),
+            _ => Err(Error::System("the supervisor has ended, so nothing more is switched".to_owned())),
+        }
+    }
+}
+
+/// A running supervisor. Dropping it waits for its end, which after a panic includes restoring the node.
+pub(crate) struct Supervisor {
+    process: Child,
+    pub(crate) link: SupervisorLink,
+}
+
+impl Supervisor {
+    /// Starts a command that calls [`supervise`](crate::supervise), and waits until it is able to restore the node.
+    pub(crate) fn start(mut command: Command, node: &Node, store: &Store) -> Result<Self, Error> {
+        let failure = |why: String| Error::System(format!("cannot start the supervisor: {why}"));
+        let spawned = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn();
+        let mut process = spawned.map_err(|error| failure(error.to_string()))?;
+        let answers = process.stdout.take();
+        let link = SupervisorLink(Arc::new(Mutex::new(process.stdin.take())));
+        let supervisor = Self { process, link };
+        supervisor.link.send(&Handover {
+            state: store.folder().to_owned(),
+            file: node.file.clone(),
+            snapshot: node.snapshot.clone(),
+            logins: node.logins.iter().map(|(name, login)| (name.clone(), login.0.clone())).collect(),
+        })?;
+        let line = answers.and_then(|answers| BufReader::new(answers).lines().next()?.ok());
+        let answer = line.and_then(|line| serde_json::from_str::<Result<(), String>>(&line).ok());
+        answer.unwrap_or_else(|| Err("it has ended at once".to_owned())).map_err(failure)?;
+        Ok(supervisor)
+    }
+}
+
+impl Drop for Supervisor {
+    fn drop(&mut self) {
+        lock(&self.link.0).take();
+        let _ = self.process.wait();
+    }
+}
