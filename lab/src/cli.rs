@@ -1,15 +1,11 @@
 //! The command line.
 
-use std::io::IsTerminal;
-use std::path::PathBuf;
+use clap::{CommandFactory, Parser, Subcommand};
 
-use clap::{Args, Parser, Subcommand};
-use fencelab_blackbox::Flight;
-use tracing_subscriber::prelude::*;
-
+use crate::exit::{Exit, Failure};
 use crate::verb::{
-    beat, bench, blackbox, check, compare, completions, demo, emulate, export, fmt, hunt, import, lab, learn,
-    lint, list, man, merge, ocf, quorum, record, replay, show, stack, test,
+    beat, bench, blackbox, check, compare, completions, demo, emulate, export, fmt, hunt, import,
+    keep_machine, lab, learn, lint, list, man, merge, ocf, quorum, record, replay, show, stack, test,
 };
 
 /// The text below the options of `fencelab --help`.
@@ -111,53 +107,49 @@ pub(crate) enum Verb {
     },
 }
 
-/// Where the devices are.
-#[derive(Args, Clone, Debug)]
-pub(crate) struct CorpusArgs {
-    /// A folder with devices of your own: DIR/VENDOR/MODEL/device.toml.
-    ///
-    /// They are added to the devices inside the program, as are those in ./transcripts/corpus. Where two have the same
-    /// vendor/model, the one in DIR is used. Without a device, `test` and `hunt` take those in DIR only.
-    #[arg(long, value_name = "DIR", env = "FENCELAB_CORPUS")]
-    pub(crate) corpus: Option<PathBuf>,
+/// Does what was asked.
+pub(crate) fn run(verb: Verb) -> Result<Exit, Failure> {
+    match verb {
+        Verb::Demo(args) => demo::run(&args),
+        Verb::Emulate(args) => emulate::run(args),
+        Verb::Record(args) => record::run(args),
+        Verb::Import(args) => import::run(args),
+        Verb::Learn(args) => learn::run(args),
+        Verb::Export(args) => export::run(args),
+        Verb::Show(args) => show::run(args),
+        Verb::Fmt(args) => fmt::run(args),
+        Verb::Lint(args) => lint::run(args),
+        Verb::Replay(args) => replay::run(args),
+        Verb::Hunt(args) => hunt::run(*args),
+        Verb::Test(args) => test::run(*args),
+        Verb::Lab(args) => lab::run(args),
+        Verb::Beat(args) => beat::run(args),
+        Verb::Bench(args) => bench::run(args),
+        Verb::Ocf(args) => ocf::run(&args),
+        Verb::Check(args) => check::run(&args),
+        Verb::Quorum(args) => quorum::run(&args),
+        Verb::Stack(args) => stack::run(args),
+        Verb::Blackbox(args) => blackbox::run(&args),
+        Verb::Compare(args) => compare::run(args),
+        Verb::Merge(args) => merge::run(args),
+        Verb::List(args) => list::run(args),
+        Verb::Completions(args) => completions::run(args, &Cli::command()),
+        Verb::Man(args) => man::run(args, Cli::command()),
+        Verb::CleanUp => crate::scratch::own(),
+        Verb::KeepMachine { command } => keep_machine::run(&command),
+    }
 }
 
-/// Where a result goes.
-#[derive(Args, Clone, Debug)]
-pub(crate) struct OutputArgs {
-    /// The file to write. Without it: standard output.
-    #[arg(short, long, value_name = "FILE")]
-    pub(crate) output: Option<PathBuf>,
-    /// Overwrite the file if it is there.
-    #[arg(long)]
-    pub(crate) force: bool,
-}
+#[cfg(test)]
+mod tests {
+    use clap::Command;
 
-/// Logs to standard error what FENCELAB_LOG asks for; nothing by default. Verbs that serve also get a flight recorder.
-pub(crate) fn start_logging(verb: &Verb) -> Option<Flight> {
-    let name = match verb {
-        Verb::Emulate(_) => Some("emulate"),
-        Verb::Record(_) => Some("record"),
-        // A search would fill the ring many times a second, so this is for playing one finding again.
-        Verb::Test(_) => std::env::var_os(fencelab_blackbox::VARIABLE).map(|_| "test"),
-        _ => None,
-    };
-    let (flight, recorder) = name.and_then(|name| Flight::start(name, 1 << 20)).unzip();
-    let filter = tracing_subscriber::EnvFilter::try_from_env("FENCELAB_LOG")
-        .unwrap_or_else(|_| tracing_subscriber::EnvFilter::new("warn"));
-    let colours =
-        std::io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|it| it.is_empty());
-    let log = tracing_subscriber::fmt::layer()
-        .with_writer(std::io::stderr)
-        .with_ansi(colours)
-        // The layer would report a failed write with `eprintln!`, which panics if standard error is a closed pipe.
-        .log_internal_errors(false)
-        .with_filter(filter);
-    let registry = tracing_subscriber::registry().with(log);
-    // `init` could also take in what libraries write with `log`, and that is not checked for secrets.
-    let _ = tracing::dispatcher::set_global_default(match recorder {
-        Some(recorder) => registry.with(recorder).into(),
-        None => registry.into(),
-    });
-    flight
+    use super::*;
+
+    #[test]
+    fn a_hidden_verb_is_not_offered() {
+        let root =
+            completions::without_hidden_verbs(&Cli::command().subcommand(Command::new("secret").hide(true)));
+        assert!(root.find_subcommand("hunt").is_some() && root.find_subcommand("secret").is_none());
+    }
 }

@@ -1,10 +1,10 @@
 //! The control interface of `emulate` and `lab serve`: the ground truth over HTTP, for anybody's own test. `docs/control.md` describes it.
 
 mod address;
-mod answer;
+mod device_json;
 mod page;
+mod response;
 mod routes;
-mod view;
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;

@@ -1,15 +1,15 @@
 //! Where the devices are, and which one is meant.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use clap::Args;
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::corpus::Corpus;
 use fencelab_recorder::import::{Kind, recognise};
 use fencelab_suites::{Expected, quoted};
 use fencelab_transcript::Whole;
 
-use crate::cli::CorpusArgs;
 use crate::exit::{Exit, Failure, OrExit};
 
 /// The corpus of the source that this program was built from, packed by the build script.
@@ -17,6 +17,17 @@ const EMBEDDED: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/corpus.zip"));
 
 /// A folder with this name in the working directory belongs to the corpus.
 const HERE: &str = "transcripts/corpus";
+
+/// Where the devices are.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct CorpusArgs {
+    /// A folder with devices of your own: DIR/VENDOR/MODEL/device.toml.
+    ///
+    /// They are added to the devices inside the program, as are those in ./transcripts/corpus. Where two have the same
+    /// vendor/model, the one in DIR is used. Without a device, `test` and `hunt` take those in DIR only.
+    #[arg(long, value_name = "DIR", env = "FENCELAB_CORPUS")]
+    pub(crate) corpus: Option<PathBuf>,
+}
 
 impl CorpusArgs {
     /// All devices that can be named. Those of `--corpus` come before those of `./transcripts/corpus`, and these before the

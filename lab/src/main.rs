@@ -10,18 +10,20 @@ macro_rules! eprintln {
 
 mod address;
 mod cli;
-mod columns;
 mod compare;
 mod control;
 mod corpus;
 mod credentials;
 mod dialogue;
+mod emulation_recorder;
 mod exit;
 mod help;
+mod highlight;
 mod identity;
 mod input;
+mod logging;
+mod outcome;
 mod output;
-mod own_tape;
 mod progress;
 mod protocol;
 mod ready;
@@ -29,7 +31,9 @@ mod report;
 mod scratch;
 mod signals;
 mod terminal;
+mod text_table;
 mod verb;
+mod wording;
 
 use std::process::ExitCode;
 
@@ -38,8 +42,8 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     let cli = help::parse();
-    let flight = cli::start_logging(&cli.verb);
-    match verb::run(cli.verb) {
+    let flight = logging::start(&cli.verb);
+    match cli::run(cli.verb) {
         Ok(exit) => {
             flight
                 .filter(|_| exit == exit::Exit::Success)

@@ -1,13 +1,13 @@
 //! Where results go: standard output, or files that are never overwritten unasked.
 
 use std::io::{self, BufWriter, StdoutLock, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
+use clap::Args;
 use fencelab_serve::authority_certificate;
 use fencelab_transcript::{Error, Whole, atomic};
 
-use crate::cli::OutputArgs;
 use crate::exit::{Exit, Failure, OrExit};
 
 /// Writes to standard output.
@@ -88,6 +88,17 @@ pub(crate) fn to_file(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
     atomic::write(path, bytes)
         .map_err(|error| anyhow!("cannot write {}: {error}", path.display()))
         .or_exit(Exit::System)
+}
+
+/// Where a result goes.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct OutputArgs {
+    /// The file to write. Without it: standard output.
+    #[arg(short, long, value_name = "FILE")]
+    pub(crate) output: Option<PathBuf>,
+    /// Overwrite the file if it is there.
+    #[arg(long)]
+    pub(crate) force: bool,
 }
 
 impl OutputArgs {

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use fencelab_suites::{Progress, Suite};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
-use crate::report::{counted, counted_cases};
 use crate::terminal::harmless;
+use crate::wording::{counted, counted_cases, spelled};
 
 /// How often a log gets a line.
 const LINE_EVERY: Duration = Duration::from_secs(10);
@@ -196,25 +196,9 @@ fn left(since: Duration, done: f64) -> Option<Duration> {
     (done >= ENOUGH).then(|| Duration::try_from_secs_f64(rest).ok()).flatten()
 }
 
-/// A duration for people: `40 s`, `4 min`, `1 h 20 min`.
-pub(crate) fn spelled(time: Duration) -> String {
-    let seconds = time.as_secs();
-    match seconds {
-        0..=99 => format!("{seconds} s"),
-        100..=5_999 => format!("{} min", seconds.div_ceil(60)),
-        _ => format!("{} h {} min", seconds / 3600, seconds % 3600 / 60),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn time_in_words() {
-        let words = [40, 100, 121, 6_000].map(|seconds| spelled(Duration::from_secs(seconds)));
-        assert_eq!(words, ["40 s", "2 min", "3 min", "1 h 40 min"]);
-    }
 
     #[test]
     fn what_is_left_is_known_after_a_while() {

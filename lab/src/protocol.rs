@@ -10,9 +10,9 @@ mod snmp;
 use fencelab_transcript::{Body, Event, Kind};
 use serde_json::Value;
 
-use crate::report::offence::Offence;
+use crate::highlight::Offence;
 pub(crate) use links::LinkName;
-pub(crate) use snmp::share::{SharePort, shared_face};
+pub(crate) use snmp::shared_port::{SharePort, shared_face};
 pub(crate) use snmp::walk::WalkArgs;
 
 /// The protocols, by the key that their messages have in a transcript.

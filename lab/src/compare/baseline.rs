@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use fencelab_suites::{Finding, Verdict};
 
 use super::diff::{Comparer, Status};
-use crate::report::{Outcome, counted};
+use crate::outcome::Outcome;
+use crate::wording::counted;
 
 const KNOWN: &str = "the baseline has it, too";
 

@@ -10,7 +10,7 @@ use fencelab_suites::{Action, Cell, Class, Coverage, Finding, Report};
 
 use super::baseline::is_excused;
 use crate::exit::Exit;
-use crate::report::Outcome;
+use crate::outcome::Outcome;
 
 /// What became of a finding.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]

@@ -12,8 +12,8 @@ use hyper::header::{ACCEPT, HOST, ORIGIN};
 use hyper::{Method, Request, StatusCode};
 use serde_json::{Value, json};
 
-use super::answer::{self, Answer, Refusal};
-use super::{Address, Emulated, PATIENCE, Site, view};
+use super::response::{self, Answer, Refusal};
+use super::{Address, Emulated, PATIENCE, Site, device_json};
 
 /// A longer body is refused: the longest that makes sense is a list of fault expressions.
 const BODY_LIMIT: usize = 64 * 1024;
@@ -27,8 +27,8 @@ pub(super) async fn answer(
     let accepted = request.headers().get(ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let wants_page = request.uri().path() == "/" && accepted.contains("text/html");
     Ok(match route(request, &address, &site).await {
-        Ok(_) if wants_page => answer::page(site.page()),
-        result => answer::of(result),
+        Ok(_) if wants_page => response::page(site.page()),
+        result => response::of(result),
     })
 }
 
@@ -57,7 +57,11 @@ async fn route(request: Request<Incoming>, address: &Address, site: &Site) -> Re
         ["nodes"] => place.only(&[Method::GET]).map(|()| json!(site.nodes())),
         ["devices"] => {
             place.only(&[Method::GET])?;
-            Ok(devices.iter().enumerate().map(|(number, device)| view::device(number, device)).collect())
+            Ok(devices
+                .iter()
+                .enumerate()
+                .map(|(number, device)| device_json::device(number, device))
+                .collect())
         }
         ["devices", number, ref rest @ ..] => {
             let (number, device) = place.device(devices, number)?;
@@ -146,16 +150,16 @@ impl Place<'_> {
     ) -> Result<Value, Refusal> {
         let shared = &emulated.shared;
         match *rest {
-            [] => self.only(&[Method::GET]).map(|()| view::device(number, emulated)),
-            ["timeline"] => {
-                self.only(&[Method::GET]).map(|()| shared.with(|device, now| view::timeline(device, now)))
-            }
+            [] => self.only(&[Method::GET]).map(|()| device_json::device(number, emulated)),
+            ["timeline"] => self
+                .only(&[Method::GET])
+                .map(|()| shared.with(|device, now| device_json::timeline(device, now))),
             ["requests"] => {
                 self.only(&[Method::GET])?;
-                Ok(shared.with(|device, now| view::requests(emulated, device, now)))
+                Ok(shared.with(|device, now| device_json::requests(emulated, device, now)))
             }
             ["plugs"] => {
-                self.only(&[Method::GET]).map(|()| shared.with(|device, now| view::plugs(device, now)))
+                self.only(&[Method::GET]).map(|()| shared.with(|device, now| device_json::plugs(device, now)))
             }
             ["plugs", plug] => {
                 self.only(&[Method::PUT])?;
@@ -170,7 +174,7 @@ impl Place<'_> {
                         mend,
                     ));
                 }
-                Ok(view::device(number, emulated))
+                Ok(device_json::device(number, emulated))
             }
             ["faults"] => {
                 self.only(&[Method::GET, Method::PUT, Method::DELETE])?;
@@ -181,7 +185,7 @@ impl Place<'_> {
                 } else if *self.method == Method::DELETE {
                     shared.with(|device, _| device.clear_faults());
                 }
-                Ok(shared.with(|device, _| view::faults(device)))
+                Ok(shared.with(|device, _| device_json::faults(device)))
             }
             _ => Err(self.unknown()),
         }

@@ -8,7 +8,7 @@ use fencelab_wire::ipmi::{self, LanMessage};
 use serde_json::Value;
 
 use super::Messages;
-use crate::report::offence::{Bytes, Offence, said};
+use crate::highlight::{Bytes, Offence, said};
 
 const CHASSIS_RESPONSE: u8 = ipmi::NetFn::CHASSIS.0 | 1;
 

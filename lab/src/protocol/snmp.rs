@@ -1,7 +1,7 @@
 //! SNMP.
 
 pub(super) mod logins;
-pub(super) mod share;
+pub(super) mod shared_port;
 pub(super) mod walk;
 
 use fencelab_wire::snmp::ber::write::Writer;
@@ -10,7 +10,7 @@ use fencelab_wire::snmp::{self, Binding, Pdu, body, name};
 use serde_json::Value;
 
 use super::Messages;
-use crate::report::offence::{Bytes, Offence, said};
+use crate::highlight::{Bytes, Offence, said};
 
 pub(super) struct Pdus;
 

@@ -195,8 +195,8 @@ pub(crate) fn of(finding: &Finding) -> &'static Advice {
 
 #[cfg(test)]
 mod tests {
-    use super::super::sample;
     use super::*;
+    use crate::outcome::sample;
 
     #[test]
     fn every_class_has_a_row_for_every_action() {

@@ -3,8 +3,10 @@
 use fencelab_suites::{Action, Class, Finding, Login, Mode, Report};
 
 use super::markdown::{block, prose, span};
-use super::{advice, agent_label, counted, findings, marked, offence, plugs};
+use super::{advice, agent_label, finding_text, marked_dialogue, plugs};
+use crate::highlight;
 use crate::terminal::harmless;
+use crate::wording::counted;
 
 /// How many lines of the dialogue a report holds: those around what is marked.
 const LINES: usize = 30;
@@ -125,37 +127,40 @@ fn how_to_reproduce(finding: &Finding) -> String {
     }
     steps.push(facts.join(" "));
     if !finding.call.command.is_empty() {
-        steps.push(format!("The agent was called like this:\n\n{}", block(&findings::called(&finding.call))));
+        steps.push(format!(
+            "The agent was called like this:\n\n{}",
+            block(&finding_text::called(&finding.call))
+        ));
     }
     steps.join("\n\n")
 }
 
 fn wire(finding: &Finding) -> String {
-    let lines = marked::lines(finding);
+    let lines = marked_dialogue::lines(finding);
     if lines.is_empty() {
         return String::from("Nothing was said on the wire.");
     }
     let told: Vec<String> = finding
         .told
         .iter()
-        .filter(|told| marked::matters(finding, told))
+        .filter(|told| marked_dialogue::matters(finding, told))
         .map(|told| {
-            let truth = if marked::is_untrue(finding, told) { ", which was not true" } else { "" };
-            format!("- at {:.3} s it {}{truth}", told.at.as_secs_f64(), prose(&marked::says(told)))
+            let truth = if marked_dialogue::is_untrue(finding, told) { ", which was not true" } else { "" };
+            format!("- at {:.3} s it {}{truth}", told.at.as_secs_f64(), prose(&marked_dialogue::says(told)))
         })
         .collect();
     let mut text = match told.as_slice() {
         [] => String::from("No answer of the device was about the plug's power."),
         told => told.iter().take(LINES).cloned().collect::<Vec<_>>().join("\n"),
     };
-    let around = lines.iter().position(marked::Marked::is_marked).unwrap_or(lines.len());
+    let around = lines.iter().position(marked_dialogue::Marked::is_marked).unwrap_or(lines.len());
     let start = around.saturating_sub(LINES * 2 / 3).min(lines.len().saturating_sub(LINES));
     let mut dialogue = Vec::new();
     for line in lines.iter().skip(start).take(LINES) {
         let note = line.note.as_ref().map(|note| format!("   <- {note}")).unwrap_or_default();
         dialogue.push(format!("{} {}{note}", if line.is_marked() { ">" } else { " " }, line.text));
         if let Some(bytes) = line.offence.as_ref().and_then(|offence| offence.bytes.as_ref()) {
-            let (before, mark, after) = offence::cut(&bytes.hex, &bytes.mark);
+            let (before, mark, after) = highlight::cut(&bytes.hex, &bytes.mark);
             dialogue.push(format!("                       {}: {before}[{mark}]{after}", bytes.of));
         }
     }
@@ -182,8 +187,8 @@ fn last_lines(words: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::sample;
     use super::*;
+    use crate::outcome::sample;
 
     #[test]
     fn the_text_is_whole() {

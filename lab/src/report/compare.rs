@@ -3,11 +3,12 @@
 use maud::html;
 use serde_json::{Value, json};
 
-use super::{Outcome, agent_label, json::rate, page};
-use crate::columns::TextTable;
+use super::{agent_label, json::rate, page};
 use crate::compare::{Comparison, Entry, Status};
 use crate::exit::Exit;
+use crate::outcome::Outcome;
 use crate::terminal::{Ink, Pen, harmless, quoted, wrapped};
+use crate::text_table::TextTable;
 
 /// The version of the JSON's shape, as that of a report is counted.
 const FORMAT: &str = "1.2";
@@ -81,7 +82,10 @@ fn name(agent: &str) -> String {
 
 fn side((name, report): &(String, Outcome)) -> String {
     let started = if report.started.is_empty() { String::new() } else { format!(", {}", report.started) };
-    harmless(&format!("{name}{started}: {}", super::counted(report.report.findings().len(), "finding")))
+    harmless(&format!(
+        "{name}{started}: {}",
+        crate::wording::counted(report.report.findings().len(), "finding")
+    ))
 }
 
 /// `2 new, 1 fixed, 4 unchanged`.

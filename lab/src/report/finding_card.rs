@@ -4,8 +4,9 @@
 use fencelab_suites::{Call, Finding, Report};
 use maud::{Markup, html};
 
-use super::marked::{self, Marked, Sign};
-use super::{advice, agent_label, findings, offence, page, plugs, timeline, upstream};
+use super::marked_dialogue::{self, Marked, Sign};
+use super::{advice, agent_label, bug_report, finding_text, page, plugs, timeline};
+use crate::highlight;
 
 /// How many answers of the device are listed; the dialogue has all.
 const ANSWERS: usize = 12;
@@ -32,19 +33,19 @@ pub(super) fn render(finding: &Finding, report: &Report, anchor: &str, open: boo
             h4 { "True state of the plugs" }
             (timeline::render(finding))
             (evidence(finding))
-            (dialogue(&marked::lines(finding)))
+            (dialogue(&marked_dialogue::lines(finding)))
             h4 { "See it again" }
             (page::copied("again", &finding.replay))
             details.upstream {
                 summary { "text ready for an upstream bug report" }
-                (page::copied("text", &upstream::text(finding, report)))
+                (page::copied("text", &bug_report::text(finding, report)))
             }
         }
     }
 }
 
 fn facts(finding: &Finding) -> Markup {
-    let circumstances = findings::circumstances(finding);
+    let circumstances = finding_text::circumstances(finding);
     html! {
         dl {
             dt { "agent said" } dd { (finding.said.exit)
@@ -75,7 +76,7 @@ fn call(call: &Call) -> Markup {
 
 /// What the device had reported of the plugs.
 fn evidence(finding: &Finding) -> Markup {
-    let told: Vec<_> = finding.told.iter().filter(|told| marked::matters(finding, told)).collect();
+    let told: Vec<_> = finding.told.iter().filter(|told| marked_dialogue::matters(finding, told)).collect();
     let before = told.len().saturating_sub(ANSWERS);
     html! {
         h4 { "What the device reported" }
@@ -83,7 +84,7 @@ fn evidence(finding: &Finding) -> Markup {
         @else { ul.told {
             @if before > 0 { li.faint { (before) " earlier answers" } }
             @for told in told.iter().skip(before) {
-                @let untrue = marked::is_untrue(finding, told);
+                @let untrue = marked_dialogue::is_untrue(finding, told);
                 li { span.at { (format!("{:.3} s", told.at.as_secs_f64())) } " plug " (told.plug) ": "
                     @match told.power {
                         None => { span.pill.odd { "neither on nor off" } }
@@ -134,6 +135,6 @@ fn row(line: &Marked) -> Markup {
 }
 
 fn marked(text: &str, mark: &std::ops::Range<usize>) -> Markup {
-    let (before, marked, after) = offence::cut(text, mark);
+    let (before, marked, after) = highlight::cut(text, mark);
     html! { (before) @if !marked.is_empty() { mark { (marked) } } (after) }
 }

@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_suites::{Call, Class, Finding, Mode};
 
-use super::marked::{self, Marked, Sign};
-use super::{advice, agent_label, counted, offence, plugs};
+use super::marked_dialogue::{self, Marked, Sign};
+use super::{advice, agent_label, plugs};
+use crate::highlight;
 use crate::terminal::{Ink, Pen, harmless, wrapped};
+use crate::wording::counted;
 
 /// How many columns the names of the fields take.
 const INDENT: usize = 15;
@@ -116,14 +118,19 @@ const ANSWERS: usize = 3;
 
 /// What the device had said of the plugs that were asked for: the last few answers.
 fn told(finding: &Finding) -> String {
-    let told: Vec<_> = finding.told.iter().filter(|told| marked::matters(finding, told)).collect();
+    let told: Vec<_> = finding.told.iter().filter(|told| marked_dialogue::matters(finding, told)).collect();
     if told.is_empty() {
         return String::from("nothing about the plug");
     }
     let more = told.len().saturating_sub(ANSWERS);
     let last = told.iter().skip(more).map(|told| {
-        let untrue = if marked::is_untrue(finding, told) { " (untrue)" } else { "" };
-        format!("plug {} {} at {:.3} s{untrue}", told.plug, marked::word(told.power), told.at.as_secs_f64())
+        let untrue = if marked_dialogue::is_untrue(finding, told) { " (untrue)" } else { "" };
+        format!(
+            "plug {} {} at {:.3} s{untrue}",
+            told.plug,
+            marked_dialogue::word(told.power),
+            told.at.as_secs_f64()
+        )
     });
     let last = last.collect::<Vec<_>>().join(", ");
     if more > 0 { format!("{last}, after {more} earlier answers") } else { last }
@@ -131,7 +138,7 @@ fn told(finding: &Finding) -> String {
 
 /// The part of the dialogue around what matters most.
 fn dialogue(finding: &Finding, most: usize, width: Option<u16>, pen: Pen) -> String {
-    let lines = marked::lines(finding);
+    let lines = marked_dialogue::lines(finding);
     if lines.is_empty() || most == 0 {
         return String::new();
     }
@@ -152,7 +159,7 @@ fn dialogue(finding: &Finding, most: usize, width: Option<u16>, pen: Pen) -> Str
         let words = if line.is_marked() { words(line, ink, pen) } else { shortened(&line.text, width) };
         text += &format!("  {} {words}{}\n", pen.ink(ink, sign), note.unwrap_or_default());
         if let Some(bytes) = line.offence.as_ref().and_then(|offence| offence.bytes.as_ref()) {
-            let (before, mark, after) = offence::cut(&bytes.hex, &bytes.mark);
+            let (before, mark, after) = highlight::cut(&bytes.hex, &bytes.mark);
             text +=
                 &format!("                        {}: {before}[{}]{after}\n", bytes.of, pen.ink(ink, mark));
         }
@@ -177,7 +184,7 @@ fn shortened(line: &str, width: Option<u16>) -> String {
 fn words(line: &Marked, ink: Ink, pen: Pen) -> String {
     let Some(offence) = &line.offence else { return line.text.clone() };
     let head = line.text.strip_suffix(&line.words).unwrap_or_default();
-    let (before, mark, after) = offence::cut(&line.words, &offence.words);
+    let (before, mark, after) = highlight::cut(&line.words, &offence.words);
     if mark.is_empty() { line.text.clone() } else { format!("{head}{before}{}{after}", pen.ink(ink, mark)) }
 }
 

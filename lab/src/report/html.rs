@@ -5,7 +5,9 @@ use maud::{Markup, html};
 
 use super::matrix::{self, Anchors};
 use super::page::{self, thousands};
-use super::{Outcome, Standing, agent_label, card, common, counted};
+use super::{agent_label, finding_card, similarities};
+use crate::outcome::{Outcome, Standing};
+use crate::wording::counted;
 
 /// In how many groups the first finding is unfolded.
 const UNFOLDED: usize = 3;
@@ -24,7 +26,7 @@ pub(crate) fn render(outcome: &Outcome) -> String {
     let made = html! { (outcome.started) " · " code { (outcome.command) } };
     let body = html! {
         (page::head(&name, &made, (look, &words)))
-        @if let Some(sentence) = common::sentence(&unexpected) { p.common { (sentence) } }
+        @if let Some(sentence) = similarities::sentence(&unexpected) { p.common { (sentence) } }
         (tiles(outcome))
         (notes(outcome))
         (matrix::render(outcome, &anchors))
@@ -129,7 +131,7 @@ fn section(
             p.faint { (counted(findings.len(), "finding")) " · " (group.properties.join(", ")) " · " (names(&group.agents))
                 " · " (group.devices.join(", ")) }
             @for (index, finding) in findings.iter().enumerate() {
-                (card::render(finding, &outcome.report, anchors.of(finding), open && index == 0))
+                (finding_card::render(finding, &outcome.report, anchors.of(finding), open && index == 0))
             }
         }
     }

@@ -8,8 +8,9 @@ use fencelab_suites::{Finding, Report, Suite, Verdict};
 use fencelab_transcript::Whole;
 use serde::{Deserialize, Serialize};
 
-use super::{Outcome, advice, common, groups, marked};
+use super::{advice, marked_dialogue, similarities};
 use crate::exit::{Exit, Failure, OrExit};
+use crate::outcome::{Outcome, groups};
 use crate::output;
 
 /// The first number changes when a field changes its meaning or goes away, the second when one is added.
@@ -72,7 +73,7 @@ pub(crate) fn render(outcome: &Outcome) -> Result<String, Failure> {
     let unexpected: Vec<&Finding> = findings.iter().copied().filter(|it| it.expected.is_none()).collect();
     let entry = |finding: &Finding| FindingEntry {
         finding: Finding {
-            dialogue: marked::lines(finding).into_iter().map(|line| line.text).collect(),
+            dialogue: marked_dialogue::lines(finding).into_iter().map(|line| line.text).collect(),
             ..finding.clone()
         },
         rate: rate(finding),
@@ -87,7 +88,7 @@ pub(crate) fn render(outcome: &Outcome) -> Result<String, Failure> {
         holds: outcome.report.holds(),
         cases: outcome.report.cases(),
         shard: Some(Shard { part: outcome.shard.0, of: outcome.shard.1 }),
-        in_common: common::sentence(&unexpected),
+        in_common: similarities::sentence(&unexpected),
         findings: findings.into_iter().map(entry).collect(),
         agents_not_found: outcome.missing.clone(),
         report: Report {

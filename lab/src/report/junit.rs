@@ -4,8 +4,9 @@ use fencelab_host::terminal::harmless_page;
 use fencelab_suites::{Cell, Finding, Verdict};
 use quick_junit::{NonSuccessKind, Report as JunitReport, TestCase, TestCaseStatus, TestSuite};
 
-use super::{Outcome, advice, order, plugs};
+use super::{advice, plugs};
 use crate::exit::{Exit, Failure, OrExit};
+use crate::outcome::{Outcome, order};
 
 /// The XML. An expected finding is a skipped case with its reason: shown, and no failure.
 pub(crate) fn render(outcome: &Outcome) -> Result<String, Failure> {
@@ -94,6 +95,10 @@ fn in_words(finding: &Finding) -> String {
         finding.said.exit,
         advice::of(finding).should,
         finding.replay,
-        super::marked::lines(finding).into_iter().map(|line| line.text).collect::<Vec<_>>().join("\n"),
+        super::marked_dialogue::lines(finding)
+            .into_iter()
+            .map(|line| line.text)
+            .collect::<Vec<_>>()
+            .join("\n"),
     )
 }

@@ -6,8 +6,9 @@ use fencelab_devices::Power;
 use fencelab_suites::{Action, Class, Finding, Told};
 use fencelab_transcript::{Event, Kind, Mark, Side};
 
-use super::offence::{self, Offence};
+use super::offending_part;
 use crate::dialogue;
+use crate::highlight::Offence;
 use crate::protocol::message;
 
 /// What a line has to do with what is wrong.
@@ -199,7 +200,7 @@ impl Marked {
 
     fn mark(&mut self, event: &Event, sign: Sign, plug: Option<&str>, note: String) {
         self.sign = sign;
-        self.offence = Some(offence::of(event, &self.words, plug));
+        self.offence = Some(offending_part::find(event, &self.words, plug));
         self.note = Some(note);
     }
 
@@ -211,8 +212,8 @@ impl Marked {
 
 #[cfg(test)]
 mod tests {
-    use super::super::sample;
     use super::*;
+    use crate::outcome::sample;
 
     fn marks(finding: &Finding) -> Vec<(Sign, String)> {
         let marked = lines(finding).into_iter().filter(Marked::is_marked);

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, HashMap};
 use fencelab_suites::Finding;
 use maud::{Markup, html};
 
-use super::{Column, Outcome, Row, Square, agent_label};
+use super::agent_label;
+use super::grid::{Column, Row, Square};
+use crate::outcome::Outcome;
 
 /// Shows the filter, which is useless without scripts, and hides the rows that do not match it.
 pub(super) const SCRIPT: &str = r"
@@ -196,7 +198,7 @@ mod tests {
     use fencelab_suites::Suite;
 
     use super::*;
-    use crate::report::sample;
+    use crate::outcome::sample;
 
     #[test]
     fn findings_with_one_id_get_different_anchors() {

@@ -6,9 +6,9 @@ use maud::html;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use super::page;
-use crate::columns::TextTable;
 use crate::exit::Exit;
 use crate::terminal::{self, harmless, harmless_lines};
+use crate::text_table::TextTable;
 
 const COLUMNS: [&str; 4] = ["agent", "service", "cases", "result"];
 

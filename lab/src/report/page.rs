@@ -3,7 +3,7 @@
 use fencelab_host::terminal::harmless_page;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use super::style;
+use super::stylesheet;
 
 /// Nothing may be fetched and nothing sent, whatever a device or an agent made its words of.
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'";
@@ -53,7 +53,7 @@ pub(super) fn frame(title: &str, body: Markup, scripts: &[&'static str], allowed
                 meta http-equiv="Content-Security-Policy" content={ (POLICY) (allowed) };
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { (title) }
-                style { (PreEscaped(style::SHEET)) }
+                style { (PreEscaped(stylesheet::SHEET)) }
             }
             body {
                 main { (body) }

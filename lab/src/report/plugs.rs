@@ -7,7 +7,7 @@ use std::time::Duration;
 use fencelab_suites::Finding;
 use fencelab_suites::model::timeline::Mover;
 
-use super::marked::is_untrue;
+use super::marked_dialogue::is_untrue;
 
 /// Numbers in names count as numbers: 1, 2, 10.
 pub(crate) fn natural(a: &str, b: &str) -> Ordering {
@@ -101,8 +101,8 @@ fn of_one(finding: &Finding, plug: &str) -> String {
 mod tests {
     use fencelab_devices::Power;
 
-    use super::super::sample;
     use super::*;
+    use crate::outcome::sample;
 
     #[test]
     fn plugs_stand_in_natural_order() {

@@ -5,8 +5,9 @@ use std::path::{Path, PathBuf};
 
 use fencelab_suites::Finding;
 
-use super::{Outcome, agent_label, upstream};
+use super::{agent_label, bug_report};
 use crate::exit::{Exit, Failure, OrExit};
+use crate::outcome::Outcome;
 use crate::output;
 
 /// Saves every finding that nobody expected. Returns where each is, by its replay, which no other has.
@@ -28,7 +29,7 @@ pub(crate) fn save_all<'a>(
         }
         let path = folder.join(format!("{name}.jsonl"));
         transcript.save(&path).or_exit(Exit::System)?;
-        let text = upstream::text(finding, &outcome.report);
+        let text = bug_report::text(finding, &outcome.report);
         output::to_file(&folder.join(format!("{name}.md")), text.as_bytes())?;
         saved.insert(finding.replay.as_str(), path);
     }

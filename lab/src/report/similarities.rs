@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use fencelab_devices::Power;
 use fencelab_suites::{Action, Class, Finding};
 
-use super::marked::matters;
-use super::order::{answer, strangeness};
-use super::{agent_label, counted};
+use super::agent_label;
+use super::marked_dialogue::matters;
+use crate::outcome::order::{answer, strangeness};
+use crate::wording::counted;
 
 /// The line; `None` for a single finding, and where the findings have nothing in common.
 pub(crate) fn sentence(findings: &[&Finding]) -> Option<String> {
@@ -104,8 +105,8 @@ fn class_word(class: Class) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use super::super::sample;
     use super::*;
+    use crate::outcome::sample;
 
     /// An agent that said off after an answer that named no state.
     fn blind(condition: &str) -> Finding {

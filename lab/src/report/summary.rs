@@ -6,8 +6,10 @@ use std::path::PathBuf;
 
 use fencelab_suites::{Cause, Finding, Report, SearchEnd};
 
-use super::{Outcome, agent_label, common, counted, counted_cases, findings, table};
+use super::{agent_label, finding_text, similarities, table};
+use crate::outcome::Outcome;
 use crate::terminal::{Ink, Pen, harmless, wrapped};
+use crate::wording::{counted, counted_cases};
 
 /// How many further causes are listed without `--verbose`.
 const LISTED: usize = 12;
@@ -44,7 +46,7 @@ pub(crate) fn render(
     };
     let mut parts: Vec<String> = Vec::new();
     for finding in in_full {
-        let mut text = findings::render(finding, DIALOGUE, width, pen);
+        let mut text = finding_text::render(finding, DIALOGUE, width, pen);
         if let Some(path) = saved.get(finding.replay.as_str()) {
             let name = pen.ink(Ink::Faint, format_args!("{:<12}", "saved"));
             text += &format!("  {name} {}\n", harmless(&path.display().to_string()));
@@ -52,14 +54,14 @@ pub(crate) fn render(
         parts.push(text);
     }
     if is_search {
-        let common =
-            common::sentence(&all).map(|it| pen.ink(Ink::Strong, wrapped(&harmless(&it), 0, width)) + "\n");
+        let common = similarities::sentence(&all)
+            .map(|it| pen.ink(Ink::Strong, wrapped(&harmless(&it), 0, width)) + "\n");
         parts.push(
             if verbose { String::new() } else { others(&groups, width, pen) } + &common.unwrap_or_default(),
         );
         parts.push(table::render(outcome, verbose, width, pen));
     }
-    parts.push(findings::known(&outcome.report.findings(), width, pen).trim_start().to_owned());
+    parts.push(finding_text::known(&outcome.report.findings(), width, pen).trim_start().to_owned());
     parts.extend(verbose.then(|| table::checks(outcome, width)));
     parts.push(baseline.to_owned());
     let coverage = outcome.coverage().map(|it| wrapped(&it, 0, width) + "\n");
@@ -114,8 +116,9 @@ fn others(groups: &[(&Cause, Vec<&Finding>)], width: Option<u16>, pen: Pen) -> S
 mod tests {
     use fencelab_suites::{Class, Coverage, Property, Suite, Verdict};
 
-    use super::super::{groups, json, merge, sample};
+    use super::super::json;
     use super::*;
+    use crate::outcome::{groups, merge, sample};
 
     /// An outcome with as many findings as there are conditions, read back from its own JSON.
     fn outcome(conditions: &[&str]) -> Outcome {

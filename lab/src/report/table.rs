@@ -2,9 +2,12 @@
 
 use fencelab_suites::{Cell, Verdict};
 
-use super::{Column, Outcome, Row, Square, Standing, agent_label, counted, counted_cases};
-use crate::columns::TextTable;
+use super::agent_label;
+use super::grid::{Column, Row, Square};
+use crate::outcome::{Outcome, Standing};
 use crate::terminal::{Ink, Pen, harmless, quoted, wrapped};
+use crate::text_table::TextTable;
+use crate::wording::{counted, counted_cases};
 
 /// The signs of findings, which are seen without colours, too.
 const FOUND: char = '✗';

@@ -8,7 +8,7 @@ use fencelab_suites::{Finding, Told};
 use maud::{Markup, html};
 
 use super::live::state;
-use super::marked::{is_untrue, word};
+use super::marked_dialogue::{is_untrue, word};
 use super::plugs;
 
 /// Sizes, in the drawing's own units.
@@ -193,8 +193,8 @@ mod tests {
 
     use fencelab_suites::model::timeline::Mover;
 
-    use super::super::sample;
     use super::*;
+    use crate::outcome::sample;
 
     #[test]
     fn of_a_thousand_plugs_a_few_are_drawn() {

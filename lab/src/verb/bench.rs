@@ -2,9 +2,9 @@
 
 mod agent;
 mod fabric;
+mod fabric_progress;
 mod node;
-mod recorded;
-mod watch;
+mod recorded_load;
 
 use clap::{Args, Subcommand};
 

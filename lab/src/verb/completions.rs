@@ -1,8 +1,7 @@
 //! `fencelab completions SHELL`.
 
-use clap::{Args, Command, CommandFactory};
+use clap::{Args, Command};
 
-use crate::cli::Cli;
 use crate::exit::{Exit, Failure};
 
 /// Options of `completions`.
@@ -19,29 +18,18 @@ pub(crate) struct CompletionsArgs {
     shell: clap_complete::Shell,
 }
 
-pub(crate) fn run(args: CompletionsArgs) -> Result<Exit, Failure> {
+pub(crate) fn run(args: CompletionsArgs, root: &Command) -> Result<Exit, Failure> {
     let mut text = Vec::new();
-    clap_complete::generate(args.shell, &mut without_hidden_verbs(&Cli::command()), "fencelab", &mut text);
+    clap_complete::generate(args.shell, &mut without_hidden_verbs(root), "fencelab", &mut text);
     crate::output::to_stdout(&text)?;
     Ok(Exit::Success)
 }
 
 /// The scripts of clap_complete offer hidden subcommands too, and clap cannot remove one from a command.
-fn without_hidden_verbs(root: &Command) -> Command {
+pub(crate) fn without_hidden_verbs(root: &Command) -> Command {
     Command::new("fencelab")
         .version(env!("CARGO_PKG_VERSION"))
         .propagate_version(true)
         .args(root.get_arguments().cloned())
         .subcommands(root.get_subcommands().filter(|verb| !verb.is_hide_set()).cloned())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_hidden_verb_is_not_offered() {
-        let root = without_hidden_verbs(&Cli::command().subcommand(Command::new("secret").hide(true)));
-        assert!(root.find_subcommand("hunt").is_some() && root.find_subcommand("secret").is_none());
-    }
 }

@@ -12,8 +12,9 @@ use fencelab_suites::{Action, Class, Finding, Property, quoted};
 use self::commands::{Emulator, Runner};
 use self::folder::Folder;
 use crate::exit::{Exit, Failure};
+use crate::outcome::Outcome;
 use crate::output;
-use crate::report::{self, Outcome};
+use crate::report;
 use crate::signals::runtime;
 use crate::terminal::{ColorChoice, Ink, Pen, wrapped};
 

@@ -18,12 +18,12 @@ use fencelab_serve::{Pty, Rack, Served, Shared};
 use serde_json::Value;
 
 use crate::address;
-use crate::cli::CorpusArgs;
 use crate::control::{self, Emulated, Site};
+use crate::corpus::CorpusArgs;
 use crate::credentials;
+use crate::emulation_recorder::OwnTape;
 use crate::exit::{Exit, Failure};
 use crate::output;
-use crate::own_tape::OwnTape;
 use crate::protocol::{SharePort, shared_face};
 use crate::ready::{example, ready_line};
 use crate::signals::{Signals, raise_file_limit, runtime};

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::cli::OutputArgs;
 use crate::exit::{Exit, Failure};
 use crate::input;
 use crate::output;
+use crate::output::OutputArgs;
 use crate::protocol::formats::Exported;
 
 /// Examples of real use.

@@ -6,9 +6,9 @@ use std::time::Duration;
 use clap::Args;
 use fencelab_suites::{AgentChoice, Expected, Plan, Suite};
 
-use super::suite_args::{ReportArgs, SearchArgs, check_file};
-use super::targets::{Targets, Usual};
-use super::{shard, suite_run};
+use super::suite_run::args::{ReportArgs, SearchArgs, check_file};
+use super::suite_run::targets::{Targets, Usual};
+use super::suite_run::{self, shard};
 use crate::exit::{Exit, Failure, OrExit};
 
 /// Options of `hunt`.

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use fencelab_transcript::Saver;
 
-use crate::cli::OutputArgs;
 use crate::exit::{Exit, Failure};
+use crate::output::OutputArgs;
 use crate::protocol::formats::{self, Imported, Source};
 use crate::terminal::tell;
 use crate::{output, signals};

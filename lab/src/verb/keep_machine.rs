@@ -7,7 +7,7 @@ use anyhow::Context;
 use crate::exit::{Exit, Failure, OrExit};
 use crate::signals;
 
-pub(super) fn run(command: &str) -> Result<Exit, Failure> {
+pub(crate) fn run(command: &str) -> Result<Exit, Failure> {
     // Nobody else knows the machine's processes, so signals that are meant for the emulator must not end this one.
     signals::ignore_all()?;
     let _ = nix::sys::prctl::set_name(c"machine-keeper");

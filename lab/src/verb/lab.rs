@@ -14,9 +14,10 @@ use fencelab_hardware::{Status, Store};
 use fencelab_suites::Stop;
 
 use super::test::TestArgs;
-use crate::cli::{CorpusArgs, OutputArgs};
 use crate::control::{self, Site};
+use crate::corpus::CorpusArgs;
 use crate::exit::{Exit, Failure, OrExit};
+use crate::output::OutputArgs;
 use crate::report::live::state;
 use crate::signals::{self, Signals};
 use crate::terminal::harmless;

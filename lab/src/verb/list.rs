@@ -7,11 +7,11 @@ use fencelab_suites::builtin_names;
 use fencelab_suites::exec::discovery::find;
 use serde_json::{Value, json};
 
-use crate::cli::CorpusArgs;
-use crate::columns::TextTable;
+use crate::corpus::CorpusArgs;
 use crate::exit::{Exit, Failure, OrExit};
 use crate::output;
 use crate::terminal::{harmless, width, wrapped};
+use crate::text_table::TextTable;
 
 /// Options of `list`.
 #[derive(Args, Debug)]

@@ -3,11 +3,10 @@
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use clap::{Args, Command, CommandFactory};
+use clap::{Args, Command};
 use clap_mangen::Man;
 use clap_mangen::roff::{Roff, roman};
 
-use crate::cli::Cli;
 use crate::exit::{Exit, Failure, OrExit};
 
 /// The name of the first page.
@@ -26,11 +25,11 @@ pub(crate) struct ManArgs {
     dir: PathBuf,
 }
 
-pub(crate) fn run(args: ManArgs) -> Result<Exit, Failure> {
+pub(crate) fn run(args: ManArgs, root: Command) -> Result<Exit, Failure> {
     std::fs::create_dir_all(&args.dir)
         .map_err(|error| anyhow::anyhow!("cannot create the folder {}: {error}", args.dir.display()))
         .or_exit(Exit::System)?;
-    let mut command = Cli::command().disable_help_subcommand(true);
+    let mut command = root.disable_help_subcommand(true);
     command.build();
     write_pages(&command, &args.dir)
         .map_err(|error| anyhow::anyhow!("cannot write man pages into {}: {error}", args.dir.display()))

@@ -4,10 +4,11 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use super::suite_args::ReportArgs;
 use super::suite_run;
+use super::suite_run::args::ReportArgs;
 use crate::exit::{Exit, Failure};
-use crate::report::{json, merge};
+use crate::outcome::merge;
+use crate::report::json;
 
 /// Options of `merge`.
 #[derive(Args, Debug)]

@@ -1,7 +1,7 @@
 //! `fencelab record --link LINK --device HOST:PORT|PATH [--walk OBJECT | -- COMMAND ARG...]`.
 
 mod outcome;
-mod real;
+mod real_device;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use clap::{Args, ValueEnum};
 use fencelab_recorder::run::{Intent, Run};
 use fencelab_recorder::{Link, Proxy, Tape, tape};
 use fencelab_transcript::{Header, Mark, Speaker};
-use real::Real;
+use real_device::Real;
 use serde_json::{Map, Value, json};
 
 use crate::address;

@@ -1,21 +1,27 @@
 //! Runs a plan, shows what came of it, and writes the reports: the second half of `test` and of `hunt`.
 
+pub(super) mod args;
+mod fault_runs;
+pub(super) mod shard;
+pub(super) mod targets;
+
 use std::collections::BTreeSet;
 use std::path::Path;
 
 use fencelab_suites::{AgentChoice, Cell, Forecast, Plan, Progress, Report, Verdict, Watcher, watch_plan};
 
-use super::suite_args::{ReportArgs, SearchArgs, missing};
-use super::trial;
+use self::args::{ReportArgs, SearchArgs, missing};
 use crate::compare::{compare, excuse_what_is_not_worse};
 use crate::exit::{Exit, Failure};
+use crate::outcome::Outcome;
 use crate::output;
-use crate::progress::{Bar, spelled};
+use crate::progress::Bar;
+use crate::report;
 use crate::report::summary::View;
-use crate::report::{self, Outcome};
 use crate::scratch::Scratch;
 use crate::signals;
 use crate::terminal::{self, Pen};
+use crate::wording::spelled;
 
 /// Runs the plan. The exit code says whether it passes.
 pub(crate) fn play(
@@ -82,7 +88,7 @@ pub(super) fn publish(
     });
     let pen = Pen::stdout(reports.color);
     let view = View { width: terminal::width(), pen, verbose: reports.verbose };
-    let mut text = trial::render(&outcome.report, pen);
+    let mut text = fault_runs::render(&outcome.report, pen);
     text += &report::summary::render(outcome, &saved.unwrap_or_default(), comparison, view);
     failures.extend(output::to_stdout(text.as_bytes()).err());
     failures.extend(write(outcome, reports));
@@ -141,12 +147,12 @@ impl Watcher for Screen {
             return;
         }
         let what = match devices {
-            1 => format!("{} on 1 device", report::counted(builtin + external, "agent")),
+            1 => format!("{} on 1 device", crate::wording::counted(builtin + external, "agent")),
             _ => format!(
                 "{devices} devices, {builtin} times with a built-in agent and {external} with another"
             ),
         };
-        let cases = cases.map(|cases| format!("; the search has {}", report::counted_cases(cases)));
+        let cases = cases.map(|cases| format!("; the search has {}", crate::wording::counted_cases(cases)));
         let takes = takes.map(|takes| format!("; takes up to about {}", spelled(takes)));
         let cases = cases.unwrap_or_default();
         let takes = takes.unwrap_or_default();
@@ -163,7 +169,7 @@ impl Watcher for Screen {
     }
 
     fn has_part(&mut self, report: &Report) {
-        let findings = report::counted(report.findings().len(), "finding");
+        let findings = crate::wording::counted(report.findings().len(), "finding");
         self.bar.say(&format!("The built-in agents are done, with {findings}; the external ones follow."));
     }
 }

@@ -8,8 +8,8 @@ use clap::Args;
 use fencelab_devices::{DeviceSpec, Power, Shape};
 use fencelab_suites::{AgentChoice, Expected, Login, Mode, Plan, Suite};
 
-use super::suite_args::{ReportArgs, SearchArgs, absolute};
-use super::targets::{Targets, Usual};
+use super::suite_run::args::{ReportArgs, SearchArgs, absolute};
+use super::suite_run::targets::{Targets, Usual};
 use super::{lab, suite_run};
 use crate::exit::{Exit, Failure, OrExit};
 use crate::verb::emulate::{Faults, faults};

@@ -1,7 +1,7 @@
 use fencelab_suites::{Suite, Verdict};
 
 use super::*;
-use crate::report::sample;
+use crate::outcome::sample;
 
 fn key(case: u64) -> CaseKey {
     CaseKey::try_from(format!("{case:x}")).unwrap()

@@ -14,9 +14,9 @@ use fencelab_transcript::Whole;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
-use crate::cli::CorpusArgs;
+use crate::corpus::CorpusArgs;
 use crate::exit::{Exit, Failure, OrExit};
-use crate::verb::suite_args::{AgentArgs, absolute, check_file, unfit};
+use crate::verb::suite_run::args::{AgentArgs, absolute, check_file, unfit};
 use crate::{output, signals};
 use figures::{FORMAT, Row, Series, Sheet};
 

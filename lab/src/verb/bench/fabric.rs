@@ -11,9 +11,9 @@ use fencelab_fabric::transport::{Error, Kind, Waiting};
 use fencelab_fabric::{Nodes, Stop};
 use fencelab_transcript::Whole;
 
+use super::fabric_progress::Watch;
 use super::node::{address, worker};
-use super::recorded::Recorded;
-use super::watch::Watch;
+use super::recorded_load::Recorded;
 use crate::exit::{Exit, Failure, OrExit};
 use crate::report::fabric as render;
 use crate::terminal::{self, ColorChoice, Pen};

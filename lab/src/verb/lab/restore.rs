@@ -9,7 +9,7 @@ use fencelab_hardware::inventory::{Lab, Node};
 use fencelab_hardware::{LabSources, Store, UnfinishedRun};
 
 use super::NodeArgs;
-use crate::cli::CorpusArgs;
+use crate::corpus::CorpusArgs;
 use crate::exit::{Exit, Failure, OrExit};
 use crate::terminal::{harmless, tell};
 use crate::{output, signals};

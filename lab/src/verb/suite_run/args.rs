@@ -11,7 +11,7 @@ use fencelab_devices::DeviceSpec;
 use fencelab_suites::exec::discovery::find;
 use fencelab_suites::{Action, AgentChoice, AgentError, Environment, Plan, Property};
 
-use crate::cli::CorpusArgs;
+use crate::corpus::CorpusArgs;
 use crate::exit::{Exit, Failure, OrExit};
 use crate::output;
 use crate::terminal::ColorChoice;

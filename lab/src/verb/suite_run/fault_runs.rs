@@ -2,9 +2,9 @@
 
 use fencelab_suites::{Finding, Gap, Judgement, Report, Trial};
 
-use super::show;
 use crate::dialogue::{self, Line};
 use crate::terminal::{Ink, Pen, harmless};
+use crate::verb::show;
 
 /// Every run that is not shown as a finding.
 pub(crate) fn render(report: &Report, pen: Pen) -> String {

@@ -10,19 +10,19 @@ use fencelab_devices::DeviceSpec;
 use fencelab_suites::exec::discovery::find;
 use fencelab_suites::{AgentChoice, Plan, agents_for};
 
-use super::suite_args::{absolute, paths, unfit};
-use crate::cli::CorpusArgs;
+use super::args::{absolute, paths, unfit};
+use crate::corpus::CorpusArgs;
 use crate::exit::{Exit, Failure};
 
 /// What a verb takes a bare word for if it could be both, or is neither.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Usual {
+pub(crate) enum Usual {
     Agent,
     Device,
 }
 
 /// The agents and devices that the user has named.
-pub(super) struct Targets {
+pub(crate) struct Targets {
     agents: Vec<AgentChoice>,
     devices: Vec<String>,
     /// Whether, without a device, an agent is tried only on the devices that list its name.
@@ -31,7 +31,7 @@ pub(super) struct Targets {
 
 impl Targets {
     /// Sorts the bare words into agents and devices, and adds those of `--agent` and `--device`.
-    pub(super) fn new(
+    pub(crate) fn new(
         words: &[String],
         usual: Usual,
         agents: &[AgentChoice],
@@ -61,7 +61,7 @@ impl Targets {
     }
 
     /// Puts them into a plan, whose agents stay if none was named.
-    pub(super) fn fill(self, plan: &mut Plan, corpus: &CorpusArgs) -> Result<(), Failure> {
+    pub(crate) fn fill(self, plan: &mut Plan, corpus: &CorpusArgs) -> Result<(), Failure> {
         let devices = corpus.devices(&self.devices)?;
         plan.paths = paths(&self.devices, &devices);
         let agents = if self.agents.is_empty() { std::mem::take(&mut plan.agents) } else { self.agents };

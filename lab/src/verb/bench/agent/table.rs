@@ -1,8 +1,8 @@
 //! The figures for a terminal.
 
 use super::figures::{FIGURES, Figure, Kind, ROUNDS_MIN, Row, SAID, Series, Sheet};
-use crate::columns::TextTable;
 use crate::terminal::{self, harmless};
+use crate::text_table::TextTable;
 
 /// Pacemaker's default of `stonith-timeout`, in seconds.
 const PACEMAKER: f64 = 60.0;

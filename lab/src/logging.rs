@@ -1,0 +1,37 @@
+//! Sets up the log on standard error and the flight recorder.
+
+use std::io::IsTerminal;
+
+use fencelab_blackbox::Flight;
+use tracing_subscriber::prelude::*;
+
+use crate::cli::Verb;
+
+/// Logs to standard error what FENCELAB_LOG asks for; nothing by default. Verbs that serve also get a flight recorder.
+pub(crate) fn start(verb: &Verb) -> Option<Flight> {
+    let name = match verb {
+        Verb::Emulate(_) => Some("emulate"),
+        Verb::Record(_) => Some("record"),
+        // A search would fill the ring many times a second, so this is for playing one finding again.
+        Verb::Test(_) => std::env::var_os(fencelab_blackbox::VARIABLE).map(|_| "test"),
+        _ => None,
+    };
+    let (flight, recorder) = name.and_then(|name| Flight::start(name, 1 << 20)).unzip();
+    let filter = tracing_subscriber::EnvFilter::try_from_env("FENCELAB_LOG")
+        .unwrap_or_else(|_| tracing_subscriber::EnvFilter::new("warn"));
+    let colours =
+        std::io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|it| it.is_empty());
+    let log = tracing_subscriber::fmt::layer()
+        .with_writer(std::io::stderr)
+        .with_ansi(colours)
+        // The layer would report a failed write with `eprintln!`, which panics if standard error is a closed pipe.
+        .log_internal_errors(false)
+        .with_filter(filter);
+    let registry = tracing_subscriber::registry().with(log);
+    // `init` could also take in what libraries write with `log`, and that is not checked for secrets.
+    let _ = tracing::dispatcher::set_global_default(match recorder {
+        Some(recorder) => registry.with(recorder).into(),
+        None => registry.into(),
+    });
+    flight
+}

@@ -1,0 +1,122 @@
+//! The result of a run of `test` or `hunt`, and the ways to order, group and merge its findings. `compare` and `report` work on it.
+
+pub(crate) mod groups;
+pub(crate) mod merge;
+pub(crate) mod order;
+#[cfg(test)]
+pub(crate) mod sample;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fencelab_suites::{Cause, Coverage, Finding, Report};
+
+use crate::wording::{counted, spelled};
+
+/// A report, with what only the program knows of the run.
+pub(crate) struct Outcome {
+    /// The verb that was played: `test` or `hunt`.
+    pub(crate) verb: &'static str,
+    /// The program that made the report.
+    pub(crate) by: String,
+    /// Which part of the work it was, of how many.
+    pub(crate) shard: (u32, u32),
+    /// What the suites found.
+    pub(crate) report: Report,
+    /// Agents of the field that speak to the devices, but are not on this machine.
+    pub(crate) missing: Vec<String>,
+    /// The wall clock at the start, RFC 3339.
+    pub(crate) started: String,
+    /// The command line, as it can be typed again.
+    pub(crate) command: String,
+}
+
+/// How good the result of a run is.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Standing {
+    /// It passes, and everything was observed.
+    Good,
+    /// It passes, with expected findings or checks that were not observed.
+    Partial,
+    /// It does not pass.
+    Bad,
+}
+
+impl Outcome {
+    /// Every cause with its findings: the gravest cause first, of the same gravity the one of the plainest condition, and in each
+    /// the simplest finding first.
+    pub(crate) fn causes(&self) -> impl Iterator<Item = (&Cause, Vec<&Finding>)> {
+        let mut findings = self.report.findings();
+        findings.sort_by_cached_key(|finding| order::rank(finding));
+        let mut of_cause: BTreeMap<&str, Vec<&Finding>> = BTreeMap::new();
+        for finding in findings {
+            of_cause.entry(&finding.cause).or_default().push(finding);
+        }
+        let with_findings = self
+            .report
+            .causes
+            .iter()
+            .map(|cause| (cause, of_cause.remove(cause.id.as_str()).unwrap_or_default()));
+        let mut causes: Vec<(&Cause, Vec<&Finding>)> = with_findings.collect();
+        causes.sort_by_cached_key(|(_, findings)| findings.first().map(|finding| order::rank(finding)));
+        causes.into_iter()
+    }
+
+    /// The causes that nobody expected, with those of their findings that nobody expected.
+    pub(crate) fn unexpected(&self) -> impl Iterator<Item = (&Cause, Vec<&Finding>)> {
+        self.causes().filter_map(|(cause, mut findings)| {
+            findings.retain(|finding| finding.expected.is_none());
+            (!findings.is_empty()).then_some((cause, findings))
+        })
+    }
+
+    /// Returns the result in a few words. It says that all holds only if everything that applies was observed.
+    pub(crate) fn headline(&self) -> (Standing, String) {
+        let report = &self.report;
+        let known = self.known();
+        let also_known = if known > 0 { format!(", {known} expected") } else { String::new() };
+        match self.found() {
+            0 if report.holds_in_full() => (Standing::Good, "all holds".to_owned()),
+            0 if report.holds() && known > 0 => (Standing::Partial, counted(known, "expected finding")),
+            0 if report.holds() => (Standing::Partial, "no findings".to_owned()),
+            0 if report.has_failed() => {
+                (Standing::Bad, format!("a recording does not fit its device{also_known}"))
+            }
+            0 => (Standing::Bad, format!("not everything could be tested{also_known}")),
+            found => (Standing::Bad, counted(found, "finding") + &also_known),
+        }
+    }
+
+    /// Returns a sentence on how much of the planned search was played; `None` without a search.
+    pub(crate) fn coverage(&self) -> Option<String> {
+        let all = &self.report.coverage;
+        let sum = |of: fn(&Coverage) -> u64| all.iter().map(of).fold(0, u64::saturating_add);
+        let played = sum(|it| it.played);
+        let planned = sum(|it| it.planned);
+        if planned == 0 {
+            return None;
+        }
+        if played >= planned {
+            return Some(format!("The search played all {planned} planned cases."));
+        }
+        let mut text = format!("The search played {played} of {planned} planned cases");
+        if played > 0 && !self.report.is_interrupted() {
+            let time = all.iter().map(|it| it.time_left).fold(self.report.took, Duration::saturating_add);
+            text += &format!("; a complete run takes about {}", spelled(time.max(Duration::from_secs(1))));
+        }
+        Some(match sum(|it| it.basics_left) {
+            0 => text + ".",
+            left => format!("{text}. It left out {left} of the healthy runs and plainest faults."),
+        })
+    }
+
+    /// How many findings nobody expected.
+    pub(crate) fn found(&self) -> usize {
+        self.report.findings().iter().filter(|finding| finding.expected.is_none()).count()
+    }
+
+    /// How many findings somebody expected.
+    pub(crate) fn known(&self) -> usize {
+        self.report.findings().len() - self.found()
+    }
+}

@@ -1,0 +1,132 @@
+//! The grid of results that the terminal and the HTML page show: a row for each agent and device, a column for each suite or
+//! property.
+
+use std::collections::BTreeMap;
+
+use fencelab_suites::{Cell, Property, Suite, Verdict};
+
+use crate::outcome::Outcome;
+
+/// One column of the table.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Column {
+    /// A suite whose checks are shown together.
+    Suite(Suite),
+    /// A property of the property suite.
+    Property(Property),
+}
+
+/// One square of the table, made of one or more cells of the report.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub(crate) struct Square {
+    /// Cells that were run.
+    pub(crate) run: usize,
+    /// Judgements and cases of those cells.
+    pub(crate) judged: u64,
+    /// Findings that nobody expected.
+    pub(crate) found: usize,
+    /// Findings that somebody expected.
+    pub(crate) known: usize,
+}
+
+/// One row of the table.
+#[derive(Clone, Debug)]
+pub(crate) struct Row<'a> {
+    pub(crate) agent: &'a str,
+    pub(crate) device: &'a str,
+    pub(crate) squares: Vec<Square>,
+}
+
+impl Column {
+    pub(super) fn of(cell: &Cell) -> Option<Self> {
+        match cell.suite {
+            Suite::Properties => cell.check.parse().ok().map(Column::Property),
+            suite => Some(Column::Suite(suite)),
+        }
+    }
+
+    /// The title.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Column::Suite(suite) => suite.name(),
+            Column::Property(property) => property.name(),
+        }
+    }
+
+    /// What a pass means, in one sentence.
+    pub(crate) fn says(self) -> &'static str {
+        match self {
+            Column::Suite(Suite::Regression) => "recorded dialogues give the recorded result again",
+            Column::Suite(_) => "each advertised action works on a healthy device, by stdin and by arguments",
+            Column::Property(property) => property.says(),
+        }
+    }
+}
+
+impl Outcome {
+    /// The columns in which something was run, in their fixed order.
+    pub(crate) fn columns(&self) -> Vec<Column> {
+        let all = [Column::Suite(Suite::Regression), Column::Suite(Suite::Conformance)]
+            .into_iter()
+            .chain(Property::ALL.map(Column::Property));
+        all.filter(|column| self.report.cells.iter().any(|cell| Column::of(cell) == Some(*column))).collect()
+    }
+
+    /// The rows: devices in the order of the report, agents in theirs.
+    pub(crate) fn rows(&self) -> Vec<Row<'_>> {
+        let columns = self.columns();
+        let mut rows: Vec<Row<'_>> = Vec::new();
+        let mut places = BTreeMap::new();
+        for cell in &self.report.cells {
+            let at = *places.entry((&cell.agent, &cell.device)).or_insert_with(|| {
+                let squares = vec![Square::default(); columns.len()];
+                rows.push(Row { agent: &cell.agent, device: &cell.device, squares });
+                rows.len() - 1
+            });
+            let column = Column::of(cell).and_then(|column| columns.iter().position(|each| *each == column));
+            let square = column.and_then(|column| rows.get_mut(at)?.squares.get_mut(column));
+            if let Some(square) = square {
+                square.add(cell);
+            }
+        }
+        let place = |device: &str| self.report.devices.iter().position(|note| note.id == device);
+        rows.sort_by_cached_key(|row| place(row.device));
+        rows
+    }
+
+    /// Why a square says nothing.
+    pub(crate) fn why_not(&self, row: &Row<'_>, column: Column) -> &str {
+        let of_square = |cell: &&Cell| {
+            cell.agent == row.agent && cell.device == row.device && Column::of(cell) == Some(column)
+        };
+        let mut cells: Vec<&Cell> = self.report.cells.iter().filter(of_square).collect();
+        cells.sort_by_key(|cell| cell.skipped);
+        let reason = cells.into_iter().find_map(|cell| match &cell.verdict {
+            Verdict::NotRun(why) => Some(why.as_str()),
+            _ => None,
+        });
+        reason.unwrap_or(if self.report.is_interrupted() { "interrupted" } else { "no case exercised it" })
+    }
+}
+
+impl Square {
+    /// Whether it was judged, and nothing was found.
+    pub(super) fn holds(self) -> bool {
+        self.run > 0 && self.judged > 0 && self.found + self.known == 0
+    }
+
+    fn add(&mut self, cell: &Cell) {
+        if matches!(cell.verdict, Verdict::NotRun(_)) {
+            return;
+        }
+        self.run += 1;
+        self.judged += cell.judged.max(cell.cases);
+        let known = cell.findings.iter().filter(|finding| finding.expected.is_some()).count();
+        self.known += known;
+        self.found += cell.findings.len() - known;
+        if cell.verdict == Verdict::Fail && cell.findings.is_empty() {
+            // A failure without a finding must not look like a pass.
+            self.found += 1;
+        }
+    }
+}

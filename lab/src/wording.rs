@@ -1,0 +1,34 @@
+//! Formats counts and durations for messages.
+
+use std::time::Duration;
+
+/// `1 finding`, `2 findings`.
+pub(crate) fn counted(number: usize, what: &str) -> String {
+    format!("{number} {what}{}", if number == 1 { "" } else { "s" })
+}
+
+/// Returns `1 case` or `200 cases`.
+pub(crate) fn counted_cases(cases: u64) -> String {
+    counted(usize::try_from(cases).unwrap_or(usize::MAX), "case")
+}
+
+/// A duration for people: `40 s`, `4 min`, `1 h 20 min`.
+pub(crate) fn spelled(time: Duration) -> String {
+    let seconds = time.as_secs();
+    match seconds {
+        0..=99 => format!("{seconds} s"),
+        100..=5_999 => format!("{} min", seconds.div_ceil(60)),
+        _ => format!("{} h {} min", seconds / 3600, seconds % 3600 / 60),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn time_in_words() {
+        let words = [40, 100, 121, 6_000].map(|seconds| spelled(Duration::from_secs(seconds)));
+        assert_eq!(words, ["40 s", "2 min", "3 min", "1 h 40 min"]);
+    }
+}
