@@ -11,7 +11,7 @@ use std::time::{Duration, SystemTime};
 /// The time between two beats.
 pub const INTERVAL: Duration = Duration::from_millis(100);
 
-/// One beat.
+/// One line of a node's heartbeat.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Beat<'a> {
     /// The name of the node in the lab's file.
@@ -40,7 +40,7 @@ impl fmt::Display for Beat<'_> {
     }
 }
 
-/// A number that has lost a digit must not pass for another one.
+/// Parses a number of fixed length, so that one that has lost a digit is not taken for another.
 fn number(text: &str) -> Option<u64> {
     u64::from_str_radix(text, 16).ok().filter(|_| text.len() == 16)
 }

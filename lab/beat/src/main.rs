@@ -6,7 +6,8 @@ fn main() -> ExitCode {
     let arguments: Vec<String> =
         std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
     let words: Vec<&str> = arguments.iter().flat_map(|word| word.splitn(2, '=')).collect();
-    // As the init of a guest, it first gets the words that the kernel does not know.
+    // As the init of a guest, the program first gets those words of the kernel's command line that the kernel
+    // does not know.
     let ([.., "--to", to, "--node", node] | [.., "--node", node, "--to", to]) = words[..] else {
         eprintln!("Usage: fencelab-beat --to HOST:PORT|- --node NAME");
         return ExitCode::from(2);

@@ -1,4 +1,5 @@
-//! Calls of agents behind the guard: of the agent under test, and of those with which the lab itself reads and restores.
+//! Runs agents against real devices, always through the guard. This serves both the agent under test and the
+//! agents with which the lab itself reads and restores outlets.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -15,26 +16,28 @@ use crate::guard::{Guard, Permit, Traffic, veiled};
 use crate::inventory::{Node, Outlet, RealDevice};
 use crate::{Error, clock, lock, protocol};
 
-/// The way to all devices.
+/// The runner through which all agents reach real devices.
 pub struct Access {
     caller: Caller,
-    /// The lab's own agent for each device.
+    /// The lab's own agent for each device, by the name of the device.
     agents: Mutex<BTreeMap<String, Arc<Subject>>>,
 }
 
-/// A call that has ended.
+/// The result of one call of an agent through the guard.
 pub struct Called {
-    /// The agent's side.
+    /// The agent's exit status and output.
     pub end: AgentEnd,
-    /// The guard's side.
+    /// The traffic that the guard saw.
     pub traffic: Traffic,
-    /// When the guard started.
+    /// When the guard started, in seconds since 1970.
     pub(crate) origin: f64,
-    /// When the agent ended, from then on.
+    /// When the agent ended, counted from `origin`.
     pub(crate) ended: Duration,
 }
 
 impl Called {
+    /// Returns the error for a failed call, with the first dropped request or else the agent's last line as
+    /// the reason.
     fn failure(&self, device: &RealDevice, doing: &str) -> Error {
         let why = self.traffic.dropped.first().map_or_else(
             || veiled(self.end.stderr.trim().lines().last().unwrap_or_default(), device),
@@ -54,17 +57,18 @@ pub fn options(device: &RealDevice, subject: &Subject) -> BTreeMap<String, Strin
 }
 
 impl Access {
-    /// Starts what guards and agents run on.
+    /// Starts the runtime for guards and agents.
     ///
     /// # Errors
-    /// The system refuses threads or a temporary folder.
+    /// The system cannot provide threads or a temporary folder.
     pub fn new() -> Result<Arc<Self>, Error> {
         let caller =
             Caller::new(false).map_err(|error| Error::System(format!("cannot run agents: {error}")))?;
         Ok(Arc::new(Self { caller, agents: Mutex::default() }))
     }
 
-    /// Does the same as [`new`](Self::new). On a full disk, the result can still run the built-in agents.
+    /// Like [`new`](Self::new), but on a full disk it returns a runner that can still run the built-in
+    /// agents.
     pub(crate) fn for_restoring() -> Result<Arc<Self>, Error> {
         Self::new().or_else(|error| {
             let caller = Caller::for_builtin_agents().map_err(|_| error)?;
@@ -72,10 +76,10 @@ impl Access {
         })
     }
 
-    /// Runs an agent behind a guard of its own.
+    /// Runs an agent through a new guard.
     ///
     /// # Errors
-    /// The guard cannot start, or `stop` was asked.
+    /// The guard cannot start, or `stop` was requested.
     pub fn call(
         &self,
         device: &RealDevice,
@@ -87,7 +91,7 @@ impl Access {
     ) -> Result<Called, Error> {
         let _turn = device.take_turn();
         let login = device.login.credentials();
-        // A wrong password must not give the right one away.
+        // The wrong password is not derived from the right one, which it could reveal.
         let password =
             if case.login == Login::WrongPassword { "Zq-not-the-one".to_owned() } else { login.password };
         let account = Account { user: login.user, password };
@@ -125,6 +129,7 @@ impl Access {
         node.outlets.iter().try_for_each(|outlet| self.own_agent(&outlet.device).map(drop))
     }
 
+    /// Returns the agent with which the lab itself reads and restores a device.
     fn own_agent(&self, device: &RealDevice) -> Result<Arc<Subject>, Error> {
         if let Some(subject) = lock(&self.agents).get(&device.name) {
             return Ok(Arc::clone(subject));
@@ -147,6 +152,7 @@ impl Access {
         Ok(subject)
     }
 
+    /// Runs the lab's own agent for one outlet.
     fn own_call(
         &self,
         outlet: &Outlet,
@@ -157,7 +163,7 @@ impl Access {
         let device = &outlet.device;
         let subject = self.own_agent(&outlet.device)?;
         let mut options = options(device, &subject);
-        // The agent asks until the plug has moved, so it need not wait first.
+        // The agent polls until the plug has changed, so it need not wait first.
         options.entry("power_wait".to_owned()).or_insert("0".to_owned());
         let case = hardware::case(&device.spec, &subject, action, std::slice::from_ref(outlet.id()), options);
         self.call(device, &subject, &case, permit, false, stop)
@@ -173,6 +179,7 @@ impl Access {
         }
     }
 
+    /// Switches an outlet with the lab's own agent.
     pub(crate) fn switch(
         &self,
         outlet: &Outlet,
@@ -189,7 +196,8 @@ impl Access {
         }
     }
 
-    /// Checks that an outlet is the one that the lab's file means: by the serial number of its device, and by its name.
+    /// Checks by the device's serial number and the outlet's name that an outlet is the one that the lab file
+    /// means.
     pub(crate) fn verify(&self, node: &Node, outlet: &Outlet, stop: &Stop) -> Result<(), Error> {
         let device = &outlet.device;
         let asked = protocol::of(device).identity(device);
@@ -206,6 +214,8 @@ impl Access {
         if let Some(called) = listed.as_ref().filter(|called| !called.end.exit.is_success()) {
             return Err(called.failure(device, &format!("read the outlets of {}", device.name)));
         }
+        // If the protocol has no request for the serial number, it must appear somewhere in the device's
+        // answers to the agent.
         let texts = asked.unwrap_or_else(|| {
             Vec::from_iter(
                 listed.as_ref().map(|called| String::from_utf8_lossy(&called.traffic.answers).into_owned()),
@@ -241,6 +251,8 @@ fn check_name(list: &str, id: &str, wanted: &str) -> Result<(), String> {
     }
 }
 
+/// Checks that `texts` contain the serial number of the device and, for a node that may be switched, no
+/// protected one.
 fn check_serial(node: &Node, device: &RealDevice, mut texts: Vec<String>) -> Result<(), Error> {
     let reports = |serial: &&String| texts.iter().any(|text| has_word(text, serial));
     let name = &device.name;

@@ -7,18 +7,19 @@ use fencelab_suites::Stop;
 
 pub(crate) const HOUR: f64 = 3600.0;
 
+/// Returns the current time.
 pub(crate) fn now() -> f64 {
     static START: LazyLock<(Instant, Duration)> =
         LazyLock::new(|| (Instant::now(), SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default()));
     (START.1 + START.0.elapsed()).as_secs_f64()
 }
 
-/// Returns a number of seconds as a duration, which is zero if they are negative.
+/// Converts seconds to a duration. Negative values become zero.
 pub(crate) fn span(seconds: f64) -> Duration {
     Duration::try_from_secs_f64(seconds).unwrap_or_default()
 }
 
-/// Waits for a time, and returns whether it was reached without an interruption.
+/// Waits until `time`, and returns whether it was reached without an interruption.
 pub(crate) fn wait_until(time: f64, stop: &Stop) -> bool {
     while now() < time && !stop.is_asked() {
         std::thread::sleep(span((time - now()).min(0.05)));

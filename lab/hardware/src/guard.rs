@@ -27,14 +27,14 @@ use crate::inventory::RealDevice;
 use crate::lock;
 use relay::{Endpoint, Relay};
 
-/// Why the guard has dropped a request.
+/// The reason why the guard dropped a request.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Dropped {
     /// It is an order for a plug that the caller may not switch, such as `off of plug 4`.
     NotReserved(String),
-    /// The description of the device does not explain the request of this name.
+    /// The description of the device does not explain the request with this name.
     Unexplained(String),
-    /// It is not safe now, for this reason, which is not the agent's fault.
+    /// The request is unsafe for this reason, which is not the agent's fault.
     Forbidden(String),
 }
 
@@ -50,33 +50,33 @@ impl std::fmt::Display for Dropped {
     }
 }
 
-/// Decides about the orders in one request, which pass if it returns `Ok`.
+/// A callback that decides about the orders in one request. They pass if it returns `Ok`.
 pub type Decide = Box<dyn FnMut(&[(usize, Command)]) -> Result<(), String> + Send>;
 
-/// What may pass besides questions.
+/// The permission to switch certain plugs. Requests that only read always pass.
 pub struct Permit {
     /// The plugs that may be switched, by their index.
     pub plugs: Vec<usize>,
-    /// This is asked before each order for them.
+    /// The callback that must approve each order for these plugs.
     pub decide: Decide,
 }
 
 impl Permit {
-    /// Lets no order pass.
+    /// Returns a permit that lets no order pass.
     #[must_use]
     pub fn questions() -> Self {
         Self { plugs: Vec::new(), decide: Box::new(|_| Err("the device may only be read".to_owned())) }
     }
 }
 
-/// What has come to the guard. Times count from its start.
+/// The record of all traffic that reached a guard. Times count from the guard's start.
 #[derive(Default)]
 pub struct Traffic {
     /// Every request, passed or not.
     pub requests: Vec<Request>,
     /// The orders that have passed.
     pub orders: Vec<(Duration, Command)>,
-    /// What has not passed.
+    /// The reason for each request that did not pass.
     pub dropped: Vec<Dropped>,
     /// The dialogue as the agent saw it, without secrets.
     pub dialogue: Vec<Event>,
@@ -90,7 +90,7 @@ pub struct Traffic {
 
 /// A running guard for one call of an agent.
 pub struct Guard {
-    /// Where the agent finds it.
+    /// The address at which the agent reaches the guard.
     pub place: Place,
     device: Shared,
     relay: Arc<Mutex<Relay>>,
@@ -102,7 +102,7 @@ impl Guard {
     /// Starts a guard on loopback. It needs a tokio runtime.
     ///
     /// # Errors
-    /// The protocol cannot be read, or there is no socket.
+    /// The guard cannot decode the protocol, or cannot open a socket.
     pub fn start(real: &RealDevice, permit: Permit, faults: Vec<Fault>) -> io::Result<Self> {
         let face = &real.spec.faces[0];
         let screen = Arc::clone(face).screen(&real.spec.plant, &real.login);
@@ -133,13 +133,13 @@ impl Guard {
         Ok(Self { place, device, relay, served, _pty: pty })
     }
 
-    /// Returns the time since its start.
+    /// Returns the time since the guard started.
     #[must_use]
     pub fn now(&self) -> Duration {
         self.device.now()
     }
 
-    /// Ends it. Nothing is sent to the device after this has returned.
+    /// Stops the guard and returns its traffic. Nothing is sent to the device after this has returned.
     #[must_use]
     pub fn finish(self) -> Traffic {
         if let Some(served) = &self.served {
@@ -163,7 +163,7 @@ impl Guard {
     }
 }
 
-/// Returns a text without the secrets of a device.
+/// Returns a text in which the secrets of a device are masked.
 pub(crate) fn veiled(text: &str, device: &RealDevice) -> String {
     let options = crate::protocol::of(device).secret_options(device);
     let secrets = device.login.secrets().chain(options.iter().map(|(_, secret)| secret.as_str()));

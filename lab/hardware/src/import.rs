@@ -1,4 +1,5 @@
-//! Drafts a lab's file from the inventory of labgrid or SONiC. A draft allows nothing, because those files have no identities.
+//! Drafts a lab file from the inventory of labgrid or SONiC. A draft allows no switching, because those
+//! inventories lack serial numbers and outlet names.
 
 mod jinja;
 mod labgrid;
@@ -13,13 +14,14 @@ use std::path::Path;
 
 use crate::{Error, settings};
 
-/// One cable from an outlet to a node.
+/// A power cable from an outlet to a node, as an imported inventory describes it.
 struct Cable {
     node: String,
     /// The node's place at a coordinator of labgrid.
     place: Option<String>,
     address: String,
-    /// What follows the address in a URL. A gateway may serve several devices. It may hold a token, so it is never written.
+    /// The path of the device's URL, which tells apart the devices of one gateway. It may hold a token, so it
+    /// is never written.
     path: String,
     outlet: String,
     model: String,

@@ -1,4 +1,5 @@
-//! What stands between an order and a real outlet: the reservation, the limits, the journal and the supervisor.
+//! The checks that every order for a real outlet must pass: the reservation, the limits, the journal and the
+//! supervisor.
 
 use std::fs::File;
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use crate::reservation::{self, PlaceShare};
 use crate::supervisor_link::SupervisorLink;
 use crate::{Error, Store, clock};
 
-/// Why an order is given.
+/// The reason for an order, which decides what checks it must pass.
 #[derive(Clone, Copy, Eq, PartialEq)]
 pub(crate) enum Purpose {
     /// The order passes only if it can be undone later.
@@ -20,7 +21,8 @@ pub(crate) enum Purpose {
     Restoring,
 }
 
-/// A reserved node. The indexes are those of its outlets.
+/// The locks and journals of a reserved node, which approve each order for it. Its vectors are indexed like
+/// the node's outlets.
 pub(crate) struct Interlock {
     node: Arc<Node>,
     store: Store,
@@ -52,7 +54,8 @@ impl Interlock {
         Ok(Self::new(node, store, journals, locks))
     }
 
-    /// Continues from these journals. The caller has the node to itself by these locks.
+    /// Creates an interlock that continues from these journals. The locks give the caller exclusive use of
+    /// the node.
     pub(crate) fn new(node: &Arc<Node>, store: &Store, journals: Vec<Journal>, locks: Vec<File>) -> Self {
         let mut place = PlaceShare::new(node, store);
         // Earlier releases did not note who had acquired the place.
@@ -70,7 +73,8 @@ impl Interlock {
         }
     }
 
-    /// Makes sure that the place at labgrid is ours. Only another holder stops restoring; a silent coordinator does not.
+    /// Makes sure that we hold the place at labgrid. Restoring fails only if another user holds it, not if
+    /// the coordinator is unreachable.
     pub(crate) fn hold_place(&mut self, purpose: Purpose) -> Result<(), Error> {
         match self.place.as_mut().map_or(Ok(()), PlaceShare::hold) {
             Err(Error::Unreachable(why)) if purpose == Purpose::Restoring => {
@@ -81,10 +85,12 @@ impl Interlock {
         }
     }
 
+    /// Returns the run that still has to restore this node, if there is one.
     pub(crate) fn unfinished(&self) -> Option<&Unfinished> {
         self.journals.iter().find_map(|journal| journal.unfinished.as_ref())
     }
 
+    /// Returns when all devices should have carried out their last orders.
     pub(crate) fn quiet_at(&self) -> f64 {
         self.journals.iter().map(|journal| journal.quiet_at).fold(0.0, f64::max)
     }
@@ -110,7 +116,8 @@ impl Interlock {
         }
     }
 
-    /// Decides about orders. If those of a test may pass, the supervisor knows them and they are in the journal on the disk.
+    /// Approves or refuses orders. Those of a test pass only after the supervisor knows them and they are in
+    /// the journal on the disk.
     pub(crate) fn permit(&mut self, orders: &[(usize, Command)], purpose: Purpose) -> Result<(), String> {
         if purpose == Purpose::Testing {
             // A coordinator forgets its places when it restarts, and anybody can release one.
@@ -148,7 +155,7 @@ impl Interlock {
                 .map(|(run, why)| Unfinished { broken: Some(why.to_owned()), ..run });
         }
         let saved = self.save(&self.journals);
-        // A supervisor that has ended needs no news.
+        // It does not matter if the supervisor has ended already.
         let _ = self.inform_supervisor(&self.journals);
         saved
     }

@@ -1,4 +1,4 @@
-//! The devices and nodes of a lab, and what may be done with them.
+//! The devices and nodes of a lab, and what may be done with them. `lab_file` reads them from `lab.toml`.
 
 mod identity;
 mod load;
@@ -19,7 +19,7 @@ use crate::Error;
 pub(crate) use load::{Load, LoadAt};
 use logins::Logins;
 
-/// A lab's file, checked.
+/// The devices and nodes of a lab, from a validated lab file.
 pub struct Lab {
     /// Its devices, in the order of their names.
     pub devices: Vec<Arc<RealDevice>>,
@@ -42,7 +42,7 @@ impl Lab {
             || self.protected_outlets.iter().any(|protected| protected.may_be(outlet))
     }
 
-    /// Returns a node.
+    /// Returns the node with this name.
     ///
     /// # Errors
     /// There is none of this name.
@@ -54,7 +54,7 @@ impl Lab {
     }
 }
 
-/// A device at an address.
+/// A real device, with its address and its login.
 #[derive(Clone)]
 pub struct RealDevice {
     /// Its name in the lab's file.
@@ -67,9 +67,10 @@ pub struct RealDevice {
     pub(crate) login: DeviceLogin,
     pub(crate) serial_at: Vec<String>,
     pub(crate) load_at: Option<LoadAt>,
-    /// Where the device has said that the load of each plug is.
+    /// For each plug, the location of its load reading, once the device has named it.
     pub(crate) found_load_at: Vec<OnceLock<LoadAt>>,
-    /// Consoles often take one session, so the readings of their load and the calls of agents take turns.
+    /// A lock for consoles, which often accept only one session. Readings of the load and calls of agents
+    /// take turns with it.
     pub(crate) turn: Option<Arc<Mutex<()>>>,
     /// The agent with which the lab itself reads and restores, if not the built-in one.
     pub(crate) agent: Option<String>,
@@ -151,7 +152,8 @@ impl Outlet {
         Some((format!("{key}.value"), format!("the value that holds {self} and its neighbours")))
     }
 
-    /// Returns a name for files that is the same in every lab's file that has this outlet.
+    /// Returns the stem for the names of the outlet's state files. It is the same in every lab file that has
+    /// this outlet.
     pub(crate) fn key(&self) -> String {
         let identity = if self.device.serial.is_empty() {
             self.device.target.to_string()
@@ -172,7 +174,7 @@ impl fmt::Display for Outlet {
     }
 }
 
-/// The limits of a node. Times are in seconds.
+/// The safety limits for switching a node. Times are in seconds.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
     pub(crate) cycles_per_hour: usize,
@@ -183,7 +185,7 @@ pub(crate) struct Limits {
     pub(crate) up_within: f64,
 }
 
-/// A machine whose power the lab knows about.
+/// A machine in the lab, with the outlets that power it and the witnesses that watch it.
 #[derive(Clone)]
 pub struct Node {
     /// Its name in the lab's file.
@@ -193,7 +195,7 @@ pub struct Node {
     /// What may be ordered. It is empty if the node is protected.
     pub(crate) allow: Vec<Action>,
     pub(crate) is_protected: bool,
-    /// No device that reports one of these is ever switched.
+    /// The serial numbers of devices that are never switched.
     pub(crate) protected_serials: Vec<String>,
     /// Its feeds, and then its BMC. There is at least one.
     pub(crate) outlets: Vec<Outlet>,
@@ -205,7 +207,7 @@ pub struct Node {
     pub(crate) load: Option<Load>,
     /// Where its load is read: one for each feed, or else its BMC. It is empty without the witness `load`.
     pub(crate) meters: Vec<Outlet>,
-    /// Its BMC with the second login.
+    /// Its BMC with the second login, which the witness `bmc` uses.
     pub(crate) reader: Option<Outlet>,
     /// A lab's file with only this node.
     pub(crate) snapshot: String,
@@ -213,7 +215,7 @@ pub struct Node {
 }
 
 impl Node {
-    /// Returns the keys of all that a run must lock, each with its name for messages.
+    /// Returns the key of each lock that a run must take, with a name for messages.
     pub(crate) fn locks(&self) -> Vec<(String, String)> {
         let values: BTreeMap<_, _> = self.outlets.iter().filter_map(Outlet::shared_value).collect();
         self.outlets.iter().map(|outlet| (outlet.key(), outlet.to_string())).chain(values).collect()
@@ -228,6 +230,7 @@ impl Node {
             .map(|(meter, _)| meter)
     }
 
+    /// Returns the error for a node that could not be restored.
     pub(crate) fn broken(&self, why: &str) -> Error {
         Error::Refused(format!(
             "{0} is broken and stays reserved: {why}. Fix that, then run `fencelab lab restore {0}`",
@@ -245,7 +248,7 @@ impl Node {
         feeds == 0 || states.iter().take(feeds).any(|power| *power != Some(Power::Off))
     }
 
-    /// Returns what the node should be, if the outlets have these states.
+    /// Returns the power state that the node should have, if the outlets have these states.
     pub(crate) fn power(&self, states: &[Option<Power>]) -> Power {
         if self.is_fed(states) && states.get(self.feeds().count()) != Some(&Some(Power::Off)) {
             Power::On
@@ -254,7 +257,7 @@ impl Node {
         }
     }
 
-    /// Returns a name for files.
+    /// Returns the stem for the names of the node's state files.
     pub(crate) fn key(&self) -> String {
         self.outlets[0].key()
     }

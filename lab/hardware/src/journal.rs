@@ -10,28 +10,31 @@ use crate::clock::{self, HOUR};
 use crate::inventory::{Node, Outlet};
 use crate::{Error, Store};
 
-/// The journal of one outlet. It belongs to the device's serial number, whatever lab's file names it.
+/// The journal of one outlet. It is stored under the device's serial number, so all lab files that name the
+/// outlet share it.
 #[derive(Clone, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "kebab-case")]
 pub(crate) struct Journal {
     /// The run that may have moved the outlet and has not restored it yet.
     pub(crate) unfinished: Option<Unfinished>,
-    /// When it was ordered off within the last hour.
+    /// The times at which the outlet was ordered off within the last hour.
     cycles: Vec<f64>,
     /// When it went off, if that was the last order.
     pub(crate) off_since: Option<f64>,
     /// When the device should have carried out the last order.
     pub(crate) quiet_at: f64,
-    /// The state that was ordered and not seen yet, and until when a slow device may still bring it about.
+    /// The state that was ordered and not seen yet, and the time until which a slow device may still reach
+    /// it.
     pub(crate) awaited: Option<(Power, f64)>,
 }
 
+/// The journal's record of a run that has not restored the outlet yet.
 #[derive(Clone, Deserialize, Serialize)]
 pub(crate) struct Unfinished {
     pub(crate) lab: PathBuf,
     pub(crate) node: String,
     pub(crate) user: String,
-    /// The state to restore. That of a BMC without power is not known.
+    /// The state to restore. It is unknown for a BMC without power.
     pub(crate) found: Option<Power>,
     /// Why restoring has failed.
     pub(crate) broken: Option<String>,
@@ -48,7 +51,7 @@ impl Journal {
         Ok(store.read(&format!("{key}{}", Self::SUFFIX))?.unwrap_or_default())
     }
 
-    /// Returns only when the journal is on the disk.
+    /// Writes the journal, and returns only when it is on the disk.
     pub(crate) fn write(&self, store: &Store, key: &str) -> Result<(), Error> {
         store.write(&format!("{key}{}", Self::SUFFIX), self, true)
     }
@@ -90,6 +93,7 @@ impl Journal {
         if off_for.is_some_and(|time| time.max(0.0) < limits.off_at_least) {
             return Err(format!("{outlet} must stay off for {} s (`off-at-least`)", limits.off_at_least));
         }
+        // A repeated "off" for an outlet that is already off is not another cycle.
         if needs == Action::Reboot || (needs == Action::Off && self.off_since.is_none()) {
             if self.next_cycle(limits.cycles_per_hour) > now && !is_restoring {
                 return Err(format!(

@@ -1,4 +1,4 @@
-//! Checks a lab's file.
+//! Reads `lab.toml` and its credentials file, validates them, and builds the inventory.
 
 mod schema;
 mod snapshot;
@@ -22,18 +22,20 @@ use schema::{Feed, File};
 /// The letters in the names that outlets have from the factory.
 const DEFAULT_NAMES: [&str; 11] =
     ["", "outlet", "output", "port", "plug", "receptacle", "socket", "relay", "load", "undefined", "unnamed"];
-/// Anything shorter could be found by chance in what another device says.
+/// The minimum length of a serial number. A shorter one could appear by chance in the answers of another
+/// device.
 const SERIAL_MIN: usize = 4;
 
 impl Lab {
     /// Reads a lab's file and its credentials file. Paths in it are relative to its folder.
     ///
     /// # Errors
-    /// The first thing that is wrong.
+    /// The first mistake in either file.
     pub fn load(path: &Path, corpus: &Corpus) -> Result<Self, Error> {
         Self::parse(path, settings::read(path)?, None, corpus)
     }
 
+    /// Validates the text of a lab file. Without `logins`, it reads them from the credentials file.
     fn parse(path: &Path, text: String, logins: Option<Logins>, corpus: &Corpus) -> Result<Self, Error> {
         let file: File = settings::parse(path, &text)?;
         let table: toml::Table = settings::parse(path, &text)?;
@@ -92,6 +94,7 @@ fn with_shared_serials(entries: &[RealDevice]) -> Vec<Arc<RealDevice>> {
     entries.iter().map(complete).collect()
 }
 
+/// The converter from the entries of a lab file to validated devices and nodes.
 struct Reader<'a> {
     path: &'a Path,
     file: &'a File,
@@ -215,6 +218,7 @@ impl Reader<'_> {
         feed.outlet.check(&outlet.device.spec.plant).map(|()| outlet)
     }
 
+    /// Returns the limits of a node: its own, else those of the whole lab, else the defaults.
     fn limits(&self, own: &schema::Limits) -> Limits {
         let all = &self.file.limits;
         let time = |of: fn(&schema::Limits) -> Option<Seconds>, default| {

@@ -1,4 +1,5 @@
-//! Places at a coordinator of labgrid 25.0 or later, by its gRPC. The messages have only the fields that are used here.
+//! Acquires and releases places at a coordinator of labgrid 25.0 or later, over gRPC. The messages have only
+//! the fields that are used here.
 
 use std::time::Duration;
 
@@ -14,29 +15,33 @@ use crate::Error;
 
 const PATIENCE: Duration = Duration::from_secs(10);
 
+/// The message with which a client introduces itself to the coordinator.
 #[derive(Clone, Message)]
-struct Greeting {
+struct ClientGreeting {
     /// Asks for an echo.
     #[prost(message, optional, tag = 1)]
     sync: Option<()>,
     #[prost(message, optional, tag = 2)]
-    client: Option<Client>,
+    client: Option<ClientIdentity>,
 }
 
+/// The identity of a client, as part of its greeting.
 #[derive(Clone, Message)]
-struct Client {
+struct ClientIdentity {
     #[prost(string, tag = 1)]
     version: String,
     #[prost(string, tag = 2)]
     user: String,
 }
 
+/// The coordinator's list of all places.
 #[derive(Message)]
 struct Places {
     #[prost(message, repeated, tag = 1)]
     all: Vec<Place>,
 }
 
+/// A place at the coordinator, with the user who holds it.
 #[derive(Message)]
 struct Place {
     #[prost(string, tag = 1)]
@@ -50,9 +55,9 @@ struct Place {
     allowed: Vec<String>,
 }
 
-/// Names a place, and for a release the only user who may lose it.
+/// A request to acquire or release a place. For a release it names the only user who may lose the place.
 #[derive(Message)]
-struct Wanted {
+struct PlaceRequest {
     #[prost(string, tag = 1)]
     place: String,
     #[prost(string, optional, tag = 2)]
@@ -81,17 +86,21 @@ pub(crate) fn hold(coordinator: &str, place: &str, user: &str) -> Result<bool, E
             return Ok(Some(if is_allowed { user.to_owned() } else { place.holder }));
         }
         // The coordinator knows a user only while this stream is open on the same connection.
-        let client =
-            Client { version: format!("fencelab {}", env!("CARGO_PKG_VERSION")), user: user.to_owned() };
-        let greeting =
-            [Greeting { sync: None, client: Some(client) }, Greeting { sync: Some(()), client: None }];
+        let client = ClientIdentity {
+            version: format!("fencelab {}", env!("CARGO_PKG_VERSION")),
+            user: user.to_owned(),
+        };
+        let greeting = [
+            ClientGreeting { sync: None, client: Some(client) },
+            ClientGreeting { sync: Some(()), client: None },
+        ];
         let greeting = Request::new(tokio_stream::iter(greeting).chain(tokio_stream::pending()));
         grpc.ready().await.map_err(unavailable)?;
         let path = PathAndQuery::from_static("/labgrid.Coordinator/ClientStream");
         let mut echoes =
-            grpc.streaming(greeting, path, ProstCodec::<Greeting, ()>::default()).await?.into_inner();
+            grpc.streaming(greeting, path, ProstCodec::<ClientGreeting, ()>::default()).await?.into_inner();
         echoes.message().await?;
-        call(grpc, "/labgrid.Coordinator/AcquirePlace", Wanted { place: place.name, user: None })
+        call(grpc, "/labgrid.Coordinator/AcquirePlace", PlaceRequest { place: place.name, user: None })
             .await
             .map(|()| None)
     })?;
@@ -106,7 +115,7 @@ pub(crate) fn hold(coordinator: &str, place: &str, user: &str) -> Result<bool, E
 /// Releases a place, if `user` still holds it.
 pub(crate) fn release(coordinator: &str, place: &str, user: &str) -> Result<(), Error> {
     converse(coordinator, async |grpc| {
-        let wanted = Wanted { place: find(grpc, place).await?.name, user: Some(user.to_owned()) };
+        let wanted = PlaceRequest { place: find(grpc, place).await?.name, user: Some(user.to_owned()) };
         call(grpc, "/labgrid.Coordinator/ReleasePlace", wanted).await
     })
 }
@@ -127,7 +136,8 @@ fn unavailable<E>(_: E) -> Status {
     Status::unavailable("it does not answer; check `coordinator` in the lab's file, or LG_COORDINATOR")
 }
 
-/// Has one conversation on a new connection. It gets a thread, because the guard asks from inside another runtime.
+/// Runs one conversation on a new connection. It needs a thread of its own, because the guard calls it from
+/// inside another runtime.
 fn converse<T: Send>(
     coordinator: &str,
     talk: impl AsyncFnOnce(&mut Grpc<Channel>) -> Result<T, Status> + Send,

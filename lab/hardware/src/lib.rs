@@ -1,11 +1,12 @@
-//! Real hardware in the loop. `docs/lab.md` describes it for users.
+//! Runs the suites safely on real hardware. `docs/lab.md` describes this for users.
 //!
-//! - [`inventory`] says what there is and what may be switched.
-//! - The [`guard`] stands between every agent and a device, and asks the interlock before each order.
-//! - Witnesses say whether a node is on, off, or unknown.
-//! - A [`Session`] holds a node: it reserves, journals, plays cases and restores.
-//! - A second process restores if the first one dies ([`supervise`]), and an [`UnfinishedRun`] is what is left if both do.
-//! - [`machine`] is the other direction: emulated devices that power something real.
+//! - [`inventory`] holds the devices and nodes, and says what may be switched.
+//! - The [`guard`] relays between every agent and a device, and asks the interlock before each order.
+//! - Witnesses report whether a node is on, off, or in an unknown state.
+//! - A [`Session`] reserves a node, keeps its journals, plays cases and restores it.
+//! - A second process restores the node if the first one dies ([`supervise`]). If both die, an
+//!   [`UnfinishedRun`] is left.
+//! - [`machine`] does the reverse: it lets emulated devices power real machines.
 
 pub mod access;
 mod clock;
@@ -39,7 +40,7 @@ pub use status::{PlugStatus, Status, check, keep_watching};
 pub use store::Store;
 pub use supervisor::supervise;
 
-/// Why something was not done. The text says what, where, and what to do.
+/// An error of this crate. Its text says what failed, where, and what to do.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum Error {
     /// A file or an option is wrong.
@@ -51,12 +52,13 @@ pub enum Error {
     /// A device or a coordinator does not answer as it should.
     #[error("{0}")]
     Unreachable(String),
-    /// This machine refuses something.
+    /// An operation on this machine has failed.
     #[error("{0}")]
     System(String),
 }
 
-/// All data behind our locks is whole after each step, so a panic elsewhere does not spoil it.
+/// Locks a mutex and ignores poisoning. The data in our mutexes is consistent after each step, so a panic
+/// elsewhere does not spoil it.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

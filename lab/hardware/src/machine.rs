@@ -16,11 +16,11 @@ use crate::Error;
 use crate::settings::{self, PlugName, Seconds, Watts};
 pub use driver::Running;
 
-/// A machine as `--power` or a file describes it.
+/// The settings of a real machine that emulated plugs power, from `--power` or from a file.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Machine {
-    /// Only those of a file have a name.
+    /// The name, which only the machines of a file have.
     #[serde(skip)]
     name: Option<String>,
     power: String,
@@ -55,7 +55,7 @@ impl Machine {
     /// Reads the machines of a file.
     ///
     /// # Errors
-    /// The first thing that is wrong in it.
+    /// The first mistake in the file.
     pub fn load(path: &Path) -> Result<Vec<Self>, Error> {
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields)]
@@ -71,8 +71,8 @@ impl Machine {
         self.name.clone().unwrap_or_else(|| format!("the machine at plug {}", plugs.join(",")))
     }
 
-    /// Finds the plugs of all machines among these devices. Returns the names of outlets by the number of their device and their index:
-    /// `node1-a`, `node1-b` and so on.
+    /// Finds the plugs of all machines among these devices. Returns names for the outlets (`node1-a`,
+    /// `node1-b` and so on), by the number of the device and the index of the plug.
     ///
     /// # Errors
     /// A plug does not exist or is named twice, or `power` is wrong.

@@ -1,4 +1,5 @@
-//! A plan says what a run would do to a node. Its id is the permission to do exactly that.
+//! Plans a test on a real node. A plan lists what the run would do, and its id is the permission to do
+//! exactly that.
 
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -16,10 +17,10 @@ use crate::witness::BMC_SILENCE;
 use crate::witness::evidence::SILENCE;
 use crate::{Error, Store, access, protocol};
 
-/// Options with which an agent would not come to the guard, or would ask for other plugs than the case says.
+/// Options with which an agent could bypass the guard, or ask for other plugs than those of the case.
 const RESERVED_OPTIONS: [&str; 7] = ["ip", "ipaddr", "ipport", "port_as_ip", "plug", "port", "action"];
 
-/// The test of one agent on one node.
+/// The plan for testing one agent on one node.
 pub struct TestPlan {
     node: Arc<Node>,
     /// The outlets that the agent is asked for, by their index in the node. They belong to one device.
@@ -30,7 +31,7 @@ pub struct TestPlan {
     sources: Sha256,
 }
 
-/// A plan in the state folder.
+/// The record of an issued plan in the state folder.
 #[derive(Deserialize, Serialize)]
 struct Ticket {
     digest: String,
@@ -143,6 +144,8 @@ impl TestPlan {
         if !node.allow.is_empty() {
             check_witnesses(node, first)?;
         }
+        // The id covers everything that decides what the run does, so that any change makes the permission
+        // void.
         let mut sources = Sha256::new()
             .chain_update(&lab.text)
             .chain_update(format!("{:?}", (&node.name, &outlets, &plan.environment)));
@@ -176,10 +179,10 @@ impl TestPlan {
         store.write(&format!("{id}.plan"), &ticket, false).map(|()| id)
     }
 
-    /// Checks that an id allows this very plan.
+    /// Checks that an id was issued for exactly this plan.
     ///
     /// # Errors
-    /// It does not, or not any more.
+    /// The id is unknown, belongs to another plan, or has expired.
     pub fn redeem(&self, store: &Store, id: &str) -> Result<(), Error> {
         let ticket = if id.chars().all(|c| c.is_ascii_hexdigit()) {
             store.read::<Ticket>(&format!("{}.plan", id.to_lowercase()))?
@@ -257,7 +260,8 @@ impl TestPlan {
     }
 }
 
-/// Returns why no witness would see the node without power in the middle of an agent's call.
+/// Returns why no witness could see the node without power in the middle of an agent's call, or `None` if one
+/// could.
 fn why_no_reboot_is_seen(node: &Node, tested: &Outlet) -> Option<&'static str> {
     if tested.is_feed() && node.load.is_none() {
         return Some("that needs the witness `load`");

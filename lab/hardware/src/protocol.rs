@@ -1,5 +1,5 @@
-//! What the lab asks a device without an agent: its serial number and its load. A protocol that has no row in [`of`] is
-//! treated as a console.
+//! Reads the serial number and the load of a device directly, without an agent. A protocol that has no row in
+//! [`of`] is treated as a console.
 
 mod console;
 mod ipmi;
@@ -13,12 +13,15 @@ use fencelab_link::{Datagrams, World};
 
 use crate::inventory::{LoadAt, Outlet, RealDevice};
 
+/// The result of a direct query to a device.
 pub(crate) type Answer<T> = Result<T, Box<dyn std::error::Error>>;
+/// Options for an agent, as names and values.
 pub(crate) type Options = Vec<(String, String)>;
 
 /// How long a device may take to answer.
 const PATIENCE: Duration = Duration::from_secs(10);
 
+/// Returns the queries for the protocol of a device.
 pub(crate) fn of(device: &RealDevice) -> &'static dyn Protocol {
     match device.spec.faces[0].protocol() {
         "ipmi" => &ipmi::Ipmi,
@@ -28,6 +31,7 @@ pub(crate) fn of(device: &RealDevice) -> &'static dyn Protocol {
     }
 }
 
+/// The direct queries and agent options that the lab needs for one protocol.
 pub(crate) trait Protocol {
     /// Returns texts among which the serial number must be, or `None` if there is no way to ask for it.
     fn identity(&self, device: &RealDevice) -> Answer<Option<Vec<String>>> {
@@ -70,19 +74,21 @@ pub(crate) trait Protocol {
         false
     }
 
+    /// Reads the power draw of an outlet.
     fn watts(&self, _: &Outlet) -> Answer<f64> {
         Err("the device measures no load".into())
     }
 }
 
-/// What a client does after a datagram, or after silence.
+/// The next step of a client after it has received a datagram, or waited in vain.
 enum Next<T> {
     Send(Vec<u8>),
     Wait,
     Done(T),
 }
 
-/// Sends a datagram, and goes on as `next` says.
+/// Sends `first`, and then passes each datagram (or `None` after a second of silence) to `next` until that is
+/// done.
 fn exchange<T>(
     link: &mut dyn Datagrams,
     first: &[u8],

@@ -1,4 +1,5 @@
-//! Restores what a run has left when its supervisor is gone too, for example after a crash of the lab's machine.
+//! Restores a node when both its run and the supervisor have died, for example in a crash of the lab's
+//! machine.
 //!
 //! The journals say what is to be done. The lab's file may have changed since, or may be gone.
 
@@ -26,7 +27,7 @@ pub struct UnfinishedRun {
     keys: BTreeSet<String>,
 }
 
-/// Where the description of a node can come from.
+/// The sources from which the description of a node can be read.
 #[derive(Clone, Copy)]
 pub struct LabSources<'a> {
     /// The lab's file as it is today, if it can be read.
@@ -125,6 +126,7 @@ impl UnfinishedRun {
         result
     }
 
+    /// Returns the error for a run whose node is described neither by its journal nor by a lab file.
     fn undescribed(&self) -> Error {
         let keys = Vec::from_iter(self.keys.iter().map(String::as_str)).join(", ");
         Error::Refused(format!(
@@ -136,7 +138,7 @@ impl UnfinishedRun {
         ))
     }
 
-    /// Gives up the journals without switching, after a person has looked after the node.
+    /// Clears the journals without switching, after a person has taken care of the node.
     ///
     /// # Errors
     /// The node is in use, or a journal cannot be written.

@@ -5,7 +5,7 @@ use std::fs::File;
 use crate::inventory::Node;
 use crate::{Error, Store, labgrid};
 
-/// Returns who runs this program, as labgrid writes it: `HOST/USER`.
+/// Returns the user of this program in labgrid's form, `HOST/USER`.
 pub(crate) fn user() -> String {
     let variable = |names: &[&str]| names.iter().find_map(|name| std::env::var(name).ok());
     let host =
@@ -19,8 +19,8 @@ pub(crate) fn user() -> String {
     )
 }
 
-/// Locks something that has this key, and is called `what` in messages. If the supervisor of an earlier run is still restoring
-/// it, this waits for that.
+/// Takes the lock with this key. `what` names it in messages. If the supervisor of an earlier run is still
+/// restoring, this waits for it.
 pub(crate) fn lock(store: &Store, key: &str, what: &str, say: &dyn Fn(&str)) -> Result<File, Error> {
     let holder = format!("{key}.holder");
     let Some(lock) = store.try_lock(&format!("{key}.lock"))? else {
@@ -50,7 +50,7 @@ pub(crate) struct PlaceShare {
     coordinator: String,
     place: String,
     store: Store,
-    /// The beginning of the names of its files.
+    /// The stem for the names of its files in the state folder.
     key: String,
     share: Option<File>,
     is_ours: bool,

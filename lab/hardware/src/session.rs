@@ -1,4 +1,4 @@
-//! A node in the hands of one run: from its reservation until it is restored.
+//! One run's use of a node, from its reservation until it is restored.
 
 mod cases;
 mod timeline;
@@ -18,20 +18,21 @@ use crate::supervisor_link::Supervisor;
 use crate::witness::{BRISK, Watch};
 use crate::{Error, Status, Store, clock, lock, reservation};
 
-/// The state of each outlet of a node. `None` is unknown, or to be left as it is.
+/// The state of each outlet of a node. `None` means that it is unknown, or is to be left as it is.
 type States = Vec<Option<Power>>;
 
-/// A reserved and watched node.
+/// A run's exclusive use of a node, with its witnesses, its interlock and its supervisor.
 pub struct Session<'a> {
     node: Arc<Node>,
     access: Arc<Access>,
     watch: Watch,
     status: Arc<Mutex<Status>>,
     interlock: Arc<Mutex<Interlock>>,
-    /// Shows the user what takes long.
+    /// The callback that tells the user about slow steps.
     say: &'a dyn Fn(&str),
     _wanted: Option<File>,
-    /// It comes last, because it can restore only after the witnesses of this process have let go of their port.
+    /// This field is dropped last, because the supervisor can restore only after the witnesses of this
+    /// process have released their port.
     supervisor: Option<Supervisor>,
 }
 
@@ -40,7 +41,7 @@ impl<'a> Session<'a> {
     /// calls [`supervise`](crate::supervise).
     ///
     /// # Errors
-    /// Somebody else has the node, an earlier run has not restored it, or this machine refuses something.
+    /// Another run has the node, an earlier run has not restored it, or an operation on this machine fails.
     pub fn open(
         node: &Arc<Node>,
         access: &Arc<Access>,
@@ -101,7 +102,8 @@ impl<'a> Session<'a> {
     /// Brings the outlets back into the states in the journal, and has the witnesses confirm it. Ctrl-C does not stop this.
     ///
     /// # Errors
-    /// That has failed, and the node is marked as broken and stays reserved. Or the journal cannot be written.
+    /// Restoring has failed, so the node is marked as broken and stays reserved; or the journal cannot be
+    /// written.
     pub fn restore(&self) -> Result<(), Error> {
         self.restore_within(self.node.limits.up_within)
     }
@@ -150,7 +152,7 @@ impl<'a> Session<'a> {
         let status = Arc::clone(&self.status);
         let decide = move |orders: &[(usize, _)]| {
             let orders: Vec<_> = orders.iter().map(|(plug, command)| (outlet_of[plug], *command)).collect();
-            // What was read of these outlets no longer holds, also when another feed is read next.
+            // The states that were read before are now out of date, even if another feed is read next.
             orders.iter().for_each(|(outlet, _): &(usize, _)| lock(&status).plugs[*outlet].power = None);
             lock(&seen).are_feeds_off = false;
             lock(&interlock).permit(&orders, purpose)
@@ -180,7 +182,8 @@ impl<'a> Session<'a> {
         )
     }
 
-    /// Reads one outlet. After an order a BMC gets time, because it boots with its feeds and may share the node's network port.
+    /// Reads one outlet. After an order, reading a BMC is retried for a while, because it boots with its
+    /// feeds and may share the node's network port.
     fn read(&self, index: usize, stop: &Stop) -> Result<Power, Error> {
         let outlet = &self.node.outlets[index];
         let until = if outlet.is_feed() {
@@ -200,6 +203,7 @@ impl<'a> Session<'a> {
         power.inspect(|power| lock(&self.interlock).saw(index, *power))
     }
 
+    /// Reads all outlets. The BMC is skipped while all its feeds are off.
     fn read_all(&self, stop: &Stop) -> Result<States, Error> {
         self.wait_for_devices(stop)?;
         let mut states = Vec::new();
@@ -213,6 +217,7 @@ impl<'a> Session<'a> {
         Ok(states)
     }
 
+    /// Switches one outlet, unless it has this state already.
     fn set(&self, index: usize, power: Power, purpose: Purpose, stop: &Stop) -> Result<(), Error> {
         let mut now = self.read(index, stop)?;
         // An order that is still on its way would undo what is set here.
@@ -235,7 +240,8 @@ impl<'a> Session<'a> {
         }
         let outlet = &self.node.outlets[index];
         self.access.verify(&self.node, outlet, stop)?;
-        // Behind the guard, a refusal would look like silence, and the agent would keep trying.
+        // The interlock is asked first: through the guard, a refusal would look like silence, and the agent
+        // would keep trying.
         lock(&self.interlock).permit(&[], purpose).map_err(Error::Refused)?;
         self.access.switch(outlet, power, self.permit(&[index], purpose), stop)
     }

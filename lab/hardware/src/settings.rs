@@ -1,4 +1,4 @@
-//! Files that people write.
+//! Reads the TOML files that people write, and the kinds of values in them.
 
 use std::path::Path;
 
@@ -44,7 +44,7 @@ impl TryFrom<String> for Seconds {
     }
 }
 
-/// A load such as `60W`.
+/// A power draw such as `60W`.
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(try_from = "String")]
 pub(crate) struct Watts(pub(crate) f64);
@@ -58,7 +58,7 @@ impl TryFrom<String> for Watts {
     }
 }
 
-/// A plug, which may be written as a text or as a number.
+/// The name of a plug, which may be written as a text or as a number.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(from = "toml::Value")]
 pub(crate) struct PlugName {

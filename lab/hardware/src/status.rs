@@ -13,10 +13,10 @@ use crate::journal::Journal;
 use crate::witness::{BRISK, Seen, Watch};
 use crate::{Error, Store, clock, lock};
 
-/// The seconds between two questions to the devices of a node that nobody uses.
+/// The seconds between two polls of the devices of a node that nobody uses.
 const IDLE: f64 = 5.0;
 
-/// The state of a node.
+/// The current status of a node, as `lab check` and the live page show it.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "kebab-case")]
 pub struct Status {
@@ -24,7 +24,7 @@ pub struct Status {
     pub node: String,
     /// When this was written, in seconds since 1970.
     pub at: f64,
-    /// What its witnesses say together. `None` is unknown.
+    /// The state on which its witnesses agree. `None` is unknown.
     pub power: Option<Power>,
     /// What may be done with it, in words.
     pub allowed: String,
@@ -72,7 +72,8 @@ impl Status {
         Self { node: node.name.clone(), allowed, plugs: plugs.collect(), ..Self::default() }
     }
 
-    /// Returns what the state folder has about a node. Nothing is known if nobody watches it.
+    /// Reads the status of a node from the state folder. If no process watches the node, its state is
+    /// unknown.
     #[must_use]
     pub fn read(node: &Node, store: &Store) -> Self {
         let written = store.read::<Self>(&format!("{}.status", node.key())).unwrap_or_default();
@@ -122,13 +123,13 @@ impl Status {
         watch.repeat(0.5, move |seen, _| {
             let status = lock(&own).clone();
             let status = status.with_witnesses(&lock(seen), valid);
-            // Only pages depend on it, and they show that they know nothing.
+            // Only the live pages depend on this file, and without it they show the state as unknown.
             let _ = store.write(&name, &status, false);
         });
         status
     }
 
-    /// Asks the devices about the outlets, and with `verifies` about their identities.
+    /// Reads the states of the outlets from the devices. With `verifies`, it also checks their identities.
     fn ask(node: &Node, access: &Access, verifies: bool, stop: &Stop) -> Self {
         let mut status = Self::new(node);
         let mut states = Vec::new();
@@ -202,7 +203,7 @@ pub fn check(node: &Arc<Node>, access: &Arc<Access>, store: &Store) -> Result<St
     Ok(status)
 }
 
-/// Watches a node whenever no other process wants to, until `stop` is asked.
+/// Watches a node whenever no other process wants it, until `stop` is requested.
 ///
 /// # Errors
 /// The state folder or the port for beats cannot be used.

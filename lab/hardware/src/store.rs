@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 
 use crate::Error;
 
-/// The state folder.
+/// The state folder, with its locks and JSON files.
 #[derive(Clone, Debug)]
 pub struct Store(PathBuf);
 
@@ -54,6 +54,7 @@ impl Store {
         move |error| Error::System(format!("cannot {doing} {}: {error}", self.0.join(name).display()))
     }
 
+    /// Reads a JSON file. Returns `None` if it does not exist.
     pub(crate) fn read<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>, Error> {
         match std::fs::read(self.0.join(name)) {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
@@ -85,7 +86,8 @@ impl Store {
         File::open(&path).or_else(create).map_err(self.failure("open", name))
     }
 
-    /// Takes a lock, which ends with the file or with the process. Returns `None` if another process has it.
+    /// Takes a lock, which lasts until the file is dropped or the process ends. Returns `None` if another
+    /// process has it.
     pub(crate) fn try_lock(&self, name: &str) -> Result<Option<File>, Error> {
         let file = self.lock_file(name)?;
         match file.try_lock() {
@@ -95,14 +97,14 @@ impl Store {
         }
     }
 
-    /// Waits for a lock that others may have at the same time.
+    /// Waits for a shared lock.
     pub(crate) fn lock_shared(&self, name: &str) -> Result<File, Error> {
         let file = self.lock_file(name)?;
         file.lock_shared().map_err(self.failure("lock", name))?;
         Ok(file)
     }
 
-    /// Waits for a lock.
+    /// Waits for an exclusive lock.
     pub(crate) fn lock(&self, name: &str) -> Result<File, Error> {
         let file = self.lock_file(name)?;
         file.lock().map_err(self.failure("lock", name))?;

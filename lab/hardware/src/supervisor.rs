@@ -17,7 +17,7 @@ use crate::journal::Journal;
 use crate::supervisor_link::Handover;
 use crate::{Error, Session, Store, reservation};
 
-/// All that restoring needs from the disk, fetched while the disk still works.
+/// Everything that restoring needs from the disk, loaded while the disk still works.
 struct Prepared {
     node: Arc<Node>,
     store: Store,
@@ -40,7 +40,7 @@ impl Prepared {
     }
 }
 
-/// Does the work of the supervisor. The caller has made the process deaf to the signals that end the test.
+/// Runs the supervisor. The caller must have made the process ignore the signals that end the test.
 ///
 /// # Errors
 /// It cannot prepare, or cannot restore. The journal has the reason for the latter, if it can be written.

@@ -13,7 +13,8 @@ use serde::{Deserialize, Serialize};
 use crate::inventory::Node;
 use crate::{Error, Store, lock};
 
-/// The first message. It has the logins, because their file may be gone when they are needed.
+/// The first message to the supervisor, which describes the node. It includes the logins, because their file
+/// may be gone when they are needed.
 #[derive(Deserialize, Serialize)]
 pub(crate) struct Handover {
     pub(crate) state: PathBuf,
@@ -22,7 +23,7 @@ pub(crate) struct Handover {
     pub(crate) logins: BTreeMap<String, BTreeMap<String, String>>,
 }
 
-/// The test's end of the pipe.
+/// The test's end of the pipe to the supervisor.
 #[derive(Clone)]
 pub(crate) struct SupervisorLink(Arc<Mutex<Option<ChildStdin>>>);
 

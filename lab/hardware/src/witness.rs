@@ -1,4 +1,4 @@
-//! Witnesses at work: a thread for each collects the evidence about one node.
+//! Runs the witnesses of a node. Each has a thread that collects evidence about the node's power.
 
 pub(crate) mod evidence;
 
@@ -17,14 +17,14 @@ use crate::inventory::{Load, Node};
 use crate::{Error, Store, clock, lock, protocol};
 use evidence::{Evidence, Sign};
 
-/// The seconds between two questions to a device during a run.
+/// The seconds between two polls of a device during a run.
 pub(crate) const BRISK: f64 = 0.25;
 /// The seconds without an answer after which a BMC counts as silent.
 pub(crate) const BMC_SILENCE: f64 = 3.0;
 /// The number of nonces, of senders, and of bytes of a line that are remembered.
 const KEPT: usize = 256;
 
-/// What the witnesses know.
+/// The observations of all witnesses of a node.
 #[derive(Default)]
 pub(crate) struct Seen {
     pub(crate) evidence: Evidence,
@@ -37,10 +37,10 @@ pub(crate) struct Seen {
     bmc_answered_at: Option<f64>,
 }
 
-/// The witnesses of a node. They end with this value.
+/// The running witness threads of a node. Dropping it stops them.
 pub(crate) struct Watch {
     pub(crate) seen: Arc<Mutex<Seen>>,
-    /// How long a report of a device counts.
+    /// The seconds for which a report of a device stays valid.
     pub(crate) valid: f64,
     /// Why the witnesses have not started.
     pub(crate) failure: Option<Error>,
@@ -50,7 +50,7 @@ pub(crate) struct Watch {
 }
 
 impl Watch {
-    /// Returns a watch that sees nothing.
+    /// Returns witnesses that could not start, and so observe nothing.
     pub(crate) fn failed(failure: Error) -> Self {
         Self {
             seen: Arc::default(),
@@ -111,7 +111,7 @@ impl Watch {
             });
         }
         if node.reader.is_some() && node.load.is_none() {
-            // The thread above may wait for an answer for a long time.
+            // This needs a thread of its own, because the thread above may wait a long time for an answer.
             watch.repeat(period, |seen, _| {
                 let mut seen = lock(seen);
                 let now = clock::now();
@@ -160,6 +160,7 @@ impl Seen {
         self.watts.contains(&None)
     }
 
+    /// Records the report of a witness, or why it has failed.
     fn note(&mut self, witness: &'static str, at: f64, sign: Result<Sign, String>) {
         self.errors.remove(witness);
         match sign {
@@ -169,6 +170,7 @@ impl Seen {
     }
 }
 
+/// Reads all meters of a node once, and records whether their loads mean on or off.
 fn measure(node: &Node, load: Load, seen: &Mutex<Seen>) {
     let at = clock::now() - load.lag.0;
     let readings: Vec<_> = node
@@ -190,7 +192,7 @@ fn measure(node: &Node, load: Load, seen: &Mutex<Seen>) {
     seen.watts = readings.into_iter().map(Result::ok).collect();
 }
 
-/// The lab's end of a heartbeat.
+/// The receiver of a node's heartbeat.
 struct Ear {
     socket: UdpSocket,
     node: String,
@@ -201,6 +203,7 @@ struct Ear {
 }
 
 impl Ear {
+    /// Waits briefly for a datagram, records the beats that it completes, and answers each with a new nonce.
     fn listen(&mut self, seen: &Mutex<Seen>) {
         let mut buffer = [0; 1024];
         let Ok((length, sender)) = self.socket.recv_from(&mut buffer) else { return };
@@ -209,6 +212,8 @@ impl Ear {
         while let Some(end) = text.iter().position(|byte| *byte == b'\n') {
             let line = String::from_utf8_lossy(text.drain(..=end).as_slice()).into_owned();
             let Some(beat) = Beat::parse(&line).filter(|beat| beat.node == self.node) else { continue };
+            // The beat may have been delayed. It proves only that the node was alive after its nonce was
+            // sent.
             if let Some((_, sent)) = self.nonces.iter().find(|(nonce, _)| *nonce == beat.nonce) {
                 lock(seen).evidence.add(*sent, Sign::Beat(beat.boot));
             }

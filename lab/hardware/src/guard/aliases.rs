@@ -12,10 +12,10 @@ use serde_json::Value;
 /// How many bytes of answers are read in one call of an agent. After that, no alias counts as confirmed.
 const READ_MAX: usize = 64 << 20;
 
-/// Plugs by their index.
+/// A set of plugs, by their indexes.
 type Plugs = BTreeSet<usize>;
 
-/// What a device has shown together with the ids of its plugs.
+/// The values that a device has shown together with the ids of its plugs.
 #[derive(Default)]
 pub(super) struct Evidence {
     ids: Vec<String>,
@@ -54,7 +54,7 @@ impl Evidence {
         self.size <= READ_MAX && only(&plugs) == Some(alias.plug)
     }
 
-    /// Reads what a console has sent. `rest` holds the line that has not ended yet.
+    /// Reads bytes that a console has sent. `rest` holds the line that has not ended yet.
     pub(super) fn read_lines(&mut self, rest: &mut Vec<u8>, bytes: &[u8]) {
         if !self.has_room_for(bytes) {
             return;
@@ -68,7 +68,7 @@ impl Evidence {
         }
     }
 
-    /// Reads a whole answer of HTTP to a request that has named plugs by the aliases in `asked`.
+    /// Reads a complete HTTP response to a request that named plugs by the aliases in `asked`.
     pub(super) fn read_response(&mut self, bytes: &[u8], asked: &[Alias]) {
         let Some(content) = content(bytes).filter(|content| self.has_room_for(content.as_bytes())) else {
             return;
@@ -85,6 +85,7 @@ impl Evidence {
         }
     }
 
+    /// Counts the bytes, and returns whether the total is still within `READ_MAX`.
     fn has_room_for(&mut self, bytes: &[u8]) -> bool {
         self.size = self.size.saturating_add(bytes.len());
         self.size <= READ_MAX
@@ -130,7 +131,7 @@ impl Evidence {
         members.values().flat_map(|value| self.read_json(value)).collect()
     }
 
-    /// Does the same for XML. It stops at markup that it does not understand.
+    /// Like `read_json`, but for XML. Returns `None` at markup that it does not understand.
     fn read_xml(&mut self, xml: &str) -> Option<Plugs> {
         let mut open = vec![Element::default()];
         for part in xml.trim().strip_prefix('<')?.split('<').filter(|part| !part.starts_with('?')) {
@@ -176,6 +177,7 @@ fn content(bytes: &[u8]) -> Option<String> {
     String::from_utf8(content).ok().filter(|_| response.status < 300)
 }
 
+/// Returns the plug if the set holds exactly one.
 fn only(plugs: &Plugs) -> Option<usize> {
     plugs.first().copied().filter(|_| plugs.len() == 1)
 }

@@ -1,4 +1,5 @@
-//! The guard's settings for the relay of HTTP, and its words for the relay's problems.
+//! Configures the HTTP relay for the guard, and turns the relay's problems into reasons for dropping a
+//! request.
 
 use std::net::{SocketAddr, ToSocketAddrs};
 
@@ -8,7 +9,7 @@ use fencelab_wire::http::relay::{Mode, Problem, Relay, Site};
 use super::Dropped;
 use crate::inventory::RealDevice;
 
-/// Returns the state in which each connection to the guard at `own` begins.
+/// Returns the initial relay state for each connection to the guard, which listens at `own`.
 pub(super) fn new_relay(device: &RealDevice, own: SocketAddr) -> Relay {
     let is_tls = device.spec.faces[0].transport() == Transport::Tls;
     let host = device.target.host.as_str();
@@ -18,7 +19,8 @@ pub(super) fn new_relay(device: &RealDevice, own: SocketAddr) -> Relay {
     Relay::new(Site::new(is_tls, host, port).with_addresses(addresses), Site::at(is_tls, own), Mode::Confine)
 }
 
-/// Returns why the guard stops, or only drops the connection if the agent has not sent HTTP.
+/// Returns the reason for dropping a request. Every problem stops the guard, except a malformed request,
+/// which only ends its connection.
 pub(super) fn dropped(problem: &Problem) -> Dropped {
     match problem {
         Problem::MalformedRequest => Dropped::Unexplained("a malformed request".to_owned()),

@@ -1,4 +1,5 @@
-//! What the guard does with each request and each answer.
+//! The core of the guard: checks each request of the agent, forwards or drops it, and passes the device's
+//! answers back.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -24,17 +25,19 @@ use crate::inventory::RealDevice;
 use crate::lock;
 
 const ANSWERS_MAX: usize = 1 << 20;
-/// net-snmp's tools use a new port for each request, and never say that they are done with it.
+/// The number of clients that are remembered. net-snmp's tools use a new port for each request, and never
+/// close a session.
 const CLIENTS_MAX: usize = 32;
 
+/// The state of one guard, shared between its endpoint and the threads that talk to the device.
 pub(super) struct Relay {
     this: Weak<Mutex<Self>>,
     pub(super) real: RealDevice,
     device: Shared,
     permit: Permit,
-    /// It reads all datagrams. Each connection gets a copy.
+    /// The classifier for all datagrams. Each connection gets its own copy.
     screen: Box<dyn Screen>,
-    /// If the device speaks HTTP, each connection gets a copy of this too.
+    /// The initial state of the HTTP relay, if the device speaks HTTP. Each connection gets its own copy.
     http: Option<HttpRelay>,
     evidence: Evidence,
     clients: BTreeMap<SocketAddr, Client>,
@@ -44,6 +47,7 @@ pub(super) struct Relay {
     pub(super) traffic: Traffic,
 }
 
+/// The state of one connection of the agent, or of one source address of its datagrams.
 struct Client {
     to_device: mpsc::Sender<Outgoing>,
     http: Option<HttpRelay>,
@@ -51,9 +55,9 @@ struct Client {
     telnet: Option<Telnet>,
     /// When the last request came, and what it was about.
     last: (Duration, Op),
-    /// The aliases in the last request, if that was a question.
+    /// The aliases in the last request, if that request only read.
     asked: Vec<Alias>,
-    /// The line of the device that has not ended yet.
+    /// The device's last line, which has not ended yet.
     line: Vec<u8>,
 }
 
@@ -82,7 +86,7 @@ impl Relay {
         })
     }
 
-    /// Notes where agents reach the guard. No connection of HTTP is accepted before this.
+    /// Notes where agents reach the guard. No HTTP connection is accepted before this.
     pub(super) fn serve_at(&mut self, address: SocketAddr) {
         self.http = self.screen.is_http().then(|| http::new_relay(&self.real, address));
     }
@@ -102,6 +106,7 @@ impl Relay {
         std::mem::take(&mut self.threads)
     }
 
+    /// Accepts a new client, and starts the thread that connects to the device for it.
     fn open(&mut self, now: Duration, peer: SocketAddr) -> Replies {
         if self.is_closed || self.screen.is_http() && self.http.is_none() {
             return if self.is_stream() { vec![hang_up(peer)] } else { Vec::new() };
@@ -138,6 +143,7 @@ impl Relay {
         said(peer, opening)
     }
 
+    /// Handles bytes from the agent. Empty bytes mean that it has closed the connection.
     fn hear(&mut self, now: Duration, peer: SocketAddr, bytes: &[u8]) -> Replies {
         if bytes.is_empty() {
             if let Some(mut client) = self.clients.remove(&peer) {
@@ -181,17 +187,17 @@ impl Relay {
                     if matches!(request.intent, Intent::Harmless(_)) { aliases } else { Vec::new() };
                 let values = client.screen.as_ref().unwrap_or(&self.screen).shared_values(&request);
                 let last_check = (!values.is_empty()).then(|| self.last_check(now, values, &request.intent));
-                // If the thread has ended, it has hung up on the agent.
+                // If the thread has ended, it has already closed the agent's connection.
                 let _ = client.to_device.send(Outgoing { bytes: request.bytes, last_check });
             } else if self.is_stream() {
-                // After a gap, the device would read what follows in another way than we do.
+                // After a gap in the stream, the device would parse the rest differently from the guard.
                 return false;
             }
         }
         true
     }
 
-    /// Does what the relay of HTTP asks for, and returns whether the connection stays open.
+    /// Carries out the outputs of the HTTP relay, and returns whether the connection stays open.
     fn pass_messages(
         &mut self,
         now: Duration,
@@ -222,7 +228,8 @@ impl Relay {
         })
     }
 
-    /// Returns the check of the order that has just passed, which writes the states of other plugs too.
+    /// Returns the final check for an order that has just passed and that writes the states of other plugs
+    /// too.
     ///
     /// It runs in the thread that sends the order, so that nothing else comes between reading and writing.
     fn last_check(
@@ -250,6 +257,7 @@ impl Relay {
         })
     }
 
+    /// Decides whether a request may pass, and records the decision.
     fn lets_pass(&mut self, now: Duration, request: &Screened, aliases: &[Alias]) -> bool {
         let name = veiled(&request.name, &self.real);
         let decision = self
@@ -267,7 +275,8 @@ impl Relay {
         decision.map_err(|why| self.traffic.dropped.push(why)).is_ok()
     }
 
-    /// Refuses an order or a choice whose plug is only a guess of the folder. That is no fault of the agent.
+    /// Refuses to switch or select a plug by an alias that the device has not confirmed. That is not the
+    /// agent's fault.
     fn check_aliases(&self, intent: &Intent, aliases: &[Alias]) -> Result<(), Dropped> {
         let may_switch =
             matches!(intent, Intent::Orders(_) | Intent::Selects(..)) && !self.permit.plugs.is_empty();
@@ -280,7 +289,7 @@ impl Relay {
         }
     }
 
-    /// Returns the effect of a request that may pass.
+    /// Decides about a request. If it may pass, returns a description of its effect.
     fn decide(&mut self, now: Duration, name: &str, intent: &Intent) -> Result<Option<String>, Dropped> {
         let orders = match intent {
             Intent::Harmless(_) => return Ok(None),
@@ -308,7 +317,7 @@ impl Relay {
         Ok(Some(orders.iter().map(words).collect::<Vec<_>>().join("; ")))
     }
 
-    /// Takes what the device has sent. On a stream, no bytes are its end.
+    /// Handles bytes from the device. On a stream, empty bytes mean its end.
     fn answer(&mut self, now: Duration, peer: SocketAddr, bytes: Vec<u8>) {
         if self.traffic.answers.len() < ANSWERS_MAX {
             self.traffic.answers.extend(&bytes);
@@ -348,7 +357,7 @@ impl Relay {
     }
 }
 
-/// Returns the data in some bytes, and what telnet answers to them by itself.
+/// Removes telnet's commands from some bytes. Returns the data, and telnet's own reply to the commands.
 fn decoded(telnet: Option<&mut Telnet>, bytes: &[u8]) -> (Vec<u8>, Vec<u8>) {
     telnet
         .map(|telnet| telnet.receive(bytes))
@@ -363,7 +372,7 @@ fn hang_up(peer: SocketAddr) -> (SocketAddr, Reply) {
     (peer, Reply::new(Vec::new(), Duration::ZERO, Op::Other))
 }
 
-/// The relay as the endpoint of a device.
+/// The adapter that makes the relay an endpoint of an emulated device.
 #[derive(Debug)]
 pub(super) struct Endpoint(pub(super) Weak<Mutex<Relay>>);
 
@@ -412,7 +421,7 @@ impl Face for Endpoint {
         !self.asks_itself()
     }
 
-    // The exit status would be needed before the device has answered.
+    // `ssh HOST COMMAND` cannot be relayed: its exit status would be needed before the device has answered.
     fn run(
         &mut self,
         _: Duration,

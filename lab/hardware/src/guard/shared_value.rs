@@ -1,4 +1,5 @@
-//! Values that set several plugs at once. Whoever switches one plug has to write the states of the others too.
+//! Checks SNMP values that set several plugs at once. An agent that switches one such plug has to write the
+//! states of the others too.
 
 use fencelab_devices::SnmpFace;
 use fencelab_wire::snmp::Binding;
@@ -9,7 +10,7 @@ use crate::protocol::snmp;
 /// Reads each value from the device, and checks that writing it moves only the `ordered` plugs.
 ///
 /// # Errors
-/// Why the values must not be written.
+/// A value cannot be read, or writing it would switch another plug.
 pub(super) fn check(device: &RealDevice, written: &[Binding], ordered: &[usize]) -> Result<(), String> {
     let face = device.spec.faces[0].of::<SnmpFace>().ok_or("the device's objects are not described")?;
     for binding in written {

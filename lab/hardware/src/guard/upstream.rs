@@ -15,7 +15,7 @@ const PATIENCE: Duration = Duration::from_secs(20);
 /// A request that the guard has let pass.
 pub(super) struct Outgoing {
     pub(super) bytes: Vec<u8>,
-    /// This is asked just before the request is sent, and returns whether it is still safe.
+    /// A check that runs just before the request is sent, and returns whether it is still safe.
     pub(super) last_check: Option<Box<dyn FnOnce() -> bool + Send>>,
 }
 
@@ -25,7 +25,7 @@ impl Outgoing {
     }
 }
 
-/// Passes on `requests` until their sender is gone or the device hangs up.
+/// Forwards `requests` until their sender is dropped or the device closes the connection.
 pub(super) fn run(device: &RealDevice, requests: &Receiver<Outgoing>, answer: &dyn Fn(Vec<u8>)) {
     if let Err(error) = open(device, requests).and_then(|mut link| relay(&mut *link, requests, answer)) {
         tracing::debug!("the guard lost {}: {error}", device.name);
@@ -82,7 +82,8 @@ fn relay(
     }
 }
 
-/// Datagrams with the interface of a stream. A closed port is silence, because the device may come back.
+/// An adapter that gives datagrams the interface of a stream. A closed port counts as silence, because the
+/// device may come back.
 struct Unconnected(Box<dyn Datagrams>);
 
 impl Stream for Unconnected {

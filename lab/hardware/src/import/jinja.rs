@@ -13,10 +13,12 @@ use crate::{lock, settings};
 const FUEL: u64 = 2_000_000;
 /// The size of the longest text that a template may produce.
 const OUTPUT_MAX: usize = 16 << 20;
-/// The engine recurses for each `elif` and for each level of a nested list. The fuel and the size of a file bound their number.
+/// The stack size of the rendering thread. The engine recurses for each `elif` and for each level of a nested
+/// list. The fuel and the size of a file bound their number.
 const STACK_SIZE: usize = 512 << 20;
 
-/// Names with their values. It notes the names that are asked for in vain, because the errors of the template engine lack them.
+/// The variables of a template. It records failed lookups, because the errors of the template engine do not
+/// name the variable.
 #[derive(Debug)]
 struct Scope {
     values: Vec<(String, Value)>,

@@ -1,4 +1,4 @@
-//! The power ports in labgrid's exporter files and environment files.
+//! Reads the power ports in labgrid's exporter files and environment files.
 
 use std::path::Path;
 

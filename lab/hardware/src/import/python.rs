@@ -17,7 +17,7 @@ pub(super) fn percent(state: &mut State<'_, '_>, left: Value, right: Value) -> R
     state.apply_filter("format", &[vec![left], values].concat())
 }
 
-/// The filter `join`. That of the engine takes an undefined item for an empty text.
+/// Implements the filter `join`. The engine's own filter would treat an undefined item as an empty text.
 pub(super) fn join(
     state: &mut State<'_, '_>,
     items: &Value,

@@ -1,4 +1,4 @@
-//! The PDU links of a SONiC test bed.
+//! Reads the PDU links of a SONiC test bed.
 
 use super::Cable;
 

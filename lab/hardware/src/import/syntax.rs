@@ -86,7 +86,7 @@ fn is_statement(line: &str) -> bool {
     STATEMENTS.contains(&word.strip_prefix("end").unwrap_or(word))
 }
 
-/// Where an expression ends.
+/// The delimiter at which an expression ends.
 #[derive(Clone, Copy)]
 enum End {
     Line,
@@ -95,6 +95,7 @@ enum End {
     Bracket,
 }
 
+/// A cursor that splits the text of a template into statements, expressions and tokens.
 struct Scanner<'a> {
     rest: &'a str,
     /// The number of tokens in the last expression, as [`TOKENS_MAX`] counts them.
@@ -218,7 +219,7 @@ impl<'a> Scanner<'a> {
     }
 }
 
-/// Operands that are joined by `*`, `/`, `//` and `%`, which bind from the left.
+/// A chain of operands that are joined by `*`, `/`, `//` and `%`, which bind from the left.
 #[derive(Default)]
 struct Product {
     text: String,

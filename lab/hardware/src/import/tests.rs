@@ -1,3 +1,5 @@
+//! Tests of importing the inventories of labgrid and SONiC.
+
 use super::*;
 
 const STORED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/stored/labgrid");

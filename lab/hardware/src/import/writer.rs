@@ -1,4 +1,4 @@
-//! Writes the draft.
+//! Writes imported cables as the draft of a lab file.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,8 @@ use super::Cable;
 /// labgrid's models whose outlets have the same numbers in a device of the corpus.
 const MODELS: [(&str, &str); 2] = [("apc", "apc/rpdu"), ("shelly_gen2", "shelly/pro-4pm")];
 
-/// Returns a string of TOML. Control characters and those that reverse the direction of text are escaped.
+/// Returns a text as a quoted TOML string. Control characters and those that reverse the direction of text
+/// are escaped.
 fn quoted(text: &str) -> String {
     let escaped = text.chars().map(|c| match c {
         '"' | '\\' => format!("\\{c}"),

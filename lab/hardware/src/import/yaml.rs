@@ -1,4 +1,4 @@
-//! YAML with the tags of labgrid, and with limits.
+//! A YAML reader that knows the tags of labgrid, and limits depth and size.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -16,7 +16,7 @@ const DEPTH_MAX: usize = 64;
 const SIZE_MAX: usize = 16 << 20;
 const VALUE_SIZE: usize = 16;
 
-/// A value. An alias shares the one that it refers to.
+/// A YAML value. An alias shares the value that it refers to.
 #[derive(Clone, Debug)]
 pub(super) enum Node {
     Null,
@@ -51,12 +51,13 @@ pub(super) fn load(path: &Path, text: &str, variables: &Variables) -> Result<Vec
     Loader { variables, size: 0 }.documents(path, text, 0)
 }
 
+/// The reader of a YAML file and its includes, which keeps their total size within the limit.
 struct Loader<'a> {
     variables: &'a Variables,
     size: usize,
 }
 
-/// One file that is being read.
+/// One YAML file that is being read.
 struct Source<'a> {
     path: &'a Path,
     parser: Parser<std::str::Chars<'a>>,

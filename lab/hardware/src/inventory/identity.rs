@@ -47,7 +47,8 @@ impl RealDevice {
 }
 
 impl Outlet {
-    /// Returns whether the two may be one outlet. This decides about `[protect]`, so a doubt counts as yes.
+    /// Returns whether the two may be the same outlet. `[protect]` depends on this, so in doubt it returns
+    /// true.
     pub(super) fn may_be(&self, other: &Self) -> bool {
         let device = &self.device;
         let other_device = &other.device;

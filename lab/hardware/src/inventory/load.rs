@@ -4,7 +4,8 @@ use serde::Deserialize;
 
 use crate::settings::{Seconds, Watts};
 
-/// Where a console or a Redfish service shows the load of a plug. `{plug}` stands for the plug in `ask` and `find`.
+/// The key `load-at` of a device: where a console or a Redfish service shows the power draw of a plug.
+/// `{plug}` stands for the plug in `ask` and `find`.
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct LoadAt {
@@ -21,7 +22,7 @@ fn one_watt() -> Watts {
     Watts(1.0)
 }
 
-/// When the load of a node's feeds means on or off.
+/// The settings of the witness `load`: the thresholds at which the power draw of a node means on or off.
 #[derive(Clone, Copy, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Load {

@@ -1,4 +1,6 @@
-//! `lab.toml` as it is written.
+//! The tables of `lab.toml`, before validation. `docs/lab.md` describes the keys.
+//!
+//! The names of these types appear in the errors for a file, so they follow its tables.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -10,6 +12,7 @@ use serde::Deserialize;
 use crate::inventory::{Load, LoadAt};
 use crate::settings::{PlugName, Seconds};
 
+/// The top level of `lab.toml`.
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct File {
@@ -21,6 +24,7 @@ pub(super) struct File {
     pub(super) node: BTreeMap<String, Node>,
 }
 
+/// The table `limits`, of the whole lab or of one node.
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Limits {
@@ -32,6 +36,7 @@ pub(super) struct Limits {
     pub(super) up_within: Option<Seconds>,
 }
 
+/// The table `[protect]`: devices and outlets that are never switched.
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct Protect {
@@ -39,6 +44,7 @@ pub(super) struct Protect {
     pub(super) outlets: Vec<Feed>,
 }
 
+/// A table `[device.NAME]`: the address, description and login of a real device.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Device {
@@ -57,6 +63,7 @@ pub(super) struct Device {
     pub(super) options: BTreeMap<String, String>,
 }
 
+/// A table `[node.NAME]`: the outlets, witnesses and permissions of a node.
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Node {
@@ -70,6 +77,7 @@ pub(super) struct Node {
     pub(super) witness: Witnesses,
 }
 
+/// An outlet, as an entry of a node's `feeds` or of `outlets` in `[protect]`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Feed {
@@ -79,6 +87,7 @@ pub(super) struct Feed {
     pub(super) name: String,
 }
 
+/// The table `witness` of a node: the sources of evidence about its power.
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Witnesses {

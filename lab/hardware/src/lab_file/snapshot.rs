@@ -19,7 +19,8 @@ pub(super) fn take(mut file: Table, node: &Node, credentials: &Path) -> String {
         file.insert("coordinator".to_owned(), coordinator.as_str().into());
     }
     if let Some(Value::Table(protect)) = file.get_mut("protect") {
-        // They name devices that are left out, and a node with such an outlet is never switched.
+        // Protected outlets name devices that the snapshot leaves out, and a node with such an outlet is
+        // never switched.
         protect.remove("outlets");
     }
     if let Some(Value::Table(nodes)) = file.get_mut("node") {

@@ -1,4 +1,4 @@
-//! How a real machine is started and stopped.
+//! Starts and stops a real machine, and reads its state.
 
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -18,17 +18,18 @@ const BY_UUID: &str = r#"uuid=$(virsh -q list --all --uuid --name | while read -
 /// Succeeds if the domain has a managed save, from which `virsh start` would resume it with its old memory.
 const IS_SAVED: &str = r#"info=$(LC_ALL=C virsh -q dominfo --domain "$1") || exit 1; echo "$info" | grep -q '^Managed save: *yes'"#;
 
-/// Commands for a shell, in which `$1` is the name of the machine.
+/// The shell commands that control one machine. In them, `$1` is the name of the machine.
 #[derive(Debug, Default)]
 pub(super) struct Backend {
     name: String,
     on: String,
-    /// Without it, `on` is the machine itself and is killed.
+    /// The command that switches the machine off. Without one, the process of `on` is the machine, and is
+    /// killed.
     off: Option<String>,
     pub(super) status: Option<String>,
     shutdown: Option<String>,
     interrupt: Option<String>,
-    /// Starts the machine anew if it is on only by its saved memory.
+    /// The command that boots the machine afresh if it counts as on only because of its saved memory.
     wake: Option<String>,
     process: Option<MachineProcess>,
     is_domain: bool,
@@ -54,7 +55,7 @@ impl std::str::FromStr for Backend {
                     r#"{lookup}state=$(LC_ALL=C {state}) || exit 1; [ "$state" = 'shut off' ] || exit 0; {IS_SAVED} || exit {NOT_RUNNING}"#
                 ));
                 backend.wake = Some(format!("{lookup}{IS_SAVED} || exit 0; {boot}"));
-                // After a failure the state is asked for.
+                // If `destroy` fails, any saved memory is discarded, and `set` then reads the state.
                 backend.off = Some(format!("{lookup}{destroy} || {{ {discard}; exit 1; }}"));
                 [backend.shutdown, backend.interrupt] =
                     ["shutdown", "inject-nmi"].map(|verb| Some(format!("{lookup}{}", virsh(verb))));
@@ -105,7 +106,7 @@ impl Backend {
         (self.status, self.is_domain) = (Some(status.to_owned()), false);
     }
 
-    /// Returns what [`Self::power`] does, but cheaper and up to half a second late.
+    /// Like [`Self::power`], but cheaper, and up to half a second out of date.
     pub(super) fn poll(&mut self) -> Result<Option<Power>, String> {
         match self.is_domain.then(|| super::domains::power(&self.name, self.switched)).flatten() {
             None => self.power(),
@@ -129,7 +130,7 @@ impl Backend {
         }
     }
 
-    /// Returns only when the machine has this state.
+    /// Switches the machine, and returns only when it has this state.
     pub(super) fn set(&mut self, power: Power) -> Result<(), String> {
         let code = match (&self.off, power) {
             (Some(off), _) => self.run(if power == Power::On { &self.on } else { off })?,
@@ -193,7 +194,7 @@ impl Backend {
 }
 
 fn spawn(script: &str, argument: &str) -> Result<ProcessGroup, String> {
-    // Our standard output is for the lines that say what is ready.
+    // Our standard output is reserved for the lines that announce ready endpoints.
     let mut command = Command::new("sh");
     command.args(["-c", script, "sh", argument]).stdin(Stdio::null()).stdout(std::io::stderr());
     ProcessGroup::spawn(command).map_err(|error| format!("cannot run sh: {error}"))

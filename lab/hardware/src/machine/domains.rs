@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use fencelab_devices::Power;
 
-/// The name of a domain cannot have a slash.
+/// The commands for virsh. A slash separates their lists, because the name of a domain cannot contain one.
 const LISTS: &str = "list --name; echo /; list --name --inactive --without-managed-save";
 const AGE_MAX: Duration = Duration::from_millis(500);
 

@@ -16,7 +16,7 @@ use crate::{Error, clock};
 /// How often a machine is asked for its state, which others may change.
 const POLL: Duration = Duration::from_secs(1);
 
-/// A machine that follows its plugs until the program ends.
+/// A handle to a machine that follows its plugs until the program ends.
 #[derive(Debug)]
 pub struct Running {
     /// Its name.
@@ -35,7 +35,8 @@ impl Running {
 }
 
 impl Machine {
-    /// Starts to follow the plugs. If the machine can be asked for its state, the plugs take that; otherwise it takes theirs.
+    /// Starts a thread that makes the machine follow its plugs. If the state of the machine can be read, the
+    /// plugs start in that state. Otherwise the machine is switched to theirs.
     ///
     /// # Errors
     /// The machine cannot be asked or switched.
@@ -73,6 +74,7 @@ impl Machine {
     }
 }
 
+/// A waker that unparks the thread of a driver when one of its plugs gets an order.
 struct Unpark(Thread);
 
 impl Wake for Unpark {
@@ -81,12 +83,13 @@ impl Wake for Unpark {
     }
 }
 
-/// A plug of a machine.
+/// An emulated plug that powers a machine.
 #[derive(Clone)]
 struct Cord {
     device: Shared,
     index: usize,
-    /// It is the BMC or the only plug, and shows the state of the machine. The others are feeds, of which one is enough.
+    /// Whether this is the BMC or the only plug, which shows the state of the machine. Other plugs are feeds,
+    /// of which one is enough.
     is_switch: bool,
 }
 
@@ -110,12 +113,13 @@ impl Cord {
     }
 }
 
+/// The state of the thread that keeps one machine and its plugs in step.
 struct Driver {
     machine: Machine,
     cords: Vec<Cord>,
     backend: Backend,
     runs: Arc<AtomicBool>,
-    /// The machine has power, and starts then.
+    /// When the machine starts, if it has power and is still waiting for its boot delay.
     boots_at: Option<Instant>,
 }
 
@@ -213,7 +217,7 @@ impl Driver {
         Ok(())
     }
 
-    /// Makes the plugs show what the machine has done without an order.
+    /// Updates the plugs if the machine has started or stopped without an order.
     fn follow(&mut self) -> Result<(), String> {
         let Some(power) = self.backend.poll()?.filter(|_| self.boots_at.is_none()) else { return Ok(()) };
         self.runs.store(power == Power::On, Ordering::Relaxed);
@@ -227,7 +231,7 @@ impl Driver {
         Ok(())
     }
 
-    /// Shares the load among the feeds that are on. Without any, the BMC falls silent.
+    /// Divides the load among the feeds that are on. If none is on, the BMC stops answering.
     fn show_load(&self) {
         let is_busy = self.runs.load(Ordering::Relaxed) || self.boots_at.is_some();
         let watts = if is_busy {

@@ -10,14 +10,15 @@ const KEEPER: &str = "keep-machine";
 /// How long killed processes may take to end.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The keeper of a machine's processes. It kills them when its input ends, which also happens if this program is killed.
+/// The process that owns all processes of a machine. It kills them when its input ends, which also happens if
+/// this program is killed.
 #[derive(Debug)]
 pub(super) struct MachineProcess(Child);
 
 impl MachineProcess {
     pub(super) fn start(command: &str) -> Result<Self, String> {
         let mut keeper = Command::new("/proc/self/exe");
-        // Our standard output is for the lines that say what is ready.
+        // Our standard output is reserved for the lines that announce ready endpoints.
         keeper.arg0("fencelab").args([KEEPER, "--", command]).stdin(Stdio::piped()).stdout(std::io::stderr());
         keeper
             .process_group(0)
@@ -43,7 +44,7 @@ impl MachineProcess {
         let _ = self.0.stdin.as_mut().map(|input| input.write_all(b"\n"));
     }
 
-    /// Returns only when all its processes have ended.
+    /// Kills all processes of the machine, and returns only when they have ended.
     pub(super) fn kill(&mut self) -> Result<(), String> {
         self.0.stdin = None;
         let start = Instant::now();

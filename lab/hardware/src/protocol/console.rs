@@ -1,4 +1,4 @@
-//! Consoles and all else without a way of its own: the lab's file says what to type.
+//! Queries for consoles, and for every protocol without queries of its own. The lab file says what to type.
 
 use std::time::Duration;
 
@@ -9,6 +9,7 @@ use regex::Regex;
 use super::{Answer, PATIENCE, Protocol};
 use crate::inventory::{LoadAt, Outlet, RealDevice};
 
+/// The queries for a device with a console.
 pub(super) struct Console;
 
 impl Protocol for Console {
@@ -53,7 +54,7 @@ fn find_load(load_at: &LoadAt, plug: &str, answers: &str) -> Answer<f64> {
     Ok(number.ok_or("the group in `find` of `load-at` holds no number")? * load_at.unit.0)
 }
 
-/// Sends each text when the device pauses, and returns all that the device has said.
+/// Sends each text when the device pauses, and returns all output of the device.
 pub(super) fn converse(device: &RealDevice, texts: &[String], pause: Duration) -> Answer<String> {
     /// How long the device may take to begin an answer.
     const FIRST_PAUSE: Duration = Duration::from_secs(1);

@@ -1,4 +1,4 @@
-//! IPMI: the serial numbers of the FRU inventory, and the system's GUID.
+//! Queries for IPMI: the serial numbers of the FRU inventory, and the system's GUID.
 
 use data_encoding::HEXLOWER;
 use fencelab_devices::{IpmiFace, Privilege};
@@ -13,13 +13,14 @@ use fencelab_wire::ipmi::{NetFn, Request};
 use super::{Answer, Next, Options, Protocol, exchange, random};
 use crate::inventory::RealDevice;
 
+/// The queries for a BMC that speaks IPMI.
 pub(super) struct Ipmi;
 
 impl Protocol for Ipmi {
     fn identity(&self, device: &RealDevice) -> Answer<Option<Vec<String>>> {
         let mut session = Session::open(device)?;
         let texts = session.serials();
-        // A BMC has few sessions.
+        // A BMC has few sessions, so this one is closed in any case.
         session.link.send(&session.client.close(&mut random))?;
         texts.map(Some)
     }
@@ -35,6 +36,7 @@ impl Protocol for Ipmi {
     }
 }
 
+/// An open IPMI session with a BMC.
 struct Session {
     link: Box<dyn Datagrams>,
     client: Client,
@@ -61,6 +63,7 @@ impl Session {
         Ok(session)
     }
 
+    /// Sends a datagram, and continues until the client has a result.
     fn say(&mut self, first: &[u8]) -> Answer<Progress> {
         let client = &mut self.client;
         exchange(&mut *self.link, first, |datagram| {
@@ -75,7 +78,7 @@ impl Session {
         })
     }
 
-    /// Returns the data of an answer, which are empty if the BMC refuses.
+    /// Sends a request and returns the data of its answer, which are empty if the BMC refuses.
     fn ask(&mut self, request: &Request) -> Answer<Vec<u8>> {
         let datagram = self.client.request(request, &mut random);
         Ok(match self.say(&datagram)? {

@@ -1,4 +1,5 @@
-//! Redfish: the serial numbers and UUIDs of the first system and of the service, and the load of a system's chassis.
+//! Queries for Redfish: the serial numbers and UUIDs of the first system and of the service, and the load of
+//! a system's chassis.
 
 use fencelab_devices::RedfishFace;
 use fencelab_link::live::LiveWorld;
@@ -10,6 +11,7 @@ use super::{Answer, PATIENCE, Protocol};
 use crate::inventory::{LoadAt, Outlet, RealDevice};
 use crate::settings::Watts;
 
+/// The queries for a Redfish service.
 pub(super) struct Redfish;
 
 impl Protocol for Redfish {

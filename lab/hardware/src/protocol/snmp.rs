@@ -1,4 +1,4 @@
-//! SNMP: the device's description names the objects.
+//! Queries for SNMP. The device's description names the objects to read.
 
 use fencelab_devices::SnmpFace;
 use fencelab_link::World;
@@ -9,6 +9,7 @@ use fencelab_wire::snmp::{Binding, Oid, PduKind, Value};
 use super::{Answer, Next, Options, Protocol, exchange, random};
 use crate::inventory::{Outlet, RealDevice};
 
+/// The queries for a device that speaks SNMP.
 pub(super) struct Snmp;
 
 impl Protocol for Snmp {
@@ -70,6 +71,7 @@ fn face(device: &RealDevice) -> Answer<&SnmpFace> {
     Ok(device.spec.faces[0].of().ok_or("its objects are not described")?)
 }
 
+/// Reads one object. Returns `None` if the device answers with an error or with another object.
 pub(crate) fn get(device: &RealDevice, object: Oid) -> Answer<Option<Value>> {
     let mut world = LiveWorld::quiet();
     let mut link = world.datagrams(&device.target)?;

@@ -17,7 +17,8 @@ use crate::witness::Seen;
 use crate::witness::evidence::HOLD;
 use crate::{Error, TestPlan, clock, lock};
 
-/// A shorter password, such as `apc` or `admin`, may appear in any output by chance.
+/// The minimum length of a password that is checked for leaks. A shorter one, such as `apc` or `admin`, may
+/// appear in any output by chance.
 const TELLING_PASSWORD: usize = 8;
 
 impl Session<'_> {
@@ -69,7 +70,8 @@ impl Session<'_> {
         Ok(report)
     }
 
-    /// Beats prove only that a node is on. This makes sure that the witness of "off" works, too, while the node still runs.
+    /// Checks, while the node still runs, that the witness for "off" works. Heartbeats prove only that a node
+    /// is on.
     fn check_witnesses(&self, by_feeds: bool, stop: &Stop) -> Result<(), Error> {
         let node = &self.node;
         let load = |seen: &Seen| seen.evidence.last_load().filter(|_| !seen.has_unread_meter());
@@ -95,6 +97,7 @@ impl Session<'_> {
     }
 }
 
+/// The adapter through which the suites run their cases on a real node.
 struct Player<'a> {
     session: &'a Session<'a>,
     test: &'a TestPlan,
@@ -144,7 +147,8 @@ impl Player<'_> {
         Ok(since)
     }
 
-    /// Witnesses see only the node, which runs on any one feed. As long as one feed explains that, the device is believed about the others.
+    /// Corrects the timeline for several feeds. Witnesses see only the node, which runs on any one feed. As
+    /// long as one feed explains that it runs, the device's reports about the others are believed.
     fn tell_feeds_apart(&self, truth: &mut Truth, case: &Case, called: &Called, states: &States) {
         let outlets = &self.session.node.outlets;
         let is_off = |plug: &String| {
@@ -169,7 +173,7 @@ impl Player<'_> {
         truth.changes.retain(|change| change.power == Power::Off || !is_off(&change.plug));
     }
 
-    /// Waits until the node has come to rest, and returns what it did.
+    /// Waits until the node has settled, and returns the timeline of its true state.
     fn truth(&self, case: &Case, called: &Called, since: f64) -> Result<Truth, Unjudged> {
         let session = self.session;
         let ended = called.origin + called.ended.as_secs_f64();

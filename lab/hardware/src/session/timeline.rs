@@ -5,7 +5,7 @@ use fencelab_suites::model::timeline::Mover;
 
 use crate::witness::evidence::{Evidence, HOLD};
 
-/// What is known about a run besides the evidence.
+/// The facts about one call of an agent that are needed, besides the evidence, to build its timeline.
 pub(super) struct Course {
     /// The state that was proven for some time after `since`, before the agent started.
     pub(super) before: Power,
@@ -39,6 +39,8 @@ impl Course {
                     );
                 }
                 off_at = outage.from.max(first_order);
+                // A node may live on for `HOLD` after its power is cut, so an outage that begins by then
+                // counts as one before the agent's end.
                 off_at = if off_at <= limit { off_at.min(self.ended) } else { off_at };
                 changes.push((off_at, Power::Off, Mover::Command));
             }

@@ -1,23 +1,24 @@
-//! The rule that makes on, off or unknown of what witnesses report. It reads no clock: all times are given in seconds.
+//! Decides from the reports of witnesses whether a node is on, off, or in an unknown state. It reads no
+//! clock: all times are passed in, as seconds.
 
 use fencelab_devices::Power;
 use fencelab_suites::model::timeline::Testimony;
 
-/// Beats count as silent after ten intervals.
+/// The time without beats after which a heartbeat counts as silent: ten intervals.
 pub(crate) const SILENCE: f64 = 1.0;
-/// A node may live this long after an agent has reported "off", because power supplies hold some charge.
+/// How long a node may live on after an agent has reported "off". Power supplies hold some charge.
 pub(crate) const HOLD: f64 = 0.25;
-/// How long signs are kept.
+/// How long reports are kept.
 const MEMORY: f64 = 3600.0;
 
-/// One report of a witness. Its time is the earliest that it can be about.
+/// One report of a witness. It is stored with the earliest time to which it can refer.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Sign {
     /// A beat with this boot id.
     Beat(u64),
     /// The load is high on some feed, low on all, or neither.
     Load(Option<Power>),
-    /// The second login.
+    /// The state that the BMC reports to the second login.
     Bmc(Power),
     /// The BMC has stopped answering, and all feeds are reported off.
     SilentBmc,
@@ -29,7 +30,7 @@ impl Sign {
     }
 }
 
-/// A time in which the node is proven to have been off.
+/// A period in which the node is proven to have been off.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Outage {
     /// The last proof of life before it.
@@ -42,16 +43,17 @@ pub(crate) struct Outage {
     pub(crate) back: Option<f64>,
 }
 
-/// The signs of one node, in the order of their times.
+/// The reports of all witnesses of one node, in the order of their times.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Evidence {
     signs: Vec<(f64, Sign)>,
     /// When the lab began to listen for beats.
     since: f64,
     boots: Vec<u64>,
-    /// Two boot ids alternate: two machines answer to one name.
+    /// Whether two boot ids alternate, which means that two machines send beats under one name.
     pub(crate) has_twins: bool,
-    /// The node has come back from a silence of its BMC without a new boot, so that silence was no loss of power.
+    /// Whether the node has come back from a silence of its BMC without a new boot. That silence was then no
+    /// loss of power.
     pub(crate) has_outlived_silence: bool,
 }
 
@@ -113,6 +115,7 @@ impl Evidence {
         }
     }
 
+    /// Returns all periods in which the node is proven to have been off.
     pub(crate) fn outages(&self) -> Vec<Outage> {
         let mut last_life = f64::MIN;
         let gaps = self.signs.split_inclusive(|(_, sign)| sign.proves_life());
@@ -123,7 +126,7 @@ impl Evidence {
         .collect()
     }
 
-    /// Returns the outage between two proofs of life, if the signs there prove one.
+    /// Returns the outage between two proofs of life, if the reports in between prove one.
     fn outage(&self, gap: &[(f64, Sign)], last_life: f64, back: Option<f64>) -> Option<Outage> {
         let as_off = |(at, sign): &(f64, Sign)| {
             (*at, if *sign == Sign::SilentBmc { Sign::Bmc(Power::Off) } else { *sign })
@@ -133,6 +136,7 @@ impl Evidence {
         let low = Sign::Load(Some(Power::Off));
         let off = Sign::Bmc(Power::Off);
         let bmc = || gap.iter().filter(|(_, sign)| matches!(sign, Sign::Bmc(_)));
+        // One low load is enough. Without one, the BMC must report "off" twice in a row.
         let (first, until, doubt) = match times(low).next() {
             Some(first) => (first, times(low).next_back()?, Sign::Load(None)),
             None => (
@@ -189,8 +193,9 @@ impl Evidence {
 pub(crate) mod tests {
     use super::*;
 
-    /// Each character is one sign, half a second after the last. Digits are beats with their boot id, `H`, `m` and `l` a high, middle and
-    /// low load, `+` and `-` the BMC, and `s` its silence.
+    /// Returns evidence in which each character is one report, half a second after the last. Digits are beats
+    /// with their boot id, `H`, `m` and `l` a high, middle and low load, `+` and `-` the BMC, and `s` its
+    /// silence.
     pub(crate) fn evidence(signs: &str) -> Evidence {
         let mut evidence = Evidence::since(0.0);
         for (step, letter) in (0..).zip(signs.bytes()) {

@@ -1,3 +1,5 @@
+//! Tests of which answers of a device confirm an alias.
+
 use std::path::Path;
 use std::sync::Arc;
 
