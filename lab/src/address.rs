@@ -1,4 +1,4 @@
-//! Addresses to listen on, and who may reach them.
+//! Resolves network addresses, and checks where the program may listen.
 
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 
@@ -6,7 +6,7 @@ use anyhow::anyhow;
 
 use crate::exit::{Exit, Failure, OrExit};
 
-/// Refuses to listen where others than this machine can reach it, unless that was asked for.
+/// Refuses an address that other machines can reach, unless `expose` is set.
 pub(crate) fn may_listen(ip: IpAddr, expose: bool) -> Result<(), Failure> {
     if ip.is_loopback() || expose {
         return Ok(());
@@ -16,7 +16,7 @@ pub(crate) fn may_listen(ip: IpAddr, expose: bool) -> Result<(), Failure> {
     Err(Failure::new(Exit::Refused, words))
 }
 
-/// The `offset`th address after this one.
+/// Returns the address that comes `offset` places after `ip`, or `None` on overflow.
 pub(crate) fn after(ip: IpAddr, offset: usize) -> Option<IpAddr> {
     match ip {
         IpAddr::V4(ip) => {
@@ -26,7 +26,7 @@ pub(crate) fn after(ip: IpAddr, offset: usize) -> Option<IpAddr> {
     }
 }
 
-/// `HOST:PORT` of a device, resolved; without a port the default one.
+/// Resolves `HOST:PORT`, or `HOST` with the default port.
 pub(crate) fn resolve(target: &str, default_port: u16) -> Result<SocketAddr, Failure> {
     let looked_up = match target.to_socket_addrs() {
         Ok(found) => Ok(found),

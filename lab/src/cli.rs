@@ -1,4 +1,4 @@
-//! The command line.
+//! The top of the command line: the list of verbs, and the dispatch to their modules.
 
 use clap::{CommandFactory, Parser, Subcommand};
 
@@ -107,7 +107,7 @@ pub(crate) enum Verb {
     },
 }
 
-/// Does what was asked.
+/// Runs a verb, and returns how the program should exit.
 pub(crate) fn run(verb: Verb) -> Result<Exit, Failure> {
     match verb {
         Verb::Demo(args) => demo::run(&args),

@@ -1,4 +1,4 @@
-//! Two reports beside each other: what is new, and what is fixed.
+//! Compares the outcomes of two runs: which findings are new, and which are fixed.
 
 mod baseline;
 mod diff;

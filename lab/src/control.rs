@@ -1,4 +1,5 @@
-//! The control interface of `emulate` and `lab serve`: the ground truth over HTTP, for anybody's own test. `docs/control.md` describes it.
+//! The HTTP control interface of `emulate` and `lab serve`, through which users' own tests read and set the
+//! true state. `docs/control.md` describes it.
 
 mod address;
 mod device_json;
@@ -28,23 +29,24 @@ pub(crate) use address::Address;
 /// How long a client may take for the head of a request, and then for its body.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Connections at a time. One more ends the eldest: nobody can keep the others out by staying.
+/// The number of simultaneous connections. One more closes the oldest, so that idle clients cannot lock
+/// others out.
 const CONNECTIONS_MAX: usize = 256;
 
-/// A device that is being emulated.
+/// An emulated device, as the control interface sees it.
 #[derive(Debug)]
 pub(crate) struct Emulated {
-    /// `vendor/model`.
+    /// The id, `vendor/model`.
     pub(crate) id: String,
     /// The device itself.
     pub(crate) shared: Shared,
-    /// Each face's protocol, and where it is.
+    /// The protocol and the address of each endpoint.
     pub(crate) faces: Vec<(String, Place)>,
-    /// Whether it was ever given faults: only then it may have something for its neighbour.
+    /// Whether it was ever given faults. Only then can it have orders for a neighbouring device.
     pub(crate) faulty: AtomicBool,
 }
 
-/// Everything that the interface tells about.
+/// The devices, machines and nodes that the control interface reports on.
 #[derive(Default)]
 pub(crate) struct Site {
     pub(crate) devices: Vec<Emulated>,
@@ -54,7 +56,7 @@ pub(crate) struct Site {
     pub(crate) lab: Option<(Vec<Arc<Node>>, Store)>,
 }
 
-/// Starts serving; answers where. It serves until the runtime ends.
+/// Starts the server and returns its address. It serves until the runtime ends.
 pub(crate) async fn serve(address: Address, site: Arc<Site>) -> Result<SocketAddr, Failure> {
     let failure = |error| {
         Failure::new(
@@ -71,7 +73,7 @@ pub(crate) async fn serve(address: Address, site: Arc<Site>) -> Result<SocketAdd
             connections.retain(|connection| !connection.is_finished());
             let accepted = listener.accept().await;
             if accepted.is_err() || connections.len() >= CONNECTIONS_MAX {
-                // Without a free descriptor, the eldest connection gives its own.
+                // If no file descriptor is free, the oldest connection is closed to get one.
                 if let Some(eldest) = connections.pop_front() {
                     eldest.abort();
                 }
@@ -90,7 +92,7 @@ pub(crate) async fn serve(address: Address, site: Arc<Site>) -> Result<SocketAdd
     Ok(bound)
 }
 
-/// One connection, to its end.
+/// Serves one connection until it ends.
 async fn converse(stream: tokio::net::TcpStream, address: Arc<Address>, site: Arc<Site>) {
     let service = service_fn(move |request| routes::answer(request, address.clone(), site.clone()));
     let served = hyper::server::conn::http1::Builder::new()

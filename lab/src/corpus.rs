@@ -1,4 +1,4 @@
-//! Where the devices are, and which one is meant.
+//! Finds devices by name: in `--corpus`, in the working directory, and in the corpus inside the program.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -30,8 +30,8 @@ pub(crate) struct CorpusArgs {
 }
 
 impl CorpusArgs {
-    /// All devices that can be named. Those of `--corpus` come before those of `./transcripts/corpus`, and these before the
-    /// embedded ones.
+    /// Returns all devices that can be named. Those of `--corpus` take precedence over those of
+    /// `./transcripts/corpus`, and these over the embedded ones.
     pub(crate) fn all(&self) -> Result<Corpus, Failure> {
         let mut corpus = self.chosen()?.unwrap_or_default();
         if Path::new(HERE).is_dir() {
@@ -40,7 +40,7 @@ impl CorpusArgs {
         corpus.and_archive(EMBEDDED).or_exit(Exit::System)
     }
 
-    /// The folder that was named by `--corpus` or FENCELAB_CORPUS, if one was.
+    /// Returns the devices of the folder in `--corpus` or FENCELAB_CORPUS, if one is given.
     fn chosen(&self) -> Result<Option<Corpus>, Failure> {
         match &self.corpus {
             None => Ok(None),
@@ -56,7 +56,7 @@ impl CorpusArgs {
         }
     }
 
-    /// A device by what the user called it: a folder, or `vendor/model`.
+    /// Finds a device by its folder, or by `vendor/model`.
     pub(crate) fn device(&self, name: &str) -> Result<Arc<DeviceSpec>, Failure> {
         self.all()?.find(name).map_err(|error| match of_file(name) {
             Some(words) => Failure::new(Exit::Input, words),
@@ -64,8 +64,8 @@ impl CorpusArgs {
         })
     }
 
-    /// The named devices. Without names: every device of the chosen folder, or every device if none was chosen, in the order
-    /// of their ids.
+    /// Returns the named devices. Without names, it returns every device of the chosen folder, or all devices
+    /// if no folder was chosen, in the order of their ids.
     pub(crate) fn devices(&self, names: &[String]) -> Result<Vec<Arc<DeviceSpec>>, Failure> {
         if !names.is_empty() {
             return names.iter().map(|name| self.device(name)).collect();
@@ -83,7 +83,7 @@ impl CorpusArgs {
         all.into_iter().map(|(_, spec)| spec.or_exit(Exit::Input)).collect()
     }
 
-    /// The expected findings that belong to the corpus: the first `expected.toml` there is.
+    /// Reads the expected findings of the corpus, from the first `expected.toml` that exists.
     pub(crate) fn expected(&self) -> Result<Expected, Failure> {
         match self.all()?.read("expected.toml").or_exit(Exit::Input)? {
             Some((file, bytes)) => {
@@ -94,7 +94,7 @@ impl CorpusArgs {
     }
 }
 
-/// What to do with a file that was named in place of a device. `None`: there is no such file.
+/// Returns advice for a file that was named in place of a device, or `None` if there is no such file.
 fn of_file(name: &str) -> Option<String> {
     let path = Path::new(name);
     if !path.is_file() {

@@ -1,4 +1,4 @@
-//! Logins: the lab's own, and those of real devices. They come by environment or file, never by argument.
+//! The logins of emulated and real devices. They come from the environment or a file, never from an argument.
 
 pub(crate) mod file;
 
@@ -7,9 +7,9 @@ use fencelab_devices::Credentials;
 /// The variable of the lab's password.
 pub(crate) const LAB_PASSWORD: &str = "FENCELAB_PASSWORD";
 
-/// The lab's login: user `lab`, password `fencelab`, or what FENCELAB_USER and FENCELAB_PASSWORD say; with the BMC key of
-/// FENCELAB_KG, if there is one. To SNMP the password is the community of versions 1 and 2c, and both passphrases of
-/// version 3.
+/// Returns the login of emulated devices: user `lab` and password `fencelab`, unless FENCELAB_USER and
+/// FENCELAB_PASSWORD are set, and the BMC key in FENCELAB_KG. In SNMP the password is the community of
+/// versions 1 and 2c, and both passphrases of version 3.
 pub(crate) fn lab() -> Credentials {
     let default = Credentials::default();
     Credentials {
@@ -19,7 +19,7 @@ pub(crate) fn lab() -> Credentials {
     }
 }
 
-/// A variable that is set to something.
+/// Returns the value of an environment variable, unless it is unset or empty.
 pub(crate) fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }

@@ -1,4 +1,4 @@
-//! A transcript's events as lines for a person: the terminal, findings and the HTML page all show these.
+//! Describes the events of a transcript as readable lines, for the terminal, for findings and for HTML pages.
 
 use std::time::Duration;
 
@@ -8,22 +8,22 @@ use serde_json::Value;
 
 use crate::terminal::harmless;
 
-/// One event, told.
+/// A readable description of one event.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct Line {
-    /// When.
+    /// The time of the event.
     pub(crate) at: Duration,
-    /// In which session; 0 = outside any.
+    /// The number of its session, or 0 outside any.
     pub(crate) session: u32,
-    /// Who said it; `None`: nobody, it is a mark or the like.
+    /// The sender, or `None` for a mark or a similar event.
     pub(crate) side: Option<Side>,
-    /// What it is, in one line.
+    /// The description, in one line.
     pub(crate) text: String,
-    /// What was said on a console, as a terminal shows it: line by line.
+    /// For text on a console, its lines as a terminal shows them.
     pub(crate) screen: Option<Vec<String>>,
     /// The power that the device claims here.
     pub(crate) claims: Option<bool>,
-    /// A change of power that this claim tells for the first time, in words.
+    /// A description of the claimed power, if it differs from the previous claim.
     pub(crate) power: Option<String>,
 }
 
@@ -58,7 +58,8 @@ pub(crate) fn describer() -> impl FnMut(&Event) -> Line {
     }
 }
 
-/// Text on a console, broken at its line ends. How the agent ends its last line matters to devices, so that is spelled out.
+/// Splits the text of a console into lines. The agent's last line ending is spelled out, because it matters
+/// to devices.
 fn screen(from: Side, text: &str, extra: &Map) -> Vec<String> {
     let (text, end) = match text.trim_end_matches(['\r', '\n']) {
         typed if from == Side::Agent => text.split_at(typed.len()),
@@ -76,12 +77,13 @@ fn screen(from: Side, text: &str, extra: &Map) -> Vec<String> {
     rows
 }
 
-/// The power that an answer of the device claims, in the protocols known here.
+/// Returns the power that an answer of the device claims, if its protocol is known here.
 fn claimed(event: &Event) -> Option<bool> {
     let (protocol, value) = crate::protocol::message(event)?;
     protocol.claim(value).filter(|_| matches!(event.kind, Kind::Say { from: Side::Device, .. }))
 }
 
+/// Returns the sender of an event and its description.
 fn tell(event: &Event, before: &Map) -> (Option<Side>, String) {
     let extra = if event.extra.is_empty() { String::new() } else { format!("  ({})", fields(&event.extra)) };
     match &event.kind {
@@ -93,7 +95,7 @@ fn tell(event: &Event, before: &Map) -> (Option<Side>, String) {
             let text = match body {
                 Body::Text(text) => format!("{text:?}"),
                 Body::Hex(bytes) => format!("{} bytes {bytes}", bytes.len()),
-                // What the wire knows no words for is shown as it stands.
+                // A protocol that `wire` cannot describe is shown as JSON.
                 Body::Object { protocol, value } if !PROTOCOLS.contains(&protocol.as_str()) => {
                     format!("{protocol} {value}")
                 }
@@ -104,10 +106,11 @@ fn tell(event: &Event, before: &Map) -> (Option<Side>, String) {
     }
 }
 
-/// States of so many plugs are told in full; of more, those that are asked for and those that moved.
+/// The number of plugs up to which all states are listed. Above it, only the requested plugs and those that
+/// changed are.
 const PLUGS: usize = 8;
 
-/// `before`: what was known when the action began.
+/// Describes a mark. `before` has the states that were known when the action began.
 fn mark(mark: &Mark, before: &Map) -> String {
     let mut text = mark.phase.clone();
     let mut part = |name: &str, value: Option<String>| {
@@ -123,7 +126,7 @@ fn mark(mark: &Mark, before: &Map) -> String {
     text
 }
 
-/// The states of plugs, of many only those that matter.
+/// Describes the states of plugs. If there are many, it lists only those that matter.
 fn states(mark: &Mark, states: &Map, before: &Map) -> String {
     if states.len() <= PLUGS {
         return fields(states);

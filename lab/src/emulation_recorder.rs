@@ -1,4 +1,4 @@
-//! Recording an emulated device's own wire.
+//! Records the traffic of an emulated device into a transcript.
 
 use std::path::Path;
 
@@ -12,14 +12,14 @@ use fencelab_transcript::{DeviceIdentity, Header, LinkInfo};
 use crate::credentials;
 use crate::exit::{Exit, Failure, OrExit};
 
-/// A transcript that is written while a device of ours is spoken to.
+/// The writer of a transcript of all traffic between an emulated device and its clients.
 pub(crate) struct OwnTape {
     tape: Tape,
     device: Shared,
 }
 
 impl OwnTape {
-    /// Starts the file. The device records from now on.
+    /// Creates the file, and makes the device start recording.
     pub(crate) fn create(
         path: &Path,
         force: bool,
@@ -38,7 +38,7 @@ impl OwnTape {
             captured: Some(captured_now()),
             by: Some(format!("fencelab emulate {}", env!("CARGO_PKG_VERSION"))),
             licence: Some(String::from("CC0-1.0")),
-            // Nobody may take this for knowledge about the device.
+            // The recording of an emulation must not be mistaken for evidence about the real device.
             provenance: Some(format!("an emulation of {}: no evidence for the device itself", spec.id)),
             ..Header::new(identity, link)
         };
@@ -54,12 +54,12 @@ impl OwnTape {
         Ok(Self { tape, device: device.clone() })
     }
 
-    /// Writes what was said since the last time.
+    /// Writes the events since the last call.
     pub(crate) fn write(&mut self) -> Result<(), Failure> {
         self.write_events(false)
     }
 
-    /// Writes the rest.
+    /// Writes the remaining events, and finishes the file.
     pub(crate) fn finish(&mut self) -> Result<(), Failure> {
         self.write_events(true)?;
         self.tape.finish().or_exit(Exit::System)

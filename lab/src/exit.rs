@@ -1,11 +1,12 @@
-//! What the program's exit code means. The table for people is `docs/exit-codes.md`; a test compares the two.
+//! The program's exit codes, and the error type that carries one. `docs/exit-codes.md` lists them for users,
+//! and a test compares the two.
 
 use std::fmt;
 
-/// How a run of `fencelab` ended.
+/// The way in which a run of `fencelab` ended, which decides its exit code.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Exit {
-    /// All that was asked for was done, and holds.
+    /// Everything that was requested was done, and all checks held.
     Success,
     /// The answer is "no": a finding, a divergence, a lint error, an unformatted file.
     Findings,
@@ -17,7 +18,7 @@ pub(crate) enum Exit {
     Refused,
     /// A socket can't be opened, or a device can't be reached.
     Network,
-    /// The command behind `--` can't be started, or was ended by a signal.
+    /// The command after `--` cannot be started, or was ended by a signal.
     Command,
     /// A file can't be written, or the system refused something else.
     System,
@@ -26,7 +27,7 @@ pub(crate) enum Exit {
 }
 
 impl Exit {
-    /// Every way to end, by its code.
+    /// All values, in the order of their codes.
     #[cfg(test)]
     const ALL: [Exit; 9] = [
         Exit::Success,
@@ -40,7 +41,7 @@ impl Exit {
         Exit::Untested,
     ];
 
-    /// The number that the shell sees.
+    /// Returns the number that the shell sees.
     pub(crate) const fn code(self) -> u8 {
         match self {
             Exit::Success => 0,
@@ -55,7 +56,7 @@ impl Exit {
         }
     }
 
-    /// The name in the table.
+    /// Returns the name in `docs/exit-codes.md`.
     #[cfg(test)]
     const fn name(self) -> &'static str {
         match self {
@@ -78,7 +79,7 @@ impl From<Exit> for std::process::ExitCode {
     }
 }
 
-/// An error together with the exit code that it earns.
+/// An error that ends the program, with its exit code.
 #[derive(Debug)]
 pub(crate) struct Failure {
     pub(crate) exit: Exit,
@@ -86,7 +87,7 @@ pub(crate) struct Failure {
 }
 
 impl Failure {
-    /// A failure in words: what, where, and how to fix it.
+    /// Creates an error from a message that says what failed, where, and how to fix it.
     pub(crate) fn new(exit: Exit, words: impl fmt::Display) -> Self {
         Self { exit, error: anyhow::anyhow!("{words}") }
     }
@@ -105,9 +106,9 @@ impl From<fencelab_hardware::Error> for Failure {
     }
 }
 
-/// Says which exit code an error earns.
+/// An extension of `Result` that attaches an exit code to its error.
 pub(crate) trait OrExit<T> {
-    /// The same result; an error of it ends the program with `exit`.
+    /// Converts the error into one that ends the program with `exit`.
     fn or_exit(self, exit: Exit) -> Result<T, Failure>;
 }
 

@@ -66,7 +66,7 @@ fn groups(root: &Command, width: u16) -> String {
     text
 }
 
-/// A line of the text below the options.
+/// A line of the help text below the options.
 struct Line<'a> {
     indent: usize,
     /// The command of an example, or prose.
@@ -77,7 +77,8 @@ struct Line<'a> {
 }
 
 impl<'a> Line<'a> {
-    /// An example is an indented line that begins with the name of the program, or that continues such a line.
+    /// Parses a line. An example is an indented line that begins with the name of the program, or that
+    /// continues such a line.
     fn read(line: &'a str, previous: &str) -> Self {
         let text = line.trim_start();
         let indent = line.len() - text.len();

@@ -1,31 +1,31 @@
-//! Which part of an answer carries what it says of a plug: in the words of its line, and in its bytes on the wire.
+//! Ranges that reports highlight in an answer of a device, both in its description and in its bytes.
 
 use std::ops::Range;
 
-/// The marked parts of one line.
+/// The highlighted part of an answer: the part that reports the state of a plug.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub(crate) struct Offence {
-    /// Which part of the line's words.
+    /// The range within the description of the answer.
     pub(crate) words: Range<usize>,
-    /// The bytes that said it, where they can be told.
+    /// The corresponding bytes, if they can be identified.
     pub(crate) bytes: Option<Bytes>,
 }
 
-/// Bytes of a message, as far as they matter.
+/// An excerpt of a message in hex, with a highlighted range.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct Bytes {
-    /// What they are.
+    /// The name of the excerpt.
     pub(crate) of: &'static str,
-    /// Two digits for each, with a space between.
+    /// Two digits for each byte, separated by spaces.
     pub(crate) hex: String,
-    /// Which part of that is meant.
+    /// The highlighted range within `hex`.
     pub(crate) mark: Range<usize>,
 }
 
 impl Bytes {
     pub(crate) fn new(of: &'static str, bytes: &[u8], marked: Range<usize>) -> Self {
         let hex: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-        // Three characters for each byte but the last.
+        // Each byte takes three characters, except the last.
         let from = marked.start.min(bytes.len());
         let to = marked.end.min(bytes.len());
         let mark = if from < to { from * 3..to * 3 - 1 } else { 0..0 };
@@ -33,7 +33,8 @@ impl Bytes {
     }
 }
 
-/// A text cut at a mark: what is before it, the mark, what is after it.
+/// Splits a text into the part before a range, the range, and the part after it. An invalid range highlights
+/// nothing.
 pub(crate) fn cut<'a>(text: &'a str, mark: &Range<usize>) -> (&'a str, &'a str, &'a str) {
     let parts = (text.get(..mark.start), text.get(mark.clone()), text.get(mark.end..));
     match parts {
@@ -42,7 +43,7 @@ pub(crate) fn cut<'a>(text: &'a str, mark: &Range<usize>) -> (&'a str, &'a str, 
     }
 }
 
-/// The part of a line that is the answer's own: behind the arrow, where there is one.
+/// Returns the range of the answer in a description: all after the arrow, or the whole if there is none.
 pub(crate) fn said(words: &str) -> Range<usize> {
     let from = words.find("→ ").map_or(0, |at| at + "→ ".len());
     from..words.len()

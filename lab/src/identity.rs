@@ -1,4 +1,4 @@
-//! What a person says of a recording: the device, the licence, where it comes from.
+//! The options for the header of a recording: the device, the licence and the provenance.
 
 use clap::Args;
 use fencelab_transcript::{DeviceIdentity, Header};
@@ -24,12 +24,12 @@ pub(crate) struct IdentityArgs {
 }
 
 impl IdentityArgs {
-    /// The device.
+    /// Returns the vendor, model and firmware.
     pub(crate) fn device(&self) -> DeviceIdentity {
         DeviceIdentity { firmware: self.firmware.clone(), ..DeviceIdentity::new(&self.vendor, &self.model) }
     }
 
-    /// Puts licence and provenance into a header.
+    /// Writes the licence and the provenance into a header, if they were given.
     pub(crate) fn sign(&self, header: &mut Header) {
         if self.licence.is_some() {
             header.licence.clone_from(&self.licence);
@@ -40,7 +40,7 @@ impl IdentityArgs {
     }
 }
 
-/// The program, as headers name it.
+/// Returns the name of the program and verb for the field `by` of a header.
 pub(crate) fn by(verb: &str) -> String {
     format!("fencelab {verb} {}", env!("CARGO_PKG_VERSION"))
 }

@@ -10,7 +10,7 @@ use fencelab_transcript::{Reader, Transcript, encoding};
 
 use crate::exit::{Exit, Failure, OrExit};
 
-/// The failure for a file that cannot be read.
+/// Returns the error for a file that cannot be read.
 pub(crate) fn unreadable(path: &Path, reason: impl std::fmt::Display) -> Failure {
     Failure::new(Exit::Input, format!("cannot read {}: {reason}", path.display()))
 }

@@ -7,7 +7,8 @@ use tracing_subscriber::prelude::*;
 
 use crate::cli::Verb;
 
-/// Logs to standard error what FENCELAB_LOG asks for; nothing by default. Verbs that serve also get a flight recorder.
+/// Starts logging to standard error, as FENCELAB_LOG asks; by default only warnings and errors. Verbs that
+/// serve also get a flight recorder.
 pub(crate) fn start(verb: &Verb) -> Option<Flight> {
     let name = match verb {
         Verb::Emulate(_) => Some("emulate"),

@@ -1,7 +1,10 @@
-//! The program `fencelab`: record a fencing device once, then test every fence agent against it for ever.
+//! The program `fencelab`: record a fencing device once, then test every fence agent against it.
+//!
+//! `cli` dispatches to a module of `verb`, which calls the library crates and hands their results to
+//! `report`. The README of this crate lists the layers.
 
-/// Takes the place of the standard macro, which panics if standard error is a closed pipe or terminal. A run must go on then, end
-/// what it has started, and write its reports.
+/// Replaces the standard macro, which panics if standard error is a closed pipe or terminal. A run must then
+/// go on, end what it has started, and write its reports.
 macro_rules! eprintln {
     ($($argument:tt)*) => {{
         let _ = std::io::Write::write_all(&mut std::io::stderr(), (format!($($argument)*) + "\n").as_bytes());
@@ -58,8 +61,8 @@ fn main() -> ExitCode {
     }
 }
 
-/// The error with its causes. Many errors name their cause themselves: it is not said twice. Names of files and what devices say
-/// may be in it, so control characters are spelled out.
+/// Describes an error with its causes, and leaves out each cause that the text already contains. Control
+/// characters are escaped, because file names and the output of devices may be part of it.
 fn words(error: &anyhow::Error) -> String {
     let mut words = error.to_string();
     for cause in error.chain().skip(1).map(ToString::to_string) {
@@ -70,7 +73,7 @@ fn words(error: &anyhow::Error) -> String {
     terminal::harmless_lines(&without_numbers(&words))
 }
 
-/// Without the numbers of the system's errors, which stand behind their words: ` (os error 2)`.
+/// Removes the numbers of system errors, such as ` (os error 2)`.
 fn without_numbers(words: &str) -> String {
     const NUMBER: &str = " (os error ";
     let mut parts = words.split(NUMBER);

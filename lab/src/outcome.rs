@@ -13,17 +13,17 @@ use fencelab_suites::{Cause, Coverage, Finding, Report};
 
 use crate::wording::{counted, spelled};
 
-/// A report, with what only the program knows of the run.
+/// The report of a run of the suites, with the facts about the run that only the program knows.
 pub(crate) struct Outcome {
-    /// The verb that was played: `test` or `hunt`.
+    /// The verb that was run: `test` or `hunt`.
     pub(crate) verb: &'static str,
     /// The program that made the report.
     pub(crate) by: String,
-    /// Which part of the work it was, of how many.
+    /// The number of this shard, and the number of all shards.
     pub(crate) shard: (u32, u32),
     /// What the suites found.
     pub(crate) report: Report,
-    /// Agents of the field that speak to the devices, but are not on this machine.
+    /// External agents that support the devices, but are not installed on this machine.
     pub(crate) missing: Vec<String>,
     /// The wall clock at the start, RFC 3339.
     pub(crate) started: String,
@@ -31,7 +31,7 @@ pub(crate) struct Outcome {
     pub(crate) command: String,
 }
 
-/// How good the result of a run is.
+/// The overall grade of a run.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Standing {
     /// It passes, and everything was observed.
@@ -43,8 +43,8 @@ pub(crate) enum Standing {
 }
 
 impl Outcome {
-    /// Every cause with its findings: the gravest cause first, of the same gravity the one of the plainest condition, and in each
-    /// the simplest finding first.
+    /// Returns every cause with its findings. The gravest cause comes first, and at the same gravity the one
+    /// with the most ordinary condition. Within a cause, the simplest finding comes first.
     pub(crate) fn causes(&self) -> impl Iterator<Item = (&Cause, Vec<&Finding>)> {
         let mut findings = self.report.findings();
         findings.sort_by_cached_key(|finding| order::rank(finding));
@@ -62,7 +62,7 @@ impl Outcome {
         causes.into_iter()
     }
 
-    /// The causes that nobody expected, with those of their findings that nobody expected.
+    /// Returns the causes that have unexpected findings, with only those findings.
     pub(crate) fn unexpected(&self) -> impl Iterator<Item = (&Cause, Vec<&Finding>)> {
         self.causes().filter_map(|(cause, mut findings)| {
             findings.retain(|finding| finding.expected.is_none());
@@ -87,7 +87,7 @@ impl Outcome {
         }
     }
 
-    /// Returns a sentence on how much of the planned search was played; `None` without a search.
+    /// Returns a sentence on how much of the planned search was played, or `None` without a search.
     pub(crate) fn coverage(&self) -> Option<String> {
         let all = &self.report.coverage;
         let sum = |of: fn(&Coverage) -> u64| all.iter().map(of).fold(0, u64::saturating_add);
@@ -110,12 +110,12 @@ impl Outcome {
         })
     }
 
-    /// How many findings nobody expected.
+    /// Returns the number of unexpected findings.
     pub(crate) fn found(&self) -> usize {
         self.report.findings().iter().filter(|finding| finding.expected.is_none()).count()
     }
 
-    /// How many findings somebody expected.
+    /// Returns the number of expected findings.
     pub(crate) fn known(&self) -> usize {
         self.report.findings().len() - self.found()
     }

@@ -1,4 +1,4 @@
-//! Where results go: standard output, or files that are never overwritten unasked.
+//! Writes results to standard output or to files. A file is overwritten only on request.
 
 use std::io::{self, BufWriter, StdoutLock, Write};
 use std::path::{Path, PathBuf};
@@ -16,12 +16,12 @@ pub(crate) fn to_stdout(bytes: &[u8]) -> Result<(), Failure> {
     printed(stdout.write_all(bytes).and_then(|()| stdout.flush()))
 }
 
-/// Standard output for much text, which needs a `flush` at its end.
+/// Returns buffered standard output for long texts. The caller must `flush` it.
 pub(crate) fn stdout() -> BufWriter<Patient> {
     BufWriter::new(Patient(std::io::stdout().lock()))
 }
 
-/// Standard output, for which a reader that has gone away (`| head`) is no error.
+/// A writer to standard output that ignores a closed pipe, as after `| head`.
 pub(crate) struct Patient(StdoutLock<'static>);
 
 impl Write for Patient {
@@ -40,12 +40,13 @@ impl Write for Patient {
     }
 }
 
-/// What became of text for standard output.
+/// Converts the result of writing to standard output into the program's error.
 pub(crate) fn printed(result: io::Result<()>) -> Result<(), Failure> {
     result.map_err(|error| anyhow!("cannot write to standard output: {error}")).or_exit(Exit::System)
 }
 
-/// What became of a transcript: either the system refused to write it, or it is unsafe to do so.
+/// Converts the result of saving a transcript into the program's error: either the system failed to write it,
+/// or saving it is unsafe.
 pub(crate) fn saved<T>(result: Result<T, Error>) -> Result<T, Failure> {
     result.map_err(|error| {
         let exit = if matches!(error, Error::Io { .. }) { Exit::System } else { Exit::Refused };
@@ -53,12 +54,13 @@ pub(crate) fn saved<T>(result: Result<T, Error>) -> Result<T, Failure> {
     })
 }
 
-/// Writes one line to standard output at once: a reader may be waiting for it.
+/// Writes one line to standard output and flushes it, because a reader may be waiting for it.
 pub(crate) fn line(text: impl std::fmt::Display) -> Result<(), Failure> {
     to_stdout(format!("{text}\n").as_bytes())
 }
 
-/// Refuses a file that is there already, unless told otherwise. Asked before the work, not after it.
+/// Refuses a file that exists, unless `force` is set, and one whose folder is missing. Verbs call this before
+/// they start their work.
 pub(crate) fn may_write(path: &Path, force: bool) -> Result<(), Failure> {
     if !force && path.exists() {
         let words =
@@ -76,7 +78,7 @@ pub(crate) fn may_write(path: &Path, force: bool) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Writes the certificate of the authority that has signed all others of this run.
+/// Writes the certificate of the authority that signs all other certificates of this run.
 pub(crate) fn authority(path: &Path, force: bool) -> Result<(), Failure> {
     may_write(path, force)?;
     let certificate = authority_certificate().map_err(|error| anyhow!("there is no certificate: {error}"));
@@ -102,13 +104,13 @@ pub(crate) struct OutputArgs {
 }
 
 impl OutputArgs {
-    /// Refuses at the start what would be refused at the end.
+    /// Checks before the work starts that the output file may be written.
     pub(crate) fn check(&self) -> Result<(), Failure> {
         self.output.as_deref().map_or(Ok(()), |path| may_write(path, self.force))
     }
 }
 
-/// Reads a file that the user named, up to the limit of its kind.
+/// Reads a file that the user named, up to the size limit for its kind.
 pub(crate) fn read(path: &Path, kind: Whole) -> Result<Vec<u8>, Failure> {
     kind.read(path).map_err(|error| anyhow!("cannot read {}: {error}", path.display())).or_exit(Exit::Input)
 }

@@ -1,4 +1,5 @@
-//! Progress of long work: a bar on a terminal, a line now and then elsewhere. On standard error.
+//! Shows the progress of long work on standard error: as a bar on a terminal, and as an occasional line
+//! elsewhere.
 
 use std::fs::File;
 use std::io::{self, IsTerminal, Read, Seek, SeekFrom};
@@ -10,13 +11,13 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use crate::terminal::harmless;
 use crate::wording::{counted, counted_cases, spelled};
 
-/// How often a log gets a line.
+/// How often a line is printed if standard error is not a terminal.
 const LINE_EVERY: Duration = Duration::from_secs(10);
 
 /// How often the bar of a file moves.
 const BAR_EVERY: Duration = Duration::from_millis(200);
 
-/// Shows how far the suites are.
+/// The progress display of the suites.
 pub(crate) struct Bar {
     bar: Option<ProgressBar>,
     last: Instant,
@@ -27,7 +28,7 @@ pub(crate) struct Bar {
 }
 
 impl Bar {
-    /// A bar on a terminal; lines on anything else.
+    /// Creates the display: a bar on a terminal, and lines anywhere else.
     pub(crate) fn new() -> Self {
         let bar = std::io::stderr().is_terminal().then(|| {
             let bar = ProgressBar::new(1000);
@@ -40,12 +41,12 @@ impl Bar {
         Self { bar, last: Instant::now(), suite: None, counts_expected: false }
     }
 
-    /// Says whether some of the findings that it counts may turn out to be expected.
+    /// Sets whether some of the findings that it counts may turn out to be expected.
     pub(crate) fn with_expected(self, counts_expected: bool) -> Self {
         Self { counts_expected, ..self }
     }
 
-    /// Takes the newest state.
+    /// Shows the latest progress.
     pub(crate) fn show(&mut self, progress: &Progress) {
         let now = Instant::now();
         let begins = self.suite.is_none_or(|(suite, _)| suite != progress.suite);
@@ -77,7 +78,7 @@ impl Bar {
         }
     }
 
-    /// Writes lines that stay, above the bar.
+    /// Prints permanent lines above the bar.
     pub(crate) fn say(&self, text: &str) {
         match &self.bar {
             Some(bar) => bar.suspend(|| eprintln!("{text}")),
@@ -85,7 +86,7 @@ impl Bar {
         }
     }
 
-    /// Takes the bar away.
+    /// Removes the bar.
     pub(crate) fn end(&self) {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();
@@ -93,7 +94,7 @@ impl Bar {
     }
 }
 
-/// A file that shows how far it was read, if that takes long: by a bar on a terminal, by a line now and then elsewhere.
+/// A file reader that shows its progress if reading takes long.
 pub(crate) struct Watched {
     file: File,
     name: String,
@@ -106,7 +107,7 @@ pub(crate) struct Watched {
 }
 
 impl Watched {
-    /// Reads the file from where it is.
+    /// Wraps a file, which is read from its current position.
     pub(crate) fn new(file: File, name: &str) -> io::Result<Self> {
         let length = file.metadata()?.len();
         let bar = ProgressBar::new(length);
@@ -117,7 +118,7 @@ impl Watched {
         Ok(Self { file, name, length, at: 0, pass: 1, last: Instant::now(), shown: Shown(bar) })
     }
 
-    /// What is shown of it, also after the file was given away.
+    /// Returns a handle to the progress bar, which stays usable after the reader has been moved away.
     pub(crate) fn shown(&self) -> Shown {
         self.shown.clone()
     }
@@ -142,7 +143,7 @@ impl Read for Watched {
         let read = self.file.read(buffer)?;
         self.at += read as u64;
         let every = if std::io::stderr().is_terminal() { BAR_EVERY } else { LINE_EVERY };
-        // How long a pipe is, nobody knows.
+        // The length of a pipe is unknown.
         if self.length > 0 && self.last.elapsed() >= every {
             self.last = Instant::now();
             self.show();
@@ -168,17 +169,17 @@ impl Drop for Watched {
     }
 }
 
-/// What is shown of a file that is read.
+/// A handle to the progress bar of a file that is being read.
 #[derive(Clone)]
 pub(crate) struct Shown(ProgressBar);
 
 impl Shown {
-    /// Writes lines that stay, above the bar.
+    /// Runs `write`, which prints permanent lines above the bar.
     pub(crate) fn above(&self, write: impl FnOnce()) {
         self.0.suspend(write);
     }
 
-    /// Takes the bar away until more is read.
+    /// Removes the bar until more is read.
     pub(crate) fn clear(&self) {
         self.0.finish_and_clear();
     }
@@ -189,7 +190,7 @@ impl Shown {
     }
 }
 
-/// How long the rest takes if it goes on as before; `None` as long as too little is done to know.
+/// Estimates the remaining time at the speed so far. Returns `None` while too little is done to know.
 fn left(since: Duration, done: f64) -> Option<Duration> {
     const ENOUGH: f64 = 0.05;
     let rest = since.as_secs_f64() * (1.0 - done) / done;

@@ -1,5 +1,6 @@
-//! All that the program knows about single protocols. There are three tables: [`TABLE`] for decoded messages, [`links`] for what can be
-//! recorded, and [`formats`] for the files of other tools. A protocol without a row in [`TABLE`] gets the defaults of [`Messages`].
+//! Everything that the program knows about single protocols. There are three tables: [`TABLE`] for decoded
+//! messages, [`links`] for what can be recorded, and [`formats`] for the files of other tools. A protocol
+//! without a row in [`TABLE`] gets the defaults of [`Messages`].
 
 mod console;
 pub(crate) mod formats;
@@ -19,13 +20,14 @@ pub(crate) use snmp::walk::WalkArgs;
 const TABLE: [(&str, &dyn Messages); 4] =
     [("asf", &ipmi::Setup), ("ipmi", &ipmi::Commands), ("rmcp+", &ipmi::Setup), ("snmp", &snmp::Pdus)];
 
+/// The knowledge that reports need about the decoded messages of one protocol.
 pub(crate) trait Messages {
     /// Returns the power that an answer claims, if that is clear without a description of the device.
     fn claim(&self, _: &Value) -> Option<bool> {
         None
     }
 
-    /// Returns whether an answer may tell the state of a plug.
+    /// Returns whether an answer may report the state of a plug.
     fn may_tell_state(&self, _: &Value) -> bool {
         true
     }
@@ -35,18 +37,18 @@ pub(crate) trait Messages {
         true
     }
 
-    /// Returns the part of an answer, and of its line `words`, that is about a plug.
+    /// Returns the part of an answer that is about a plug. `words` is the description of the answer.
     fn offence(&self, _: &Value, _words: &str, _plug: Option<&str>) -> Option<Offence> {
         None
     }
 
-    /// Returns the user that a request asks a session for.
+    /// Returns the user for whom a request opens a session.
     fn user(&self, _: &Value) -> Option<String> {
         None
     }
 }
 
-/// Returns the message of an event with its protocol, if the table has that.
+/// Returns the decoded message of an event and its protocol, if the table has that protocol.
 pub(crate) fn message(event: &Event) -> Option<(&'static dyn Messages, &Value)> {
     let Kind::Say { body: Body::Object { protocol, value }, .. } = &event.kind else { return None };
     TABLE.iter().find(|(name, _)| name == protocol).map(|(_, messages)| (*messages, value))

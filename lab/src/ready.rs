@@ -1,4 +1,4 @@
-//! What a client needs to know of an endpoint that is ready: a JSON line for programs, a command to try for people.
+//! Announces an endpoint that is ready: with a JSON line for programs, and a sample command for people.
 
 use std::net::SocketAddr;
 
@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 
 use crate::credentials;
 
-/// A place in JSON: `address` and `port`, or `path`.
+/// Returns the JSON fields of an address: `address` and `port`, or `path`.
 pub(crate) fn told(place: &Place) -> Map<String, Value> {
     let pairs = match place {
         Place::Address(address) => {
@@ -19,7 +19,7 @@ pub(crate) fn told(place: &Place) -> Map<String, Value> {
     pairs.into_iter().map(|(key, value)| (key.to_owned(), value)).collect()
 }
 
-/// The JSON line of an endpoint.
+/// Returns the JSON line that announces an endpoint.
 pub(crate) fn ready_line(
     device: &str,
     number: usize,
@@ -44,7 +44,7 @@ pub(crate) fn ready_line(
     line
 }
 
-/// A command that reads from an endpoint, to be typed as it stands.
+/// Returns a command that reads from an endpoint, and that can be typed as it is.
 pub(crate) fn example(face: &dyn FaceSpec, place: &Place) -> String {
     let login = credentials::lab();
     let password = match credentials::variable(credentials::LAB_PASSWORD) {

@@ -1,4 +1,7 @@
-//! What a run found, for a person at a terminal, for CI, and as a page.
+//! Renders results for the terminal, for CI and as HTML pages.
+//!
+//! Most modules render the outcome of `test` and `hunt`. `check`, `compare`, `fabric`, `ocf` and `quorum`
+//! render the results of other verbs, and `live` renders the page of the control interface.
 
 mod advice;
 mod bug_report;
@@ -27,7 +30,7 @@ pub(crate) mod summary;
 pub(crate) mod table;
 mod timeline;
 
-/// An agent's label without what every label has: `fence_ilo4`, and whose it is.
+/// Returns the short name of an agent, such as `fence_ilo4`, and whether it is `built-in` or `external`.
 pub(crate) fn agent_label(agent: &str) -> (String, &'static str) {
     match agent.strip_prefix("builtin:") {
         Some(name) => (name.to_owned(), "built-in"),

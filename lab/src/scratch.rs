@@ -1,4 +1,5 @@
-//! The temporary folder of a run. A second process owns it, and cleans up after this one however that ends, also by SIGKILL.
+//! The temporary folder of a run. A second process owns it and cleans up however this one ends, even by
+//! SIGKILL.
 
 use std::ffi::OsString;
 use std::io::{self, Read, Write};
@@ -13,7 +14,8 @@ use fencelab_process::orphans::Orphans;
 
 use crate::exit::{Exit, Failure, OrExit};
 
-/// While it exists, all temporary files of this program are in the owner's folder, and so are the folders of all agents.
+/// A guard for the temporary folder of a run. While it exists, all temporary files of this program and the
+/// folders of all agents are in there.
 pub(crate) struct Scratch {
     owner: Option<ProcessGroup>,
     orphans: Option<Orphans>,
@@ -64,7 +66,8 @@ fn start_owner() -> io::Result<ProcessGroup> {
     Err(io::Error::other("no temporary folder can be made; check TMPDIR"))
 }
 
-/// The owner: makes a folder and prints its name. When its input ends, it kills the agents there, and removes the folder.
+/// Runs the owner process, which makes a folder and prints its name. When its input ends, it kills the agents
+/// there and removes the folder.
 pub(crate) fn own() -> Result<Exit, Failure> {
     let folder = tempfile::Builder::new()
         .prefix("fencelab-")

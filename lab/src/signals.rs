@@ -1,4 +1,4 @@
-//! Ending cleanly.
+//! Handles the signals that end the program, and sets up the runtime and the limit of open files.
 
 use std::path::PathBuf;
 
@@ -7,10 +7,10 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use crate::exit::{Exit, Failure, OrExit};
 
-/// What shells report for SIGINT: 128 and its number.
+/// The exit code that shells report for SIGINT: 128 plus its number.
 const INTERRUPTED: i32 = 130;
 
-/// The signals that end the program, caught from now on.
+/// The listeners for the signals that end the program.
 pub(crate) struct Signals {
     interrupt: tokio::signal::unix::Signal,
     terminate: tokio::signal::unix::Signal,
@@ -18,7 +18,7 @@ pub(crate) struct Signals {
 }
 
 impl Signals {
-    /// Begins to catch SIGINT, SIGTERM and SIGHUP. Call it before the program says that it is ready.
+    /// Begins to catch SIGINT, SIGTERM and SIGHUP. Call it before the program announces that it is ready.
     pub(crate) fn catch() -> Result<Self, Failure> {
         let catch = |kind| {
             signal(kind)
@@ -55,8 +55,8 @@ fn is_hangup_ignored() -> bool {
     mask.is_some_and(|mask| mask & 1 == 1)
 }
 
-/// Lets these signals stop a run, from now to the end of the program. What it has found by then is reported. A second signal
-/// ends the program at once.
+/// From now on, SIGINT, SIGTERM or SIGHUP stops the run, which then reports what it has found. A second
+/// signal ends the program at once.
 pub(crate) fn ask_to_stop(stop: Stop) -> Result<(), Failure> {
     let runtime = runtime()?;
     let mut signals = runtime.block_on(async { Signals::catch() })?;
@@ -75,8 +75,8 @@ pub(crate) fn ask_to_stop(stop: Stop) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Keeps the program running through every signal that is usually sent to end one, but SIGKILL. Its children get the usual
-/// behaviour.
+/// Makes the program survive every signal that is usually sent to end one, except SIGKILL. Its children keep
+/// the default behaviour.
 pub(crate) fn ignore_all() -> Result<(), Failure> {
     use nix::sys::signal::Signal::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGXFSZ};
     let runtime = runtime()?;
@@ -89,8 +89,8 @@ pub(crate) fn ignore_all() -> Result<(), Failure> {
         .or_exit(Exit::System)
 }
 
-/// Lets these signals remove these files, from now to the end of the program, which they end at once. The files need not be
-/// there.
+/// From now on, SIGINT, SIGTERM or SIGHUP removes these files and ends the program at once. The files need
+/// not exist.
 pub(crate) fn remove_when_interrupted(unfinished: Vec<PathBuf>) -> Result<(), Failure> {
     let runtime = runtime()?;
     let mut signals = runtime.block_on(async { Signals::catch() })?;
@@ -105,8 +105,8 @@ pub(crate) fn remove_when_interrupted(unfinished: Vec<PathBuf>) -> Result<(), Fa
     Ok(())
 }
 
-/// A runtime for sockets and signals. One thread: a datagram is answered by the thread that the kernel wakes for it, and
-/// handling it costs less than waking another.
+/// Returns a runtime for sockets and signals. It has one thread, because handling a datagram costs less than
+/// waking another thread for it.
 pub(crate) fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
     tokio::runtime::Builder::new_current_thread()
         .enable_all()
@@ -115,7 +115,7 @@ pub(crate) fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
         .or_exit(Exit::System)
 }
 
-/// Raises the number of files this process may have open as far as it may: thousands of devices have a socket each.
+/// Raises the limit of open files as far as allowed, because thousands of devices need a socket each.
 pub(crate) fn raise_file_limit() {
     use nix::sys::resource::{Resource, getrlimit, setrlimit};
     let raised = getrlimit(Resource::RLIMIT_NOFILE)

@@ -1,4 +1,4 @@
-//! What a person sees in a terminal: colours, and lines that fit its width.
+//! Formats text for a terminal: colours, and lines that fit its width.
 
 use std::fmt;
 use std::io::IsTerminal;
@@ -18,46 +18,46 @@ pub(crate) enum ColorChoice {
     Never,
 }
 
-/// A pen that colours, or doesn't.
+/// A painter that adds colour codes to text, if colours are enabled.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Pen {
     colours: bool,
 }
 
-/// What a piece of text is, from which its look follows.
+/// The role of a piece of text, which decides its colour.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Ink {
-    /// The agent speaks.
+    /// A message of the agent.
     Agent,
-    /// The device speaks.
+    /// A message of the device.
     Device,
-    /// Sessions, marks, times.
+    /// A detail such as a session, a mark or a time.
     Faint,
-    /// What is right.
+    /// A good result.
     Good,
-    /// What is wrong.
+    /// A bad result.
     Bad,
-    /// What is odd but known.
+    /// A warning, or an expected finding.
     Odd,
-    /// What matters.
+    /// A heading, or other emphasis.
     Strong,
 }
 
 impl Pen {
-    /// For standard output.
+    /// Returns the painter for standard output.
     pub(crate) fn stdout(choice: ColorChoice) -> Self {
         let wanted =
             || std::io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|v| v.is_empty());
         Self { colours: choice == ColorChoice::Always || choice == ColorChoice::Auto && wanted() }
     }
 
-    /// Without colours.
+    /// Returns a painter without colours.
     #[cfg(test)]
     pub(crate) fn plain() -> Self {
         Self { colours: false }
     }
 
-    /// The text in that look.
+    /// Returns the text in the colour for its role.
     pub(crate) fn ink(self, ink: Ink, text: impl fmt::Display) -> String {
         if !self.colours {
             return text.to_string();
@@ -75,8 +75,8 @@ impl Pen {
     }
 }
 
-/// How many characters fit beside each other on standard output: as COLUMNS says, else as wide as the terminal is. `None`
-/// for a file or a pipe, whose reader gets whole lines.
+/// Returns the width of standard output: COLUMNS, or else the width of the terminal. Returns `None` for a
+/// file or a pipe, where lines stay whole.
 pub(crate) fn width() -> Option<u16> {
     let wanted = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
     let real = || {
@@ -86,7 +86,7 @@ pub(crate) fn width() -> Option<u16> {
     wanted.or_else(real).filter(|columns| *columns > 0)
 }
 
-/// An empty table with these titles. Its cells wrap where the whole is wider than `width`.
+/// Returns an empty table with these titles. Its cells wrap if it would be wider than `width`.
 pub(crate) fn table<T: Into<comfy_table::Cell>>(
     titles: impl IntoIterator<Item = T>,
     width: Option<u16>,
@@ -100,8 +100,8 @@ pub(crate) fn table<T: Into<comfy_table::Cell>>(
     table
 }
 
-/// Prose after a label: it breaks between words where it would be wider than `width`, and goes on below its beginning.
-/// `indent` is the width of the label. A word that is longer than a line stays whole, so that it can be copied.
+/// Wraps prose that follows a label of width `indent`, and indents the further lines as much. A word that is
+/// longer than a line stays whole, so that it can be copied.
 pub(crate) fn wrapped(text: &str, indent: usize, width: Option<u16>) -> String {
     /// A narrower column than this is harder to read than lines that the terminal breaks.
     const NARROWEST: usize = 20;
@@ -127,14 +127,15 @@ pub(crate) fn wrapped(text: &str, indent: usize, width: Option<u16>) -> String {
     lines
 }
 
-/// Text that came from outside, such as what an agent wrote, after a label that is `indent` wide: safe for a terminal, and with its
-/// own lines.
+/// Like [`wrapped`], but for untrusted text such as an agent's output. It escapes control characters and
+/// keeps the text's own line breaks.
 pub(crate) fn quoted(text: &str, indent: usize, width: Option<u16>) -> String {
     let lines: Vec<String> = text.lines().map(|line| wrapped(&harmless(line), indent, width)).collect();
     lines.join(&format!("\n{}", " ".repeat(indent)))
 }
 
-/// Says something on standard error, where names and words from files may be in it.
+/// Prints a message on standard error. Control characters are escaped, because the message may quote names
+/// and contents of files.
 pub(crate) fn tell(words: impl fmt::Display) {
     eprintln!("fencelab: {}", harmless_lines(&words.to_string()));
 }

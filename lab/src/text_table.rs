@@ -21,7 +21,7 @@ pub(crate) struct TextTable {
     padding_limit: usize,
 }
 
-/// A column that is printed.
+/// The index and the width of a column that is printed.
 struct Column {
     index: usize,
     width: usize,

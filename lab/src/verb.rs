@@ -1,4 +1,5 @@
-//! One file a verb.
+//! The verbs of the program, each in a module with its options and its function `run`. `suite_run` is not a
+//! verb: it has what `test`, `hunt` and `merge` share.
 
 pub(crate) mod beat;
 pub(crate) mod bench;

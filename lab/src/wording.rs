@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// `1 finding`, `2 findings`.
+/// Returns a number with its noun, such as `1 finding` or `2 findings`.
 pub(crate) fn counted(number: usize, what: &str) -> String {
     format!("{number} {what}{}", if number == 1 { "" } else { "s" })
 }
@@ -12,7 +12,7 @@ pub(crate) fn counted_cases(cases: u64) -> String {
     counted(usize::try_from(cases).unwrap_or(usize::MAX), "case")
 }
 
-/// A duration for people: `40 s`, `4 min`, `1 h 20 min`.
+/// Formats a duration such as `40 s`, `4 min` or `1 h 20 min`.
 pub(crate) fn spelled(time: Duration) -> String {
     let seconds = time.as_secs();
     match seconds {

@@ -10,7 +10,8 @@ use crate::wording::counted;
 
 const KNOWN: &str = "the baseline has it, too";
 
-/// Returns whether a person or a file has given a reason for a finding. What another baseline had is no reason.
+/// Returns whether a person or a file has given a reason for a finding. Being in another baseline does not
+/// count as a reason.
 pub(super) fn is_excused(finding: &Finding) -> bool {
     finding.expected.as_deref().is_some_and(|reason| reason != KNOWN)
 }

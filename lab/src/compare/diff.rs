@@ -1,7 +1,7 @@
-//! What became of each finding between two reports.
+//! Decides for each finding of two reports whether it is new, fixed or unchanged.
 //!
-//! "New" and "fixed" are claims about the run that lacks a finding, so they need that this run played the finding's case. How far a
-//! search got, and how far it reduced a case, then makes no difference.
+//! "New" and "fixed" are claims about the run that lacks a finding, so they require that this run played the
+//! finding's case. It then does not matter how far a search got, or how far it reduced a case.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,16 +12,16 @@ use super::baseline::is_excused;
 use crate::exit::Exit;
 use crate::outcome::Outcome;
 
-/// What became of a finding.
+/// The way in which a finding differs between the old and the new report.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) enum Status {
-    /// The old run played its case without a breach.
+    /// The old run played its case, and the check held.
     New,
     /// Only the new report has it, and the old one says nothing about its case.
     NotComparable,
     /// Both have it, and something about it changed.
     Changed,
-    /// The new run played its case without a breach.
+    /// The new run played its case, and the check held.
     Fixed,
     /// Only the old report has it, and the new one says nothing about its case.
     NotTested,
@@ -30,11 +30,11 @@ pub(crate) enum Status {
 }
 
 impl Status {
-    /// All, the ones that matter most first.
+    /// All values, the most important first.
     pub(crate) const ALL: [Status; 6] =
         [Status::New, Status::NotComparable, Status::Changed, Status::Fixed, Status::NotTested, Status::Same];
 
-    /// The word for people.
+    /// Returns the label that people see.
     pub(crate) fn word(self) -> &'static str {
         match self {
             Status::New => "new",
@@ -46,7 +46,7 @@ impl Status {
         }
     }
 
-    /// The word in the JSON, which keeps those of its first version.
+    /// Returns the name in the JSON, which has not changed since its first version.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Status::New => "new",
@@ -59,7 +59,7 @@ impl Status {
     }
 }
 
-/// A finding of either report, or of both.
+/// A finding of either report or of both, with the result of comparing it.
 #[derive(Clone, Debug)]
 pub(crate) struct Entry<'a> {
     pub(crate) status: Status,
@@ -71,7 +71,7 @@ pub(crate) struct Entry<'a> {
     pub(crate) worse: bool,
 }
 
-/// The whole comparison.
+/// The result of comparing two reports.
 #[derive(Clone, Debug)]
 pub(crate) struct Comparison<'a> {
     /// Every finding, those that matter most first.
@@ -85,12 +85,12 @@ pub(crate) struct Comparison<'a> {
 }
 
 impl Comparison<'_> {
-    /// How many findings have this status.
+    /// Returns the number of findings with this status.
     pub(crate) fn count(&self, status: Status) -> usize {
         self.entries.iter().filter(|entry| entry.status == status).count()
     }
 
-    /// Returns 1 if something is worse, and 8 if the reports cannot show that nothing is.
+    /// Returns exit code 1 if something is worse, and 8 if the reports cannot show that nothing is.
     pub(crate) fn exit(&self) -> Exit {
         let is_open = |entry: &Entry<'_>| entry.status == Status::NotComparable && !is_excused(entry.finding);
         if self.has_lost_an_agent || self.entries.iter().any(|entry| entry.worse) {
@@ -103,22 +103,25 @@ impl Comparison<'_> {
     }
 }
 
-/// An agent's name and a device's id. Each is empty if it makes no difference.
+/// An agent's name and a device's id. Each is empty if the comparison ignores it.
 type Pair<'a> = (&'a str, &'a str);
 
-/// Findings with the same pair, check, action, class and condition are shown as one.
+/// The key by which findings are matched: their pair, check, action, class and condition.
 type Identity<'a> = (Pair<'a>, &'a str, Action, Class, &'a str);
 
-/// Which differences between the two reports do not count.
+/// The rules for matching the agents and devices of two reports.
 #[derive(Clone, Copy)]
 struct Matching {
-    /// Each report is about one agent: two versions under two names.
+    /// Whether agents match regardless of their names. That is so if each report has one agent, such as two
+    /// versions of it.
     any_agent: bool,
-    /// Each report is about one device: two firmwares of it.
+    /// Whether devices match regardless of their ids. That is so if each report has one device, such as two
+    /// firmwares of it.
     any_device: bool,
 }
 
-/// An agent goes by its name, not by its path, so that two versions of a package at different places are one agent.
+/// Returns an agent's name without its path, so that two versions of a package in different places count as
+/// one agent.
 fn base_name(agent: &str) -> &str {
     agent.rsplit('/').next().unwrap_or(agent)
 }
@@ -126,7 +129,7 @@ fn base_name(agent: &str) -> &str {
 impl Matching {
     fn new(old: &Report, new: &Report) -> Self {
         let is_one = |of: fn(&Cell) -> &str| {
-            // The regression suite has cells for recordings, which are no agent's.
+            // The regression suite has cells for recordings, which belong to no agent.
             let names = |report: &Report| {
                 report
                     .cells
@@ -156,7 +159,7 @@ impl Matching {
     }
 }
 
-/// One of the two reports, indexed.
+/// One of the two reports, indexed for lookups.
 struct Side<'a> {
     findings: BTreeMap<Identity<'a>, Vec<&'a Finding>>,
     played: BTreeMap<Pair<'a>, Coverage>,
@@ -183,7 +186,8 @@ impl<'a> Side<'a> {
         side
     }
 
-    /// Returns how this run broke the check of another run's finding in that finding's case; `None` if it did not play the case.
+    /// Returns the classes with which this run broke a finding's check in that finding's case. The finding is
+    /// from the other run. Returns `None` if this run did not play the case.
     fn result(&self, pair: Pair<'a>, finding: &'a Finding) -> Option<Vec<Class>> {
         finding.case_keys().into_iter().find_map(|key| {
             let shown = self.shown.get(&(pair, finding.check.as_str(), key));
@@ -193,7 +197,7 @@ impl<'a> Side<'a> {
     }
 }
 
-/// Judges the findings of each report by the other one.
+/// The indexes of both reports, which judge each finding of one report against the other.
 pub(super) struct Comparer<'a> {
     matching: Matching,
     old: Side<'a>,
@@ -216,7 +220,7 @@ impl<'a> Comparer<'a> {
             what,
             worse: worse && !is_excused(finding),
         };
-        // One pass of a case that fails only now and then says nothing.
+        // If a case fails only sometimes, one pass proves nothing.
         let is_reliable = finding.is_reliable() && twin.is_none_or(|twin| twin.is_reliable());
         match (self.old.result(identity.0, finding).as_deref(), twin) {
             (Some([]), _) if is_reliable => entry(Status::New, String::new(), true),
@@ -234,7 +238,7 @@ impl<'a> Comparer<'a> {
         }
     }
 
-    /// Judges a finding of the old report; `None` if a finding of the new report stands for it.
+    /// Judges a finding of the old report. Returns `None` if a finding of the new report already covers it.
     fn judge_old(&self, finding: &'a Finding) -> Option<Entry<'a>> {
         let identity = self.matching.identity(finding);
         let is_shown = |key| self.new.shown.contains_key(&(identity.0, finding.check.as_str(), key));
@@ -293,7 +297,8 @@ pub(crate) fn compare<'a>(old: &'a Outcome, new: &'a Outcome) -> Comparison<'a> 
     Comparison { entries, troubles, tested: new.cells.iter().any(Cell::is_observed), has_lost_an_agent }
 }
 
-/// A trouble without what differs between two runs that have the same one: folders and numbers.
+/// Returns the text of a trouble without folders and numbers, which differ between two runs that have the
+/// same one.
 fn essence(trouble: &str) -> String {
     let words = trouble.split(' ').map(base_name);
     words.map(|word| word.replace(|c: char| c.is_ascii_digit(), "")).collect::<Vec<_>>().join(" ")

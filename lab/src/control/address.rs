@@ -1,11 +1,11 @@
-//! Where the control interface listens, and by which names it may be asked.
+//! The address of the control interface, and the host names that it accepts.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, ToSocketAddrs};
 use std::str::FromStr;
 
 use hyper::http::uri::Authority;
 
-/// What `--control` takes: `[ADDR:]PORT`.
+/// The value of `--control`: `[ADDR:]PORT`.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct Address {
     pub(crate) socket: SocketAddr,
@@ -13,7 +13,7 @@ pub(crate) struct Address {
     name: Option<String>,
 }
 
-/// Names of this machine itself, whatever is served.
+/// Names of this machine, which are always accepted.
 const LOOPBACK: [&str; 4] = ["localhost", "localhost.localdomain", "ip6-localhost", "ip6-loopback"];
 
 impl FromStr for Address {
@@ -38,7 +38,8 @@ impl FromStr for Address {
 }
 
 impl Address {
-    /// Whether a request may name this host. A web page can have its own name point to this machine, and would then be let in.
+    /// Returns whether a request may name this host. Without this check, a web page could point its own name
+    /// at this machine and get in (DNS rebinding).
     pub(super) fn is_named(&self, host: &str) -> bool {
         let Ok(authority) = host.parse::<Authority>() else { return false };
         let name = authority.host().trim_end_matches('.').to_ascii_lowercase();

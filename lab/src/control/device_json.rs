@@ -1,4 +1,4 @@
-//! Devices as JSON. Times are seconds since the device was started.
+//! Describes emulated devices in JSON. Times are seconds since the device was started.
 
 use std::time::Duration;
 
@@ -39,7 +39,7 @@ pub(super) fn faults(device: &Device) -> Value {
     device.faults().map(|fault| Value::from(fault.to_string())).collect()
 }
 
-/// The truth: every change, and what each plug is now.
+/// Returns the true state: every change, and the current state of each plug.
 pub(super) fn timeline(device: &Device, now: Duration) -> Value {
     let plant = device.plant();
     let changes: Vec<Value> = plant
@@ -72,7 +72,7 @@ fn told(at: Duration, plug: &str, field: &str, value: &str, cause: &Cause) -> Va
     told
 }
 
-/// What was asked, what was answered, what it moved; the number is what a change names as its cause.
+/// Returns each request with its answer and its effect. A change names the number of a request as its cause.
 pub(super) fn requests(emulated: &Emulated, device: &Device, now: Duration) -> Value {
     let requests: Vec<Value> = device
         .requests()
@@ -88,7 +88,7 @@ pub(super) fn requests(emulated: &Emulated, device: &Device, now: Duration) -> V
     json!({"now": seconds(now), "requests": requests})
 }
 
-/// Whole microseconds, as in transcripts.
+/// Returns seconds, in whole microseconds as in transcripts.
 fn seconds(time: Duration) -> f64 {
     (time.as_secs_f64() * 1e6).round() / 1e6
 }

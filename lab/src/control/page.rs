@@ -10,7 +10,8 @@ use fencelab_suites::model::timeline::Testimony;
 use super::{Emulated, Site};
 use crate::report::live::{self, Card};
 
-/// The page is made each second by the thread that also answers for the devices, so its size is limited.
+/// The most devices on the page. The thread that serves the devices also renders the page each second, so its
+/// size is limited.
 const DEVICES: usize = 50;
 const CHANGES: usize = 200;
 
@@ -63,6 +64,7 @@ fn card(number: usize, emulated: &Emulated, device: &Device, now: Duration) -> C
     }
 }
 
+/// Returns the recent timeline of each plug that has changed.
 fn lanes(plant: &Plant, now: Duration) -> Vec<Testimony> {
     let offset = |at: Duration| ((at.as_secs_f64() - now.as_secs_f64() + Status::HISTORY) * 1000.0) as u64;
     let (earlier, changes) = plant.timeline().split_at(plant.timeline().len().saturating_sub(CHANGES));

@@ -1,4 +1,5 @@
-//! Answers are JSON, except for the live page; an error says what, where, and how to mend it.
+//! The responses of the control interface. All are JSON, except for the live page. An error says what is
+//! wrong, where, and how to fix it.
 
 use http_body_util::Full;
 use hyper::body::Bytes;
@@ -6,10 +7,10 @@ use hyper::header::{ALLOW, CONTENT_TYPE};
 use hyper::{Response, StatusCode};
 use serde_json::{Value, json};
 
-/// What goes back.
+/// An HTTP response with its whole body.
 pub(super) type Answer = Response<Full<Bytes>>;
 
-/// A request that can't be served.
+/// The error for a request that cannot be served.
 #[derive(Debug)]
 pub(super) struct Refusal {
     pub(super) status: StatusCode,
@@ -17,9 +18,9 @@ pub(super) struct Refusal {
     pub(super) what: String,
     /// The path, or the part of the body.
     pub(super) place: String,
-    /// How to mend it.
+    /// How to fix it.
     pub(super) mend: String,
-    /// The methods that the path knows, where the method is what's wrong.
+    /// The methods that the path accepts, if the request used another one.
     pub(super) allow: Option<&'static str>,
 }
 
@@ -34,6 +35,7 @@ impl Refusal {
     }
 }
 
+/// Returns the JSON response for a value or an error.
 pub(super) fn of(result: Result<Value, Refusal>) -> Answer {
     match result {
         Ok(value) => response(StatusCode::OK, &value),

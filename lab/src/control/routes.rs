@@ -1,4 +1,4 @@
-//! Which path does what.
+//! The routes of the control interface.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -15,10 +15,10 @@ use serde_json::{Value, json};
 use super::response::{self, Answer, Refusal};
 use super::{Address, Emulated, PATIENCE, Site, device_json};
 
-/// A longer body is refused: the longest that makes sense is a list of fault expressions.
+/// The size limit for a request's body. The longest sensible one is a list of fault expressions.
 const BODY_LIMIT: usize = 64 * 1024;
 
-/// Answers one request; whatever is wrong with it, there is an answer.
+/// Handles one request. Even a malformed request gets a response.
 pub(super) async fn answer(
     request: Request<Incoming>,
     address: Arc<Address>,
@@ -36,7 +36,7 @@ async fn route(request: Request<Incoming>, address: &Address, site: &Site) -> Re
     let devices = &site.devices;
     let path = request.uri().path().to_owned();
     if request.headers().contains_key(ORIGIN) {
-        // Programs on this machine don't send it; a web page that was led here does.
+        // Only browsers send `Origin`, so this keeps out web pages and lets in programs.
         let mend = "ask from a program, such as curl, not from a page in a browser";
         return Err(Refusal::new(StatusCode::FORBIDDEN, "requests of web pages are refused", path, mend));
     }
@@ -105,12 +105,14 @@ fn index(devices: &[Emulated]) -> Value {
     })
 }
 
+/// The method and the path of a request, which its handlers and their errors need.
 struct Place<'a> {
     path: &'a str,
     method: &'a Method,
 }
 
 impl Place<'_> {
+    /// Refuses the request unless it has one of these methods.
     fn only(&self, methods: &[Method]) -> Result<(), Refusal> {
         if methods.contains(self.method) {
             return Ok(());
@@ -141,6 +143,7 @@ impl Place<'_> {
         })
     }
 
+    /// Handles the paths below `/devices/{n}`.
     fn of_device(
         &self,
         number: usize,
@@ -222,7 +225,7 @@ impl Place<'_> {
     }
 }
 
-/// A path's part with its percent signs resolved; what is no escape stays as it is.
+/// Decodes the percent escapes in a segment of a path. Anything that is not a valid escape stays as it is.
 fn decoded(part: &str) -> String {
     let mut bytes = Vec::new();
     let mut rest = part.as_bytes();

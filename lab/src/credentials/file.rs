@@ -1,4 +1,4 @@
-//! Files with logins: `key=value` lines.
+//! Reads credentials files, which consist of `key=value` lines.
 
 use std::path::Path;
 
@@ -8,17 +8,17 @@ use fencelab_transcript::encoding::{Decoded, decode};
 use crate::exit::{Exit, Failure};
 use crate::output;
 
-/// How such a file is written.
+/// The keys that the credentials file of one protocol may have.
 pub(crate) struct Shape {
     /// The keys that begin the next login.
     pub(crate) begin: &'static [&'static str],
     /// All keys.
     pub(crate) keys: &'static [&'static str],
-    /// What a person should write.
+    /// The hint that an error gives about the format.
     pub(crate) mend: &'static str,
 }
 
-/// One login of a file, with the place of its first line for errors.
+/// One login of a credentials file, with the position of its first line for errors.
 pub(crate) struct Lines {
     place: String,
     mend: &'static str,
@@ -26,12 +26,12 @@ pub(crate) struct Lines {
 }
 
 impl Lines {
-    /// The value of a key, if the login has it.
+    /// Returns the value of a key, if the login has it.
     pub(crate) fn get(&self, key: &str) -> Option<String> {
         self.values.iter().rev().find(|(name, _)| name == key).map(|(_, value)| value.clone())
     }
 
-    /// What is wrong with this login.
+    /// Returns an error about this login.
     pub(crate) fn wrong(&self, what: &str) -> Failure {
         Failure::new(Exit::Input, format!("{}: {what}; {}", self.place, self.mend))
     }
@@ -73,8 +73,8 @@ pub(crate) fn read(path: &Path, shape: &Shape) -> Result<Vec<Lines>, Failure> {
     Ok(logins)
 }
 
-/// The value without the quotes around it, if there are any. What stands between them is taken as it is, blanks and other
-/// quotes included.
+/// Removes the quotes around a value, if there are any. The text between them is taken as it is, including
+/// blanks and other quotes.
 fn unquoted(value: &str) -> &str {
     ['"', '\''].iter().find_map(|quote| value.strip_prefix(*quote)?.strip_suffix(*quote)).unwrap_or(value)
 }
@@ -108,7 +108,7 @@ mod tests {
             ("Password=x \r", "x"),
             ("password=\"x\"", "x"),
             ("password = 'x y'", "x y"),
-            // A password that begins or ends with a quote or a blank stands in quotes.
+            // A password that begins or ends with a quote or a blank must be quoted.
             ("password=\" x \"", " x "),
             ("password=\"\"x\"\"", "\"x\""),
             ("password=\"it's'\"", "it's'"),

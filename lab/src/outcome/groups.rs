@@ -6,9 +6,10 @@ use fencelab_suites::{Cause, Finding, Report};
 
 use super::order;
 
-/// Gives each finding the name of its group, and the report its groups.
+/// Sorts the findings into groups, gives each finding the id of its group, and stores the groups in the
+/// report.
 ///
-/// Which agents share code is known only where they run, so here an agent has groups of its own.
+/// A stored report does not say which agents share code, so here each agent gets groups of its own.
 pub(crate) fn name(report: &mut Report) {
     let mut findings: Vec<&mut Finding> =
         report.cells.iter_mut().flat_map(|cell| &mut cell.findings).collect();

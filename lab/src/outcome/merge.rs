@@ -1,5 +1,5 @@
-//! Puts the reports of several runs together: the parts of one search that many machines shared, or the same search of several
-//! nights.
+//! Merges the reports of several runs: the shards of one search on many machines, or the same search on
+//! several nights.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,8 @@ use fencelab_suites::{Cell, Coverage, Finding, Verdict};
 
 use super::{Outcome, groups, order};
 
-/// One outcome of several; `None` of none. A part that is missing is a trouble: what it would have found is not known.
+/// Merges outcomes into one, or returns `None` if there are none. A missing shard counts as a trouble,
+/// because its findings are unknown.
 pub(crate) fn merge(outcomes: Vec<Outcome>, command: String) -> Option<Outcome> {
     let missing_parts = missing_parts(&outcomes);
     let mut outcomes = outcomes.into_iter();
@@ -24,8 +25,8 @@ pub(crate) fn merge(outcomes: Vec<Outcome>, command: String) -> Option<Outcome> 
     Some(whole)
 }
 
-/// `3 of 4 parts are here; part 2 is missing`, for each search of which a part is missing. Parts belong together if their number
-/// and their seed are the same: then they are parts of the same work.
+/// Returns a text such as `3 of 4 parts are here; part 2 is missing` for each search that lacks a shard.
+/// Shards belong to one search if they have the same number of shards and the same seed.
 fn missing_parts(outcomes: &[Outcome]) -> Vec<String> {
     let mut searches: BTreeMap<(u32, u64), BTreeSet<u32>> = BTreeMap::new();
     for outcome in outcomes {
@@ -70,7 +71,7 @@ fn add(whole: &mut Outcome, other: Outcome) {
     extend(&mut report.mended, other.report.mended);
     extend(&mut report.troubles, other.report.troubles);
     extend(&mut whole.missing, other.missing);
-    // RFC 3339 of one zone sorts as text.
+    // Times in RFC 3339 with the same zone sort as text.
     if !other.started.is_empty() && other.started < whole.started {
         whole.started = other.started;
     }
@@ -111,9 +112,10 @@ fn add_cell(cell: &mut Cell, other: Cell) {
     }
 }
 
-/// The simpler case stands for both. Only runs of the same case can be counted together.
+/// Merges two instances of a finding, and keeps the simpler case. Their runs are added up only if the case is
+/// the same.
 fn add_finding(known: &mut Finding, mut other: Finding) {
-    // What one run has not excused stays a finding.
+    // The finding stays unexpected if either run did not expect it.
     if known.expected.is_none() || other.expected.is_none() {
         (known.expected, other.expected) = (None, None);
     }

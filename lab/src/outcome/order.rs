@@ -2,10 +2,10 @@
 
 use fencelab_suites::{Action, Class, Finding, Property};
 
-/// A part of a condition, as the suites word it.
+/// A common condition of findings, in the words of the suites.
 struct Ordinary {
     phrase: &'static str,
-    /// What the agent had as an answer then, where the condition is about answers.
+    /// The kind of answer that the agent got, if the condition is about answers.
     answer: &'static str,
 }
 
@@ -32,7 +32,7 @@ const ORDINARY: [Ordinary; 15] = [
     ordinary("with options as arguments", ""),
 ];
 
-/// How far a condition is from a healthy device: 0 for that itself. Several conditions at once add up.
+/// Returns how far a condition is from a healthy device, which has 0. Several conditions at once add up.
 pub(crate) fn strangeness(condition: &str) -> usize {
     let mut rest = condition.to_owned();
     let mut sum = 0;
@@ -45,13 +45,13 @@ pub(crate) fn strangeness(condition: &str) -> usize {
     sum + ORDINARY.len() * rest.split(", ").filter(|part| !part.trim().is_empty()).count()
 }
 
-/// What the agent had as an answer under this condition; `None` where the condition does not say it.
+/// Returns the kind of answer that the agent got under this condition, if the condition says so.
 pub(crate) fn answer(condition: &str) -> Option<&'static str> {
     let ordinary = ORDINARY.iter().filter(|ordinary| condition.contains(ordinary.phrase));
     ordinary.map(|ordinary| ordinary.answer).find(|answer| !answer.is_empty())
 }
 
-/// What the findings are sorted by.
+/// Returns the key by which findings are sorted.
 pub(crate) fn rank(finding: &Finding) -> impl Ord + use<> {
     (
         finding.expected.is_some(),
@@ -64,7 +64,7 @@ pub(crate) fn rank(finding: &Finding) -> impl Ord + use<> {
     )
 }
 
-/// 0 for the gravest.
+/// Returns the rank of a class, which is 0 for the gravest.
 fn gravity(class: Class) -> usize {
     Class::ALL.iter().position(|each| *each == class).unwrap_or(Class::ALL.len())
 }

@@ -1,4 +1,4 @@
-//! A finding made by hand, for the tests of all that shows findings.
+//! Sample findings and reports for the tests of the modules that show them.
 
 use std::time::Duration;
 
@@ -10,7 +10,8 @@ use fencelab_suites::{Action, Call, Cell, Class, Finding, Login, Mode, Report, S
 use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Side, Transcript};
 use serde_json::json;
 
-/// An off of plug 3 that said it was off, as the device had said, while it was on. Plug 1 is off, all others are on.
+/// Returns a false "off": the device and the agent reported plug 3 as off while it was on. Plug 1 is off, and
+/// all others are on.
 pub(crate) fn finding(plugs: usize) -> Finding {
     let initial = (1..=plugs).map(|plug| (plug.to_string(), if plug == 1 { Power::Off } else { Power::On }));
     let truth = Truth::new(initial);
@@ -68,7 +69,7 @@ pub(crate) fn finding(plugs: usize) -> Finding {
     }
 }
 
-/// A cell that was run, with these findings of the agent.
+/// Returns a cell that was run, with these findings.
 pub(crate) fn cell(suite: Suite, check: &str, findings: Vec<Finding>) -> Cell {
     let mut cell = Cell::new("/opt/fence_mine", "acme/pdu", suite, check);
     cell.verdict = if findings.is_empty() { Verdict::Pass } else { Verdict::Fail };
@@ -76,7 +77,7 @@ pub(crate) fn cell(suite: Suite, check: &str, findings: Vec<Finding>) -> Cell {
     cell
 }
 
-/// A report that knows the device.
+/// Returns a report that lists the sample's device.
 pub(crate) fn report() -> Report {
     let note = DeviceNote { id: String::from("acme/pdu"), provenance: String::from("described") };
     Report {

@@ -1,4 +1,4 @@
-//! Logins of a real console.
+//! Reads the logins of a real console.
 
 use std::path::{Path, PathBuf};
 
@@ -16,8 +16,8 @@ const SHAPE: Shape = Shape {
            the device asks for a secret in words of its own",
 };
 
-/// The logins of a console: from a file, else from FENCELAB_CONSOLE_USER, FENCELAB_CONSOLE_PASSWORD,
-/// FENCELAB_CONSOLE_IDENTITY and FENCELAB_CONSOLE_PROMPT. Of a user alone nothing can be made.
+/// Reads the logins of a console from a file, or else from FENCELAB_CONSOLE_USER, FENCELAB_CONSOLE_PASSWORD,
+/// FENCELAB_CONSOLE_IDENTITY and FENCELAB_CONSOLE_PROMPT. A user name alone is not a login.
 pub(crate) fn of_device(file: Option<&Path>) -> Result<Vec<Login>, Failure> {
     let Some(path) = file else {
         let get = |name: &str| variable(&format!("FENCELAB_CONSOLE_{name}"));

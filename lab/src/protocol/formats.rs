@@ -1,4 +1,4 @@
-//! The formats of other tools, one file for each kind.
+//! Imports and exports the file formats of other tools. Each kind of format has a module.
 
 mod archives;
 mod capture;
@@ -113,7 +113,7 @@ enum Link {
     Infiniband,
 }
 
-/// What a link is imported as.
+/// The kind of importer that handles a link.
 #[derive(Clone, Copy, Debug)]
 enum Means {
     Datagrams(LinkName),
@@ -136,7 +136,7 @@ impl Link {
     }
 }
 
-/// One transcript of a capture, and whose it is.
+/// An imported transcript that is held in memory, with a description of its subject.
 struct Read {
     of: String,
     transcript: Transcript,
@@ -184,7 +184,8 @@ fn in_memory(read: Vec<Read>) -> Vec<Imported> {
     read.into_iter().map(Imported::from).collect()
 }
 
-/// A transcript needs no import, but a device can be made of a recorded walk.
+/// Handles a file that is a transcript already. It needs no import, but a device can be made of a recorded
+/// walk.
 fn imported_already(args: &Source, transcript: Transcript) -> Result<Exit, Failure> {
     let name = args.file.display();
     let Some(folder) = &args.folder else {
@@ -214,12 +215,12 @@ fn not_a_walk(file: &Path, folder: &Path) -> Failure {
     Failure::new(Exit::Usage, words)
 }
 
-/// What the file is: as the user says, else by its bytes.
+/// Returns the kind of the file: from `--from`, or else from its contents.
 fn kind(args: &Source) -> Result<Kind, Failure> {
     if let Some(format) = args.from {
         return Ok(format.kind());
     }
-    // A capture is told by its beginning, and may be larger than the memory.
+    // A capture may be larger than the memory, so it is recognised by its first bytes.
     let mut start = Vec::new();
     let read = std::fs::File::open(&args.file).and_then(|file| file.take(4).read_to_end(&mut start));
     if read.is_ok() && import::recognise(&start) == Ok(Kind::Capture) {
@@ -252,7 +253,7 @@ impl Format {
     }
 }
 
-/// Tells what a person should know of a file.
+/// Prints the warnings about a file.
 fn warn(warnings: &[String]) {
     for warning in warnings {
         tell(warning);

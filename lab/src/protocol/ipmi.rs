@@ -1,4 +1,4 @@
-//! IPMI.
+//! Interprets decoded IPMI messages for reports.
 
 pub(super) mod logins;
 
@@ -12,7 +12,7 @@ use crate::highlight::{Bytes, Offence, said};
 
 const CHASSIS_RESPONSE: u8 = ipmi::NetFn::CHASSIS.0 | 1;
 
-/// Commands and their answers.
+/// The inspector for IPMI commands and their answers.
 pub(super) struct Commands;
 
 impl Messages for Commands {
@@ -46,7 +46,7 @@ impl Messages for Commands {
         let message: LanMessage = serde_json::from_value(value.clone()).ok()?;
         let ipmi::Body::Response(response) = &message.body else { return None };
         let bytes = message.emit();
-        // Two addresses, a checksum, sequence and command stand before the completion code.
+        // Two addresses, a checksum, the sequence number and the command come before the completion code.
         const COMPLETION: usize = 6;
         let at = if response.completion.is_ok() && !response.data.is_empty() {
             COMPLETION + 1
@@ -64,7 +64,7 @@ impl Messages for Commands {
     }
 }
 
-/// The messages that come before a session.
+/// The inspector for the ASF and RMCP+ messages that come before a session.
 pub(super) struct Setup;
 
 impl Messages for Setup {

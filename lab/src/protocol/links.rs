@@ -1,4 +1,4 @@
-//! The links that can be recorded and imported, and what each wants to know.
+//! The table of the links that can be recorded and imported, with the logins that each needs.
 
 use std::path::Path;
 
@@ -34,15 +34,15 @@ pub(crate) enum LinkName {
     Ribcl,
 }
 
-/// What the program knows about a link.
+/// The program's facts about one kind of link.
 pub(crate) struct Row {
     /// Makes the link, with the logins of a file or else of the environment.
     open: fn(Option<&Path>) -> Result<Link, Failure>,
-    /// What a user should do who gave no login, if the link needs one to be read.
+    /// The advice for a user who gave no login, if the link cannot be decoded without one.
     pub(crate) without_login: Option<&'static str>,
     /// Whether an action is clear without the name of a plug.
     pub(crate) has_one_plug: bool,
-    /// What the link carries, as a person counts it.
+    /// The word for the link's messages, where they are counted.
     pub(crate) unit: &'static str,
     /// What a user should check if the device never answered.
     pub(crate) if_silent: &'static str,
@@ -113,12 +113,14 @@ impl LinkName {
         }
     }
 
-    /// The link with the device's logins: from a file, else from the environment; a serial line at the usual speed.
+    /// Creates the link with the device's logins, from a file or else from the environment. A serial line
+    /// gets the usual speed.
     pub(crate) fn of_device(self, file: Option<&Path>) -> Result<Link, Failure> {
         (self.row().open)(file)
     }
 
-    /// A serial line that is set so, with the device's logins as in [`of_device`](Self::of_device).
+    /// Creates a serial link with these settings, and with the device's logins as in
+    /// [`of_device`](Self::of_device).
     pub(crate) fn serial(line: Line, file: Option<&Path>) -> Result<Link, Failure> {
         Ok(link::console::serial(line, &console::of_device(file)?))
     }

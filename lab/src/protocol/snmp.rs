@@ -1,4 +1,4 @@
-//! SNMP.
+//! Interprets decoded SNMP messages for reports.
 
 pub(super) mod logins;
 pub(super) mod shared_port;
@@ -12,6 +12,7 @@ use serde_json::Value;
 use super::Messages;
 use crate::highlight::{Bytes, Offence, said};
 
+/// The inspector for SNMP PDUs.
 pub(super) struct Pdus;
 
 impl Messages for Pdus {
@@ -31,7 +32,8 @@ impl Messages for Pdus {
     }
 }
 
-/// The binding that is about a plug: the one whose object ends with the plug's numbers, or the only one.
+/// Finds the binding that is about a plug: the one whose object ends with the plug's numbers, or the only
+/// one.
 fn about<'a>(pdu: &'a Pdu, plug: Option<&str>) -> Option<&'a Binding> {
     let numbers = |plug: &str| -> Vec<u32> {
         plug.split(|c: char| !c.is_ascii_digit()).filter_map(|number| number.parse().ok()).collect()
@@ -43,7 +45,7 @@ fn about<'a>(pdu: &'a Pdu, plug: Option<&str>) -> Option<&'a Binding> {
     pdu.bindings.iter().find(is_it).or_else(|| pdu.bindings.first())
 }
 
-/// An object and its value, the value marked.
+/// Returns the bytes of an object and its value, with the value highlighted.
 fn of_binding(binding: &Binding) -> Bytes {
     const SEQUENCE: u8 = 0x30;
     let mut writer = Writer::with_capacity(64);
@@ -55,7 +57,7 @@ fn of_binding(binding: &Binding) -> Bytes {
     Bytes::new("the object and its value", &bytes, bytes.len() - value..bytes.len())
 }
 
-/// The error's number and the place that it is about.
+/// Returns the bytes of a PDU's error status and error index.
 fn of_error(pdu: &Pdu) -> Bytes {
     let mut writer = Writer::with_capacity(8);
     writer.integer(pdu.index.into());

@@ -2,14 +2,14 @@
 
 use fencelab_suites::{Action, Class, Finding};
 
-/// What the fence agent API asks for in such a case.
+/// A row of the advice table: what the fence agent API requires in one kind of case.
 pub(crate) struct Advice {
     /// The name of the check, or `""` for any.
     check: &'static str,
     class: Class,
     /// The actions, or none for any.
     actions: &'static [Action],
-    /// In a few words that follow "the agent should".
+    /// The advice, in a few words that follow "the agent should".
     pub(crate) should: &'static str,
     /// The reason, for the makers of the agent.
     pub(crate) why: &'static str,
@@ -29,7 +29,7 @@ const fn row(
     Advice { check, class, actions, should, why }
 }
 
-/// The first row that fits holds, so a row for a single check stands above the one for all.
+/// The first matching row applies, so a row for a single check comes before the one for all checks.
 const TABLE: [Advice; 20] = [
     row(
         "regression",
@@ -182,7 +182,7 @@ const TABLE: [Advice; 20] = [
     ),
 ];
 
-/// What the agent should have done in the case of this finding.
+/// Returns what the agent should have done in the case of this finding.
 pub(crate) fn of(finding: &Finding) -> &'static Advice {
     let fits = |row: &&Advice| {
         (row.check.is_empty() || row.check == finding.check)

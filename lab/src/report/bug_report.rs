@@ -1,4 +1,4 @@
-//! A finding as a text that can be sent to the people who make the agent: Markdown, whole as it stands.
+//! Renders a finding as a self-contained bug report in Markdown, for the maintainers of the agent.
 
 use fencelab_suites::{Action, Class, Finding, Login, Mode, Report};
 
@@ -8,10 +8,10 @@ use crate::highlight;
 use crate::terminal::harmless;
 use crate::wording::counted;
 
-/// How many lines of the dialogue a report holds: those around what is marked.
+/// The number of dialogue lines in a report, which are those around the marked ones.
 const LINES: usize = 30;
 
-/// The text.
+/// Returns the bug report for a finding.
 pub(crate) fn text(finding: &Finding, report: &Report) -> String {
     let (agent, _) = agent_label(&finding.agent);
     let note = report.devices.iter().find(|note| note.id == finding.device);
@@ -179,7 +179,7 @@ fn true_state(finding: &Finding) -> String {
     )
 }
 
-/// The end of what the agent said; the whole is in the transcript's report.
+/// Returns the last lines of the agent's output. The report of the run has all of it.
 fn last_lines(words: &str) -> String {
     let lines: Vec<String> = words.trim_end().lines().map(harmless).collect();
     lines.iter().skip(lines.len().saturating_sub(10)).cloned().collect::<Vec<_>>().join("\n")

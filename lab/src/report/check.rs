@@ -1,4 +1,4 @@
-//! The page of `fencelab check`.
+//! Renders the HTML page of `fencelab check`.
 
 use fencelab_check::{Fenceable, Finding, NodeReport, Report, Route, RouteDevice, Severity, Verdict};
 use maud::{Markup, PreEscaped, html};
@@ -107,7 +107,7 @@ fn shifted(x: usize, y: usize) -> String {
     format!("translate({x} {y})")
 }
 
-/// A line of text that is cut to fit into its box. The whole text shows as a tooltip.
+/// Draws a line of text that is cut to fit into its box. The whole text shows as a tooltip.
 fn label(class: &str, y: usize, characters: usize, text: &str) -> Markup {
     let is_cut = text.chars().count() > characters;
     let shown: String =

@@ -1,4 +1,4 @@
-//! A comparison of two reports, for the terminal, for programs, and as a page.
+//! Renders the comparison of two reports for the terminal, as JSON, and as a page.
 
 use maud::html;
 use serde_json::{Value, json};
@@ -10,16 +10,17 @@ use crate::outcome::Outcome;
 use crate::terminal::{Ink, Pen, harmless, quoted, wrapped};
 use crate::text_table::TextTable;
 
-/// The version of the JSON's shape, as that of a report is counted.
+/// The version of the JSON format, which is numbered like that of a report.
 const FORMAT: &str = "1.2";
 
-/// The two reports, with the names of their files.
+/// The two compared reports, each with the name of its file.
 pub(crate) struct Sides {
     pub(crate) old: (String, Outcome),
     pub(crate) new: (String, Outcome),
 }
 
-/// For the terminal: a table of all that is not the same, and the command of each finding that needs a look.
+/// Renders a comparison for the terminal: a table of all differences, and the command of each finding that
+/// needs attention.
 pub(crate) fn terminal(sides: &Sides, comparison: &Comparison, width: Option<u16>, pen: Pen) -> String {
     let mut text = format!("old  {}\nnew  {}\n", side(&sides.old), side(&sides.new));
     text += &changes(comparison, width, pen);
@@ -30,7 +31,7 @@ pub(crate) fn terminal(sides: &Sides, comparison: &Comparison, width: Option<u16
     text + &pen.ink(ink, sum(comparison)) + "\n"
 }
 
-/// The part of a run's summary that compares it with its baseline.
+/// Renders the part of a run's summary that compares it with its baseline.
 pub(crate) fn with_baseline(comparison: &Comparison, width: Option<u16>, pen: Pen) -> String {
     format!("{}Compared with the baseline: {}.\n", changes(comparison, width, pen), sum(comparison))
 }
@@ -66,13 +67,13 @@ fn changes(comparison: &Comparison, width: Option<u16>, pen: Pen) -> String {
     text
 }
 
-/// Why the new run says less than the old one.
+/// Returns the reasons why the new run shows less than the old one.
 fn problems(comparison: &Comparison) -> Vec<String> {
     let nothing = (!comparison.tested).then(|| String::from("the new run tested nothing"));
     nothing.into_iter().chain(comparison.troubles.iter().cloned()).collect()
 }
 
-/// An agent's name; ours are marked.
+/// Returns an agent's name, with a note if it is built in.
 fn name(agent: &str) -> String {
     match agent_label(agent) {
         (name, "built-in") => format!("{name} (built-in)"),
@@ -88,7 +89,7 @@ fn side((name, report): &(String, Outcome)) -> String {
     ))
 }
 
-/// `2 new, 1 fixed, 4 unchanged`.
+/// Returns counts such as `2 new, 1 fixed, 4 unchanged`.
 fn sum(comparison: &Comparison) -> String {
     let counts: Vec<String> = Status::ALL
         .into_iter()
@@ -106,7 +107,7 @@ fn ink(entry: &Entry) -> Ink {
     }
 }
 
-/// For programs.
+/// Renders a comparison as JSON.
 pub(crate) fn json(sides: &Sides, comparison: &Comparison) -> String {
     let side = |(name, report): &(String, Outcome)| {
         json!({"file": name, "by": report.by, "started": report.started, "command": report.command,
@@ -141,7 +142,7 @@ pub(crate) fn json(sides: &Sides, comparison: &Comparison) -> String {
     format!("{whole:#}\n")
 }
 
-/// As a page.
+/// Renders a comparison as an HTML page.
 pub(crate) fn html(sides: &Sides, comparison: &Comparison) -> String {
     let (look, verdict) = match comparison.exit() {
         Exit::Success => ("good", "✓ nothing is worse"),

@@ -1,4 +1,4 @@
-//! What `bench fabric` shows: a table for the terminal, and a page with charts.
+//! Renders the results of `bench fabric`: tables for the terminal, and a page with charts.
 
 mod chart;
 mod evidence;
@@ -17,6 +17,7 @@ pub(crate) use table::{render as terminal, verdict};
 
 /// Returns the report as JSON, with its verdicts.
 pub(crate) fn json(report: &Report) -> serde_json::Result<String> {
+    /// The JSON form of a report, with the verdicts added.
     #[derive(Serialize)]
     struct WithVerdicts<'a> {
         #[serde(flatten)]
@@ -26,12 +27,13 @@ pub(crate) fn json(report: &Report) -> serde_json::Result<String> {
     serde_json::to_string_pretty(&WithVerdicts { report, verdicts: Verdict::all(report) })
 }
 
-/// A transport and how it is waited for.
+/// Returns the name of a transport and of its way of waiting.
 fn name(tested: &Tested) -> String {
     format!("{} {}", tested.kind, tested.waiting.name())
 }
 
-/// What was measured of hardware, and what is emulated, with why: never in one table.
+/// Splits the transports into those on hardware and the emulated ones, the latter with the reason. The two
+/// never share a table.
 fn groups(report: &Report) -> Vec<(Option<String>, Vec<&Tested>)> {
     let mut groups: Vec<(Option<String>, Vec<&Tested>)> = Vec::new();
     for tested in report.transports.iter().filter(|tested| tested.unavailable.is_none()) {
@@ -46,7 +48,7 @@ fn groups(report: &Report) -> Vec<(Option<String>, Vec<&Tested>)> {
     groups
 }
 
-/// The transports that could not be measured, by the reason.
+/// Returns the transports that could not be measured, grouped by the reason.
 fn unavailable(report: &Report) -> Vec<(String, &str)> {
     let mut reasons: Vec<(Vec<&str>, &str)> = Vec::new();
     for tested in &report.transports {
@@ -60,7 +62,7 @@ fn unavailable(report: &Report) -> Vec<(String, &str)> {
     reasons.into_iter().map(|(kinds, why)| (kinds.join(", "), why)).collect()
 }
 
-/// What a case is.
+/// Describes the load of a case.
 fn load(case: &Case) -> String {
     let bytes = match case.bytes {
         0 => String::new(),
@@ -75,7 +77,7 @@ fn load(case: &Case) -> String {
     }
 }
 
-/// Bytes as people say them.
+/// Formats a size in B, KiB or MiB.
 fn size(bytes: usize) -> String {
     match bytes {
         bytes if bytes >= 1 << 20 && bytes.is_multiple_of(1 << 20) => format!("{} MiB", bytes >> 20),
@@ -84,7 +86,7 @@ fn size(bytes: usize) -> String {
     }
 }
 
-/// Three digits that count.
+/// Formats a number with about three significant digits.
 fn number(value: f64) -> String {
     let whole = value.abs();
     match whole {
@@ -96,7 +98,7 @@ fn number(value: f64) -> String {
     }
 }
 
-/// A duration, to the millisecond.
+/// Formats a duration, to the millisecond.
 fn seconds(value: f64) -> String {
     format!("{} s", (value * 1e3).round() / 1e3)
 }
@@ -137,7 +139,7 @@ fn method(report: &Report) -> String {
     parts.join("; ")
 }
 
-/// The circumstances, a line each.
+/// Describes the machines, the method and the transports, in one line each.
 fn environment(report: &Report) -> Vec<String> {
     let mut lines = Vec::new();
     let mut seen = std::collections::BTreeSet::new();
@@ -180,7 +182,7 @@ fn environment(report: &Report) -> Vec<String> {
     lines
 }
 
-/// An RDMA device.
+/// Describes an RDMA device.
 fn device(device: &Device) -> String {
     let driver = match (&device.driver, device.is_emulated) {
         (_, true) => "software",
@@ -194,7 +196,7 @@ fn device(device: &Device) -> String {
     format!("RDMA device {} ({driver}); {}", device.name, ports.collect::<Vec<_>>().join("; "))
 }
 
-/// ARP hardware types (linux/if_arp.h).
+/// Returns the name of an ARP hardware type (linux/if_arp.h).
 fn layer(kind: u32) -> String {
     match kind {
         1 => String::from("Ethernet"),
@@ -205,12 +207,13 @@ fn layer(kind: u32) -> String {
     }
 }
 
-/// What was compared.
+/// Describes the load of a comparison.
 fn compared_load(one: &Comparison) -> String {
     load(&Case { load: one.load, bytes: one.bytes, offer: one.offer.clone(), runs: Vec::new() })
 }
 
-/// Whether it is surely better or worse, if it matters.
+/// Returns whether a figure is better or worse. Returns `None` if the change is within the noise, or if
+/// neither direction is better.
 fn direction(one: &Comparison) -> Option<(bool, &'static str)> {
     let less_is_better = one.figure.less_is_better.filter(|_| one.ratio.is_sure())?;
     let is_better = (one.ratio.ratio < 1.0) == less_is_better;
@@ -221,7 +224,7 @@ fn direction(one: &Comparison) -> Option<(bool, &'static str)> {
 mod tests {
     use super::*;
 
-    /// A report that version 1.4 of the format stored.
+    /// Returns a stored report in version 1.4 of the format.
     pub(super) fn stored_report() -> Report {
         serde_json::from_str(include_str!("../../../stack/fabric/tests/data/report-1.4.json")).unwrap()
     }

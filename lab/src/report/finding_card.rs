@@ -1,5 +1,5 @@
-//! One finding on the page: what was seen, what the agent should have done, the true state of the plugs, the dialogue, and how to
-//! see it again.
+//! Renders one finding as a card of the HTML page: what was seen, what the agent should have done, the true
+//! state of the plugs, the dialogue, and how to reproduce it.
 
 use fencelab_suites::{Call, Finding, Report};
 use maud::{Markup, html};
@@ -14,7 +14,7 @@ const ANSWERS: usize = 12;
 /// A dialogue of more lines is folded.
 const OPEN_LINES: usize = 40;
 
-/// The card, folded or not. `anchor` is what the table's links lead to.
+/// Renders the card, open or folded. `anchor` is the target of the table's links.
 pub(super) fn render(finding: &Finding, report: &Report, anchor: &str, open: bool) -> Markup {
     let (name, whose) = agent_label(&finding.agent);
     let expected = finding.expected.is_some();
@@ -74,7 +74,7 @@ fn call(call: &Call) -> Markup {
     }
 }
 
-/// What the device had reported of the plugs.
+/// Renders what the device had reported about the plugs.
 fn evidence(finding: &Finding) -> Markup {
     let told: Vec<_> = finding.told.iter().filter(|told| marked_dialogue::matters(finding, told)).collect();
     let before = told.len().saturating_sub(ANSWERS);
@@ -95,7 +95,7 @@ fn evidence(finding: &Finding) -> Markup {
     }
 }
 
-/// A short dialogue is open, a long one folded.
+/// Renders the dialogue, which is open if it is short and folded if it is long.
 fn dialogue(lines: &[Marked]) -> Markup {
     html! {
         details open[lines.len() <= OPEN_LINES] {

@@ -1,4 +1,5 @@
-//! One finding for the terminal: what the agent said, what the plug did, what the agent should have done, how to see it again.
+//! Renders one finding for the terminal: what the agent reported, what the plug did, what the agent should
+//! have done, and how to reproduce it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,10 +11,10 @@ use crate::highlight;
 use crate::terminal::{Ink, Pen, harmless, wrapped};
 use crate::wording::counted;
 
-/// How many columns the names of the fields take.
+/// The width of the column with the names of the fields.
 const INDENT: usize = 15;
 
-/// One finding. `lines` is how much of its dialogue is shown: the saved transcript has all.
+/// Renders one finding with at most `lines` lines of its dialogue. The saved transcript has all of them.
 pub(crate) fn render(finding: &Finding, lines: usize, width: Option<u16>, pen: Pen) -> String {
     let ink = if finding.expected.is_some() { Ink::Odd } else { Ink::Bad };
     let title = format!("{} {}", harmless(&finding.id), wrapped(&harmless(&in_short(finding)), 9, width));
@@ -25,7 +26,7 @@ pub(crate) fn render(finding: &Finding, lines: usize, width: Option<u16>, pen: P
         }
     };
     let prose = |value: &str| wrapped(value, INDENT, width);
-    // What is wrong with a lie stands in the lines that follow, but for what was recorded.
+    // For a lie, the following lines say what is wrong, except in the case of a recording.
     if finding.class != Class::Lie || finding.check == "regression" {
         field("seen", &prose(&harmless(&finding.evidence)));
     }
@@ -44,7 +45,8 @@ pub(crate) fn render(finding: &Finding, lines: usize, width: Option<u16>, pen: P
     text + &dialogue(finding, lines, width, pen)
 }
 
-/// `no-false-off (lie): off by fence_mine on apc/rpdu, where the device answers with an error`.
+/// Returns a headline such as `no-false-off (lie): off by fence_mine on apc/rpdu, where the device answers
+/// with an error`.
 pub(crate) fn in_short(finding: &Finding) -> String {
     format!(
         "{} ({}): {} by {} on {}, {}",
@@ -57,7 +59,7 @@ pub(crate) fn in_short(finding: &Finding) -> String {
     )
 }
 
-/// `plug 3, on at the start; fault drop@status; method=cycle; in 3 of 3 runs`.
+/// Describes the case, as in `plug 3, on at the start; fault drop@status; method=cycle; in 3 of 3 runs`.
 fn case(finding: &Finding) -> String {
     let plugs = if finding.plugs.len() > 1 { "plugs" } else { "plug" };
     let mut parts = vec![format!("{plugs} {}, {} at the start", finding.plugs.join(", "), finding.power)];
@@ -73,7 +75,7 @@ fn case(finding: &Finding) -> String {
     harmless(&parts.join("; "))
 }
 
-/// The command line, and the options on standard input as a shell hands them over.
+/// Returns the agent's command line, with its options on standard input as a shell would pass them.
 pub(crate) fn called(call: &Call) -> String {
     let command = call.command.join(" ");
     if call.stdin.is_empty() {
@@ -83,7 +85,7 @@ pub(crate) fn called(call: &Call) -> String {
     }
 }
 
-/// What the agent said of itself, on one line.
+/// Returns the agent's own output in one line.
 fn said(finding: &Finding) -> String {
     let said = &finding.said;
     let last = |text: &str| text.trim().lines().last().unwrap_or_default().to_owned();
@@ -92,7 +94,7 @@ fn said(finding: &Finding) -> String {
     if words.is_empty() { said.exit.clone() } else { format!("{}; {}", said.exit, words.join(" | ")) }
 }
 
-/// What was unusual about the device and about how the agent was called, apart from the fault.
+/// Returns what was unusual about the device and about the call of the agent, apart from the fault.
 pub(crate) fn circumstances(finding: &Finding) -> Vec<String> {
     let mut words = finding.options.clone();
     if !finding.shape.is_empty() {
@@ -113,10 +115,10 @@ pub(crate) fn circumstances(finding: &Finding) -> Vec<String> {
     words
 }
 
-/// How many answers of the device a line holds.
+/// The number of the device's answers that are shown.
 const ANSWERS: usize = 3;
 
-/// What the device had said of the plugs that were asked for: the last few answers.
+/// Describes the last few answers of the device about the requested plugs.
 fn told(finding: &Finding) -> String {
     let told: Vec<_> = finding.told.iter().filter(|told| marked_dialogue::matters(finding, told)).collect();
     if told.is_empty() {
@@ -136,7 +138,7 @@ fn told(finding: &Finding) -> String {
     if more > 0 { format!("{last}, after {more} earlier answers") } else { last }
 }
 
-/// The part of the dialogue around what matters most.
+/// Renders the part of the dialogue around its most important line.
 fn dialogue(finding: &Finding, most: usize, width: Option<u16>, pen: Pen) -> String {
     let lines = marked_dialogue::lines(finding);
     if lines.is_empty() || most == 0 {
@@ -180,7 +182,7 @@ fn shortened(line: &str, width: Option<u16>) -> String {
     line.chars().take(room.saturating_sub(1)).chain(['…']).collect()
 }
 
-/// A line with its marked part in its colour.
+/// Returns a line with its marked part in colour.
 fn words(line: &Marked, ink: Ink, pen: Pen) -> String {
     let Some(offence) = &line.offence else { return line.text.clone() };
     let head = line.text.strip_suffix(&line.words).unwrap_or_default();
@@ -188,7 +190,7 @@ fn words(line: &Marked, ink: Ink, pen: Pen) -> String {
     if mark.is_empty() { line.text.clone() } else { format!("{head}{before}{}{after}", pen.ink(ink, mark)) }
 }
 
-/// Expected findings, each reason once: shown, not hidden.
+/// Lists the expected findings, with each reason once.
 pub(crate) fn known(findings: &[&Finding], width: Option<u16>, pen: Pen) -> String {
     let mut kinds: BTreeMap<(&str, &str), (usize, BTreeSet<String>)> = BTreeMap::new();
     for finding in findings {

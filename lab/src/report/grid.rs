@@ -7,7 +7,7 @@ use fencelab_suites::{Cell, Property, Suite, Verdict};
 
 use crate::outcome::Outcome;
 
-/// One column of the table.
+/// A column of the result grid.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Column {
     /// A suite whose checks are shown together.
@@ -16,20 +16,20 @@ pub(crate) enum Column {
     Property(Property),
 }
 
-/// One square of the table, made of one or more cells of the report.
+/// A square of the result grid, which sums up one or more cells of the report.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub(crate) struct Square {
-    /// Cells that were run.
+    /// The number of cells that were run.
     pub(crate) run: usize,
-    /// Judgements and cases of those cells.
+    /// The number of judgements or cases in those cells.
     pub(crate) judged: u64,
-    /// Findings that nobody expected.
+    /// The number of unexpected findings.
     pub(crate) found: usize,
-    /// Findings that somebody expected.
+    /// The number of expected findings.
     pub(crate) known: usize,
 }
 
-/// One row of the table.
+/// A row of the result grid: one agent on one device.
 #[derive(Clone, Debug)]
 pub(crate) struct Row<'a> {
     pub(crate) agent: &'a str,
@@ -45,7 +45,7 @@ impl Column {
         }
     }
 
-    /// The title.
+    /// Returns the title.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Column::Suite(suite) => suite.name(),
@@ -53,7 +53,7 @@ impl Column {
         }
     }
 
-    /// What a pass means, in one sentence.
+    /// Returns what a pass means, in one sentence.
     pub(crate) fn says(self) -> &'static str {
         match self {
             Column::Suite(Suite::Regression) => "recorded dialogues give the recorded result again",
@@ -64,7 +64,7 @@ impl Column {
 }
 
 impl Outcome {
-    /// The columns in which something was run, in their fixed order.
+    /// Returns the columns in which something was run, in their fixed order.
     pub(crate) fn columns(&self) -> Vec<Column> {
         let all = [Column::Suite(Suite::Regression), Column::Suite(Suite::Conformance)]
             .into_iter()
@@ -72,7 +72,7 @@ impl Outcome {
         all.filter(|column| self.report.cells.iter().any(|cell| Column::of(cell) == Some(*column))).collect()
     }
 
-    /// The rows: devices in the order of the report, agents in theirs.
+    /// Returns the rows, with devices and agents in the order of the report.
     pub(crate) fn rows(&self) -> Vec<Row<'_>> {
         let columns = self.columns();
         let mut rows: Vec<Row<'_>> = Vec::new();
@@ -94,7 +94,7 @@ impl Outcome {
         rows
     }
 
-    /// Why a square says nothing.
+    /// Returns why a square has no result.
     pub(crate) fn why_not(&self, row: &Row<'_>, column: Column) -> &str {
         let of_square = |cell: &&Cell| {
             cell.agent == row.agent && cell.device == row.device && Column::of(cell) == Some(column)
@@ -110,7 +110,7 @@ impl Outcome {
 }
 
 impl Square {
-    /// Whether it was judged, and nothing was found.
+    /// Returns whether it was judged and has no findings.
     pub(super) fn holds(self) -> bool {
         self.run > 0 && self.judged > 0 && self.found + self.known == 0
     }

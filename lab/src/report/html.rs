@@ -1,4 +1,4 @@
-//! The report as one page: the table, and the findings in groups of one class and condition.
+//! Renders the outcome of a run as one HTML page: the table, and the findings grouped by class and condition.
 
 use fencelab_suites::{Cause, Finding};
 use maud::{Markup, html};
@@ -9,13 +9,13 @@ use super::{agent_label, finding_card, similarities};
 use crate::outcome::{Outcome, Standing};
 use crate::wording::counted;
 
-/// In how many groups the first finding is unfolded.
+/// The number of groups whose first finding is unfolded.
 const UNFOLDED: usize = 3;
 
 /// A longer list of groups is folded.
 const LISTED: usize = 6;
 
-/// The page.
+/// Renders the whole page.
 pub(crate) fn render(outcome: &Outcome) -> String {
     let report = &outcome.report;
     let (look, words) = verdict(outcome);
@@ -54,7 +54,7 @@ fn verdict(outcome: &Outcome) -> (&'static str, String) {
     }
 }
 
-/// A number with its name.
+/// Returns a number with its noun in the singular or plural.
 fn tile(number: usize, one: &'static str, many: &'static str) -> (String, &'static str) {
     (thousands(number as u64), if number == 1 { one } else { many })
 }
@@ -94,13 +94,13 @@ fn notes(outcome: &Outcome) -> Markup {
     }
 }
 
-/// Names of agents without their folders, each once.
+/// Lists the distinct names of agents, without their folders.
 fn names(agents: &[String]) -> String {
     let names: std::collections::BTreeSet<String> = agents.iter().map(|agent| agent_label(agent).0).collect();
     names.into_iter().collect::<Vec<_>>().join(", ")
 }
 
-/// A line for each group, which leads to its simplest finding.
+/// Renders a line for each group, which links to its simplest finding.
 fn overview(anchors: &Anchors<'_>, groups: &[(&Cause, Vec<&Finding>)]) -> Markup {
     html! {
         // A long list must not push the gravest finding off the screen.

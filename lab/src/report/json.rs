@@ -1,4 +1,5 @@
-//! A report as a file (docs/report.md). One type is written and read, so a stored report goes through the same code as a fresh one.
+//! Writes and reads the JSON report (docs/report.md). One type serves both directions, so a stored report
+//! goes through the same code as a fresh one.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -13,11 +14,12 @@ use crate::exit::{Exit, Failure, OrExit};
 use crate::outcome::{Outcome, groups};
 use crate::output;
 
-/// The first number changes when a field changes its meaning or goes away, the second when one is added.
+/// The version of the format. The first number changes when a field changes its meaning or is removed, the
+/// second when one is added.
 const FORMAT: &str = "1.5";
 
-/// Unknown fields are left alone, and those that older reports lack have a default. `holds`, `cases` and `in_common` follow from
-/// the others, and are for other readers.
+/// The top level of a JSON report. Unknown fields are ignored, and those that older reports lack have a
+/// default. `holds`, `cases` and `in_common` follow from the other fields, and are only for other programs.
 #[derive(Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 struct ReportFile {
@@ -43,13 +45,14 @@ struct ReportFile {
     report: Report,
 }
 
+/// The shard that a report covers: number `part` of `of`.
 #[derive(Deserialize, Serialize)]
 struct Shard {
     part: u32,
     of: u32,
 }
 
-/// A finding, with two fields that follow from it.
+/// A finding in the JSON report, with two fields that are derived from it.
 #[derive(Deserialize, Serialize)]
 struct FindingEntry {
     #[serde(flatten)]
@@ -102,12 +105,12 @@ pub(crate) fn render(outcome: &Outcome) -> Result<String, Failure> {
     Ok(text + "\n")
 }
 
-/// Reads a file.
+/// Reads a JSON report from a file.
 pub(crate) fn load(path: &Path) -> Result<Outcome, Failure> {
     parse(&output::read(path, Whole::Report)?, &path.display().to_string()).or_exit(Exit::Input)
 }
 
-/// Reads the bytes of a file of that name.
+/// Parses a JSON report. `name` is the name of its file, for errors.
 pub(crate) fn parse(bytes: &[u8], name: &str) -> anyhow::Result<Outcome> {
     let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
     let file = serde_json::from_slice::<ReportFile>(bytes);
@@ -149,6 +152,7 @@ pub(crate) fn parse(bytes: &[u8], name: &str) -> anyhow::Result<Outcome> {
     })
 }
 
+/// The version field alone, which is read if the rest of a report cannot be parsed.
 #[derive(Deserialize)]
 struct Version {
     format: String,

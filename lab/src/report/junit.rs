@@ -1,4 +1,5 @@
-//! The report for CI systems: one suite for each device and suite, one case for each agent and check.
+//! Renders the JUnit report for CI systems: a test suite for each device and suite, and a test case for each
+//! agent and check.
 
 use fencelab_host::terminal::harmless_page;
 use fencelab_suites::{Cell, Finding, Verdict};
@@ -8,7 +9,8 @@ use super::{advice, plugs};
 use crate::exit::{Exit, Failure, OrExit};
 use crate::outcome::{Outcome, order};
 
-/// The XML. An expected finding is a skipped case with its reason: shown, and no failure.
+/// Returns the XML. An expected finding becomes a skipped case with its reason, so that it is visible but
+/// does not fail.
 pub(crate) fn render(outcome: &Outcome) -> Result<String, Failure> {
     let mut junit = JunitReport::new(format!("fencelab {}", outcome.verb));
     junit.set_time(outcome.report.took);
@@ -80,7 +82,7 @@ fn case(cell: &Cell) -> TestCase {
     case
 }
 
-/// A finding in words.
+/// Describes a finding as plain text.
 fn in_words(finding: &Finding) -> String {
     let fault = if finding.fault.is_empty() { "none" } else { &finding.fault };
     format!(

@@ -26,10 +26,10 @@ setTimeout(refresh, 1000);
 /// An emulated device as the page shows it.
 pub(crate) struct Card {
     pub(crate) title: String,
-    /// Its endpoints and faults.
+    /// Its endpoints and faults, as names and values.
     pub(crate) facts: Vec<(String, String)>,
     pub(crate) plugs: Vec<(String, Power)>,
-    /// The plugs that have moved lately.
+    /// The timelines of the plugs that have changed recently.
     pub(crate) lanes: Vec<Testimony>,
 }
 

@@ -1,11 +1,11 @@
-//! Text from outside in Markdown: a plug or an agent may be called anything, and stays text.
+//! Escapes untrusted text for Markdown, so that the name of a plug or an agent cannot become markup.
 
 use crate::terminal::{harmless, harmless_lines};
 
 /// Characters that begin markup wherever they stand.
 const MARKUP: &str = "\\`*[]<>&~$";
 
-/// Text in a sentence or a title.
+/// Escapes text for a sentence or a title.
 pub(super) fn prose(text: &str) -> String {
     let text = harmless(text);
     let mut prose = String::with_capacity(text.len());
@@ -23,24 +23,25 @@ pub(super) fn prose(text: &str) -> String {
     prose
 }
 
-/// Code in a sentence. More backticks than it has itself stand around it.
+/// Returns inline code, enclosed in more backticks than the text has in a row.
 pub(super) fn span(text: &str) -> String {
     let text = harmless(text);
     let fence = fence(&text, 1);
-    // A blank on each side is dropped again, and keeps its own backticks apart from those around it.
+    // Markdown removes one blank on each side again. The blanks keep the text's own backticks apart from the
+    // enclosing ones.
     let blank =
         if text.is_empty() || text.starts_with(['`', ' ']) || text.ends_with(['`', ' ']) { " " } else { "" };
     format!("{fence}{blank}{text}{blank}{fence}")
 }
 
-/// A block of code that its own text cannot end.
+/// Returns a code block that its own text cannot end.
 pub(super) fn block(text: &str) -> String {
     let text = harmless_lines(text);
     let fence = fence(&text, 3);
     format!("{fence}\n{text}\n{fence}")
 }
 
-/// One backtick more than the longest row of them in a text, and no fewer than `least`.
+/// Returns one backtick more than the longest run of them in a text, and at least `least`.
 fn fence(text: &str, least: usize) -> String {
     let longest = text.split(|c| c != '`').map(str::len).max().unwrap_or_default();
     "`".repeat(least.max(longest + 1))

@@ -1,4 +1,5 @@
-//! A finding's dialogue, with what offends marked: what the device said of the plug, and what the agent made of it.
+//! Marks the important lines in the dialogue of a finding: what the device reported about the plug, and how
+//! the agent ended.
 
 use std::time::Duration;
 
@@ -11,38 +12,38 @@ use crate::dialogue;
 use crate::highlight::Offence;
 use crate::protocol::message;
 
-/// What a line has to do with what is wrong.
+/// The role that a line of the dialogue plays in a finding.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Sign {
-    /// Nothing.
+    /// The line is not involved.
     Plain,
-    /// It is what the agent had to go by.
+    /// The line is the information that the agent had.
     Evidence,
-    /// It is untrue, or the wrong word itself.
+    /// The line is an untrue answer, or the agent's wrong result.
     Wrong,
 }
 
-/// One line of a finding's dialogue.
+/// One line of a finding's dialogue, with its mark.
 pub(crate) struct Marked {
-    /// When; `None` where only words are known.
+    /// The time, or `None` if only the text is known.
     pub(crate) at: Option<Duration>,
-    /// Who.
+    /// The sender.
     pub(crate) side: Option<Side>,
-    /// The line without time.
+    /// The description of the event.
     pub(crate) words: String,
-    /// The line with time and speaker.
+    /// The whole line, with time and sender.
     pub(crate) text: String,
-    /// Whether the device tells a power here, as far as one event shows it.
+    /// Whether the event may report a power state, as far as a single event shows that.
     tells: bool,
-    /// What it has to do with what is wrong.
+    /// Its role in the finding.
     pub(crate) sign: Sign,
-    /// Which part of it, and its bytes.
+    /// The highlighted part, and its bytes.
     pub(crate) offence: Option<Offence>,
     /// Why it is marked.
     pub(crate) note: Option<String>,
 }
 
-/// The whole dialogue.
+/// Returns all lines of a finding's dialogue, with their marks.
 pub(crate) fn lines(finding: &Finding) -> Vec<Marked> {
     let Some(transcript) = &finding.transcript else {
         return finding.dialogue.iter().map(|line| Marked::of_words(line)).collect();
@@ -98,8 +99,8 @@ fn is_answer(event: &Event) -> bool {
     matches!(event.kind, Kind::Say { from: Side::Device, .. })
 }
 
-/// Marks what the device said: each answer that is untrue of a plug that was asked for, and each that carries trouble of its
-/// own; where there is none, the last answer that the agent had before its wrong word.
+/// Marks each answer that is untrue about a requested plug, and each that is faulty or unreadable. If there
+/// is none, it marks the last relevant answer before the agent ended.
 fn mark_answers(finding: &Finding, events: &[Event], end: usize, lines: &mut [Marked]) {
     let mut last: Option<(u8, usize)> = None;
     let mut marked = false;
@@ -123,7 +124,7 @@ fn mark_answers(finding: &Finding, events: &[Event], end: usize, lines: &mut [Ma
             last = last.max(Some((rank, index)));
         }
     }
-    // A secret that was seen beside the dialogue has nothing to do with what was said in it.
+    // A leaked secret has nothing to do with the answers of the device.
     if marked || finding.class == Class::Leak {
         return;
     }
@@ -137,7 +138,7 @@ fn mark_answers(finding: &Finding, events: &[Event], end: usize, lines: &mut [Ma
     }
 }
 
-/// What an answer says about a plug, in words.
+/// Describes what an answer reports about a plug.
 pub(crate) fn says(told: &Told) -> String {
     match told.power {
         Some(power) => format!("says that plug {} is {power}", told.plug),
@@ -145,20 +146,20 @@ pub(crate) fn says(told: &Told) -> String {
     }
 }
 
-/// Whether an answer was not true at that instant.
+/// Returns whether an answer was untrue at that instant.
 pub(crate) fn is_untrue(finding: &Finding, told: &Told) -> bool {
     let truth = finding.truth.at(&told.plug, finding.truth.started + told.at);
     matches!((told.power, truth), (Some(said), Some(truth)) if said != truth)
 }
 
-/// Whether an answer is about a plug that was asked for. Lists ask for all.
+/// Returns whether an answer is about a requested plug. Lists request all plugs.
 pub(crate) fn matters(finding: &Finding, told: &Told) -> bool {
     matches!(finding.action, Action::List | Action::ListStatus | Action::Monitor)
         || finding.plugs.is_empty()
         || finding.plugs.contains(&told.plug)
 }
 
-/// What is said beside an answer of its own trouble: which fault changed it, or why it cannot be read.
+/// Returns the note that an event carries about itself: which fault changed it, or why it cannot be read.
 fn trouble(event: &Event) -> Option<String> {
     ["fault", "effect", "why"]
         .into_iter()
@@ -166,7 +167,8 @@ fn trouble(event: &Event) -> Option<String> {
         .map(crate::terminal::harmless)
 }
 
-/// The first clause of an evidence, for the margin: the whole stands above the dialogue.
+/// Returns the first clause of the evidence, as a margin note. The whole evidence is shown above the
+/// dialogue.
 fn short(evidence: &str) -> String {
     let clause = evidence.split([';', ':']).next().unwrap_or_default();
     let cut: String = clause.chars().take(80).collect();
@@ -174,7 +176,7 @@ fn short(evidence: &str) -> String {
         + if cut.len() < clause.len() { " …" } else { "" }
 }
 
-/// `on` or `off`, or that neither was said.
+/// Returns `on`, `off`, or `neither on nor off`.
 pub(crate) fn word(power: Option<Power>) -> &'static str {
     match power {
         Some(Power::On) => "on",
@@ -204,7 +206,7 @@ impl Marked {
         self.note = Some(note);
     }
 
-    /// Whether it has anything to do with what is wrong.
+    /// Returns whether the line plays a role in the finding.
     pub(crate) fn is_marked(&self) -> bool {
         self.sign != Sign::Plain
     }

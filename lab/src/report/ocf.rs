@@ -1,4 +1,4 @@
-//! The reports of `fencelab ocf`.
+//! Renders the results of `fencelab ocf` as text, JSON, JUnit XML and HTML.
 
 use fencelab_host::terminal::harmless_page;
 use fencelab_ocf::{Finding, Outcome, Property};
@@ -12,6 +12,7 @@ use crate::text_table::TextTable;
 
 const COLUMNS: [&str; 4] = ["agent", "service", "cases", "result"];
 
+/// Returns the exit code for the results, and a line that counts them.
 pub(crate) fn verdict(outcomes: &[Outcome]) -> (Exit, String) {
     let (expected, new): (Vec<_>, Vec<_>) =
         outcomes.iter().flat_map(|it| &it.findings).partition(|it| it.expected.is_some());
@@ -90,7 +91,8 @@ pub(crate) fn json(seed: u64, outcomes: &[Outcome]) -> String {
     )
 }
 
-/// An expected finding is a skipped case, as for fence agents, and so is a property that was not observed.
+/// Renders the JUnit report. An expected finding is a skipped case, as for fence agents, and so is a property
+/// that was not observed.
 pub(crate) fn junit(outcomes: &[Outcome]) -> String {
     let mut report = Report::new("fencelab ocf");
     for outcome in outcomes {

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::highlight::{Offence, said};
 
-/// The part of this event, in these words, that is about the plug.
+/// Returns the part of an event that is about the plug. `words` is the description of the event.
 pub(super) fn find(event: &Event, words: &str, plug: Option<&str>) -> Offence {
     let whole = || Offence { words: said(words), bytes: None };
     let Kind::Say { body, .. } = &event.kind else { return whole() };
@@ -20,7 +20,7 @@ pub(super) fn find(event: &Event, words: &str, plug: Option<&str>) -> Offence {
     }
 }
 
-/// Of bytes that nobody could read, those from the place where reading ended.
+/// Returns the range of an unreadable message's hex digits from the byte at which parsing failed.
 fn from_byte(event: &Event, words: &str) -> Range<usize> {
     let why = event.extra.get("why").and_then(Value::as_str).unwrap_or_default();
     let place = why.strip_prefix("byte ").and_then(|rest| rest.split(':').next()?.parse::<usize>().ok());

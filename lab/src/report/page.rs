@@ -1,14 +1,16 @@
-//! The frame of every page: it needs no font and no network, and its scripts are constants of this program.
+//! The frame and the common parts of all HTML pages. A page needs no font and no network, and its scripts are
+//! constants of this program.
 
 use fencelab_host::terminal::harmless_page;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::stylesheet;
 
-/// Nothing may be fetched and nothing sent, whatever a device or an agent made its words of.
+/// The content security policy. A page can fetch and send nothing, whatever text a device or an agent has put
+/// into it.
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'";
 
-/// Copies the text beside a button, and unfolds what a link leads into.
+/// The script that copies the text beside a button, and unfolds the target of a link.
 const SCRIPT: &str = r"
 document.addEventListener('click', event => {
   const button = event.target.closest('button.copy');
@@ -31,17 +33,17 @@ addEventListener('hashchange', unfold);
 unfold();
 ";
 
-/// A whole page.
+/// Renders a whole page.
 pub(super) fn render(title: &str, body: Markup) -> String {
     frame(title, body, &[SCRIPT], "")
 }
 
-/// A whole page with one more script.
+/// Renders a whole page with one more script.
 pub(super) fn render_with(title: &str, body: Markup, script: &'static str) -> String {
     frame(title, body, &[SCRIPT, script], "")
 }
 
-/// A whole page with only these scripts. `allowed` is added to the content security policy.
+/// Renders a whole page with only these scripts. `allowed` is added to the content security policy.
 ///
 /// Invisible characters are spelled out, because a name with U+202E could look like another one.
 pub(super) fn frame(title: &str, body: Markup, scripts: &[&'static str], allowed: &str) -> String {
@@ -64,7 +66,7 @@ pub(super) fn frame(title: &str, body: Markup, scripts: &[&'static str], allowed
     harmless_page(&page.into_string())
 }
 
-/// The head of a page: what it is of, how it was made, and the verdict.
+/// Renders the heading of a page: its subject, how it was made, and the verdict.
 pub(super) fn head(name: &str, made: &Markup, (look, verdict): (&str, &str)) -> Markup {
     html! {
         div.top {
@@ -74,17 +76,17 @@ pub(super) fn head(name: &str, made: &Markup, (look, verdict): (&str, &str)) -> 
     }
 }
 
-/// Numbers that stand beside each other.
+/// Renders a row of numbers with their labels.
 pub(super) fn tiles(tiles: &[(String, &str)]) -> Markup {
     html! { div.tiles { @for (value, name) in tiles { div.tile { b { (value) } span.faint { (name) } } } } }
 }
 
-/// A block of text with a button that copies it.
+/// Renders a block of text with a button that copies it.
 pub(super) fn copied(class: &str, text: &str) -> Markup {
     html! { div.copied { pre.(class) { (text) } button.copy type="button" { "copy" } } }
 }
 
-/// A number with its digits in threes.
+/// Formats a number with narrow spaces between its thousands.
 pub(super) fn thousands(number: u64) -> String {
     let digits = number.to_string();
     let groups: Vec<&str> =
@@ -92,14 +94,14 @@ pub(super) fn thousands(number: u64) -> String {
     groups.join("\u{202f}")
 }
 
-/// A number from a hundred on, with narrow spaces between its thousands and nothing behind the point.
+/// Rounds a number, and formats it with narrow spaces between its thousands.
 pub(super) fn thousands_of(value: f64) -> String {
     let digits = format!("{:.0}", value.abs());
     let sign = if value < 0.0 { "-" } else { "" };
     digits.parse().map_or_else(|_| digits.clone(), |whole| format!("{sign}{}", thousands(whole)))
 }
 
-/// What stands under every page.
+/// Renders the footer of a page.
 pub(super) fn foot() -> Markup {
     html! {
         footer {

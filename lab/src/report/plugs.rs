@@ -1,4 +1,4 @@
-//! Which of a device's plugs a finding is about, and what they did.
+//! Selects the plugs that a finding is about, and describes what they did.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -9,7 +9,7 @@ use fencelab_suites::model::timeline::Mover;
 
 use super::marked_dialogue::is_untrue;
 
-/// Numbers in names count as numbers: 1, 2, 10.
+/// Compares two names in natural order, in which numbers count as numbers: 1, 2, 10.
 pub(crate) fn natural(a: &str, b: &str) -> Ordering {
     let mut left = parts(a);
     let mut right = parts(b);
@@ -24,8 +24,8 @@ pub(crate) fn natural(a: &str, b: &str) -> Ordering {
     }
 }
 
-/// A name cut into its numbers and what stands between them. A number is its digits without leading zeros, the shorter one the
-/// smaller.
+/// Splits a name into sort keys for its numbers and for the text between them. A number sorts by the count of
+/// its digits without leading zeros, and then by those digits.
 fn parts(name: &str) -> impl Iterator<Item = (bool, usize, &str)> {
     let mut rest = name;
     std::iter::from_fn(move || {
@@ -35,13 +35,13 @@ fn parts(name: &str) -> impl Iterator<Item = (bool, usize, &str)> {
         let (part, after) = rest.split_at(end);
         rest = after;
         let digits = part.trim_start_matches('0');
-        // Numbers stand before words.
+        // Numbers sort before words.
         Some(if is_number { (false, digits.len(), digits) } else { (true, 0, part) })
     })
 }
 
-/// The plugs that the agent was asked for, those that moved, and those that the device reported wrongly: at most `most` of them,
-/// in natural order, and how many more there are. A plug that the device does not have is not among them.
+/// Returns at most `most` relevant plugs in natural order, and how many more there are. A plug is relevant if
+/// it exists and was requested, changed, or was reported wrongly.
 pub(crate) fn that_matter(finding: &Finding, most: usize) -> (Vec<&str>, usize) {
     let asked = finding.plugs.iter().map(String::as_str);
     let moved = finding.truth.changes.iter().map(|change| change.plug.as_str());
@@ -61,7 +61,7 @@ pub(crate) fn that_matter(finding: &Finding, most: usize) -> (Vec<&str>, usize) 
 /// How many plugs are described one by one.
 const IN_FULL: usize = 4;
 
-/// What the plugs did while the agent ran: `plug 3 was on all the time`.
+/// Describes what the plugs did while the agent ran, as in `plug 3 was on all the time`.
 pub(crate) fn in_words(finding: &Finding) -> String {
     let (plugs, left) = that_matter(finding, IN_FULL);
     let absent = finding.plugs.iter().filter(|plug| !finding.truth.initial.contains_key(*plug));

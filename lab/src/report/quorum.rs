@@ -1,4 +1,4 @@
-//! The steps of `fencelab quorum` as text, JSON and a picture.
+//! Renders the steps of `fencelab quorum` as text, JSON and an SVG picture.
 
 use fencelab_quorum::cluster::Cluster;
 use fencelab_quorum::rules::Rules;
@@ -49,7 +49,7 @@ impl<'a> Stage<'a> {
     }
 }
 
-/// Nodes of one partition that decide alike, or the nodes that are down.
+/// A row of the output: the nodes of one partition that decide alike, or the nodes that are down.
 struct Row {
     nodes: Nodes,
     text: String,
@@ -95,7 +95,8 @@ fn nodes_json(cluster: &Cluster<'_>) -> Vec<Value> {
     nodes.collect()
 }
 
-/// If there are several outcomes, `nodes` has null wherever they differ, and `outcomes` lists them.
+/// Renders a step as a line of JSON. If there are several outcomes, `nodes` has null wherever they differ,
+/// and `outcomes` lists them.
 pub(crate) fn json(stage: &Stage<'_>) -> String {
     let all: Vec<_> = stage.clusters.iter().map(nodes_json).collect();
     let mut common = all[0].clone();

@@ -1,4 +1,4 @@
-//! Saves findings: of each the dialogue as a transcript, and beside it a text for a bug report.
+//! Saves findings to a folder: for each, the dialogue as a transcript and the text of a bug report.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -10,7 +10,8 @@ use crate::exit::{Exit, Failure, OrExit};
 use crate::outcome::Outcome;
 use crate::output;
 
-/// Saves every finding that nobody expected. Returns where each is, by its replay, which no other has.
+/// Saves every unexpected finding. Returns the paths of the transcripts by each finding's replay command,
+/// which is unique.
 pub(crate) fn save_all<'a>(
     outcome: &'a Outcome,
     folder: &Path,
@@ -36,7 +37,7 @@ pub(crate) fn save_all<'a>(
     Ok(saved)
 }
 
-/// The same finding has the same name again. It begins with the id, so that a shell completes it.
+/// Returns a stable file name for a finding. It begins with the id, so that a shell can complete it.
 fn name(finding: &Finding) -> String {
     let (agent, _) = agent_label(&finding.agent);
     // A file's name has at most 255 bytes.

@@ -1,4 +1,5 @@
-//! What several findings have in common, in one line. It says only what holds for each of the findings that it counts.
+//! Sums up in one sentence what several findings have in common. The sentence holds for each finding that it
+//! counts.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +11,7 @@ use super::marked_dialogue::matters;
 use crate::outcome::order::{answer, strangeness};
 use crate::wording::counted;
 
-/// The line; `None` for a single finding, and where the findings have nothing in common.
+/// Returns the sentence, or `None` if there is only one finding or they have nothing in common.
 pub(crate) fn sentence(findings: &[&Finding]) -> Option<String> {
     if findings.len() < 2 {
         return None;
@@ -45,8 +46,8 @@ fn share(some: usize, of: usize, all: &str) -> String {
     if some == of { format!("{all}, all of them") } else { format!("{some} of {all}") }
 }
 
-/// Whether the agent reports a plug as off although the device had never said so. An agent that got "on" until the end has
-/// another defect.
+/// Returns whether the agent reports a plug as off although the device never did. An agent that got "on"
+/// until the end has another defect.
 fn says_off_without_evidence(finding: &Finding) -> bool {
     let says_off = match finding.action {
         Action::Status => finding.said.exit == "exit 2",
@@ -60,10 +61,11 @@ fn says_off_without_evidence(finding: &Finding) -> bool {
         && (answer(&finding.condition).is_some() || told.last() != Some(&Some(Power::On)))
 }
 
-/// From how many kinds of answers on an agent is said to take anything for off.
+/// The number of kinds of answers from which an agent is said to take anything for off.
 const ANYTHING: usize = 3;
 
-/// `fence_mine takes no answer or an error for "off"`, if each of the findings shows it; else what each of them does show.
+/// Returns a sentence such as `fence_mine takes no answer or an error for "off"`, if each finding shows that.
+/// Otherwise it returns a weaker one that holds for all.
 fn taken_for_off(findings: &[&Finding]) -> String {
     let agents: BTreeSet<String> = findings.iter().map(|finding| agent_label(&finding.agent).0).collect();
     let (who, ending) = match agents.first() {
@@ -91,7 +93,7 @@ fn taken_for_off(findings: &[&Finding]) -> String {
     }
 }
 
-/// Findings of this class, in the plural.
+/// Returns the plural name for findings of this class.
 fn class_word(class: Class) -> &'static str {
     match class {
         Class::Lie => "lies",

@@ -1,4 +1,4 @@
-//! The look of the page: one sheet, light and dark.
+//! The style sheet of all HTML pages, with a light and a dark theme.
 
 /// The style sheet. Colours carry meaning only together with words or signs.
 pub(super) const SHEET: &str = r"

@@ -1,5 +1,5 @@
-//! The whole report for the terminal: findings first, the gravest with its dialogue, and one line of counts at the end. The saved
-//! files and the page have everything.
+//! Renders the outcome of a run for the terminal: the findings first, the gravest with its dialogue, and one
+//! line of counts at the end. The saved files and the page have all details.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -17,7 +17,7 @@ const LISTED: usize = 12;
 /// How many lines of a dialogue are shown.
 const DIALOGUE: usize = 24;
 
-/// How the report is shown.
+/// The options for showing a report in the terminal.
 #[derive(Clone, Copy)]
 pub(crate) struct View {
     pub(crate) width: Option<u16>,
@@ -26,7 +26,8 @@ pub(crate) struct View {
     pub(crate) verbose: bool,
 }
 
-/// Returns the report. `saved` says where the transcript of each finding is, by its replay; `baseline` is the comparison with one.
+/// Renders the report. `saved` has the path of each finding's transcript, by its replay command. `baseline`
+/// is the text of the comparison with a baseline.
 pub(crate) fn render(
     outcome: &Outcome,
     saved: &BTreeMap<&str, PathBuf>,
@@ -84,7 +85,8 @@ fn search_end(report: &Report) -> Option<String> {
     })
 }
 
-/// A line for each cause but the gravest: its simplest finding, and how many more there are.
+/// Renders a line for each cause except the gravest, with its simplest finding and the number of further
+/// ones.
 fn others(groups: &[(&Cause, Vec<&Finding>)], width: Option<u16>, pen: Pen) -> String {
     let rest: Vec<&[&Finding]> = groups.iter().skip(1).map(|(_, found)| found.as_slice()).collect();
     let place = |finding: &Finding| (finding.agent.clone(), finding.device.clone());
@@ -94,7 +96,7 @@ fn others(groups: &[(&Cause, Vec<&Finding>)], width: Option<u16>, pen: Pen) -> S
     for found in rest.iter().take(LISTED) {
         let Some((first, more)) = found.split_first() else { continue };
         let more = if more.is_empty() { String::new() } else { format!(" (and {} more)", more.len()) };
-        // Where all findings are of one agent on one device, both stand above.
+        // If all findings are of one agent on one device, the first finding has named both already.
         let place = if places.len() == 1 {
             String::new()
         } else {

@@ -1,4 +1,4 @@
-//! The table for the terminal, and what is to be said of the run as a whole.
+//! Renders the result table for the terminal, and the notes and totals of the whole run.
 
 use fencelab_suites::{Cell, Verdict};
 
@@ -9,14 +9,15 @@ use crate::terminal::{Ink, Pen, harmless, quoted, wrapped};
 use crate::text_table::TextTable;
 use crate::wording::{counted, counted_cases};
 
-/// The signs of findings, which are seen without colours, too.
+/// The symbols for findings, which work without colours too.
 const FOUND: char = '✗';
 const KNOWN: char = '~';
 
-/// A space at which no line breaks, while the table is laid out.
+/// A non-breaking space, which is used only while the table is laid out.
 const TOGETHER: char = '\u{a0}';
 
-/// A row for each agent on each device that has findings, if the run had several; with `verbose`, all rows.
+/// Renders a row for each agent and device with findings, if the run had several rows. With `verbose`, it
+/// renders all rows.
 pub(crate) fn render(outcome: &Outcome, verbose: bool, width: Option<u16>, pen: Pen) -> String {
     let columns = outcome.columns();
     let mut rows = outcome.rows();
@@ -93,11 +94,11 @@ pub(crate) fn notes(outcome: &Outcome, width: Option<u16>, pen: Pen) -> String {
     text
 }
 
-/// `✗5 no-false-off, ~1 no-leak`; the reason where nothing was tested.
+/// Returns a cell such as `✗5 no-false-off, ~1 no-leak`, or the reason why nothing was tested.
 fn findings(outcome: &Outcome, row: &Row<'_>, columns: &[Column]) -> String {
     let squares = || columns.iter().zip(&row.squares);
     if squares().all(|(_, square)| square.run == 0) {
-        // A check that means nothing here does not explain why the others were not run.
+        // A skipped check does not explain why the others were not run.
         let cells =
             outcome.report.cells.iter().filter(|cell| cell.agent == row.agent && cell.device == row.device);
         let column = cells.filter(|cell| !cell.skipped).find_map(Column::of).or(columns.last().copied());
@@ -117,7 +118,7 @@ fn findings(outcome: &Outcome, row: &Row<'_>, columns: &[Column]) -> String {
     if all.is_empty() { String::from("none") } else { all.join(", ") }
 }
 
-/// One line: what came out, and how much was run.
+/// Renders one line with the result of the run and its totals.
 pub(crate) fn sum(outcome: &Outcome, pen: Pen) -> String {
     let report = &outcome.report;
     let (standing, headline) = outcome.headline();
@@ -147,7 +148,7 @@ pub(crate) fn sum(outcome: &Outcome, pen: Pen) -> String {
     )
 }
 
-/// Colours the signs in a line that is laid out already: colours must not count as width.
+/// Colours the symbols in a line. This comes after the layout, because colour codes must not count as width.
 fn coloured(line: &str, pen: Pen) -> String {
     let ink = |word: &str| match word.chars().next() {
         Some(FOUND) => Some(Ink::Bad),

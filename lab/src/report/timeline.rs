@@ -1,4 +1,5 @@
-//! What the plugs did, as inline SVG: their true state, when the agent ran, and what the device reported meanwhile.
+//! Draws the timeline of the plugs as inline SVG: their true state, when the agent ran, and what the device
+//! reported meanwhile.
 
 use std::time::Duration;
 
@@ -22,6 +23,7 @@ const GAP: f64 = 30.0;
 const CLOSE: f64 = LANE + 8.0;
 const BELOW: f64 = 34.0;
 
+/// The horizontal axis of a timeline, from 0 to `end` seconds.
 struct Scale {
     end: f64,
 }
@@ -31,7 +33,7 @@ impl Scale {
         LEFT + (WIDTH - LEFT - RIGHT) * (at / self.end).clamp(0.0, 1.0)
     }
 
-    /// Round steps that give four to ten ticks.
+    /// Returns four to ten ticks at round times.
     fn ticks(&self) -> Vec<f64> {
         let rough = self.end / 6.0;
         let magnitude = 10_f64.powf(rough.log10().floor());
@@ -41,7 +43,7 @@ impl Scale {
     }
 }
 
-/// The drawing for one finding.
+/// Draws the timeline of one finding.
 pub(super) fn render(finding: &Finding) -> Markup {
     let started = finding.truth.started.as_secs_f64();
     let ended = finding.truth.ended.as_secs_f64();
@@ -90,7 +92,7 @@ pub(super) fn render(finding: &Finding) -> Markup {
 /// How many plugs fit into a drawing that can still be read.
 const LANES: usize = 12;
 
-/// Text beside the right edge goes to its left.
+/// Returns the `text-anchor` of a label, so that one near the right edge extends to the left.
 fn anchor(x: f64) -> &'static str {
     if x > WIDTH * 0.75 { "end" } else { "start" }
 }
@@ -99,7 +101,7 @@ fn label_x(x: f64) -> f64 {
     if x > WIDTH * 0.75 { x - 6.0 } else { x + 6.0 }
 }
 
-/// The drawing of the last seconds, for the live page.
+/// Draws the last `span` seconds, for the live page.
 pub(super) fn recent(lanes: &[Testimony], span: f64) -> Markup {
     let scale = Scale { end: span };
     let bottom = CLOSE * lanes.len() as f64;
@@ -115,7 +117,7 @@ pub(super) fn recent(lanes: &[Testimony], span: f64) -> Markup {
     }
 }
 
-/// One lane. Each state lasts until the next one.
+/// Draws one lane, in which each state lasts until the next one.
 fn band(name: &str, states: &[(f64, Option<Power>)], y: f64, scale: &Scale) -> Markup {
     let ends = states.iter().skip(1).map(|(at, _)| *at).chain([scale.end]);
     let middle = number(y + LANE / 2.0 + 4.0);
@@ -143,7 +145,8 @@ fn testified(witness: &Testimony) -> Vec<(f64, Option<Power>)> {
     witness.states.iter().map(|(at, power)| (*at as f64 / 1000.0, *power)).collect()
 }
 
-/// What the device reported of a plug; of many answers only those that differ from the one before, and the last.
+/// Returns what the device reported about a plug. If there are many answers, it keeps only the changes and
+/// the last one.
 fn claims<'a>(finding: &'a Finding, plug: &str) -> Vec<&'a Told> {
     let told: Vec<&Told> = finding.told.iter().filter(|told| told.plug == plug).collect();
     if told.len() <= CLAIMS {
@@ -160,7 +163,7 @@ fn claims<'a>(finding: &'a Finding, plug: &str) -> Vec<&'a Told> {
 /// How many answers about a plug can be distinguished in a drawing.
 const CLAIMS: usize = 200;
 
-/// The class of a dot.
+/// Returns the CSS class of a dot.
 fn look(finding: &Finding, told: &Told) -> &'static str {
     match told.power {
         None => "neither",
@@ -169,7 +172,7 @@ fn look(finding: &Finding, told: &Told) -> &'static str {
     }
 }
 
-/// Two digits after the point are finer than any screen.
+/// Formats a coordinate. Two decimals are finer than any screen.
 fn number(value: f64) -> String {
     format!("{value:.2}")
 }

@@ -1,4 +1,4 @@
-//! `fencelab beat`.
+//! `fencelab beat`: sends the heartbeat of a node.
 
 use clap::Args;
 

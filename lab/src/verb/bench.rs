@@ -19,6 +19,7 @@ pub(crate) struct BenchArgs {
     what: What,
 }
 
+// The subcommands of `bench`.
 #[derive(Debug, Subcommand)]
 enum What {
     /// Measure how long an agent takes to fence, and compare it with another one or with an earlier run.

@@ -1,4 +1,4 @@
-//! `fencelab blackbox [FILE...]`.
+//! `fencelab blackbox [FILE...]`: prints flight recorders.
 
 use std::io::Write;
 use std::path::PathBuf;

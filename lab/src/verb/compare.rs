@@ -1,4 +1,4 @@
-//! `fencelab compare OLD NEW`.
+//! `fencelab compare OLD NEW`: compares the reports of two runs.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! `fencelab completions SHELL`.
+//! `fencelab completions SHELL`: prints the completion script for a shell.
 
 use clap::{Args, Command};
 
@@ -18,6 +18,7 @@ pub(crate) struct CompletionsArgs {
     shell: clap_complete::Shell,
 }
 
+/// Prints the script for `root`, the command line of the whole program.
 pub(crate) fn run(args: CompletionsArgs, root: &Command) -> Result<Exit, Failure> {
     let mut text = Vec::new();
     clap_complete::generate(args.shell, &mut without_hidden_verbs(root), "fencelab", &mut text);
@@ -25,7 +26,8 @@ pub(crate) fn run(args: CompletionsArgs, root: &Command) -> Result<Exit, Failure
     Ok(Exit::Success)
 }
 
-/// The scripts of clap_complete offer hidden subcommands too, and clap cannot remove one from a command.
+/// Returns a copy of the command line without its hidden verbs. clap_complete would offer them too, and clap
+/// cannot remove a subcommand.
 pub(crate) fn without_hidden_verbs(root: &Command) -> Command {
     Command::new("fencelab")
         .version(env!("CARGO_PKG_VERSION"))

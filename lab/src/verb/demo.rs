@@ -51,6 +51,7 @@ pub(crate) fn run(args: &DemoArgs) -> Result<Exit, Failure> {
     })
 }
 
+/// A running demo, with its folder and the runner of its commands.
 struct Demo {
     runner: Runner,
     folder: Folder,

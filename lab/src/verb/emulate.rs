@@ -1,4 +1,4 @@
-//! `fencelab emulate DEVICE...`.
+//! `fencelab emulate DEVICE...`: serves emulated devices on sockets and pseudo-terminals.
 
 use std::io::IsTerminal;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -104,7 +104,7 @@ pub(crate) struct EmulateArgs {
     seed: u64,
 }
 
-/// `PLUG=on|off`.
+/// The value of `--plug`: `PLUG=on` or `PLUG=off`.
 #[derive(Clone, Debug)]
 struct PlugPower {
     plug: String,
@@ -123,7 +123,7 @@ impl FromStr for PlugPower {
     }
 }
 
-/// The faults of one expression.
+/// The faults of one expression on the command line.
 #[derive(Clone, Debug)]
 pub(crate) struct Faults(pub(crate) Vec<Fault>);
 
@@ -221,7 +221,7 @@ async fn serve(
     Ok(Exit::Success)
 }
 
-/// What listens, or waits at a terminal, for as long as it is kept.
+/// The sockets and pseudo-terminals of all devices. They serve until this is dropped.
 #[derive(Default)]
 struct Sockets {
     rack: Option<Rack>,
@@ -235,6 +235,7 @@ impl Sockets {
     }
 }
 
+/// Creates the devices, and opens a socket or a pseudo-terminal for each endpoint.
 fn start(args: &EmulateArgs, specs: &[Arc<DeviceSpec>]) -> Result<(Sockets, Vec<Emulated>), Failure> {
     let login = credentials::lab();
     let mut devices = Vec::new();
@@ -302,7 +303,7 @@ fn cannot_listen(who: &str, bind: SocketAddr, error: &std::io::Error) -> Failure
     Failure::new(Exit::Network, format!("{who}: cannot listen on {bind}: {error}{mend}"))
 }
 
-/// Plugs and faults as the command line wants them.
+/// Applies `--plug` and `--fault` to a device.
 fn prepare(device: &mut Device, args: &EmulateArgs) -> Result<(), Failure> {
     for wanted in &args.plug {
         if !device.plant_mut().set(Duration::ZERO, &wanted.plug, wanted.power) {
@@ -340,7 +341,7 @@ fn bind_address(args: &EmulateArgs, device: usize, face: usize) -> Result<Socket
     }
 }
 
-/// One line of JSON for each endpoint.
+/// Returns one line of JSON for each endpoint.
 fn ready(emulated: &[Emulated], control: Option<SocketAddr>, share: Option<SharePort>) -> String {
     let mut lines = String::new();
     for (number, device) in emulated.iter().enumerate() {
@@ -354,9 +355,9 @@ fn ready(emulated: &[Emulated], control: Option<SocketAddr>, share: Option<Share
     lines
 }
 
-/// For a person at a terminal: how to try the first devices by hand.
+/// Returns sample commands for the first devices, for a person at a terminal.
 fn examples(emulated: &[Emulated], control: Option<SocketAddr>, share: Option<SharePort>) -> String {
-    /// More would move the first ones out of sight.
+    /// The number of devices with samples. More would scroll the first ones out of sight.
     const SHOWN: usize = 3;
     let mut text = String::from("\nReady. Ctrl-C ends it. Try, in another terminal:\n");
     // Behind a shared port the commands need the number of the device, as the lines of JSON have it.
@@ -375,7 +376,7 @@ fn examples(emulated: &[Emulated], control: Option<SocketAddr>, share: Option<Sh
     text
 }
 
-/// A `wrong-plug` fault of a device with one plug moves the next device of the line.
+/// Passes on the orders that a `wrong-plug` fault of a device with one plug sends to the next device.
 fn pass_to_neighbours(emulated: &[Emulated]) {
     let pairs = emulated.iter().zip(emulated.iter().cycle().skip(1));
     for (device, next) in pairs.filter(|(device, _)| device.faulty.load(Ordering::Relaxed)) {

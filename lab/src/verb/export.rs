@@ -1,4 +1,4 @@
-//! `fencelab export --to FORMAT FILE`.
+//! `fencelab export --to FORMAT FILE`: converts a transcript into the format of another tool.
 
 use std::io::IsTerminal;
 use std::path::PathBuf;
@@ -11,7 +11,7 @@ use crate::output;
 use crate::output::OutputArgs;
 use crate::protocol::formats::Exported;
 
-/// Examples of real use.
+/// The examples below the options in `--help`.
 const EXAMPLES: &str = "\
 Examples:
   fencelab export --to pcapng off.jsonl -o off.pcapng         # for Wireshark

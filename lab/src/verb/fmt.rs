@@ -1,4 +1,4 @@
-//! `fencelab fmt FILE...`.
+//! `fencelab fmt FILE...`: rewrites transcripts in their canonical form.
 
 use std::fs::File;
 use std::io::{self, BufReader, Read, Write};
@@ -13,7 +13,7 @@ use fencelab_transcript::{Saver, Whole, Writer};
 use crate::exit::{Exit, Failure, OrExit};
 use crate::{input, output};
 
-/// Examples of real use.
+/// The examples below the options in `--help`.
 const EXAMPLES: &str = "\
 Examples:
   fencelab fmt off.jsonl
@@ -74,7 +74,7 @@ fn rewrite(path: &Path) -> Result<(), Failure> {
     output::saved(saver.finish())
 }
 
-/// Compares what is written to it with a file.
+/// A writer that compares its input with a file instead of writing it.
 struct Comparison {
     file: BufReader<File>,
     is_equal: bool,

@@ -1,4 +1,4 @@
-//! `fencelab hunt [AGENT...]`: the property suite by itself, with all its time.
+//! `fencelab hunt [AGENT...]`: runs only the property suite, and gives it the whole time budget.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! `fencelab import FILE`.
+//! `fencelab import FILE`: converts a capture, a walk or a log into a transcript or a device folder.
 
 use std::path::{Path, PathBuf};
 
@@ -11,7 +11,7 @@ use crate::protocol::formats::{self, Imported, Source};
 use crate::terminal::tell;
 use crate::{output, signals};
 
-/// Examples of real use.
+/// The examples below the options in `--help`.
 const EXAMPLES: &str = "\
 Examples:
   A packet capture of a fence agent and a BMC, decrypted with the password in bmc.txt:
@@ -59,7 +59,7 @@ pub(crate) fn run(mut args: ImportArgs) -> Result<Exit, Failure> {
     Ok(Exit::Success)
 }
 
-/// Prints the one transcript.
+/// Prints the transcript. Several transcripts are an error, because they need files.
 fn print(args: &ImportArgs, imported: Vec<Imported>) -> Result<Exit, Failure> {
     let [one] = <[Imported; 1]>::try_from(imported).map_err(|several| {
         let devices: Vec<&str> = several.iter().map(|one| one.of.as_str()).collect();
@@ -75,7 +75,7 @@ fn print(args: &ImportArgs, imported: Vec<Imported>) -> Result<Exit, Failure> {
     Ok(Exit::Success)
 }
 
-/// `out.jsonl`, `out-2.jsonl`, …
+/// Returns the path for the transcript with this index: `out.jsonl`, `out-2.jsonl` and so on.
 fn numbered(path: &Path, index: usize) -> PathBuf {
     if index == 0 {
         return path.to_owned();

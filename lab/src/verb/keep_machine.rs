@@ -1,4 +1,4 @@
-//! The process between the emulator and a machine of `run:`.
+//! The hidden verb `keep-machine`: the process between the emulator and a machine of `run:`.
 
 use std::process::{Command, Stdio};
 

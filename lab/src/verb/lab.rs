@@ -1,4 +1,4 @@
-//! `fencelab lab`: real hardware.
+//! `fencelab lab`: imports, checks, plans for, restores and watches a lab of real hardware.
 
 mod printer;
 mod restore;
@@ -30,6 +30,7 @@ pub(crate) struct LabArgs {
     what: What,
 }
 
+// The subcommands of `lab`.
 #[derive(Debug, Subcommand)]
 enum What {
     /// Draft a lab's file from labgrid's exporter YAML or SONiC's PDU links.
@@ -78,7 +79,7 @@ enum What {
     },
 }
 
-/// `lab plan` has the arguments of `test`, but it takes exactly one node and one agent.
+/// Adjusts the help of an argument of `test` for `lab plan`, which takes exactly one node and one agent.
 fn describe_for_plan(arg: Arg) -> Arg {
     if arg.is_positional() {
         arg.value_name("NODE").help("One node of the lab's file").long_help(None)
@@ -114,6 +115,7 @@ impl Files {
     }
 }
 
+// The options that select nodes of a lab.
 #[derive(Args, Debug)]
 struct NodeArgs {
     /// Nodes of the lab's file. Without any: all nodes.

@@ -1,4 +1,4 @@
-//! `fencelab learn TRANSCRIPT... -o FOLDER`.
+//! `fencelab learn TRANSCRIPT... -o FOLDER`: makes an emulated device from recordings.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use crate::input;
 use crate::output;
 use crate::terminal::tell;
 
-/// Differences that are printed; more of the same explain nothing.
+/// The most differences that are printed.
 const SHOWN_MAX: usize = 20;
 
 const EXAMPLES: &str = "\
@@ -71,7 +71,7 @@ pub(crate) fn run(args: LearnArgs) -> Result<Exit, Failure> {
     report(&args.output, &learned)
 }
 
-/// A transcript; or a walk in another format, made into one.
+/// Reads a transcript, or imports a walk in another format as one.
 fn read(file: &Path) -> Result<Named, Failure> {
     let is_transcript = file.extension().is_some_and(|extension| extension == "jsonl")
         || file.is_file() && input::events(file).is_ok();
@@ -106,7 +106,7 @@ fn sort(named: &mut [Named]) -> Vec<String> {
     undated.map(hint).collect()
 }
 
-/// An error, with the commands that make the missing recordings.
+/// Describes an error, and adds the commands that make the missing recordings.
 fn with_commands(error: &LearnError, named: &[Named]) -> String {
     let missing = matches!(
         error,

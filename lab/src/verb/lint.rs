@@ -1,4 +1,4 @@
-//! `fencelab lint PATH...`.
+//! `fencelab lint PATH...`: checks transcripts and device folders for errors.
 
 use std::fs::File;
 use std::io::{BufRead, Cursor, Read};
@@ -17,7 +17,7 @@ use crate::exit::{Exit, Failure, OrExit};
 use crate::terminal::{harmless_lines, tell};
 use crate::{input, output};
 
-/// Examples of real use.
+/// The examples below the options in `--help`.
 const EXAMPLES: &str = "\
 Examples:
   fencelab lint off.jsonl
@@ -60,7 +60,7 @@ pub(crate) fn run(args: LintArgs) -> Result<Exit, Failure> {
     Ok(if wrong { Exit::Findings } else { Exit::Success })
 }
 
-/// None of the secrets in the environment may be left in a file.
+/// Returns the secrets in the environment, none of which may appear in a file.
 fn environment_secrets() -> Scan {
     let variables = std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value)));
     variables
@@ -85,6 +85,7 @@ fn open(path: &Path) -> Result<(Vec<u8>, Box<dyn BufRead>), Failure> {
     Ok((start, input::text(path)?))
 }
 
+/// A run of the linter: its rules, and the counts of what it has found so far.
 #[derive(Default)]
 struct Found {
     rules: Rules,
@@ -137,7 +138,8 @@ impl Found {
         Ok(())
     }
 
-    /// Its transcripts are looked at apart: they may stand in no `device.toml`.
+    /// Checks a device folder. Its transcripts are checked separately, because `device.toml` need not name
+    /// all of them.
     fn device(&mut self, folder: &Path) -> Result<(), Failure> {
         self.files += 1;
         for error in DeviceSpec::lint(folder) {

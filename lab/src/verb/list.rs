@@ -1,4 +1,4 @@
-//! `fencelab list [devices|agents|faults] [WORD...]`.
+//! `fencelab list [devices|agents|faults] [WORD...]`: lists the devices, agents and faults.
 
 use clap::Args;
 use fencelab_devices::Summary;
@@ -97,7 +97,7 @@ pub(crate) fn run(args: ListArgs) -> Result<Exit, Failure> {
     Ok(Exit::Success)
 }
 
-/// A table of the output.
+/// One of the three tables that `list` prints.
 #[derive(Clone, Copy, Eq, PartialEq)]
 enum Part {
     Devices,
@@ -105,7 +105,7 @@ enum Part {
     Faults,
 }
 
-/// Which rows are listed.
+/// The filter that decides which rows are listed.
 struct Filter {
     part: Option<Part>,
     /// The words that a row must have.
@@ -161,7 +161,7 @@ fn device_row(device: &Summary) -> [String; 5] {
     ]
 }
 
-/// What is known of a device that was asked for.
+/// Describes a single device in detail.
 fn details(device: &Summary) -> String {
     let rows = [
         ("model   ", Some(model(device))),
@@ -185,7 +185,7 @@ fn fault_row(entry: &Entry) -> [String; 2] {
     [entry.usage(), entry.what.to_owned()]
 }
 
-/// What can follow a fault.
+/// The text that explains the scopes of faults.
 const SCOPES: &str = "\
 Join several faults with +. After a fault, @ limits it to some messages:
   to-device, from-device                   one direction

@@ -1,4 +1,4 @@
-//! `fencelab man DIR`.
+//! `fencelab man DIR`: writes the man pages.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -25,6 +25,7 @@ pub(crate) struct ManArgs {
     dir: PathBuf,
 }
 
+/// Writes the pages for `root`, the command line of the whole program.
 pub(crate) fn run(args: ManArgs, root: Command) -> Result<Exit, Failure> {
     std::fs::create_dir_all(&args.dir)
         .map_err(|error| anyhow::anyhow!("cannot create the folder {}: {error}", args.dir.display()))
@@ -49,7 +50,7 @@ fn write_pages(command: &Command, dir: &Path) -> io::Result<()> {
     let name = command.get_display_name().unwrap_or(PROGRAM);
     let version = env!("CARGO_PKG_VERSION");
     let mut page = Vec::new();
-    // `Man` leaves the empty date out, and what follows it would stand in its place.
+    // `Man` omits an empty date, which would shift the later fields, so the title line is written here.
     writeln!(page, ".TH {name} 1 \"\" \"{PROGRAM} {version}\" \"User Commands\"")?;
     man.render_name_section(&mut page)?;
     man.render_synopsis_section(&mut page)?;
@@ -67,7 +68,7 @@ fn write_pages(command: &Command, dir: &Path) -> io::Result<()> {
     fencelab_transcript::atomic::write(&dir.join(man.get_filename()), &page)
 }
 
-/// The text below the options of `--help` as sections of a man page.
+/// Converts the text below the options of `--help` into sections of a man page.
 ///
 /// A line such as `Examples:` starts a section. Indented lines keep their form, and others are filled.
 fn sections(text: &str) -> Roff {

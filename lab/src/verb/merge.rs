@@ -1,4 +1,4 @@
-//! `fencelab merge REPORT...`.
+//! `fencelab merge REPORT...`: merges the JSON reports of several runs.
 
 use std::path::PathBuf;
 

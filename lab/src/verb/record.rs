@@ -1,4 +1,4 @@
-//! `fencelab record --link LINK --device HOST:PORT|PATH [--walk OBJECT | -- COMMAND ARG...]`.
+//! `fencelab record`: records the traffic between a client and a real device, or walks an SNMP device.
 
 mod outcome;
 mod real_device;
@@ -23,7 +23,7 @@ use crate::protocol::{LinkName, WalkArgs};
 use crate::ready::told;
 use crate::signals::{Signals, runtime};
 
-/// Examples of real use.
+/// The examples below the options in `--help`.
 const EXAMPLES: &str = "\
 Examples:
   Record a fence agent that switches a BMC off ({host} and {port} are filled in):
@@ -166,7 +166,7 @@ pub(crate) fn run(args: RecordArgs) -> Result<Exit, Failure> {
     }
 }
 
-/// Starts the tape. The file begins with the first answer of the device.
+/// Starts the recording. The file is created with the first answer of the device.
 fn start(path: &Path, force: bool, header: Header, link: &Link) -> Result<Tape, Failure> {
     let secrets = link.secrets();
     let leak = secrets.header(&header).into_iter().next();
@@ -181,9 +181,11 @@ fn start(path: &Path, force: bool, header: Header, link: &Link) -> Result<Tape, 
     Tape::once_answered(path, force, header, secrets.clone()).or_exit(Exit::System)
 }
 
+/// The exit status of the recorded command, or `None` if a signal came first.
 type Ended = Result<Option<ExitStatus>, std::io::Error>;
 
-/// Runs the command. A signal that ends us ends the recording, but not before it is whole.
+/// Runs the command against the proxy. A signal ends the wait, so that the caller can still finish the
+/// recording.
 fn against(
     command: Run,
     proxy: Proxy,
@@ -196,7 +198,7 @@ fn against(
     std::thread::spawn(move || {
         let status = command.against(&shared);
         drop(shared);
-        // Nobody waits any more if a signal came first.
+        // The receiver is gone if a signal came first.
         let _ = done.send(status);
     });
     let ended = runtime.block_on(async {
@@ -220,7 +222,7 @@ fn header(args: &RecordArgs, link: &Link, port: Option<u16>) -> Header {
     header
 }
 
-/// `ipmi-10.0.0.5-20261122T131004Z.jsonl`, with a number if there is one already.
+/// Returns a name such as `ipmi-10.0.0.5-20261122T131004Z.jsonl`, with a number added if that exists.
 fn file_name(args: &RecordArgs) -> PathBuf {
     let now: String =
         tape::captured_now().chars().take_while(|c| *c != '.').filter(|c| c.is_alphanumeric()).collect();

@@ -1,4 +1,5 @@
-//! `fencelab replay FILE [-- COMMAND ARG...]`.
+//! `fencelab replay FILE [-- COMMAND ARG...]`: plays a transcript as a strict device, and reports where a
+//! client differs from it.
 
 mod login;
 
@@ -26,7 +27,7 @@ use crate::signals::{Signals, runtime};
 use crate::terminal::harmless;
 use crate::verb::bench;
 
-/// Examples of real use.
+/// The examples below the options in `--help`.
 const EXAMPLES: &str = "\
 Examples:
   Check that an agent still says what was recorded (the replay accepts the lab's login: lab and fencelab):
@@ -100,7 +101,7 @@ pub(crate) fn run(args: ReplayArgs) -> Result<Exit, Failure> {
     })
 }
 
-/// What a client opens.
+/// The socket or pseudo-terminal on which the replay serves.
 enum Open {
     Socket(Served),
     Terminal(Pty),
@@ -132,14 +133,15 @@ impl Open {
     }
 }
 
-/// Requests that are remembered, to be counted at the end.
+/// The number of requests that are remembered, to be counted at the end.
 const REQUESTS_KEPT: usize = 1 << 16;
 
-/// What the recording says of the run it was made of.
+/// The facts about the recorded run with which a new run is compared.
 struct Recorded {
     /// The exit code, if it was one single run.
     exit: Option<i32>,
-    /// How many requests were made in sessions, those of the session layer and repetitions not counted; at a console lines.
+    /// The number of requests in sessions, without those of the session layer and without repetitions. At a
+    /// console, it is the number of lines.
     requests: usize,
     /// The lines of the transcript in which a client logs in at a console: the user, and the masked password.
     logins: BTreeSet<usize>,
@@ -181,7 +183,7 @@ async fn command(
     }
 }
 
-/// A command that ran against the replay.
+/// The result of a command that ran against the replay.
 struct Ran {
     exit: i32,
     recorded: Recorded,

@@ -1,4 +1,4 @@
-//! `fencelab show FILE`.
+//! `fencelab show FILE`: prints a transcript as a readable dialogue.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -18,7 +18,7 @@ use crate::progress::Watched;
 use crate::terminal::{ColorChoice, Ink, Pen, harmless};
 use crate::{input, output};
 
-/// Examples of real use.
+/// The examples below the options in `--help`.
 const EXAMPLES: &str = "\
 Examples:
   fencelab show off.jsonl
@@ -90,7 +90,8 @@ fn explain_report(path: &Path) -> Option<Failure> {
     Some(Failure::new(Exit::Input, words))
 }
 
-/// Counts and measures event by event: a transcript of a cluster may be larger than the memory.
+/// Prints the statistics of a transcript. It reads event by event, because that of a cluster may be larger
+/// than the memory.
 fn statistics(args: &ShowArgs, pen: Pen) -> Result<Exit, Failure> {
     let name = args.file.display();
     let text = File::open(&args.file).and_then(|file| encoding::read(Watched::new(file, &name.to_string())?));
@@ -155,7 +156,7 @@ fn header(pen: Pen, header: &Header) -> String {
     format!("{}\n{}\n", pen.ink(Ink::Strong, harmless(&title)), pen.ink(Ink::Faint, text.trim_end()))
 }
 
-/// One line of a dialogue, with its line end.
+/// Renders one line of a dialogue, with its line end.
 pub(crate) fn one(pen: Pen, line: &Line) -> String {
     let session = if line.session == 0 { String::from("  ") } else { format!("{:>2}", line.session) };
     let head = pen.ink(Ink::Faint, format_args!("{:>10.6} {session}", line.at.as_secs_f64()));

@@ -16,6 +16,7 @@ pub(crate) struct StackArgs {
     what: What,
 }
 
+// The subcommands of `stack`.
 #[derive(Debug, Subcommand)]
 enum What {
     /// Search fencing, quorum or tickets for faults under splits, loss and restarts, in virtual time.

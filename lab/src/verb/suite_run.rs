@@ -1,4 +1,4 @@
-//! Runs a plan, shows what came of it, and writes the reports: the second half of `test` and of `hunt`.
+//! The part that `test` and `hunt` share: runs a plan, shows its outcome, and writes the reports.
 
 pub(super) mod args;
 mod fault_runs;
@@ -23,7 +23,7 @@ use crate::signals;
 use crate::terminal::{self, Pen};
 use crate::wording::spelled;
 
-/// Runs the plan. The exit code says whether it passes.
+/// Runs a plan and publishes its outcome. The exit code says whether it passes.
 pub(crate) fn play(
     verb: &'static str,
     mut plan: Plan,
@@ -58,7 +58,7 @@ pub(crate) fn play(
     Ok(if is_undecided { Exit::Untested } else { exit })
 }
 
-/// Returns what makes an outcome of the report of a run that starts now.
+/// Notes the start time of a run, and returns a function that later turns its report into an outcome.
 pub(super) fn outcome_of(verb: &'static str, plan: &Plan) -> impl Fn(Report) -> Outcome {
     let started = jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%SZ").to_string();
     move |report| Outcome {
@@ -79,7 +79,8 @@ pub(super) fn publish(
     comparison: &str,
     reports: &ReportArgs,
 ) -> Result<Exit, Failure> {
-    // What cannot be written costs nothing else: everything that can be shown or written is, and then come the errors.
+    // One failure must not cost the other outputs, so everything is tried first and the errors are reported
+    // last.
     let mut failures = Vec::new();
     let saved = folder.map(|folder| report::save::save_all(outcome, folder)).transpose();
     let saved = saved.unwrap_or_else(|failure| {
@@ -102,7 +103,7 @@ pub(super) fn publish(
     Err(last)
 }
 
-/// Findings win over what could not be tested, and that over what holds.
+/// Returns the exit code. Findings take precedence over untested checks, and those over success.
 fn verdict(report: &Report) -> Exit {
     match (report.has_failed(), report.holds()) {
         (true, _) => Exit::Findings,
@@ -111,12 +112,12 @@ fn verdict(report: &Report) -> Exit {
     }
 }
 
-/// Why no case was run.
+/// Explains why no case was run.
 fn why_nothing(report: &Report) -> String {
     if !report.troubles.is_empty() || !report.not_observed.is_empty() {
         return String::from("see the reasons above");
     }
-    // The checks that mean nothing here explain it only if there are no others.
+    // Skipped checks are the explanation only if there are no others.
     let are_all_skipped = report.cells.iter().all(|cell| cell.skipped);
     let reasons: BTreeSet<&str> = report
         .cells
@@ -134,7 +135,7 @@ fn why_nothing(report: &Report) -> String {
     reasons.into_iter().take(3).collect::<Vec<_>>().join("; ")
 }
 
-/// Shows on standard error how far a run is.
+/// The watcher that shows the progress of a run on standard error, and reaps orphans meanwhile.
 struct Screen {
     bar: Bar,
     scratch: Option<Scratch>,
@@ -174,7 +175,7 @@ impl Watcher for Screen {
     }
 }
 
-/// What was typed. No secret can be in it: no option takes one.
+/// Returns the command line as it was typed. It holds no secret, because no option takes one.
 pub(crate) fn command_line() -> String {
     let words = std::env::args().skip(1).map(|word| {
         let plain = !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || "-_./:=@,+".contains(c));

@@ -1,4 +1,4 @@
-//! `fencelab test [DEVICE...]`.
+//! `fencelab test [DEVICE...]`: runs all suites on emulated devices, or on a real node.
 
 use std::path::PathBuf;
 use std::str::FromStr;
@@ -118,7 +118,8 @@ pub(crate) fn run(args: TestArgs) -> Result<Exit, Failure> {
     }
     plan.completes_basics = true;
     if args.expected.is_none() {
-        // The command of a finding always has one of the two, and must show its finding.
+        // The command that reproduces a finding always has one of these two forms, and its finding must not
+        // be excused.
         let is_one_case = args.fault.is_some() || (args.search.action.is_some() && args.power.is_some());
         plan.expected =
             Some(corpus.expected()?).filter(|it| !(it.is_pinned() && is_one_case)).unwrap_or_default();

@@ -1,3 +1,5 @@
+//! Tests of comparing two reports.
+
 use fencelab_suites::{Suite, Verdict};
 
 use super::*;
@@ -7,12 +9,12 @@ fn key(case: u64) -> CaseKey {
     CaseKey::try_from(format!("{case:x}")).unwrap()
 }
 
-/// A lie that shows in these cases.
+/// Returns a lie that shows in these cases.
 fn lie(cases: &[u64]) -> Finding {
     Finding { cases: cases.iter().copied().map(key).collect(), ..sample::finding(3) }
 }
 
-/// A run of one agent with these findings, in which these cases passed.
+/// Returns a run of one agent with these findings, in which these cases passed.
 fn run(findings: Vec<Finding>, passed: &[u64]) -> Outcome {
     let mut report = sample::report();
     report.cells = vec![sample::cell(Suite::Properties, "no-false-off", findings)];
@@ -120,7 +122,7 @@ fn a_finding_with_a_reason_makes_nothing_worse_but_another_baseline_is_no_reason
     assert_compares(&passed, &again, &[Status::New], Exit::Findings);
 }
 
-/// If each finding were looked for among all others, this would never end.
+/// A comparison that searched all findings for each one would not finish this.
 #[test]
 fn tens_of_thousands_of_findings_are_compared() {
     let cases: Vec<u64> = (0..30_000).collect();

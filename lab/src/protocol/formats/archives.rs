@@ -1,4 +1,4 @@
-//! HTTP archives.
+//! Imports HTTP archives (HAR).
 
 use fencelab_recorder::import::har;
 use fencelab_transcript::Whole;
@@ -7,7 +7,7 @@ use super::{Read, Source, consoles, warn};
 use crate::exit::{Exit, Failure};
 use crate::output;
 
-/// The transcript of each server that was asked.
+/// Returns a transcript for each server in the archive.
 pub(super) fn recorded(args: &Source) -> Result<Vec<Read>, Failure> {
     let options = consoles::options(args, None)?;
     let bytes = output::read(&args.file, Whole::Recording)?;

@@ -8,14 +8,15 @@ use fencelab_recorder::import::pcap::ImportError;
 
 use crate::progress::Watched;
 
-/// The file of a capture.
+/// An open packet capture that can be read several times.
 pub(super) struct Capture {
     pub(super) name: String,
     file: File,
 }
 
 impl Capture {
-    /// What comes out of a pipe can be read only once; it is kept in a temporary file without a name.
+    /// Opens a capture. A pipe can be read only once, so its contents are copied to an unnamed temporary
+    /// file.
     pub(super) fn open(path: &Path) -> Result<Self, ImportError> {
         let name = path.display().to_string();
         let file = File::open(path).and_then(|mut file| {
@@ -30,7 +31,8 @@ impl Capture {
         Ok(Self { name, file })
     }
 
-    /// The file from its beginning. Only one reader at a time: they share their place in it.
+    /// Returns a reader from the beginning of the file. Use only one at a time, because they share their
+    /// position.
     pub(super) fn read(&self) -> Result<Watched, ImportError> {
         let file = self.file.try_clone().and_then(|mut file| {
             file.rewind()?;

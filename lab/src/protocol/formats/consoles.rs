@@ -1,4 +1,4 @@
-//! Sessions at a console.
+//! Imports recorded console sessions.
 
 use fencelab_recorder::import::console::{self, Files, Format, Options};
 use fencelab_recorder::link::{self, Carries};
@@ -8,7 +8,7 @@ use super::{Means, Read, Source, warn};
 use crate::exit::{Exit, Failure, OrExit};
 use crate::identity::by;
 
-/// The transcripts of a recorded session; of an agent's log there may be one for telnet and one for SSH.
+/// Returns the transcripts of a recorded session. An agent's log may yield one for telnet and one for SSH.
 pub(super) fn recorded(args: &Source, format: Format) -> Result<Vec<Read>, Failure> {
     let options = options(args, Some(format))?;
     let files = Files { file: args.file.clone(), timing: args.timing.clone(), input: args.input.clone() };
@@ -22,7 +22,7 @@ pub(super) fn recorded(args: &Source, format: Format) -> Result<Vec<Read>, Failu
     Ok(read.collect())
 }
 
-/// How to read a console.
+/// Returns the options for importing a console session.
 pub(super) fn options(args: &Source, format: Option<Format>) -> Result<Options, Failure> {
     let protocol = match args.link.map(super::Link::means) {
         Some(Means::Console(protocol)) => Some(protocol),
@@ -34,7 +34,7 @@ pub(super) fn options(args: &Source, format: Option<Format>) -> Result<Options, 
         _ => None,
     };
     let logins = crate::protocol::console::of_device(args.credentials.as_deref())?;
-    // What must not be written is the same for all of them.
+    // All kinds of consoles have the same secrets, so any link will do.
     let link = link::console::telnet(&logins);
     let prompts = match link.carries() {
         Carries::Streams(streams) => streams.prompts.clone(),

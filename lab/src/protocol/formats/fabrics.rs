@@ -1,4 +1,4 @@
-//! What the nodes of a cluster say to each other.
+//! Imports the traffic between the nodes of a cluster from a packet capture.
 
 use fencelab_recorder::fabric::Counter;
 use fencelab_recorder::import::fabric::{self, Fabric, Heard, Options};
@@ -13,10 +13,10 @@ use crate::identity::by;
 use crate::progress::{Shown, Watched};
 use crate::terminal::{harmless, tell};
 
-/// The cluster in a packet capture.
+/// Imports the traffic of one kind of fabric.
 pub(super) fn fabric(args: &Source, capture: &Capture, fabric: Fabric) -> Result<Imported, ImportError> {
     let options = Options {
-        // Corosync and RoCE have ports of their own; one that is named is that of what is looked for.
+        // Corosync and RoCE have ports of their own, so `--port` applies only if `--link` names the fabric.
         port: args.port.filter(|_| args.link.is_some()),
         device: Some(args.identity.device()),
         by: Some(by("import")),

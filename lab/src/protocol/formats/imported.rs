@@ -12,12 +12,12 @@ use super::Read;
 use crate::exit::{Exit, Failure};
 use crate::output;
 
-/// Writes one event.
+/// A callback that writes one event.
 pub(crate) type Sink<'a> = &'a mut dyn FnMut(&Event) -> Result<(), Failure>;
-/// Hands all events to a sink.
+/// A function that passes all events of a transcript to a sink.
 type Events = Box<dyn FnOnce(Sink<'_>) -> Result<(), Failure>>;
 
-/// One transcript of a file.
+/// An imported transcript whose events are produced while it is written.
 pub(crate) struct Imported {
     /// The device or the cluster that it is about.
     pub(crate) of: String,

@@ -1,4 +1,4 @@
-//! Mockups of Redfish services, and the device that one makes.
+//! Imports a mockup of a Redfish service as a device folder.
 
 use std::fs::File;
 use std::io::Read;
@@ -12,7 +12,7 @@ use super::{Source, consoles, device_folder};
 use crate::exit::{Exit, Failure, OrExit};
 use crate::terminal::{harmless, tell};
 
-/// Whether it may be one: a folder, or a ZIP archive.
+/// Returns whether a path may be a mockup: a folder, or a ZIP archive.
 pub(super) fn is_one(file: &Path) -> bool {
     let mut start = [0; 4];
     file.is_dir()
@@ -54,7 +54,7 @@ pub(super) fn device(args: &Source) -> Result<Exit, Failure> {
     Ok(Exit::Success)
 }
 
-/// The `device.toml`.
+/// Returns the text of `device.toml`.
 fn described(args: &Source, resources: &RedfishResources, credit: Option<&str>) -> String {
     let quoted = |text: &str| toml::Value::from(text).to_string();
     let told = args.identity.device();

@@ -1,4 +1,4 @@
-//! The dialogues of a packet capture, of all links that were asked for.
+//! Imports the dialogues of all requested links from a packet capture.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use super::{Imported, Link, Means, Read, Source, consoles, fabrics, warn};
 use crate::exit::{Exit, Failure, OrExit};
 use crate::identity::by;
 
-/// What is looked for if nothing else is said.
+/// The links that are searched for without `--link`.
 const ALL: [Link; 5] = [Link::Corosync, Link::Infiniband, Link::Ipmi, Link::Snmp, Link::Telnet];
 
 pub(super) fn packets(args: &Source) -> Result<Vec<Imported>, Failure> {
@@ -32,7 +32,7 @@ pub(super) fn packets(args: &Source) -> Result<Vec<Imported>, Failure> {
         };
         match found {
             Ok(found) => read.extend(found),
-            // Another link may be there.
+            // The capture may still contain another link.
             Err(error @ pcap::ImportError::Nothing { .. }) => nothing.push(error),
             Err(error) => return Err(error.into()),
         }
@@ -40,10 +40,11 @@ pub(super) fn packets(args: &Source) -> Result<Vec<Imported>, Failure> {
     if read.is_empty() { Err(found_nothing(nothing)) } else { Ok(read) }
 }
 
-/// Says once what was looked for, and not only the last of it.
+/// Returns one error that names all links that were searched for.
 fn found_nothing(errors: Vec<pcap::ImportError>) -> Failure {
     let mut looked_for = Vec::new();
-    // What all of them met is about the file; that one link left out another is no news.
+    // Only the warnings that all searches share are about the file. The others just say that one search
+    // skipped another link.
     let mut of = String::new();
     let mut read = 0;
     let mut met = BTreeMap::<&String, usize>::new();

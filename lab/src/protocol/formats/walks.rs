@@ -1,4 +1,4 @@
-//! Walks, and the device that one makes.
+//! Imports SNMP walks, as a transcript or as a device folder.
 
 use std::path::Path;
 
@@ -13,7 +13,7 @@ use crate::output;
 use crate::protocol::LinkName;
 use crate::terminal::tell;
 
-/// The one transcript of a walk.
+/// Imports a walk, which yields one transcript.
 pub(super) fn walked(args: &Source, format: Option<walk::Format>) -> Result<Vec<Read>, Failure> {
     let link = LinkName::Snmp.of_device(args.credentials.as_deref())?;
     let secrets = link.secrets().clone();
@@ -34,7 +34,7 @@ pub(super) fn walked(args: &Source, format: Option<walk::Format>) -> Result<Vec<
 /// The name of the walk in its folder.
 const WALK: &str = "walk.jsonl";
 
-/// A device that answers what a walk holds.
+/// Writes the folder of a device that answers with the objects of a walk.
 pub(super) fn device(folder: &Path, force: bool, walk: &Read) -> Result<Exit, Failure> {
     let mut writer =
         output::saved(Writer::guarded(Vec::new(), &walk.transcript.header, walk.secrets.clone()))?;
@@ -66,7 +66,7 @@ pub(super) fn device(folder: &Path, force: bool, walk: &Read) -> Result<Exit, Fa
     Ok(Exit::Success)
 }
 
-/// Reads a file that `learn` was given and that is no transcript.
+/// Imports a walk that `learn` was given in place of a transcript.
 pub(crate) fn to_learn_from(file: &Path) -> Result<Transcript, Failure> {
     let options = walk::Options { by: Some(by("learn")), ..walk::Options::new(link::snmp::link(Vec::new())) };
     let imported = walk::import_file(file, &options).or_exit(Exit::Input)?;

@@ -1,4 +1,4 @@
-//! Logins of a real BMC.
+//! Reads the logins of a real BMC.
 
 use std::path::Path;
 
@@ -15,8 +15,8 @@ const SHAPE: Shape = Shape {
     mend: "write lines user=…, password=… and, if there is one, kg=…",
 };
 
-/// The logins of a BMC: from a file, else from FENCELAB_BMC_USER, FENCELAB_BMC_PASSWORD and FENCELAB_BMC_KG. Without a
-/// password there is none.
+/// Reads the logins of a BMC from a file, or else from FENCELAB_BMC_USER, FENCELAB_BMC_PASSWORD and
+/// FENCELAB_BMC_KG. Without a password there is no login.
 pub(crate) fn of_device(file: Option<&Path>) -> Result<Vec<Credential>, Failure> {
     let Some(path) = file else {
         let get = |name: &str| variable(&format!("FENCELAB_BMC_{name}"));
@@ -39,7 +39,7 @@ fn credential(username: Option<String>, password: Option<String>, kg: Option<Str
 mod tests {
     use super::*;
 
-    /// User, password, and whether there is a key.
+    /// The user, the password, and whether there is a key.
     type Login = (Option<String>, Vec<u8>, bool);
 
     fn read(text: &str) -> Result<Vec<Login>, String> {

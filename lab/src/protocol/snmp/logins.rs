@@ -1,4 +1,4 @@
-//! Communities and users of a real SNMP agent.
+//! Reads the communities and users of a real SNMP agent.
 
 use std::path::Path;
 
@@ -16,9 +16,9 @@ const SHAPE: Shape = Shape {
     mend: "write a line community=…, or lines user=…, auth=SHA, password=…, privacy=AES, privacy-password=…",
 };
 
-/// The logins of an agent: from a file, else from FENCELAB_SNMP_COMMUNITY, and FENCELAB_SNMP_USER with
-/// FENCELAB_SNMP_PASSWORD, FENCELAB_SNMP_AUTH (SHA if not given), FENCELAB_SNMP_PRIVACY_PASSWORD (the password if not given)
-/// and FENCELAB_SNMP_PRIVACY (AES if not given and there is a password for it).
+/// Reads the logins of an agent from a file, or else from FENCELAB_SNMP_COMMUNITY, and FENCELAB_SNMP_USER
+/// with FENCELAB_SNMP_PASSWORD, FENCELAB_SNMP_AUTH (SHA if not given), FENCELAB_SNMP_PRIVACY_PASSWORD (the
+/// password if not given) and FENCELAB_SNMP_PRIVACY (AES if not given and there is a password for it).
 pub(crate) fn of_device(file: Option<&Path>) -> Result<Vec<Credential>, Failure> {
     if let Some(path) = file {
         let login = |lines: &file::Lines| login(&|key| lines.get(key)).map_err(|what| lines.wrong(&what));
@@ -32,7 +32,7 @@ pub(crate) fn of_device(file: Option<&Path>) -> Result<Vec<Credential>, Failure>
     community.into_iter().chain(user).collect()
 }
 
-/// One login from its values. The error text never holds one but the name of a protocol.
+/// Builds one login from its values. An error never quotes a value, except the name of a protocol.
 fn login(get: &dyn Fn(&str) -> Option<String>) -> Result<Credential, String> {
     if let Some(community) = get("community") {
         return Ok(Credential::Community(Secret::from(community)));

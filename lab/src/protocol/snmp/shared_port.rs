@@ -1,4 +1,4 @@
-//! Several SNMP devices behind one port.
+//! `emulate --share-port`: several SNMP devices behind one port.
 
 use std::sync::Arc;
 
@@ -27,7 +27,7 @@ impl SharePort {
         }
     }
 
-    /// The versions of SNMP that have it.
+    /// Returns the versions of SNMP that support this way of selecting.
     fn versions(self) -> &'static [Version] {
         match self {
             Self::Community => &[Version::V1, Version::V2c],
@@ -35,7 +35,8 @@ impl SharePort {
         }
     }
 
-    /// The field of the ready line that selects device `number`, if its endpoint `face` is behind the shared port.
+    /// Returns the field of the ready line that selects device `number`, if its endpoint `face` is behind the
+    /// shared port.
     pub(crate) fn selector(self, face: &str, number: usize) -> Option<(&'static str, String)> {
         (face == "snmp").then(|| match self {
             Self::Community => ("community-suffix", format!("@{number}")),
@@ -44,7 +45,7 @@ impl SharePort {
     }
 }
 
-/// The endpoint by which devices behind one port are reached: the same in all.
+/// Returns the index of the endpoint that shares the port, which must be the same in all devices.
 pub(crate) fn shared_face(specs: &[Arc<DeviceSpec>], what: SharePort) -> Result<usize, Failure> {
     let mut common = None;
     for spec in specs {

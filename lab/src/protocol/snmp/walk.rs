@@ -22,7 +22,7 @@ use crate::protocol::LinkName;
 use crate::signals::{Signals, runtime};
 use crate::terminal::tell;
 
-/// How often a log gets a line.
+/// How often a line is printed if standard error is not a terminal.
 const LINE_EVERY: Duration = Duration::from_secs(10);
 
 // These are options of `record`.
@@ -46,7 +46,8 @@ impl WalkArgs {
         !self.walk.is_empty()
     }
 
-    /// Walks `device` into the tape at `path`, which `start` makes for a link and a port.
+    /// Walks `device` and records it into the file at `path`. `start` creates that file for a link and a
+    /// port.
     pub(crate) fn run(
         &self,
         link: LinkName,
@@ -77,7 +78,7 @@ impl WalkArgs {
                 !asked.load(Ordering::Relaxed)
             });
             shown.end();
-            // Nobody waits any more only if the program is ending anyway.
+            // The receiver is gone only if the program is ending anyway.
             let _ = done.send(walked);
         });
         let walked = runtime.block_on(async {
@@ -99,7 +100,7 @@ impl WalkArgs {
     }
 }
 
-/// As whom the walk is made: a user if there is one, unless another version is wanted.
+/// Chooses the login for the walk: a user of version 3 if there is one, unless another version is requested.
 fn login(logins: Vec<Credential>, version: Option<Version>) -> Result<Config, Failure> {
     let mut community = None;
     let mut user = None;
@@ -119,7 +120,7 @@ fn login(logins: Vec<Credential>, version: Option<Version>) -> Result<Config, Fa
     Ok(config)
 }
 
-/// How far the walk is: a spinner where a person looks, a line now and then elsewhere.
+/// The progress display of a walk: a spinner on a terminal, and an occasional line elsewhere.
 struct Shown {
     spinner: Option<ProgressBar>,
     last: Instant,

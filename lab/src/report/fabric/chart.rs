@@ -12,12 +12,12 @@ const RIGHT: f64 = 110.0;
 const TOP: f64 = 14.0;
 const ROW: f64 = 30.0;
 const BELOW: f64 = 42.0;
-/// The height of a chart of lines, without what stands below.
+/// The height of a line chart, without the labels below it.
 const HEIGHT: f64 = 300.0;
-/// So many colours tell series apart.
+/// The number of colours for series.
 const COLOURS: usize = 9;
 
-/// How a series looks: transports differ by colour, and what is polled is dashed and hollow.
+/// The style of a series. Each transport has a colour, and a polled one is dashed and hollow.
 #[derive(Clone, Copy)]
 pub(super) struct Look {
     pub(super) place: usize,
@@ -25,21 +25,21 @@ pub(super) struct Look {
 }
 
 impl Look {
-    /// Its classes.
+    /// Returns the CSS classes.
     fn classes(self) -> String {
         format!("s{}{}", self.place % COLOURS, if self.is_polled { " polled" } else { "" })
     }
 }
 
-/// A row of a chart: values that belong together, the least first.
+/// A row of a strip chart: related values in ascending order.
 pub(super) struct Strip {
     pub(super) label: String,
     pub(super) look: Look,
-    /// What each value is, and how much.
+    /// The name of each value, and the value.
     pub(super) marks: Vec<(&'static str, f64)>,
 }
 
-/// A bar of a chart.
+/// A bar of a bar chart.
 pub(super) struct Bar {
     pub(super) label: String,
     pub(super) look: Look,
@@ -49,7 +49,7 @@ pub(super) struct Bar {
 }
 
 impl Bar {
-    /// A bar for the median of some runs, with a whisker from the lowest to the highest.
+    /// Returns a bar for the median of some runs, with a whisker from the lowest to the highest.
     pub(super) fn of_runs(label: String, look: Look, runs: Vec<f64>) -> Option<Self> {
         let low = runs.iter().copied().reduce(f64::min)?;
         let high = runs.iter().copied().reduce(f64::max)?;
@@ -57,13 +57,13 @@ impl Bar {
         Some(Self { label, look, value: median(runs)?, interval })
     }
 
-    /// The highest value that is drawn.
+    /// Returns the highest value that is drawn.
     fn end(&self) -> f64 {
         self.interval.map_or(self.value, |(_, high)| high.max(self.value))
     }
 }
 
-/// A line of a chart.
+/// A line of a line chart.
 pub(super) struct Series {
     pub(super) label: String,
     pub(super) look: Look,
@@ -79,7 +79,7 @@ struct Log {
 }
 
 impl Log {
-    /// From the decade (or half of one) below the least value to that above the greatest.
+    /// Returns an axis from the half decade below the least value to the one above the greatest.
     fn of(values: impl Iterator<Item = f64> + Clone, start: f64, length: f64) -> Option<Self> {
         let values = values.filter(|value| *value > 0.0 && value.is_finite());
         let least = values.clone().min_by(f64::total_cmp)?;
@@ -101,7 +101,7 @@ impl Log {
         self.start + self.length * part.clamp(0.0, 1.0)
     }
 
-    /// 1, 2 and 5 of each decade; of long axes the decades alone.
+    /// Returns the ticks: 1, 2 and 5 in each decade, or only the decades on a long axis.
     fn ticks(&self) -> Vec<f64> {
         let digits: &[f64] = if self.to - self.from > 2.5 { &[1.0] } else { &[1.0, 2.0, 5.0] };
         let mut exponent = self.from.floor();
@@ -115,7 +115,7 @@ impl Log {
     }
 }
 
-/// A row for each strip: a line from the first value to the last, with a mark at each.
+/// Draws a row for each strip: a line from the first value to the last, with a mark at each.
 pub(super) fn strips(strips: &[Strip], unit: &str) -> Markup {
     let values = strips.iter().flat_map(|strip| strip.marks.iter().map(|(_, value)| *value));
     let Some(axis) = Log::of(values, LEFT, WIDTH - LEFT - RIGHT) else { return html! {} };
@@ -172,7 +172,7 @@ pub(super) fn bars(bars: &[Bar], unit: &str) -> Markup {
     }
 }
 
-/// Lines over a logarithmic axis, their values on another.
+/// Draws lines on two logarithmic axes.
 pub(super) fn lines(series: &[Series], across: &str, up: &str) -> Markup {
     let points = || series.iter().flat_map(|series| series.points.iter().copied());
     let x = Log::of(points().map(|point| point.0), LEFT, WIDTH - LEFT - RIGHT);
@@ -207,17 +207,17 @@ pub(super) fn lines(series: &[Series], across: &str, up: &str) -> Markup {
     }
 }
 
-/// The lower end of so many rows.
+/// Returns the y coordinate below `count` rows.
 fn rows(count: usize) -> f64 {
     u32::try_from(count).map_or(TOP, |count| TOP + ROW * f64::from(count))
 }
 
-/// The middles of rows.
+/// Returns the y coordinate of the middle of each row.
 fn centres() -> impl Iterator<Item = f64> {
     (0..).map(|row| TOP + ROW * (f64::from(row) + 0.5))
 }
 
-/// The lines of an axis across, its numbers and its unit.
+/// Draws the grid lines, numbers and unit of a horizontal axis.
 fn vertical(axis: &Log, bottom: f64, unit: &str) -> Markup {
     html! {
         @for tick in axis.ticks() {

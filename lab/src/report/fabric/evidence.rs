@@ -1,4 +1,4 @@
-//! What the search for a token timeout observed, and the advice that follows from it.
+//! Summarises the search for a token timeout, and derives the advice that follows from it.
 
 use fencelab_fabric::bench::{Estimate, SafeTimeout};
 use fencelab_fabric::transport::Kind;
@@ -16,7 +16,7 @@ pub(super) fn corosync_minimum_ms() -> f64 {
     Kind::CorosyncKnet.least_token().as_secs_f64() * 1e3
 }
 
-/// All runs with one token timeout.
+/// The summary of all runs with one token timeout.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub(super) struct Tried {
     pub(super) token_ms: f64,
@@ -27,7 +27,7 @@ pub(super) struct Tried {
     pub(super) held_s: f64,
 }
 
-/// What was observed of one transport.
+/// The summary of the timeout search on one transport.
 #[derive(Debug, Serialize)]
 pub(super) struct Evidence {
     /// The timeout at which the search ended.
@@ -78,7 +78,7 @@ impl Evidence {
     }
 }
 
-/// Halving a timeout may change its last nanosecond.
+/// Returns whether two timeouts are equal. Halving a timeout may change its last nanosecond.
 fn is_same(a_ms: f64, b_ms: f64) -> bool {
     (a_ms - b_ms).abs() < 1e-4
 }
@@ -90,7 +90,7 @@ pub(super) fn noise(search: &SafeTimeout) -> Estimate {
     Estimate { value: search.milliseconds, low, high }
 }
 
-/// Why a measurement does not justify a timeout below corosync's default.
+/// A reason why a measurement does not justify a timeout below corosync's default.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Doubt {
@@ -133,7 +133,7 @@ impl Advice {
 pub(super) mod tests {
     use super::*;
 
-    /// A search that ended at `result_ms`, with runs of `seconds`.
+    /// Returns a search that ended at `result_ms`, with runs of `seconds`.
     pub(in crate::report::fabric) fn search(
         result_ms: f64,
         seconds: f64,
@@ -152,7 +152,7 @@ pub(super) mod tests {
         }
     }
 
-    /// A search in which `result_ms` held for exactly ten minutes.
+    /// Returns a search in which `result_ms` held for exactly ten minutes.
     fn long(result_ms: f64) -> SafeTimeout {
         search(result_ms, 30.0, &[(result_ms, 10, 0), (result_ms / 2.0, 10, 4), (result_ms, 10, 0)])
     }

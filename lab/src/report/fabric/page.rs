@@ -1,4 +1,4 @@
-//! The page: charts first, then the figures.
+//! Renders the HTML page of `bench fabric`: charts first, then the figures.
 
 use fencelab_fabric::bench::{Case, Comparison, FIGURES, Figure, Load, Report, Tested};
 use fencelab_fabric::transport::{Kind, Waiting};
@@ -13,7 +13,7 @@ use crate::report::page;
 /// How to read a chart of several runs.
 const RUNS: &str = "A bar is the median, and its whisker spans all runs.";
 
-/// The page.
+/// Renders the whole page.
 pub(crate) fn render(report: &Report, comparison: Option<&[Comparison]>) -> String {
     let groups = super::groups(report);
     let verdict = match groups.iter().any(|(why, _)| why.is_some()) {
@@ -53,7 +53,7 @@ pub(crate) fn render(report: &Report, comparison: Option<&[Comparison]>) -> Stri
     page::render("fencelab bench fabric", body)
 }
 
-/// A transport has one look on all pages.
+/// Returns the style of a transport, which is the same on all pages.
 fn look(tested: &Tested) -> Look {
     let place = Kind::ALL.iter().position(|kind| *kind == tested.kind).unwrap_or_default();
     Look { place, is_polled: tested.waiting == Waiting::Polled }
@@ -122,7 +122,7 @@ fn rotations(shown: &[&Tested]) -> Markup {
     } }
 }
 
-/// The ring's loads, each once.
+/// Returns the distinct loads of the ring.
 fn offers(shown: &[&Tested]) -> Vec<String> {
     let mut names: Vec<String> = Vec::new();
     for case in shown.iter().flat_map(|tested| &tested.cases).filter(|case| case.load == Load::Ring) {
@@ -168,7 +168,8 @@ fn shares(shown: &[&Tested]) -> Markup {
     } }
 }
 
-/// A figure of each transport over the sizes of messages; of the heaviest load, where there are several.
+/// Draws one figure of each transport over the message size. If there are several loads, it takes the
+/// heaviest.
 fn by_size(shown: &[&Tested], title: &str, of: Load, figure: &str, unit: &str) -> Markup {
     let offer = shown
         .iter()
@@ -215,7 +216,7 @@ fn compared(comparison: &[Comparison]) -> Markup {
     }
 }
 
-/// All figures: a table for each load and size, the transports beside each other.
+/// Renders all figures: a table for each load and size, with the transports side by side.
 fn figures(shown: &[&Tested]) -> Markup {
     let mut loads: Vec<(Load, usize, Option<String>)> = Vec::new();
     for case in shown.iter().flat_map(|tested| &tested.cases) {

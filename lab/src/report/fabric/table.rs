@@ -1,4 +1,4 @@
-//! The tables for the terminal.
+//! Renders the tables of `bench fabric` for the terminal.
 
 use comfy_table::{Cell, CellAlignment, ColumnConstraint, Table};
 use fencelab_fabric::bench::{Case, Comparison, Load, Report, Tested};
@@ -8,8 +8,8 @@ use super::verdict::Verdict;
 use super::{load, name, number, seconds, size};
 use crate::terminal::{self, Ink, Pen, wrapped};
 
-/// Everything that a person needs to read the figures right, then the figures: those of hardware, and apart from them those that are
-/// emulated. The verdict comes last, where a terminal shows it.
+/// Renders the circumstances of the measurement, then the figures of hardware, and then separately the
+/// emulated ones. The verdict comes last, so that it stays on the screen.
 pub(crate) fn render(
     report: &Report,
     comparison: Option<&[Comparison]>,
@@ -38,7 +38,7 @@ pub(crate) fn render(
     text + &verdict(report, pen, width)
 }
 
-/// The sentences about the choice of an interconnect.
+/// Renders the verdict on the choice of an interconnect.
 pub(crate) fn verdict(report: &Report, pen: Pen, width: Option<u16>) -> String {
     let mut text = String::new();
     for verdict in Verdict::all(report) {
@@ -71,14 +71,14 @@ fn header(report: &Report, pen: Pen, width: Option<u16>) -> String {
     text
 }
 
-/// A table, and which of its columns may be left out for want of width: the first of them first.
+/// A table with the columns that may be left out in a narrow terminal, in that order.
 struct Shown {
     table: Table,
     spare: &'static [usize],
 }
 
 impl Shown {
-    /// `None`: there is nothing to show.
+    /// Returns `None` for a table without rows.
     fn of(table: Table, spare: &'static [usize]) -> Option<Self> {
         (table.row_count() > 0).then_some(Self { table, spare })
     }
@@ -87,7 +87,7 @@ impl Shown {
         format!("\n{}\n{}", pen.ink(Ink::Strong, title), self.fit(width))
     }
 
-    /// Its lines. Columns that do not fit are named below it.
+    /// Renders the table. Columns that do not fit are named below it.
     fn fit(mut self, width: Option<u16>) -> String {
         let room = width.map_or(usize::MAX, usize::from);
         let mut left_out = Vec::new();
@@ -111,7 +111,7 @@ impl Shown {
     }
 }
 
-/// How many characters of a line are seen: colours are not.
+/// Returns the number of visible characters in a line, without colour codes.
 fn visible(line: &str) -> usize {
     let after_colour = |text: &str| text.split_once('m').map_or(0, |(_, rest)| rest.chars().count());
     let mut parts = line.split('\x1b');
@@ -126,7 +126,7 @@ fn right(text: String) -> Cell {
     Cell::new(text).set_alignment(CellAlignment::Right)
 }
 
-/// The median of a figure, or a dash.
+/// Returns the median of a figure, or a dash.
 fn median(case: &Case, figure: &str) -> String {
     case.median(figure).map_or_else(|| String::from("-"), number)
 }
@@ -228,7 +228,7 @@ fn rings(measured: &[&Tested]) -> Option<Shown> {
     Shown::of(shown, &[15, 14, 13, 5, 7, 12, 16, 11, 3, 9, 6, 4])
 }
 
-/// What cpgbench tells (messages received to MB/s), and cpghum besides.
+/// Returns the table with the columns of cpgbench (messages received to MB/s) and those of cpghum.
 fn groups(measured: &[&Tested]) -> Option<Shown> {
     let mut shown = table(&[
         "transport",

@@ -7,10 +7,10 @@ use serde::Serialize;
 use super::evidence::{self, Advice, COROSYNC_DEFAULT_MS, Doubt, Evidence, LONG_ENOUGH_S, Tried};
 use super::{name, number, seconds};
 
-/// Fewer busy processors than this part of a machine's do not disturb a bench.
+/// The share of busy processors below which other work does not disturb a benchmark.
 const QUIET: f64 = 0.1;
 
-/// The verdict on transports that may be compared: either all of them are emulated, or none is.
+/// The verdict on a group of comparable transports: either all of them are emulated, or none is.
 #[derive(Serialize)]
 pub(super) struct Verdict {
     pub(super) emulated: bool,
@@ -173,7 +173,7 @@ fn compared(tested: &Tested, plain_ip: Option<&Tested>) -> String {
     }
 }
 
-/// `best` has each transport once, in the way of waiting that served it best.
+/// Returns the overall sentence. `best` has each transport once, in the way of waiting that served it best.
 fn overall(report: &Report, best: &[&Tested], plain_ip: Option<&Tested>) -> String {
     let Some(plain_ip) = plain_ip else {
         return String::from(
@@ -249,7 +249,7 @@ mod tests {
     use crate::report::fabric::evidence::tests::search;
     use crate::report::fabric::tests::stored_report;
 
-    /// The verdict on hardware with these searches.
+    /// Returns the verdict on hardware with these searches.
     fn verdict(searches: &[(Kind, SafeTimeout)]) -> Verdict {
         let report = stored_report();
         let tested: Vec<Tested> = searches

@@ -59,7 +59,7 @@ pub(super) struct AgentBenchArgs {
     json: Option<PathBuf>,
 }
 
-/// A device, the agent, and perhaps the one to compare it with.
+/// The work for one row: a device, the agent, and perhaps a second agent to compare it with.
 type Task = (Arc<DeviceSpec>, Vec<Agent>);
 
 pub(super) fn run(args: &AgentBenchArgs) -> Result<Exit, Failure> {
@@ -134,6 +134,7 @@ fn tasks(args: &AgentBenchArgs) -> Result<Vec<Task>, Failure> {
     Ok(tasks)
 }
 
+/// A running benchmark of agents, with its settings.
 struct Bench<'a> {
     args: &'a AgentBenchArgs,
     rounds: u16,
@@ -181,7 +182,7 @@ impl Bench<'_> {
             agents.iter().map(|agent| Series { agent: agent.to_string(), ..Series::default() }).collect();
         let mut random = ChaCha8Rng::seed_from_u64(1);
         for _ in 0..self.rounds {
-            // The order is drawn, because the second run of a round finds warm caches.
+            // The order is random, because the second run of a round finds warm caches.
             let first = random.next_u32() as usize % agents.len();
             for at in (first..agents.len()).chain(0..first) {
                 if all[at].failure.is_some() || self.stop.is_asked() {

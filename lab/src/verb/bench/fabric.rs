@@ -1,4 +1,4 @@
-//! `fencelab bench fabric`.
+//! `fencelab bench fabric`: compares transports for the interconnect of a cluster.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -19,7 +19,7 @@ use crate::report::fabric as render;
 use crate::terminal::{self, ColorChoice, Pen};
 use crate::{output, signals};
 
-/// Of `bench fabric --help`.
+/// The text below the options of `bench fabric --help`.
 pub(super) const EXAMPLES: &str = "\
 Examples:
   fencelab bench fabric --quick
@@ -139,7 +139,7 @@ pub(crate) struct Over {
     html: Option<PathBuf>,
 }
 
-/// The transports of one name.
+/// The transports that one name in `--transport` stands for.
 #[derive(Clone, Debug)]
 pub(crate) struct Transports(Vec<Kind>);
 
@@ -147,7 +147,7 @@ fn transports(name: &str) -> Result<Transports, String> {
     Kind::named(name).map(Transports).map_err(|error| error.to_string())
 }
 
-/// Each transport once.
+/// Returns the named transports without duplicates.
 fn kinds(named: &[Transports]) -> Vec<Kind> {
     let mut kinds = Vec::new();
     for kind in named.iter().flat_map(|Transports(kinds)| kinds) {
@@ -229,7 +229,7 @@ fn milliseconds(text: &str) -> Result<f64, String> {
     milliseconds.ok_or_else(|| String::from("milliseconds: 1 to 600000"))
 }
 
-/// Checked here, and kept as it was typed.
+/// Validates an offer, and returns it as it was typed.
 fn offer(text: &str) -> Result<String, String> {
     parse_offer(text).map(|_| text.to_owned())
 }
@@ -256,7 +256,8 @@ pub(super) fn run(args: &FabricArgs) -> Result<Exit, Failure> {
     measure(args, recorded)
 }
 
-/// Puts the load of a recorded cluster on other transports, once and by events, as the cluster's own engine waits.
+/// Sends the load of a recorded cluster over other transports. It runs once and waits for events, as the
+/// cluster's own engine does.
 pub(crate) fn replay(over: &Over, path: &Path) -> Result<Exit, Failure> {
     let recorded = Recorded::of(path)?;
     let defaults = Defaults::parse_from(["fencelab"]).args;
@@ -282,7 +283,7 @@ struct Defaults {
     args: FabricArgs,
 }
 
-/// Where results go, besides standard output.
+/// The report files that a benchmark writes besides standard output.
 pub(super) struct Files {
     json: Option<PathBuf>,
     html: Option<PathBuf>,
@@ -290,7 +291,7 @@ pub(super) struct Files {
 }
 
 impl Files {
-    /// Checks the names now, not after a long bench.
+    /// Checks now that the files can be written, so that a long benchmark does not fail at its end.
     fn of(args: &FabricArgs) -> Result<Self, Failure> {
         for path in [&args.json, &args.html].into_iter().flatten() {
             output::may_write(path, true)?;
@@ -300,7 +301,7 @@ impl Files {
         Ok(Self { json: args.json.clone(), html: args.html.clone(), started })
     }
 
-    /// Writes all of them, and says in the report when it began and how.
+    /// Adds the start time and the command line to the report, and writes all files.
     pub(super) fn write(
         &self,
         report: &mut Report,
@@ -332,7 +333,7 @@ fn measure(args: &FabricArgs, recorded: Option<Recorded>) -> Result<Exit, Failur
     let mut report = measured.map_err(failed)?;
     let compared = baseline.map(|before| bench::compare(&before, &report)).transpose();
     let comparison = compared.as_ref().ok().and_then(Option::as_deref);
-    // What was measured is shown first, whatever becomes of the files.
+    // The results are printed first, in case the files cannot be written.
     output::to_stdout(render::terminal(&report, comparison, pen, terminal::width()).as_bytes())?;
     files.write(&mut report, comparison)?;
     if report.interrupted {
@@ -415,19 +416,20 @@ fn plan(args: &FabricArgs, recorded: Option<Recorded>) -> Result<Plan, Failure> 
     })
 }
 
-/// Whether each node has namespaces of its own. A program without corosync says so, and needs none for the others.
+/// Returns whether each node gets namespaces of its own. A build without corosync reports those transports as
+/// unavailable, and needs no namespaces for the others.
 fn apart(args: &FabricArgs) -> bool {
     args.namespaces
         || cfg!(feature = "corosync") && kinds(&args.transport).iter().any(|kind| kind.is_corosync())
 }
 
-/// A program by its whole path, as it is named in namespaces.
+/// Returns the absolute path of a program, which it needs inside namespaces.
 fn program(path: &Path) -> Result<PathBuf, Failure> {
     let failure = |error| Failure::new(Exit::Input, format!("{}: {error}", path.display()));
     path.canonicalize().map_err(failure)
 }
 
-/// An earlier report.
+/// Reads an earlier report.
 fn load(path: &Path) -> Result<Report, Failure> {
     let bytes = output::read(path, Whole::Report)?;
     serde_json::from_slice(&bytes).map_err(|error| {
@@ -450,7 +452,7 @@ fn failed(error: Error) -> Failure {
     Failure::new(exit, error.to_string())
 }
 
-/// How it was called. Nothing secret can be among its options.
+/// Returns the command line. None of its options can hold a secret.
 fn command() -> String {
     let args = std::env::args().skip(1);
     std::iter::once(String::from("fencelab")).chain(args).collect::<Vec<_>>().join(" ")

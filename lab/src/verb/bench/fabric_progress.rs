@@ -1,4 +1,4 @@
-//! Progress of a bench, and its first answer.
+//! Shows the progress of `bench fabric`, and its first answer.
 
 use std::io::IsTerminal;
 use std::time::{Duration, Instant};
@@ -10,10 +10,11 @@ use super::fabric::Files;
 use crate::report::fabric as render;
 use crate::terminal::{self, Pen};
 
-/// How often a log gets a line.
+/// How often a line is printed if standard error is not a terminal.
 const LINE_EVERY: Duration = Duration::from_secs(10);
 
-/// Shows what the bench does: a bar on a terminal, a line now and then elsewhere. On standard error.
+/// The progress display of a benchmark on standard error: a bar on a terminal, and an occasional line
+/// elsewhere.
 pub(super) struct Watch<'a> {
     bar: Option<ProgressBar>,
     last: Option<Instant>,
@@ -22,7 +23,7 @@ pub(super) struct Watch<'a> {
 }
 
 impl<'a> Watch<'a> {
-    /// Says how long it will take, too.
+    /// Prints how long the benchmark will take, and starts the display.
     pub(super) fn begin(plan: &Plan, files: &'a Files, pen: Pen) -> Self {
         let first = plan.expected_first().map_or(String::new(), |first| {
             format!(" The first answer comes after about {}.", duration(first))
@@ -62,7 +63,7 @@ impl Watcher for Watch<'_> {
     }
 
     fn first_answer(&mut self, report: &Report) {
-        // The files say by themselves that there is more to come, should the program not live to write them again.
+        // The files are marked as unfinished, in case the program ends before it writes them again.
         let mut unfinished = report.clone();
         unfinished.broken_off =
             Some(String::from("this is the first answer; the rest was still being measured"));
@@ -81,7 +82,7 @@ impl Watcher for Watch<'_> {
     }
 }
 
-/// A time as people say it.
+/// Formats a duration in seconds or minutes.
 fn duration(time: Duration) -> String {
     match time.as_secs() {
         seconds @ ..100 => format!("{} s", seconds.max(1)),

@@ -10,7 +10,7 @@ use clap::Args;
 use crate::exit::{Exit, Failure, OrExit};
 use crate::output;
 
-/// Of `bench node --help`.
+/// The text below the options of `bench node --help`.
 pub(super) const EXAMPLES: &str = "\
 Examples:
   fencelab bench node --listen 10.0.0.1:7400
@@ -63,7 +63,7 @@ fn only_address(mut found: Vec<SocketAddr>) -> Result<SocketAddr, String> {
     }
 }
 
-/// What makes the process of a node; `--ip` and an address may be put behind it.
+/// Returns the command that starts the process of a node. `--ip` and an address may be appended.
 pub(super) fn worker() -> Result<Vec<OsString>, Failure> {
     let own = std::env::current_exe()
         .map_err(|error| anyhow!("cannot find this program: {error}"))
@@ -85,7 +85,7 @@ pub(super) fn serve(args: &NodeArgs) -> Result<Exit, Failure> {
 }
 
 pub(super) fn work(args: &WorkerArgs) -> Result<Exit, Failure> {
-    // Who leads has gone: nobody is left to tell.
+    // An error means that the leader has gone, so there is nobody to report it to.
     let _ = fencelab_fabric::work(BufReader::new(std::io::stdin()), std::io::stdout(), args.ip);
     Ok(Exit::Success)
 }

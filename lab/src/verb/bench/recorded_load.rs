@@ -1,4 +1,4 @@
-//! The load of a recorded cluster.
+//! Reads the load for a benchmark from the transcript of a cluster.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -8,12 +8,12 @@ use fencelab_fabric::load::{Offer, Said};
 use crate::exit::{Exit, Failure, OrExit};
 use crate::input;
 
-/// What a recorded cluster said.
+/// The messages that the nodes of a recorded cluster sent.
 pub(super) struct Recorded {
     path: PathBuf,
-    /// How many of its nodes speak.
+    /// The number of nodes that send messages.
     pub(super) nodes: usize,
-    /// What they say: in the order of their numbers they are the first of the bench.
+    /// The messages. In the order of their ids, the senders become the first nodes of the benchmark.
     said: Vec<Said>,
 }
 
@@ -35,6 +35,7 @@ impl Recorded {
         }
     }
 
+    /// Returns the messages as the load for a benchmark with `count` nodes.
     pub(super) fn offered_by(self, count: usize) -> Result<Offer, Failure> {
         if self.nodes > count {
             let words = format!("{} nodes speak in it, and {count} are there", self.nodes);

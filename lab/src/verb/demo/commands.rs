@@ -18,10 +18,10 @@ use crate::output;
 use crate::signals::Signals;
 use crate::terminal::{self, ColorChoice, Ink, Pen};
 
-/// What stands before each line that a command prints.
+/// The prefix of each line that a command prints.
 const INDENT: &str = "  ";
 
-/// What stands before the further lines of a command.
+/// The prefix of the further lines of a long command.
 const CONTINUED: &str = "    ";
 
 /// The emulator's port is one of these. They are below the ports that Linux gives to clients, so the printed port is still
@@ -31,7 +31,8 @@ const PORTS: std::ops::Range<u16> = 20000..30000;
 /// The number of ports that are tried.
 const PORT_ATTEMPTS: usize = 50;
 
-/// Runs `fencelab` commands. An interrupt ends the running command, and is returned as an error.
+/// The runner of the demo's `fencelab` commands. An interrupt ends the running command, and is returned as an
+/// error.
 pub(super) struct Runner {
     program: PathBuf,
     signals: Signals,
@@ -196,7 +197,7 @@ impl Emulator {
     }
 }
 
-/// How the start of an emulator went.
+/// The result of starting an emulator.
 enum Start {
     /// It listens, and has printed this line of JSON.
     Ready(String),

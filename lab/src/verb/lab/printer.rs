@@ -1,4 +1,4 @@
-//! Shows progress from a thread of its own, so that a reader who has stopped reading cannot keep a node off.
+//! Shows progress from a thread of its own, so that blocked output cannot keep a node switched off.
 
 use std::sync::mpsc::{self, Sender};
 use std::thread::JoinHandle;
@@ -8,12 +8,13 @@ use fencelab_suites::Progress;
 use crate::progress::Bar;
 use crate::terminal::harmless;
 
+/// A message to the thread that prints.
 enum Message {
     Line(String),
     Progress(Progress),
 }
 
-/// Dropping it waits until everything is shown.
+/// A handle to the thread that prints. Dropping it waits until everything is shown.
 pub(super) struct Printer(Option<(Sender<Message>, JoinHandle<()>)>);
 
 impl Printer {

@@ -21,7 +21,7 @@ pub(super) fn run(args: &NodeArgs, forgets: bool) -> Result<Exit, Failure> {
     let (runs, unreadable) = UnfinishedRun::all(&store);
     let today = lab.as_ref().map_or(&[][..], |lab| &lab.nodes);
     let file = real_path(args.files.path());
-    // Without any file, the journals alone say what there is.
+    // Without any lab file, all runs in the journals are restored.
     let takes_all = args.files.lab.is_none() && !file.exists();
     let is_of_this_lab =
         |run: &UnfinishedRun| takes_all || run.lab == file || today.iter().any(|node| run.concerns(node));
@@ -92,7 +92,7 @@ pub(super) fn supervisor() -> Command {
 pub(super) fn supervise(corpus: &CorpusArgs) -> Result<Exit, Failure> {
     // A session of its own gets no signals from the terminal, and none that are meant for the test's process group.
     nix::unistd::setsid().context("cannot start a session").or_exit(Exit::System)?;
-    // `killall -9 fencelab` goes by this name.
+    // The supervisor takes another name, so that `killall -9 fencelab` does not end it.
     let _ = nix::sys::prctl::set_name(c"lab-supervisor");
     signals::ignore_all()?;
     fencelab_hardware::supervise(io::stdin().lock(), io::stdout(), &corpus.all()?)?;

@@ -54,7 +54,7 @@ impl HardwareArgs {
     }
 }
 
-/// Everything that the options ask for.
+/// A planned test on a real node, with the lab and the state folder that it needs.
 struct Prepared {
     lab: Lab,
     node: Arc<Node>,
@@ -135,7 +135,7 @@ impl Prepared {
     }
 }
 
-/// `fencelab lab plan`.
+/// Runs `fencelab lab plan`.
 pub(super) fn plan(args: &TestArgs) -> Result<Exit, Failure> {
     let id = prepare(args)?.show()?;
     let lab = if args.hardware.files.lab.is_none() { " --lab lab.toml" } else { "" };
@@ -146,7 +146,7 @@ pub(super) fn plan(args: &TestArgs) -> Result<Exit, Failure> {
     Ok(Exit::Success)
 }
 
-/// `fencelab test --lab`.
+/// Runs `fencelab test --lab`.
 pub(in crate::verb) fn test(args: &TestArgs) -> Result<Exit, Failure> {
     let _scratch = Scratch::start();
     let prepared = prepare(args)?;
@@ -183,6 +183,7 @@ pub(in crate::verb) fn test(args: &TestArgs) -> Result<Exit, Failure> {
     Ok(restored.map(|()| exit)?)
 }
 
+/// Returns whether the run on hardware confirmed a finding from emulation, in words.
 fn fate(finding: &Finding, report: &Report) -> &'static str {
     if report.findings().iter().any(|found| found.check == finding.check && found.class == finding.class) {
         "is confirmed"

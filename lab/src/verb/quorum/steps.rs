@@ -1,4 +1,4 @@
-//! The steps on the command line, whose order matters.
+//! Parses the options of `fencelab quorum` that are steps, and keeps their order.
 
 use anyhow::Context;
 use clap::{Arg, ArgAction, ArgMatches, Command};
@@ -6,6 +6,7 @@ use fencelab_quorum::rules::Rules;
 use fencelab_quorum::step::Step;
 use fencelab_quorum::{Nodes, list};
 
+/// A function that parses the value of an option into a step.
 type Reader = fn(&Rules, &str) -> anyhow::Result<Step>;
 
 /// The name, value, help and meaning of each option.
@@ -68,7 +69,7 @@ fn nodes_or_all(rules: &Rules, text: &str) -> anyhow::Result<Nodes> {
     if text == "all" { Ok(rules.votes.keys().copied().collect()) } else { nodes(rules, text) }
 }
 
-/// The position on the command line, the row of `OPTIONS` and the value of each step.
+/// The steps on the command line, each as its position, its row of `OPTIONS` and its value.
 #[derive(Debug)]
 pub(super) struct Steps(Vec<(usize, usize, String)>);
 

@@ -1,4 +1,4 @@
-//! What a recording amounts to; and if it amounts to nothing, why.
+//! Reports what a recording contains, or why it is empty.
 
 use std::path::Path;
 use std::process::ExitStatus;
@@ -12,7 +12,7 @@ use crate::exit::{Exit, Failure, OrExit};
 use crate::protocol::LinkName;
 use crate::terminal::tell;
 
-/// A recording without a word of the device.
+/// The circumstances of a recording in which the device never answered.
 pub(super) struct Nothing<'a> {
     pub(super) device: &'a str,
     /// Where the recorder listened.
@@ -23,7 +23,7 @@ pub(super) struct Nothing<'a> {
 }
 
 impl Nothing<'_> {
-    /// Why there is nothing, and what to do.
+    /// Returns an error that says why nothing was recorded, and what to do.
     pub(super) fn failure(&self, command: &[String], summary: &Summary) -> Failure {
         let Self { device, place, link, .. } = self;
         let words = match &summary.unreachable {
@@ -63,7 +63,7 @@ pub(super) fn report(path: &Path, link: LinkName, summary: &Summary, intent: &In
     let unread = transcript
         .events
         .iter()
-        // On a console, bytes that are no text are nothing odd, and have no reason with them.
+        // On a console, bytes that are not text are normal, and carry no reason.
         .filter(|event| matches!(&event.kind, Kind::Say { body: Body::Hex(_), .. }))
         .filter(|event| event.extra.contains_key("why"))
         .count();

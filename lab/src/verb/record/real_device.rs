@@ -13,7 +13,7 @@ use crate::address;
 use crate::exit::{Exit, Failure, OrExit};
 use crate::protocol::LinkName;
 
-/// Where the device is.
+/// The address or the serial port of the device that is recorded.
 #[derive(Clone, Debug)]
 pub(super) enum Real {
     At(SocketAddr),
@@ -21,7 +21,7 @@ pub(super) enum Real {
 }
 
 impl Real {
-    /// The device that is meant, and the link to it.
+    /// Returns the device that `--device` names, and the link to it.
     pub(super) fn of(args: &RecordArgs) -> Result<(Self, Link), Failure> {
         let credentials = args.credentials.as_deref();
         if args.link == LinkName::Serial {
@@ -39,7 +39,7 @@ impl Real {
         Ok((Self::At(device), link))
     }
 
-    /// Its port, as the header has it.
+    /// Returns the network port for the header, or `None` for a serial port.
     pub(super) fn number(&self) -> Option<u16> {
         match self {
             Self::At(address) => Some(address.port()),
@@ -67,7 +67,7 @@ fn named(device: &str, socket: SocketAddr) -> DeviceAddress {
     DeviceAddress { socket, name: Some(host.to_owned()), others }
 }
 
-/// `/dev/ttyUSB0`, `/dev/ttyUSB0,19200`, `/dev/ttyUSB0,9600,7E1`.
+/// Parses a serial port such as `/dev/ttyUSB0`, `/dev/ttyUSB0,19200` or `/dev/ttyUSB0,9600,7E1`.
 fn port(text: &str) -> Result<(PathBuf, Line), Failure> {
     let (path, settings) = text.split_once(',').unwrap_or((text, ""));
     let line = if settings.is_empty() { Ok(Line::default()) } else { settings.parse() };

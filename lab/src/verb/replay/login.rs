@@ -1,4 +1,5 @@
-//! Why a client did not get into a replay. A replay accepts the lab's login, since the recorded one is masked.
+//! Explains why a client could not log in to a replay. A replay accepts the lab's login, because the recorded
+//! one is masked.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +8,7 @@ use fencelab_transcript::{Body, Event, Kind, Side};
 
 use crate::credentials;
 
-/// What kept the client out, and how to fix it; `said` is all that it said and heard. It made no request.
+/// Explains why a client made no request, and how to fix that. `said` is its whole dialogue.
 pub(super) fn reason(said: &[Event], place: &str) -> String {
     if !said.iter().any(|event| matches!(event.kind, Kind::Say { from: Side::Agent, .. } | Kind::Open(_))) {
         return format!(
@@ -23,7 +24,7 @@ pub(super) fn reason(said: &[Event], place: &str) -> String {
     format!("the client's password or community is wrong; a replay expects {}", password())
 }
 
-/// What is wrong with the login that came at a console.
+/// Explains what is wrong with a login at a console.
 pub(super) fn at_console(came: &str) -> String {
     let lab = credentials::lab();
     match came.trim_matches('`') {
@@ -33,7 +34,8 @@ pub(super) fn at_console(came: &str) -> String {
     }
 }
 
-/// The lines of a transcript in which a client says its user and its masked password at a console.
+/// Returns the numbers of the transcript's lines in which a client types its user and its masked password at
+/// a console.
 pub(super) fn lines(events: &[Event]) -> BTreeSet<usize> {
     let mut lines = BTreeSet::new();
     let mut before = BTreeMap::new();
@@ -48,7 +50,7 @@ pub(super) fn lines(events: &[Event]) -> BTreeSet<usize> {
     lines
 }
 
-/// The password that a replay expects. One that the user chose is named, never shown.
+/// Describes the password that a replay expects. One that the user chose is named, never shown.
 fn password() -> String {
     match credentials::variable(credentials::LAB_PASSWORD) {
         Some(_) => format!("that of {}", credentials::LAB_PASSWORD),
@@ -56,7 +58,7 @@ fn password() -> String {
     }
 }
 
-/// The user as whom a client logs in here.
+/// Returns the user who logs in with this event.
 fn user(event: &Event) -> Option<String> {
     match &event.kind {
         Kind::Open(details) => details.get("user")?.as_str().map(String::from),

@@ -1,4 +1,4 @@
-//! `fencelab stack init`: the table of LSB 5.0, section 22.2.
+//! `fencelab stack init`: checks an init script against the table in LSB 5.0, section 22.2.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -13,7 +13,8 @@ use nix::unistd::Pid;
 use crate::exit::{Exit, Failure, OrExit};
 use crate::output;
 
-/// What is done to the service, the right exit codes of that, and the right code of `status` afterwards.
+/// The steps of the test: the action, the state before it, its correct exit codes, and the correct code of
+/// `status` afterwards.
 const WALK: [(&str, &str, &[i32], i32); 12] = [
     ("stop", "stopped", &[0], 3),
     ("try-restart", "stopped", &[0, 2, 3], 3),
@@ -32,6 +33,7 @@ const KILL: &str = "SIGKILL";
 /// How long a killed daemon may take to disappear.
 const KILL_LIMIT: Duration = Duration::from_secs(60);
 
+// Options of `stack init`.
 #[derive(clap::Args, Debug)]
 pub(super) struct InitArgs {
     /// The init script. Its service must be stopped.
@@ -62,7 +64,7 @@ pub(super) fn run(args: &InitArgs) -> Result<Exit, Failure> {
     for (action, before, right, after) in WALK {
         let code = match &args.pidfile {
             _ if action != KILL => call(action)?,
-            // Only a running service vouches for its file.
+            // The process id in the file can be trusted only while the service runs.
             Some(file) if status == 0 => i32::from(end(file).is_none()),
             _ => continue,
         };

@@ -10,6 +10,7 @@ use crate::exit::{Exit, Failure, OrExit};
 const CLUSTER: &str = include_str!("../../../../suites/pacemaker/cluster.sh");
 const SCENARIOS: &str = include_str!("../../../../suites/pacemaker/scenarios.sh");
 
+// Options of `stack pacemaker`.
 #[derive(clap::Args, Debug)]
 pub(super) struct PacemakerArgs {
     /// Use the agents in /usr/sbin instead of ours.

@@ -1,4 +1,4 @@
-//! `fencelab stack search`.
+//! `fencelab stack search`: searches fencing, quorum or tickets for faults, in virtual time.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! `fencelab stack vqsim`.
+//! `fencelab stack vqsim`: compares our quorum engine with corosync-vqsim.
 
 use anyhow::Context;
 use fencelab_splits::vqsim::{Comparison, compare};
@@ -8,6 +8,7 @@ use super::search::Seeds;
 use crate::exit::{Exit, Failure, OrExit};
 use crate::output;
 
+// Options of `stack vqsim`.
 #[derive(clap::Args, Debug)]
 pub(super) struct VqsimArgs {
     #[command(flatten)]

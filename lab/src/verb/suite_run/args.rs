@@ -80,7 +80,7 @@ impl AgentArgs {
     }
 }
 
-/// A variable for external agents.
+/// An environment variable for external agents.
 #[derive(Clone, Debug)]
 pub(crate) struct Variable {
     name: String,
@@ -110,7 +110,7 @@ pub(crate) struct ReportArgs {
 }
 
 impl SearchArgs {
-    /// Fills in what these options say.
+    /// Copies these options into a plan.
     pub(crate) fn fill(&self, plan: &mut Plan) {
         plan.property = self.property;
         plan.action = self.action;
@@ -134,7 +134,8 @@ impl SearchArgs {
                 format!("{} is a file; findings are saved in a folder: --findings DIR", folder.display());
             return Err(Failure::new(Exit::System, words));
         }
-        // The folder is made when there is something to save. Until then, another one is made in its place, and removed.
+        // The folder is made only when there is something to save. To check now that this will work, a trial
+        // folder is made and removed.
         let absolute = std::path::absolute(folder).unwrap_or_else(|_| folder.clone());
         let Some(parent) = absolute.ancestors().find(|folder| folder.is_dir()) else { return Ok(()) };
         let trial = parent.join(format!(".fencelab-{}", std::process::id()));
@@ -152,18 +153,18 @@ impl SearchArgs {
 }
 
 impl ReportArgs {
-    /// Refuses at the start what would be refused at the end.
+    /// Checks before the work starts that the report files can be written.
     pub(crate) fn check(&self) -> Result<(), Failure> {
         [&self.junit, &self.html, &self.json].into_iter().flatten().try_for_each(|path| check_file(path))
     }
 }
 
-/// Refuses a file that cannot be written. What it holds is kept.
+/// Refuses a file that cannot be written. Its contents are not changed.
 pub(crate) fn check_file(path: &Path) -> Result<(), Failure> {
     output::may_write(path, true)?;
     let is_new = !path.exists();
     if !is_new && !path.is_file() && !path.is_dir() {
-        // To open a pipe and close it would end its reader.
+        // Opening and closing a pipe would end its reader.
         return Ok(());
     }
     OpenOptions::new()
@@ -204,19 +205,21 @@ fn variable(text: &str) -> Result<Variable, String> {
     Ok(Variable { name: name.to_owned(), value, is_typed })
 }
 
-/// The devices that were named by a path, by their ids: a command that shows a finding again names them so, too.
+/// Returns the paths of the devices that were named by a path, by their ids. The command that reproduces a
+/// finding names them in the same way.
 pub(crate) fn paths(names: &[String], devices: &[Arc<DeviceSpec>]) -> BTreeMap<String, String> {
     let is_path = |(name, _): &(&String, &Arc<DeviceSpec>)| Path::new(name).join("device.toml").is_file();
     names.iter().zip(devices).filter(is_path).map(|(name, spec)| (spec.id.clone(), name.clone())).collect()
 }
 
-/// The end of a run that was to test an agent which cannot be tested.
+/// Returns the error for an agent that cannot be tested.
 pub(crate) fn unfit(error: AgentError) -> Failure {
     let exit = if error.is_there() { Exit::Untested } else { Exit::Input };
     Failure { exit, error: error.into() }
 }
 
-/// Agents run in folders of their own, so their paths must hold from anywhere. Links stay: an agent is known by its name.
+/// Makes the path of an agent absolute, because agents run in folders of their own. Links are not resolved,
+/// because an agent is known by its name.
 pub(crate) fn absolute(choice: AgentChoice) -> AgentChoice {
     match choice {
         AgentChoice::Path(path) => AgentChoice::Path(std::path::absolute(&path).unwrap_or(path)),
@@ -224,7 +227,8 @@ pub(crate) fn absolute(choice: AgentChoice) -> AgentChoice {
     }
 }
 
-/// External agents that the devices list, but that are not on this machine; none if no external ones are wanted.
+/// Returns the external agents that the devices list but this machine lacks, if the plan asks for external
+/// agents.
 pub(crate) fn missing(plan: &Plan) -> Vec<String> {
     if !plan.agents.contains(&AgentChoice::Found) {
         return Vec::new();

@@ -1,4 +1,5 @@
-//! Runs under one fault, for the terminal: what the agent was asked, what it did, and what happened to the plug.
+//! Renders the runs of `test --fault` for the terminal: what the agent was asked, what it did, and what
+//! happened to the plug.
 
 use fencelab_suites::{Finding, Gap, Judgement, Report, Trial};
 
@@ -6,7 +7,7 @@ use crate::dialogue::{self, Line};
 use crate::terminal::{Ink, Pen, harmless};
 use crate::verb::show;
 
-/// Every run that is not shown as a finding.
+/// Renders every run that is not shown as a finding.
 pub(crate) fn render(report: &Report, pen: Pen) -> String {
     let findings = report.findings();
     let is_its = |trial: &Trial, finding: &Finding| {
@@ -54,7 +55,7 @@ fn one(trial: &Trial, pen: Pen) -> String {
     text + "\n"
 }
 
-/// The dialogue. A line that is repeated without an answer is shown once.
+/// Renders the dialogue. A line that is repeated without an answer is shown once.
 fn spoken(lines: &[Line], pen: Pen) -> String {
     let is_again =
         |one: &Line, next: &Line| one.side.is_some() && (one.side, &one.text) == (next.side, &next.text);

@@ -1,14 +1,15 @@
-//! `--shard`: which part of the work this machine does.
+//! Parses `--shard`, which says what part of the work this machine does.
 
-/// A scheduler that numbers the machines of a job by variables of the environment.
+/// A job scheduler that numbers its machines in environment variables.
 struct Scheduler {
     index: &'static str,
     /// The number of the first machine.
     first: First,
-    /// How many machines there are; `None`: it is not set, and must be given.
+    /// The variable with the number of machines. Without one, the user must give that number.
     count: Option<&'static str>,
 }
 
+/// The number that a scheduler gives its first machine: a fixed one, or that in a variable.
 enum First {
     Number(u32),
     Variable(&'static str),
@@ -47,7 +48,7 @@ fn parse_with(text: &str, variable: &dyn Fn(&str) -> Option<String>) -> Result<(
     }
 }
 
-/// What the scheduler says, counted from 1.
+/// Returns the shard that the scheduler assigns, counted from 1, and the number of shards.
 fn automatic(
     count: Option<&str>,
     variable: &dyn Fn(&str) -> Option<String>,

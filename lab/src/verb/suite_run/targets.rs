@@ -1,4 +1,4 @@
-//! Which agents `test` and `hunt` try on which devices.
+//! Decides which agents `test` and `hunt` try on which devices.
 
 use std::collections::BTreeMap;
 use std::io::Read;
@@ -14,7 +14,7 @@ use super::args::{absolute, paths, unfit};
 use crate::corpus::CorpusArgs;
 use crate::exit::{Exit, Failure};
 
-/// What a verb takes a bare word for if it could be both, or is neither.
+/// The meaning that a verb gives a bare word which could be both an agent and a device, or is neither.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Usual {
     Agent,
@@ -106,7 +106,8 @@ fn looks_like_id(word: &str) -> bool {
     word.split('/').count() == 2 && !word.starts_with(['.', '/']) && !Path::new(word).exists()
 }
 
-/// Which agents are tried on which devices where no device was named: an agent that was named is tried on the devices that list it.
+/// Chooses the devices and agents if no device was named: each named agent is tried on the devices that list
+/// it.
 ///
 /// A plan tries each choice on each of its devices. Where the agents are for different devices, each device therefore gets its own
 /// list of agents, and the plan chooses by that list.
@@ -120,7 +121,7 @@ fn of_the_corpus(
         return Ok((devices, choices));
     }
     for (choice, name) in &named {
-        // An agent that does not exist has no device either, but that is not what is wrong.
+        // No device lists a missing agent either, but the error should say that it is missing.
         agents_for_one(&devices, choice)?;
         if !devices.iter().any(|spec| spec.agents.contains(name)) {
             let words = format!(
@@ -147,7 +148,7 @@ fn of_the_corpus(
     }
     let mut who: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (choice, name) in &named {
-        // A path stays one, so that it is this very program that is found.
+        // A path is kept, so that exactly this program is found.
         let word = match choice {
             AgentChoice::Path(path) => path.display().to_string(),
             _ => name.clone(),
@@ -172,7 +173,7 @@ fn agents_for_one(devices: &[Arc<DeviceSpec>], choice: &AgentChoice) -> Result<(
     Ok(())
 }
 
-/// The name by which devices list an agent that was named outright.
+/// Returns the name under which devices list an agent that was named explicitly.
 fn base_name(choice: &AgentChoice) -> Option<String> {
     match choice {
         AgentChoice::Named(name) | AgentChoice::BuiltinNamed(name) => Some(name.clone()),

@@ -1,4 +1,4 @@
-//! What was measured, and whether it is worse than before.
+//! The figures that `bench agent` measures, and the rules for when they are worse than before.
 
 use fencelab_fabric::bench::{Interval, median};
 use fencelab_suites::stopwatch::Lap;
@@ -7,12 +7,12 @@ use serde::{Deserialize, Serialize};
 pub(super) const FORMAT: &str = "1.0";
 /// A time is worse if the lower end of its interval is above this ratio.
 const TOLERANCE: f64 = 1.05;
-/// A smaller difference in seconds is the scheduler's, and does not matter to a cluster.
+/// A difference of fewer seconds than this comes from the scheduler, and does not matter to a cluster.
 const NEGLIGIBLE: f64 = 0.01;
 /// With fewer rounds, an interval of a median means little.
 pub(super) const ROUNDS_MIN: usize = 6;
 
-/// How a figure is compared.
+/// The way in which a figure is compared.
 #[derive(Clone, Copy, Eq, PartialEq)]
 pub(super) enum Kind {
     /// It is exact, and worse if each run has more than each earlier run.
@@ -23,14 +23,14 @@ pub(super) enum Kind {
     Shown,
 }
 
-/// A column of the table.
+/// A measured quantity, which is a column of the table.
 pub(super) struct Figure {
     pub(super) name: &'static str,
     pub(super) kind: Kind,
     of: fn(&Lap) -> Option<f64>,
 }
 
-/// When the agent reported success.
+/// The time at which the agent reported success.
 pub(super) const SAID: Figure = Figure { name: "said", kind: Kind::Time, of: |lap| Some(lap.said) };
 
 /// All figures, in the order in which they are compared.
@@ -45,7 +45,7 @@ pub(super) const FIGURES: [Figure; 8] = [
     Figure { name: "processor", kind: Kind::Shown, of: |lap| lap.processor },
 ];
 
-/// The file of `--json`.
+/// The results of a whole benchmark, as `--json` writes them.
 #[derive(Deserialize, Serialize)]
 pub(super) struct Sheet {
     pub(super) format: String,
@@ -53,7 +53,7 @@ pub(super) struct Sheet {
     pub(super) rows: Vec<Row>,
 }
 
-/// One agent on one device.
+/// The results of one agent on one device.
 #[derive(Deserialize, Serialize)]
 pub(super) struct Row {
     pub(super) device: String,
@@ -62,7 +62,7 @@ pub(super) struct Row {
     pub(super) against: Option<Series>,
 }
 
-/// The runs of one agent, up to its first failure.
+/// The timed runs of one agent, up to its first failure.
 #[derive(Clone, Default, Deserialize, Serialize)]
 pub(super) struct Series {
     pub(super) agent: String,

@@ -1,4 +1,4 @@
-//! The figures for a terminal.
+//! Renders the figures of `bench agent` for a terminal.
 
 use super::figures::{FIGURES, Figure, Kind, ROUNDS_MIN, Row, SAID, Series, Sheet};
 use crate::terminal::{self, harmless};
