@@ -18,8 +18,8 @@ pub(super) struct Refusal {
     pub(super) what: String,
     /// The path, or the part of the body.
     pub(super) place: String,
-    /// How to fix it.
-    pub(super) mend: String,
+    /// How to fix it. Its name in the JSON is `mend`.
+    pub(super) hint: String,
     /// The methods that the path accepts, if the request used another one.
     pub(super) allow: Option<&'static str>,
 }
@@ -29,9 +29,9 @@ impl Refusal {
         status: StatusCode,
         what: impl Into<String>,
         place: impl Into<String>,
-        mend: impl Into<String>,
+        hint: impl Into<String>,
     ) -> Self {
-        Self { status, what: what.into(), place: place.into(), mend: mend.into(), allow: None }
+        Self { status, what: what.into(), place: place.into(), hint: hint.into(), allow: None }
     }
 }
 
@@ -41,7 +41,7 @@ pub(super) fn of(result: Result<Value, Refusal>) -> Answer {
         Ok(value) => response(StatusCode::OK, &value),
         Err(refusal) => {
             let error =
-                json!({"error": {"what": refusal.what, "where": refusal.place, "mend": refusal.mend}});
+                json!({"error": {"what": refusal.what, "where": refusal.place, "mend": refusal.hint}});
             let mut response = response(refusal.status, &error);
             if let Some(allow) = refusal.allow {
                 response.headers_mut().insert(ALLOW, hyper::header::HeaderValue::from_static(allow));

@@ -37,15 +37,15 @@ async fn route(request: Request<Incoming>, address: &Address, site: &Site) -> Re
     let path = request.uri().path().to_owned();
     if request.headers().contains_key(ORIGIN) {
         // Only browsers send `Origin`, so this keeps out web pages and lets in programs.
-        let mend = "ask from a program, such as curl, not from a page in a browser";
-        return Err(Refusal::new(StatusCode::FORBIDDEN, "requests of web pages are refused", path, mend));
+        let hint = "ask from a program, such as curl, not from a page in a browser";
+        return Err(Refusal::new(StatusCode::FORBIDDEN, "requests of web pages are refused", path, hint));
     }
     if let Some(host) = request.headers().get(HOST)
         && !host.to_str().is_ok_and(|host| address.is_named(host))
     {
         let what = format!("{host:?} is no name of this control interface");
-        let mend = "ask by address or as localhost, or start it with that name: --control NAME:PORT";
-        return Err(Refusal::new(StatusCode::MISDIRECTED_REQUEST, what, path, mend));
+        let hint = "ask by address or as localhost, or start it with that name: --control NAME:PORT";
+        return Err(Refusal::new(StatusCode::MISDIRECTED_REQUEST, what, path, hint));
     }
     let method = request.method().clone();
     let body = read(request, &path).await?;
@@ -74,12 +74,12 @@ async fn route(request: Request<Incoming>, address: &Address, site: &Site) -> Re
 async fn read(request: Request<Incoming>, path: &str) -> Result<Vec<u8>, Refusal> {
     let body = Limited::new(request.into_body(), BODY_LIMIT).collect();
     let Ok(body) = tokio::time::timeout(PATIENCE, body).await else {
-        let mend = "send as many bytes as Content-Length says";
+        let hint = "send as many bytes as Content-Length says";
         return Err(Refusal::new(
             StatusCode::REQUEST_TIMEOUT,
             "the rest of the body does not come",
             path,
-            mend,
+            hint,
         ));
     };
     body.map(|body| body.to_bytes().to_vec()).map_err(|error| {
@@ -131,15 +131,15 @@ impl Place<'_> {
         Refusal::new(StatusCode::NOT_FOUND, "there is no such path", self.path, "GET / lists the paths")
     }
 
-    fn wrong(&self, what: impl Into<String>, mend: impl Into<String>) -> Refusal {
-        Refusal::new(StatusCode::BAD_REQUEST, what, self.path, mend)
+    fn wrong(&self, what: impl Into<String>, hint: impl Into<String>) -> Refusal {
+        Refusal::new(StatusCode::BAD_REQUEST, what, self.path, hint)
     }
 
     fn device<'a>(&self, devices: &'a [Emulated], number: &str) -> Result<(usize, &'a Emulated), Refusal> {
         let found = number.parse().ok().and_then(|number: usize| Some((number, devices.get(number)?)));
         found.ok_or_else(|| {
-            let mend = format!("devices are numbered from 0 to {}", devices.len().saturating_sub(1));
-            Refusal::new(StatusCode::NOT_FOUND, format!("there is no device {number}"), self.path, mend)
+            let hint = format!("devices are numbered from 0 to {}", devices.len().saturating_sub(1));
+            Refusal::new(StatusCode::NOT_FOUND, format!("there is no device {number}"), self.path, hint)
         })
     }
 
@@ -169,12 +169,12 @@ impl Place<'_> {
                 let power = self.power(body)?;
                 let known = shared.with(|device, now| device.plant_mut().set(now, plug, power));
                 if !known {
-                    let mend = "GET /devices/{n}/plugs lists the plugs";
+                    let hint = "GET /devices/{n}/plugs lists the plugs";
                     return Err(Refusal::new(
                         StatusCode::NOT_FOUND,
                         format!("there is no plug `{plug}`"),
                         self.path,
-                        mend,
+                        hint,
                     ));
                 }
                 Ok(device_json::device(number, emulated))
@@ -194,31 +194,31 @@ impl Place<'_> {
         }
     }
 
-    fn json(&self, body: &[u8], mend: &str) -> Result<Value, Refusal> {
+    fn json(&self, body: &[u8], hint: &str) -> Result<Value, Refusal> {
         serde_json::from_slice(body)
-            .map_err(|error| self.wrong(format!("the body is not JSON: {error}"), mend))
+            .map_err(|error| self.wrong(format!("the body is not JSON: {error}"), hint))
     }
 
     fn power(&self, body: &[u8]) -> Result<Power, Refusal> {
-        const MEND: &str = r#"send {"power":"on"} or {"power":"off"}"#;
-        match self.json(body, MEND)?.get("power").and_then(Value::as_str) {
+        const HINT: &str = r#"send {"power":"on"} or {"power":"off"}"#;
+        match self.json(body, HINT)?.get("power").and_then(Value::as_str) {
             Some("on") => Ok(Power::On),
             Some("off") => Ok(Power::Off),
-            _ => Err(self.wrong("the body names no power", MEND)),
+            _ => Err(self.wrong("the body names no power", HINT)),
         }
     }
 
     fn faults(&self, body: &[u8]) -> Result<Vec<Fault>, Refusal> {
-        const MEND: &str =
+        const HINT: &str =
             r#"send a list of fault expressions, such as ["drop@from-device,status", "done-late(3s)@off"]"#;
-        let value = self.json(body, MEND)?;
-        let list = value.as_array().ok_or_else(|| self.wrong("the body is not a list", MEND))?;
+        let value = self.json(body, HINT)?;
+        let list = value.as_array().ok_or_else(|| self.wrong("the body is not a list", HINT))?;
         let mut faults = Vec::new();
         for (index, item) in list.iter().enumerate() {
             let text =
-                item.as_str().ok_or_else(|| self.wrong(format!("item {index} is not a text"), MEND))?;
+                item.as_str().ok_or_else(|| self.wrong(format!("item {index} is not a text"), HINT))?;
             let parsed =
-                Fault::parse_all(text).map_err(|error| self.wrong(format!("item {index}: {error}"), MEND))?;
+                Fault::parse_all(text).map_err(|error| self.wrong(format!("item {index}: {error}"), HINT))?;
             faults.extend(parsed);
         }
         Ok(faults)

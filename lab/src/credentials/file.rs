@@ -15,13 +15,13 @@ pub(crate) struct Shape {
     /// All keys.
     pub(crate) keys: &'static [&'static str],
     /// The hint that an error gives about the format.
-    pub(crate) mend: &'static str,
+    pub(crate) hint: &'static str,
 }
 
 /// One login of a credentials file, with the position of its first line for errors.
 pub(crate) struct Lines {
     place: String,
-    mend: &'static str,
+    hint: &'static str,
     values: Vec<(String, String)>,
 }
 
@@ -33,16 +33,16 @@ impl Lines {
 
     /// Returns an error about this login.
     pub(crate) fn wrong(&self, what: &str) -> Failure {
-        Failure::new(Exit::Input, format!("{}: {what}; {}", self.place, self.mend))
+        Failure::new(Exit::Input, format!("{}: {what}; {}", self.place, self.hint))
     }
 }
 
 /// Reads the logins of a file. The error texts never hold a value.
 pub(crate) fn read(path: &Path, shape: &Shape) -> Result<Vec<Lines>, Failure> {
     let name = path.display();
-    let mend = shape.mend;
+    let hint = shape.hint;
     let wrong =
-        |line: usize, what: &str| Failure::new(Exit::Input, format!("{name}:{line}:1: {what}; {mend}"));
+        |line: usize, what: &str| Failure::new(Exit::Input, format!("{name}:{line}:1: {what}; {hint}"));
     let Decoded { text, is_guessed } = decode(&output::read(path, Whole::Settings)?);
     if is_guessed {
         eprintln!("fencelab: {name} is not UTF-8; it is read as Latin-1 (Windows-1252)");
@@ -61,7 +61,7 @@ pub(crate) fn read(path: &Path, shape: &Shape) -> Result<Vec<Lines>, Failure> {
             return Err(wrong(index + 1, "this key is not known"));
         }
         if shape.begin.contains(&key) || logins.is_empty() {
-            logins.push(Lines { place: format!("{name}:{}:1", index + 1), mend, values: Vec::new() });
+            logins.push(Lines { place: format!("{name}:{}:1", index + 1), hint, values: Vec::new() });
         }
         if let Some(login) = logins.last_mut() {
             login.values.push((key.to_owned(), value.to_owned()));
@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     const SHAPE: Shape =
-        Shape { begin: &["user"], keys: &["user", "password"], mend: "write user=… and password=…" };
+        Shape { begin: &["user"], keys: &["user", "password"], hint: "write user=… and password=…" };
 
     fn of(text: &str) -> Result<Vec<Lines>, String> {
         let file = tempfile::NamedTempFile::new().unwrap();

@@ -12,7 +12,7 @@ use crate::exit::Failure;
 const SHAPE: Shape = Shape {
     begin: &["user"],
     keys: &["user", "password", "identity", "prompt"],
-    mend: "write lines user=… and password=…; for SSH by key identity=FILE, with its passphrase as password; prompt=WORDS if \
+    hint: "write lines user=… and password=…; for SSH by key identity=FILE, with its passphrase as password; prompt=WORDS if \
            the device asks for a secret in words of its own",
 };
 

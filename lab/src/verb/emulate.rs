@@ -294,13 +294,13 @@ fn no_terminal(who: &str, error: &std::io::Error) -> Failure {
 }
 
 fn cannot_listen(who: &str, bind: SocketAddr, error: &std::io::Error) -> Failure {
-    let mend = match error.kind() {
+    let hint = match error.kind() {
         std::io::ErrorKind::AddrInUse => "; choose another port, or 0 for a free one",
         std::io::ErrorKind::PermissionDenied => "; only root may use ports below 1024",
         _ if error.raw_os_error() == Some(24) => "; raise the limit of open files (ulimit -n)",
         _ => "",
     };
-    Failure::new(Exit::Network, format!("{who}: cannot listen on {bind}: {error}{mend}"))
+    Failure::new(Exit::Network, format!("{who}: cannot listen on {bind}: {error}{hint}"))
 }
 
 /// Applies `--plug` and `--fault` to a device.

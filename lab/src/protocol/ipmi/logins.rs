@@ -12,7 +12,7 @@ use crate::exit::Failure;
 const SHAPE: Shape = Shape {
     begin: &["user"],
     keys: &["user", "password", "kg"],
-    mend: "write lines user=…, password=… and, if there is one, kg=…",
+    hint: "write lines user=…, password=… and, if there is one, kg=…",
 };
 
 /// Reads the logins of a BMC from a file, or else from FENCELAB_BMC_USER, FENCELAB_BMC_PASSWORD and

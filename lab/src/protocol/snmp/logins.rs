@@ -13,7 +13,7 @@ use crate::exit::{Exit, Failure};
 const SHAPE: Shape = Shape {
     begin: &["user", "community"],
     keys: &["community", "user", "password", "auth", "privacy-password", "privacy"],
-    mend: "write a line community=…, or lines user=…, auth=SHA, password=…, privacy=AES, privacy-password=…",
+    hint: "write a line community=…, or lines user=…, auth=SHA, password=…, privacy=AES, privacy-password=…",
 };
 
 /// Reads the logins of an agent from a file, or else from FENCELAB_SNMP_COMMUNITY, and FENCELAB_SNMP_USER

@@ -114,8 +114,8 @@ fn login(logins: Vec<Credential>, version: Option<Version>) -> Result<Config, Fa
     let level = user.as_ref().map_or(Level::NoAuthNoPriv, |user| user.level());
     let config = Config { version: version.unwrap_or(usual), community, user, level, context: String::new() };
     config.check().map_err(|error| {
-        let mend = "set FENCELAB_SNMP_COMMUNITY, or FENCELAB_SNMP_USER and FENCELAB_SNMP_PASSWORD, or use --credentials";
-        Failure::new(Exit::Usage, format!("{error}; {mend}"))
+        let hint = "set FENCELAB_SNMP_COMMUNITY, or FENCELAB_SNMP_USER and FENCELAB_SNMP_PASSWORD, or use --credentials";
+        Failure::new(Exit::Usage, format!("{error}; {hint}"))
     })?;
     Ok(config)
 }
