@@ -1,5 +1,5 @@
-//! `fencelab bench fabric` with rings of real corosync in namespaces, beside corosync's own cpgbench: `cargo xtask ci` installs and
-//! builds what is needed. No sleeps: each test waits for what it needs.
+//! Tests of `fencelab bench fabric` with rings of real corosync in namespaces, compared with corosync's own
+//! cpgbench. `cargo xtask ci` installs and builds what they need.
 
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
@@ -12,7 +12,7 @@ use fencelab_peers::{HANG_LIMIT, is_campaign, run};
 
 use crate::{bench, measure};
 
-fn of(report: &Report, kind: Kind) -> &Tested {
+fn find_transport(report: &Report, kind: Kind) -> &Tested {
     report.transports.iter().find(|tested| tested.kind == kind).unwrap()
 }
 
@@ -25,7 +25,7 @@ fn cpgbench() -> PathBuf {
     path.expect("FENCELAB_CPGBENCH: where cpgbench is; `cargo xtask ci` builds it in target/tools/cpgbench")
 }
 
-/// Three runs in turn with cpgbench. Both must derive their figures from their counts in the same way.
+/// Makes three runs in turn with cpgbench. Both must derive their figures from their counts in the same way.
 ///
 /// Their rates are comparable only on a quiet machine, so only a campaign compares them: if one is more than twice the other, it
 /// counts something else.
@@ -36,7 +36,7 @@ fn what_it_measures_is_what_cpgbench_measures() {
     let options = "--parts rings --offer flood-one --sizes 64 --seconds 2 --repeat 3 --token 3000";
     for kind in kinds {
         let report = measure(&format!("--transport {kind} {options} --cpgbench {}", cpgbench().display()));
-        let tested = of(&report, *kind);
+        let tested = find_transport(&report, *kind);
         let own = case(tested, Load::Ring, Some("flood-one"));
         let theirs = case(tested, Load::Cpgbench, None);
         assert_eq!((own.runs.len(), theirs.runs.len()), (3, 3));
@@ -56,7 +56,7 @@ fn what_it_measures_is_what_cpgbench_measures() {
         for flaw in ["sequence_errors", "length_errors", "crc_errors", "changes"] {
             assert_eq!(own.median(flaw), Some(0.0), "{kind}: {flaw}");
         }
-        // The others are out of the group: nobody but the sender says when a message came.
+        // The other nodes have left the group, so only the sender reports when a message arrived.
         for figure in ["cpu_us", "rotation_mean_us", "rtt_min_us", "rtt_avg_us", "rtt_max_us"] {
             let value = own.median(figure).unwrap();
             assert!(value > 0.0, "{kind}: {figure} {value}");
@@ -64,7 +64,7 @@ fn what_it_measures_is_what_cpgbench_measures() {
     }
 }
 
-/// An open loop offers what it offers on either ring, over the same links.
+/// A fixed rate offers the same load on either ring, over the same links.
 #[test]
 fn the_rings_are_measured_beside_each_other() {
     let start = Instant::now();
@@ -74,11 +74,11 @@ fn the_rings_are_measured_beside_each_other() {
     // Three nodes cannot have offered more, however the machine has delayed them.
     let offered = 3.0 * 50.0 * start.elapsed().as_secs_f64();
     for kind in [Kind::Udp, Kind::CorosyncKnet] {
-        let rate = case(of(&report, kind), Load::Ring, Some("50/s"));
+        let rate = case(find_transport(&report, kind), Load::Ring, Some("50/s"));
         let received = rate.median("received").unwrap();
         assert!(0.0 < received && received <= offered, "{kind}: {received} of at most {offered}");
         assert_eq!(rate.median("bytes_per_write"), Some(300.0), "{kind}");
-        let idle = case(of(&report, kind), Load::Ring, Some("idle"));
+        let idle = case(find_transport(&report, kind), Load::Ring, Some("idle"));
         assert_eq!(idle.median("received"), Some(0.0), "{kind}");
     }
     let interface = report.environments[0].interface.as_ref().unwrap();
@@ -89,16 +89,16 @@ fn the_rings_are_measured_beside_each_other() {
 #[test]
 fn corosync_notices_each_failure_after_the_token_timeout() {
     let report = measure("--transport corosync-udpu --parts detection --detection-token 1000 --repeat 1");
-    let detections = &of(&report, Kind::CorosyncUdpu).detection;
+    let detections = &find_transport(&report, Kind::CorosyncUdpu).detection;
     assert_eq!(detections.len(), How::ALL.len());
     for detection in detections {
         let took = detection.median_ms().unwrap();
-        // Before the token is lost nobody can know.
+        // No node can detect the failure before the token is lost.
         assert!(took > 1000.0, "{}: {took} ms", detection.how.name());
     }
 }
 
-/// Processes that descend from the one with this in its environment.
+/// Returns the processes that have this mark in their environment.
 fn descendants(mark: &str) -> Vec<String> {
     let mark = format!("FENCELAB_TEST={mark}");
     let processes = std::fs::read_dir("/proc").unwrap().flatten().map(|entry| entry.path());
@@ -110,7 +110,7 @@ fn descendants(mark: &str) -> Vec<String> {
     processes.filter(has_mark).map(name).collect()
 }
 
-/// Waits until it holds of the descendants.
+/// Waits until `holds` is true of the marked processes.
 fn until(mark: &str, holds: impl Fn(&[String]) -> bool) {
     let start = Instant::now();
     loop {
@@ -134,7 +134,7 @@ fn a_bench_that_is_killed_leaves_nothing() {
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    // Whoever has nobody to talk to ends.
+    // Each process ends when it has lost its peer.
     let mut said = BufReader::new(child.stderr.take().unwrap()).lines();
     assert!(said.next().is_some_and(|line| line.is_ok()));
     until(&mark, |all| all.iter().filter(|name| name.trim_end() == "corosync").count() == 3);

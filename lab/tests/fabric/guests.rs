@@ -1,8 +1,8 @@
-//! `fencelab bench fabric` over verbs between real kernels: three guests with soft-RoCE.
+//! Tests of `fencelab bench fabric` over verbs between real kernels, in three guests with soft-RoCE.
 //!
-//! A boot costs seconds, so that one lab serves all of it. Figures are shown, and judged only by what other work on the machine cannot
-//! move. Each case costs a second or more, so only a campaign tries UDP and TCP everywhere, messages of 16 KiB, idle rings, and
-//! the detection of failures over UD.
+//! A boot takes seconds, so one set of guests serves all tests. Figures are printed, but checked only where
+//! other work on the machine cannot change them. Each case takes a second or more, so only a campaign tries
+//! UDP and TCP everywhere, messages of 16 KiB, idle rings, and the detection of failures over UD.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -13,11 +13,13 @@ use fencelab_guest::{Bench, Found, Lab, Options};
 use fencelab_peers::is_campaign;
 
 const NODES: usize = 3;
-/// With it, RoCE carries 4096 bytes in one packet.
+/// The MTU with which RoCE carries 4096 bytes in one packet.
 const MTU: u16 = 4200;
-/// The guard against a bench that hangs. It is longer than other guards, because a bench has many steps and guests are emulated.
+/// The time limit for a benchmark that hangs. It is longer than other limits, because a benchmark has many
+/// steps and guests are emulated.
 const LONG: Duration = Duration::from_secs(600);
-/// The token timeout for failures, in milliseconds: long beside what busy processors do to a guest.
+/// The token timeout for failures, in milliseconds. It is much longer than the stalls that a busy host causes
+/// in a guest.
 const TOKEN_MS: f64 = 1500.0;
 
 #[test]
@@ -34,7 +36,7 @@ fn verbs_between_kernels() {
     }
 }
 
-/// The program without what only a debugger reads, for guests keep it in their memory.
+/// Returns a copy of the program without debug information, because guests keep it in their memory.
 fn stripped(folder: &Path) -> PathBuf {
     let path = folder.join("fencelab");
     let strip = Command::new("strip").arg("-o").arg(&path).arg(env!("CARGO_BIN_EXE_fencelab")).status();
@@ -61,7 +63,8 @@ fn sizes(tested: &Tested, load: Load) -> Vec<usize> {
     tested.cases.iter().filter(|case| case.load == load).map(|case| case.bytes).collect()
 }
 
-/// A message counts as lost if it comes with another length than it was sent with: so would it with the header of datagrams.
+/// Asserts that no message was lost. One that arrives with another length counts as lost, as it would if the
+/// header of a datagram were left on it.
 fn none_lost(report: &Report) {
     for tested in &report.transports {
         for case in tested.cases.iter().filter(|case| case.load == Load::PingPong) {
@@ -85,7 +88,7 @@ fn messages_come_whole(lab: &Lab) {
     let (report, found) = bench(lab, &options);
     none_lost(&report);
     for tested in &report.transports {
-        // A datagram of verbs has no more than the port's MTU.
+        // A datagram of verbs is no longer than the port's MTU.
         let expected: &[usize] = if tested.kind.name() == "ud" { &[1, 4096] } else { all_sizes };
         assert_eq!(sizes(tested, Load::PingPong), expected, "{}", tested.kind);
         assert_eq!(sizes(tested, Load::Stream), expected, "{}", tested.kind);
@@ -121,8 +124,8 @@ fn rings_turn(lab: &Lab) {
     }
 }
 
-/// A node is cut off for longer than its connections bear. When its cable is mended, they are made anew, and the ring has all nodes
-/// again: corosync's former RDMA transport needed a restart for that.
+/// A node is cut off for longer than its connections survive. When its link is back, they are made anew and
+/// the ring has all nodes again. corosync's former RDMA transport needed a restart for that.
 fn lost_connections_are_made_anew(lab: &Lab) {
     let options = "--transport rc,tcp --waiting events --parts rings --sizes 1024 --offer 20 --token 1000 --repeat 1 --seconds 15";
     let options: Vec<_> = options.split(' ').collect();
@@ -133,7 +136,7 @@ fn lost_connections_are_made_anew(lab: &Lab) {
             .wait_for(&format!("{kind} (events): ring"), LONG)
             .unwrap_or_else(|error| panic!("{error}"));
         let before = lab.switch().counts(NODES).received;
-        // They turn.
+        // The rings are running.
         while lab.switch().counts(NODES).received < before + 200 {
             assert!(lab.node(1).run(["sleep", "0.1"]).unwrap().is_success());
         }
@@ -154,7 +157,7 @@ fn lost_connections_are_made_anew(lab: &Lab) {
     // Out and in again, as each node sees it; a connection has two ends, and the third node has two connections.
     assert!(rc.cases[0].median("changes").unwrap() >= 6.0);
     assert!(rc.cases[0].median("reconnects").unwrap() >= 4.0);
-    // What TCP has kept goes on.
+    // The connections that TCP has kept open go on.
     assert!(tcp.cases[0].median("changes").unwrap() >= 6.0);
     assert_eq!(tcp.cases[0].median("reconnects"), Some(0.0));
 }

@@ -1,9 +1,10 @@
-//! The `console` blocks of a page: what is typed after `$ `, and what the page shows below it.
+//! Parses the `console` blocks of a page: what is typed after `$ `, and the output that the page shows below
+//! it.
 
-/// One command of a page.
+/// One command of a page, with its expected output.
 #[derive(Debug, Eq, PartialEq)]
 pub(crate) struct Command {
-    /// Where it stands, from 1.
+    /// The number of its line, counted from 1.
     pub(crate) line: usize,
     /// What is typed.
     pub(crate) typed: String,
@@ -11,7 +12,7 @@ pub(crate) struct Command {
     pub(crate) shown: Vec<String>,
 }
 
-/// The commands of all `console` blocks, in order.
+/// Returns the commands of all `console` blocks, in order.
 pub(crate) fn commands(page: &str) -> Vec<Command> {
     let mut commands: Vec<Command> = Vec::new();
     let mut inside = false;
@@ -37,8 +38,8 @@ pub(crate) fn commands(page: &str) -> Vec<Command> {
     commands
 }
 
-/// The first line that is shown but was not printed. Shown lines come in their order, others may stand between them, and `…`
-/// stands for any text.
+/// Returns the first line that the page shows but the command did not print. The lines must come in their
+/// order, others may come between them, and `…` matches any text.
 pub(crate) fn missing<'a>(shown: &'a [String], printed: &str) -> Option<&'a str> {
     let mut printed = printed.lines();
     shown

@@ -53,7 +53,7 @@ fn report() {
     shell().in_demo_folder().follow("docs/report.md");
 }
 
-/// A page with commands that nobody follows would go out of date unseen.
+/// A page whose commands no test runs would go out of date unnoticed.
 #[test]
 fn every_page_with_commands_is_followed() {
     let tests = [include_str!("program.rs"), include_str!("peers.rs")].concat();

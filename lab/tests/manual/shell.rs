@@ -1,4 +1,5 @@
-//! One shell for a page, in a folder that has what a reader brings along, and with `fencelab` on its PATH.
+//! Runs the commands of a page in one shell, with `fencelab` on its PATH and in a folder with the files that
+//! a reader would have.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
@@ -11,13 +12,13 @@ use tempfile::TempDir;
 use super::page;
 use crate::process::workspace;
 
-/// What `cargo xtask ci` runs in steps of its own.
+/// The commands that `cargo xtask ci` runs in steps of its own.
 const STEPS_OF_CI: [&str; 3] = ["cargo install --path lab", "cargo xtask ci", "cargo xtask package"];
 
 /// Printed by the shell after each command, with its exit code.
 const MARK: &str = "--- this command has ended with ";
 
-/// The examples of the manual, and captures of the reader's cluster.
+/// Returns the files that a reader would have: the examples of the manual, and captures of a cluster.
 fn brought_along() -> [(&'static str, PathBuf); 3] {
     [
         ("docs", workspace().join("docs")),
@@ -26,6 +27,7 @@ fn brought_along() -> [(&'static str, PathBuf); 3] {
     ]
 }
 
+/// A running bash into which the commands of a page are typed.
 pub(crate) struct Shell {
     bash: Child,
     keys: ChildStdin,
@@ -101,10 +103,10 @@ impl Shell {
         assert_eq!(code, 0, "`{command}`:\n{printed}");
     }
 
-    /// Types a command; returns its exit code and what was printed until it ended. What runs in the background has said
-    /// its first line by then.
+    /// Types a command, and returns its exit code and its output. A command in the background has printed its
+    /// first line by then.
     pub(crate) fn run(&mut self, command: &str) -> (i32, String) {
-        // `$?` stays what the command has made it. Commands do not read what is typed next.
+        // `$?` keeps the command's exit code, and the command cannot read what is typed next.
         writeln!(
             self.keys,
             "{{ {command}\n}} </dev/null\n__code=$?; echo; echo '{MARK}'$__code; (exit $__code)"

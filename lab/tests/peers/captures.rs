@@ -1,4 +1,4 @@
-//! `import` and `export` of packet captures, with tshark as the judge.
+//! Tests of `import` and `export` of packet captures, checked with tshark.
 
 use std::path::Path;
 use std::process::Command;
@@ -7,7 +7,7 @@ use fencelab_peers::captures;
 
 use crate::process::{fencelab, run, succeed, told};
 
-/// Network function and command of each IPMI message, as tshark sees them.
+/// Returns the network function and the command of each IPMI message, as tshark decodes them.
 fn dissected(file: &Path, port: &str) -> Vec<String> {
     let decode = format!("udp.port=={port},rmcp");
     let mut tshark = Command::new("tshark");
@@ -40,7 +40,7 @@ fn a_capture_becomes_a_transcript_and_a_capture_again() {
         "no Chassis Control: {seen:?}"
     );
 
-    // Once more: refused, since the files are there.
+    // A second import is refused, because the files exist.
     let second = run(fencelab().args(["export", "--to", "pcapng"]).arg(&transcript).arg("-o").arg(&again));
     assert_eq!((second.status.code(), told(&second).contains("--force")), (Some(4), true));
 }

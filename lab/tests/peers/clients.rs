@@ -1,4 +1,5 @@
-//! The clients of the field against emulated devices: what they can do, and what they say when the device refuses.
+//! Tests of real clients against emulated devices: what they can do, and what they report when the device
+//! refuses.
 
 mod bmc;
 mod fence_agents;

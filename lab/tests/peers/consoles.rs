@@ -1,4 +1,5 @@
-//! Consoles recorded: real clients and ClusterLabs' agents through the proxy, before an emulated device.
+//! Tests of recording consoles: real clients and ClusterLabs' agents talk through the proxy to an emulated
+//! device.
 
 mod agents;
 mod device;

@@ -1,4 +1,4 @@
-//! `emulate`: the field's clients on one side, the ground truth on the other.
+//! Tests of `emulate`: real clients switch the devices, and the control interface shows the true state.
 
 use std::process::Command;
 use std::time::Duration;
@@ -32,7 +32,7 @@ fn ipmitool_moves_a_plug_and_the_timeline_tells_which_request_did_it() {
     assert_eq!(succeed(&mut ipmitool(&face, &["chassis", "power", "status"])), "Chassis Power is on\n");
     assert_eq!(plug("/timeline")["changes"], json!([]));
     succeed(&mut ipmitool(&face, &["chassis", "power", "off"]));
-    // The truth comes with the device's delay; the interface always tells the truth of now.
+    // The plug changes after the device's delay, and the interface always shows its current state.
     let change = loop {
         if let Some(change) = plug("/timeline")["changes"].get(0) {
             break change.clone();
@@ -48,7 +48,7 @@ fn ipmitool_moves_a_plug_and_the_timeline_tells_which_request_did_it() {
     assert!(cause["request"].as_str().unwrap().contains("chassis-control"), "{cause}");
     assert_eq!(succeed(&mut ipmitool(&face, &["chassis", "power", "status"])), "Chassis Power is off\n");
 
-    // A hand pulls the plug, and a fault keeps the next command from being done.
+    // The plug is switched from outside, and a fault keeps the next command from being carried out.
     let (status, _) = ask(control, "PUT", &format!("/devices/0/plugs/{name}"), r#"{"power":"on"}"#, "");
     assert_eq!((status, &plug("/plugs")[0]["power"]), (200, &json!("on")));
     assert_eq!(
@@ -137,7 +137,7 @@ fn a_wrong_plug_moves_the_next_device_of_the_line() {
     assert_eq!(changes(0), json!([]));
 }
 
-/// The state of an outlet of a MasterSwitch, or why there is none.
+/// Returns the state of an outlet of a MasterSwitch, or the error.
 fn outlet(face: &Value, login: &[&str], words: &[&str], timeout: Duration) -> Result<String, String> {
     let (tool, object) = match words {
         [_] => ("snmpget", words),
@@ -163,7 +163,8 @@ const SILENCE: Duration = Duration::from_secs(1);
 
 const OUTLET: &str = "1.3.6.1.4.1.318.1.1.4.4.2.1.3.5";
 
-/// Three devices behind one port: each has its own truth, its own faults, and nobody answers for another.
+/// Tests three devices behind one port: each has its own state and its own faults, and none answers for
+/// another.
 fn shares_a_port(what: &str, login: impl Fn(&Value) -> Vec<String>) {
     let words = ["emulate", "apc/masterswitch", "net-snmp/snmpd", "apc/masterswitch", "--share-port", what];
     let mut serving = Serving::start(fencelab().args(words).args(["--control", "127.0.0.1:0"]));

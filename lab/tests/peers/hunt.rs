@@ -1,4 +1,5 @@
-//! `hunt`: a liar is caught, and every report of it can be worked with. The liars need ipmitool and the tools of net-snmp.
+//! Tests of `hunt`: it catches an agent that lies, and each of its reports is usable. The lying agents need
+//! ipmitool and the tools of net-snmp.
 
 use std::io::{BufRead, BufReader};
 use std::path::Path;
@@ -15,14 +16,14 @@ fn liar(name: &str) -> String {
     workspace().join("suites/tests/liars").join(name).canonicalize().unwrap().display().to_string()
 }
 
-/// Types a replay as it stands, with nothing but the program on the path.
+/// Runs a replay command as it is printed, with only the program on the path.
 fn type_in(words: &str, folder: &Path) -> Output {
     let program = Path::new(env!("CARGO_BIN_EXE_fencelab")).parent().unwrap();
     let path = format!("{}:{}", program.display(), std::env::var("PATH").unwrap());
     run(Command::new("sh").arg("-c").arg(words).env("PATH", path).current_dir(folder))
 }
 
-/// Every name of a field that the JSON has, however deep in what is asked for.
+/// Returns the names of the fields in some JSON.
 fn names(value: &Value) -> Vec<String> {
     value.as_object().unwrap().keys().cloned().collect()
 }
@@ -65,7 +66,7 @@ fn a_liar_is_hunted_down_and_each_report_shows_it() {
         "{finding}"
     );
 
-    // What the page says of the fields is what they are.
+    // The documentation lists exactly these fields.
     let page = std::fs::read_to_string(workspace().join("docs/report.md")).unwrap();
     for name in
         names(&report).into_iter().chain(names(finding)).chain(names(cause)).chain(names(&report["table"][0]))
@@ -82,7 +83,7 @@ fn a_liar_is_hunted_down_and_each_report_shows_it() {
     let junit = std::fs::read_to_string(at("r.xml")).unwrap();
     assert!(junit.contains(&format!("[finding {id}]")), "{junit}");
 
-    // The text for the agent's makers is whole, and tells no secret; nor does anything else that was written.
+    // The bug report is complete, and neither it nor any other file holds a secret.
     let files: Vec<_> =
         std::fs::read_dir(at("findings")).unwrap().map(|entry| entry.unwrap().path()).collect();
     let replay = finding["replay"].as_str().unwrap();

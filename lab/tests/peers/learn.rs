@@ -1,4 +1,4 @@
-//! `learn` of a BMC that we did not write, for clients that we did not write.
+//! Tests of `learn` with a BMC and clients that are not ours.
 
 use std::path::Path;
 use std::process::Command;
@@ -27,7 +27,7 @@ fn a_recorded_bmc_becomes_a_device_that_ipmitool_and_the_agent_switch() {
     let folder = tempfile::tempdir().unwrap();
     let sim = IpmiSim::start(Setup { power: Power::Script, ..Setup::default() });
     let mut tapes = Vec::new();
-    // Names that sort otherwise than the recordings' times.
+    // The names sort in another order than the times of the recordings.
     for (name, words) in [
         ("9-info", &["mc", "info"][..]),
         ("8-off", &["power", "off"]),

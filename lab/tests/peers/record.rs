@@ -1,4 +1,4 @@
-//! `record` from a BMC that we did not write; then that BMC is gone, and its recording stands in its place.
+//! Tests of `record` with a BMC that is not ours, and of replaying the recording in its place.
 
 use std::path::Path;
 use std::process::Command;
@@ -21,7 +21,7 @@ const AGENT: [&str; 9] = [
     "--username",
 ];
 
-/// The words of ClusterLabs' agent, its password by script.
+/// Returns the command line of ClusterLabs' agent, with a script for the password.
 fn agent(user: &str, action: &str, script: &Path) -> Vec<String> {
     let script = script.display().to_string();
     let words = AGENT.iter().map(|word| word.replace("{script}", &script));
@@ -57,7 +57,7 @@ fn an_agent_is_recorded_and_its_recording_satisfies_it_when_the_bmc_is_gone() {
     let shown = succeed(fencelab().arg("show").arg(&tape));
     assert!(shown.contains("Chassis Control: power down") && shown.contains("[power is off]"), "{shown}");
 
-    // Never overwritten.
+    // An existing transcript is not overwritten.
     let sim = IpmiSim::start(Setup::default());
     let again = run(record(&sim, &tape).arg("--").args(&words));
     assert_eq!(again.status.code(), Some(4), "{}", told(&again));
@@ -75,7 +75,7 @@ fn an_agent_is_recorded_and_its_recording_satisfies_it_when_the_bmc_is_gone() {
     let reason = format!("the client logged in as {}; a replay expects lab", IpmiSim::LOGIN.0);
     assert!(told(&own).contains(&reason), "{}", told(&own));
 
-    // Another action is not what was recorded, and that is said with its line.
+    // Another action differs from the recording, and the error names the line.
     let other = run(fencelab().arg("replay").arg(&tape).arg("--").args(agent("lab", "on", &lab)));
     assert_eq!(other.status.code(), Some(1), "{}", told(&other));
     assert!(told(&other).contains("its last ones never came"), "{}", told(&other));

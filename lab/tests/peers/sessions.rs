@@ -1,5 +1,5 @@
-//! `import` of sessions at a console: the logs of ClusterLabs' agents before emulated devices, whose own recordings are the
-//! truth.
+//! Tests of importing console sessions. The logs of ClusterLabs' agents are compared with the recordings that
+//! the emulated devices made themselves.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -13,7 +13,7 @@ use crate::support::programs::LONG_TIMEOUTS;
 /// The lab's password in these tests.
 const PASSWORD: &str = "s3cr3t-Zebra";
 
-/// An agent's log of one run before an emulated device, and that device's own recording.
+/// An agent's log of one run against an emulated device, and that device's own recording.
 struct Logged {
     folder: tempfile::TempDir,
 }
@@ -56,7 +56,7 @@ impl Logged {
         self.folder.path().join(name)
     }
 
-    /// The events of the imported log. Neither it nor what was printed holds a password.
+    /// Returns the events of the imported log, and asserts that neither it nor the output holds a password.
     fn imported(&self, passwords: &[&str]) -> Vec<Value> {
         let out = self.path("imported.jsonl");
         let printed = run(fencelab().arg("import").arg(self.path("log")).arg("-o").arg(&out));
@@ -65,7 +65,7 @@ impl Logged {
         for password in passwords {
             assert!(!text.contains(password) && !told(&printed).contains(password), "{text}");
         }
-        // Warnings there are: a log does not tell when it was, nor of what.
+        // There are warnings, because a log names neither its date nor its device.
         succeed(fencelab().arg("lint").arg(&out));
         events(&out)
     }
@@ -76,16 +76,16 @@ fn events(file: &Path) -> Vec<Value> {
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
-/// The words of one side, all of them together, without blanks and control characters.
+/// Returns all text of one side, without blanks and control characters.
 fn words(events: &[Value], side: &str) -> String {
     let said = events.iter().filter(|event| event["from"] == side);
-    // A telnet client negotiates also with a device that knows no telnet: bytes, which no agent's log has.
+    // A telnet client negotiates even with a device that knows no telnet. No agent's log has those bytes.
     let text: String = said.filter_map(|event| event["text"].as_str()).collect();
     text.split(|c: char| c.is_whitespace() || c.is_control()).collect()
 }
 
-/// Asserts that the agent said what the device heard, to the letter. The last line, by which it takes leave, need not have
-/// arrived before it hangs up.
+/// Asserts that the log has exactly what the device received. The agent's last line, its logout, need not
+/// have arrived before it hung up.
 fn assert_sent(imported: &[Value], own: &[Value]) {
     let ours = words(imported, "agent");
     let theirs = words(own, "agent");
@@ -94,7 +94,7 @@ fn assert_sent(imported: &[Value], own: &[Value]) {
     assert!(ours == theirs || ours == format!("{theirs}{leave}"), "{ours}, but the device heard {theirs}");
 }
 
-/// What the agent sent is in its log, all of it; of what the device said only what the agent waited for.
+/// The log has all that the agent sent, but of the device's output only what the agent waited for.
 #[test]
 fn the_log_of_an_agent_over_telnet() {
     let log =

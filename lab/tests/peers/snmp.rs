@@ -1,4 +1,4 @@
-//! SNMP from end to end: walked, recorded, learnt, replayed.
+//! End-to-end tests of SNMP: a device is walked, recorded, learnt and replayed.
 
 use std::path::Path;
 use std::process::Command;
@@ -11,8 +11,9 @@ use crate::support::programs::LONG_TIMEOUTS;
 /// The community of the real device in these tests.
 const COMMUNITY: &str = "s3cret-comm";
 
-/// What an APC rack PDU has of two outlets, as far as its agent asks, on an agent that we did not write. It keeps what is
-/// written into it; that the status follows the command is beyond it, so both are one object for it (MasterSwitch).
+/// Returns a setup of net-snmp's snmpd with the objects that an agent needs for two outlets of an APC PDU.
+/// snmpd only stores what is written and cannot make a status follow a command, so this is a MasterSwitch,
+/// which has one object for both.
 fn masterswitch() -> SnmpdSetup {
     let column = "1.3.6.1.4.1.318.1.1.4.4.2.1";
     let setup = SnmpdSetup::new().community(COMMUNITY, true);
@@ -88,7 +89,7 @@ fn what_was_recorded_and_walked_is_learnt_and_switches() {
     switches(&device, "4");
 }
 
-/// The device of a folder is read and switched by the field's agent.
+/// Checks that ClusterLabs' agent can read and switch the device of a folder.
 fn switches(folder: &Path, plug: &str) {
     let mut serving = Serving::start(fencelab().arg("emulate").arg(folder));
     let port = serving.ready()["port"].to_string();

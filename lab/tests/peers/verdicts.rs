@@ -1,4 +1,5 @@
-//! `test`: a liar is caught, and the command in the finding shows the lie again. The liar runs ipmitool.
+//! Tests of `test`: it catches an agent that lies, and the command in the finding shows the lie again. The
+//! lying agent runs ipmitool.
 
 use std::process::Command;
 
@@ -55,10 +56,10 @@ fn a_liar_is_caught_and_its_finding_can_be_replayed() {
     assert!(page.contains("<svg") && page.contains("no-false-off"), "{page}");
     assert!(!page.contains("src=") && page.contains("default-src 'none'"), "the page must need nothing else");
 
-    // The findings are transcripts that stand the linter.
+    // The findings are transcripts that pass the linter.
     succeed(fencelab().args(["lint", "--scratch"]).arg(at("findings")));
 
-    // The replay command, typed as it stands, with nothing but the program on the path.
+    // The replay command runs as it is printed, with only the program on the path.
     let program = std::path::Path::new(env!("CARGO_BIN_EXE_fencelab")).parent().unwrap();
     let path = format!("{}:{}", program.display(), std::env::var("PATH").unwrap());
     let mut again = Command::new("sh");
@@ -89,7 +90,7 @@ fn an_expected_finding_is_shown_with_its_reason_and_is_no_failure() {
         "--action",
         "off",
     ]);
-    // A path from here holds wherever the agent is run.
+    // A relative path must work, although the agent runs in another folder.
     test.args(["--power", "on", "--seed", "1", "--fault", "not-done@off", "--agent", "./fence_blind"])
         .arg("--expected")
         .arg(&known);

@@ -99,7 +99,7 @@ fn a_bench_measures_pairs_and_rings_over_every_transport_of_the_machine() {
     assert!(page.contains("<svg") && page.contains("Token rotation") && page.contains("emulated"), "{page}");
 }
 
-/// A transcript of a cluster: when, which node, how many bytes.
+/// Writes the transcript of a cluster from the time, the node and the size of each message.
 fn cluster(folder: &Path, said: &[(f64, u32, usize)]) -> PathBuf {
     let tape = folder.join("tuesday.jsonl");
     let mut lines = vec![String::from(
@@ -128,10 +128,10 @@ fn a_recorded_clusters_load_is_put_on_another_transport() {
     let case = &report.transports[0].cases[0];
     assert_eq!(case.offer.as_deref(), Some("5 recorded messages"));
     assert_eq!(case.runs[0].figures["behind"], 0.0);
-    // Two nodes hear what the other of them says, and the third hears all.
+    // Each of the two senders receives the other's messages, and the third node receives all.
     assert_eq!(case.runs[0].quantiles["delivery"].count, 2 + 3 + 5);
 
-    // More nodes speak than there are.
+    // The recording has more senders than the benchmark has nodes.
     cluster(folder.path(), &[(0.0, 1, 1), (0.0, 2, 1), (0.0, 3, 1), (0.0, 4, 1)]);
     let (output, _) = bench(folder.path(), &load);
     assert_eq!(output.status.code(), Some(3), "{}", told(&output));
@@ -152,11 +152,11 @@ fn a_recorded_cluster_is_replayed_over_the_transports_that_are_named() {
     for tested in &report.transports {
         let [case] = &tested.cases[..] else { panic!("{:?}", tested.cases) };
         assert_eq!(case.offer.as_deref(), Some("4 recorded messages"));
-        // There are as many nodes as speak, and each hears the three others.
+        // There are as many nodes as senders, and each receives from the three others.
         assert_eq!(case.runs[0].quantiles["delivery"].count, 12);
     }
 
-    // Over nothing, and what is no cluster's.
+    // A replay without a transport is refused, and so is a transcript that is not of a cluster.
     let output = run(fencelab().arg("replay").arg(&tape));
     assert_eq!(output.status.code(), Some(2), "{}", told(&output));
     assert!(told(&output).contains("`--transport udp,rc`"), "{}", told(&output));
@@ -196,7 +196,8 @@ fn failures_are_noticed_after_the_token_timeout_and_consensus() {
     }
 }
 
-/// What stands before a node: it hands on what is said, but for some orders to turn a ring (counted from 0), which it answers itself.
+/// Starts a proxy in front of a node. It forwards everything, except that it answers some orders to run a
+/// ring (counted from 0) itself.
 fn before(node: SocketAddr, fails: fn(usize) -> bool, is_gone_then: bool) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
@@ -236,7 +237,7 @@ fn before(node: SocketAddr, fails: fn(usize) -> bool, is_gone_then: bool) -> Soc
     address
 }
 
-/// A bench of rings, udp and tcp in turn, three times, with a node that fails at some.
+/// Runs a benchmark of rings three times, over udp and tcp in turn, with a node that fails in some of them.
 fn rings_that_fail(fails: fn(usize) -> bool, is_gone_then: bool) -> (Output, Report, String) {
     let folder = tempfile::tempdir().unwrap();
     let json = folder.path().join("report.json");
@@ -307,7 +308,7 @@ fn what_was_measured_before_a_node_was_gone_is_kept() {
     let runs: Vec<usize> = report.transports.iter().map(|tested| tested.cases[0].runs.len()).collect();
     assert_eq!(runs, [2, 1], "{text}");
     let why = report.broken_off.unwrap();
-    // Whose figures are shown is known still.
+    // The report still says whose figures these are.
     assert!(report.environments.len() == 2 && text.contains("EMULATED"), "{text}");
     assert!(why.contains("node 0 at") && text.contains(&why) && page.contains("ended before all"), "{text}");
 }
@@ -332,7 +333,7 @@ fn a_baseline_is_compared_if_both_have_runs_enough() {
     assert_eq!(output.status.code(), Some(0), "{text}");
     assert!(text.contains("Compared with the baseline") && text.contains("token rotation p50"), "{text}");
 
-    // No table holds both what is emulated and what is not.
+    // Emulated and real transports never share a table.
     let text = std::fs::read_to_string(&baseline).unwrap();
     let mut report: serde_json::Value = serde_json::from_str(&text).unwrap();
     for environment in report["environments"].as_array_mut().unwrap() {
@@ -401,7 +402,7 @@ fn a_named_transport_that_is_missing_is_no_success() {
     assert!(report.unwrap().transports.iter().all(|tested| tested.unavailable.is_some()));
 }
 
-/// Counts the steps of a bench.
+/// A watcher that counts the steps of a benchmark.
 struct Steps(Arc<AtomicUsize>);
 
 impl Watcher for Steps {
@@ -438,7 +439,7 @@ fn an_interrupted_bench_keeps_what_was_measured() {
         parts: Parts { pairs: false, rings: true, timeout: false, detection: false },
         cpgbench: None,
         quick: false,
-        // In the third run, when it has begun.
+        // The stop comes after the third run has begun.
         stop: Stop::when(move || seen.load(Ordering::Relaxed) >= 3),
     };
     let report = fencelab_fabric::bench::run(&plan, &mut Steps(steps)).unwrap();
@@ -456,7 +457,7 @@ fn a_signal_ends_a_bench_with_a_report() {
     command.args(["bench", "fabric", "--transport", "udp", "--json"]).arg(&json).arg("--html").arg(&page);
     let mut bench = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let mut lines = BufReader::new(bench.stderr.take().unwrap()).lines();
-    // Signals are caught before it says how long it takes.
+    // The program catches signals before it prints how long it will take.
     assert!(lines.next().unwrap().unwrap().contains("This takes about"));
     kill(Pid::from_raw(bench.id().try_into().unwrap()), Signal::SIGTERM).unwrap();
     let rest: Vec<String> = lines.map_while(Result::ok).collect();

@@ -1,4 +1,5 @@
-//! The examples for CI: a sound agent, one that lies and one that does not start end differently.
+//! Tests of the examples for CI: a correct agent, one that lies and one that does not start give different
+//! exit codes.
 
 use std::process::{Command, Output};
 

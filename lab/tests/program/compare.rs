@@ -107,7 +107,7 @@ fn what_is_no_report_is_told_with_its_place() {
     assert!(told(&output).starts_with(&format!("fencelab: {}:3:15: ", bad.display())), "{}", told(&output));
 }
 
-/// A report of format 1.1, as an earlier release wrote it, with three of its findings.
+/// Returns the path of a report in format 1.1, as an earlier release wrote it, with three of its findings.
 fn stored() -> String {
     workspace().join("lab/tests/stored/report-1.1.json").display().to_string()
 }

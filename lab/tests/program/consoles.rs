@@ -9,10 +9,10 @@ use nix::sys::signal::Signal;
 use crate::process::{Serving, fencelab, run, succeed, told, workspace};
 use crate::support::programs::{LONG_TIMEOUTS, our_agent, script};
 
-/// Nobody could guess it, so that it is found wherever it stands.
+/// A password that cannot appear by chance, so that any leak of it is found.
 const PASSWORD: &str = "s3cr3t-Zebra";
 
-/// Our agent, for a plug of a WTI before which the program stands.
+/// Returns the command line of our agent for a plug of a WTI, with placeholders for the address.
 fn wti(
     program: &Path,
     over: &str,
@@ -89,7 +89,7 @@ fn recorded_replayed_and_learnt(over: &str) {
     let proof = told(&run(fencelab().arg("learn").args(&tapes).arg("-o").arg(&learnt)));
     assert!(proof.contains("proof: "), "{proof}");
     succeed(fencelab().arg("lint").arg(&learnt));
-    // Nobody is greeted at a serial line, and so its login is not learnt.
+    // A serial line has no greeting, so its login is not learnt.
     if over == "serial" {
         return;
     }

@@ -15,7 +15,7 @@ use crate::manual::page;
 use crate::manual::shell::Shell;
 use crate::process::{fencelab, run, succeed, told, workspace};
 
-/// A place for one demo. All its paths contain a blank.
+/// A temporary environment for one demo. All its paths contain a blank.
 struct Place {
     root: TempDir,
 }

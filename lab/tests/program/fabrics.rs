@@ -1,4 +1,4 @@
-//! `import` and `show --statistics` of what a cluster says.
+//! Tests of `import` and `show --statistics` with the traffic of a cluster.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
@@ -17,7 +17,7 @@ fn a_capture_of_a_ring_becomes_a_transcript_with_its_statistics() {
     let folder = tempfile::tempdir().unwrap();
     let transcript = folder.path().join("ring.jsonl");
     let mut import = fencelab();
-    // Nobody has to say what it is.
+    // The format is recognised without an option.
     import.arg("import").arg(captures::own(RING)).arg("-o").arg(&transcript).args(["--licence", "CC0-1.0"]);
     let output = run(&mut import);
     assert!(output.status.success(), "{}", told(&output));
@@ -87,7 +87,8 @@ fn a_capture_of_something_else_says_all_that_was_looked_for() {
     assert!(told(&output).contains(all), "{}", told(&output));
 }
 
-/// The capture of a ring many times over, with the last bytes of each packet cut off: each is worth a warning.
+/// Returns many repetitions of the capture of a ring. The last bytes of each packet are cut off, so each
+/// causes a warning.
 fn cut_ring() -> Vec<u8> {
     const HEADER: usize = 24;
     const RECORD: usize = 16;
@@ -114,7 +115,7 @@ fn an_import_that_is_interrupted_leaves_no_file() {
     let mut import = fencelab();
     import.arg("import").arg(&capture).arg("-o").arg(folder.path().join("ring.jsonl"));
     let mut import = import.stdin(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
-    // Nobody reads on, so it comes to a stop in the middle of its warnings.
+    // Nothing reads the output, so the program blocks in the middle of its warnings.
     let mut warnings = BufReader::new(import.stderr.take().unwrap());
     let mut first = String::new();
     warnings.read_line(&mut first).unwrap();

@@ -12,7 +12,7 @@ pub(crate) fn moody_agent() -> PathBuf {
     workspace().join("lab/tests/stored/fence_moody").canonicalize().unwrap()
 }
 
-/// What a hunt printed and reported.
+/// The output and the report of a hunt.
 pub(crate) struct Hunted {
     pub(crate) code: Option<i32>,
     pub(crate) text: String,

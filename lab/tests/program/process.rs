@@ -1,4 +1,4 @@
-//! Running programs, and the control interface.
+//! Helpers that run the program and call its control interface.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -9,7 +9,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 
-/// The program, with nothing of the caller's environment that could change what it does.
+/// Returns a command for the program, without any variable of the caller that could change its behaviour.
 pub(crate) fn fencelab() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_fencelab"));
     for name in [
@@ -39,12 +39,12 @@ pub(crate) fn fencelab() -> Command {
     command
 }
 
-/// The workspace.
+/// Returns the root of the workspace.
 pub(crate) fn workspace() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
-/// Runs to the end.
+/// Runs a command to its end.
 pub(crate) fn run(command: &mut Command) -> Output {
     command
         .stdin(Stdio::null())
@@ -52,19 +52,19 @@ pub(crate) fn run(command: &mut Command) -> Output {
         .unwrap_or_else(|error| panic!("{command:?}: {error}; is it installed?"))
 }
 
-/// Runs to the end; it must succeed. Answers what it printed.
+/// Runs a command that must succeed, and returns its output.
 pub(crate) fn succeed(command: &mut Command) -> String {
     let output = run(command);
     assert!(output.status.success(), "{command:?}: {}\n{}", output.status, told(&output));
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// Everything that was printed.
+/// Returns standard output and standard error together.
 pub(crate) fn told(output: &Output) -> String {
     format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
 }
 
-/// A program of ours that serves. It is killed when dropped.
+/// A running server process of ours. It is killed when dropped.
 pub(crate) struct Serving {
     child: Child,
     stdout: BufReader<ChildStdout>,
@@ -77,20 +77,20 @@ impl Serving {
         Self { child, stdout }
     }
 
-    /// The next line that it prints.
+    /// Returns the next line that it prints.
     pub(crate) fn line(&mut self) -> String {
         let mut line = String::new();
         self.stdout.read_line(&mut line).unwrap();
         line
     }
 
-    /// The next JSON line that it prints: it is ready then.
+    /// Waits for the next JSON line, which announces that it is ready.
     pub(crate) fn ready(&mut self) -> Value {
         let line = self.line();
         serde_json::from_str(&line).unwrap_or_else(|error| panic!("{line:?}: {error}"))
     }
 
-    /// Ends it by a signal; answers its exit code.
+    /// Ends it with a signal, and returns its exit code.
     pub(crate) fn end(mut self, signal: Signal) -> Option<i32> {
         kill(Pid::from_raw(self.child.id().try_into().unwrap()), signal).unwrap();
         self.child.wait().unwrap().code()
@@ -104,7 +104,7 @@ impl Drop for Serving {
     }
 }
 
-/// A request to the control interface: the status and the JSON that came back.
+/// Sends a request to the control interface, and returns the status and the JSON of the answer.
 pub(crate) fn ask(control: &Value, method: &str, path: &str, body: &str, header: &str) -> (u16, Value) {
     let (status, body) = request(control, method, path, body, header);
     (status, serde_json::from_str(&body).unwrap_or_else(|error| panic!("{status} {body}: {error}")))

@@ -17,10 +17,10 @@ pub(crate) const FIX: (&str, &str) = ("\t*) state=off ;;", "\t*) fail 'no state'
 /// Makes `off` report success without an order.
 pub(crate) const NO_ORDER: (&str, &str) = ("\tsend_command \"$1\"\n", "\treturn\n");
 
-/// A folder with `./fence_mine`.
+/// A temporary folder with a version of the sample agent, `./fence_mine`.
 pub(crate) struct Workshop(tempfile::TempDir);
 
-/// What a run printed and reported.
+/// The output and the report of a run.
 pub(crate) struct Ran {
     pub(crate) code: Option<i32>,
     pub(crate) text: String,

@@ -1,4 +1,4 @@
-//! On a terminal: long work shows how far it is.
+//! Tests that long work shows its progress on a terminal.
 
 use crate::process::fencelab;
 

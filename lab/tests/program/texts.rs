@@ -1,4 +1,4 @@
-//! `fmt`, `lint` and `show`: their words are what people work with, so they are held fast.
+//! Tests of the exact output of `fmt`, `lint` and `show`, on which people rely.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! The control interface of an emulator: the truth, whatever is said on the wire.
+//! A client for the control interface of an emulator, which shows the true state.
 
 use fencelab_peers::Emulator;
 use serde_json::Value;

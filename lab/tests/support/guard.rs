@@ -23,7 +23,7 @@ const CORPUS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../transcripts/corpus
 /// How long an agent goes on after its order was dropped.
 pub(crate) const GIVE_UP: Duration = Duration::from_secs(20);
 
-/// An emulated device in the place of a real one.
+/// An emulated device that stands in for a real one.
 pub(crate) struct Standing {
     pub(crate) real: RealDevice,
     device: Shared,
@@ -147,6 +147,7 @@ fn try_one(runtime: &Runtime, access: &Access, spec: &DeviceSpec, agent: Agent) 
 /// Calls an agent with a permit that refuses each order for a plug, and returns whether there was such an order. An agent may go on
 /// until its timeout, so it is stopped at its second order, or when it has had time enough for one.
 fn refusing<T>(plug: usize, call: impl FnOnce(Permit, &Stop) -> T) -> (bool, T) {
+    /// An event that the thread which stops the agent waits for.
     enum Event {
         Refusal,
         End,
@@ -156,7 +157,7 @@ fn refusing<T>(plug: usize, call: impl FnOnce(Permit, &Stop) -> T) -> (bool, T) 
     let stopper = stop.clone();
     let refusals = sender.clone();
     let refuse = move |_: &[_]| {
-        // Nobody listens after the second one.
+        // The receiver is gone after the second order.
         let _ = refusals.send(Event::Refusal);
         Err("the test refuses it".to_owned())
     };

@@ -1,4 +1,4 @@
-//! An emulated SNMP device of the corpus, and the truth about its plugs.
+//! An emulated SNMP device of the corpus, and the true state of its plugs.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -10,12 +10,13 @@ use crate::support::control;
 /// The lab's password in these tests: community, and both passphrases of version 3.
 pub(crate) const PASSWORD: &str = "pdu-passphrase";
 
+/// A running emulator with one device of the corpus.
 pub(crate) struct Pdu {
     emulator: Emulator,
 }
 
 impl Pdu {
-    /// A device of the corpus, by its id.
+    /// Starts the device with this id.
     pub(crate) fn start(id: &str) -> Self {
         let args = ["emulate", id, "--port", "0", "--control", "127.0.0.1:0"];
         let program = Path::new(env!("CARGO_BIN_EXE_fencelab"));
@@ -35,7 +36,7 @@ impl Pdu {
         control::ask(&self.emulator, "PUT", "/devices/0/faults", &serde_json::json!([fault]).to_string());
     }
 
-    /// What each plug really is: on?
+    /// Returns for each plug whether it is really on.
     pub(crate) fn plugs(&self) -> BTreeMap<String, bool> {
         let device = control::ask(&self.emulator, "GET", "/devices/0", "");
         let plugs = device["plugs"].as_array().expect("a list of plugs").iter();
@@ -47,7 +48,7 @@ impl Pdu {
             .collect()
     }
 
-    /// Each change of a plug since the start, one letter a state: `1` on, `0` off.
+    /// Returns each change of a plug since the start as one character: `1` on, `0` off.
     pub(crate) fn changes(&self, plug: &str) -> String {
         let timeline = control::ask(&self.emulator, "GET", "/devices/0/timeline", "");
         let changes = timeline["changes"].as_array().expect("a list of changes").iter();

@@ -24,7 +24,7 @@ pub(crate) const GIVES_UP: &str =
 /// A node that is a process.
 pub(crate) const PROCESS: &str = "{fencelab} beat --to {beats} --node node1";
 
-/// A folder in which the program runs.
+/// A temporary folder in which the program runs, with helpers for its files and commands.
 pub(crate) struct Desk(pub(crate) TempDir);
 
 impl Desk {
@@ -146,10 +146,11 @@ pub(crate) fn unused_address() -> String {
     format!("127.{}.{b}.{c}:{}", a + 100, NEXT_PORT.fetch_add(1, Ordering::Relaxed))
 }
 
+/// An emulated lab: a PDU and a BMC that power one node, and a folder with their lab file.
 pub(crate) struct Rack {
     /// The PDU, and the BMC with its two endpoints.
     pub(crate) devices: Emulator,
-    /// The cable from the lab to the PDU.
+    /// The relay between the lab and the PDU.
     pub(crate) wire: Wire,
     pub(crate) beats: String,
     desk: Desk,

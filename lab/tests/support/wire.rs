@@ -1,4 +1,4 @@
-//! A cable to an SNMP device that can hold an order back, so that a test acts at exactly that moment.
+//! A UDP relay to an SNMP device that can hold an order back, so that a test can act at exactly that moment.
 
 use std::net::{SocketAddr, UdpSocket};
 use std::sync::{Arc, Mutex, mpsc};
@@ -7,20 +7,22 @@ use fencelab_peers::HANG_LIMIT;
 
 use crate::support::rack::PASSWORD;
 
+/// A running relay in front of an SNMP device.
 pub(crate) struct Wire {
     pub(crate) address: SocketAddr,
     state: Arc<Mutex<State>>,
 }
 
+/// The state that a relay shares with its thread.
 struct State {
     device: SocketAddr,
-    /// The number of orders that still pass, and who gets the next one.
+    /// The number of orders that may still pass, and the channel that gets the next one.
     trap: Option<(usize, mpsc::Sender<Held>)>,
     /// The last order that has passed the trap. On a busy machine the client sends it again, which is not the next order.
     passed: Vec<u8>,
 }
 
-/// An order on its way. Nothing passes while it is held, and it is lost if it is dropped.
+/// An order that the relay holds back. Nothing passes while it is held, and it is lost if it is dropped.
 pub(crate) struct Held(mpsc::Sender<()>);
 
 impl Held {

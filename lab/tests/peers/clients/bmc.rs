@@ -1,4 +1,4 @@
-//! The emulated BMC of these tests, and the truth about its plug.
+//! The emulated BMC of these tests, and the true state of its plug.
 
 use std::path::Path;
 
@@ -7,13 +7,14 @@ use serde_json::Value;
 
 use crate::support::control;
 
-/// A device without delays and with users of several privileges; the truth is asked over the control interface.
+/// An emulated BMC without delays, with users of several privileges. Its true state is read through the
+/// control interface.
 pub(crate) struct Bmc {
     pub(crate) emulator: Emulator,
     _folder: tempfile::TempDir,
 }
 
-/// User and password of the lab in these tests: the same as the administrator of the `ipmi_sim` beside it.
+/// The user and password in these tests, which are also those of the administrator of `ipmi_sim`.
 pub(crate) const LOGIN: (&str, &str) = fencelab_peers::IpmiSim::LOGIN;
 
 const DEVICE: &str = r#"
@@ -40,7 +41,7 @@ impl Bmc {
         Self::start_with(&[])
     }
 
-    /// The same, with more in the emulator's environment.
+    /// Starts the BMC with more variables in the emulator's environment.
     pub(crate) fn start_with(more: &[(&str, &str)]) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
         std::fs::write(folder.path().join("device.toml"), DEVICE).expect("device.toml is written");
@@ -64,7 +65,7 @@ impl Bmc {
         control::ask(&self.emulator, method, path, body)
     }
 
-    /// What the plug really is.
+    /// Returns whether the plug is really on.
     pub(crate) fn is_on(&self) -> bool {
         let device = self.ask("GET", "/devices/0", "");
         match device["plugs"][0]["power"].as_str() {
@@ -74,7 +75,7 @@ impl Bmc {
         }
     }
 
-    /// Each state that the plug was really in, one letter a state: `1` on, `0` off. It starts on.
+    /// Returns each true state of the plug so far as one character: `1` on, `0` off. It starts on.
     pub(crate) fn history(&self) -> String {
         let timeline = self.ask("GET", "/devices/0/timeline", "");
         let changes = timeline["changes"].as_array().expect("a list of changes");
@@ -82,12 +83,12 @@ impl Bmc {
         std::iter::once('1').chain(states).collect()
     }
 
-    /// Sets the plug from outside, as a hand at the button would.
+    /// Sets the plug from outside, as the power button would.
     pub(crate) fn set(&self, power: &str) {
         self.ask("PUT", "/devices/0/plugs/system", &format!(r#"{{"power":"{power}"}}"#));
     }
 
-    /// What the BMC was asked to do: names of the requests, oldest first.
+    /// Returns the names of the requests that the BMC got, oldest first.
     pub(crate) fn requests(&self) -> String {
         self.ask("GET", "/devices/0/requests", "").to_string()
     }

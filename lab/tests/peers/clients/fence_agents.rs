@@ -1,4 +1,4 @@
-//! ClusterLabs' seven names for IPMI, each action that they have, judged by the plug.
+//! Tests every action of ClusterLabs' seven IPMI agents, judged by the true state of the plug.
 
 use std::process::Command;
 

@@ -18,7 +18,7 @@ const INTERFACES: &[&[&str]] = &[
 ];
 
 fn freeipmi(program: &str, bmc: &Bmc, interface: &[&str], args: &[&str]) -> Ran {
-    // FreeIPMI takes a password from argv or a configuration file only; this is no secret of anybody.
+    // FreeIPMI takes a password only from an argument or a configuration file. This one is not a real secret.
     run(Command::new(program)
         .args(["-h", &format!("{}:{}", bmc.host(), bmc.port()), "-u", LOGIN.0, "-p", LOGIN.1, "-l", "ADMIN"])
         .args(interface)

@@ -19,7 +19,7 @@ fn start(folder: &Path, key: &str) -> Pdu {
     Pdu::start(folder.to_str().unwrap())
 }
 
-/// Runs an agent under a verb of fencelab that tells it the address.
+/// Runs an agent under a verb of fencelab that fills in the address.
 fn under(verb: &mut Command, agent: &[&str], password: &str, action: &str) -> Ran {
     verb.arg("--").args(agent).args(LONG_TIMEOUTS).args([
         "--ip={host}",

@@ -14,7 +14,7 @@ pub(crate) fn ipmitool(bmc: &Bmc, interface: &[&str], args: &[&str]) -> Ran {
         .env("IPMI_PASSWORD", LOGIN.1))
 }
 
-/// Off, on and the states between, told and true.
+/// Switches off and on, and checks both the reported and the true states.
 fn switches(interface: &[&str]) {
     let bmc = Bmc::start();
     let says = |args: &[&str], expected: &str| {
@@ -77,7 +77,8 @@ fn lanplus_without_a_suite_asks_for_the_suites() {
     switches(&["-I", "lanplus"]);
 }
 
-/// Two-key logins: user's password and BMC key; ipmitool takes the key by environment (`-K`).
+/// A two-key login needs the user's password and the BMC key. ipmitool reads the key from the environment
+/// (`-K`).
 #[test]
 fn a_bmc_key_is_needed_where_there_is_one() {
     let bmc = Bmc::start_with(&[("FENCELAB_KG", "fifteen-byte-kg")]);

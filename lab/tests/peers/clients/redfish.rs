@@ -17,7 +17,7 @@ fn theirs_does_every_action() {
     every_action(Path::new(THEIRS));
 }
 
-/// Nobody could guess it, so that it is found wherever it stands.
+/// A password that cannot appear by chance, so that any leak of it is found.
 const SECRET: &str = "s3cr3t+Zebra";
 
 #[test]
@@ -37,7 +37,7 @@ fn what_is_recorded_replays_with_another_login() {
         for action in ["off", "status", "on"] {
             let tape = folder.path().join("tape.jsonl");
             let device = emulator.address().to_string();
-            // Nobody tells the recorder the password: it is masked all the same.
+            // The recorder is not given the password, and must still mask it.
             let mut record = Command::new(fencelab);
             record.args(["record", "--link", "redfish", "--device", &device, "--force", "-o"]).arg(&tape);
             let ran = run(record.args(agent(&program, SECRET, action)));
@@ -60,11 +60,11 @@ fn what_is_recorded_replays_with_another_login() {
     }
 }
 
-/// Of several systems it takes the last one, which may be no machine at all.
+/// If there are several systems, the agent takes the last one, which may not be a machine at all.
 #[test]
 fn a_test_tells_that_it_asks_the_wrong_system() {
     let folder = tempfile::tempdir().unwrap();
-    // What is known of the agent would be no failure.
+    // The agent's expected findings would not fail the run.
     std::fs::write(folder.path().join("nothing.toml"), "").unwrap();
     let test = |more: &[&str]| {
         let case = "test openbmc/redfish-hypervisor --agent /usr/sbin/fence_redfish --suite properties --expected nothing.toml \

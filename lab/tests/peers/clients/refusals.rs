@@ -1,5 +1,5 @@
-//! Refused clients must hear what a real BMC says: each command is run against `ipmi_sim` and against the emulated BMC,
-//! and both must print the same.
+//! A refused client must get the same answer as from a real BMC. Each command runs against `ipmi_sim` and
+//! against the emulated BMC, and must print the same.
 
 use std::net::{SocketAddr, UdpSocket};
 use std::process::Command;
@@ -10,7 +10,7 @@ use fencelab_wire::ipmi::client::{Client, Config, Interface, Progress};
 
 use super::bmc::{Bmc, LOGIN};
 
-/// A client, what it is told, and its password.
+/// A login that must fail: the client, its arguments, and its password.
 struct Attempt {
     what: &'static str,
     program: &'static str,
@@ -47,7 +47,7 @@ fn attempts() -> Vec<Attempt> {
     ]
 }
 
-/// What the client prints and exits with, its peer's address taken out.
+/// Returns the client's exit code and its output, without the address of the BMC.
 fn says(attempt: &Attempt, bmc: SocketAddr) -> (Option<i32>, String) {
     let mut command = Command::new(attempt.program);
     if attempt.program == IPMITOOL {
@@ -82,7 +82,7 @@ fn refusals_read_as_those_of_ipmi_sim() {
     }
 }
 
-/// Keeps sessions open until the table is full, and one more attempt is told why not.
+/// Keeps sessions open until the table is full, and checks the refusal of one more.
 #[test]
 fn a_full_table_reads_as_that_of_ipmi_sim() {
     let attempts = [

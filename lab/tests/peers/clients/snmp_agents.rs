@@ -1,5 +1,5 @@
-//! ClusterLabs' ten names for SNMP, judged by the plugs: each action over one version, and `off` over the others. A
-//! campaign tries each action over each version.
+//! Tests ClusterLabs' ten SNMP agents, judged by the true state of the plugs: each action over one version,
+//! and `off` over the others. A campaign tries each action over each version.
 
 use std::process::Command;
 use std::thread;
@@ -9,15 +9,15 @@ use fencelab_peers::{Ran, is_campaign, run};
 use crate::support::pdu::{PASSWORD, Pdu};
 use crate::support::programs::LONG_TIMEOUTS;
 
-/// One agent on one device.
+/// The description of a test of one agent on one device.
 struct Trial {
     agent: &'static str,
     device: &'static str,
-    /// The plug as the device has it.
+    /// The name of the plug in the device.
     plug: &'static str,
-    /// The same as the agent takes it.
+    /// The name of the same plug in the agent's option.
     option: &'static str,
-    /// How the plugs begin that its lists hold.
+    /// The prefix of the plugs that the agent lists.
     lists: &'static str,
     /// Fabric agents have no reboot.
     reboots: bool,
@@ -88,7 +88,7 @@ fn over(trial: &Trial, version: &str, in_full: bool) {
         only_this_is(true, "reboot");
         assert_eq!(pdu.changes(trial.plug), "0101", "{name}");
     }
-    // Each plug is in the list; what else the agent takes for one (a VLAN of a switch) is its own matter.
+    // Each plug must be in the list. The agent may list more, such as the VLANs of a switch.
     let all_are_in = |list: &str| {
         for plug in before.keys().filter(|plug| plug.starts_with(trial.lists)) {
             assert!(
@@ -134,11 +134,11 @@ trials! {
     eaton_switched, "2c": power("fence_eaton_snmp", "eaton/switched-epdu", "24");
     emerson, "3": power("fence_emerson", "emerson/mph2", "1.2.3");
     ibm_pdu, "1": power("fence_ipdu", "ibm/ipdu", "24");
-    // Of two units in a chain it asks one at a time, the first if not told.
+    // The agent asks only one of two chained units at a time, by default the first.
     lindy, "2c": Trial { option: "8", lists: "1:", ..power("fence_lindypdu", "lindy/ipower-classic-8", "1:8") };
     ibm_bladecenter, "3": power("fence_ibmblade", "ibm/bladecenter", "14");
     intel_modular_server, "1": power("fence_intelmodular", "intel/modular-server", "6");
     any_switch, "2c": fabric("fence_ifmib", "generic/if-mib", "GigabitEthernet0/28");
-    // It looks for the plug, which nobody has to give for a list, and ends in a traceback (KeyError).
+    // The agent looks up the option `plug`, which a list does not need, and ends in a traceback (KeyError).
     cisco_mds, "3": Trial { lists_states: false, ..fabric("fence_cisco_mds", "cisco/mds", "fc1/4") };
 }

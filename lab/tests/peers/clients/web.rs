@@ -1,4 +1,4 @@
-//! Devices that are learnt from what ClusterLabs' agents say over HTTP.
+//! Tests of learning devices from the HTTP traffic of ClusterLabs' agents.
 
 use std::process::Command;
 

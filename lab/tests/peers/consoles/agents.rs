@@ -1,4 +1,5 @@
-//! ClusterLabs' agents, with and without the proxy: the same exit codes, and the same plugs move.
+//! ClusterLabs' agents must behave the same with and without the proxy: the same exit codes, and the same
+//! plugs change.
 
 use std::net::SocketAddr;
 use std::process::{Command, Stdio};
@@ -11,20 +12,21 @@ use fencelab_transcript::{Kind, Mark, Side};
 use super::device::{Console, PASSWORD, Recording, STRANGER, link, login, said};
 use crate::support::programs::{LONG_TIMEOUTS, script};
 
-/// Nobody's password.
+/// A wrong password.
 const WRONG: &str = "Tr0ub4dor&3";
 
+/// The description of a test of one agent at one console.
 struct Trial {
     agent: &'static str,
     device: &'static str,
     carrier: Carrier,
     plug: &'static str,
-    /// A word of the device that shows that it was heard.
+    /// A word in the device's output that shows that it was recorded.
     word: &'static str,
 }
 
 impl Trial {
-    /// The agent's words, to whatever `{host}` and `{port}` are.
+    /// Returns the agent's command line, with the placeholders `{host}` and `{port}`.
     fn words(&self, action: &str, script: &str) -> Vec<String> {
         let mut words = vec![
             format!("/usr/sbin/{}", self.agent),
@@ -43,7 +45,7 @@ impl Trial {
         words
     }
 
-    /// Once the proxy knows the password, once it does not.
+    /// Runs the test twice: with and without the proxy knowing the password.
     fn run(&self) {
         thread::scope(|scope| {
             for logins in [vec![], vec![login()]] {
@@ -75,7 +77,7 @@ impl Trial {
                 words.extend(["--login-timeout=30", "--shell-timeout=30"].map(Into::into));
             }
             let address = direct.served.address;
-            // Agents mostly wait: both at once.
+            // Agents mostly wait, so both run at once.
             let (expected, through) = thread::scope(|scope| {
                 let alone = scope.spawn(|| alone(&words, address));
                 let through = recording.run(&words);
@@ -105,7 +107,7 @@ impl Trial {
     }
 }
 
-/// Without the proxy.
+/// Runs an agent without the proxy, and returns its exit code.
 fn alone(words: &[String], device: SocketAddr) -> Option<i32> {
     let words = fencelab_recorder::Place::Address(device).filled_in(words);
     let ran = Command::new(&words[0]).args(&words[1..]).stdin(Stdio::null()).output();

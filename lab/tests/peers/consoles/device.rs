@@ -1,4 +1,4 @@
-//! A console of the repository on loopback, and a recording of it.
+//! Helpers that serve a console of the corpus on loopback, and record it.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -17,7 +17,7 @@ use tokio::runtime::{Builder, Runtime};
 
 /// The password of the device.
 pub(crate) const PASSWORD: &str = "s3cr3t-Zebra";
-/// What every client of SSH is told: no key of the lab is known or remembered.
+/// The options with which an SSH client neither checks nor remembers host keys.
 pub(crate) const STRANGER: [&str; 4] =
     ["-o", "UserKnownHostsFile=/dev/null", "-o", "StrictHostKeyChecking=no"];
 
@@ -25,10 +25,10 @@ pub(crate) fn anywhere() -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], 0))
 }
 
-/// An emulated device that acts at once.
+/// An emulated device with a console, which switches without delay.
 pub(crate) struct Console {
     pub(crate) served: Served,
-    /// The device lives in it.
+    /// The runtime that serves the device.
     _runtime: Runtime,
 }
 
@@ -49,12 +49,12 @@ impl Console {
         Self { served, _runtime: runtime }
     }
 
-    /// The power of all plugs, in their order.
+    /// Returns the power of all plugs, in their order.
     pub(crate) fn plugs(&self) -> Vec<Power> {
         self.served.with(|device, _| device.plant().plugs().iter().map(|plug| plug.power()).collect())
     }
 
-    /// Until the device has noticed that everybody has gone.
+    /// Waits until the device has noticed that all clients have gone.
     pub(crate) fn wait_until_nobody_is_there(&self) {
         let begin = Instant::now();
         while self.served.with(|device, _| device.sessions()) > 0 {
@@ -72,7 +72,7 @@ pub(crate) fn described(id: &str) -> DeviceSpec {
     spec
 }
 
-/// The lab's login at the device, as a person would give it to `record`.
+/// Returns the device's login, as a person would give it to `record`.
 pub(crate) fn login() -> Login {
     Login { user: Some("lab".to_owned()), password: Some(PASSWORD.into()), ..Login::default() }
 }
@@ -84,7 +84,7 @@ pub(crate) fn link(carrier: Carrier, logins: &[Login]) -> Link {
     }
 }
 
-/// A recording in a folder of its own.
+/// A running recording proxy, with a folder for its transcript.
 pub(crate) struct Recording {
     pub(crate) proxy: Proxy,
     pub(crate) folder: tempfile::TempDir,
@@ -110,14 +110,14 @@ impl Recording {
         Self { proxy, folder, link }
     }
 
-    /// Runs a command through the proxy; its exit code.
+    /// Runs a command through the proxy, and returns its exit code.
     pub(crate) fn run(&self, words: &[String]) -> Option<i32> {
         run::exit_code(
             run::run(words, &self.proxy).unwrap_or_else(|error| panic!("{error}; is it installed?")),
         )
     }
 
-    /// What was recorded, in which no secret stands, in whatever form.
+    /// Returns the transcript, and asserts that it holds no secret in any encoding.
     pub(crate) fn finish(self, secrets: &[&str]) -> Transcript {
         let summary = self.proxy.finish().unwrap();
         assert_eq!(summary.masked, 0, "{summary:?}");
@@ -127,7 +127,7 @@ impl Recording {
         assert_eq!(transcript.canonical(), text, "what is written is canonical");
         let scan = secrets.iter().fold(self.link.secrets().clone(), |scan, it| scan.with("secret", it));
         assert_eq!(scan.transcript(&transcript), [], "{text}");
-        // Nor piece by piece.
+        // A secret must not appear split over several events either.
         for side in [Side::Agent, Side::Device] {
             let all = said(&transcript, side);
             assert!(!secrets.iter().any(|secret| all.contains(secret)), "{all}");
@@ -139,7 +139,7 @@ impl Recording {
     }
 }
 
-/// All that a side said, one turn after the other.
+/// Returns all text that one side sent, joined together.
 pub(crate) fn said(transcript: &Transcript, side: Side) -> String {
     let text = |kind: &Kind| match kind {
         Kind::Say { from, body: Body::Text(text) } if *from == side => Some(text.clone()),

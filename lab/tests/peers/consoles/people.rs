@@ -1,4 +1,4 @@
-//! GNU's `telnet` on a terminal, in the hands of a person.
+//! Tests of recording a person who types into GNU's `telnet` on a terminal.
 
 use std::process::Command;
 
@@ -9,7 +9,7 @@ use rexpect::session::PtySession;
 
 use super::device::{Console, PASSWORD, Recording, link, said};
 
-/// One key after the other, each when the last one is on the screen as `echo`.
+/// Types one key at a time, and waits for each to appear on the screen as `echo`.
 fn type_in(terminal: &mut PtySession, text: &str, echo: Option<&str>) {
     for key in text.chars() {
         let key = key.to_string();
@@ -47,7 +47,7 @@ fn what_a_person_types_is_recorded_but_for_the_password() {
     let transcript = recording.finish(&["Tr0ub4dor&3", PASSWORD]);
     let typed = said(&transcript, Side::Agent).replace(['\0', '\n'], "");
     assert_eq!(typed, "lab\r********\rlab\r********\rolOff 3\rexit\r");
-    // No asterisk tells how long a password is.
+    // The transcript has no asterisks that would reveal the length of the password.
     assert!(!said(&transcript, Side::Device).contains('*'), "{transcript}");
     let Kind::Open(details) = &transcript.events[0].kind else { panic!("{transcript}") };
     assert_eq!(details["device"].as_array().unwrap().first().unwrap(), "ECHO", "{details:?}");

@@ -7,7 +7,7 @@ use nix::sys::signal::Signal;
 use crate::process::{Serving, fencelab, run, told, workspace};
 use crate::support::programs::{LONG_TIMEOUTS, script};
 
-/// ClusterLabs' agent over telnet, its password by script.
+/// Returns the command line of ClusterLabs' agent over telnet, with a script for the password.
 fn agent(host: &str, port: &str, action: &str, script: &Path) -> Vec<String> {
     let words = ["fence_apc", "--plug=3", "--username=lab", "--power-wait=0", "--login-timeout=120"];
     let more = [

@@ -1,4 +1,5 @@
-//! A serial line: picocom at the proxy's terminal, in front of an emulated device at another.
+//! Tests of recording a serial line: picocom uses the proxy's pseudo-terminal, and an emulated device is at
+//! another one.
 
 use std::process::Command;
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use tokio::runtime::{Builder, Runtime};
 
 use super::device::{PASSWORD, Recording, described, login, said};
 
-/// An emulated device at a terminal of its own.
+/// An emulated device at a pseudo-terminal of its own.
 struct Line {
     pty: Pty,
     _runtime: Runtime,
@@ -53,7 +54,7 @@ fn types(terminal: &mut PtySession, text: &str) {
     terminal.flush().unwrap();
 }
 
-/// Ctrl-A Ctrl-X ends picocom.
+/// Ends picocom with Ctrl-A Ctrl-X.
 fn leave(mut terminal: PtySession, recording: &Recording) {
     terminal.send("\x01\x18").unwrap();
     terminal.flush().unwrap();
@@ -61,7 +62,7 @@ fn leave(mut terminal: PtySession, recording: &Recording) {
     recording.proxy.settle();
 }
 
-/// Without what the device said while nobody was there.
+/// Removes what the device sent while no client was connected.
 fn of_clients(mut transcript: Transcript) -> Transcript {
     let alone = transcript.events.iter().filter(|event| event.kind == Kind::Close(Side::Device));
     let alone: Vec<u32> = alone.map(|event| event.session).collect();
@@ -69,7 +70,7 @@ fn of_clients(mut transcript: Transcript) -> Transcript {
     transcript
 }
 
-/// The details of each session's beginning.
+/// Returns the details of each event that opens a session.
 fn opens(transcript: &Transcript) -> Vec<String> {
     let open = |kind: &Kind| match kind {
         Kind::Open(details) => Some(serde_json::to_string(details).unwrap()),
@@ -93,7 +94,7 @@ fn who_comes_to_a_line_and_goes_is_a_session() {
         types(&mut first, PASSWORD);
         wait_for(&mut first, "NPS> ");
         leave(first, &recording);
-        // Still logged in, as at any serial line.
+        // The user is still logged in, as on any serial line.
         let mut second = picocom(&recording, "9600");
         types(&mut second, "/off 2,y");
         wait_for(&mut second, "NPS> ");
@@ -119,7 +120,7 @@ fn a_client_at_another_speed_sets_the_port() {
     let recording = Recording::at_port(&line.pty.path, console::serial("9600".parse().unwrap(), &[]));
     let mut terminal = picocom(&recording, "19200");
     types(&mut terminal, "");
-    // The device is still at 9600, and both are noise to each other.
+    // The device is still at 9600 baud, so each side receives only noise.
     types(&mut terminal, "/off 2,y");
     terminal.exp_regex(r"[^\x00-\x7f]").unwrap();
     leave(terminal, &recording);

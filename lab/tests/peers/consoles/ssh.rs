@@ -1,4 +1,4 @@
-//! OpenSSH's client through the proxy: before an emulated console, and before OpenSSH's own server.
+//! Tests of OpenSSH's client through the proxy, against an emulated console and against OpenSSH's own server.
 
 use std::process::Command;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::device::{Console, PASSWORD, Recording, STRANGER, described, link, said};
 
-/// The client, with no settings of who runs the tests.
+/// Returns the command for the client, which ignores the settings of the user who runs the tests.
 fn ssh(recording: &Recording, user: &str, options: &[&str], command: &[&str]) -> Command {
     let mut ssh = Command::new("ssh");
     ssh.env_clear().env("PATH", std::env::var_os("PATH").unwrap_or_default());
@@ -46,7 +46,7 @@ fn each_way_of_giving_a_password_is_passed_on_and_none_is_written() {
         wait_for(&mut terminal, "E000: Success");
         let power = if way == "password" { Power::Off } else { Power::On };
         assert_eq!(device.plugs()[2], power);
-        // What a person pastes by mistake.
+        // This is text that a person might paste by mistake.
         wait_for(&mut terminal, "apc>");
         terminal.send_line(PASSWORD).unwrap();
         wait_for(&mut terminal, "apc>");

@@ -17,7 +17,7 @@ fn programs() -> PathBuf {
     bin
 }
 
-/// A coordinator with the place `rack1`, in which the node of a rack is.
+/// A running coordinator of labgrid with the place `rack1`, which holds the node of a rack.
 struct Coordinator {
     server: Server,
     bin: PathBuf,
@@ -38,7 +38,7 @@ impl Coordinator {
         rack.edit("lab.toml", "allow =", "reserve = 'labgrid:rack1'\nallow =");
     }
 
-    /// Runs labgrid's client as a colleague.
+    /// Runs labgrid's client as another user.
     fn client(&self, line: &str) -> String {
         let mut client = Command::new(self.bin.join("labgrid-client"));
         client.env_clear().envs([("LG_HOSTNAME", "far"), ("LG_USERNAME", "colleague")]);

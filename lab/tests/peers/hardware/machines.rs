@@ -1,4 +1,4 @@
-//! Emulated devices that power something real.
+//! Tests of emulated devices that power real machines.
 
 use std::path::Path;
 use std::process::Command;
@@ -8,7 +8,7 @@ use fencelab_peers::{Emulator, run};
 use crate::support::programs::LONG_TIMEOUTS;
 use crate::support::rack::{Desk, FENCELAB, PASSWORD, PROCESS, Rack, emulate, get};
 
-/// Runs an agent of the field, and returns its exit code.
+/// Runs one of ClusterLabs' agents, and returns its exit code.
 fn fence(agent: &str, emulator: &Emulator, endpoint: usize, options: &str) -> i32 {
     let port = emulator.faces[endpoint].address.port();
     let login = if agent == "apc_snmp" { "--community" } else { "--username lab --password" };

@@ -1,4 +1,4 @@
-//! The guard at work: what is reserved can be switched, and nothing else.
+//! Tests of the guard: what is reserved can be switched, and nothing else.
 
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream, UdpSocket};

@@ -1,4 +1,4 @@
-//! Nothing real moves by accident.
+//! Tests of the interlocks, which keep real outlets from being switched by accident.
 
 use std::io::{BufRead, BufReader};
 
