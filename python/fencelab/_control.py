@@ -11,7 +11,7 @@ from ._errors import FencelabError
 
 
 class Control:
-    """One device behind the control interface."""
+    """A client for one device of the control interface."""
 
     def __init__(self, url: str, device: int) -> None:
         self._address = urlsplit(url).netloc
@@ -19,7 +19,7 @@ class Control:
 
     def request(self, method: str, path: str = "", body: object = None) -> Any:
         """Send a request about the device, and return the answer."""
-        # Not urllib: it would ask the proxy that the environment names.
+        # urllib would send the request to any proxy that the environment names.
         connection = http.client.HTTPConnection(self._address)
         try:
             connection.request(method, self._path + path, None if body is None else json.dumps(body))

@@ -25,7 +25,7 @@ Power = Literal["on", "off"]
 
 @dataclass(frozen=True)
 class Endpoint:
-    """Where one protocol of a device is served: an address and a port, or the path of a serial line."""
+    """The location of one protocol of a device: an address and a port, or the path of a serial line."""
 
     protocol: str
     address: str | None = None
@@ -34,7 +34,7 @@ class Endpoint:
 
 
 class Device:
-    """An emulated device. It runs until :meth:`close`, the end of its ``with`` block, or of Python."""
+    """An emulated device. It runs until :meth:`close`, or until its ``with`` block or Python ends."""
 
     name: str = ""
     """The device's name, such as ``apc/rpdu``."""
@@ -46,10 +46,10 @@ class Device:
     """Its protocols by name: ``ipmi``, ``snmp``, ``telnet``, ``ssh``, ``serial``, ``rfc2217``."""
 
     def __init__(self, arguments: list[str]) -> None:
-        # What the program logs must not fill a pipe that nobody reads.
+        # The log goes to a file, because a pipe that nobody reads would fill up and block the program.
         self._log = tempfile.TemporaryFile()  # noqa: SIM115, closed with the device
         command = [sys.executable, "-I", "-S", _keeper.__file__, _program.find(), "emulate"]
-        # A session of its own: Ctrl-C reaches the test, whose last steps may still need the device.
+        # In a session of its own the device survives Ctrl-C, so the test's last steps can still use it.
         self._process = subprocess.Popen(
             [*command, "--control=127.0.0.1:0", *arguments],
             stdin=subprocess.PIPE,
@@ -72,7 +72,7 @@ class Device:
         ready = json.loads(line)
         self.name = ready["device"]
         self.user = ready["user"]
-        # A password of the user's own is not printed: the line names its variable.
+        # If the user has set a password, the line names its variable instead of showing it.
         self.password = ready["password"] if "password" in ready else os.environ[ready["password-env"]]
         self._control = Control(ready["control"], ready["number"])
         faces = self._control.request("GET")["faces"]
@@ -131,7 +131,7 @@ class Device:
 
     def _end(self) -> str:
         """End the process, and return what it logged."""
-        # This closes its input, at which the device ends, and waits for that.
+        # This closes its input, which ends the device, and waits for that.
         self._process.communicate()
         with self._log as log:
             log.seek(0)

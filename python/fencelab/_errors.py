@@ -1,5 +1,5 @@
-"""What can go wrong."""
+"""The exception that this package raises."""
 
 
 class FencelabError(Exception):
-    """The device can't be emulated, or the control interface refused a request. The text says why."""
+    """An error in starting a device, or a request that its control interface refused. The text says why."""

@@ -1,7 +1,7 @@
-"""Runs a command until standard input ends.
+"""Run a command until standard input ends.
 
-The process that wants the command holds the other end. The kernel closes it however that process ends, also
-by SIGKILL, so that no device outlives its test.
+The test's process holds the other end of that pipe. The kernel closes it however that process ends, even
+by SIGKILL, so no device outlives its test.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import threading
 
 
 def _stop_at_end_of_input(child: subprocess.Popen[bytes]) -> None:
-    # Not `sys.stdin`: its lock, held here, would break the interpreter's own end.
+    # Reading `sys.stdin` would hold its lock, which would break the shutdown of the interpreter.
     os.read(0, 1)
     child.terminate()
 

@@ -1,4 +1,4 @@
-"""Where the program ``fencelab`` is."""
+"""Find the program ``fencelab``."""
 
 from __future__ import annotations
 

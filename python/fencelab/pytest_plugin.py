@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 @pytest.fixture
 def fencelab_emulate() -> Iterator[Callable[..., Device]]:
-    """Emulate devices until the end of the test; takes what ``fencelab.emulate`` takes."""
+    """Provide a function like ``fencelab.emulate`` whose devices run until the end of the test."""
     with ExitStack() as devices:
 
         def start(*arguments: object, **options: object) -> Device:
