@@ -175,7 +175,7 @@ fn ticket_histories() -> anyhow::Result<()> {
     all_of(
         (0..2100)
             .step_by(210)
-            .map(|seed| stack::script("ticket-histories", &[&format!("--seed {seed} --count 210")])),
+            .map(|seed| stack::script("ticket-histories", &format!("--seed {seed} --count 210"))),
     )
 }
 

@@ -85,6 +85,10 @@ mod tests {
         let names = |part| select(&steps::ALL.names(&Build::new([part])), None).unwrap();
         assert_eq!(names(Part::Test), ["quick tests"]);
         assert_eq!(names(Part::Lab), ["libraries", "build", "install", "judges", "tests"]);
+        assert_eq!(
+            names(Part::Cluster),
+            ["libraries", "build", "install", "kdump", "pacemaker", "tests", "scenarios"]
+        );
         assert_eq!(names(Part::Packages), ["libraries", "package programs", "install", "packages"]);
     }
 

@@ -7,7 +7,7 @@ use anyhow::ensure;
 
 use crate::host::as_root;
 use crate::needs::{Download, Needs};
-use crate::step::{cargo, guarded, run, side_by_side, workspace_root};
+use crate::step::{cargo, guarded, run, workspace_root};
 use crate::{apt, peers, tools};
 
 fn programs() -> PathBuf {
@@ -42,19 +42,12 @@ pub(crate) fn pacemaker(step: &str) -> anyhow::Result<()> {
     run(step, as_root(programs().join("fencelab")).args(["stack", "pacemaker", "--our-fencer", "n1"]))
 }
 
-/// Runs the script of a step in `suites/cluster`, once for each list of arguments.
-pub(crate) fn script(step: &str, runs: &[&str]) -> anyhow::Result<()> {
-    side_by_side(runs.iter().map(|arguments| {
-        move || {
-            let mut command = as_root(format!("PROGRAMS={}", programs().display()));
-            // A site of booth can break its own rules when datagrams are lost, which must not fail CI.
-            command
-                .arg("LOSS=0")
-                .arg(workspace_root().join(format!("suites/cluster/{step}.sh")))
-                .args(arguments.split_whitespace());
-            run(step, &mut command)
-        }
-    }))
+/// Runs a script of `suites/cluster` as root, for a campaign. Blanks separate the arguments.
+pub(crate) fn script(name: &str, arguments: &str) -> anyhow::Result<()> {
+    let mut command = as_root(format!("PROGRAMS={}", programs().display()));
+    // A site of booth can break its own rules when datagrams are lost, which must not fail the campaign.
+    command.arg("LOSS=0").arg(workspace_root().join(format!("suites/cluster/{name}.sh")));
+    run(name, command.args(arguments.split_whitespace()))
 }
 
 /// Debian's source of Pacemaker. It is GPL, so it is fetched and never committed.
@@ -106,7 +99,7 @@ pub(crate) fn fencing_needs() -> Needs {
 /// Plays 2,000 generated configurations against both fencing daemons, in batches that fit the time limit of a script.
 pub(crate) fn fencing_campaign() -> anyhow::Result<()> {
     build_fencer()?;
-    (0..2000).step_by(200).try_for_each(|first| script("fencing", &[&format!("{first} 200 2")]))
+    (0..2000).step_by(200).try_for_each(|first| script("fencing", &format!("{first} 200 2")))
 }
 
 fn build_fencer() -> anyhow::Result<()> {

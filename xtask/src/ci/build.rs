@@ -8,6 +8,7 @@ use std::thread;
 
 use super::Part;
 use crate::feature::Feature;
+use crate::host::as_root;
 use crate::needs::Needs;
 use crate::step::{cargo, linting, run, workspace_root};
 use crate::{peers, python, tools};
@@ -72,7 +73,7 @@ impl Build {
         run(name, nextest.stdout(File::create(test_list())?))
     }
 
-    /// Returns the command that runs the listed tests.
+    /// Returns the command that runs the listed tests, apart from the scenarios.
     pub(crate) fn nextest() -> anyhow::Result<Command> {
         let mut nextest = Command::new(workspace_root().join("xtask/short-tables.sh"));
         nextest.arg(tools::NEXTEST.command()?.get_program()).current_dir(workspace_root());
@@ -86,10 +87,21 @@ impl Build {
         nextest.env("SNMPCONFPATH", workspace_root().join("xtask/net-snmp"));
         Ok(nextest)
     }
+
+    /// Runs the scenarios of `suites/cluster` among the listed tests.
+    pub(crate) fn run_scenarios(name: &str) -> anyhow::Result<()> {
+        // The tests use sudo too, but cannot ask for a password.
+        run(&format!("{name}: root"), &mut as_root("true"))?;
+        let mut nextest = tools::NEXTEST.command()?;
+        run(
+            name,
+            nextest.args(["nextest", "run", "--profile=scenarios", "--binaries-metadata"]).arg(test_list()),
+        )
+    }
 }
 
 fn test_targets(parts: impl IntoIterator<Item = Part>) -> impl Iterator<Item = String> {
-    parts.into_iter().filter_map(Part::test_target).map(|target| format!("--test={target}"))
+    parts.into_iter().flat_map(Part::test_targets).map(|target| format!("--test={target}"))
 }
 
 fn test_list() -> PathBuf {

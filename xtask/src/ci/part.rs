@@ -36,13 +36,13 @@ impl Part {
         }
     }
 
-    /// Returns the name that the test targets of this part have in every crate.
-    pub(crate) fn test_target(self) -> Option<&'static str> {
+    /// Returns the names of the test targets of this part. They are the same in every crate.
+    pub(crate) fn test_targets(self) -> &'static [&'static str] {
         match self {
-            Self::Lab => Some("peers"),
-            Self::Cluster => Some("cluster"),
-            Self::Fabric => Some("fabric"),
-            Self::Test | Self::Lint | Self::Packages => None,
+            Self::Lab => &["peers"],
+            Self::Cluster => &["cluster", "scenarios"],
+            Self::Fabric => &["fabric"],
+            Self::Test | Self::Lint | Self::Packages => &[],
         }
     }
 

@@ -50,50 +50,11 @@ pub(super) const ALL: Work = InOrder(&[
     Step("tests", WITH_PEERS, |name, build| build.list_tests(name)),
     SideBySide(&[
         Step("docs", &[Lint], lint::documentation),
-        InOrder(&[Step("tests", WITH_PEERS, |name, _| run(name, &mut Build::nextest()?)), CLUSTERS]),
+        InOrder(&[
+            Step("tests", WITH_PEERS, |name, _| run(name, &mut Build::nextest()?)),
+            Step("scenarios", &[Cluster], |name, _| Build::run_scenarios(name)),
+        ]),
     ]),
-]);
-
-/// The scripts in `suites/cluster`.
-const CLUSTERS: Work = SideBySide(&[
-    Step("configuration", &[Cluster], |name, _| stack::script(name, &[""])),
-    Step("fencing", &[Cluster], |name, _| stack::script(name, &["0 20"])),
-    Step("ocf", &[Cluster], |name, _| stack::script(name, &[""])),
-    Step("quorum", &[Cluster], |name, _| {
-        stack::script(
-            name,
-            &[
-                "by_command by_http master_wins downscale maintenance",
-                "our_arbiter their_arbiter their_lms",
-                "generated",
-            ],
-        )
-    }),
-    Step("resources", &[Cluster], |name, _| stack::script(name, &["bird frr dns", "samba"])),
-    Step("tickets", &[Cluster], |name, _| {
-        stack::script(
-            name,
-            &[
-                "obb failover",
-                "bob failover",
-                "obo their_client",
-                "ooo reconnection",
-                "obb revoke_notgranted",
-                "ooo manual",
-                "ooo unreadable_cib",
-                "ooo daemon_basics",
-            ],
-        )
-    }),
-    Step("ticket-histories", &[Cluster], |name, _| {
-        stack::script(
-            name,
-            &[
-                "--safety-only --mix obb --steps grant:1,fail:1,revoke:2,start:1",
-                "--safety-only --count 7 --length 5",
-            ],
-        )
-    }),
 ]);
 
 impl Work {

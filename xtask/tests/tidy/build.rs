@@ -42,7 +42,7 @@ fn every_test_target_is_run_by_cargo_test_or_by_a_part_of_ci() {
         );
         for target in list(&package["targets"]).iter().filter(|target| target["kind"][0] == "test") {
             let what = format!("the test {} of {}", target["name"], package["name"]);
-            if ["peers", "cluster", "fabric"].iter().any(|name| target["name"] == *name) {
+            if ["peers", "cluster", "scenarios", "fabric"].iter().any(|name| target["name"] == *name) {
                 assert_eq!(target["test"], false, "{what} needs `test = false`");
             } else {
                 assert!(is_default && target["test"] == true, "nothing runs {what}");
