@@ -4,7 +4,6 @@ use std::fs;
 use std::process::Command;
 
 use crate::apt::Package;
-use crate::ci::Build;
 use crate::python::LINTERS;
 use crate::step::{cargo, linting, output, run, workspace_root};
 use crate::tools;
@@ -27,10 +26,10 @@ pub(crate) fn dependencies(name: &str) -> anyhow::Result<()> {
 }
 
 /// Builds the documentation of the libraries, only while a processor has nothing else to do.
-pub(crate) fn documentation(name: &str, build: &Build) -> anyhow::Result<()> {
+pub(crate) fn documentation(name: &str, build_options: &[&str]) -> anyhow::Result<()> {
     let mut idle = linting(Command::new("chrt"));
     idle.args(["--idle", "0"]).arg(cargo().get_program()).current_dir(workspace_root());
-    idle.args(["test", "--workspace", "--doc"]).args(build.options());
+    idle.args(["test", "--workspace", "--doc"]).args(build_options);
     run(name, idle.env("RUSTDOC", workspace_root().join("xtask/rustdoc.sh")))
 }
 

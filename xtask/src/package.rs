@@ -8,6 +8,7 @@ mod rpm;
 mod tree;
 mod trial;
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
@@ -16,7 +17,6 @@ use anyhow::Context;
 use clap::Args;
 
 use crate::apt;
-use crate::ci::{self, Part};
 use crate::feature::Feature;
 use crate::needs::Needs;
 use crate::step::{self, cargo, run};
@@ -55,8 +55,12 @@ impl Package {
     /// # Errors
     /// When a tool can't be installed or fails.
     pub(crate) fn run(self) -> anyhow::Result<()> {
-        let needs = Part::Packages.needs();
-        Needs { programs: [BUILD_TOOLS, crate::python::PACKAGES].concat(), ..needs }.install()?;
+        let needs = Needs {
+            libraries: Feature::Corosync.libraries().to_vec(),
+            programs: [BUILD_TOOLS, crate::python::PACKAGES].concat(),
+            downloads: vec![&crate::python::GET_PACKAGING],
+        };
+        needs.install()?;
         build_programs(cargo().args(["build", "--profile", &self.profile]), &self.profile)?;
         let packages = build(self.profile == "dev")?;
         for file in [packages.debs, packages.rpms, vec![packages.wheel]].concat() {
@@ -70,11 +74,11 @@ impl Package {
 ///
 /// # Errors
 /// When they can't be built.
-pub(crate) fn build_trial_programs(shared: &ci::Build) -> anyhow::Result<()> {
+pub(crate) fn build_trial_programs(shared_features: &BTreeSet<Feature>) -> anyhow::Result<()> {
     let mut command = step::linting(cargo());
     // With a test and this feature, the libraries get the features that they have in the other steps.
     command.args(["build", "--profile=test", "--workspace", "--test=tidy"]);
-    command.args(shared.features().get(&Feature::OldTls).map(|feature| feature.option()));
+    command.args(shared_features.get(&Feature::OldTls).map(|feature| feature.option()));
     // This one has fewer features in a package, so it is built again. The trial does not need it to be fast.
     build_programs(command.arg("--config=profile.test.package.fencelab-fabric.opt-level=0"), "test")
 }

@@ -31,7 +31,9 @@ pub(super) const ALL: Work = InOrder(&[
     SideBySide(&[
         InOrder(&[
             // The packages have fewer features, so they come first, and the next step puts its own programs in their place.
-            Step("package programs", &[Packages], |_, build| package::build_trial_programs(build)),
+            Step("package programs", &[Packages], |_, build| {
+                package::build_trial_programs(&build.features())
+            }),
             Step("build", &[Lint, Lab, Cluster, Fabric], |name, build| build.compile(name)),
             Step("features", &[Fabric], |name, build| build.test_features(name)),
         ]),
@@ -49,7 +51,7 @@ pub(super) const ALL: Work = InOrder(&[
     ]),
     Step("tests", WITH_PEERS, |name, build| build.list_tests(name)),
     SideBySide(&[
-        Step("docs", &[Lint], lint::documentation),
+        Step("docs", &[Lint], |name, build| lint::documentation(name, &build.options())),
         InOrder(&[
             Step("tests", WITH_PEERS, |name, _| run(name, &mut Build::nextest()?)),
             Step("scenarios", &[Cluster], |name, _| Build::run_scenarios(name)),
