@@ -1,9 +1,10 @@
 //! What guests boot from, made once and kept in `target/guest`.
 
-use std::fs::{self, File};
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use crate::cache::{self, lock, remove, write};
 use crate::error::GuestError;
 use crate::kernel::Kernel;
 use crate::{base, modules, packages, user_mode_kernel};
@@ -25,13 +26,13 @@ impl Image {
     /// # Errors
     /// When apt can't download, or the packages do not hold what they should.
     pub fn ready() -> Result<Self, GuestError> {
-        Self::ready_in(&cache())
+        Self::ready_in(&cache::folder())
     }
 
     /// Returns whether [`ready`](Self::ready) has nothing to download or make.
     #[must_use]
     pub fn is_ready() -> bool {
-        is_made(&cache())
+        is_made(&cache::folder())
     }
 
     /// Forgets the image and the downloads, so that the next guest gets the newest packages. A User-Mode Linux kernel stays if
@@ -40,7 +41,7 @@ impl Image {
     /// # Errors
     /// When files can't be removed.
     pub fn forget() -> Result<(), GuestError> {
-        let cache = cache();
+        let cache = cache::folder();
         let Ok(entries) = fs::read_dir(&cache) else { return Ok(()) };
         for path in entries.filter_map(|entry| Some(entry.ok()?.path())) {
             if !user_mode_kernel::is_built(&path) {
@@ -94,36 +95,4 @@ fn recipe() -> String {
     let lists: Vec<String> = lists.iter().map(|list| list.join("\n")).collect();
     // Count up when the archive is laid out in another way.
     format!("layout 1\n{}\n{}", lists.join("\n\n"), base::INIT)
-}
-
-/// Makes the cache's folder, and makes others wait who want to do the same in it: tests run side by side in processes of their
-/// own. The lock goes with the file.
-pub(crate) fn lock(cache: &Path, name: &str) -> Result<File, GuestError> {
-    fs::create_dir_all(cache).map_err(GuestError::file("make the folder", cache))?;
-    let path = cache.join(name);
-    let lock = File::create(&path).map_err(GuestError::file("make", &path))?;
-    lock.lock().map_err(GuestError::file("lock", &path))?;
-    Ok(lock)
-}
-
-/// The folder of all that is made once.
-pub(crate) fn cache() -> PathBuf {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let target = std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root.join("target"), PathBuf::from);
-    target.join("guest")
-}
-
-pub(crate) fn write(path: &Path, bytes: &[u8]) -> Result<(), GuestError> {
-    fs::write(path, bytes).map_err(GuestError::file("write", path))
-}
-
-/// Removes a file or a folder, which need not be there.
-pub(crate) fn remove(path: &Path) -> Result<(), GuestError> {
-    let result = if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
-    match result {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            Err(GuestError::file("remove", path)(error))
-        }
-        _ => Ok(()),
-    }
 }

@@ -23,6 +23,7 @@
 
 mod base;
 mod bench;
+mod cache;
 mod capture;
 mod cpio;
 mod elf;
@@ -40,6 +41,7 @@ mod options;
 mod packages;
 mod parts;
 mod pinned;
+mod plan;
 mod port;
 mod process;
 mod qemu;

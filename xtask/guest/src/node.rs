@@ -8,9 +8,9 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 
 use crate::error::GuestError;
-use crate::lab::Plan;
 use crate::machine::Machine;
 use crate::options::Kernel;
+use crate::plan::Plan;
 use crate::process::{Process, Ran};
 
 /// A guest. Its address is `10.77.0.N` on `eth0`, its name `nodeN`, its RDMA device [`Node::device`].

@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 
 use sha2::{Digest, Sha256};
 
+use crate::cache::{self, remove};
 use crate::error::{GuestError, end_of};
-use crate::image::{self, remove};
 use crate::packages;
 use crate::source::Source;
 
@@ -69,8 +69,8 @@ const PROGRESS: Duration = Duration::from_secs(15);
 /// # Errors
 /// When a tool is missing, the source can't be had, or the build fails.
 pub(crate) fn ready() -> Result<PathBuf, GuestError> {
-    let cache = image::cache();
-    let _lock = image::lock(&cache, "user-mode.lock")?;
+    let cache = cache::folder();
+    let _lock = cache::lock(&cache, "user-mode.lock")?;
     let current = cache.join(CURRENT);
     if let Ok(name) = fs::read_to_string(&current)
         && name.ends_with(&hash())
@@ -94,7 +94,7 @@ pub(crate) fn ready() -> Result<PathBuf, GuestError> {
         eprintln!("guest: the User-Mode Linux kernel is built, {} s", started.elapsed().as_secs());
     }
     remove(&work)?;
-    image::write(&current, name.as_bytes())?;
+    cache::write(&current, name.as_bytes())?;
     absolute(kernel)
 }
 
@@ -141,7 +141,7 @@ fn lacking(missing: &[&(&str, &str)]) -> Option<GuestError> {
 fn build(root: &Path, work: &Path, to: &Path) -> Result<(), GuestError> {
     let config = work.join("wanted.config");
     let out = work.join("build");
-    image::write(&config, CONFIG.as_bytes())?;
+    cache::write(&config, CONFIG.as_bytes())?;
     change(&root.join(LINES.0), |driver| without(driver, LINES.1))?;
     for (file, from, to) in CHANGES {
         change(&root.join(file), |source| source.replace(from, to))?;
@@ -224,7 +224,7 @@ fn change(path: &Path, how: impl FnOnce(&str) -> String) -> Result<(), GuestErro
             problem: "this source has not what we change there: see whether it still needs it".to_owned(),
         });
     }
-    image::write(path, after.as_bytes())
+    cache::write(path, after.as_bytes())
 }
 
 /// A text without the lines that have a word.
