@@ -1,16 +1,10 @@
 //! One agent, described as data: names, texts, options, abilities.
 
-use std::sync::LazyLock;
-
 use crate::{
-    console,
     failure::Failure,
     fence::Fence,
-    ilo,
     invocation::AgentName,
-    ipmilan,
     options::{Needs, Opt, Values},
-    redfish, snmp, virt,
 };
 
 /// What an agent can do beside on, off, status and what every agent does.
@@ -49,27 +43,7 @@ pub(crate) type Check = Box<dyn Fn(&Values) -> (Vec<String>, Vec<String>)>;
 /// What makes the part of an agent that speaks to the device.
 pub(crate) type Build = Box<dyn Fn(&Values) -> Result<Box<dyn Fence>, Failure>>;
 
-/// Agents that share a protocol: their names, and each by its name.
-struct Family {
-    names: &'static [AgentName],
-    agent: fn(&str) -> Option<Agent>,
-}
-
-const FAMILIES: &[Family] = &[
-    Family { names: ipmilan::NAMES, agent: ipmilan::agent },
-    Family { names: snmp::NAMES, agent: snmp::agent },
-    Family { names: console::NAMES, agent: console::agent },
-    Family { names: redfish::NAMES, agent: redfish::agent },
-    Family { names: ilo::NAMES, agent: ilo::agent },
-    Family { names: virt::NAMES, agent: virt::agent },
-];
-
 impl Agent {
-    /// The agent of this name.
-    pub(crate) fn named(name: &str) -> Option<Self> {
-        FAMILIES.iter().find_map(|family| (family.agent)(name))
-    }
-
     /// The actions as the metadata lists them, on first.
     pub(crate) fn actions(&self) -> Vec<&'static str> {
         let Abilities { fabric, diag, many_plugs, .. } = self.abilities;
@@ -83,11 +57,4 @@ impl Agent {
         actions.extend(diag.then_some("diag"));
         actions
     }
-}
-
-/// Every agent name.
-pub fn names() -> &'static [AgentName] {
-    static NAMES: LazyLock<Vec<AgentName>> =
-        LazyLock::new(|| FAMILIES.iter().flat_map(|family| family.names).copied().collect());
-    &NAMES
 }

@@ -10,6 +10,7 @@
 
 mod action;
 mod agent;
+mod catalogue;
 mod console;
 mod context;
 mod drive;
@@ -32,6 +33,6 @@ mod uri;
 mod usage;
 mod virt;
 
-pub use agent::names;
+pub use catalogue::names;
 pub use invocation::{AgentName, Invocation, Outcome};
 pub use run::{run, run_streaming};

@@ -5,6 +5,7 @@ use fencelab_link::{Level, World};
 use crate::{
     action::Action,
     agent::Agent,
+    catalogue::find_agent,
     context::Context,
     drive::{Done, Job, drive},
     failure::{Failure, Step},
@@ -30,7 +31,7 @@ pub fn run_streaming(
     stderr: &mut dyn FnMut(&str),
 ) -> Outcome {
     let mut log = Log::new(stderr);
-    let Some(agent) = Agent::named(&invocation.program) else {
+    let Some(agent) = find_agent(&invocation.program) else {
         log.write(world, Level::Error, &format!("no agent is called {:?}", invocation.program));
         return Outcome { exit: 1, stdout: String::new(), stderr: log.into_stderr() };
     };

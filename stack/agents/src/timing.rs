@@ -77,10 +77,10 @@ impl Timing {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::agent::Agent;
+    use crate::catalogue::find_agent;
 
     fn timing(stdin: &str, service: Option<&str>) -> Timing {
-        let agent = Agent::named("fence_ipmilan").unwrap();
+        let agent = find_agent("fence_ipmilan").unwrap();
         let (mut values, _) = crate::options::parse_stdin(&agent.options, stdin).unwrap();
         values.fill(&agent.options);
         let env = service.map(|service| ("PCMK_service".to_owned(), service.to_owned()));

@@ -6,7 +6,7 @@ use fencelab_link::memory::MemoryWorld;
 
 use super::*;
 use crate::{
-    agent::Agent,
+    catalogue::find_agent,
     log::Log,
     options::{Values, parse_argv},
     timing::Timing,
@@ -114,7 +114,7 @@ struct Ran {
 
 /// Runs `action` on the fake's plugs with further command line options.
 fn play(fake: &mut Fake, action: Action, args: &[&str]) -> Ran {
-    let agent = Agent::named("fence_ipmilan").unwrap();
+    let agent = find_agent("fence_ipmilan").unwrap();
     let args: Vec<String> = args.iter().map(|&arg| arg.to_owned()).collect();
     let (mut values, _): (Values, _) = parse_argv(&agent.options, &args).unwrap();
     values.fill(&agent.options);

@@ -158,10 +158,10 @@ mod tests {
     use super::*;
     use fencelab_link::Family;
 
-    use crate::{agent::Agent, options::parse_argv};
+    use crate::{catalogue::find_agent, options::parse_argv};
 
     fn values(args: &[&str]) -> Values {
-        let agent = Agent::named("fence_ipmilan").unwrap();
+        let agent = find_agent("fence_ipmilan").unwrap();
         let args: Vec<String> = args.iter().map(|&arg| arg.to_owned()).collect();
         let (mut values, _) = parse_argv(&agent.options, &args).unwrap();
         values.fill(&agent.options);

@@ -109,11 +109,11 @@ fn failure(seen: String) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::agent::Agent;
+    use crate::catalogue::find_agent;
 
     fn parse(args: &[&str]) -> Result<(Values, Vec<String>), Failure> {
         let args: Vec<String> = args.iter().map(|&arg| arg.to_owned()).collect();
-        parse_argv(&Agent::named("fence_ipmilan").unwrap().options, &args)
+        parse_argv(&find_agent("fence_ipmilan").unwrap().options, &args)
     }
 
     fn value(args: &[&str], name: &str) -> Option<String> {

@@ -76,10 +76,10 @@ fn unquote(value: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::agent::Agent;
+    use crate::catalogue::find_agent;
 
     fn parse(text: &str) -> Result<(Values, Vec<String>), Failure> {
-        parse_stdin(&Agent::named("fence_ipmilan").unwrap().options, text)
+        parse_stdin(&find_agent("fence_ipmilan").unwrap().options, text)
     }
 
     fn value(text: &str, name: &str) -> Option<String> {

@@ -81,11 +81,11 @@ pub(crate) fn validate(options: &[Opt], needs: Needs, action: Action, values: &m
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{agent::Agent, options::parse_argv};
+    use crate::{catalogue::find_agent, options::parse_argv};
 
     fn check(args: &[&str]) -> (Vec<String>, Values) {
         let args: Vec<String> = args.iter().map(|&arg| arg.to_owned()).collect();
-        let agent = Agent::named("fence_ipmilan").unwrap();
+        let agent = find_agent("fence_ipmilan").unwrap();
         let (mut values, _) = parse_argv(&agent.options, &args).unwrap();
         values.fill(&agent.options);
         let wrong = validate(&agent.options, agent.needs, Action::Status, &mut values);
@@ -126,7 +126,7 @@ mod tests {
 
     #[test]
     fn needs_are_needs() {
-        let agent = Agent::named("fence_ipmilan").unwrap();
+        let agent = find_agent("fence_ipmilan").unwrap();
         let needs = Needs { username: true, password: true, plug: true };
         let mut values = Values::default();
         values.replace("ip", "h".to_owned());

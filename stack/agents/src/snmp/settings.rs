@@ -132,10 +132,10 @@ fn privacy_protocol(values: &Values) -> PrivProtocol {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{agent::Agent, options::parse_argv};
+    use crate::{catalogue::find_agent, options::parse_argv};
 
     fn values(agent: &str, args: &[&str]) -> Values {
-        let agent = Agent::named(agent).unwrap();
+        let agent = find_agent(agent).unwrap();
         let args: Vec<String> = args.iter().map(|&arg| arg.to_owned()).collect();
         let (mut values, _) = parse_argv(&agent.options, &args).unwrap();
         values.fill(&agent.options);
