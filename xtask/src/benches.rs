@@ -53,7 +53,7 @@ const ALL: &[Bench] = &[
     },
     Bench {
         name: "guests",
-        packages: &[("bc", "bc"), ("bison", "bison"), ("flex", "flex"), ("make", "make"), ("xz", "xz-utils")],
+        packages: peers::KERNEL_TOOLS,
         downloads: &[&peers::GUEST_IMAGE],
         command: || program("interconnect --only guests --kernel uml --rounds 25"),
     },
@@ -93,6 +93,17 @@ const ALL: &[Bench] = &[
                 "--package=fencelab-microbenches",
                 "--bin=blackbox",
             ]);
+            command
+        },
+    },
+    // These have no targets: criterion prints each time, and its change since the last run.
+    Bench {
+        name: "codecs",
+        packages: &[],
+        downloads: &[],
+        command: || {
+            let mut command = cargo();
+            command.args(["bench", "--locked", "--package=fencelab-microbenches", "--bench=*"]);
             command
         },
     },

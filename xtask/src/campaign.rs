@@ -45,6 +45,8 @@ enum Campaign {
     Hunts,
     /// 2,100 generated histories of a ticket, with boothd alone and with our daemon among boothds. It needs root.
     Tickets,
+    /// The tests of guests with User-Mode Linux, whose kernel takes minutes to build.
+    UserMode,
     /// The documentation of all programs and libraries.
     Docs,
     /// The measurements of benches/README.md, each of which fails if it misses a target.
@@ -81,6 +83,9 @@ impl Campaign {
             Self::Fencing => stack::fencing_needs(),
             Self::Hunts => Needs { programs: peers::LAB.to_vec(), ..Needs::default() },
             Self::Tickets => Needs { programs: TICKET_PEERS.to_vec(), ..Needs::default() },
+            Self::UserMode => {
+                Part::Fabric.needs().and(Needs { programs: peers::KERNEL_TOOLS.to_vec(), ..Needs::default() })
+            }
             Self::Docs => Needs { libraries: Part::Lint.needs().libraries, ..Needs::default() },
             Self::Benches => benches.iter().map(|bench| bench.needs()).fold(Needs::default(), Needs::and),
         }
@@ -95,6 +100,7 @@ impl Campaign {
             Self::Fencing => stack::fencing_campaign(),
             Self::Hunts => hunts(),
             Self::Tickets => ticket_histories(),
+            Self::UserMode => user_mode_tests(),
             Self::Docs => {
                 let mut doc = cargo();
                 doc.args(["doc", "--workspace", "--no-deps", "--locked"]).env("RUSTDOCFLAGS", "-D warnings");
@@ -141,6 +147,19 @@ fn matrix_with_peers() -> anyhow::Result<()> {
     build.compile("matrix: build")?;
     build.list_tests("matrix: list")?;
     run("matrix: tests", Build::nextest()?.arg("--profile=campaign").env("FENCELAB_CAMPAIGN", "1"))
+}
+
+/// Runs the tests of the guests that CI leaves out, one at a time, because guests take every processor that they get.
+fn user_mode_tests() -> anyhow::Result<()> {
+    let mut test = cargo();
+    test.args([
+        "test",
+        "--locked",
+        "--package=fencelab-guest",
+        "--features=user-mode-linux",
+        "--test=fabric",
+    ]);
+    run("user-mode", test.args(["--", "--test-threads=1", "user_mode"]).env("FENCELAB_TEST_LIMIT", "3h"))
 }
 
 /// Builds the programs with the features and the profile of `cargo install`.

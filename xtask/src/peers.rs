@@ -90,6 +90,10 @@ pub(crate) const FABRIC: &[Package] = &[
     ("xz", "xz-utils"),
 ];
 
+/// The tools that build the User-Mode Linux kernel, beside a C compiler.
+pub(crate) const KERNEL_TOOLS: &[Package] =
+    &[("bc", "bc"), ("bison", "bison"), ("flex", "flex"), ("make", "make"), ("xz", "xz-utils")];
+
 /// The image of the RDMA guests.
 pub(crate) const GUEST_IMAGE: Download = Download {
     name: "from Debian: a kernel and RDMA tools for guests",
