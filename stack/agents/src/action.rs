@@ -1,6 +1,6 @@
-//! The actions.
+//! The actions that an agent can be asked to perform.
 
-/// What an agent can be asked to do.
+/// An action of the fence agent contract, as the option `action` names it.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Action {
     On,
@@ -17,7 +17,7 @@ pub(crate) enum Action {
 }
 
 impl Action {
-    /// The action of this name. `enable` and `disable` are what fabric agents call on and off.
+    /// Parses the name of an action. Fabric agents also accept `enable` and `disable` for on and off.
     pub(crate) fn parse(name: &str, fabric: bool) -> Option<Self> {
         Some(match name.to_ascii_lowercase().as_str() {
             "on" => Self::On,
@@ -37,12 +37,12 @@ impl Action {
         })
     }
 
-    /// Whether it is about one plug (or several named ones), not about the device.
+    /// Returns whether the action concerns named plugs, and not the device as a whole.
     pub(crate) fn needs_plug(self) -> bool {
         !matches!(self, Self::List | Self::ListStatus | Self::Monitor)
     }
 
-    /// Whether `delay` comes before it: it takes a node down.
+    /// Returns whether the option `delay` applies, which is so for actions that take a node down.
     pub(crate) fn is_delayed(self) -> bool {
         matches!(self, Self::Off | Self::Reboot)
     }

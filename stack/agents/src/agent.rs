@@ -1,4 +1,4 @@
-//! One agent, described as data: names, texts, options, abilities.
+//! The description of an agent: its names, texts, options and capabilities.
 
 use crate::{
     failure::Failure,
@@ -7,20 +7,21 @@ use crate::{
     options::{Needs, Opt, Values},
 };
 
-/// What an agent can do beside on, off, status and what every agent does.
+/// The capabilities in which agents differ.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Abilities {
-    /// It cuts a node off from a fabric instead of its power: no reboot; `enable` and `disable`; on at unfencing.
+    /// Whether the agent disconnects a node from a fabric instead of cutting its power. Such an agent has
+    /// `enable` and `disable` but no reboot, and runs `on` to unfence a node.
     pub(crate) fabric: bool,
-    /// A node can do `on` to itself only.
+    /// Whether `on` must run on the node that it is about.
     pub(crate) on_target: bool,
-    /// It sends diagnostic interrupts.
+    /// Whether the agent can send a diagnostic interrupt.
     pub(crate) diag: bool,
-    /// The device has many plugs, and lists them.
+    /// Whether the device has many plugs and can list them.
     pub(crate) many_plugs: bool,
 }
 
-/// An agent under one of its names.
+/// The description of an agent under one of its names.
 pub(crate) struct Agent {
     pub(crate) name: &'static str,
     pub(crate) short_description: &'static str,
@@ -31,20 +32,21 @@ pub(crate) struct Agent {
     pub(crate) options: Vec<Opt>,
     pub(crate) needs: Needs,
     pub(crate) abilities: Abilities,
-    /// What is wrong with its own options, without values; the second part is only worth a note.
+    /// Checks the options that only this agent has.
     pub(crate) check: Check,
-    /// Makes the part that speaks to the device. No I/O yet.
+    /// Creates the part that talks to the device, without any I/O.
     pub(crate) build: Build,
 }
 
-/// What checks the options of an agent: what is wrong with them, and what is worth a note.
+/// A function that checks an agent's options, and returns errors and notes. Neither may contain a value,
+/// which could be secret.
 pub(crate) type Check = Box<dyn Fn(&Values) -> (Vec<String>, Vec<String>)>;
 
-/// What makes the part of an agent that speaks to the device.
+/// A function that creates the part of an agent that talks to the device.
 pub(crate) type Build = Box<dyn Fn(&Values) -> Result<Box<dyn Fence>, Failure>>;
 
 impl Agent {
-    /// The actions as the metadata lists them, on first.
+    /// Returns the actions in the order of the metadata.
     pub(crate) fn actions(&self) -> Vec<&'static str> {
         let Abilities { fabric, diag, many_plugs, .. } = self.abilities;
         let mut actions = vec!["on", "off"];

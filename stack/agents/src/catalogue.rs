@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use crate::{agent::Agent, console, ilo, invocation::AgentName, ipmilan, redfish, snmp, virt};
 
-/// Agents that share a protocol: their names, and each by its name.
+/// A group of agents that share a protocol: their names, and a function that describes each.
 struct Family {
     names: &'static [AgentName],
     agent: fn(&str) -> Option<Agent>,
@@ -24,7 +24,7 @@ pub(crate) fn find_agent(name: &str) -> Option<Agent> {
     FAMILIES.iter().find_map(|family| (family.agent)(name))
 }
 
-/// Every agent name.
+/// Returns the names of all agents.
 pub fn names() -> &'static [AgentName] {
     static NAMES: LazyLock<Vec<AgentName>> =
         LazyLock::new(|| FAMILIES.iter().flat_map(|family| family.names).copied().collect());

@@ -1,16 +1,17 @@
-//! The agents of devices with a console: a command line or menus over telnet or SSH.
+//! The agents for devices with a console, which is a command line or a set of menus over telnet or SSH.
 //!
-//! Every one of them says a line and listens in the same way ([`terminal`]), lets itself in in the same way ([`login`]), and
-//! then differs in what it says and in how it reads the answers. That is data: a [`kind::Kind`] for each agent, with a
-//! [`dialect::Dialect`] that is a table of [`lines`] for most of them; only menus and some tables need code.
+//! All of them read the console in the same way ([`terminal`]) and log in in the same way ([`login`]). They
+//! differ in their commands and in how they parse the answers, which is mostly data. Each agent has a
+//! [`kind::Kind`] with a [`dialect::Dialect`], and most dialects are tables of [`lines`]. Only menus and some
+//! tables need code.
 //!
-//! What is safe is decided in few places. Nothing is understood before the device is at its prompt again. Only the
-//! documented word for off, on the row of the very plug, is off ([`reading`]). A plug is checked before it is written into a
-//! line, and quoted where a shell reads that line ([`plug`]). After anything odd the session is given up, so that no late
-//! word is taken for an answer to a later question ([`device`]).
+//! Four rules keep the agents safe. Output is parsed only after the prompt has returned. Only the documented
+//! word for off, in the row of the requested plug, counts as off ([`reading`]). A plug is checked before it
+//! goes into a command, and quoted if a shell reads that command ([`plug`]). After anything unexpected, the
+//! session is abandoned, so that late output is not taken for the answer to a later query ([`device`]).
 //!
-//! The host key of a device is not checked over SSH, as the field's agents do not check it either (they say yes to
-//! whatever is shown, or are told to by `ssh_options`): it is logged, so that a change can be found afterwards.
+//! SSH host keys are not checked. ClusterLabs' agents do not check them either: they accept any key, or
+//! `ssh_options` makes them do so. The key is logged, so that a change can be found afterwards.
 
 mod description;
 mod device;

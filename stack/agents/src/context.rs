@@ -1,4 +1,4 @@
-//! What a device-specific agent sees of the outside: the world, the time limits, the log.
+//! The context of a run, through which an agent reaches the network, the clock and the log.
 
 use std::time::Duration;
 
@@ -6,18 +6,18 @@ use fencelab_link::{Datagrams, Level, LinkError, Stream, Target, Way, World};
 
 use crate::{log::Log, timing::Timing};
 
-/// How long a plain connection may take, which only shows whether a device is there.
+/// The time limit of a plain TCP connection that only tests whether a device is there.
 const PROBE: Duration = Duration::from_millis(500);
 
-/// The outside, as one run sees it.
+/// The world, the time limits and the log of one run of an agent.
 pub(crate) struct Context<'a> {
     pub(crate) world: &'a mut dyn World,
     log: Log<'a>,
-    /// How long everything may take.
+    /// The timeouts and pauses of the run.
     pub(crate) timing: Timing,
-    /// Until when a single exchange may last at most, if the action around it has an end.
+    /// The time at which any single exchange ends, if the current action has a time limit.
     pub(crate) deadline: Option<Duration>,
-    /// When the run gives up, for as long as the device has shown no sign of life.
+    /// The time at which the run gives up. It is cleared when the device first responds.
     pub(crate) unheard_until: Option<Duration>,
 }
 
@@ -26,7 +26,7 @@ impl<'a> Context<'a> {
         Self { world, log, timing, deadline: None, unheard_until: None }
     }
 
-    /// The log, at the end of the run.
+    /// Returns the log, at the end of the run.
     pub(crate) fn into_log(self) -> Log<'a> {
         self.log
     }
@@ -41,7 +41,7 @@ impl<'a> Context<'a> {
         }
     }
 
-    /// Sleeps until `until`, if that is still to come.
+    /// Sleeps until `until`, unless that time has passed.
     pub(crate) fn sleep_until(&mut self, until: Duration) {
         self.sleep(until.saturating_sub(self.now()));
     }
@@ -62,7 +62,7 @@ impl<'a> Context<'a> {
     ) -> Result<Box<dyn Stream>, LinkError> {
         let limit = self.unless_unheard(until);
         let mut opened = self.world.stream(target, way, limit);
-        // A device that takes a connection is there, and only slow with its keys.
+        // A device that accepts a TCP connection is there, and only slow with its key exchange.
         if opened.is_err()
             && limit < until
             && self.now() >= limit
@@ -74,7 +74,7 @@ impl<'a> Context<'a> {
         opened.inspect(|_| self.unheard_until = None)
     }
 
-    /// `until`, or an earlier time if the device has shown no sign of life yet.
+    /// Returns `until`, or an earlier time if the device has not yet responded at all.
     pub(crate) fn unless_unheard(&self, until: Duration) -> Duration {
         self.unheard_until.map_or(until, |limit| until.min(limit))
     }
@@ -83,7 +83,7 @@ impl<'a> Context<'a> {
         self.world.cancelled() || self.unheard_until.is_some_and(|limit| self.now() >= limit)
     }
 
-    /// `limit` from now, or the deadline of the action if that comes first.
+    /// Returns the time `limit` from now, or the deadline of the action if that is earlier.
     pub(crate) fn until(&self, limit: Duration) -> Duration {
         let until = self.now().saturating_add(limit);
         self.deadline.map_or(until, |deadline| until.min(deadline))

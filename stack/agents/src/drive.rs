@@ -1,4 +1,4 @@
-//! The actions on plugs, the same for every device: look, order, wait, look again.
+//! Carries out the actions on plugs in the same way for every device: read the state, order, wait and verify.
 
 use std::time::Duration;
 
@@ -9,31 +9,31 @@ use crate::{
     fence::{Fence, Outlet, PowerState, Wanted},
 };
 
-/// The shortest time between two looks, where `stonith_status_sleep` is 0: a device is not to be hammered.
+/// The shortest pause between two status queries, so that `stonith_status_sleep=0` does not flood a device.
 const SLEEP_MIN: Duration = Duration::from_millis(50);
 
-/// How often the plug is looked at during a power cycle, whose off phase may be short.
+/// The pause between status queries during a power cycle, whose off phase may be short.
 const CYCLE_SLEEP: Duration = Duration::from_millis(50);
 
-/// A look that is begun in time may last this long beyond the limit: an answer that is on its way still counts.
+/// The minimum time for a query that starts before the time limit, so that an answer in transit still counts.
 const LAST_LOOK: Duration = Duration::from_secs(1);
 
-/// What to do.
+/// An action with its plugs and the options that affect it.
 pub(crate) struct Job {
     pub(crate) action: Action,
-    /// The plugs; one empty name for a device with a single plug.
+    /// The plugs. A device with a single plug has one empty name.
     pub(crate) plugs: Vec<String>,
     /// Whether a reboot is the device's own power cycle.
     pub(crate) cycle: bool,
     /// Whether a plug that the device does not know counts as off.
     pub(crate) missing_as_off: bool,
-    /// Whether the device has many plugs: then `monitor` is the list.
+    /// Whether the device has many plugs, in which case `monitor` reads their list.
     pub(crate) many_plugs: bool,
-    /// What separates the columns of a list.
+    /// The separator between the columns of a list.
     pub(crate) separator: String,
 }
 
-/// What came of it.
+/// The exit code and the output of an action that did not fail.
 #[derive(Debug, Default, Eq, PartialEq)]
 pub(crate) struct Done {
     pub(crate) exit: i32,
@@ -46,7 +46,7 @@ impl Done {
     }
 }
 
-/// Does the job; the session with the device is closed by the caller.
+/// Carries out a job. The caller closes the session with the device.
 pub(crate) fn drive(job: &Job, fence: &mut dyn Fence, context: &mut Context<'_>) -> Result<Done, Failure> {
     let mut driver = Driver { job, fence, context };
     match job.action {
@@ -62,6 +62,7 @@ pub(crate) fn drive(job: &Job, fence: &mut dyn Fence, context: &mut Context<'_>)
     }
 }
 
+/// A job in progress, with the device and the context that it uses.
 struct Driver<'d, 'c> {
     job: &'d Job,
     fence: &'d mut dyn Fence,
@@ -100,7 +101,7 @@ impl Driver<'_, '_> {
         Ok(Done { exit: 0, stdout: outlets.iter().map(line).collect() })
     }
 
-    /// On or off as an action of its own.
+    /// Carries out the action `on` or `off`.
     fn bring(&mut self, wanted: Wanted) -> Result<Done, Failure> {
         let mut others = Vec::new();
         let mut was_there = true;
@@ -124,13 +125,13 @@ impl Driver<'_, '_> {
         Ok(if was_there { already } else { Done::say(&format!("Success: Powered {}", wanted.word())) })
     }
 
-    /// Off, verified, then on as well as it goes.
+    /// Switches the plugs off and verifies that, and then tries to switch them on.
     fn reboot(&mut self) -> Result<Done, Failure> {
         let mut others = Vec::new();
         for plug in &self.job.plugs {
             let mut state = self.look(plug)?;
             if state == PowerState::Off {
-                // Nobody asked for it to be off: what is found so is looked at once more.
+                // Fencing depends on this state alone if no order follows, so it is read a second time.
                 state = self.look(plug)?;
             }
             if state != PowerState::Off || self.fence.doubts_off() {
@@ -141,8 +142,8 @@ impl Driver<'_, '_> {
             self.order_and_verify(&others, Wanted::Off, 1, self.context.timing.power)?;
         }
         let timing = self.context.timing;
-        // The node is down, which is what was asked for. A plug that will not come on must not keep the
-        // agent until its caller takes the whole reboot for failed, so the limit holds even where it is lifted.
+        // The node is down, so fencing has succeeded. The limit applies even if timeouts are lifted, because
+        // otherwise a plug that stays off would block the agent until its caller treats the reboot as failed.
         let plugs = &self.job.plugs;
         if let Err(failure) =
             self.order_and_verify(plugs, Wanted::On, timing.retry_on.max(1), Some(timing.power_given))
@@ -153,7 +154,7 @@ impl Driver<'_, '_> {
         Ok(Done::say("Success: Rebooted"))
     }
 
-    /// The device's own power cycle, verified by seeing it off on the way.
+    /// Reboots with the device's own power cycle, which is verified by observing the off phase.
     fn cycle(&mut self) -> Result<Done, Failure> {
         for plug in &self.job.plugs {
             self.cycle_plug(plug)?;
@@ -193,7 +194,7 @@ impl Driver<'_, '_> {
             if self.context.now() >= until || self.context.cancelled() {
                 break;
             }
-            // Once it was seen off only the return is awaited, and nobody waits for that eagerly.
+            // After the off phase was observed, frequent queries are no longer needed.
             let sleep = if was_off { self.context.timing.status_sleep.max(SLEEP_MIN) } else { CYCLE_SLEEP };
             self.context.sleep_until(until.min(self.context.now().saturating_add(sleep)));
         }
@@ -222,7 +223,7 @@ impl Driver<'_, '_> {
         Ok(Done::say("Success: Diagnostic interrupt sent"))
     }
 
-    /// Orders each plug, waits, and looks until all are there.
+    /// Orders each plug, and polls until all have the wanted state. Transient failures are retried.
     fn order_and_verify(
         &mut self,
         plugs: &[String],
@@ -244,8 +245,9 @@ impl Driver<'_, '_> {
         }
     }
 
-    /// One attempt. What is done is what one round of looks at all plugs of the job shows: an order to one plug may have moved
-    /// another that was there before. At the end the list holds those that are not there.
+    /// Makes one attempt. It succeeds only if one round of queries shows all plugs of the job in the wanted
+    /// state, because an order for one plug may have changed another. Afterwards, `plugs` has those that are
+    /// in another state.
     fn attempt(
         &mut self,
         plugs: &mut Vec<String>,
@@ -281,7 +283,7 @@ impl Driver<'_, '_> {
             plugs.clone_from(&missing);
             let now = self.context.now();
             let ended = until.is_some_and(|until| now >= until) || self.context.cancelled();
-            // The device refused the order for good: no use to wait for what will not come.
+            // If the device has permanently refused an order, there is no point in waiting.
             let refused = orders.iter().position(|(plug, failure)| {
                 missing.contains(plug) && failure.as_ref().is_some_and(|failure| !failure.is_passing())
             });
@@ -298,7 +300,7 @@ impl Driver<'_, '_> {
             let sleep = self.context.timing.status_sleep.max(SLEEP_MIN);
             let wake = now.saturating_add(sleep);
             self.context.sleep_until(until.map_or(wake, |until| wake.min(until)));
-            // An order that was not answered may never have arrived. It can be given twice without harm.
+            // An unanswered order may never have arrived, and repeating it is harmless.
             self.bound(until.unwrap_or(Duration::MAX));
             for (plug, failure) in &mut orders {
                 if failure.is_some() && missing.contains(plug) {
@@ -316,7 +318,7 @@ impl Driver<'_, '_> {
         Some(failure)
     }
 
-    /// All plugs together: off only if each is, unknown if any is.
+    /// Returns the combined state of all plugs: unknown if any is unknown, and off only if all are off.
     fn all(&mut self) -> Result<PowerState, Failure> {
         let mut all = PowerState::Off;
         for plug in &self.job.plugs {
@@ -329,12 +331,12 @@ impl Driver<'_, '_> {
         Ok(all)
     }
 
-    /// No exchange lasts beyond `until`, or a little longer.
+    /// Limits each exchange to `until`, or to a moment from now if that is later.
     fn bound(&mut self, until: Duration) {
         self.context.deadline = Some(until.max(self.context.now().saturating_add(LAST_LOOK)));
     }
 
-    /// Looks at a plug, at longest until `until` or a little longer.
+    /// Reads the state of a plug, with the time limit of `bound`.
     fn look_until(&mut self, plug: &str, until: Duration) -> Result<PowerState, Failure> {
         self.bound(until);
         let state = self.look(plug);
@@ -354,7 +356,7 @@ impl Driver<'_, '_> {
             other => other?,
         };
         match &state {
-            // After our own order, a plug that is on its way is no reason for a warning.
+            // After our own order, a transitional state is expected and needs no warning.
             PowerState::Unknown(why) if self.context.deadline.is_some() => {
                 self.context.info(&format!("{} is UNKNOWN: {why}", name(plug)))
             }
@@ -365,7 +367,7 @@ impl Driver<'_, '_> {
     }
 }
 
-/// How a plug is called in a text.
+/// Returns the name of a plug for messages.
 fn name(plug: &str) -> String {
     if plug.is_empty() { "the plug".to_owned() } else { format!("plug {plug}") }
 }

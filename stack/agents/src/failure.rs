@@ -1,28 +1,28 @@
-//! Why an agent did not succeed: always with the step that failed, and what was seen.
+//! The failures of agents. Each names the step that failed and what was observed.
 
 use std::fmt;
 
 use fencelab_link::LinkError;
 
-/// The step of the work with a device that failed.
+/// The step of a run at which an agent failed.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub(crate) enum Step {
-    /// Understanding the options, before any contact.
+    /// Parsing the options, before any contact.
     Options,
     /// Getting any answer at all.
     Reach,
-    /// Being let in.
+    /// Logging in.
     Login,
-    /// Having a command done.
+    /// Running a command.
     Command,
-    /// Understanding an answer.
+    /// Parsing an answer.
     Parse,
-    /// Seeing the plug in the state that was asked for.
+    /// Verifying that the plug has the ordered state.
     Verify,
 }
 
 impl Step {
-    /// The word that the error text uses.
+    /// Returns the name of the step in error messages.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Options => "options",
@@ -35,46 +35,46 @@ impl Step {
     }
 }
 
-/// A failure. Its text never holds a secret.
+/// A failure of an agent. Its text never contains a secret.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub(crate) struct Failure {
-    /// Which step failed.
+    /// The step that failed.
     pub(crate) step: Step,
-    /// What was seen.
+    /// What was observed.
     pub(crate) seen: String,
-    /// Whether asking again may help.
+    /// Whether a retry may help.
     pub(crate) kind: FailureKind,
 }
 
-/// Whether asking again may help.
+/// The kind of a failure, which decides whether a retry may help.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub(crate) enum FailureKind {
-    /// The same may well succeed a moment later: silence, a full session table.
+    /// A transient failure, such as silence or a full session table.
     Passing,
-    /// Asking again gives the same: a refusal.
+    /// A permanent failure, such as a refusal.
     Lasting,
-    /// The device does not know the plug; `missing_as_off` takes that for off.
+    /// The device does not know the plug. With `missing_as_off`, that counts as off.
     Absent,
 }
 
 impl Failure {
-    /// A failure that stays: asking again gives the same.
+    /// Returns a permanent failure.
     pub(crate) fn lasting(step: Step, seen: impl Into<String>) -> Self {
         Self { step, seen: seen.into(), kind: FailureKind::Lasting }
     }
 
-    /// A failure that may pass.
+    /// Returns a transient failure.
     pub(crate) fn passing(step: Step, seen: impl Into<String>) -> Self {
         Self { step, seen: seen.into(), kind: FailureKind::Passing }
     }
 
-    /// Whether the same may well succeed a moment later.
+    /// Returns whether a retry may succeed.
     pub(crate) fn is_passing(&self) -> bool {
         self.kind == FailureKind::Passing
     }
 }
 
-/// A failure of the link as a failure of the agent.
+/// Converts an error of the link to a failure of the agent.
 pub(crate) fn unreachable(error: &LinkError) -> Failure {
     match error {
         LinkError::File { .. } | LinkError::Name { .. } | LinkError::Unsupported { .. } => {

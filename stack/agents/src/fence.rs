@@ -1,4 +1,4 @@
-//! What a device-specific agent must be able to do. Everything else is shared.
+//! The interface that each agent implements for its device. All other logic is shared.
 
 use crate::{
     context::Context,
@@ -8,16 +8,16 @@ use crate::{
 /// The power state of a plug, as far as it is known.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) enum PowerState {
-    /// The device says, in a way its documents define, that the plug has power.
+    /// The device reports, in a documented way, that the plug has power.
     On,
-    /// The device says, in a way its documents define, that the plug has no power.
+    /// The device reports, in a documented way, that the plug has no power.
     Off,
-    /// Anything else, with what was seen. It never counts as off.
+    /// Any other answer, with a description of it. It never counts as off.
     Unknown(String),
 }
 
 impl PowerState {
-    /// The word that agents print.
+    /// Returns the word that agents print.
     pub(crate) fn word(&self) -> &'static str {
         match self {
             Self::On => "ON",
@@ -27,7 +27,7 @@ impl PowerState {
     }
 }
 
-/// A state to ask for.
+/// The power state that an order asks for.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Wanted {
     /// With power.
@@ -37,12 +37,12 @@ pub(crate) enum Wanted {
 }
 
 impl Wanted {
-    /// Whether a state is this one.
+    /// Returns whether a reported state is this one.
     pub(crate) fn is(self, state: &PowerState) -> bool {
         matches!((self, state), (Self::On, PowerState::On) | (Self::Off, PowerState::Off))
     }
 
-    /// The word that agents print.
+    /// Returns the word that agents print.
     pub(crate) fn word(self) -> &'static str {
         match self {
             Self::On => "ON",
@@ -51,27 +51,29 @@ impl Wanted {
     }
 }
 
-/// A plug of a device, for `list`.
+/// A plug in the output of `list`.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct Outlet {
-    /// What `plug=` takes.
+    /// The value for the option `plug`.
     pub(crate) plug: String,
-    /// The name that somebody gave it; may be empty.
+    /// The name that an operator gave the plug. It may be empty.
     pub(crate) alias: String,
     /// Its state.
     pub(crate) state: PowerState,
 }
 
-/// A device-specific agent.
+/// The queries and orders of one kind of fencing device.
 ///
-/// Each call is one question or one command; time limits of a single exchange are kept inside (see
-/// [`Timing`](crate::timing::Timing)), polling and retries of the whole action are the caller's.
-/// `plug` is empty for a device with a single plug, and the address of the device under `port_as_ip`.
+/// Each call is one query or one command, and keeps the time limit of a single exchange (see
+/// [`Timing`](crate::timing::Timing)). The caller polls and retries. `plug` is empty for a device with a
+/// single plug, and is the address of the device under `port_as_ip`.
 pub(crate) trait Fence {
-    /// Asks for the power state. An answer that cannot be understood is `Ok(Unknown)`; no answer is a failure.
+    /// Queries the power state. An answer that cannot be understood is `Ok(Unknown)`, and no answer is a
+    /// failure.
     fn power(&mut self, context: &mut Context<'_>, plug: &str) -> Result<PowerState, Failure>;
 
-    /// Whether the device may say "off" of a plug that has power, for a while: then the order is given all the same.
+    /// Returns whether the device may temporarily report off for a plug that has power. The order is then
+    /// sent anyway.
     fn doubts_off(&self) -> bool {
         false
     }
@@ -89,12 +91,12 @@ pub(crate) trait Fence {
         Err(Failure::lasting(Step::Command, "there is no such order to this device"))
     }
 
-    /// The plugs of the device; `None` for a device with a single plug, which has no name. Without `states` they need not
-    /// be true: a device that tells them one by one is spared the questions.
+    /// Lists the plugs, or returns `None` for a device with a single, unnamed plug. Their states need only be
+    /// valid if `states` is set, which saves a query for each plug on some devices.
     fn list(&mut self, _context: &mut Context<'_>, _states: bool) -> Result<Option<Vec<Outlet>>, Failure> {
         Ok(None)
     }
 
-    /// Says goodbye. It is called once, whatever happened before; nothing can be done about a failure.
+    /// Ends the session. It is called once, even after a failure, and ignores errors.
     fn close(&mut self, _context: &mut Context<'_>) {}
 }

@@ -1,4 +1,4 @@
-//! A client of HTTP: one connection, on which one question follows another.
+//! An HTTP client that sends one request after another on a single connection.
 
 use std::time::Duration;
 
@@ -14,30 +14,32 @@ use crate::{
     uri::{self, Destination},
 };
 
-/// How often a device may send a question on to another address.
+/// The maximum number of requests in a chain of redirects.
 const REDIRECTS: usize = 5;
 
-/// How long to wait before a device is asked again that gave no answer, or is not ready.
+/// The pause before a retry, if a device gave no answer or is not ready.
 const BACK_OFF: Duration = Duration::from_millis(500);
 
-/// One web server, and who asks it.
+/// An HTTP client for one server and one user.
 pub(crate) struct Client {
     pub(crate) target: Target,
     way: Way,
     /// The value of the header field `Authorization`.
     authorization: Secret,
-    /// Whether the explanation of a refusal says that it may pass.
+    /// Returns whether the explanation of a refusal shows that it is transient.
     may_pass: fn(&str) -> bool,
     open: Option<Connection>,
 }
 
+/// An open connection to the server.
 struct Connection {
     stream: Box<dyn Stream>,
     answers: Responses,
 }
 
 impl Client {
-    /// Who asks with this name and password (RFC 7617). Nothing is sent yet. `may_pass` reads the explanation of a refusal.
+    /// Creates a client that logs in with this name and password (RFC 7617), without connecting yet.
+    /// `may_pass` classifies the explanation of a refusal.
     pub(crate) fn new(
         target: Target,
         way: Way,
@@ -49,9 +51,9 @@ impl Client {
         Self { target, way, authorization: Secret::from(authorization.as_str()), may_pass, open: None }
     }
 
-    /// Asks for a resource until the device gives it, or refuses it for good. What is asked for changes nothing, so it may be
-    /// asked for again. It is only redirected to a path that `may_redirect` accepts. Returns the path that has answered, and its
-    /// answer.
+    /// Requests a resource until the device returns it or refuses permanently. A GET changes nothing, so it
+    /// is safe to repeat. Redirects are followed only to paths that `may_redirect` accepts. Returns the final
+    /// path and its answer.
     pub(crate) fn get(
         &mut self,
         context: &mut Context<'_>,
@@ -61,7 +63,7 @@ impl Client {
     ) -> Result<(String, Response), Failure> {
         loop {
             let failure = match self.ask(context, Request::new("GET", uri), may_redirect, until) {
-                // Some devices answer with nothing for a moment after an order.
+                // Some devices send empty answers for a moment after an order.
                 Ok((_, response)) if response.body.trim_ascii().is_empty() => {
                     Failure::passing(Step::Parse, format!("GET {uri}: the answer is empty"))
                 }
@@ -77,8 +79,8 @@ impl Client {
         }
     }
 
-    /// Gives an order, once: whether one that was not answered has arrived is for the caller to find out. It is only
-    /// redirected to a path that `may_redirect` accepts.
+    /// Sends an order once. If it is not answered, the caller must find out whether it has arrived. Redirects
+    /// are followed only to paths that `may_redirect` accepts.
     pub(crate) fn post(
         &mut self,
         context: &mut Context<'_>,
@@ -87,15 +89,15 @@ impl Client {
         may_redirect: &dyn Fn(&str) -> bool,
         until: Duration,
     ) -> Result<(), Failure> {
-        // A device that has hung up meanwhile would leave the order unanswered.
+        // The device may have closed an idle connection, and would then leave the order unanswered.
         self.open = None;
         let mut request = Request::new("POST", uri).with("Content-Type", "application/json");
         request.body = body.as_bytes().to_vec();
         self.ask(context, request, may_redirect, until).map(drop)
     }
 
-    /// Asks, and follows the device to other addresses of its own with the same question. An answer that says more than the
-    /// status of a success is the caller's to understand.
+    /// Sends a request, and follows redirects within the device. The caller interprets the content of a
+    /// successful answer.
     fn ask(
         &mut self,
         context: &mut Context<'_>,
@@ -118,7 +120,7 @@ impl Client {
             })?;
             context.debug(&format!("{what}: status {}", response.status));
             match response.status {
-                // The command was taken, and its result can be read elsewhere (RFC 9110 §15.4.4).
+                // The command was accepted, and its result can be read elsewhere (RFC 9110 §15.4.4).
                 303 if request.method == "POST" => return Ok((request.target, response)),
                 301..=303 | 307 | 308 => {}
                 _ => return Ok((request.target, self.judge(&what, response)?)),
@@ -146,7 +148,7 @@ impl Client {
         Err(Failure::lasting(Step::Command, format!("{}: sent on {REDIRECTS} times", request.target)))
     }
 
-    /// One request and its answer.
+    /// Sends one request, and returns its answer.
     fn exchange(
         &mut self,
         context: &mut Context<'_>,
@@ -169,7 +171,7 @@ impl Client {
             let answer = connection.answers.take(&request.method);
             let answer = answer.map_err(|refused| Failure::passing(Step::Parse, refused.why))?;
             if let Some(response) = answer {
-                // What comes unasked would be taken for the answer to the next question.
+                // Unrequested bytes would be taken for the answer to the next request.
                 if !response.is_last() && connection.answers.is_silent() {
                     self.open = Some(connection);
                 }
@@ -192,7 +194,7 @@ impl Client {
         }
     }
 
-    /// What a status means for every question.
+    /// Converts a status that is not a success to a failure.
     fn judge(&self, what: &str, response: Response) -> Result<Response, Failure> {
         match response.status {
             200..=299 => Ok(response),
@@ -200,7 +202,7 @@ impl Client {
                 let seen = format!("{what}: the device does not take this user and password (status 401)");
                 Err(Failure::lasting(Step::Login, seen))
             }
-            // It is busy, starts, or has something to finish first.
+            // The device is busy, is starting, or has to finish something first.
             408 | 409 | 423 | 425 | 429 | 500 | 502..=504 => {
                 Err(Failure::passing(Step::Command, format!("{what}: {}", reason(&response))))
             }
@@ -212,9 +214,9 @@ impl Client {
     }
 }
 
-/// What a refusal says of itself.
+/// Returns the explanation in the body of a refusal.
 fn reason(response: &Response) -> String {
-    /// More than that is no reason that anybody reads.
+    /// The maximum length of an explanation in a message.
     const LENGTH_MAX: usize = 300;
     let text = String::from_utf8_lossy(&response.body);
     let text: String =

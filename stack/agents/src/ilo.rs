@@ -9,7 +9,7 @@ use crate::{
 };
 use device::Device;
 
-/// The names.
+/// The names of the RIBCL agents.
 pub(crate) const NAMES: &[AgentName] = &[
     AgentName { name: "fence_ilo", description: "Fence agent for HP servers with an iLO" },
     AgentName { name: "fence_ilo2", description: "Fence agent for HP servers with an iLO 2" },
@@ -24,7 +24,7 @@ const VERSION: Opt =
         .short('r')
         .value("version");
 
-/// The agent of this name, if it is ours.
+/// Returns the RIBCL agent of this name, if there is one.
 pub(crate) fn agent(name: &str) -> Option<Agent> {
     let own = NAMES.iter().find(|own| own.name == name)?;
     let adapt = |option: Opt| match option.name {

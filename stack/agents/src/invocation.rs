@@ -1,21 +1,21 @@
-//! How an agent is called, and what comes of it.
+//! The input and the result of a run of an agent.
 
 use std::{collections::BTreeMap, fmt};
 
-/// A call of an agent.
+/// The name, arguments, input and environment with which an agent is run.
 #[derive(Clone, Default)]
 pub struct Invocation {
-    /// The base name of `argv[0]`: it chooses the agent and its defaults.
+    /// The base name of `argv[0]`, which selects the agent and its defaults.
     pub program: String,
-    /// The arguments after it. With none of them, the options come from `stdin`.
+    /// The arguments after the name. If there are none, the options come from `stdin`.
     pub args: Vec<String>,
-    /// Standard input: one `key=value` a line. Read only if there are no arguments.
+    /// Standard input, with one `key=value` on each line. It is read only if there are no arguments.
     pub stdin: Option<String>,
     /// The environment. The agents look at `PCMK_service` only.
     pub env: BTreeMap<String, String>,
 }
 
-/// Arguments and input hold passwords: only their number is shown.
+/// Shows only the size of the arguments and the input, because they contain passwords.
 impl fmt::Debug for Invocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Invocation")
@@ -29,7 +29,7 @@ impl fmt::Debug for Invocation {
     }
 }
 
-/// What an agent did, as its caller sees it.
+/// The exit status and the output of an agent.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Outcome {
     /// The exit status: 0 success (or on), 1 failure, 2 off (`status` only).
@@ -45,6 +45,6 @@ pub struct Outcome {
 pub struct AgentName {
     /// The program's name.
     pub name: &'static str,
-    /// One line on what it is for.
+    /// A one-line description of the agent.
     pub description: &'static str,
 }

@@ -1,4 +1,5 @@
-//! `fence_ipmilan` and its other names: servers with a BMC that speaks IPMI over LAN. The protocol is spoken natively.
+//! `fence_ipmilan` and its other names, for servers whose BMC speaks IPMI over LAN. They do not need
+//! ipmitool.
 
 mod description;
 mod device;

@@ -1,12 +1,13 @@
 //! The fence agents, and the contract that they share.
 //!
-//! The contract is the one that Pacemaker, `pcs` and people expect of a fence agent: options on the command line or on
-//! standard input, a handful of actions, an exit status, metadata in XML. It is written once, here; an agent adds
-//! its names, its options, and the few questions and orders that its device understands.
+//! The contract is what Pacemaker, `pcs` and users expect of a fence agent: options on the command line or on
+//! standard input, a few actions, an exit status, and metadata in XML. It is implemented once. Each agent
+//! adds its names, its options, and the queries and orders of its device.
 //!
-//! [`run`] is the whole agent as a function: arguments, input and environment in, exit status and output out, every
-//! other contact with the outside through a [`World`](fencelab_link::World). The program `fence-agents` is that function
-//! in the live world; a test runs it in a world in memory, thousands of times a second.
+//! [`run`] is a whole agent as a function. It takes arguments, input and environment, and returns the exit
+//! status and the output. All other I/O goes through a [`World`](fencelab_link::World). The program
+//! `fence-agents` calls it with the real network, and tests call it with a world in memory, thousands of
+//! times a second.
 
 mod action;
 mod agent;

@@ -1,5 +1,5 @@
-//! A conversation in datagrams: whatever is lost is sent again, with growing patience, until an answer comes or the time
-//! is up. What the datagrams mean is the protocol's affair.
+//! Exchanges datagrams with a device, and retransmits with growing timeouts until an answer comes or the time
+//! is up. Each protocol interprets the datagrams itself.
 
 use std::time::Duration;
 
@@ -10,23 +10,23 @@ use crate::{
     failure::{Failure, Step, unreachable},
 };
 
-/// How long the first try waits for an answer; each further one waits this much longer.
+/// The timeout of the first try. Each further try waits this much longer.
 pub(crate) const FIRST_TRY: Duration = Duration::from_secs(1);
 
-/// A protocol's side of a conversation.
+/// The client side of a protocol of datagrams.
 pub(crate) trait Dialogue {
-    /// What an answer means.
+    /// The result of a valid answer.
     type Progress;
 
-    /// What is sent when nothing came in time.
+    /// Returns the datagram to retransmit after a timeout.
     fn again(&mut self, context: &mut Context<'_>) -> Vec<u8>;
 
-    /// Takes a datagram of the device; `None` for one that is no answer to what was said.
+    /// Handles a datagram from the device. Returns `None` if it does not answer the current request.
     fn hear(&mut self, context: &mut Context<'_>, datagram: &[u8])
     -> Result<Option<Self::Progress>, Failure>;
 }
 
-/// What came of saying something.
+/// The result of waiting for an answer.
 pub(crate) enum Waited<P> {
     /// An answer.
     Progress(P),
@@ -34,29 +34,29 @@ pub(crate) enum Waited<P> {
     Silence(Silence),
 }
 
-/// Why there was no answer in time.
+/// The details of a timeout.
 #[derive(Clone, Copy)]
 pub(crate) struct Silence {
-    /// Whether the host said that nothing listens on the port.
+    /// Whether the host reported that nothing listens on the port.
     pub(crate) refused: bool,
 }
 
-/// The link to one device.
+/// A datagram link to one device that retransmits requests.
 pub(crate) struct Line {
     link: Box<dyn Datagrams>,
     pub(crate) target: Target,
-    /// How long the first try of the next question waits.
+    /// The timeout of the first try of the next request.
     pub(crate) first_try: Duration,
 }
 
 impl Line {
-    /// Opens the link. Nothing is said yet.
+    /// Opens the link, without sending anything.
     pub(crate) fn open(context: &mut Context<'_>, target: &Target) -> Result<Self, Failure> {
         let link = context.datagrams(target).map_err(|error| unreachable(&error))?;
         Ok(Self { link, target: target.clone(), first_try: FIRST_TRY })
     }
 
-    /// Sends a datagram, again and again with growing patience, until the protocol has got somewhere.
+    /// Sends a datagram, and retransmits it with growing timeouts until the protocol accepts an answer.
     pub(crate) fn say<D: Dialogue>(
         &mut self,
         context: &mut Context<'_>,
@@ -73,7 +73,8 @@ impl Line {
         loop {
             let now = context.now();
             let received = if refused {
-                // Nothing listens at the moment: no answer will come, but a device that restarts may listen soon.
+                // Nothing listens now, so no answer will come. A device that is restarting may listen at the
+                // next try.
                 context.sleep_until(context.unless_unheard(until.min(next_try)));
                 Ok(None)
             } else {
@@ -102,14 +103,14 @@ impl Line {
             if let Some(progress) = dialogue.hear(context, &bytes)? {
                 return Ok(Waited::Progress(progress));
             }
-            // A flood of foreign datagrams does not move the time at which the question is asked again.
+            // A flood of unrelated datagrams must not delay the timeout.
             if context.now() >= until && context.now() == now {
                 return Ok(Waited::Silence(Silence { refused }));
             }
         }
     }
 
-    /// Sends; whether the host said that nothing listens.
+    /// Sends a datagram, and returns whether the host reported that nothing listens.
     fn send(&mut self, datagram: &[u8]) -> Result<bool, Failure> {
         match self.link.send(datagram) {
             Ok(()) => Ok(false),
@@ -118,7 +119,7 @@ impl Line {
         }
     }
 
-    /// Why nobody was reached: nothing listens there, or `otherwise`.
+    /// Returns the failure for a timeout. Its text is `otherwise`, unless the port was closed.
     pub(crate) fn unheard(&self, silence: Silence, step: Step, otherwise: String) -> Failure {
         if silence.refused {
             let target = self.target.clone();

@@ -1,17 +1,19 @@
-//! The log of a run: standard error, the world's own log, the debug file. It holds back every secret that it knows.
+//! The log of a run, which goes to standard error, to the world's log and to the debug file. It masks every
+//! secret that it knows.
 
 use fencelab_link::{Level, World};
 
-/// A secret shorter than this is not looked for in texts: it would be found in every other word.
+/// The minimum length of a secret that is masked. Shorter ones would match in too many words.
 const SECRET_LENGTH_MIN: usize = 3;
 
-/// Fixed width, so that the length of a secret does not show.
+/// The mask. Its width is fixed, so that it does not reveal the length of a secret.
 const HIDDEN: &str = "********";
 
-/// This ends a line and never comes from outside. If a secret were hidden in it, the gap would give that secret away.
+/// A fixed text at the end of some lines. It is never masked, because a gap in a known text would reveal the
+/// secret.
 pub(crate) const COMMUNITY_HINT: &str = "; a wrong community or version looks so";
 
-/// The log.
+/// The log of one run, with the secrets that it masks.
 pub(crate) struct Log<'a> {
     stream: &'a mut dyn FnMut(&str),
     stderr: String,
@@ -22,7 +24,7 @@ pub(crate) struct Log<'a> {
 }
 
 impl<'a> Log<'a> {
-    /// A log that shows warnings and errors, each line at once through `stream`.
+    /// Creates a log that passes each warning and error to `stream` at once.
     pub(crate) fn new(stream: &'a mut dyn FnMut(&str)) -> Self {
         let threshold = Level::Warning;
         Self {
@@ -35,7 +37,7 @@ impl<'a> Log<'a> {
         }
     }
 
-    /// `quiet` keeps standard error empty, unless somebody asks for more than failures.
+    /// Sets how much is logged. `quiet` keeps standard error empty, unless the level is above 0.
     pub(crate) fn set_verbosity(&mut self, level: u32, quiet: bool) {
         self.threshold = if level > 0 { Level::Debug } else { Level::Warning };
         self.shown = (level > 0 || !quiet).then_some(self.threshold);
@@ -46,11 +48,11 @@ impl<'a> Log<'a> {
         self.debug_file = Some(path.to_owned());
     }
 
-    /// Never shows this text from now on.
+    /// Masks this text in all later lines.
     pub(crate) fn hide(&mut self, secret: &str) {
         if secret.chars().count() >= SECRET_LENGTH_MIN && !self.secrets.iter().any(|known| known == secret) {
             self.secrets.push(secret.to_owned());
-            // The longer first, so that a secret within another does not leave a rest.
+            // Longer secrets are masked first, so that no part remains of a secret that contains another.
             self.secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
         }
     }
@@ -81,12 +83,12 @@ impl<'a> Log<'a> {
         }
     }
 
-    /// What went to standard error.
+    /// Returns the text that went to standard error.
     pub(crate) fn into_stderr(self) -> String {
         self.stderr
     }
 
-    /// One line without secrets.
+    /// Returns a text as one line, with all secrets masked.
     fn clean(&self, text: &str) -> String {
         if let Some(start) = text.strip_suffix(COMMUNITY_HINT) {
             return self.clean(start) + COMMUNITY_HINT;

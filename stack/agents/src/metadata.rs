@@ -1,4 +1,5 @@
-//! The metadata that tells callers what an agent takes and does, in the shape that the field's RELAX NG grammar fixes.
+//! Writes the metadata that describes an agent's options and actions, as ClusterLabs' RELAX NG grammar
+//! specifies it.
 
 use std::io;
 
@@ -12,7 +13,7 @@ use crate::{
     options::{Kind, Opt},
 };
 
-/// The metadata of an agent as XML.
+/// Returns the metadata of an agent as XML.
 pub(crate) fn metadata(agent: &Agent) -> String {
     let mut writer = Writer::new_with_indent(Vec::new(), b'\t', 1);
     // Writing to memory does not fail.
@@ -41,7 +42,7 @@ fn write(writer: &mut Writer<Vec<u8>>, agent: &Agent) -> io::Result<()> {
     Ok(())
 }
 
-/// Options under both names, in the table's order.
+/// Writes each option under its current and its older name, in the order of the table.
 fn parameters(writer: &mut Writer<Vec<u8>>, agent: &Agent) -> io::Result<()> {
     let both = agent.options.iter().flat_map(|option| {
         let old = option.older.map(|older| (older, option));

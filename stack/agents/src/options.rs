@@ -1,4 +1,5 @@
-//! The options of the fence agent contract: the table, the two ways to give them, and the checks.
+//! The options of the fence agent contract: their table, their parsers for the command line and standard
+//! input, and their checks.
 
 mod argv;
 mod option;

@@ -1,4 +1,4 @@
-//! A run from the call to the outcome.
+//! Runs an agent: parses and checks its options, carries out the action, and builds the outcome.
 
 use fencelab_link::{Level, World};
 
@@ -17,14 +17,14 @@ use crate::{
     usage::usage,
 };
 
-/// Runs an agent: the same code as the binary, but with arguments, input and environment given, and every other
-/// contact with the outside through `world`. The outcome is decided by these alone.
+/// Runs an agent with the same code as the program. All I/O apart from arguments, input and environment goes
+/// through `world`, so the outcome depends only on these.
 pub fn run(invocation: &Invocation, world: &mut dyn World) -> Outcome {
     run_streaming(invocation, world, &mut |_| ())
 }
 
-/// Like [`run`], and hands each line for standard error to `stderr` as soon as it is known: whoever is killed by an
-/// impatient caller has told what it knew. The outcome still holds all of them.
+/// Like [`run`], but passes each line for standard error to `stderr` at once, so that it is not lost if the
+/// agent is killed. The outcome also has all these lines.
 pub fn run_streaming(
     invocation: &Invocation,
     world: &mut dyn World,
@@ -59,19 +59,21 @@ pub fn run_streaming(
     Outcome { exit, stdout, stderr: log.into_stderr() }
 }
 
+/// The result of parsing and checking the options.
 enum Prepared {
-    /// Nothing more to do.
+    /// The action needs no device, and is finished.
     Done(Done),
-    /// Off to the device.
+    /// The action needs the device.
     Ready(Box<Ready>),
 }
 
+/// An action with its checked options.
 struct Ready {
     values: Values,
     action: Action,
 }
 
-/// Reads and checks the options. `Err` holds what is wrong with them.
+/// Parses and checks the options. `Err` has the messages about invalid ones.
 fn prepare(
     invocation: &Invocation,
     agent: &Agent,
@@ -137,7 +139,7 @@ fn prepare(
     Ok(Prepared::Ready(Box::new(Ready { values, action })))
 }
 
-/// The scripts whose output is a secret.
+/// Runs the scripts that print secrets, and stores their output in the options.
 fn run_scripts(values: &mut Values, world: &mut dyn World, log: &mut Log<'_>) -> Result<(), String> {
     for (script, secret) in [("password_script", "password"), ("snmp_priv_passwd_script", "snmp_priv_passwd")]
     {
@@ -149,8 +151,8 @@ fn run_scripts(values: &mut Values, world: &mut dyn World, log: &mut Log<'_>) ->
     Ok(())
 }
 
-/// With `port_as_ip` the plug is the address. Without it, a device with a single plug has no use for a plug: on the
-/// command line that is an error, on stdin (where a cluster sends the node's name) it is passed over.
+/// Makes the plug the address if `port_as_ip` is set. Otherwise a device with a single plug needs no plug. It
+/// is then an error on the command line, and is ignored on stdin, where a cluster sends the name of the node.
 fn address_by_plug(agent: &Agent, values: &mut Values, from_stdin: bool) -> Result<(), Vec<String>> {
     let takes_address = agent.options.iter().any(|option| option.name == "port_as_ip");
     let Some(plug) = values.filled("plug").filter(|_| takes_address).map(str::to_owned) else {
@@ -164,7 +166,8 @@ fn address_by_plug(agent: &Agent, values: &mut Values, from_stdin: bool) -> Resu
     Ok(())
 }
 
-/// How much to tell. A bad value is no reason not to fence.
+/// Returns the level of verbosity. An invalid value only causes a warning, because it must not prevent
+/// fencing.
 fn verbose_level(values: &Values, from_stdin: bool, warnings: &mut Vec<String>) -> u32 {
     match values.text("verbose_level") {
         Some(text) => text.trim().parse().unwrap_or_else(|_| {
@@ -176,7 +179,7 @@ fn verbose_level(values: &Values, from_stdin: bool, warnings: &mut Vec<String>) 
     }
 }
 
-/// The plugs that are meant: the named ones, or the only one of the device.
+/// Returns the named plugs, or the only plug of the device.
 fn plugs(agent: &Agent, values: &Values) -> Vec<String> {
     let named = agent.abilities.many_plugs || values.flag("port_as_ip");
     let separator = values.filled("plug_separator").unwrap_or(",");
@@ -195,7 +198,7 @@ fn plugs(agent: &Agent, values: &Values) -> Vec<String> {
     }
 }
 
-/// Waits, works, says goodbye.
+/// Waits for the delay, carries out the action, and closes the session.
 fn act(agent: &Agent, ready: &Ready, context: &mut Context<'_>) -> Result<Done, Failure> {
     let Ready { values, action } = ready;
     let job = Job {

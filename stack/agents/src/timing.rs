@@ -1,24 +1,25 @@
-//! How long everything may take.
+//! The timeouts and pauses of a run, from its options.
 
 use std::{collections::BTreeMap, time::Duration};
 
 use crate::options::Values;
 
-/// How long a login or a command may take where its timeout is lifted: the caller's limit rules there, but a question
-/// that is never answered must not keep the agent from asking again.
+/// The limit of a login or a command whose timeout is lifted. The caller then limits the run, but an
+/// unanswered request must not keep the agent from trying again.
 pub(crate) const LIFTED: Duration = Duration::from_secs(20);
 
-/// The times of a run. `None` is "no limit".
+/// The timeouts and pauses of a run. `None` means no limit.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Timing {
     pub(crate) delay: Duration,
     login: Option<Duration>,
     shell: Option<Duration>,
     pub(crate) power: Option<Duration>,
-    /// What `power_timeout` says even where it is lifted, for steps that must end for the sake of what was already
-    /// reached. 0 means the usual 20 s.
+    /// The value of `power_timeout` even if it is lifted, for steps that must end so that an earlier success
+    /// is reported. 0 means the usual 20 s.
     pub(crate) power_given: Duration,
-    /// How long a device may be silent from the start where timeouts are lifted. Every later level of a topology waits for this.
+    /// The time within which a device must first respond if timeouts are lifted. Every later level of a
+    /// fencing topology waits for this.
     pub(crate) first_sign: Option<Duration>,
     pub(crate) power_wait: Duration,
     pub(crate) status_sleep: Duration,
@@ -26,8 +27,8 @@ pub(crate) struct Timing {
 }
 
 impl Timing {
-    /// The times that the options give. Pacemaker's fencer keeps the time itself, so under it the timeouts are lifted,
-    /// unless `disable_timeout` says otherwise.
+    /// Reads the times from the options. Pacemaker's fencer has its own limit, so the timeouts are lifted
+    /// under it, unless `disable_timeout` says otherwise.
     pub(crate) fn new(values: &Values, env: &BTreeMap<String, String>) -> Self {
         let under_fencer = env.get("PCMK_service").is_some_and(|service| service == "pacemaker-fenced");
         let lifted = values
@@ -49,13 +50,13 @@ impl Timing {
         }
     }
 
-    /// The longest time for a login.
+    /// Returns the time limit of a login.
     pub(crate) fn login(&self) -> Duration {
         self.login.unwrap_or(LIFTED)
     }
 
-    /// The longest time for a question to a device that has no login: both times together, as agents that call
-    /// net-snmp's programs have it.
+    /// Returns the time limit of a request to a device without a login. It is the sum of both timeouts, as in
+    /// agents that call net-snmp's programs.
     pub(crate) fn exchange(&self) -> Duration {
         match (self.login, self.shell) {
             (Some(login), Some(shell)) => login.saturating_add(shell),
@@ -63,12 +64,13 @@ impl Timing {
         }
     }
 
-    /// The longest time for an order to a console, which may prompt again only when the power is there.
+    /// Returns the time limit of an order to a console, which may prompt again only after the power has
+    /// changed.
     pub(crate) fn order(&self) -> Duration {
         self.shell().max(self.power.unwrap_or(self.power_given))
     }
 
-    /// The longest time for a command.
+    /// Returns the time limit of a command.
     pub(crate) fn shell(&self) -> Duration {
         self.shell.unwrap_or(LIFTED)
     }

@@ -8,7 +8,7 @@ use crate::target::split_port;
 
 const HTTPS_PORT: u16 = 443;
 
-/// Where a reference leads. Each variant has the path with its query.
+/// The destination of a reference. Each variant has the path with its query.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) enum Destination {
     /// The scheme, host and port that the agent was given.

@@ -7,10 +7,10 @@ use crate::{
     options::{Kind, Opt},
 };
 
-/// Where the explanations begin.
+/// The column at which the explanations begin.
 const COLUMN: usize = 34;
 
-/// The options of an agent, one a line.
+/// Returns the options of an agent, one on each line.
 pub(crate) fn usage(agent: &Agent) -> String {
     let mut text = format!(
         "Usage:\n  {} [options]\n  {} < FILE    one key=value a line\n\n{}\n\nOptions:\n",

@@ -11,7 +11,7 @@ use crate::{
 };
 use device::Device;
 
-/// The names.
+/// The names of the agents for fence_virtd.
 pub(crate) const NAMES: &[AgentName] = &[
     AgentName {
         name: "fence_virt",
@@ -65,7 +65,7 @@ fn adapt(mut option: Opt) -> Opt {
     option
 }
 
-/// The agent of this name, if it is ours.
+/// Returns the agent for fence_virtd of this name, if there is one.
 pub(crate) fn agent(name: &str) -> Option<Agent> {
     let own = NAMES.iter().find(|own| own.name == name)?;
     let is_multicast = name == "fence_xvm";

@@ -1,4 +1,4 @@
-//! Names and options.
+//! Builds the descriptions of the console agents from their families.
 
 use super::{
     device::Device,
@@ -13,7 +13,7 @@ use crate::{
     options::{ALWAYS, IP, LOGIN, Needs, Opt, PORT_AS_IP, SSH, standard},
 };
 
-/// So many names are there.
+/// The number of names of all families together.
 const COUNT: usize = {
     let mut count = 0;
     let mut family = 0;
@@ -24,7 +24,7 @@ const COUNT: usize = {
     count
 };
 
-/// Every name.
+/// The names of all console agents.
 pub(crate) const NAMES: &[AgentName] = &{
     let mut names = [FAMILIES[0].names[0]; COUNT];
     let mut at = 0;
@@ -40,7 +40,7 @@ pub(crate) const NAMES: &[AgentName] = &{
     names
 };
 
-/// The standard options of a family.
+/// Returns the standard options of a family.
 fn options(family: &Family) -> Vec<Opt> {
     let kind = family.kind;
     let single = kind.notation == Notation::Single;
@@ -56,7 +56,7 @@ fn options(family: &Family) -> Vec<Opt> {
     names.into_iter().filter_map(standard).collect()
 }
 
-/// A standard option as a family has it.
+/// Adapts a standard option to a family.
 fn adapt(family: &Family, option: Opt) -> Opt {
     let kind = family.kind;
     let default = |default: Option<&'static str>| default.map_or(option, |default| option.default(default));
@@ -83,7 +83,7 @@ fn adapt(family: &Family, option: Opt) -> Opt {
     }
 }
 
-/// The agent of this name, if it is one of ours.
+/// Returns the console agent of this name, if there is one.
 pub(crate) fn agent(name: &str) -> Option<Agent> {
     let (family, own) = FAMILIES
         .iter()
@@ -109,7 +109,7 @@ pub(crate) fn agent(name: &str) -> Option<Agent> {
     })
 }
 
-/// The names of the same program, as the metadata lists them.
+/// Returns the other names of the same program, as the metadata lists them.
 fn other_names(family: &Family, name: &str) -> Vec<AgentName> {
     family.names.iter().filter(|other| other.name != name).copied().collect()
 }

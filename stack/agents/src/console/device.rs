@@ -1,4 +1,4 @@
-//! The devices of a run as fence devices.
+//! The implementation of `Fence` for consoles, which opens and abandons sessions.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ use crate::{
     fence::{Fence, Outlet, PowerState, Wanted},
 };
 
-/// One device, or several under `port_as_ip`.
+/// A device with a console, or several under `port_as_ip`.
 pub(crate) struct Device {
     kind: &'static Kind,
     settings: Settings,
@@ -31,7 +31,7 @@ impl Device {
         Self { kind, settings, sessions: BTreeMap::new() }
     }
 
-    /// The device of a plug: the plug is its address, or there is one.
+    /// Returns the address of the device that has a plug. Under `port_as_ip`, the plug is that address.
     fn target(&self, plug: &str) -> Target {
         let mut target = self.settings.target.clone();
         if self.kind.notation == Notation::Single && !plug.is_empty() {
@@ -40,8 +40,8 @@ impl Device {
         target
     }
 
-    /// Talks to a device in its open session, or in a new one. What was said in a session that was lost since is said once
-    /// more if `again`.
+    /// Runs `about` in the open session with a device, or in a new one. If `again` is set and the open
+    /// session turns out to be lost, it runs once more in a new session.
     fn talk<R>(
         &mut self,
         context: &mut Context<'_>,
@@ -63,7 +63,7 @@ impl Device {
                     self.sessions.insert(target.host, session);
                     return Ok(result);
                 }
-                // What may still come in this session would be taken for an answer to something else.
+                // Late output in this session could be taken for the answer to a later command.
                 Err(failure) => {
                     drop(session);
                     if !(was_old && again && failure.is_passing()) {
@@ -75,7 +75,7 @@ impl Device {
         }
     }
 
-    /// A plug, with the switch of the options if it names none itself.
+    /// Parses a plug. If it names no switch, it gets the one of the options.
     fn plug(&self, plug: &str) -> Result<Plug, Failure> {
         let mut plug = self.kind.plug(plug)?;
         plug.switch = plug.switch.or_else(|| self.settings.switch.clone());
@@ -88,7 +88,8 @@ impl Fence for Device {
         let named = self.plug(plug)?;
         let state = self.talk(context, plug, true, |dialect, talk| dialect.power(talk, &named))?;
         if matches!(state, PowerState::Unknown(_)) {
-            // An answer that was not understood may not have been one. Only a device that repeats what it is told shows that.
+            // Output that was not understood may not have been the answer. Only a device that echoes commands
+            // rules that out.
             let host = self.target(plug).host;
             if self.sessions.get(&host).is_some_and(|session| !session.terminal.is_sure()) {
                 self.sessions.remove(&host);
@@ -104,7 +105,7 @@ impl Fence for Device {
 
     fn cycle(&mut self, context: &mut Context<'_>, plug: &str) -> Result<(), Failure> {
         let named = self.plug(plug)?;
-        // Twice would be once too often.
+        // Never repeated, because a second cycle would interrupt the node again.
         self.talk(context, plug, false, |dialect, talk| dialect.cycle(talk, &named))
     }
 

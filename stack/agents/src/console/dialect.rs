@@ -1,4 +1,4 @@
-//! What a device speaks, once the user is let in.
+//! The interface to the commands that a console understands after the login.
 
 use super::{plug::Plug, talk::Talk};
 use crate::{
@@ -6,10 +6,10 @@ use crate::{
     fence::{Outlet, PowerState, Wanted},
 };
 
-/// A dialect. Each call is one question or one order; the device is at its prompt before and after it. After a failure the
-/// session is given up, so nothing has to be put in order then.
+/// The commands of one kind of console. Each call is one query or one order, and the device is at its prompt
+/// before and after it. After a failure the session is abandoned, so implementations need not clean up.
 pub(crate) trait Dialect: Sync {
-    /// What is said once, after the login.
+    /// Prepares the session, once after the login.
     fn start(&self, talk: &mut Talk<'_, '_>) -> Result<(), Failure> {
         let _ = talk;
         Ok(())
@@ -18,7 +18,7 @@ pub(crate) trait Dialect: Sync {
     /// Asks for the state of a plug.
     fn power(&self, talk: &mut Talk<'_, '_>, plug: &Plug) -> Result<PowerState, Failure>;
 
-    /// Orders it on or off.
+    /// Orders a plug on or off.
     fn set(&self, talk: &mut Talk<'_, '_>, plug: &Plug, wanted: Wanted) -> Result<(), Failure>;
 
     /// Orders a power cycle.
@@ -27,14 +27,15 @@ pub(crate) trait Dialect: Sync {
         Err(no_such_order())
     }
 
-    /// The plugs; `None` for a device that does not list any. Without `states` they need not be true.
+    /// Lists the plugs, or returns `None` if the device cannot. Their states need only be valid if `states`
+    /// is set.
     fn list(&self, talk: &mut Talk<'_, '_>, states: bool) -> Result<Option<Vec<Outlet>>, Failure>;
 
-    /// What is said at the end.
+    /// Returns the commands that end the session.
     fn quit(&self) -> &'static [&'static str];
 }
 
-/// An order that a device does not have.
+/// Returns the failure for an order that the device does not support.
 pub(crate) fn no_such_order() -> Failure {
     Failure::lasting(Step::Command, "there is no such order to this device")
 }

@@ -1,4 +1,4 @@
-//! The agents: names, texts, and what their options default to.
+//! The table of all console agents, with their names, texts and defaults.
 
 use super::{
     kind::Kind,
@@ -13,13 +13,13 @@ use crate::{
     options::{Kind as Values, Opt, SUDO},
 };
 
-/// An agent, or several names of one.
+/// One console agent, with all its names.
 pub(crate) struct Family {
     pub(crate) names: &'static [AgentName],
     pub(crate) long: &'static str,
     pub(crate) vendor_url: &'static str,
     pub(crate) kind: &'static Kind,
-    /// The option for the prompt is there.
+    /// Whether the agent has the option `command_prompt`.
     pub(crate) prompt_option: bool,
     /// The default of the option for SSH.
     pub(crate) ssh_default: Option<&'static str>,
@@ -29,13 +29,13 @@ pub(crate) struct Family {
     pub(crate) login_timeout: &'static str,
     pub(crate) shell_timeout: &'static str,
     pub(crate) power_wait: &'static str,
-    /// More of the standard options.
+    /// Further standard options that the agent has.
     pub(crate) more: &'static [&'static str],
-    /// Options of its own.
+    /// Options that only this agent has.
     pub(crate) own: &'static [Opt],
 }
 
-/// What most have in common.
+/// Returns a family with the settings that most agents share.
 const fn family(
     names: &'static [AgentName],
     vendor_url: &'static str,
@@ -98,7 +98,7 @@ const VIRTUAL_BOX: &[Opt] = &[
         .order(200),
 ];
 
-/// All of them, by name.
+/// All console agents, sorted by name.
 pub(crate) const FAMILIES: &[Family] = &[
     Family {
         ssh_default: Some("1"),

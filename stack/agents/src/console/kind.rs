@@ -1,4 +1,4 @@
-//! What differs from agent to agent, as data.
+//! The settings in which consoles differ: protocols, prompts, login and notation of plugs.
 
 use super::{
     dialect::Dialect,
@@ -9,67 +9,67 @@ use super::{
 };
 use crate::{failure::Failure, options::Values};
 
-/// Which protocols an agent offers.
+/// The protocols that an agent supports.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Links {
     /// Telnet only.
     Telnet,
     /// SSH only.
     Ssh,
-    /// SSH if asked for.
+    /// Telnet, or SSH if the options ask for it.
     Both,
 }
 
-/// An agent.
+/// The description of the consoles that one agent talks to.
 pub(crate) struct Kind {
     pub(crate) links: Links,
     /// The port of telnet, or of the only protocol; `None` where the metadata names none.
     pub(crate) telnet_port: Option<&'static str>,
-    /// The prompts, as the metadata writes them; `None` without that option or its default.
+    /// The prompts as the metadata shows them, or `None` if there is no such option or no default.
     pub(crate) prompt_text: Option<&'static str>,
     /// The prompts as regular expressions; `{user}` is the user's name.
     pub(crate) prompts: &'static [&'static str],
-    /// What SSH is to run, as the metadata writes it.
+    /// The default of `ssh_options`, which has the command that SSH runs.
     pub(crate) ssh_options: Option<&'static str>,
-    /// What ends a line.
+    /// The characters that end a line.
     pub(crate) eol: &'static str,
-    /// How the user is let in.
+    /// The login procedure.
     pub(crate) login: Login,
-    /// How plugs are written.
+    /// The notation of plugs.
     pub(crate) notation: Notation,
-    /// Whether a plug may have the one of several stacked devices before it.
+    /// Whether a plug may begin with the number of one of several stacked devices.
     pub(crate) switched: bool,
-    /// Whether an action may be about no plug in particular, as some of the devices have a single one.
+    /// Whether the plug may be omitted, because some of the devices have only one.
     pub(crate) optional_plug: bool,
-    /// Whether plugs are those of a managed system, which must be named.
+    /// Whether the plugs belong to a managed system, which the options must name.
     pub(crate) managed: bool,
-    /// Ends of what it shows at which it waits, and that tell enough by themselves; they come before the prompts.
+    /// Unmistakable patterns at which the device waits for input. They are tried before the prompts.
     pub(crate) telling: &'static [&'static str],
-    /// Whether it is a menu, in which an empty line may choose something.
+    /// Whether the console is a menu, in which an empty line may select an entry.
     pub(crate) menu: bool,
-    /// What is spoken.
+    /// How the dialect is chosen.
     pub(crate) dialect: Choice,
 }
 
-/// How the user is let in.
+/// The procedure for logging in to a console.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Login {
-    /// By whatever the device asks for: name, password, both, nothing.
+    /// The agent answers whatever the device asks for: a name, a password, both or nothing.
     Asked,
-    /// By one line of NETIO's protocol.
+    /// The agent sends one line of NETIO's protocol.
     Netio,
 }
 
-/// What a device speaks.
+/// The way in which the dialect of a console is chosen.
 pub(crate) enum Choice {
-    /// Always this.
+    /// There is only one dialect.
     Always(&'static dyn Dialect),
-    /// What the device shows at the login, or says when it is asked.
+    /// A function chooses it from the output of the login, or by asking the device.
     By(fn(&mut Talk<'_, '_>) -> Result<&'static dyn Dialect, Failure>),
 }
 
 impl Kind {
-    /// A usual device: telnet, or SSH if asked for, and plugs by number.
+    /// Returns the usual settings: telnet, or SSH on request, and numbered plugs.
     pub(crate) const fn new(dialect: Choice) -> Self {
         Self {
             links: Links::Both,
@@ -89,77 +89,77 @@ impl Kind {
         }
     }
 
-    /// The prompts: as the metadata writes them, and as regular expressions.
+    /// Sets the prompts, as the metadata shows them and as regular expressions.
     pub(crate) const fn prompts_are(self, text: &'static str, prompts: &'static [&'static str]) -> Self {
         Self { prompt_text: Some(text), prompts, ..self }
     }
 
-    /// The prompts of an agent without the option.
+    /// Sets the prompts of an agent that has no option for them.
     pub(crate) const fn fixed_prompts(self, prompts: &'static [&'static str]) -> Self {
         Self { prompts, ..self }
     }
 
-    /// Telnet only.
+    /// Allows only telnet.
     pub(crate) const fn telnet(self) -> Self {
         Self { links: Links::Telnet, ..self }
     }
 
-    /// SSH only.
+    /// Allows only SSH.
     pub(crate) const fn ssh(self) -> Self {
         Self { links: Links::Ssh, telnet_port: Some(SSH), ..self }
     }
 
-    /// Another port than the usual one; `None` if the metadata names none.
+    /// Sets another default port, or `None` if the metadata names none.
     pub(crate) const fn port(self, port: Option<&'static str>) -> Self {
         Self { telnet_port: port, ..self }
     }
 
-    /// What SSH is to run.
+    /// Sets the default of `ssh_options`.
     pub(crate) const fn ssh_options_are(self, options: &'static str) -> Self {
         Self { ssh_options: Some(options), ..self }
     }
 
-    /// What ends a line.
+    /// Sets the characters that end a line.
     pub(crate) const fn eol(self, eol: &'static str) -> Self {
         Self { eol, ..self }
     }
 
-    /// How the user is let in.
+    /// Sets the login procedure.
     pub(crate) const fn login(self, login: Login) -> Self {
         Self { login, ..self }
     }
 
-    /// How plugs are written.
+    /// Sets the notation of plugs.
     pub(crate) const fn plugs(self, notation: Notation) -> Self {
         Self { notation, ..self }
     }
 
-    /// A plug may have the device before it that it is on.
+    /// Allows a plug to begin with the number of a stacked device.
     pub(crate) const fn switched(self) -> Self {
         Self { switched: true, ..self }
     }
 
-    /// A plug may be left out.
+    /// Allows the plug to be omitted.
     pub(crate) const fn optional_plug(self) -> Self {
         Self { optional_plug: true, ..self }
     }
 
-    /// Plugs are those of a managed system.
+    /// Requires the name of a managed system.
     pub(crate) const fn managed(self) -> Self {
         Self { managed: true, ..self }
     }
 
-    /// Ends that look like nothing else.
+    /// Sets the unmistakable patterns at which the device waits for input.
     pub(crate) const fn telling(self, telling: &'static [&'static str]) -> Self {
         Self { telling, ..self }
     }
 
-    /// It is a menu.
+    /// Marks the console as a menu.
     pub(crate) const fn menu(self) -> Self {
         Self { menu: true, ..self }
     }
 
-    /// Whether SSH is spoken.
+    /// Returns whether the agent uses SSH with these options.
     pub(crate) fn is_ssh(&self, values: &Values) -> bool {
         match self.links {
             Links::Telnet => false,
@@ -168,14 +168,14 @@ impl Kind {
         }
     }
 
-    /// The prompts of a user's session.
+    /// Returns the prompts of this user's session.
     pub(crate) fn prompts(&self, user: &str) -> Vec<Ending> {
         let prompt = |pattern: &&str| Ending::prompt(&pattern.replace("{user}", &regex::escape(user)));
         let telling = self.telling.iter().map(|pattern| Ending::telling(pattern));
         telling.chain(self.prompts.iter().map(prompt)).collect()
     }
 
-    /// A plug as the options give it. Under `port_as_ip` it is the address of a device with a single one.
+    /// Parses a plug of the options. Under `port_as_ip`, it is the address of a device with a single plug.
     pub(crate) fn plug(&self, given: &str) -> Result<Plug, Failure> {
         match self.notation {
             Notation::Single => Ok(Plug::default()),

@@ -1,5 +1,5 @@
-//! What each agent speaks to, as data where that suffices. Where a document is named, words and commands are its;
-//! everything else is what ClusterLabs' agent of the same name says and expects.
+//! The consoles of each vendor, described as data where possible. Words and commands come from the document
+//! that a file names. Everything else is what ClusterLabs' agent of the same name sends and expects.
 
 mod alom;
 mod apc;

@@ -1,4 +1,4 @@
-//! Dialects of lines: everything about them is data.
+//! Dialects for command lines, which are described entirely by data.
 
 use super::{
     dialect::{Dialect, no_such_order},
@@ -14,7 +14,8 @@ use crate::{
     fence::{Outlet, PowerState, Wanted},
 };
 
-/// A question: what is said, how the answer to the last of it is read, and how the device gets back to its prompt.
+/// A query: the inputs to send, the way to parse the answer to the last one, and the inputs that return to
+/// the prompt.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Question {
     pub(crate) ask: &'static [Say],
@@ -32,27 +33,27 @@ impl Question {
     }
 }
 
-/// A dialect of lines.
+/// A dialect that consists of queries and orders on a command line.
 pub(crate) struct Lines {
     pub(crate) start: &'static [Say],
     pub(crate) power: Question,
-    /// `None` for a device that lists nothing.
+    /// The query for all plugs, or `None` if the device has none.
     pub(crate) list: Option<Question>,
     pub(crate) on: &'static [Say],
     pub(crate) off: &'static [Say],
     pub(crate) cycle: Option<&'static [Say]>,
     pub(crate) refusals: Refusals,
-    /// Questions on the way, and what is said to them.
+    /// Questions that interrupt the output, each with the agent's reply.
     pub(crate) pagers: &'static [(&'static str, &'static str)],
     /// Whether orders name the plug by the `id` of its row.
     pub(crate) orders_by_id: bool,
-    /// How the plugs of its list are written.
+    /// The notation of the plugs in the list.
     pub(crate) notation: Notation,
     pub(crate) quit: &'static [&'static str],
 }
 
 impl Lines {
-    /// A device with one question for the state, and one order each for on and off.
+    /// Returns a dialect with one query for the state, and one order each for on and off.
     pub(crate) const fn new(
         power: Question,
         on: &'static [Say],
@@ -74,42 +75,42 @@ impl Lines {
         }
     }
 
-    /// The question for the state has the states of all plugs in its answer.
+    /// Declares that the answer to the query for a state has the states of all plugs.
     pub(crate) const fn lists_all(self) -> Self {
         Self { list: Some(self.power), ..self }
     }
 
-    /// Another question is answered with a list of plugs.
+    /// Sets a separate query for the list of plugs.
     pub(crate) const fn lists(self, list: Question) -> Self {
         Self { list: Some(list), ..self }
     }
 
-    /// What is said first.
+    /// Sets the inputs that prepare a session.
     pub(crate) const fn starts(self, start: &'static [Say]) -> Self {
         Self { start, ..self }
     }
 
-    /// How it cycles.
+    /// Sets the order for a power cycle.
     pub(crate) const fn cycles(self, cycle: &'static [Say]) -> Self {
         Self { cycle: Some(cycle), ..self }
     }
 
-    /// How it refuses.
+    /// Sets the lines with which the device refuses commands.
     pub(crate) const fn refuses(self, refusals: Refusals) -> Self {
         Self { refusals, ..self }
     }
 
-    /// What it asks on the way.
+    /// Sets the questions that interrupt the output, and the replies to them.
     pub(crate) const fn pages(self, pagers: &'static [(&'static str, &'static str)]) -> Self {
         Self { pagers, ..self }
     }
 
-    /// Orders name the plug by the `id` of its row.
+    /// Makes orders name the plug by the `id` of its row.
     pub(crate) const fn orders_by_id(self) -> Self {
         Self { orders_by_id: true, ..self }
     }
 
-    /// How the plugs of its list are written.
+    /// Sets the notation of the plugs in the list.
     pub(crate) const fn writes(self, notation: Notation) -> Self {
         Self { notation, ..self }
     }
@@ -118,7 +119,8 @@ impl Lines {
         self.pagers.iter().map(|(pattern, say)| Pager { ending: Ending::telling(pattern), say }).collect()
     }
 
-    /// Asks, and gets back to the prompt. Names in rows may be any words, so only an answer without rows may be a refusal.
+    /// Sends a query and returns to the prompt. Names in rows may contain any words, so only an answer
+    /// without rows is checked for a refusal.
     fn ask(&self, talk: &mut Talk<'_, '_>, question: &Question, plug: &Plug) -> Result<String, Failure> {
         let pagers = self.pagers();
         let Some((last, way)) = question.ask.split_last() else { return Ok(String::new()) };
@@ -131,10 +133,10 @@ impl Lines {
         Ok(answer.text)
     }
 
-    /// Asks for the state of each.
+    /// Queries the state of each outlet.
     pub(crate) fn ask_each(&self, talk: &mut Talk<'_, '_>, outlets: &mut [Outlet]) -> Result<(), Failure> {
         for outlet in outlets {
-            // What could not be written is not asked for.
+            // A plug whose name cannot be sent safely is not queried.
             if let Ok(plug) = self.notation.plug(&outlet.plug, false) {
                 outlet.state = self.power(talk, &plug)?;
             }
@@ -162,7 +164,7 @@ impl Lines {
         let pagers = self.pagers();
         for say in says {
             let answer = talk.say(say, &plug, &self.refusals, &pagers)?;
-            // Only the order itself is confirmed, not the way to it nor back.
+            // Only the order itself must be confirmed, not the inputs that lead to it or back.
             if say.slow && say.until.is_none() {
                 self.refusals.check_order(&answer.text, &plug.name, &talk.fill(say.line, &plug))?;
             }

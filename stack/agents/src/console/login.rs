@@ -1,7 +1,7 @@
-//! Being let in: name and password, when and as often as the device asks for them.
+//! Logs in to a console by sending the name and the password whenever the device asks for them.
 //!
-//! The same few steps serve telnet, devices without users, and those that show a login of their own over SSH; where SSH has
-//! let the user in already, the prompt comes at once.
+//! The same steps work for telnet, for devices without users, and for devices with their own login inside
+//! SSH. If SSH has already authenticated the user, the prompt comes at once.
 
 use std::time::Duration;
 
@@ -22,26 +22,26 @@ use crate::{
 /// A line that asks for the user's name.
 const USER: &str = r"(?i)\b(?:login(?: name)?|user ?name|user(?: id)?)\s*[:>]";
 
-/// A line that looks so, and only tells of an earlier login.
+/// A line that looks like a question for the name, but only reports an earlier login.
 const LAST_LOGIN: &str = r"(?i)\blast\s+(?:\w+\s+)?log";
 
 /// A line that asks for the password.
 const PASSWORD: &str = r"(?i)\b(?:password|pass ?phrase|passcode)\b[^\n]*:";
 
-/// What devices say to those whom they do not let in.
+/// The texts with which devices refuse a login.
 const REFUSED: &str = r"(?i)(?:login|password|authentication|logon|access|user|permission|invalid|incorrect)[^\n]*\b(?:incorrect|denied|fail\w*|invalid|rejected|refused|not authorized)\b|(?i)(?:invalid|incorrect|bad|wrong|unknown) (?:login|logon|password|user|credentials)";
 
-/// The same as the last thing that is said.
+/// A refusal at the very end of the output.
 const REFUSED_AT_END: &str = r"(?i)(?:^|\n)(?:login incorrect|access denied|permission denied|authentication failed|login failed|invalid login|invalid password|incorrect password)[^\n]*\n+";
 
-/// So often a name or a password is given: once, and once more with another end of the line.
+/// The number of times that a password is sent. The second try uses another line ending.
 const TRIES: u32 = 2;
 
 /// NETIO's replies.
 const NETIO_GREETING: &str = r"(?:^|\n)100 [^\n]*\n+";
 const NETIO_REPLY: &str = r"(?:^|\n)\d{3} [^\n]*\n+";
 
-/// Lets the user in. What comes back is all that the device showed on the way.
+/// Logs in, and returns all output of the device up to its first prompt.
 pub(crate) fn log_in(
     terminal: &mut Terminal,
     context: &mut Context<'_>,
@@ -59,13 +59,13 @@ pub(crate) fn log_in(
     }
 }
 
-/// A login in which the device asks.
+/// The state of a login in which the device asks for the name and the password.
 struct Asked<'l> {
     terminal: &'l mut Terminal,
     settings: &'l Settings,
     names: u32,
     passwords: u32,
-    /// A question for a password may be that of a login which somebody else left at the line.
+    /// Whether a question for a password may belong to a login that somebody else began on the serial line.
     left_over: bool,
     shown: String,
 }
@@ -76,7 +76,7 @@ impl Asked<'_> {
             let mut endings = self.questions().to_vec();
             endings.push(Ending::settled(REFUSED_AT_END));
             endings.extend(self.settings.prompts.iter().cloned());
-            // To a question for the user's name, an empty line is an answer.
+            // A device that asks for the user's name would take an empty line as the name.
             let repeats = match self.may_be_in() || self.settings.user.is_none() {
                 true => Repeats::Any,
                 false => Repeats::Never,
@@ -84,7 +84,7 @@ impl Asked<'_> {
             let expected = Expected { endings: &endings, pagers: &[], repeats };
             let heard = self.terminal.listen(context, None, &expected, until);
             let answer = match heard {
-                // Some devices say so and hang up, others say so and no more.
+                // Some devices hang up after a refusal, and others fall silent.
                 Err(_) if self.passwords > 0 && has(REFUSED, &self.terminal.unanswered()) => {
                     return Err(self.refused(&self.terminal.unanswered(), ""));
                 }
@@ -108,8 +108,9 @@ impl Asked<'_> {
         }
     }
 
-    /// What the device asks. A greeting may say `User : lab` as well: to whom may have been let in already, a question must be
-    /// the last thing that is said for a moment, or the answer would be typed as a command.
+    /// Returns the questions for the name and the password. A greeting may contain `User : lab`, too. If the
+    /// user may already be logged in, a question therefore counts only if silence follows it. Otherwise the
+    /// reply would be typed as a command.
     fn questions(&self) -> [Ending; 2] {
         [USER, PASSWORD].map(if self.may_be_in() { Ending::settled } else { Ending::telling })
     }
@@ -125,7 +126,7 @@ impl Asked<'_> {
         if self.passwords > 0 && has(REFUSED, text) || self.passwords >= TRIES || self.names > TRIES {
             return Err(self.refused(text, ""));
         }
-        // A device that asks again without a word may want its lines to end otherwise.
+        // A device that asks again without a refusal may need another line ending.
         if self.passwords > 0 {
             self.terminal.eol = "\r";
         } else if self.names > 0 {
@@ -161,7 +162,7 @@ impl Asked<'_> {
     }
 }
 
-/// The login of NETIO-230: one line with both (Koukaam's manual, "KSHELL").
+/// Logs in to a NETIO-230, which takes the name and the password in one line (Koukaam's manual, "KSHELL").
 fn netio(
     terminal: &mut Terminal,
     context: &mut Context<'_>,

@@ -1,21 +1,22 @@
-//! Regular expressions, those of the dialects and those of users.
+//! Compiles and caches the regular expressions of dialects and of users.
 
 use std::{cell::RefCell, collections::HashMap, sync::Arc};
 
 use regex::{Regex, RegexBuilder};
 
-/// So large may a compiled expression be: a user's one must not take the memory of a node that is to be fenced.
+/// The maximum size of a compiled expression, so that a user's expression cannot exhaust the memory of a
+/// node.
 const SIZE_MAX: usize = 1 << 20;
 
 // They are shared by `Arc`, because a clone of a `Regex` starts with empty caches and builds its automaton again.
 thread_local! {
-    /// What was compiled already. Only patterns of dialects are kept, of which there is a fixed number.
+    /// The compiled patterns of dialects. Their number is fixed.
     static COMPILED: RefCell<HashMap<(&'static str, bool), Arc<Regex>>> = RefCell::new(HashMap::new());
-    /// Endings that were compiled already; they may hold names of users and plugs.
+    /// The compiled endings. They may contain names of users and plugs.
     static ENDINGS: RefCell<HashMap<String, Arc<Regex>>> = RefCell::new(HashMap::new());
 }
 
-/// So many endings are kept.
+/// The maximum number of cached endings.
 const ENDINGS_MAX: usize = 256;
 
 /// Compiles a pattern of a dialect.
@@ -23,7 +24,7 @@ pub(crate) fn regex(pattern: &'static str) -> Arc<Regex> {
     compiled(pattern, false)
 }
 
-/// Compiles a pattern of a dialect that is to match a whole line.
+/// Compiles a pattern of a dialect that must match a whole line.
 pub(crate) fn whole(pattern: &'static str) -> Arc<Regex> {
     compiled(pattern, true)
 }
@@ -32,7 +33,7 @@ fn compiled(pattern: &'static str, whole: bool) -> Arc<Regex> {
     COMPILED.with_borrow_mut(|known| {
         let regex = known.entry((pattern, whole)).or_insert_with(|| {
             let regex = if whole { compile(&format!("^(?:{pattern})$")) } else { compile(pattern) };
-            // The tests of each dialect use its patterns, so one that is broken does not get far.
+            // The tests of each dialect use its patterns, so they would find an invalid one.
             debug_assert!(regex.is_ok(), "{regex:?}");
             Arc::new(regex.unwrap_or_else(|_| never()))
         });
@@ -40,40 +41,40 @@ fn compiled(pattern: &'static str, whole: bool) -> Arc<Regex> {
     })
 }
 
-/// Whether a text has the pattern of a dialect somewhere.
+/// Returns whether a pattern of a dialect matches anywhere in a text.
 pub(crate) fn has(pattern: &'static str, text: &str) -> bool {
     regex(pattern).is_match(text)
 }
 
-/// The first line that has the pattern of a dialect.
+/// Returns the first line that matches a pattern of a dialect.
 pub(crate) fn line_with<'t>(pattern: &'static str, text: &'t str) -> Option<&'t str> {
     let regex = regex(pattern);
     text.lines().find(|line| regex.is_match(line))
 }
 
-/// An expression at the end of a text; blanks may follow.
+/// A pattern that marks the end of a device's output, such as a prompt. Blanks may follow it.
 #[derive(Clone, Debug)]
 pub(crate) struct Ending {
     regex: Arc<Regex>,
     pub(crate) proof: Proof,
 }
 
-/// What shows that an ending is one, and no text within an answer that looks so.
+/// The evidence that an ending really ends the output, and is not similar text inside an answer.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Proof {
-    /// It tells enough by itself: hardly anything else looks so.
+    /// The pattern is so distinctive that it needs no further evidence.
     Telling,
-    /// It is a prompt: a device that stands at one shows it again behind an empty line.
+    /// It is a prompt, which the device repeats after an empty line.
     Repetition,
-    /// Nothing more comes.
+    /// No more output follows.
     Silence,
 }
 
 impl Ending {
-    /// The ending that a user wrote as a regular expression of Python.
+    /// Parses an ending that a user wrote as a regular expression of Python.
     ///
     /// # Errors
-    /// When it is none, in words.
+    /// If the expression is invalid, with the reason.
     pub(crate) fn of_user(pattern: &str) -> Result<Self, String> {
         let pattern = from_python(pattern);
         let regex = compile(&format!("(?:{pattern})[ ]*\\z"))
@@ -84,7 +85,7 @@ impl Ending {
         Ok(Self { regex: Arc::new(regex), proof: Proof::Repetition })
     }
 
-    /// The usual prompt of a dialect.
+    /// Returns the ending for the usual prompt of a dialect.
     pub(crate) fn prompt(pattern: &str) -> Self {
         let known = ENDINGS.with_borrow(|endings| endings.get(pattern).cloned());
         let regex = known.unwrap_or_else(|| {
@@ -101,23 +102,23 @@ impl Ending {
         Self { regex, proof: Proof::Repetition }
     }
 
-    /// What a dialect expects in one place, and what looks like nothing else.
+    /// Returns a distinctive ending, which needs no further evidence.
     pub(crate) fn telling(pattern: &str) -> Self {
         Self { proof: Proof::Telling, ..Self::prompt(pattern) }
     }
 
-    /// What a device may ask or say, and is no prompt.
+    /// Returns an ending that is not a prompt, and counts only if silence follows it.
     pub(crate) fn settled(pattern: &str) -> Self {
         Self { proof: Proof::Silence, ..Self::prompt(pattern) }
     }
 
-    /// Where it begins, if the text ends so.
+    /// Returns the position at which the ending begins, if the text ends with it.
     pub(crate) fn start(&self, text: &str) -> Option<usize> {
         self.regex.find(text).map(|found| found.start())
     }
 }
 
-/// An expression that matches nothing.
+/// Returns an expression that matches nothing.
 fn never() -> Regex {
     static NEVER: std::sync::LazyLock<Regex> = std::sync::LazyLock::new(|| {
         #[expect(clippy::unwrap_used, reason = "a constant, which a test compiles")]
@@ -126,12 +127,13 @@ fn never() -> Regex {
     NEVER.clone()
 }
 
-/// A dot matches the end of a line too, as with the agents of the field.
+/// Compiles a pattern in which a dot also matches a line break, as in ClusterLabs' agents.
 fn compile(pattern: &str) -> Result<Regex, regex::Error> {
     RegexBuilder::new(pattern).dot_matches_new_line(true).size_limit(SIZE_MAX).build()
 }
 
-/// Where Python means something else than we do: an escaped angle bracket is a bracket, `\Z` is the end.
+/// Translates Python's syntax where it differs: an escaped angle bracket is a bracket, and `\Z` is the end of
+/// the text.
 fn from_python(pattern: &str) -> String {
     let mut out = String::new();
     let mut chars = pattern.chars();

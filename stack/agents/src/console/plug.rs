@@ -1,31 +1,31 @@
-//! How plugs are written, and which ones are refused before they are.
+//! Checks and quotes the names of plugs before they go into a command.
 
 use crate::failure::{Failure, Step};
 
-/// What a plug of a dialect looks like.
+/// The form that the plugs of a dialect have.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Notation {
     /// The device has one plug, which has no name.
     Single,
     /// A number.
     Number,
-    /// A name for the command line of a device: no blanks, and nothing that such a command line gives a meaning.
+    /// A name for a device's command line, without blanks or special characters.
     Word,
-    /// A name, or a path of the SM CLP (DMTF DSP0214): a number stands for an outlet.
+    /// A name, or a path of the SM CLP (DMTF DSP0214). A number means the outlet with that number.
     Outlet,
-    /// A name for a shell: it is quoted where it needs to be.
+    /// A name for a shell, which is quoted if necessary.
     Shell,
-    /// The same, within the double quotes that the field's agents write.
+    /// A name for a shell, inside the double quotes that ClusterLabs' agents use.
     Quoted,
     /// A name that is looked up in a list of the device, and never sent.
     Listed,
 }
 
 impl Notation {
-    /// Takes a plug apart. `switched` plugs may have the device that they are on before a colon.
+    /// Parses a plug. If `switched` is set, it may begin with the number of a stacked device and a colon.
     ///
     /// # Errors
-    /// When it could mean something else in a line, or is no plug of such a device.
+    /// If the plug could have another meaning in a command, or is not valid for such a device.
     pub(crate) fn plug(self, given: &str, switched: bool) -> Result<Plug, Failure> {
         let (switch, name) = match given.split_once(':') {
             Some((switch, name)) if switched => (Some(switch), name),
@@ -36,30 +36,30 @@ impl Notation {
     }
 }
 
-/// A plug that an action is about.
+/// A checked plug of a console.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub(crate) struct Plug {
-    /// What the device calls it.
+    /// The device's name for the plug.
     pub(crate) name: String,
-    /// How that is written in a line.
+    /// The name as it is written in a command.
     pub(crate) written: String,
-    /// The one of several stacked devices that it is on, if it names one.
+    /// The stacked device that has the plug, if the plug names one.
     pub(crate) switch: Option<String>,
 }
 
-/// How long a plug may be.
+/// The maximum length of a plug, in bytes.
 const LENGTH_MAX: usize = 255;
 
-/// A word for a command line that is no plug, such as the name of a managed system.
+/// Checks a word of a command that is not a plug, such as the name of a managed system.
 pub(crate) fn word(text: &str) -> Option<String> {
     is_word(text).then(|| text.to_owned())
 }
 
 impl Notation {
-    /// How a plug is written in a line.
+    /// Returns a plug as it is written in a command.
     ///
     /// # Errors
-    /// When it could mean something else there, or is no plug of such a device.
+    /// If the plug could have another meaning there, or is not valid for such a device.
     fn write(self, plug: &str) -> Result<String, Failure> {
         let wrong = |hint: &str| Err(Failure::lasting(Step::Options, format!("plug: {hint}")));
         if plug.chars().any(char::is_control) || plug.len() > LENGTH_MAX {
@@ -72,7 +72,7 @@ impl Notation {
             Self::Number if is_number => Ok(plug.to_owned()),
             Self::Number => wrong("a plug of this device is a number"),
             Self::Outlet if is_number => Ok(format!("/system1/outlet{plug}")),
-            // Several devices have a plug of this name, and it is not the one that is meant.
+            // On several devices, this word means all plugs.
             Self::Word | Self::Outlet if plug.eq_ignore_ascii_case("all") => wrong("it names all plugs"),
             Self::Word | Self::Outlet if is_word(plug) => Ok(plug.to_owned()),
             Self::Word | Self::Outlet => wrong(
@@ -89,7 +89,7 @@ impl Notation {
     }
 }
 
-/// What no command line and no shell gives a meaning to.
+/// Returns whether a text has no special meaning for any command line or shell.
 fn is_word(text: &str) -> bool {
     !text.starts_with('-') && !text.is_empty() && text.chars().all(is_word_character)
 }

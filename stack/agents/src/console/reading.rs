@@ -1,4 +1,4 @@
-//! How the power states are read out of an answer, as data.
+//! Parses power states and refusals from the answers of a console, by patterns that each dialect provides.
 
 use super::{
     pattern::{has, line_with, whole},
@@ -10,7 +10,7 @@ use crate::{
     fence::{Outlet, PowerState},
 };
 
-/// The words of a device for the two states. Case does not matter; any other word is neither.
+/// A device's words for on and off. Case is ignored, and any other word is an unknown state.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Words {
     pub(crate) on: &'static [&'static str],
@@ -21,7 +21,7 @@ pub(crate) struct Words {
 pub(crate) const ON_OFF: Words = Words { on: &["on"], off: &["off"] };
 
 impl Words {
-    /// The state that a word stands for.
+    /// Returns the state that a word means.
     pub(crate) fn read(self, word: &str) -> PowerState {
         let word = word.trim();
         let is_one_of = |words: &[&str]| words.iter().any(|known| known.eq_ignore_ascii_case(word));
@@ -36,29 +36,29 @@ impl Words {
     }
 }
 
-/// What a state is read from.
+/// The way in which the group `state` of a row becomes a power state.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Judge {
-    /// The group `state` of a row, a word of the device.
+    /// It is looked up in the device's words.
     Words(Words),
-    /// The group `state` of a row, in a way that words do not tell.
+    /// A function interprets it.
     Code(fn(&str) -> PowerState),
 }
 
-/// The rows of an answer that tell states.
+/// The format of the rows that show states in an answer.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Rows {
-    /// A whole row, without the blanks around it, with the group `state`, and where the row says which plug it is about
-    /// `plug`. It may have `name`, an alias; `id`, what the device calls the plug in orders; and `same`, which must be the
-    /// plug once more.
+    /// The pattern of a whole row, without surrounding blanks. It has the group `state`, and `plug` if the
+    /// row names its plug. The optional groups are `name` (an alias), `id` (the plug's name in orders) and
+    /// `same` (which must equal `plug`).
     pub(crate) row: &'static str,
-    /// The line above the first row, in tables that may hold something like a row before it. Without that line there is no
-    /// table.
+    /// The line above the first row, for tables that may be preceded by text that looks like a row. Without
+    /// that line, the answer has no table.
     pub(crate) below: Option<&'static str>,
-    /// Lines that say which plug the whole answer is about, with the group `plug`, such as its name and its number: one of them
-    /// must be the plug.
+    /// The pattern of lines that name the plug of the whole answer in the group `plug`, for example by its
+    /// name and by its number. One of them must name the requested plug.
     pub(crate) about: Option<&'static str>,
-    /// Whether an answer without such a line is none.
+    /// Whether an answer without such a line is invalid.
     pub(crate) names_itself: bool,
     /// Whether the plug may be given by the group `id` or `name`, too.
     pub(crate) by_name: bool,
@@ -66,7 +66,7 @@ pub(crate) struct Rows {
 }
 
 impl Rows {
-    /// Rows that are known by their pattern alone.
+    /// Returns a format whose rows are recognized by their pattern alone.
     pub(crate) const fn new(row: &'static str, words: Words) -> Self {
         Self {
             row,
@@ -78,27 +78,27 @@ impl Rows {
         }
     }
 
-    /// Rows that stand below this line.
+    /// Requires this line above the rows.
     pub(crate) const fn below(self, line: &'static str) -> Self {
         Self { below: Some(line), ..self }
     }
 
-    /// Other lines tell which plug the answer is about, on devices that say so.
+    /// Sets the lines that name the plug of the answer, if the device prints them.
     pub(crate) const fn about(self, line: &'static str) -> Self {
         Self { about: Some(line), ..self }
     }
 
-    /// Other lines tell which plug the answer is about, always.
+    /// Sets the lines that name the plug of the answer, and requires one.
     pub(crate) const fn names_itself(self, line: &'static str) -> Self {
         Self { about: Some(line), names_itself: true, ..self }
     }
 
-    /// The plug may be given by its other names.
+    /// Allows the plug to be given by its alias or its id.
     pub(crate) const fn by_name(self) -> Self {
         Self { by_name: true, ..self }
     }
 
-    /// Words do not tell the state.
+    /// Sets a function that interprets the state in place of words.
     pub(crate) const fn judged(self, judge: fn(&str) -> PowerState) -> Self {
         Self { judge: Judge::Code(judge), ..self }
     }
@@ -110,7 +110,7 @@ impl Rows {
         }
     }
 
-    /// The rows of an answer.
+    /// Parses the rows of an answer.
     pub(crate) fn read(&self, answer: &str) -> Table {
         let row = whole(self.row);
         let mut begun = self.below.is_none();
@@ -140,7 +140,7 @@ impl Rows {
         Table { rows, whole: begun, by_name: self.by_name }
     }
 
-    /// What an answer says of one plug; with its row, if there is one.
+    /// Returns what an answer reports about one plug.
     pub(crate) fn find(&self, answer: &str, plug: &Plug) -> Result<Row, Failure> {
         if let Some(about) = self.about {
             let about = whole(about);
@@ -167,7 +167,7 @@ impl Rows {
     }
 }
 
-/// What stands in a row.
+/// The contents of the row of one plug.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct Row {
     pub(crate) plug: Option<String>,
@@ -182,17 +182,18 @@ impl Row {
     }
 }
 
-/// The rows of an answer.
+/// The parsed rows of an answer.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub(crate) struct Table {
     pub(crate) rows: Vec<Row>,
-    /// Whether its beginning was seen.
+    /// Whether the beginning of the table was seen.
     pub(crate) whole: bool,
     pub(crate) by_name: bool,
 }
 
 impl Table {
-    /// The row of a plug. A plug that has two is not known, and only a table with other rows in it can say that it has none.
+    /// Returns the row of a plug. A plug with two rows is unknown. A plug counts as absent only if the table
+    /// has other rows.
     pub(crate) fn find(&self, answer: &str, plug: &str) -> Result<Row, Failure> {
         let by =
             |is: &dyn Fn(&Row) -> bool| self.rows.iter().filter(|row| is(row)).cloned().collect::<Vec<Row>>();
@@ -218,14 +219,14 @@ impl Table {
         }
     }
 
-    /// The rows as a list of plugs.
+    /// Converts the rows to a list of plugs.
     pub(crate) fn outlets(self) -> Vec<Outlet> {
         let outlet = |row: Row| Some(Outlet { plug: row.plug?, alias: row.name, state: row.state });
         self.rows.into_iter().filter_map(outlet).collect()
     }
 }
 
-/// A state that nobody has asked for.
+/// Returns the placeholder for a state that was not queried.
 pub(crate) fn not_asked() -> PowerState {
     PowerState::Unknown("the device was not asked for it".to_owned())
 }
@@ -248,39 +249,39 @@ pub(crate) fn not_listed<'a>(plug: &str, mut labels: impl Iterator<Item = &'a St
     }
 }
 
-/// The device does not know the plug.
+/// Returns the failure for a plug that the device does not know.
 pub(crate) fn absent(plug: &str, seen: &str) -> Failure {
     Failure { step: Step::Command, seen: format!("plug {plug}: {seen}"), kind: FailureKind::Absent }
 }
 
-/// How a device refuses what it was told.
+/// The patterns of the lines with which a device refuses or accepts a command.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Refusals {
-    /// A line that refuses.
+    /// A line that refuses a command.
     pub(crate) line: Option<&'static str>,
     /// A line that says that there is no such plug.
     pub(crate) absent: Option<&'static str>,
-    /// A line without which an order was not taken.
+    /// A line that the answer to each accepted order has.
     pub(crate) taken: Option<&'static str>,
 }
 
 impl Refusals {
-    /// Devices that are known to refuse with such a line.
+    /// Returns the patterns of a device that refuses with this line.
     pub(crate) const fn line(line: &'static str) -> Self {
         Self { line: Some(line), absent: None, taken: None }
     }
 
-    /// A line that says that there is no such plug.
+    /// Sets the line that reports that there is no such plug.
     pub(crate) const fn absent(self, line: &'static str) -> Self {
         Self { absent: Some(line), ..self }
     }
 
-    /// A line that each order that was taken is answered with.
+    /// Sets the line that the answer to each accepted order has.
     pub(crate) const fn taken(self, line: &'static str) -> Self {
         Self { taken: Some(line), ..self }
     }
 
-    /// Whether an answer refuses what was said.
+    /// Fails if an answer refuses the command.
     pub(crate) fn check(&self, answer: &str, plug: &str, said: &str) -> Result<(), Failure> {
         if let Some(line) = self.absent.and_then(|absent| line_with(absent, answer)) {
             return Err(absent(plug, &format!("the device answers {:?}", one_line(line))));
@@ -292,7 +293,7 @@ impl Refusals {
         Ok(())
     }
 
-    /// Whether an order was taken.
+    /// Fails unless an answer accepts the order.
     pub(crate) fn check_order(&self, answer: &str, plug: &str, said: &str) -> Result<(), Failure> {
         self.check(answer, plug, said)?;
         match self.taken {

@@ -1,14 +1,15 @@
-//! Devices at a serial line, as the option for the address names them: `/dev/ttyUSB0` is a port of this machine,
-//! `rfc2217://host` a line behind a port server; behind either, after a comma, how the line is set (`,9600,8N1`).
+//! Parses addresses of serial lines. `/dev/ttyUSB0` is a port of this machine, and `rfc2217://host` is a line
+//! behind a port server. The settings of the line may follow after a comma, as in `,9600,8N1`.
 
 use fencelab_link::{SerialLine, Target, Way};
 
 use crate::target::split_port;
 
-/// What a line behind a port server is called by.
+/// The prefix of the address of a port server.
 const PORT_SERVER: &str = "rfc2217://";
 
-/// The way to a device at a serial line; its target is set, too. `None`: it is not at one. The error is in words.
+/// Returns the transport for a serial line, and adjusts the target to it. Returns `None` if the address is
+/// not that of a serial line.
 pub(crate) fn way(target: &mut Target) -> Option<Result<Way, String>> {
     let given = target.host.clone();
     let server = given.strip_prefix(PORT_SERVER);

@@ -1,4 +1,4 @@
-//! One session with one device: connect, be let in, find out what it speaks.
+//! Opens a session with one console: connects, logs in and chooses the dialect.
 
 use std::time::Duration;
 
@@ -14,10 +14,10 @@ use super::{
 };
 use crate::{context::Context, failure::Failure};
 
-/// How long to wait before a device is tried again that is not to be reached, or has no session free.
+/// The pause before another try, if the device is unreachable or has no free session.
 const BACK_OFF: Duration = Duration::from_millis(500);
 
-/// An open session; the device is at its prompt.
+/// An open session with a console that is at its prompt.
 pub(crate) struct Session {
     pub(crate) terminal: Terminal,
     pub(crate) dialect: &'static dyn Dialect,
@@ -69,7 +69,7 @@ impl Session {
         Ok(Self { terminal, dialect, opening })
     }
 
-    /// The conversation.
+    /// Returns the handle through which a dialect sends commands.
     pub(crate) fn talk<'t, 'c>(
         &'t mut self,
         context: &'t mut Context<'c>,

@@ -1,4 +1,4 @@
-//! The options of the agents as what they mean.
+//! Checks the options of the console agents, and converts them to settings.
 
 use std::path::PathBuf;
 
@@ -12,15 +12,15 @@ use crate::{
     target::{target, target_with_port},
 };
 
-/// The ports of the two protocols.
+/// The default ports of the two protocols.
 pub(crate) const TELNET: &str = "23";
 pub(crate) const SSH: &str = "22";
 
-/// Programs that the agents of the field call.
+/// The options that name programs which ClusterLabs' agents call.
 const FOREIGN: [(&str, &str); 3] =
     [("ssh_path", "/usr/bin/ssh"), ("telnet_path", "/usr/bin/telnet"), ("sudo_path", "/usr/bin/sudo")];
 
-/// Whom to speak to, and how.
+/// The address, the login and the other settings of a console agent.
 #[derive(Clone, Debug)]
 pub(crate) struct Settings {
     pub(crate) target: Target,
@@ -29,20 +29,20 @@ pub(crate) struct Settings {
     pub(crate) password: Option<Secret>,
     /// The prompts of the device.
     pub(crate) prompts: Vec<Ending>,
-    /// Which of several stacked devices.
+    /// The number of one of several stacked devices.
     pub(crate) switch: Option<String>,
-    /// The version of the device that the options name, in the words of the agent's own option.
+    /// The version of the device, as the agent's own option gives it.
     pub(crate) version: Option<String>,
     /// The managed system.
     pub(crate) managed: String,
-    /// What stands before a command for a host's shell.
+    /// The prefix of each command for a host's shell.
     pub(crate) sudo: String,
     /// The program on the host.
     pub(crate) program: String,
 }
 
 impl Settings {
-    /// What is wrong with the options, and what is worth a note. A secret may still have to come from a script.
+    /// Returns errors and notes about the options. Scripts have not yet provided their secrets.
     pub(crate) fn check(kind: &Kind, values: &Values) -> (Vec<String>, Vec<String>) {
         let mut wrong = Vec::new();
         let mut notes = Vec::new();
@@ -78,7 +78,7 @@ impl Settings {
         (wrong, notes)
     }
 
-    /// The settings that the options make, once the scripts have given their secrets.
+    /// Converts the options, after scripts have provided their secrets.
     pub(crate) fn new(kind: &Kind, values: &Values) -> Result<Self, Failure> {
         let wrong = |seen: String| Failure::lasting(Step::Options, seen);
         let ssh = kind.is_ssh(values);
@@ -157,7 +157,7 @@ impl Settings {
     }
 }
 
-/// `VBoxManage` on the host: where the options say, or where the host's system has it.
+/// Returns the path of `VBoxManage` on the host, from the options or by the host's operating system.
 fn program(values: &Values) -> Option<&str> {
     let given = values.filled("vboxmanage_path")?;
     match values.text("host_os") {
@@ -168,7 +168,7 @@ fn program(values: &Values) -> Option<&str> {
     }
 }
 
-/// The plugs that the options name, as the driver takes them apart.
+/// Returns the plugs that the options name, split as for the action.
 fn plugs(values: &Values) -> impl Iterator<Item = &str> {
     let separator = values.filled("plug_separator").unwrap_or(",");
     let text = values.filled("plug").unwrap_or_default();

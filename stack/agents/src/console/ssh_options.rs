@@ -1,11 +1,12 @@
-//! The option `ssh_options`: arguments for OpenSSH's client, of which the command at their end matters here.
+//! Parses the option `ssh_options`. It has arguments for OpenSSH's client, of which only the command at the
+//! end is used.
 
-/// What the arguments ask for.
+/// The parsed value of `ssh_options`.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub(crate) struct SshOptions {
-    /// What to run instead of the user's shell.
+    /// The command to run instead of the user's shell.
     pub(crate) command: Option<String>,
-    /// Options that mean nothing here.
+    /// The options that have no effect in our agents.
     pub(crate) ignored: Vec<String>,
     /// An option that changes which machine is reached, and so must not be ignored.
     pub(crate) detour: Option<&'static str>,
@@ -18,7 +19,7 @@ const DETOURS: [&str; 3] = ["HostName", "ProxyCommand", "ProxyJump"];
 const WITH_VALUE: &str = "BbcDEeFIiJLlmOopQRSWw";
 
 impl SshOptions {
-    /// Reads the arguments as a shell would take them apart.
+    /// Parses the arguments, which are split as a shell would split them.
     pub(crate) fn parse(text: &str) -> Self {
         let mut options = Self::default();
         let mut words = words(text).into_iter().peekable();
@@ -27,7 +28,7 @@ impl SshOptions {
                 break;
             }
             let letters: Vec<char> = word.chars().skip(1).collect();
-            // What takes a value takes the rest of its word, or the next one.
+            // The value of an option is the rest of its word, or else the next word.
             let valued = letters.iter().position(|letter| WITH_VALUE.contains(*letter));
             let value = match valued {
                 Some(at) if at + 1 == letters.len() => words.next(),
@@ -37,11 +38,11 @@ impl SshOptions {
                 let value = value.unwrap_or_else(|| attached.iter().collect());
                 options.detour = options.detour.or(detour(*letter, &value));
             }
-            // A terminal is asked for in any case.
+            // The agent always requests a terminal.
             if letters.iter().all(|letter| *letter == 't') {
                 continue;
             }
-            // The value may be anything, a secret in the wrong place too.
+            // The value is not logged, because it could be a misplaced secret.
             options.ignored.push(match valued {
                 Some(at) => format!("-{} …", letters.get(at).copied().unwrap_or_default()),
                 None => word,
@@ -64,7 +65,7 @@ fn detour(letter: char, value: &str) -> Option<&'static str> {
     DETOURS.into_iter().find(|known| is_set && known.eq_ignore_ascii_case(keyword))
 }
 
-/// The words of a command line: quotes of both kinds and the reverse slant are those of a shell.
+/// Splits a command line into words. Quotes and backslashes work as in a shell.
 fn words(text: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut word: Option<String> = None;

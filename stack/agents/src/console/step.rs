@@ -1,29 +1,29 @@
-//! What is said to a device, step by step, as data.
+//! The single inputs from which dialects build their queries and orders.
 
-/// One thing that is said, and what the device then comes to.
+/// One input for a console, and the output that must follow it.
 ///
-/// What is said may hold `{plug}`, the plug as the dialect writes it, and `{…}` with the name of another thing that the
-/// [`Talk`](super::talk::Talk) knows.
+/// The input may contain `{plug}`, which becomes the plug in the dialect's notation, and the other
+/// placeholders that [`Talk`](super::talk::Talk) fills in.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Say {
     /// The line.
     pub(crate) line: &'static str,
-    /// Whether it ends with the end of a line; a menu may want a bare key.
+    /// Whether the input is sent without a line ending, as the keys of some menus are.
     pub(crate) bare: bool,
-    /// What the device then comes to; `None` for its prompt. The pattern may hold `{plug}`, too.
+    /// The pattern that ends the output, or `None` for the prompt. It may contain `{plug}`, too.
     pub(crate) until: Option<&'static str>,
-    /// Whether an ordinary prompt may come instead of it, and what is said then. Without it, that is a refusal.
+    /// The line to send if the prompt comes instead of `until`. Without it, that prompt is a refusal.
     pub(crate) otherwise: Option<&'static str>,
-    /// Whether the prompt is another one from now on; what `until` gives is then the only one.
+    /// Whether the input changes the prompt. If `until` is set, it then becomes the only prompt.
     pub(crate) new_prompt: bool,
-    /// Whether a refusal of it means nothing.
+    /// Whether a refusal is ignored.
     pub(crate) may_fail: bool,
-    /// Whether it is an order, which may take as long as the power does.
+    /// Whether the input is an order, whose answer may come only after the power has changed.
     pub(crate) slow: bool,
 }
 
 impl Say {
-    /// A line, after which the device prompts again.
+    /// Returns a line after which the device prompts again.
     pub(crate) const fn line(line: &'static str) -> Self {
         Self {
             line,
@@ -36,32 +36,32 @@ impl Say {
         }
     }
 
-    /// A key.
+    /// Returns a key, which is sent without a line ending.
     pub(crate) const fn key(line: &'static str) -> Self {
         Self { bare: true, ..Self::line(line) }
     }
 
-    /// What the device comes to instead of its prompt.
+    /// Sets the pattern that ends the output in place of the prompt.
     pub(crate) const fn until(self, pattern: &'static str) -> Self {
         Self { until: Some(pattern), ..self }
     }
 
-    /// What is said if the device comes to its prompt instead.
+    /// Sets the line to send if the prompt comes instead.
     pub(crate) const fn otherwise(self, line: &'static str) -> Self {
         Self { otherwise: Some(line), ..self }
     }
 
-    /// The prompt that comes is the one from now on.
+    /// Declares that the input changes the prompt.
     pub(crate) const fn new_prompt(self) -> Self {
         Self { new_prompt: true, ..self }
     }
 
-    /// A refusal means nothing.
+    /// Ignores a refusal.
     pub(crate) const fn may_fail(self) -> Self {
         Self { may_fail: true, ..self }
     }
 
-    /// It may take as long as the power does.
+    /// Allows the answer to take as long as a change of power.
     pub(crate) const fn slow(self) -> Self {
         Self { slow: true, ..self }
     }

@@ -1,4 +1,4 @@
-//! A conversation with a device that has let the user in.
+//! Sends the inputs of a dialect to a console after the login.
 
 use super::{
     pattern::Ending,
@@ -14,17 +14,18 @@ use crate::{
     failure::{Failure, Step},
 };
 
-/// A device and the outside.
+/// The handle through which a dialect talks to a console: the terminal, the settings and the context of the
+/// run.
 pub(crate) struct Talk<'t, 'c> {
     pub(crate) terminal: &'t mut Terminal,
     pub(crate) context: &'t mut Context<'c>,
     pub(crate) settings: &'t Settings,
-    /// What the device showed from the connection to its first prompt.
+    /// The output of the device from the connection to its first prompt.
     pub(crate) opening: &'t str,
 }
 
 impl Talk<'_, '_> {
-    /// Says one thing, and hears the answer to it.
+    /// Sends one input, and returns the answer.
     pub(crate) fn say(
         &mut self,
         say: &Say,
@@ -45,7 +46,7 @@ impl Talk<'_, '_> {
             };
             let expected = Expected { endings: &endings, pagers, repeats };
             let answer = self.exchange(&line, say.bare, say.slow, &expected)?;
-            // A prompt came where something else was expected.
+            // The prompt came instead of the expected output.
             if expected_first.is_some() && answer.ending > 0 {
                 if let Some(next) = otherwise.take() {
                     line = self.fill(next, plug);
@@ -64,7 +65,7 @@ impl Talk<'_, '_> {
             }
             if say.new_prompt {
                 self.terminal.know_prompt(&answer);
-                // A prompt of our own making is the only one from now on.
+                // From now on, only the prompt that the agent has set counts.
                 if let Some(own) = &expected_first {
                     self.terminal.prompts = vec![own.clone()];
                 }
@@ -73,7 +74,7 @@ impl Talk<'_, '_> {
         }
     }
 
-    /// Says several things, one after the other; the answer to the last one.
+    /// Sends several inputs in order, and returns the answer to the last one.
     pub(crate) fn say_all(
         &mut self,
         says: &[Say],
@@ -88,7 +89,7 @@ impl Talk<'_, '_> {
         Ok(last)
     }
 
-    /// Says a line, or a key, and hears what comes of it.
+    /// Sends a line or a key, and reads until the expected ending.
     pub(crate) fn exchange(
         &mut self,
         line: &str,
@@ -109,14 +110,14 @@ impl Talk<'_, '_> {
         Ok(answer)
     }
 
-    /// Says a line of a menu's or a dialect's own making, and hears until the prompt.
+    /// Sends a line as it is, and returns the output before the next prompt.
     pub(crate) fn line(&mut self, line: &str) -> Result<String, Failure> {
         let endings = self.terminal.prompts.clone();
         let expected = Expected { endings: &endings, pagers: &[], repeats: Repeats::Known };
         Ok(self.exchange(line, false, false, &expected)?.text)
     }
 
-    /// A line as it is sent.
+    /// Fills in the placeholders of a line.
     pub(crate) fn fill(&self, line: &str, plug: &Plug) -> String {
         let settings = self.settings;
         line.replace("{managed}", &settings.managed)

@@ -1,18 +1,17 @@
-//! The one way in which all consoles are read: say a line, and listen until the device says that it is done.
+//! Reads all consoles in one way: sends a line, and collects output until the device has finished its answer.
 //!
-//! A device is done when the text ends with a prompt. Only then is anything understood of it: what came before the prompt
-//! is complete, and what did not come before a prompt is no answer. Three things keep a prompt-like text within an answer
-//! from being taken for the end of it, however the bytes are cut:
+//! An answer is complete when the output ends with a prompt, and nothing is parsed before then. Three
+//! mechanisms keep text that looks like a prompt from ending an answer early, however the bytes are split:
 //!
-//! - The *echo*. Nearly every device repeats what it is told. Once one was heard to do so, its answer begins behind the
-//!   echo of the very line that was sent, so nothing that belongs to an earlier question is taken for it.
-//! - The *known prompt*. The line on which the device stood after the login is the prompt, letter by letter; only if it has
-//!   another one at times is the pattern used that the dialect or the user gives.
-//! - The *repetition*. A prompt that is short, or known by its pattern only, is asked for once more with an empty line: a
-//!   device that stands at it shows it again and nothing else. Where it might take an empty line for an answer (in a menu,
-//!   during an order), or says nothing to it, the prompt must stay the last thing that was said for a moment.
+//! - The *echo*. Nearly every device echoes its input. Once a device has done so, each answer begins after
+//!   the echo of the line that was sent, so earlier output is never taken for it.
+//! - The *known prompt*. The last line after the login is kept as the exact prompt. The pattern of the
+//!   dialect or the user is needed only if the device sometimes shows another one.
+//! - The *repetition*. If a prompt is short or matches only the pattern, the agent sends an empty line, and a
+//!   device at its prompt then repeats it. In a menu or during an order, an empty line could be an answer.
+//!   There, and if the device does not react, the prompt counts only after a moment of silence.
 //!
-//! What goes wrong here ends the conversation: the next question is asked in a new session, where nothing old can be heard.
+//! Any failure here ends the session. The next query opens a new one, which cannot contain old output.
 
 use std::time::Duration;
 
@@ -28,84 +27,84 @@ use crate::{
     failure::{Failure, Step, unreachable},
 };
 
-/// So much text may come without a prompt. A device that babbles on is none.
+/// The maximum size of the output before a prompt, in bytes.
 const ANSWER_MAX: usize = 1 << 20;
 
-/// So much of the end of the text is looked at for a prompt.
+/// The number of bytes at the end of the output that are searched for a prompt.
 const TAIL: usize = 512;
 
-/// A prompt of so many characters or more hardly stands alone on a line of an answer.
+/// The length in characters from which a prompt is unlikely to appear alone on a line of an answer.
 const TELLING: usize = 3;
 
-/// How long a prompt must be the last thing said that is the known one, but short.
+/// The silence that must follow a short known prompt.
 const SHORT_SETTLING: Duration = Duration::from_millis(100);
 
-/// How long a prompt must be the last thing said that is known by its pattern only, or comes without an echo; if the device
-/// does not repeat it.
+/// The silence that must follow a prompt that matches only the pattern or comes without an echo, unless the
+/// device repeats it.
 const LONG_SETTLING: Duration = Duration::from_millis(500);
 
-/// How an end of an answer is known.
+/// The patterns by which the end of an answer is recognized.
 pub(crate) struct Expected<'e> {
-    /// What the text ends with.
+    /// The possible endings of the output.
     pub(crate) endings: &'e [Ending],
-    /// What the device asks on its way to the end, and what it is then told.
+    /// The questions that may interrupt the output, with their replies.
     pub(crate) pagers: &'e [Pager],
     pub(crate) repeats: Repeats,
 }
 
-/// Which prompt a device would show once more behind an empty line, and do no more.
+/// The prompts that may safely be confirmed with an empty line.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Repeats {
-    /// None: the line could be an answer.
+    /// None, because the device could take the line as an answer.
     Never,
-    /// The known one.
+    /// Only the known prompt.
     Known,
-    /// Also one that is known by its pattern only.
+    /// Also a prompt that matches only the pattern.
     Any,
 }
 
-/// A question on the way, such as whether to go on to the next page.
+/// A question that interrupts the output, such as whether to show the next page.
 pub(crate) struct Pager {
     pub(crate) ending: Ending,
-    /// What is sent, as it is.
+    /// The reply, which is sent unchanged.
     pub(crate) say: &'static str,
 }
 
-/// How often a pager is answered before a device counts as one that asks without end.
+/// The maximum number of such questions in one answer.
 const PAGES_MAX: u32 = 200;
 
-/// What a device said.
+/// A device's complete answer to one input.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub(crate) struct Answer {
     /// The text between the echo and the ending.
     pub(crate) text: String,
-    /// What ended it, the line on which that stands, and the number of the ending.
+    /// The text of the ending. The next fields have its whole line and its index among the expected endings.
     pub(crate) end: String,
     pub(crate) line: String,
     pub(crate) ending: usize,
 }
 
-/// A conversation with a device.
+/// A connection to a console, with what is known about its echo and its prompt.
 pub(crate) struct Terminal {
     stream: Box<dyn Stream>,
     pub(crate) target: Target,
-    /// What ends a line that is said.
+    /// The line ending that is sent.
     pub(crate) eol: &'static str,
     text: Text,
     /// Whether the device echoes, once that is known.
     echoes: Option<bool>,
-    /// The prompt, letter by letter, once it is known.
+    /// The exact prompt, once it is known.
     prompt: Option<String>,
-    /// Whether the prompt was asked for once more and has not come: it may still come.
+    /// Whether a requested repetition of the prompt is still outstanding.
     owed: bool,
-    /// What prompts look like.
+    /// The patterns of the prompts.
     pub(crate) prompts: Vec<Ending>,
-    /// Whether the device repeats its prompt behind an empty line. In a menu that may choose something.
+    /// Whether an empty line makes the device repeat its prompt. In a menu, it could select an entry.
     repeats: bool,
 }
 
 impl Terminal {
-    /// Opens the link. Nothing is said yet.
+    /// Opens the connection, without sending anything.
     pub(crate) fn open(
         context: &mut Context<'_>,
         target: &Target,
@@ -128,32 +127,32 @@ impl Terminal {
         })
     }
 
-    /// What came and is no answer yet.
+    /// Returns the end of the output that is not yet part of an answer.
     pub(crate) fn unanswered(&self) -> String {
         self.text.tail(TAIL)
     }
 
-    /// Whether what is heard is known to be an answer to what was said.
+    /// Returns whether the device echoes, which ties each answer to its command.
     pub(crate) fn is_sure(&self) -> bool {
         self.echoes == Some(true)
     }
 
-    /// Keeps the line at the end as the prompt, letter by letter.
+    /// Keeps the last line of an answer as the exact prompt.
     pub(crate) fn know_prompt(&mut self, answer: &Answer) {
         let prompt = answer.line.trim();
         self.prompt = Some(prompt.to_owned()).filter(|prompt| !prompt.is_empty());
     }
 
-    /// Says bytes that are no line, and of which no echo is expected. What came before is forgotten.
+    /// Discards earlier output, and sends bytes for which no echo is expected.
     pub(crate) fn say_raw(&mut self, bytes: &str) -> Result<(), Failure> {
         self.hear_the_rest()?;
         self.send(bytes)
     }
 
-    /// Rouses a device at a serial line, which waits for whoever comes: what stands there half typed is given up, so that Enter
-    /// carries out nothing, and all that it says then is heard.
+    /// Wakes a device on a serial line, and reads its output. Partly typed input is erased first, so that
+    /// Enter runs no command.
     pub(crate) fn rouse(&mut self, until: Duration) -> Result<(), Failure> {
-        // The key is CR; the end of a line of telnet would be two.
+        // Enter is CR here. Telnet's CR LF would count as two lines.
         self.eol = "\r";
         self.send("\x15\r")?;
         loop {
@@ -169,7 +168,7 @@ impl Terminal {
         }
     }
 
-    /// Says a line, and listens for the answer to it. A secret line has no echo that could be expected.
+    /// Discards earlier output, sends a line, and returns the answer to it.
     pub(crate) fn ask(
         &mut self,
         context: &mut Context<'_>,
@@ -183,7 +182,7 @@ impl Terminal {
         self.listen(context, Some(line), expected, until)
     }
 
-    /// Listens until the text ends as expected.
+    /// Reads until the output ends as expected. `said` is the line whose echo begins the answer.
     pub(crate) fn listen(
         &mut self,
         context: &mut Context<'_>,
@@ -195,7 +194,7 @@ impl Terminal {
         let said = said.filter(|line| !line.trim().is_empty());
         let mut echo = Echo { line: said, found: false };
         let mut pages = 0;
-        // Where the prompt stood that was asked for once more.
+        // The position and the text of the prompt whose repetition was requested.
         let mut asked_at: Option<(usize, String)> = None;
         loop {
             self.cut_echo(&mut echo);
@@ -223,7 +222,8 @@ impl Terminal {
                             self.owed = true;
                             self.send(self.eol)?;
                         }
-                        // Behind what looked so and was none, or behind a whole new screen.
+                        // An earlier match may have been text inside the answer, or the device may have
+                        // redrawn its screen.
                         asked_at = Some((self.text.len(), found.line.trim().to_owned()));
                     }
                 }
@@ -250,12 +250,12 @@ impl Terminal {
         }
     }
 
-    /// Everything before the echo belongs to something older, and the echo itself is no part of the answer.
+    /// Drops the output up to the end of the echo, because it is not part of the answer.
     fn cut_echo(&mut self, echo: &mut Echo<'_>) {
         if let Some(line) = echo.line.filter(|_| !echo.found)
             && let Some(end) = self.text.end_of_echo(line, self.prompt.as_deref())
         {
-            // The end of its line stays: prompts are known by standing at the beginning of one.
+            // The line break stays, because prompts are recognized at the beginning of a line.
             self.text.drop_front(end - 1);
             echo.found = true;
             self.echoes = Some(true);
@@ -263,7 +263,7 @@ impl Terminal {
         }
     }
 
-    /// Whether an ending could be the one of the answer to what was said.
+    /// Returns whether the answer can have ended, which is impossible while an expected echo is missing.
     fn may_end(&self, echo: &Echo<'_>) -> bool {
         !echo.is_awaited() || self.echoes != Some(true)
     }
@@ -276,7 +276,7 @@ impl Terminal {
         expected.pagers.iter().find(|pager| pager.ending.start(&tail).is_some())
     }
 
-    /// How the text ends, if it ends as expected.
+    /// Returns the expected ending at which the output stops, and the evidence that it still needs.
     fn ending(&self, expected: &Expected<'_>, echo: &Echo<'_>) -> Option<Found> {
         if !self.may_end(echo) {
             return None;
@@ -290,7 +290,7 @@ impl Terminal {
             .find_map(|(index, ending)| Some((index, ending, ending.start(&tail)?)))?;
         let last = tail.get(line..).unwrap_or_default();
         let known = self.prompt.as_deref().is_some_and(|prompt| prompt == last.trim());
-        // An answer may end without the end of a line; but not where the whole line is the prompt.
+        // A prompt may follow the answer on the same line, unless the whole line is the known prompt.
         let end = if known { last } else { tail.get(start.max(line)..).unwrap_or_default() };
         let telling = ending.proof == Proof::Telling;
         let settling = if echo.is_awaited() {
@@ -313,12 +313,12 @@ impl Terminal {
         Some(Found { index, end: end.to_owned(), line: last.to_owned(), settling, repeats, repeated: None })
     }
 
-    /// Whether all that came is the prompt that was asked for once more, and came too late for that.
+    /// Returns whether the only output is a late repetition of the prompt.
     fn is_late_repetition(&self) -> bool {
         self.owed && self.prompt.as_deref() == Some(self.text.all().trim())
     }
 
-    /// What was said, once nothing more came behind the ending.
+    /// Takes the answer out of the buffer, after its ending is confirmed.
     fn take(&mut self, found: Found, echo: &Echo<'_>) -> Answer {
         if let Some(end) = found.repeated {
             self.owed = false;
@@ -330,19 +330,19 @@ impl Terminal {
         let all = self.text.all();
         self.text.clear();
         let last_line = || all.rfind('\n').map_or("", |at| all.get(..=at).unwrap_or_default());
-        // A line that was repeated is a prompt as a whole, whatever the pattern matches of it.
+        // A repeated line is the prompt as a whole, even if the pattern matches only a part of it.
         let end = all.strip_suffix(&found.end).filter(|_| found.repeated.is_none());
         let text = end.unwrap_or_else(last_line).to_owned();
         Answer { text, end: found.end, line: found.line, ending: found.index }
     }
 
-    /// What is on its way still belongs to something older.
+    /// Discards all output that has arrived so far, because it belongs to earlier commands.
     fn hear_the_rest(&mut self) -> Result<(), Failure> {
         let now = self.stream.now();
         let mut length = 0;
         while let Heard::Bytes(bytes) = self.hear(now)? {
             length += bytes.len();
-            // The escape sequence at its end may go on, so the text hears it too.
+            // The bytes may end inside an escape sequence, whose state the buffer must keep.
             self.text.push(&bytes);
             if length > ANSWER_MAX {
                 return Err(self.failure(None, "talks on and on"));
@@ -360,16 +360,16 @@ impl Terminal {
         self.stream.send(bytes.as_bytes()).map_err(|error| unreachable(&error))
     }
 
-    /// Says goodbye, and does not wait for an answer.
+    /// Sends the commands that end the session, without waiting for an answer.
     pub(crate) fn farewell(&mut self, lines: &[&str]) {
         for line in lines {
             let eol = self.eol;
-            // Nothing can be done about a device that does not want to hear it.
+            // The device may already have hung up.
             let _ = self.send(&format!("{line}{eol}"));
         }
     }
 
-    /// What went wrong, with the last line that was seen.
+    /// Returns a failure that quotes the last line of the output.
     pub(crate) fn failure(&self, said: Option<&str>, what: &str) -> Failure {
         let target = &self.target;
         let after = said.map(|line| format!(" after {:?}", one_line(line))).unwrap_or_default();
@@ -382,30 +382,30 @@ impl Terminal {
     }
 }
 
-/// The line that was said, and whether the device has repeated it.
+/// The line that was sent, and whether the device has echoed it.
 struct Echo<'l> {
     line: Option<&'l str>,
     found: bool,
 }
 
 impl Echo<'_> {
-    /// Whether there should be one, and none came so far.
+    /// Returns whether an echo is expected and has not yet arrived.
     fn is_awaited(&self) -> bool {
         self.line.is_some() && !self.found
     }
 }
 
-/// An ending that was found.
+/// An ending at which the output currently stops, and which may still need confirmation.
 struct Found {
     index: usize,
-    /// The text of it, from the beginning of its line if it began earlier.
+    /// The text of the ending, or its last line if it has several.
     end: String,
-    /// All of its line.
+    /// The whole last line.
     line: String,
-    /// How long nothing may come behind it.
+    /// The silence that must follow.
     settling: Duration,
-    /// Whether a device that stands there shows it once more behind an empty line.
+    /// Whether it may be confirmed with an empty line.
     repeats: bool,
-    /// Where it ends, if it has been shown once more since.
+    /// The position of its end, if the device has since repeated it.
     repeated: Option<usize>,
 }

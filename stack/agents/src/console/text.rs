@@ -1,13 +1,13 @@
-//! What a terminal would show of the bytes that a device sends: text in lines.
+//! Converts the bytes from a console to the lines of text that a terminal would show.
 
-/// The text so far. However the bytes are cut, the same text comes of them.
+/// A buffer with the text of a console's output. The text does not depend on how the bytes were split.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Text {
     shown: Vec<u8>,
     state: State,
 }
 
-/// Where in an escape sequence (ECMA-48 §5.3, §5.4) the bytes stopped.
+/// The position of the parser within an escape sequence (ECMA-48 §5.3, §5.4).
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 enum State {
     #[default]
@@ -16,7 +16,7 @@ enum State {
     Escape,
     /// In a control sequence, which ends with a byte from `@` to `~`.
     Sequence,
-    /// In a string for the terminal (its title, say), which ends with BEL or ESC `\`.
+    /// In a string for the terminal, such as its title, which ends with BEL or ESC `\`.
     String,
     /// After the ESC in such a string.
     StringEscape,
@@ -27,8 +27,8 @@ const BACKSPACE: u8 = 0x08;
 const ESC: u8 = 0x1b;
 
 impl Text {
-    /// Takes what came. Lines end with a line feed, whatever the device ends them with; a line that is overwritten shows as
-    /// two. Colours and cursor movements are dropped, a backspace takes the character before it away.
+    /// Appends output. Every line ending becomes a line feed, so an overwritten line appears as two. Colours
+    /// and cursor movements are dropped, and a backspace removes the previous character.
     pub(crate) fn push(&mut self, bytes: &[u8]) {
         for &byte in bytes {
             self.take(byte);
@@ -48,7 +48,7 @@ impl Text {
             (State::Escape, _) => State::Plain,
             (State::Sequence, 0x40..=0x7e) => State::Plain,
             (State::Sequence, 0x20..=0x3f) => State::Sequence,
-            // A broken sequence hides no text behind it.
+            // A malformed sequence must not hide the text after it.
             (State::Sequence | State::String, b'\r' | b'\n') => {
                 self.show(byte);
                 State::Plain
@@ -79,17 +79,17 @@ impl Text {
         }
     }
 
-    /// How many bytes of text there are.
+    /// Returns the length of the text in bytes.
     pub(crate) fn len(&self) -> usize {
         self.shown.len()
     }
 
-    /// All of it. What is not UTF-8 is marked, and so can be part of no word.
+    /// Returns the whole text. Invalid UTF-8 becomes replacement characters, so it cannot be part of a word.
     pub(crate) fn all(&self) -> String {
         self.behind(0)
     }
 
-    /// The last `length` bytes or less of it.
+    /// Returns at most the last `length` bytes.
     pub(crate) fn tail(&self, length: usize) -> String {
         let from = self.shown.len().saturating_sub(length);
         String::from_utf8_lossy(self.shown.get(from..).unwrap_or_default()).into_owned()
@@ -100,30 +100,29 @@ impl Text {
         self.shown.drain(..length.min(self.shown.len()));
     }
 
-    /// Drops the line at the end that has no end yet.
+    /// Drops the last line if it is unfinished.
     pub(crate) fn drop_last_line(&mut self) {
         let end = self.shown.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
         self.shown.truncate(end);
     }
 
-    /// What stands behind the first `length` bytes.
+    /// Returns the text after the first `length` bytes.
     pub(crate) fn behind(&self, length: usize) -> String {
         String::from_utf8_lossy(self.shown.get(length..).unwrap_or_default()).into_owned()
     }
 
-    /// Drops what stands behind the first `length` bytes.
+    /// Drops the text after the first `length` bytes.
     pub(crate) fn truncate(&mut self, length: usize) {
         self.shown.truncate(length);
     }
 
-    /// Forgets what came so far.
+    /// Drops the whole text.
     pub(crate) fn clear(&mut self) {
         self.shown.clear();
     }
 
-    /// Where `line` ends that stands in the text, alone on its line or behind the prompt, and followed by the end of a line:
-    /// what a terminal shows of a line that was typed. White space within it counts for nothing, as a terminal folds long
-    /// lines.
+    /// Returns the position after the echo of `line`. The echo is a finished line that has only `line`, or
+    /// the prompt and `line`. White space is ignored, because terminals fold long lines.
     pub(crate) fn end_of_echo(&self, line: &str, prompt: Option<&str>) -> Option<usize> {
         let typed: Vec<u8> = line.bytes().filter(|byte| !byte.is_ascii_whitespace()).collect();
         let first = *typed.first()?;
@@ -137,7 +136,7 @@ impl Text {
         starts.find_map(|at| self.end_of_line(at, &typed).filter(|_| is_typed(at)))
     }
 
-    /// Where the line ends that begins at `at`, if it is `typed`.
+    /// Returns the end of the line that begins at `at`, if that line is `typed`.
     fn end_of_line(&self, at: usize, typed: &[u8]) -> Option<usize> {
         let mut left = typed.iter();
         let mut next = left.next();
@@ -153,7 +152,7 @@ impl Text {
     }
 }
 
-/// A text as one line of a log or an error: nothing in it can break out of the line, and it is not long.
+/// Shortens and escapes a text, so that it fits into one line of a log or an error.
 pub(crate) fn one_line(text: &str) -> String {
     const LENGTH_MAX: usize = 160;
     let words: Vec<&str> =

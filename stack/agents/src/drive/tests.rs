@@ -1,4 +1,4 @@
-//! The actions against a scripted device, in virtual time.
+//! Tests of the actions against a scripted implementation of `Fence`, in virtual time.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -12,20 +12,21 @@ use crate::{
     timing::Timing,
 };
 
-/// A device with plugs that obey, late or never, and that can be told what to answer next.
+/// A scripted implementation of `Fence` without any protocol. Its plugs switch late or never, and a test can
+/// set its next results.
 #[derive(Default)]
 struct Fake {
     on: BTreeMap<String, bool>,
-    /// What is to come true, and when.
+    /// The pending changes of plugs, with their times.
     coming: Vec<(Duration, String, bool)>,
     relay: Duration,
     deaf_to: Option<Wanted>,
-    /// Answers to `power`, before the truth is told.
+    /// The next results of `power`. After them, it reports the true state.
     answers: VecDeque<Result<PowerState, Failure>>,
-    /// Answers to `set` and `cycle`; a failure does nothing to the plug.
+    /// The next failures of `set` and `cycle`. A failed order does not change the plug.
     orders: VecDeque<Failure>,
     off_phase: Duration,
-    /// How long an unanswered order is waited for.
+    /// The time that an unanswered order takes.
     patience: Duration,
     said: Vec<String>,
 }
@@ -106,6 +107,7 @@ impl Fence for Fake {
     fn close(&mut self, _: &mut Context<'_>) {}
 }
 
+/// The result of one action in a test.
 struct Ran {
     done: Result<Done, Failure>,
     seconds: f64,
@@ -183,7 +185,7 @@ fn only_the_plug_that_is_not_there_is_ordered() {
     assert_eq!(fake.said, ["power 1", "power 2", "OFF 2", "power 1", "power 2"]);
 }
 
-/// What two plugs answer, round by round: on?
+/// Returns the states that two plugs report in each round, where `true` is on.
 fn rounds(rounds: &[(bool, bool)]) -> VecDeque<Result<PowerState, Failure>> {
     let state = |on: bool| Ok(if on { PowerState::On } else { PowerState::Off });
     rounds.iter().flat_map(|(one, two)| [state(*one), state(*two)]).collect()
@@ -200,7 +202,7 @@ fn several_plugs_succeed_only_together() {
 
 #[test]
 fn several_plugs_are_there_only_if_one_round_says_so_of_all() {
-    // The order to plug 2 brings plug 1 back for a while: each has been off, but not both.
+    // The order for plug 2 switches plug 1 on for a while. Each was off, but never both at once.
     let mut fake = Fake::with(&[]);
     fake.answers = rounds(&[(true, true), (false, true), (true, false), (false, false)]);
     assert_eq!(play(&mut fake, Action::Off, &["-n", "1,2"]).done, said("Success: Powered OFF"));
@@ -209,7 +211,7 @@ fn several_plugs_are_there_only_if_one_round_says_so_of_all() {
 
 #[test]
 fn power_timeout_is_seconds_on_the_clock() {
-    // At the limit it is still a success, and a step beyond it is a failure.
+    // It succeeds at the limit, and fails just after it.
     for (relay_ms, reached) in [(22_000, true), (22_001, false)] {
         let mut fake = Fake { relay: Duration::from_millis(relay_ms), ..Fake::with(&[("1", true)]) };
         let ran = play(
@@ -264,7 +266,7 @@ fn an_order_given_again_ends_in_time_too() {
     fake.patience = Duration::from_secs(8);
     let ran = play(&mut fake, Action::Off, &["--power-wait=0"]);
     assert!(ran.done.is_err());
-    // The first order may last as long as its exchange; from then on the power timeout rules.
+    // The first order may take as long as its exchange. After that, the power timeout applies.
     assert!(ran.seconds <= 8.0 + 20.0 + 1.0, "{}", ran.seconds);
 }
 

@@ -16,14 +16,14 @@ use crate::{
 /// The statuses for an unknown user and for a wrong password.
 const LOGIN_FAILED: [u32; 2] = [0x0a, 0x5f];
 
-/// One iLO, or several under `port_as_ip`.
+/// An iLO that speaks RIBCL, or several under `port_as_ip`.
 pub(super) struct Device {
     target: Target,
     way: Way,
     /// The tag with the user and the password.
     login: String,
     version: Option<f64>,
-    /// The plugs that were on at the last look.
+    /// The plugs that were on at the last query.
     on: BTreeSet<String>,
     /// The plugs whose button may have been held.
     held: BTreeSet<String>,
@@ -118,6 +118,7 @@ impl Fence for Device {
     }
 }
 
+/// The connection to an iLO for one command.
 struct Connection {
     stream: Box<dyn Stream>,
     input: Vec<u8>,

@@ -1,4 +1,4 @@
-//! Names, texts and options.
+//! The names, texts and options of the IPMI agents.
 
 use super::{device::Device, settings::Settings};
 use crate::{
@@ -7,7 +7,7 @@ use crate::{
     options::{ALWAYS, IP, Kind, LOGIN, Needs, Opt, PORT_AS_IP, SUDO, standard},
 };
 
-/// The names, the program's own first.
+/// The names of the IPMI agents, beginning with the main one.
 pub(crate) const NAMES: &[AgentName] = &[
     AgentName { name: "fence_ipmilan", description: "Fence agent for BMCs that speak IPMI over LAN" },
     AgentName {
@@ -73,7 +73,7 @@ const OWN: &[Opt] = &[
     .order(201),
 ];
 
-/// The agent of this name, if it is one of ours.
+/// Returns the IPMI agent of this name, if there is one.
 pub(crate) fn agent(name: &str) -> Option<Agent> {
     let own = NAMES.iter().find(|own| own.name == name)?;
     let lanplus = matches!(own.name, "fence_ipmilanplus" | "fence_ilo3" | "fence_ilo4" | "fence_ilo5");

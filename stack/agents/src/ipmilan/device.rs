@@ -1,4 +1,4 @@
-//! The BMCs of a run as fence devices.
+//! The implementation of `Fence` for BMCs, which opens sessions and interprets the chassis commands.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -14,13 +14,13 @@ use crate::{
     fence::{Fence, Outlet, PowerState, Wanted},
 };
 
-/// How long to wait before asking a BMC again that is busy, or has no session free.
+/// The pause before a retry, if a BMC is busy or has no free session.
 const BACK_OFF: Duration = Duration::from_millis(500);
 
-/// One BMC, or several under `port_as_ip`.
+/// A BMC, or several under `port_as_ip`.
 pub(crate) struct Device {
     settings: Settings,
-    /// iLO 3 and 4 never answer the question for their cipher suites.
+    /// Whether the BMC is expected to list its cipher suites. iLO 3 and 4 never answer that request.
     lists_suites: bool,
     /// The open sessions by host and port.
     sessions: BTreeMap<String, Session>,
@@ -35,16 +35,17 @@ impl Device {
         }
     }
 
-    /// The BMC of a plug: the plug is its address, or the device has one.
+    /// Returns the address of the BMC that has a plug. Under `port_as_ip`, the plug is that address.
     fn target(&self, plug: &str) -> Target {
         crate::target::with_address(&self.settings.target, plug)
     }
 
-    /// Asks until there is an answer. A session that is lost or was not to be had is opened anew while time remains.
+    /// Sends a request until it is answered. If a session is lost or cannot be opened, it opens a new one
+    /// while time remains.
     fn ask(&mut self, context: &mut Context<'_>, plug: &str, request: &Request) -> Result<Response, Failure> {
         let target = self.target(plug);
         let until = context.until(context.timing.login().saturating_add(context.timing.shell()));
-        // Only a session that was lost on the way earns another login beyond the login timeout.
+        // Only after a session was lost may a login happen later than the login timeout.
         let mut login_until = until.min(context.until(context.timing.login()));
         loop {
             let failure = match self.ask_once(context, &target, request, login_until, until) {
@@ -92,7 +93,7 @@ impl Device {
         answer
     }
 
-    /// Chassis Control (IPMI 2.0 §28.3).
+    /// Sends Chassis Control (IPMI 2.0 §28.3).
     fn control(&mut self, context: &mut Context<'_>, plug: &str, control: Control) -> Result<(), Failure> {
         let request = Request::new(NetFn::CHASSIS, CHASSIS_CONTROL, [u8::from(control)]);
         let response = self.ask(context, plug, &request)?;
@@ -160,10 +161,10 @@ impl Fence for Device {
     }
 }
 
-/// The answer to Get Chassis Status has at least so many bytes after the completion code.
+/// The minimum number of bytes after the completion code in the answer to Get Chassis Status.
 const STATUS_LENGTH_MIN: usize = 3;
 
-/// What an answer to Get Chassis Status says of the power, and what is worth a note beside.
+/// Returns the power state in an answer to Get Chassis Status, and an optional note for the log.
 fn read_status(response: &Response) -> (PowerState, Option<String>) {
     let unknown = |why: String| (PowerState::Unknown(why), None);
     if !response.completion.is_ok() {
@@ -187,7 +188,7 @@ fn read_status(response: &Response) -> (PowerState, Option<String>) {
     if power & Bits::ON != 0 {
         return (PowerState::On, note);
     }
-    // A BMC that reports a fault of the power, or of its own control over it, does not vouch for "off".
+    // "Off" is not reliable if the BMC also reports a power fault or a power control fault.
     if power & (Bits::FAULT | Bits::CONTROL_FAULT) != 0 {
         return unknown(format!(
             "the bmc says off, but with {}, so its word is not enough",

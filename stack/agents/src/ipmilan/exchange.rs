@@ -1,4 +1,4 @@
-//! One session with one BMC: log in, ask, ask again when nothing comes, say goodbye.
+//! A session with one BMC: login, requests with retransmission, and logout.
 
 use std::time::Duration;
 
@@ -15,16 +15,16 @@ use crate::{
     line::{Dialogue, Line, Waited},
 };
 
-/// How long the goodbye may take.
+/// The time limit for closing a session.
 const CLOSE_TRY: Duration = Duration::from_millis(500);
 
-/// After so many tries without an answer in the middle of a login, the BMC has probably forgotten it.
+/// The number of unanswered tries during a login after which the BMC has probably forgotten it.
 const LOGIN_TRIES: u32 = 3;
 
-/// How long the first try waits for an answer that this kind of BMC is not known to give.
+/// The timeout of the first try of a request that this kind of BMC usually ignores.
 const UNLIKELY: Duration = Duration::from_millis(100);
 
-/// An open session.
+/// An open session with a BMC.
 pub(crate) struct Session {
     line: Line,
     client: Client,
@@ -48,7 +48,7 @@ impl Dialogue for Client {
 }
 
 impl Session {
-    /// Logs in, at longest until `until`.
+    /// Logs in, and gives up at `until`.
     pub(crate) fn open(
         context: &mut Context<'_>,
         target: &Target,
@@ -60,7 +60,7 @@ impl Session {
         let mut heard = false;
         let mut datagram = session.client.start(&mut |buf| context.random(buf));
         loop {
-            // Before anything is heard the same first question is asked until the end.
+            // Until the BMC first answers, the first request is repeated without a limit on the tries.
             let tries = if heard { LOGIN_TRIES } else { u32::MAX };
             if !lists_suites && session.client.waits_for().ends_with("cipher suites") {
                 session.line.first_try = UNLIKELY;
@@ -79,7 +79,8 @@ impl Session {
                 }
                 Waited::Silence(silence) if heard => {
                     let step = session.client.waits_for();
-                    // An IPMI 1.5 BMC drops what is not authenticated (IPMI 2.0 §6.11.4); RMCP+ ones say why.
+                    // An IPMI 1.5 BMC silently drops unauthenticated messages (IPMI 2.0 §6.11.4). With RMCP+,
+                    // it reports the reason.
                     let lan = matches!(login.interface, Interface::Lan { .. });
                     let hint =
                         if lan && step.contains("activate") { "; a wrong password looks so" } else { "" };
@@ -97,7 +98,7 @@ impl Session {
         }
     }
 
-    /// Asks one question, at longest until `until`.
+    /// Sends one request and returns its answer, or gives up at `until`.
     pub(crate) fn ask(
         &mut self,
         context: &mut Context<'_>,
@@ -120,7 +121,8 @@ impl Session {
         }
     }
 
-    /// Ends the session. The BMC has few, so it is told even when nobody waits for its answer.
+    /// Closes the session. A BMC has few sessions, so the request is sent even if there is no time to wait
+    /// for the answer.
     pub(crate) fn close(mut self, context: &mut Context<'_>) {
         let datagram = self.client.close(&mut |buf| context.random(buf));
         if !datagram.is_empty() {

@@ -1,4 +1,4 @@
-//! What a BMC's refusal means for the next attempt.
+//! Classifies the refusals of a BMC as transient or permanent.
 
 use fencelab_wire::ipmi::{
     Completion, NetFn, Response, client::Refused, command::completion::meaning, command::number::SEND_MESSAGE,
@@ -6,14 +6,14 @@ use fencelab_wire::ipmi::{
 
 use crate::failure::{Failure, Step};
 
-/// RMCP+ status codes that another attempt may not meet (IPMI 2.0 table 13-15): no room for a session (also at this
-/// level), and sessions that the BMC has forgotten in the middle.
+/// The transient status codes of RMCP+ (IPMI 2.0 table 13-15). The BMC has no room for a session, or none at
+/// this privilege level, or has forgotten the session during the login.
 const PASSING_STATUS: &[u8] = &[0x01, 0x02, 0x08, 0x0b];
 
 /// Completion codes of Activate Session that say "no slot free" (IPMI 2.0 §22.17).
 const NO_SLOT: std::ops::RangeInclusive<u8> = 0x81..=0x83;
 
-/// Completion codes with which any command may be turned down for the moment.
+/// Returns whether a completion code refuses a command only temporarily.
 pub(crate) fn is_busy(completion: Completion) -> bool {
     // 0xd2: BMC initialization in progress.
     matches!(
@@ -22,7 +22,7 @@ pub(crate) fn is_busy(completion: Completion) -> bool {
     )
 }
 
-/// A failure to log in.
+/// Converts a refused login to a failure.
 pub(crate) fn refusal(refused: &Refused) -> Failure {
     let passing = match refused {
         Refused::Status { status, .. } => PASSING_STATUS.contains(status),
@@ -30,7 +30,7 @@ pub(crate) fn refusal(refused: &Refused) -> Failure {
             is_busy(*completion)
                 || (step.to_lowercase().contains("activate") && NO_SLOT.contains(&completion.0))
         }
-        // What is malformed was damaged on its way, or comes from a BMC that is just starting.
+        // A malformed message was damaged in transit, or comes from a BMC that is still starting.
         Refused::Malformed { .. } | Refused::OtherAlgorithms => true,
         _ => false,
     };
@@ -43,10 +43,11 @@ pub(crate) fn refusal(refused: &Refused) -> Failure {
     if passing { Failure::passing(Step::Login, seen) } else { Failure::lasting(Step::Login, seen) }
 }
 
-/// Completion codes of Send Message that another attempt may not meet: lost arbitration, bus error (IPMI 2.0 §22.7).
+/// The transient completion codes of Send Message: lost arbitration and bus error (IPMI 2.0 §22.7).
 const BUS_TROUBLE: [Completion; 2] = [Completion(0x81), Completion(0x82)];
 
-/// The failure when a BMC does not pass a request on to the controller behind it. A BMC that is only busy is asked again.
+/// Returns the failure if a BMC does not forward a request to the bridged controller. A BMC that is only busy
+/// is asked again.
 pub(crate) fn not_passed_on(target: Option<u8>, response: &Response) -> Option<Failure> {
     let target = target?;
     let completion = response.completion;

@@ -1,4 +1,4 @@
-//! The options of the agent as what they mean.
+//! Checks the options of the IPMI agents, and converts them to settings.
 
 use fencelab_link::Target;
 use fencelab_wire::Secret;
@@ -20,7 +20,7 @@ const USERNAME_MAX: usize = 16;
 /// The length of a BMC key in bytes (IPMI 2.0 §13.33).
 const KEY_MAX: usize = 20;
 
-/// Whom to speak to, and how.
+/// The address and the login of a BMC.
 #[derive(Clone, Debug)]
 pub(crate) struct Settings {
     pub(crate) target: Target,
@@ -28,7 +28,7 @@ pub(crate) struct Settings {
 }
 
 impl Settings {
-    /// What is wrong with the options, and what is worth a note.
+    /// Returns errors and notes about the options.
     pub(crate) fn check(values: &Values) -> (Vec<String>, Vec<String>) {
         let mut wrong = Vec::new();
         let mut notes = Vec::new();
@@ -60,7 +60,7 @@ impl Settings {
         (wrong, notes)
     }
 
-    /// The settings that the options make.
+    /// Converts the options.
     pub(crate) fn new(values: &Values) -> Result<Self, Failure> {
         let target = target(values);
 
@@ -112,7 +112,7 @@ fn cipher(values: &Values) -> Result<Option<u8>, Failure> {
     }
 }
 
-/// The controller behind the BMC that is meant, if it is not the BMC itself.
+/// Returns the address of the bridged controller, unless the BMC itself is meant.
 fn bridged(values: &Values) -> Result<Option<u8>, Failure> {
     let Some(text) = values.filled("target") else { return Ok(None) };
     match number(text) {
@@ -144,7 +144,7 @@ fn hex_digit(digit: u8) -> Option<u8> {
     char::from(digit).to_digit(16).and_then(|digit| u8::try_from(digit).ok())
 }
 
-/// A number as ipmitool reads one: decimal, or hexadecimal after `0x`.
+/// Parses a number as ipmitool does: decimal, or hexadecimal after `0x`.
 fn number(text: &str) -> Option<u8> {
     let text = text.trim();
     match text.strip_prefix("0x").or_else(|| text.strip_prefix("0X")) {

@@ -1,12 +1,13 @@
-//! Options on the command line, as GNU getopt reads them.
+//! Parses options on the command line, as GNU getopt does.
 
 use super::{Kind, Opt, Values, suggest::is_printable_key, suggest::suggest, values::boolean};
 use crate::failure::{Failure, Step};
 
-/// Reads the options; the second part is what to warn of. No message repeats a value: it may be a secret.
+/// Parses the options, and returns them with warnings. No message contains a value, because it could be a
+/// secret.
 ///
 /// # Errors
-/// An unknown or ambiguous option, a value that is missing or not wanted.
+/// If an option is unknown or ambiguous, or a value is missing or not allowed.
 pub(crate) fn parse_argv(options: &[Opt], args: &[String]) -> Result<(Values, Vec<String>), Failure> {
     let mut values = Values::default();
     let mut unused = 0;
@@ -33,7 +34,7 @@ pub(crate) fn parse_argv(options: &[Opt], args: &[String]) -> Result<(Values, Ve
                     take(&mut values, option, None, name)?;
                     continue;
                 }
-                // The rest of the cluster is the value; if there is none, the next argument is.
+                // The rest of the argument is the value. If it is empty, the next argument is.
                 let tail = cluster.get(at + letter.len_utf8()..).filter(|tail| !tail.is_empty());
                 take(&mut values, option, tail.or_else(|| rest.next().map(String::as_str)), name)?;
                 break;
@@ -58,7 +59,8 @@ fn take(
             values.verbose_count += u32::from(option.name == "verbose");
             values.set(option, "1");
         }
-        // Beyond getopt: a flag with a boolean, so that a default can be switched off here as on stdin.
+        // Unlike getopt, this accepts a boolean for a flag, so that a default can be switched off as on
+        // stdin.
         (Kind::Flag, Some(value)) => match boolean(value) {
             Some(on) => values.set(option, if on { "1" } else { "0" }),
             None => return Err(failure(format!("{} takes no value, or yes or no", name()))),
@@ -80,7 +82,7 @@ fn find_short(options: &[Opt], letter: char) -> Result<&Opt, Failure> {
     })
 }
 
-/// The option of this long name, or of the only one that begins so.
+/// Returns the option with this long name, or the only one that begins with it.
 fn find_long<'a>(options: &'a [Opt], name: &str) -> Result<&'a Opt, Failure> {
     let name = name.replace('_', "-");
     if let Some(exact) = options.iter().find(|option| option.long_name().replace('_', "-") == name) {

@@ -1,22 +1,22 @@
-//! One option, as data.
+//! The description of one option of an agent.
 
-/// What values an option takes.
+/// The type of an option's value.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Kind {
     /// Present or not on the command line, a boolean on stdin.
     Flag,
     /// Any text.
     Text,
-    /// A whole number, not negative.
+    /// An integer that is not negative.
     Integer,
-    /// A whole number of seconds, not negative.
+    /// A whole number of seconds that is not negative.
     Seconds,
-    /// One of these; case does not matter.
+    /// One of these words, in any case.
     Choice(&'static [&'static str]),
 }
 
 impl Kind {
-    /// The type in the metadata.
+    /// Returns the name of the type in the metadata.
     pub(crate) fn metadata(self) -> &'static str {
         match self {
             Self::Flag => "boolean",
@@ -28,20 +28,20 @@ impl Kind {
     }
 }
 
-/// An option. `Copy`, so that an agent takes it from the table and changes what differs.
+/// The description of an option. It is `Copy`, so that an agent can take a standard option and adapt it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Opt {
     /// The name in metadata and on stdin.
     pub(crate) name: &'static str,
-    /// The older name, still taken.
+    /// A deprecated name that is still accepted.
     pub(crate) older: Option<&'static str>,
-    /// A name that stdin takes too, but the metadata does not speak of.
+    /// A further name that is accepted on stdin, but is not in the metadata.
     alias: Option<&'static str>,
     /// The short option.
     pub(crate) short: Option<char>,
-    /// The older short option, still taken.
+    /// A deprecated short option that is still accepted.
     pub(crate) older_short: Option<char>,
-    /// What values it takes.
+    /// The type of the value.
     pub(crate) kind: Kind,
     /// The value if none is given.
     pub(crate) default: Option<&'static str>,
@@ -49,16 +49,17 @@ pub(crate) struct Opt {
     pub(crate) required: bool,
     /// Whether its value must never be shown.
     pub(crate) secret: bool,
-    /// What the usage text calls its value.
+    /// The placeholder for the value in the usage text.
     pub(crate) value: &'static str,
-    /// Its place in metadata and usage: lower comes first, then by name.
+    /// The position in the metadata and the usage text. Lower numbers come first, and equal ones are sorted
+    /// by name.
     pub(crate) order: u16,
-    /// What it is for.
+    /// The help text.
     pub(crate) text: &'static str,
 }
 
 impl Opt {
-    /// An option of an agent's own, among the first in the metadata.
+    /// Returns an option that only one agent has. Such options come early in the metadata.
     pub(crate) const fn new(name: &'static str, kind: Kind, text: &'static str) -> Self {
         let value = match kind {
             Kind::Seconds => "seconds",
@@ -117,17 +118,17 @@ impl Opt {
         Self { text, ..self }
     }
 
-    /// The long option without its leading dashes.
+    /// Returns the long option without its leading dashes.
     pub(crate) fn long_name(&self) -> String {
         self.name.replace('_', "-")
     }
 
-    /// Whether the command line gives it a value.
+    /// Returns whether the option takes a value on the command line.
     pub(crate) fn takes_value(&self) -> bool {
         self.kind != Kind::Flag
     }
 
-    /// Whether `key` on stdin means this option: its name or its older name, with `_` or `-`.
+    /// Returns whether `key` on stdin means this option. It may be any of its names, with `_` or `-`.
     pub(crate) fn answers_to(&self, key: &str) -> bool {
         let same = |name: &str| {
             name.len() == key.len()
@@ -139,7 +140,7 @@ impl Opt {
         same(self.name) || self.older.is_some_and(same) || self.alias.is_some_and(same)
     }
 
-    /// How the usage text and the metadata show it: `-a, --ip=[address]`.
+    /// Returns the option as the usage text and the metadata show it, such as `-a, --ip=[address]`.
     pub(crate) fn mixed(&self) -> String {
         let short = self.short.map(|short| format!("-{short}, ")).unwrap_or_default();
         let value = if self.takes_value() { format!("=[{}]", self.value) } else { String::new() };

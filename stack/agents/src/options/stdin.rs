@@ -1,4 +1,4 @@
-//! Options on standard input: one `key=value` a line.
+//! Parses options on standard input, which has one `key=value` on each line.
 
 use super::{
     Kind, Opt, Values,
@@ -7,14 +7,15 @@ use super::{
 };
 use crate::failure::{Failure, Step};
 
-/// Keys that callers send to every agent, wanted or not.
+/// The keys that callers send to every agent, whether or not it has such an option.
 const IGNORED: &[&str] = &["nodename"];
 
-/// Reads the options; the second part is what to warn of. No warning repeats a value: it may be a secret.
+/// Parses the options, and returns them with warnings. No warning contains a value, because it could be a
+/// secret.
 ///
 /// # Errors
-/// When no action is named, but something is that is not known: that may be a misspelt action, and the default one
-/// would power a node off.
+/// If there is an unknown key and no action. The key may be a misspelt `action`, and the default action would
+/// switch a node off.
 pub(crate) fn parse_stdin(options: &[Opt], text: &str) -> Result<(Values, Vec<String>), Failure> {
     let mut values = Values::default();
     let mut warnings = Vec::new();

@@ -1,4 +1,4 @@
-//! "Did you mean".
+//! Suggests the intended option for a misspelt key.
 
 use super::Opt;
 

@@ -1,4 +1,4 @@
-//! The standard options. An agent names those it has, and changes what differs.
+//! The standard options. Each agent selects some of them, and adapts them.
 
 use super::{Kind, Opt};
 
@@ -8,7 +8,7 @@ const SECURITY_LEVELS: &[&str] = &["noAuthNoPriv", "authNoPriv", "authPriv"];
 const PRIVACY_PROTOCOLS: &[&str] = &["DES", "AES", "3DES", "AES-192", "AES-256", "AES-192-C", "AES-256-C"];
 const METHODS: &[&str] = &["onoff", "cycle"];
 
-/// What every agent has.
+/// The options of every agent.
 pub(crate) const ALWAYS: &[&str] = &[
     "action",
     "debug_file",
@@ -28,16 +28,16 @@ pub(crate) const ALWAYS: &[&str] = &[
     "version",
 ];
 
-/// What an agent of a device with an address has.
+/// The options for a device with an address.
 pub(crate) const IP: &[&str] = &["ip", "ipport"];
 
-/// What an agent of a device with users has.
+/// The options for a device with users.
 pub(crate) const LOGIN: &[&str] = &["username", "password", "password_script"];
 
-/// What an agent of a device with a single plug has: the plug may name the device.
+/// The options for a device with a single plug, where the plug may be the address of the device.
 pub(crate) const PORT_AS_IP: &[&str] = &["plug", "port_as_ip"];
 
-/// What an agent of a device that speaks SNMP has, beside address and login.
+/// The options for SNMP, in addition to the address and the login.
 pub(crate) const SNMP: &[&str] = &[
     "community",
     "snmp_auth_prot",
@@ -51,11 +51,11 @@ pub(crate) const SNMP: &[&str] = &[
     "snmpwalk_path",
 ];
 
-/// What an agent has that speaks SSH.
+/// The options for SSH.
 pub(crate) const SSH: &[&str] =
     &["identity_file", "inet4_only", "inet6_only", "ssh", "ssh_options", "ssh_path"];
 
-/// What an agent has whose fellows in the field call a program as another user.
+/// The options of agents whose counterparts from ClusterLabs run a program as another user.
 pub(crate) const SUDO: &[&str] = &["use_sudo", "sudo_path"];
 
 /// Returns the options of an agent that reaches the controller of one server over TLS.
@@ -71,7 +71,7 @@ pub(crate) fn over_tls() -> impl Iterator<Item = Opt> {
     [ALWAYS, IP, LOGIN, PORT_AS_IP, TLS].concat().into_iter().filter_map(standard).map(adapt)
 }
 
-/// The standard option of this name.
+/// Returns the standard option of this name.
 pub(crate) fn standard(name: &str) -> Option<Opt> {
     STANDARD.iter().copied().find(|option| option.name == name)
 }

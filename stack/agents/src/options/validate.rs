@@ -1,4 +1,4 @@
-//! The checks that need no device.
+//! Checks the values of options before any contact with the device.
 
 use super::{
     Kind, Opt, Values,
@@ -6,19 +6,19 @@ use super::{
 };
 use crate::action::Action;
 
-/// What an agent insists on.
+/// The options that an agent requires.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Needs {
     /// A user name.
     pub(crate) username: bool,
     /// A password, a password script, or a key.
     pub(crate) password: bool,
-    /// A plug, for every action that moves or asks one.
+    /// A plug, for every action that queries or switches one.
     pub(crate) plug: bool,
 }
 
-/// Checks the values, and brings choices and numbers into their canonical form. What is wrong is said without the
-/// value, which may be a secret in the wrong place.
+/// Checks the values, and converts choices and numbers to their canonical form. The returned errors contain
+/// no values, because a value could be a misplaced secret.
 pub(crate) fn validate(options: &[Opt], needs: Needs, action: Action, values: &mut Values) -> Vec<String> {
     let mut wrong = Vec::new();
     let has = |name: &str| options.iter().any(|option| option.name == name);
@@ -57,7 +57,7 @@ pub(crate) fn validate(options: &[Opt], needs: Needs, action: Action, values: &m
             Kind::Seconds if whole_number(text).is_none() => {
                 wrong.push(format!("--{long} must be a time in whole seconds"));
             }
-            // A bad verbose level is no reason not to fence: it is warned about elsewhere.
+            // An invalid verbose level must not prevent fencing. It causes a warning elsewhere.
             Kind::Integer if option.name != "verbose_level" && whole_number(text).is_none() => {
                 wrong.push(format!("--{long} must be a whole number"));
             }

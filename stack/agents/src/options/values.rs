@@ -1,4 +1,4 @@
-//! The options that were given.
+//! The values that the options have in one run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,7 +6,7 @@ use fencelab_wire::Secret;
 
 use super::Opt;
 
-/// Values by the name of the option. It has no `Debug`: some are secret.
+/// The values of an agent's options, by name. It has no `Debug`, because some are secret.
 #[derive(Clone, Default)]
 pub(crate) struct Values {
     given: BTreeMap<&'static str, String>,
@@ -17,7 +17,7 @@ pub(crate) struct Values {
 }
 
 impl Values {
-    /// Sets a value; the last one wins.
+    /// Sets a value, and replaces any earlier one.
     pub(crate) fn set(&mut self, option: &Opt, value: impl Into<String>) {
         self.given.insert(option.name, value.into());
     }
@@ -37,43 +37,43 @@ impl Values {
         self.given.contains_key(name) && !self.defaults.contains(name)
     }
 
-    /// The text, if it was given (or has a default); it may be empty.
+    /// Returns the given value or the default, which may be empty.
     pub(crate) fn text(&self, name: &str) -> Option<&str> {
         self.given.get(name).map(String::as_str)
     }
 
-    /// The text, if it was given and is not empty.
+    /// Returns the value, unless it is missing or empty.
     pub(crate) fn filled(&self, name: &str) -> Option<&str> {
         self.text(name).filter(|text| !text.is_empty())
     }
 
-    /// A flag. Every writer stores `1` or `0` ([`boolean`]).
+    /// Returns a flag. Flags are always stored as `1` or `0` ([`boolean`]).
     pub(crate) fn flag(&self, name: &str) -> bool {
         self.text(name) == Some("1")
     }
 
-    /// A number that `validate` has seen; 0 if there is none.
+    /// Returns a number that `validate` has checked, or 0 if there is none.
     pub(crate) fn number(&self, name: &str) -> u32 {
         self.text(name).and_then(whole_number).unwrap_or(0)
     }
 
-    /// A secret.
+    /// Returns a value as a secret.
     pub(crate) fn secret(&self, name: &str) -> Option<Secret> {
         self.text(name).map(Secret::from)
     }
 
-    /// Replaces a value after the fact: its canonical form, or the output of a script.
+    /// Replaces a value with its canonical form, or with the output of a script.
     pub(crate) fn replace(&mut self, name: &'static str, value: String) {
         self.given.insert(name, value);
     }
 
-    /// The secrets among the values, to be kept out of the log.
+    /// Returns the values that the log must mask.
     pub(crate) fn secrets<'a>(&'a self, options: &'a [Opt]) -> impl Iterator<Item = &'a str> {
         options.iter().filter(|option| option.secret).filter_map(|option| self.text(option.name))
     }
 }
 
-/// A boolean as stdin has it.
+/// Parses a boolean as it is written on stdin.
 pub(crate) fn boolean(text: &str) -> Option<bool> {
     match text.to_ascii_lowercase().as_str() {
         "1" | "yes" | "on" | "true" => Some(true),
@@ -82,7 +82,7 @@ pub(crate) fn boolean(text: &str) -> Option<bool> {
     }
 }
 
-/// A whole number that is not negative.
+/// Parses an integer that is not negative.
 pub(crate) fn whole_number(text: &str) -> Option<u32> {
     text.trim().parse().ok()
 }

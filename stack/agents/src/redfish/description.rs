@@ -1,4 +1,4 @@
-//! Names, texts and options.
+//! The name, texts and options of `fence_redfish`.
 
 use super::{device::Device, settings::Settings};
 use crate::{
@@ -7,7 +7,7 @@ use crate::{
     options::{Kind, Needs, Opt, over_tls},
 };
 
-/// The names.
+/// The name of the Redfish agent.
 pub(crate) const NAMES: &[AgentName] =
     &[AgentName { name: "fence_redfish", description: "Fence agent for servers with a Redfish service" }];
 
@@ -29,7 +29,7 @@ const OWN: &[Opt] = &[
     .value("uri"),
 ];
 
-/// The agent of this name, if it is ours.
+/// Returns the Redfish agent, if it has this name.
 pub(crate) fn agent(name: &str) -> Option<Agent> {
     let own = NAMES.iter().find(|own| own.name == name)?;
     Some(Agent {

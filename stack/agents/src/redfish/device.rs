@@ -1,4 +1,4 @@
-//! The services of a run as fence devices.
+//! The implementation of `Fence` for Redfish services, which finds the right system and reads and resets it.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -16,28 +16,29 @@ use crate::{
     uri,
 };
 
-/// The most systems of a service of which each is looked at to find the machines among them.
+/// The maximum number of systems that are read to find the machines among them.
 const SYSTEMS_MAX: usize = 8;
 
-/// The most pages of a list of systems.
+/// The maximum number of pages in a list of systems.
 const PAGES_MAX: usize = 16;
 
-/// How many answers a question about a system may need: the root, the list, the system and its chassis.
+/// The number of requests that a query for a system may need: the root, the list, the system and its chassis.
 const ANSWERS: u32 = 4;
 
-/// One service, or several under `port_as_ip`.
+/// A Redfish service, or several under `port_as_ip`.
 pub(crate) struct Device {
     settings: Settings,
     services: BTreeMap<String, Service>,
 }
 
+/// The client for one service, and what it has found out so far.
 struct Service {
     client: Client,
-    /// The address of the system that is meant, once it is known.
+    /// The path of the system to fence, once it is known.
     system: Option<String>,
-    /// Where that takes orders.
+    /// The path of that system's reset action.
     reset: Option<String>,
-    /// Whether its chassis tells nothing, and need not be asked.
+    /// Whether its chassis gives no evidence about its power, and need not be read.
     is_chassis_silent: bool,
 }
 
@@ -80,7 +81,7 @@ fn parent(path: &str) -> &str {
     list.filter(|list| !list.is_empty()).unwrap_or("/")
 }
 
-/// Until when a question may be answered.
+/// Returns the deadline for a query that starts now.
 fn limit(context: &Context<'_>) -> Duration {
     context.until(context.timing.login().saturating_add(context.timing.shell().saturating_mul(ANSWERS)))
 }
@@ -91,7 +92,7 @@ impl Service {
         Resource::parse(self.client.target.clone(), path, &response.body)
     }
 
-    /// Reads the system that is meant. It is looked for only once, so that a run never deals with two systems.
+    /// Reads the system to fence. It is searched only once, so that a run never deals with two systems.
     fn system(
         &mut self,
         settings: &Settings,
@@ -131,7 +132,7 @@ impl Service {
             }
             return Ok(resource);
         }
-        // A service may send an unknown member to its list, whose only system is then another one.
+        // A service may redirect an unknown member to its list, whose only system is then another one.
         if uri::segments(&resource.path).last() != uri::segments(path).last() {
             let seen = format!("GET {path}: redirected to the list {}; check systems_uri", resource.path);
             return Err(Failure::lasting(Step::Options, seen));
@@ -267,7 +268,8 @@ impl Fence for Device {
     }
 
     fn doubts_off(&self) -> bool {
-        // Some services say it of a running machine after they have restarted, and of one that is just starting.
+        // Some services report off for a running machine after they have restarted, and for a machine that is
+        // starting.
         true
     }
 

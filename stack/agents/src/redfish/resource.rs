@@ -1,4 +1,4 @@
-//! A Redfish resource, and what it says (DMTF DSP0266 and DSP2046).
+//! Parses Redfish resources, and checks their links (DMTF DSP0266 and DSP2046).
 
 use fencelab_link::Target;
 use serde_json::Value;
@@ -24,7 +24,7 @@ impl Resource {
     pub(super) fn parse(origin: Target, path: String, body: &[u8]) -> Result<Self, Failure> {
         match serde_json::from_slice(body) {
             Ok(json @ Value::Object(_)) => Ok(Self { origin, path, json }),
-            // Of two documents in one answer, either could be the true one.
+            // If an answer has two documents, either could be the true one.
             _ => Err(Failure::passing(Step::Parse, format!("GET {path}: the answer is not one JSON object"))),
         }
     }

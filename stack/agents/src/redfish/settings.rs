@@ -1,4 +1,4 @@
-//! The options of the agent as what they mean.
+//! Converts the options of `fence_redfish` to settings.
 
 use fencelab_link::{Target, Way};
 use fencelab_wire::Secret;
@@ -11,21 +11,21 @@ use crate::{
     uri::escape,
 };
 
-/// Whom to speak to, and about what.
+/// The address and the login of a Redfish service, and the system to fence.
 #[derive(Clone, Debug)]
 pub(crate) struct Settings {
     target: Target,
     way: Way,
     user: String,
     password: Secret,
-    /// Where the service begins, with a slash at its end.
+    /// The path of the service root, with a final slash.
     pub(crate) root: String,
     /// The system, if it was named.
     pub(crate) system: Option<String>,
 }
 
 impl Settings {
-    /// The settings that the options make.
+    /// Converts the options.
     pub(crate) fn new(values: &Values) -> Result<Self, Failure> {
         let wrong = |seen: &str| Err(Failure::lasting(Step::Options, seen));
         let user = values.text("username").unwrap_or_default();
@@ -50,7 +50,7 @@ impl Settings {
         })
     }
 
-    /// A client of the service of a plug: the plug is its address, or there is one service.
+    /// Returns a client for the service that has a plug. Under `port_as_ip`, the plug is its address.
     pub(crate) fn client(&self, plug: &str) -> Client {
         let target = with_address(&self.target, plug);
         Client::new(target, self.way.clone(), (&self.user, &self.password), super::resource::is_about_state)

@@ -1,4 +1,4 @@
-//! Names, texts and options.
+//! The names, texts and options of the SNMP agents.
 
 use super::{
     device::Device,
@@ -14,7 +14,7 @@ use crate::{
     options::{ALWAYS, IP, LOGIN, Needs, Opt, SNMP, standard},
 };
 
-/// Every name.
+/// The names of all SNMP agents.
 pub(crate) const NAMES: &[AgentName] = &[
     APC_SNMP[0],
     APC_SNMP[1],
@@ -62,16 +62,16 @@ const CISCO_MDS_NAMES: &[AgentName] = &[AgentName {
     description: "Fence agent for the Fibre Channel ports of Cisco MDS switches, by SNMP",
 }];
 
-/// What an agent speaks to.
+/// The way in which an agent's devices store their outlets.
 #[derive(Clone, Copy)]
 enum Kind {
-    /// Devices whose outlets stand in tables.
+    /// In tables, with one object for each outlet.
     Tables(Dialects),
-    /// Devices with a string.
+    /// In one string for all outlets.
     Lindy,
 }
 
-/// What differs from agent to agent.
+/// The texts, defaults and devices of one SNMP agent.
 struct Family {
     names: &'static [AgentName],
     long: &'static str,
@@ -79,7 +79,7 @@ struct Family {
     version: Option<&'static str>,
     community: Option<&'static str>,
     power_wait: &'static str,
-    /// Whether the option `switch` is there.
+    /// Whether the agent has the option `switch`.
     switch: bool,
     fabric: bool,
     kind: Kind,
@@ -196,10 +196,10 @@ fcSLOT/PORT, such as fc1/7.",
     },
 ];
 
-/// What these agents have beyond those of the field.
+/// The options that these agents have in addition to those of ClusterLabs' agents.
 const MORE: &[&str] = &["inet4_only", "inet6_only", "missing_as_off", "separator"];
 
-/// The agent of this name, if it is one of ours.
+/// Returns the SNMP agent of this name, if there is one.
 pub(crate) fn agent(name: &str) -> Option<Agent> {
     let (family, own) = FAMILIES
         .iter()

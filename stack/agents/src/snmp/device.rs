@@ -1,4 +1,4 @@
-//! Devices whose outlets stand in tables: everything but Lindy's.
+//! The implementation of `Fence` for SNMP devices whose outlets are in tables, which are all but Lindy's.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,15 +19,15 @@ use crate::{
     fence::{Fence, Outlet, PowerState, Wanted},
 };
 
-/// A device.
+/// An SNMP device whose outlets are in tables.
 pub(crate) struct Device {
     settings: Settings,
     dialects: Dialects,
     session: Option<Session>,
     found: Option<Found>,
-    /// The plugs that were looked up.
+    /// The numbers of the plugs that were already looked up.
     places: BTreeMap<String, Place>,
-    /// The plugs whose state was seen to be one that the dialect documents.
+    /// The plugs whose control object is known to hold a documented state.
     sane: BTreeSet<String>,
 }
 
@@ -47,7 +47,7 @@ impl Device {
         Session::of(&mut self.session, context, &self.settings)
     }
 
-    /// The dialect, which the device is asked for at most once.
+    /// Returns the dialect. The device is asked for it at most once.
     fn found(&mut self, context: &mut Context<'_>) -> Result<Found, Failure> {
         if let Some(found) = self.found {
             return Ok(found);
@@ -60,7 +60,7 @@ impl Device {
         Ok(found)
     }
 
-    /// The numbers of a plug: it is written so, or it is the name of exactly one.
+    /// Returns the numbers of a plug, which is given by these numbers or by a unique name.
     fn place(&mut self, context: &mut Context<'_>, plug: &str) -> Result<Place, Failure> {
         let Found { dialect, .. } = self.found(context)?;
         if let Some(place) = self.places.get(plug) {
@@ -88,7 +88,7 @@ impl Device {
         Ok(place)
     }
 
-    /// The object of a plug.
+    /// Returns the object of a plug in a column.
     fn object(&mut self, context: &mut Context<'_>, plug: &str, column: &Column) -> Result<Oid, Failure> {
         let place = self.place(context, plug)?;
         let object = column.object(&place);
@@ -96,8 +96,8 @@ impl Device {
             .ok_or_else(|| Failure::lasting(Step::Options, format!("plug {plug}: no device has such a plug")))
     }
 
-    /// Why the object of a plug is not there. Only a device that has the table, and is known to speak of plugs in
-    /// it, can say that it does not have the plug.
+    /// Returns the failure for a missing object. The plug counts as absent only if the device is a known
+    /// model and has the table.
     fn missing(
         &mut self,
         context: &mut Context<'_>,
@@ -115,7 +115,7 @@ impl Device {
         Ok(Failure { step: Step::Command, seen: format!("{seen}: the device has no such plug"), kind })
     }
 
-    /// Whether a plug that was switched off is really so, as far as the device tells that apart.
+    /// Checks that a plug that was switched off really is off, if the device has a separate object for that.
     fn confirm(
         &mut self,
         context: &mut Context<'_>,
@@ -131,8 +131,8 @@ impl Device {
         })
     }
 
-    /// Whether the object that is about to be written holds what the dialect documents. Where state and order are one object,
-    /// a wrong object would be read back as it was written, and so would prove everything.
+    /// Fails unless the object that is about to be written holds a documented state. If state and order are
+    /// one object, a wrong object would be read back as it was written, and would falsely confirm the order.
     fn sane(&mut self, context: &mut Context<'_>, plug: &str, dialect: &Dialect) -> Result<(), Failure> {
         let Some(range) = dialect.range else { return Ok(()) };
         if self.sane.contains(plug) {
@@ -217,7 +217,7 @@ impl Fence for Device {
     fn close(&mut self, _: &mut Context<'_>) {}
 }
 
-/// An order that no device of these has.
+/// Returns the failure for an order that no SNMP device supports.
 pub(crate) fn no_such_order() -> Failure {
     Failure::lasting(Step::Command, "there is no such order to this device")
 }

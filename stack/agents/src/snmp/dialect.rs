@@ -1,17 +1,17 @@
-//! What devices of one kind call their outlets, as data.
+//! The description of the objects and codes that one kind of SNMP device uses for its outlets.
 
 use fencelab_wire::snmp::{Oid, Value};
 
 use super::index::{Column, Notation};
 use crate::fence::{PowerState, Wanted};
 
-/// The object that tells what a device is (RFC 3418, sysObjectID.0).
+/// The object that identifies the model of a device (RFC 3418, sysObjectID.0).
 pub(crate) const SYS_OBJECT_ID: &[u32] = &[1, 3, 6, 1, 2, 1, 1, 2, 0];
 
-/// A column whose values are codes.
+/// A column with its codes for on and off.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Codes {
-    /// Where they stand.
+    /// The column.
     pub(crate) column: Column,
     /// The code for a plug with power.
     pub(crate) on: i32,
@@ -20,12 +20,12 @@ pub(crate) struct Codes {
 }
 
 impl Codes {
-    /// The codes for on and off of a column.
+    /// Returns a column with these codes.
     pub(crate) const fn new(column: Column, on: i32, off: i32) -> Self {
         Self { column, on, off }
     }
 
-    /// What a value says of the power. Only the documented codes, as integers, say anything.
+    /// Returns the state that a value means. Only the documented codes count, and only as integers.
     pub(crate) fn read(&self, value: &Value) -> PowerState {
         match value {
             Value::Integer(code) if *code == i64::from(self.on) => PowerState::On,
@@ -40,7 +40,7 @@ impl Codes {
         }
     }
 
-    /// The value that orders a state.
+    /// Returns the value that orders a state.
     pub(crate) fn order(&self, wanted: Wanted) -> Value {
         Value::Integer(i64::from(match wanted {
             Wanted::On => self.on,
@@ -49,18 +49,18 @@ impl Codes {
     }
 }
 
-/// A column that tells whether a plug that was switched off is still on: where the one object is what was wanted, and the other
-/// what is.
+/// A column that shows whether a plug is still on after it was switched off. It is for devices that report
+/// the ordered and the actual state separately.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Confirmation {
-    /// Where it stands.
+    /// The column.
     pub(crate) column: Column,
     /// The code of a plug that is still on.
     pub(crate) on: i32,
 }
 
 impl Confirmation {
-    /// The state of a plug that was switched off; a device without the object leaves it at that.
+    /// Returns the state of a plug that was switched off. It is off if the device lacks the object.
     pub(crate) fn judge(&self, value: Option<&Value>) -> PowerState {
         let name = self.column.name;
         match value {
@@ -74,34 +74,34 @@ impl Confirmation {
     }
 }
 
-/// The codes that a column of states may hold at all, known or not.
+/// The lowest and the highest code that a column of states can hold.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Range(pub(crate) i32, pub(crate) i32);
 
 impl Range {
-    /// Whether a value is one of them.
+    /// Returns whether a value is in the range.
     pub(crate) fn holds(self, value: &Value) -> bool {
         matches!(value, Value::Integer(code) if (i64::from(self.0)..=i64::from(self.1)).contains(code))
     }
 }
 
-/// How the plugs of a device are listed.
+/// The way in which `list` names the plugs of a device.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Listing {
     /// By number, with their names if the device keeps some.
     Named,
     /// By number, which is the alias too.
     Numbered,
-    /// Interfaces by their description, with the alias that somebody gave them (IF-MIB).
+    /// Interfaces by their description, with the alias that an operator gave them (IF-MIB).
     Interfaces,
-    /// The interfaces whose description is a Fibre Channel port, by that.
+    /// Only the interfaces that are Fibre Channel ports, by their description.
     Ports,
 }
 
-/// How one of several dialects of the same identity is known.
+/// The feature that distinguishes a dialect from others with the same sysObjectID.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Sign {
-    /// The identity is enough.
+    /// The sysObjectID is enough.
     Identity,
     /// The column of states has this dialect's index.
     Index,
@@ -109,43 +109,43 @@ pub(crate) enum Sign {
     Firmware {
         /// The object of the version.
         version: &'static [u32],
-        /// It holds one of these.
+        /// The version contains one of these words.
         words: &'static [&'static str],
         /// The column.
         column: &'static [u32],
     },
 }
 
-/// A kind of devices.
+/// The objects and codes of one kind of SNMP device.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Dialect {
-    /// What it is called in texts.
+    /// The name in messages.
     pub(crate) name: &'static str,
-    /// The values of sysObjectID by which it is known.
+    /// The values of sysObjectID that these devices have.
     pub(crate) identities: &'static [&'static [u32]],
-    /// What else it is known by; of several dialects, the first that has its sign is taken.
+    /// The distinguishing feature. The first dialect whose feature the device has is chosen.
     pub(crate) sign: Sign,
-    /// Where the state of a plug is read.
+    /// The column with the state of each plug.
     pub(crate) status: Codes,
-    /// Where it is seen that a plug that was switched off is so, if that is another object.
+    /// A separate column that confirms that a plug is off.
     pub(crate) confirmation: Option<Confirmation>,
-    /// The code of a plug that is not there.
+    /// The code of a plug that does not exist.
     pub(crate) absent: Option<i32>,
-    /// Where a plug is ordered on or off.
+    /// The column that takes orders.
     pub(crate) control: Codes,
-    /// What the object of an order must hold before it is written, where state and order are one object and another firmware has
-    /// something else there.
+    /// The values that the control object must hold before it is written. It is set if state and order are
+    /// one object, and other firmware has something else there.
     pub(crate) range: Option<Range>,
-    /// Where the names of the plugs are; without it, a plug has no name.
+    /// The column with the names of the plugs, if they have names.
     pub(crate) names: Option<Column>,
-    /// How a plug is written.
+    /// The notation of plugs.
     pub(crate) notation: Notation,
-    /// How the plugs are listed.
+    /// The way in which plugs are listed.
     pub(crate) listing: Listing,
 }
 
 impl Dialect {
-    /// A dialect with outlets that have numbers, and nothing else said of it.
+    /// Returns a dialect with numbered outlets and no optional features.
     pub(crate) const fn new(name: &'static str, status: Codes, control: Codes) -> Self {
         Self {
             name,
@@ -163,21 +163,21 @@ impl Dialect {
     }
 }
 
-/// How the dialect of a device is found.
+/// The dialects that an agent supports, and the way to choose one.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Dialects {
-    /// There is only one; the device is not asked.
+    /// There is only one, so the device is not asked.
     One(&'static Dialect),
-    /// By what the device says that it is.
+    /// The dialect is chosen by the device's sysObjectID.
     Identified {
-        /// The known ones.
+        /// The dialects of known devices.
         known: &'static [Dialect],
-        /// What an unknown device is tried as.
+        /// The dialects that are tried for an unknown device.
         otherwise: &'static [Dialect],
     },
 }
 
-/// The name of a value's type, with the value where it is short.
+/// Returns the name of a value's type, with the value if that is short.
 pub(crate) fn type_name(value: &Value) -> String {
     match value {
         Value::Integer(value) => format!("the integer {value}"),
@@ -196,7 +196,7 @@ pub(crate) fn type_name(value: &Value) -> String {
     }
 }
 
-/// Whether a device that says it is `identity` is one of these.
+/// Returns whether `identity` belongs to one of these models.
 pub(crate) fn is_known(identities: &[&[u32]], identity: &Oid) -> bool {
     identities.iter().any(|known| identity.as_arcs() == *known)
 }

@@ -1,4 +1,4 @@
-//! Which dialect a device speaks.
+//! Finds the dialect of an SNMP device.
 
 use fencelab_wire::snmp::{Oid, Value};
 
@@ -12,15 +12,15 @@ use crate::{
     failure::{Failure, Step},
 };
 
-/// The dialect of a device.
+/// The dialect that was chosen for a device.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Found {
     pub(crate) dialect: &'static Dialect,
-    /// Whether the device is known to speak it, or that is only tried.
+    /// Whether the device is a known model. Otherwise the dialect is only a guess.
     pub(crate) known: bool,
 }
 
-/// Asks the device what it is.
+/// Reads the device's sysObjectID, and chooses its dialect.
 pub(crate) fn identify(
     context: &mut Context<'_>,
     session: &mut Session,
@@ -50,7 +50,7 @@ pub(crate) fn identify(
     Err(unknown_device(identity.as_ref(), &names))
 }
 
-/// Whether a device shows the sign of a dialect.
+/// Returns whether a device has the distinguishing feature of a dialect.
 fn has(context: &mut Context<'_>, session: &mut Session, dialect: &Dialect) -> Result<bool, Failure> {
     match dialect.sign {
         Sign::Identity => Ok(true),
@@ -71,7 +71,7 @@ fn has(context: &mut Context<'_>, session: &mut Session, dialect: &Dialect) -> R
     }
 }
 
-/// What the device says that it is; `None` when it says nothing of the kind.
+/// Returns the device's sysObjectID, or `None` if it reports none.
 pub(crate) fn identity(context: &mut Context<'_>, session: &mut Session) -> Result<Option<Oid>, Failure> {
     match session.get(context, &Oid::from(SYS_OBJECT_ID))? {
         Reading::Value(Value::ObjectId(identity)) => Ok(Some(identity)),
@@ -83,7 +83,7 @@ pub(crate) fn identity(context: &mut Context<'_>, session: &mut Session) -> Resu
     }
 }
 
-/// A device that an agent must not touch.
+/// Returns the failure for a device that the agent must not switch.
 pub(crate) fn unknown_device(identity: Option<&Oid>, known: &[&str]) -> Failure {
     Failure::lasting(Step::Parse, format!("{}; this agent knows {}", say(identity), known.join(", ")))
 }

@@ -1,8 +1,8 @@
-//! How a plug is written, which numbers that makes, and where those stand in the index of an object.
+//! Converts between the notation of a plug, its numbers, and the index of its objects.
 
 use fencelab_wire::snmp::Oid;
 
-/// The numbers that name a plug: an outlet; a switch and an outlet; a PDU, a bank and an outlet.
+/// The numbers of a plug: an outlet, or a switch and an outlet, or a PDU, a bank and an outlet.
 pub(crate) type Place = Vec<u32>;
 
 /// One arc of the index of a table.
@@ -10,7 +10,7 @@ pub(crate) type Place = Vec<u32>;
 pub(crate) enum Arc {
     /// The same for every plug.
     Fixed(u32),
-    /// A number of the plug (counted from 0) and so much more.
+    /// One of the plug's numbers, by its position from 0, plus an offset.
     Part(usize, i32),
 }
 
@@ -26,12 +26,12 @@ pub(crate) struct Column {
 }
 
 impl Column {
-    /// The column itself, where a walk begins.
+    /// Returns the identifier of the column, at which a walk begins.
     pub(crate) fn oid(&self) -> Oid {
         Oid::from(self.base)
     }
 
-    /// The object of a plug; `None` if the plug's numbers make no index.
+    /// Returns the object of a plug, or `None` if its numbers give no valid index.
     pub(crate) fn object(&self, place: &[u32]) -> Option<Oid> {
         let arcs = self.index.iter().map(|arc| match *arc {
             Arc::Fixed(arc) => Some(arc),
@@ -41,7 +41,7 @@ impl Column {
         Some(self.oid().child(&arcs))
     }
 
-    /// The plug of an object; `None` if the object is none of this column's.
+    /// Returns the plug of an object, or `None` if the object is not in this column.
     pub(crate) fn place(&self, object: &Oid) -> Option<Place> {
         let index = object.as_arcs().strip_prefix(self.base)?;
         if index.len() != self.index.len() {
@@ -52,7 +52,7 @@ impl Column {
             match *arc {
                 Arc::Fixed(arc) if arc == found => {}
                 Arc::Fixed(_) => return None,
-                // The parts stand in their order in every table of the field.
+                // In all known tables, the index has the numbers in their order.
                 Arc::Part(_, plus) => place.push(found.checked_add_signed(plus.checked_neg()?)?),
             }
         }
@@ -60,26 +60,27 @@ impl Column {
     }
 }
 
-/// How a plug is written.
+/// The notation of the plugs of an SNMP device.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Notation {
     /// `7`.
     Number,
-    /// `7`, which may be written `1:7`: the device has one switch only, and its fellows have several.
+    /// `7` or `1:7`, for a device with one switch whose related models have several.
     OneSwitch,
     /// `2:7` for outlet 7 of switch 2; `7` alone is on the switch that the options name.
     Switched,
-    /// So many numbers with dots between: `1.2.7`.
+    /// This many numbers, separated by dots: `1.2.7`.
     Dotted(usize),
     /// A port of a Fibre Channel switch, slot and port: `fc1/7`.
     Port,
 }
 
 impl Notation {
-    /// The numbers of a plug, if it is written so; otherwise it may be a name. `switch` completes a number.
+    /// Parses the numbers of a plug. Returns `None` if it has another form, and so may be a name. `switch`
+    /// applies to a plain number.
     ///
     /// # Errors
-    /// What is wrong with a plug that is written so, and still means nothing.
+    /// If the plug has this notation but is invalid.
     pub(crate) fn parse(self, plug: &str, switch: Option<u32>) -> Result<Option<Place>, String> {
         let pair = plug.split_once(':').and_then(|(switch, outlet)| Some((number(switch)?, number(outlet)?)));
         Ok(match self {
@@ -117,7 +118,7 @@ impl Notation {
         })
     }
 
-    /// A plug as it is written.
+    /// Formats the numbers of a plug.
     pub(crate) fn show(self, place: &[u32]) -> String {
         let numbers: Vec<String> = place.iter().map(u32::to_string).collect();
         match self {
@@ -127,7 +128,7 @@ impl Notation {
         }
     }
 
-    /// What a plug looks like, for an error text.
+    /// Describes the notation for an error message.
     pub(crate) fn hint(self) -> String {
         match self {
             Self::Number | Self::OneSwitch => "a number".to_owned(),
@@ -138,7 +139,7 @@ impl Notation {
     }
 }
 
-/// A number of plain digits.
+/// Parses a number that has only digits.
 pub(crate) fn number(text: &str) -> Option<u32> {
     text.bytes().all(|byte| byte.is_ascii_digit()).then(|| text.parse().ok()).flatten()
 }

@@ -1,4 +1,4 @@
-//! The interfaces of a switch, as IF-MIB has them (RFC 2863).
+//! Reads the interfaces of a switch from IF-MIB (RFC 2863).
 
 use std::collections::BTreeMap;
 
@@ -10,18 +10,18 @@ use super::{
 };
 use crate::{context::Context, failure::Failure};
 
-/// An interface.
+/// An interface of a switch.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct Interface {
     /// Its number, ifIndex.
     pub(crate) index: u32,
-    /// What the device calls it, ifDescr.
+    /// The device's name for it, ifDescr.
     pub(crate) description: String,
-    /// What somebody has called it, ifAlias; often empty.
+    /// The name that an operator gave it, ifAlias. It is often empty.
     pub(crate) alias: String,
 }
 
-/// All interfaces, by their number.
+/// Reads all interfaces, sorted by their numbers.
 pub(crate) fn walk(context: &mut Context<'_>, session: &mut Session) -> Result<Vec<Interface>, Failure> {
     let descriptions = session.walk(context, &IF_DESCR.oid())?;
     let aliases = session.walk(context, &IF_ALIAS.oid())?;
@@ -41,8 +41,8 @@ pub(crate) fn walk(context: &mut Context<'_>, session: &mut Session) -> Result<V
         .collect())
 }
 
-/// What `plug=` takes for an interface: its description, or its number where the description would mean another one, or
-/// several.
+/// Returns the value of the option `plug` for an interface. That is its description, or its number if the
+/// description is ambiguous.
 pub(crate) fn plug(interface: &Interface, all: &[Interface]) -> String {
     let description = &interface.description;
     let same = all.iter().filter(|other| other.description == *description).count();

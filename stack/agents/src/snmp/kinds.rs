@@ -1,4 +1,4 @@
-//! The devices, as data: what each kind calls its outlets, and by which codes it speaks of them.
+//! The objects and codes of each vendor's SNMP devices.
 
 mod apc;
 mod eaton;
@@ -16,10 +16,10 @@ pub(crate) use intel::MODULAR_SERVER;
 
 use super::index::{Arc, Column};
 
-/// An index of one number, the outlet's.
+/// An index that is the number of the outlet.
 const OUTLET: &[Arc] = &[Arc::Part(0, 0)];
 
-/// An index of the number 1 (the only device) and the outlet's.
+/// An index of the number 1, for the only device, and the number of the outlet.
 const FIRST_OUTLET: &[Arc] = &[Arc::Fixed(1), Arc::Part(0, 0)];
 
 /// An index of a switch and an outlet.

@@ -1,5 +1,6 @@
-//! Lindy PDUs, which keep the state of all outlets of a switch in one string, `1,1,0,…`: to order one outlet is to write them
-//! all. So what is written is what was read but for one element, and afterwards the others are looked at too.
+//! Lindy PDUs, which keep the states of all outlets of a switch in one string such as `1,1,0,…`. An order for
+//! one outlet writes them all. The agent therefore writes back what it has read with one element changed, and
+//! then checks the other outlets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +24,7 @@ use crate::{
 const IDENTITIES: &[&[u32]] = &[&[1, 3, 6, 1, 4, 1, 17_420]];
 const NAME: &str = "Lindy PDU";
 
-/// Everything about the switches.
+/// The subtree of the switches.
 const SWITCHES: &[u32] = &[1, 3, 6, 1, 4, 1, 17_420, 1, 2, 9];
 
 /// The states of the outlets of a switch.
@@ -33,29 +34,29 @@ const STATES: Column = Column {
     index: &[Arc::Part(0, 0), Arc::Fixed(13), Arc::Fixed(0)],
 };
 
-/// The names of the outlets: the first of several fields with commas between.
+/// The names of the outlets. Each is the first of several fields that commas separate.
 const NAMES: Column = Column {
     name: "outlet name",
     base: SWITCHES,
     index: &[Arc::Part(0, 0), Arc::Fixed(14), Arc::Part(1, 0), Arc::Fixed(0)],
 };
 
-/// How many switches are attached, and their numbers, with commas between.
+/// The number of attached switches and then their numbers, separated by commas.
 const ATTACHED: &[u32] = &[1, 3, 6, 1, 4, 1, 17_420, 1, 2, 5, 0];
 
-/// No such PDU has more outlets: a string of more elements is something else.
+/// The maximum number of outlets. A string with more elements is not a list of states.
 const OUTLETS_MAX: usize = 1024;
 
-/// A PDU.
+/// A Lindy PDU, with the orders of this run.
 pub(crate) struct Lindy {
     settings: Settings,
     session: Option<Session>,
     identified: bool,
     places: BTreeMap<String, Place>,
-    /// How many outlets each switch has, as its names and its string have agreed.
+    /// The number of outlets of each switch, once its names and its string have agreed on it.
     counts: BTreeMap<u32, usize>,
-    /// What was ordered in this run. The string may show an order late, and writing back what it shows meanwhile would
-    /// undo the order.
+    /// The orders of this run. The string may show an order late, and writing back the old state would undo
+    /// it.
     ordered: BTreeMap<Place, bool>,
 }
 
@@ -71,7 +72,7 @@ impl Lindy {
         }
     }
 
-    /// The session, with a device that is what this agent is for.
+    /// Returns the session, after checking that the device is a Lindy PDU.
     fn session(&mut self, context: &mut Context<'_>) -> Result<&mut Session, Failure> {
         let session = Session::of(&mut self.session, context, &self.settings)?;
         if !self.identified {
@@ -83,7 +84,7 @@ impl Lindy {
         Ok(session)
     }
 
-    /// Switch and outlet of a plug.
+    /// Returns the switch and the outlet of a plug.
     fn place(&mut self, context: &mut Context<'_>, plug: &str) -> Result<Place, Failure> {
         if let Some(place) = self.places.get(plug) {
             return Ok(place.clone());
@@ -104,7 +105,7 @@ impl Lindy {
         Ok(place)
     }
 
-    /// The states of all outlets of a switch, or why they are not known.
+    /// Reads the states of all outlets of a switch. The inner error is the reason why they are unknown.
     fn read(&mut self, context: &mut Context<'_>, switch: u32) -> Result<Result<Vec<bool>, String>, Failure> {
         let Some(object) = STATES.object(&[switch]) else {
             return Err(Failure::lasting(Step::Options, format!("there is no switch {switch}")));
@@ -127,7 +128,8 @@ impl Lindy {
         }))
     }
 
-    /// The states before an order, which must be whole: what is missing in the string would be lost by writing it back.
+    /// Reads the states before an order. They must be complete, because writing the string back would lose
+    /// any missing ones.
     fn read_to_write(&mut self, context: &mut Context<'_>, switch: u32) -> Result<Vec<bool>, Failure> {
         let states = self.read(context, switch)?.map_err(|why| Failure::passing(Step::Parse, why))?;
         match self.lacks(context, switch, states.len())? {
@@ -136,7 +138,8 @@ impl Lindy {
         }
     }
 
-    /// What a string with so many elements lacks: it must have one for each outlet that the device names.
+    /// Returns what is wrong with a string of this length. It must have an element for each outlet that the
+    /// device names.
     fn lacks(
         &mut self,
         context: &mut Context<'_>,
@@ -158,7 +161,7 @@ impl Lindy {
         Ok(None)
     }
 
-    /// The names of the outlets of a switch.
+    /// Reads the names of the outlets of a switch.
     fn names(&mut self, context: &mut Context<'_>, switch: u32) -> Result<BTreeMap<u32, String>, Failure> {
         let base = Oid::from(SWITCHES).child(&[switch, 14]);
         let walked = self.session(context)?.walk(context, &base)?;
@@ -168,7 +171,7 @@ impl Lindy {
         Ok(walked.iter().filter_map(name).collect())
     }
 
-    /// The switches to list: the one that the options name, or all that the device has.
+    /// Returns the switches to list: the one that the options name, or all that the device has.
     fn switches(&mut self, context: &mut Context<'_>) -> Result<Vec<u32>, Failure> {
         if let Some(switch) = self.settings.switch {
             return Ok(vec![switch]);
@@ -190,7 +193,7 @@ impl Lindy {
         }
     }
 
-    /// What else changed between two looks, but for what was ordered in this run.
+    /// Returns the plugs that changed between two reads, apart from those that this run has ordered.
     fn changed(&self, switch: u32, before: &[bool], after: &[bool]) -> Vec<String> {
         let outlets = (1_u32..).zip(before.iter().zip(after));
         outlets
@@ -210,7 +213,7 @@ impl Fence for Lindy {
             Ok(states) => states,
             Err(why) => return Ok(PowerState::Unknown(why)),
         };
-        // A string that was cut may end within an element.
+        // A truncated string may end within an element.
         let is_last = usize::try_from(outlet) == Ok(states.len());
         if is_last && let Some(what) = self.lacks(context, switch, states.len())? {
             return Ok(PowerState::Unknown(what));
@@ -243,7 +246,7 @@ impl Fence for Lindy {
         let after = self.read(context, switch)?.map_err(|why| Failure::passing(Step::Verify, why))?;
         let changed = self.changed(switch, &before, &after);
         if !changed.is_empty() {
-            // Whoever fences from another place at the same moment looks like this too, so it is no failure of this order.
+            // Another agent that fences at the same moment has the same effect, so this order has not failed.
             context.error(&format!(
                 "while plug {plug} was ordered, other plugs changed: {}",
                 changed.join(", ")
@@ -290,7 +293,7 @@ impl Fence for Lindy {
     fn close(&mut self, _: &mut Context<'_>) {}
 }
 
-/// Switch and outlet; a place of this agent has both.
+/// Returns the switch and the outlet. Each plug of this agent has both.
 fn split(place: &[u32]) -> (u32, u32) {
     (place.first().copied().unwrap_or(0), place.get(1).copied().unwrap_or(0))
 }
@@ -299,7 +302,7 @@ fn out_of_range(plug: &str, switch: u32, count: usize) -> String {
     format!("plug {plug}: switch {switch} has {count} outlets")
 }
 
-/// Where an outlet stands in the string.
+/// Returns the position of an outlet in the string.
 fn at(outlet: u32) -> Option<usize> {
     usize::try_from(outlet.checked_sub(1)?).ok()
 }
@@ -308,7 +311,7 @@ fn first_field(value: &Value) -> Option<String> {
     text(value)?.split(',').next().map(|field| field.trim().to_owned())
 }
 
-/// The states that a string tells: `0` or `1`, with commas between. Anything else tells nothing.
+/// Parses a string of states, which may contain only `0` and `1`, separated by commas.
 fn elements(value: &Value) -> Result<Vec<bool>, String> {
     let Value::OctetString(bytes) = value else {
         return Err(format!("the states of the outlets are {}, not a string", type_name(value)));

@@ -1,4 +1,4 @@
-//! All plugs of a device, with their names and states.
+//! Lists all plugs of an SNMP device, with their names and states.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,7 @@ use crate::{
     fence::{Outlet, PowerState},
 };
 
-/// The plugs, in the order of their numbers.
+/// Returns the plugs in the order of their numbers.
 pub(crate) fn outlets(
     context: &mut Context<'_>,
     session: &mut Session,
@@ -29,7 +29,8 @@ pub(crate) fn outlets(
     }
 }
 
-/// Plugs by number. What only one of the tables speaks of is listed too: a table that ends early leaves no plug out.
+/// Lists plugs by number. A plug that is in only one of the tables is listed too, so a table that ends early
+/// hides no plug.
 fn numbered(
     context: &mut Context<'_>,
     session: &mut Session,
@@ -55,7 +56,7 @@ fn numbered(
     Ok(outlets.collect())
 }
 
-/// Interfaces by what they are called.
+/// Lists interfaces by their descriptions.
 fn by_interface(
     context: &mut Context<'_>,
     session: &mut Session,
@@ -76,7 +77,7 @@ fn by_interface(
     Ok(outlets.collect())
 }
 
-/// The states of all plugs.
+/// The values that show the states of all plugs.
 struct States<'d> {
     dialect: &'d Dialect,
     status: BTreeMap<Place, Value>,
@@ -110,7 +111,7 @@ impl<'d> States<'d> {
     }
 }
 
-/// The values of a column by plug.
+/// Reads the values of a column, by plug.
 fn values(
     context: &mut Context<'_>,
     session: &mut Session,

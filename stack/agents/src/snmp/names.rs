@@ -1,11 +1,11 @@
-//! Names of plugs.
+//! Reads the names of plugs, and finds a plug by its name.
 
 use fencelab_wire::snmp::Value;
 
 use super::index::{Notation, Place};
 use crate::failure::{Failure, Step};
 
-/// A name as people write it: without the padding of some devices, and on one line whatever it holds.
+/// Returns a name on one line, without the padding that some devices add.
 pub(crate) fn text(value: &Value) -> Option<String> {
     match value {
         Value::OctetString(bytes) => {
@@ -16,7 +16,7 @@ pub(crate) fn text(value: &Value) -> Option<String> {
     }
 }
 
-/// The one place that has a name.
+/// Returns the only plug that has a name, and fails if there are none or several.
 pub(crate) fn the_only_one(plug: &str, places: Vec<Place>, notation: Notation) -> Result<Place, Failure> {
     let seen = match places.as_slice() {
         [place] => return Ok(place.clone()),

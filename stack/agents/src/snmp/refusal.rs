@@ -1,10 +1,10 @@
-//! What a refusal of a device that speaks SNMP means for the next attempt.
+//! Converts the refusal of an SNMP login to a failure.
 
 use fencelab_wire::snmp::manager::Refused;
 
 use crate::failure::{Failure, Step};
 
-/// A failure to be let in. It came twice: asking again gives the same.
+/// Returns the failure for a refused login. It is permanent, because the device has already refused twice.
 pub(crate) fn refusal(refused: &Refused) -> Failure {
     Failure::lasting(Step::Login, refused.to_string())
 }

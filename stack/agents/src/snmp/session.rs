@@ -1,4 +1,4 @@
-//! Questions to one SNMP agent: each is asked again when nothing comes, and ends in time.
+//! Sends requests to one SNMP device, with retransmission and a time limit.
 
 use std::time::Duration;
 
@@ -14,25 +14,25 @@ use crate::{
     line::{Dialogue, Line, Waited},
 };
 
-/// So often a device may ask for the same question in another way (its engine, its time) before that counts as a failure.
+/// The maximum number of rounds for one request, in which the device may correct its engine id or its time.
 const ROUNDS: u32 = 4;
 
-/// So many objects are asked for at once in a walk, where the version allows it.
+/// The number of objects in each request of a walk, if the version has GetBulk.
 const REPETITIONS: u16 = 20;
 
-/// So many refusals are answered by asking again: one may be the work of a damaged datagram.
+/// The number of refusals after which a request is repeated, because a damaged datagram can cause one.
 const REFUSALS: u32 = 1;
 
-/// The device, as far as SNMP goes.
+/// An SNMP session with one device.
 pub(crate) struct Session {
     line: Line,
     speaker: Speaker,
 }
 
-/// The protocol's side of the conversation.
+/// The state of the protocol, which builds requests and checks answers.
 struct Speaker {
     manager: Manager,
-    /// Refusals of the present question.
+    /// The number of refusals of the current request.
     refusals: u32,
 }
 
@@ -61,26 +61,26 @@ impl Dialogue for Speaker {
     }
 }
 
-/// What the device says of one object.
+/// The result of reading one object.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) enum Reading {
     /// Its value.
     Value(Value),
-    /// That it is not there, in the words of the protocol.
+    /// The object does not exist. This is the protocol's name for the error.
     Missing(&'static str),
-    /// Something else, in words: an error, an answer about another object.
+    /// A description of any other answer, such as an error or another object.
     Odd(String),
 }
 
 impl Session {
-    /// A session. Nothing is sent yet.
+    /// Opens a session, without sending anything.
     fn open(context: &mut Context<'_>, settings: &Settings) -> Result<Self, Failure> {
         let manager = Manager::new(settings.login.clone())
             .map_err(|error| Failure::lasting(Step::Options, error.to_string()))?;
         Ok(Self { line: Line::open(context, &settings.target)?, speaker: Speaker { manager, refusals: 0 } })
     }
 
-    /// The session, opened at the first need.
+    /// Returns the session, and opens it if necessary.
     pub(crate) fn of<'s>(
         session: &'s mut Option<Self>,
         context: &mut Context<'_>,
@@ -92,12 +92,12 @@ impl Session {
         })
     }
 
-    /// The version that is spoken.
+    /// Returns the version of SNMP.
     pub(crate) fn version(&self) -> Version {
         self.speaker.manager.config().version
     }
 
-    /// Asks for one object.
+    /// Reads one object.
     pub(crate) fn get(&mut self, context: &mut Context<'_>, object: &Oid) -> Result<Reading, Failure> {
         let until = context.until(context.timing.exchange());
         let pdu = self.ask(context, PduKind::Get, vec![Binding::ask(object.clone())], until)?;
@@ -110,7 +110,7 @@ impl Session {
         Ok(reading)
     }
 
-    /// Writes one object. `Ok` means that the device says it has done so.
+    /// Writes one object. `Ok` means that the device has confirmed the request.
     pub(crate) fn set(
         &mut self,
         context: &mut Context<'_>,
@@ -124,7 +124,7 @@ impl Session {
         written(context, &pdu, object, &value)
     }
 
-    /// Asks, at longest until `until`.
+    /// Sends a request and returns its answer, or gives up at `until`.
     pub(crate) fn ask(
         &mut self,
         context: &mut Context<'_>,
@@ -141,7 +141,7 @@ impl Session {
         self.say(context, datagram, until)
     }
 
-    /// Says something until the device has answered it.
+    /// Sends a datagram until the device answers it.
     fn say(
         &mut self,
         context: &mut Context<'_>,
@@ -164,8 +164,8 @@ impl Session {
         Err(Failure::passing(Step::Login, seen))
     }
 
-    /// What silence may mean. Who does not know the community does not answer (RFC 1157 §4.1), and some devices treat a
-    /// message that they cannot decrypt likewise.
+    /// Returns the likely reasons for silence. A device does not answer a wrong community (RFC 1157 §4.1),
+    /// and some also ignore messages that they cannot decrypt.
     fn silence_hint(&self) -> &'static str {
         let config = self.speaker.manager.config();
         match config.version {
@@ -178,11 +178,12 @@ impl Session {
     }
 }
 
-/// What an answer says of the one object that was asked for. An answer about anything else says nothing.
+/// Interprets the answer to a request for one object. An answer about any other object is invalid.
 fn read(pdu: &Pdu, object: &Oid) -> Reading {
     match pdu.error {
         ErrorStatus::NO_ERROR => {}
-        // RFC 1157 §4.1.2: a refusal repeats the request. One about something else answers a question that was damaged.
+        // RFC 1157 §4.1.2: a refusal repeats the request. If it names another object, the request was
+        // damaged.
         ErrorStatus::NO_SUCH_NAME if repeats(pdu, object) => return Reading::Missing("noSuchName"),
         error => return Reading::Odd(format!("the device answers {} to {object}", in_words(error))),
     }
@@ -199,12 +200,12 @@ fn read(pdu: &Pdu, object: &Oid) -> Reading {
     }
 }
 
-/// Whether a refusal is about the one object that was asked for.
+/// Returns whether a refusal is about the requested object.
 pub(super) fn repeats(pdu: &Pdu, object: &Oid) -> bool {
     matches!(pdu.bindings.as_slice(), [binding] if binding.object == *object)
 }
 
-/// What an answer says of the one object that was written.
+/// Checks the answer to a request that wrote one object.
 fn written(context: &mut Context<'_>, pdu: &Pdu, object: &Oid, value: &Value) -> Result<(), Failure> {
     if !pdu.error.is_ok() {
         let seen = format!("the device refuses to set {object}: {}", in_words(pdu.error));
@@ -217,7 +218,8 @@ fn written(context: &mut Context<'_>, pdu: &Pdu, object: &Oid, value: &Value) ->
     match pdu.bindings.as_slice() {
         [binding] if binding.object == *object => {
             if binding.value != *value {
-                // RFC 3416 §4.2.5: the answer repeats the request. What the device really did, its status tells.
+                // RFC 3416 §4.2.5: the answer repeats the request. Only a later status shows what the device
+                // has really done.
                 context.warn(&format!(
                     "{object} was set to {}, and the device confirms {}",
                     type_name(value),
@@ -237,7 +239,7 @@ fn written(context: &mut Context<'_>, pdu: &Pdu, object: &Oid, value: &Value) ->
     }
 }
 
-/// An error as the standard calls it, with what it means.
+/// Returns the standard name of an error, with an explanation.
 pub(crate) fn in_words(error: ErrorStatus) -> String {
     match (error.standard_name(), error.meaning()) {
         (Some(name), Some(meaning)) => format!("{name} ({meaning})"),
@@ -245,7 +247,7 @@ pub(crate) fn in_words(error: ErrorStatus) -> String {
     }
 }
 
-/// Whether the same order may be taken a moment later: a busy device says one of these.
+/// Returns whether an error is one that busy devices report, so that a retry may succeed.
 fn may_pass(error: ErrorStatus) -> bool {
     matches!(
         error,

@@ -1,4 +1,4 @@
-//! The options of the agents as what they mean.
+//! Checks the options of the SNMP agents, and converts them to settings.
 
 use fencelab_link::Target;
 use fencelab_wire::{
@@ -13,24 +13,24 @@ use fencelab_wire::{
 use super::index::number;
 use crate::{options::Values, target::target};
 
-/// Programs that the agents of the field call.
+/// The options that name programs which ClusterLabs' agents call.
 const FOREIGN: [(&str, &str); 3] = [
     ("snmpget_path", "/usr/bin/snmpget"),
     ("snmpset_path", "/usr/bin/snmpset"),
     ("snmpwalk_path", "/usr/bin/snmpwalk"),
 ];
 
-/// Whom to speak to, and how.
+/// The address and the login of an SNMP device.
 #[derive(Clone, Debug)]
 pub(crate) struct Settings {
     pub(crate) target: Target,
     pub(crate) login: Config,
-    /// The switch on which a plug is that is only a number; `None` if the options name none.
+    /// The switch for a plug that is a plain number, if the options name one.
     pub(crate) switch: Option<u32>,
 }
 
 impl Settings {
-    /// What is wrong with the options, and what is worth a note. A secret may still have to come from a script.
+    /// Returns errors and notes about the options. Scripts have not yet provided their secrets.
     pub(crate) fn check(values: &Values) -> (Vec<String>, Vec<String>) {
         let mut wrong = Vec::new();
         let mut notes = Vec::new();
@@ -68,7 +68,7 @@ impl Settings {
         (wrong, notes)
     }
 
-    /// The settings that the options make, once the scripts have given their secrets.
+    /// Converts the options, after scripts have provided their secrets.
     pub(crate) fn new(values: &Values) -> Self {
         let given = |name: &str| values.filled(name).map(Secret::from);
         let password = given("password");
@@ -92,8 +92,8 @@ impl Settings {
     }
 }
 
-/// The version: the one that the options name; without one, a community alone makes 2c, and everything else net-snmp's
-/// own default.
+/// Returns the version that the options name. By default it is 2c if only a community is given, and otherwise
+/// net-snmp's default.
 fn version(values: &Values, password: bool, privacy: bool) -> Version {
     match values.filled("snmp_version") {
         Some("1") => Version::V1,
@@ -112,19 +112,19 @@ fn version(values: &Values, password: bool, privacy: bool) -> Version {
     }
 }
 
-/// The security level: the one that the options name; without one, both passwords together make authPriv, and everything
-/// else net-snmp's own default.
+/// Returns the security level that the options name. By default it is authPriv if both passwords are given,
+/// and otherwise net-snmp's default.
 fn level(values: &Values, password: bool, privacy: bool) -> Level {
     let completed = if password && privacy { Level::AuthPriv } else { Level::NoAuthNoPriv };
     values.filled("snmp_sec_level").map_or(completed, |name| name.parse().unwrap_or(completed))
 }
 
-/// Authentication; MD5 if none is named, as with net-snmp.
+/// Returns the authentication protocol. The default is MD5, as in net-snmp.
 fn auth(values: &Values) -> AuthProtocol {
     values.filled("snmp_auth_prot").and_then(|name| name.parse().ok()).unwrap_or(AuthProtocol::Md5)
 }
 
-/// Encryption; DES if none is named, as with net-snmp.
+/// Returns the privacy protocol. The default is DES, as in net-snmp.
 fn privacy_protocol(values: &Values) -> PrivProtocol {
     values.filled("snmp_priv_prot").and_then(|name| name.parse().ok()).unwrap_or(PrivProtocol::Des)
 }

@@ -1,4 +1,4 @@
-//! Walks over a table: whole, in order, and with an end.
+//! Walks an SNMP table, and checks that the walk is complete, ordered and finite.
 
 use std::time::Duration;
 
@@ -10,15 +10,16 @@ use crate::{
     failure::{Failure, Step},
 };
 
-/// How much longer than a question a walk may take.
+/// The time that a walk may take in addition to that of one request.
 const WALK_EXTRA: Duration = Duration::from_secs(30);
 
-/// More objects than any table of outlets or interfaces has: a walk that goes beyond it is endless.
+/// The maximum number of objects in a walk. No table of outlets or interfaces is larger, so a longer walk is
+/// endless.
 const OBJECTS_MAX: usize = 20_000;
 
 impl Session {
-    /// All objects below `base`, in their order. A walk that ends in any other way than the protocol's is a failure, not a
-    /// short list.
+    /// Returns all objects below `base`, in order. A walk that does not end as the protocol specifies is a
+    /// failure, not a short list.
     pub(crate) fn walk(&mut self, context: &mut Context<'_>, base: &Oid) -> Result<Vec<Binding>, Failure> {
         let end = context.until(context.timing.exchange().saturating_add(WALK_EXTRA));
         let mut found: Vec<Binding> = Vec::new();
@@ -29,7 +30,7 @@ impl Session {
             let until = end.min(context.until(context.timing.exchange()));
             let pdu = self.ask(context, kind, vec![Binding::ask(last.clone())], until)?;
             match page(&pdu, base, &last) {
-                // Some agents know GetBulk by its name only.
+                // Some devices refuse GetBulk although their version has it.
                 Err(why) if bulk && found.is_empty() => {
                     context.info(&format!("{why}; asking for one object after the other"));
                     bulk = false;
@@ -54,7 +55,7 @@ impl Session {
         }
     }
 
-    /// The first object below `base`; one question.
+    /// Returns the first object below `base`, with a single request.
     pub(crate) fn first(&mut self, context: &mut Context<'_>, base: &Oid) -> Result<Option<Oid>, Failure> {
         let until = context.until(context.timing.exchange());
         let pdu = self.ask(context, PduKind::GetNext, vec![Binding::ask(base.clone())], until)?;
@@ -63,18 +64,18 @@ impl Session {
     }
 }
 
-/// What one answer adds to a walk.
+/// The objects that one answer adds to a walk.
 struct Page {
     bindings: Vec<Binding>,
     /// Whether the walk is over.
     last: bool,
 }
 
-/// Reads one answer of a walk below `base` that had come to `last`.
+/// Checks one answer of a walk below `base` whose previous object was `last`.
 fn page(pdu: &Pdu, base: &Oid, last: &Oid) -> Result<Page, String> {
     match pdu.error {
         ErrorStatus::NO_ERROR => {}
-        // RFC 1157 §4.1.3: how v1 says that nothing follows. It repeats what it was asked.
+        // RFC 1157 §4.1.3: this is how v1 reports the end. The answer repeats the request.
         ErrorStatus::NO_SUCH_NAME if repeats(pdu, last) => {
             return Ok(Page { bindings: Vec::new(), last: true });
         }

@@ -17,6 +17,7 @@ use crate::{
 /// The length of the longest list that is read.
 const MACHINES_MAX: usize = 65_536;
 
+/// A fence_virtd daemon, which is reached over TCP or by multicast.
 pub(super) struct Device {
     target: Target,
     /// The time between two multicast requests, or `None` for TCP.
@@ -153,6 +154,7 @@ fn state_of(plug: &str, machines: &[Outlet]) -> Result<PowerState, Failure> {
     Ok(state)
 }
 
+/// The connection to the daemon for one request.
 struct Connection {
     stream: Box<dyn Stream>,
     input: Vec<u8>,

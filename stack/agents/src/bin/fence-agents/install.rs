@@ -1,4 +1,4 @@
-//! `fence-agents install DIR`.
+//! `fence-agents install DIR`, which links each agent's name to this program.
 
 use std::{
     env, fs,
@@ -9,7 +9,7 @@ use std::{
 
 use fencelab_agents::names;
 
-/// Why nothing was installed.
+/// The reason why nothing was installed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum InstallError {
     #[error("cannot tell where this program is: {0}")]
@@ -22,8 +22,8 @@ pub(crate) enum InstallError {
     Directory(PathBuf),
 }
 
-/// Makes a link for each name; the text says what was done. Nothing is changed if one of the names is taken by
-/// something else, unless `force`.
+/// Makes a link for each name, and returns a summary. Unless `force` is set, nothing changes if another file
+/// has one of the names.
 pub(crate) fn install(directory: &Path, force: bool) -> Result<String, InstallError> {
     let program = env::current_exe().and_then(fs::canonicalize).map_err(InstallError::Program)?;
     let at = |path: &Path| {
@@ -55,20 +55,21 @@ pub(crate) fn install(directory: &Path, force: bool) -> Result<String, InstallEr
     Ok(report)
 }
 
-/// Puts a link in the place of a file in one step, so that a cluster never misses its agent.
+/// Replaces a file with a link atomically, so that a cluster never finds its agent missing.
 fn replace(link: &Path, program: &Path) -> io::Result<()> {
     let new = link.with_added_extension(format!("{}.part", std::process::id()));
     symlink(program, &new)?;
     fs::rename(&new, link).inspect_err(|_| drop(fs::remove_file(&new)))
 }
 
+/// What exists at the path of a link.
 #[derive(Clone, Copy)]
 enum State {
     /// Nothing is there.
     Free,
     /// A link to this program.
     Ours,
-    /// Something else.
+    /// Any other file or link.
     Foreign,
     /// A directory, which is never removed.
     Directory,
@@ -81,7 +82,7 @@ fn look(link: &Path, program: &Path) -> io::Result<State> {
         Ok(metadata) if metadata.is_dir() => Ok(State::Directory),
         Ok(_) => {
             let ours = fs::canonicalize(link).is_ok_and(|target| target == program);
-            // This very program under an agent's name is never replaced by a link to itself.
+            // If this program itself has an agent's name, it must not be replaced with a link to itself.
             Ok(if ours { State::Ours } else { State::Foreign })
         }
     }

@@ -1,5 +1,5 @@
-//! All fence agents in one program. Called by an agent's name (a link or a copy), it is that agent; as `fence-agents` it
-//! lists, installs and runs them.
+//! All fence agents in one program. Under an agent's name (as a link or a copy) it is that agent. As
+//! `fence-agents`, it lists, installs and runs them.
 
 use std::{
     env,
@@ -61,7 +61,7 @@ fn is_agent(name: &str) -> bool {
     names().iter().any(|agent| agent.name == name)
 }
 
-/// Runs one agent in the live world.
+/// Runs one agent with the real network and clock.
 fn agent(program: String, args: Vec<String>) -> ExitCode {
     let input = match args.is_empty().then(read_stdin).transpose() {
         Ok(input) => input,
@@ -76,19 +76,20 @@ fn agent(program: String, args: Vec<String>) -> ExitCode {
     let mut syslog = syslog::Syslog::new(&program);
     let invocation = Invocation { program, args, stdin: input, env: env.into_iter().collect() };
     let mut world = LiveWorld::new(move |level, line| syslog.write(level, line));
-    // Nothing can be done about a caller that does not listen to standard error.
+    // Errors are ignored, because the caller may have closed standard error.
     let Outcome { exit, stdout, .. } =
         run_streaming(&invocation, &mut world, &mut |line| drop(stderr().write_all(line.as_bytes())));
     let printed = print(&stdout);
     flight.filter(|_| exit != 1).into_iter().for_each(Flight::discard);
     match u8::try_from(exit) {
-        // The exit status is the verdict; it counts even if nobody reads the words to it.
+        // The exit status is the result, and counts even if the output cannot be written.
         Ok(exit) => ExitCode::from(exit),
         Err(_) => printed,
     }
 }
 
-/// Options on standard input. A terminal is told so, as a person may wonder why nothing happens.
+/// Reads the options from standard input. On a terminal it prints a hint first, so that the user knows what
+/// it waits for.
 fn read_stdin() -> Result<String, String> {
     if stdin().is_terminal() {
         let _ = writeln!(

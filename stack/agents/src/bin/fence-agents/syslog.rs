@@ -1,4 +1,5 @@
-//! The system's log (RFC 3164, as `/dev/log` takes it): what an agent said must be found after it was killed.
+//! Writes to the system log through `/dev/log` (RFC 3164), so that an agent's messages survive if it is
+//! killed.
 
 use std::os::unix::net::UnixDatagram;
 
@@ -7,17 +8,17 @@ use fencelab_link::Level;
 /// Facility "daemon".
 const FACILITY: u8 = 3;
 
-/// Where local programs log.
+/// The socket on which the system log receives local messages.
 const SOCKET: &str = "/dev/log";
 
-/// A log of one program. A machine without a log is no reason to complain.
+/// A connection to the system log. Messages are silently dropped on a machine without one.
 pub(crate) struct Syslog {
     tag: String,
     socket: Option<Option<UnixDatagram>>,
 }
 
 impl Syslog {
-    /// Nothing is opened until the first line.
+    /// Creates the log. The socket is opened when the first line is written.
     pub(crate) fn new(program: &str) -> Self {
         Self { tag: format!("{program}[{}]", std::process::id()), socket: None }
     }
@@ -38,7 +39,7 @@ impl Syslog {
 
 fn open() -> Option<UnixDatagram> {
     let socket = UnixDatagram::unbound().ok()?;
-    // A log that is full must not keep a node from being fenced.
+    // A full log must not block the agent, or the node would not be fenced.
     socket.set_nonblocking(true).ok()?;
     socket.connect(SOCKET).ok()?;
     Some(socket)

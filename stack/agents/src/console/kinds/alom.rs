@@ -15,7 +15,7 @@ const STATES: Words = Words {
     off: &["OS Standby", "Standby", "Powered off"],
 };
 
-/// The domains stand below a line, and there is one.
+/// The table of domains, which has one row below a separator line.
 const PLATFORM: Question = Question::new(
     &[Say::line("showplatform")],
     Rows::new(r"(?:[^-\s]\S*)\s+(?P<state>[A-Za-z].*)", STATES).below(r"(?i)^Domain\s+Status$"),
@@ -27,7 +27,7 @@ static ALOM_LINES: Lines =
             r"(?i)^(?:error|invalid|unknown command|.*permission denied|.*not (?:allowed|authorized))",
         ));
 
-/// What `fence_alom` speaks to.
+/// The consoles of `fence_alom`.
 pub(crate) static ALOM: Kind = Kind::new(Choice::Always(&ALOM_LINES))
     .prompts_are(r"['sc\\>\\ ']", &["sc> "])
     .ssh()

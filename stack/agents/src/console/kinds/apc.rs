@@ -28,7 +28,7 @@ static LINES: Lines =
         .pages(&[(r"Press <ENTER>[^\n]*", "\r\n")])
         .refuses(Refusals::line(r"^E[1-9]\d\d\b").taken(r"^E00\d\b"));
 
-/// The command line. It has no switches, so a plug on another than the first is not to be had.
+/// The dialect of APC's command line. It has no switches, so a plug on any switch but the first is refused.
 struct CommandLine;
 
 impl CommandLine {
@@ -65,13 +65,13 @@ impl Dialect for CommandLine {
 
 static COMMAND_LINE: CommandLine = CommandLine;
 
-/// A menu shows its first entry at the login.
+/// Chooses the menus if the login shows the first entry of a menu, and otherwise the command line.
 fn choose(talk: &mut Talk<'_, '_>) -> Result<&'static dyn Dialect, Failure> {
     let is_menu = has(r"(?im)^\s*1- Device Manager", talk.opening);
     Ok(if is_menu { &MENU } else { &COMMAND_LINE })
 }
 
-/// What `fence_apc` speaks to. The SSH options of the field ask for a version of SSH that is long gone.
+/// The consoles of `fence_apc`. The `ssh_options` of ClusterLabs' agent ask for an obsolete version of SSH.
 pub(crate) static APC: Kind = Kind::new(Choice::By(choose))
     .prompts_are(r"['\n>', '\napc>']", &["\n>", "\napc>"])
     .telling(&[FOOT])

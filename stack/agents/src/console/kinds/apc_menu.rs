@@ -1,8 +1,8 @@
 //! The menus of APC's MasterSwitch, MasterSwitch plus and rack PDUs before AOS 5 ("MasterSwitch Power Distribution Unit User's
 //! Guide", "Control Console").
 //!
-//! Entries are chosen by what they are called, not by their number, which differs between models and between users and
-//! administrators. Ctrl-C leads back to the main menu from anywhere.
+//! Entries are chosen by their labels, because their numbers differ between models and between users and
+//! administrators. Ctrl-C returns to the main menu from anywhere.
 
 use crate::{
     console::{
@@ -20,7 +20,7 @@ use crate::{
 
 pub(super) static MENU: Menu = Menu;
 
-/// An outlet that has an order outstanding is marked with an asterisk, and so is neither on nor off.
+/// The rows of outlets. An outlet with a pending order has an asterisk, and is then neither on nor off.
 const ROWS: Rows = Rows::new(
     r"(?P<plug>\d+)- (?P<name>.*?)\s+(?P<state>(?:ON|OFF)\*?)",
     Words { on: &["ON"], off: &["OFF"] },
@@ -34,10 +34,11 @@ const PAGER: &str = r"Press <ENTER>[^\n]*";
 /// Ctrl-C.
 const TO_MAIN: &str = "\u{3}";
 
+/// The dialect of APC's menus.
 pub(super) struct Menu;
 
 impl Menu {
-    /// From the main menu to the list of outlets, and that list.
+    /// Goes from the main menu to the list of outlets, and returns that list.
     fn outlets(talk: &mut Talk<'_, '_>, plug: &Plug) -> Result<String, Failure> {
         let devices = enter(talk, "1")?;
         let switch = plug.switch.as_deref().unwrap_or("1");
@@ -91,7 +92,7 @@ impl Dialect for Menu {
 
     fn set(&self, talk: &mut Talk<'_, '_>, plug: &Plug, wanted: Wanted) -> Result<(), Failure> {
         let listing = Self::outlets(talk, plug)?;
-        // The number is an entry of a menu, too: it must be that of an outlet.
+        // The number also selects an entry of the menu, so it must be that of an outlet.
         ROWS.find(&listing, plug)?;
         let mut menu = enter(talk, &plug.written)?;
         let order = match wanted {
@@ -122,7 +123,7 @@ impl Dialect for Menu {
     }
 }
 
-/// Chooses an entry, and hears the screen behind it to its last page.
+/// Selects an entry, and returns all pages of the screen that follows.
 fn enter(talk: &mut Talk<'_, '_>, entry: &str) -> Result<String, Failure> {
     let endings = talk.terminal.prompts.clone();
     let pagers = [Pager { ending: Ending::telling(PAGER), say: "\r\n" }];
@@ -136,7 +137,7 @@ fn enter(talk: &mut Talk<'_, '_>, entry: &str) -> Result<String, Failure> {
         .text)
 }
 
-/// Says something that leads to a question.
+/// Sends a line, and reads until the device asks this question.
 fn until(talk: &mut Talk<'_, '_>, line: &str, question: &str) -> Result<String, Failure> {
     let mut endings = vec![Ending::telling(question)];
     endings.extend(talk.terminal.prompts.iter().cloned());
@@ -153,7 +154,7 @@ fn until(talk: &mut Talk<'_, '_>, line: &str, question: &str) -> Result<String, 
     Err(Failure::lasting(Step::Command, seen))
 }
 
-/// The number of the only entry that is called so.
+/// Returns the number of the only entry with a matching label.
 fn entry(menu: &str, label: &'static str, is: impl Fn(&str) -> bool) -> Result<String, Failure> {
     let entries = regex(r"(?m)^[ ]*(?P<number>\d+)- (?P<label>[^\n]*)$");
     let label = regex(label);
@@ -173,7 +174,7 @@ fn missing(menu: &str, what: &str) -> Failure {
     Failure::lasting(Step::Parse, format!("{what}; it shows {:?}", one_line(menu)))
 }
 
-/// The question names the outlet on most devices. If it names another one, the answer is not YES.
+/// Fails if the confirmation question names another outlet. Most devices name the outlet there.
 fn check_outlet(question: &str, plug: &Plug) -> Result<(), Failure> {
     let named = regex(r"(?i)\boutlet (?P<plug>\d+) named\b");
     let other = named

@@ -1,7 +1,7 @@
 //! The management module of an IBM BladeCenter ("BladeCenter Management Module Command-Line Interface Reference Guide", `env`,
 //! `power`, `list`).
 //!
-//! A command goes to the blade that the prompt names, so the prompt is the proof that an answer is about it.
+//! A command applies to the blade that the prompt names, so the prompt proves which blade an answer is about.
 
 use crate::console::{
     kind::{Choice, Kind},
@@ -37,6 +37,6 @@ static MODULE: Lines = Lines::new(
         .absent(r"(?i)\bbay is empty|\bempty bay|\bnot installed|\bno such target|\btarget (?:is )?(?:not (?:found|present)|invalid)|\binvalid target"),
 );
 
-/// What `fence_bladecenter` speaks to.
+/// The consoles of `fence_bladecenter`.
 pub(crate) static BLADE_CENTER: Kind =
     Kind::new(Choice::Always(&MODULE)).prompts_are("['system>']", &["system>"]);

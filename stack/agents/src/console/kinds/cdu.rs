@@ -1,8 +1,8 @@
 //! Server Technology's Sentry Switched CDU ("Sentry Switched Cabinet Distribution Unit Installation and Operations Manual",
 //! `STATUS`, `LIST OUTLETS`, `ON`, `OFF`).
 //!
-//! An outlet is called by its name or its identifier, such as `.A1`; orders use the identifier, which has no blanks. The
-//! outlet's own status counts, not the state that was last asked of it ("control state").
+//! An outlet is given by its name or its identifier, such as `.A1`. Orders use the identifier, which has no
+//! blanks. The agent reads the outlet's status, not the state that was last ordered ("control state").
 
 use crate::{
     console::{
@@ -18,7 +18,7 @@ use crate::{
     failure::Failure,
 };
 
-/// Identifier, name, status, control state.
+/// The table of outlets. Its columns are identifier, name, status and control state.
 const OUTLETS: Question = Question::new(
     &[Say::line("STATUS")],
     Rows::new(
@@ -28,7 +28,7 @@ const OUTLETS: Question = Question::new(
     .by_name(),
 );
 
-/// Firmware 8 has them the other way round.
+/// The table of firmware 8, which has the control state before the status.
 const OUTLETS_8: Question = Question::new(
     &[Say::line("STATUS ALL")],
     Rows::new(
@@ -70,7 +70,7 @@ fn choose(talk: &mut Talk<'_, '_>) -> Result<&'static dyn Dialect, Failure> {
     })
 }
 
-/// What `fence_cdu` speaks to.
+/// The consoles of `fence_cdu`.
 pub(crate) static CDU: Kind = Kind::new(Choice::By(choose))
     .fixed_prompts(&["Switched [PC]DU: "])
     .telnet()

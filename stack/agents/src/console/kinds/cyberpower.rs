@@ -12,7 +12,8 @@ const OUTLETS: Question = Question::new(
     Rows::new(r"(?P<plug>\d+)\s+(?:(?P<name>\S.*?)\s+)?(?P<state>\S+)", ON_OFF),
 );
 
-/// The orders that the field's agent gives; "delay" is the device's own, which is 0 unless somebody set it.
+/// The dialect, with the same orders as ClusterLabs' agent. "delay" means the device's configured delay,
+/// which is 0 by default.
 static PDU: Lines = Lines::new(
     OUTLETS,
     &[Say::line("oltctrl index {plug} act delayon").slow()],
@@ -24,7 +25,7 @@ static PDU: Lines = Lines::new(
     r"(?i)^\s*(?:error|invalid|unknown|usage|.*(?:not found|out of range|denied|failed))",
 ));
 
-/// What `fence_cyberpower_ssh` speaks to.
+/// The consoles of `fence_cyberpower_ssh`.
 pub(crate) static CYBERPOWER: Kind = Kind::new(Choice::Always(&PDU))
     .prompts_are(r"['\n>', '\nCyberPower >']", &["\n>", "\nCyberPower >"])
     .ssh()

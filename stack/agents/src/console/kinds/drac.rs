@@ -31,7 +31,7 @@ static DRAC_IV: Lines = Lines::new(
 )
 .refuses(REFUSALS);
 
-/// What `fence_drac` speaks to.
+/// The consoles of `fence_drac`.
 pub(crate) static DRAC: Kind = Kind::new(Choice::Always(&DRAC_IV))
     .prompts_are(r"['\\[username\\]# ']", &[r"\[{user}\]# "])
     .telnet()
@@ -48,7 +48,7 @@ static DRAC_5: Lines = Lines::new(
 )
 .refuses(REFUSALS);
 
-/// Module, presence, power, health, service tag.
+/// The table of a CMC. Its columns are module, presence, power, health and service tag.
 const MODULES: Question = Question::new(
     &[Say::line("getmodinfo")],
     Rows::new(r"(?i)(?P<plug>\S+)\s+Present\s+(?P<state>\S+)(?:\s.*)?", ON_OFF),
@@ -63,7 +63,7 @@ static CMC_LINES: Lines = Lines::new(
 .lists(MODULES)
 .refuses(REFUSALS);
 
-/// Group, an arrow, module, presence, power, health, service tag.
+/// The table of a DRAC/MC. Its columns are group, an arrow, module, presence, power, health and service tag.
 const MODULES_OF_MC: Question = Question::new(
     &[Say::line("getmodinfo")],
     Rows::new(r"(?i)(?:\S+\s*)?---->\s*(?P<plug>\S+)\s+Present\s+(?P<state>\S+)(?:\s.*)?", ON_OFF),
@@ -78,7 +78,7 @@ static MC_LINES: Lines = Lines::new(
 .lists_all()
 .refuses(REFUSALS);
 
-/// A chassis, whose modules must be named.
+/// The dialect of a chassis, which requires the name of a module.
 struct Chassis(&'static Lines);
 
 impl Chassis {
@@ -113,7 +113,7 @@ impl Dialect for Chassis {
 static CMC: Chassis = Chassis(&CMC_LINES);
 static MC: Chassis = Chassis(&MC_LINES);
 
-/// The options name the version, or the device shows it.
+/// Chooses the dialect by the version in the options, or else by the device's output.
 fn choose(talk: &mut Talk<'_, '_>) -> Result<&'static dyn Dialect, Failure> {
     let shown = talk.opening;
     Ok(match talk.settings.version.as_deref() {
@@ -127,7 +127,7 @@ fn choose(talk: &mut Talk<'_, '_>) -> Result<&'static dyn Dialect, Failure> {
     })
 }
 
-/// What `fence_drac5` speaks to.
+/// The consoles of `fence_drac5`.
 pub(crate) static DRAC5: Kind = Kind::new(Choice::By(choose))
     .prompts_are(r"['\\$', 'DRAC\\/MC:']", &[r"\$", "DRAC/MC:"])
     .plugs(Notation::Word)

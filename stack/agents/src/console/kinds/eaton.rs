@@ -15,7 +15,7 @@ use crate::{
     fence::{Outlet, PowerState, Wanted},
 };
 
-/// The answer is one line with the value, so whatever else is said is none.
+/// The query for a state. A valid answer is one line with only the value.
 const STATE: Question = Question::new(
     &[Say::line("get PDU.OutletSystem.Outlet[{plug}].PresentStatus.SwitchOnOff")],
     Rows::new(r"(?P<state>\S+)", Words { on: &["1"], off: &["0"] }),
@@ -32,9 +32,10 @@ static LINES: Lines = Lines::new(
 )
 .refuses(REFUSALS);
 
-/// So many outlets a chain of these may have.
+/// The maximum number of outlets in a chain of these PDUs.
 const OUTLETS_MAX: usize = 1_000;
 
+/// The dialect of an ePDU G3.
 struct Epdu;
 
 impl Dialect for Epdu {
@@ -46,7 +47,7 @@ impl Dialect for Epdu {
         LINES.set(talk, plug, wanted)
     }
 
-    /// The names of all outlets come in one line; their states are asked for one by one.
+    /// Reads the names of all outlets from one line, and then queries each state.
     fn list(&self, talk: &mut Talk<'_, '_>, states: bool) -> Result<Option<Vec<Outlet>>, Failure> {
         let count = value(talk, "get PDU.OutletSystem.Outlet.Count")?;
         let count: usize = count.parse().ok().filter(|count| *count <= OUTLETS_MAX).ok_or_else(|| {
@@ -75,7 +76,7 @@ impl Dialect for Epdu {
     }
 }
 
-/// The only line of an answer.
+/// Sends a query, and returns the only line of its answer.
 fn value(talk: &mut Talk<'_, '_>, question: &str) -> Result<String, Failure> {
     let answer = talk.line(question)?;
     REFUSALS.check(&answer, "", question)?;
@@ -91,6 +92,6 @@ fn value(talk: &mut Talk<'_, '_>, question: &str) -> Result<String, Failure> {
 
 static EPDU: Epdu = Epdu;
 
-/// What `fence_eaton_ssh` speaks to.
+/// The consoles of `fence_eaton_ssh`.
 pub(crate) static EATON_SSH: Kind =
     Kind::new(Choice::Always(&EPDU)).fixed_prompts(&["pdu#0>"]).ssh().port(None);

@@ -37,7 +37,7 @@ const LINK_STATES: &[&str] = &[
     "Testing",
 ];
 
-/// State, protocol, and `Disabled` with its reason for a port that is.
+/// Parses the end of a port's row: its state, its protocol, and `Disabled` with a reason if it is disabled.
 fn brocade_state(state: &str) -> PowerState {
     let mut words = state.split_whitespace();
     let link = words.next().unwrap_or_default();
@@ -51,8 +51,9 @@ fn brocade_state(state: &str) -> PowerState {
     }
 }
 
-/// Index, port or area, perhaps the address, media, speed, state. On switches with slots the second column is the slot, and
-/// an index then is no port; so both must be the same.
+/// The table of ports. Its columns are index, port or area, an optional address, media, speed and state. On
+/// switches with slots, the second column is the slot and the index is not a port, so the first two columns
+/// must be equal.
 const PORTS: Question = Question::new(
     &[Say::line("switchshow")],
     Rows::new(
@@ -75,7 +76,7 @@ static FABRIC_OS: Lines = Lines::new(
 ))
 .pages(&[(r"(?i)Type <CR> to continue, Q<CR> to stop:?|--more--", "\n")]);
 
-/// What `fence_brocade` speaks to.
+/// The consoles of `fence_brocade`.
 pub(crate) static BROCADE: Kind =
     Kind::new(Choice::Always(&FABRIC_OS)).prompts_are("['> ']", &["> "]).eol("\n");
 
@@ -96,7 +97,8 @@ const SAN_REFUSALS: Refusals = Refusals::line(
     r"(?i)^\s*(?:error|invalid|unknown|usage|.*(?:requires? (?:an )?admin|not (?:permitted|allowed|valid)))",
 );
 
-/// An order takes effect the second time only on some firmware, and a second one does no harm.
+/// The order for off. It is sent twice, because some firmware acts only on the second one, and repeating it
+/// is harmless.
 const OFFLINE: Say = Say::line("set port {plug} state offline").slow();
 const ONLINE: Say = Say::line("set port {plug} state online").slow();
 
@@ -104,7 +106,7 @@ static SAN_LINES: Lines = Lines::new(PORT, &[ONLINE, ONLINE], &[OFFLINE, OFFLINE
     .lists(ALL_PORTS)
     .refuses(SAN_REFUSALS);
 
-/// QLogic's SANbox: orders need an "admin" session, which one user at a time can have.
+/// The dialect of QLogic's SANbox. Orders need an "admin" session, which only one user can have at a time.
 struct SanBox;
 
 impl Dialect for SanBox {
@@ -115,7 +117,7 @@ impl Dialect for SanBox {
             return Ok(());
         }
         let seen = format!("no admin session is to be had: the switch says {:?}", one_line(&answer.text));
-        // Another user may have it.
+        // Another user may have the admin session.
         Err(Failure::passing(Step::Login, seen))
     }
 
@@ -138,6 +140,6 @@ impl Dialect for SanBox {
 
 static SAN_BOX: SanBox = SanBox;
 
-/// What `fence_sanbox2` speaks to.
+/// The consoles of `fence_sanbox2`.
 pub(crate) static SANBOX2: Kind =
     Kind::new(Choice::Always(&SAN_BOX)).prompts_are("[' #> ']", &[" #> "]).telnet();

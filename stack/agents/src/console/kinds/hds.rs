@@ -7,10 +7,10 @@ use crate::console::{
     step::Say,
 };
 
-/// From the main menu to the partitions.
+/// Goes from the main menu to the menu of commands.
 const COMMANDS: Say = Say::line("S").until("SVP>");
 const PARTITIONS: Say = Say::line("PC");
-/// And back.
+/// Returns to the menu of commands.
 const TO_COMMANDS: Say = Say::line("Q").until("SVP>");
 const TO_MAIN: Say = Say::line("EX");
 
@@ -57,6 +57,6 @@ static CONSOLE: Lines = Lines::new(
 .lists_all()
 .refuses(Refusals::line(r"(?i)^\s*(?:error|invalid|.*(?:not (?:available|permitted)|failed))"));
 
-/// What `fence_hds_cb` speaks to.
+/// The consoles of `fence_hds_cb`.
 pub(crate) static HDS: Kind =
     Kind::new(Choice::Always(&CONSOLE)).prompts_are(r"['\\) :']", &[r"\) :"]).menu();

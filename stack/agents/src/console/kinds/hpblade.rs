@@ -26,7 +26,7 @@ const POWER: Question = Question::new(
         .about(r"(?i)(?:Server )?Blade\s+#?(?P<plug>\d+)\s+Status.*"),
 );
 
-/// Bay, name, address of its iLO, `OK`, power, light.
+/// The table of servers. Its columns are bay, name, the address of the iLO, `OK`, power and light.
 const SERVERS: Question = Question::new(
     &[Say::line("show server list")],
     Rows::new(r"(?P<plug>\d+)\s+(?P<name>.*?)\s+\S+\s+OK\s+(?P<state>\S+)\s+\S.*", ON_OFF),
@@ -41,8 +41,8 @@ static ENCLOSURE: Lines = Lines::new(
 .lists(SERVERS)
 .refuses(REFUSALS);
 
-/// The states of a partition ("HP Superdome 2 Partitioning Administrator Guide", table 3). Others, such as `DEACTIVATING` and
-/// `RESETTING`, are those of partitions with and without power.
+/// The states of a partition ("HP Superdome 2 Partitioning Administrator Guide", table 3). In other states,
+/// such as `DEACTIVATING` and `RESETTING`, a partition may or may not have power.
 const RUN_STATES: Words =
     Words { on: &["UP", "FWBOOT", "EFI", "OSBOOT", "SHUT", "INIT", "RUN_VPARS"], off: &["DOWN"] };
 
@@ -74,6 +74,6 @@ fn choose(talk: &mut Talk<'_, '_>) -> Result<&'static dyn Dialect, Failure> {
     }
 }
 
-/// What `fence_hpblade` speaks to.
+/// The consoles of `fence_hpblade`.
 pub(crate) static HP_BLADE: Kind =
     Kind::new(Choice::By(choose)).prompts_are("['c7000oa>']", &["c7000oa>"]).eol("\n");

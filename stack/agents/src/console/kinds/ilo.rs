@@ -1,8 +1,8 @@
-//! HP's management processors with a command line of the SM CLP (DMTF DSP0214): iLO 2 to 5, Integrity's MP, and Moonshot's
-//! chassis manager, which has one of its own.
+//! HP's management processors with the SM CLP command line (DMTF DSP0214), which are iLO 2 to 5 and
+//! Integrity's MP. Also Moonshot's chassis manager, which has its own command line.
 //!
-//! CIM's `EnabledState` knows more than two states; only `disabled` is off. Each answer of the SM CLP tells whether the
-//! command was understood (`status=0`), and an order is taken only if it says so.
+//! CIM's `EnabledState` has more than two values, and only `disabled` is off. An order counts as accepted
+//! only if the answer has `status=0`.
 
 use crate::console::{
     kind::{Choice, Kind},
@@ -17,7 +17,7 @@ const STATES: Words = Words { on: &["enabled"], off: &["disabled"] };
 const POWER: Question =
     Question::new(&[Say::line("show /system1")], Rows::new(r"(?i)EnabledState\s*=\s*(?P<state>.*)", STATES));
 
-/// `SMCLP` leads from the menu of an MP to its SM CLP; an iLO is there already, and refuses it.
+/// `SMCLP` goes from the menu of an MP to its SM CLP. An iLO is already there, and refuses the command.
 const START: &[Say] = &[Say::line("SMCLP").new_prompt().may_fail()];
 
 const REFUSALS: Refusals = Refusals::line(
@@ -34,7 +34,7 @@ static ILO: Lines = Lines::new(POWER, ON, &[Say::line("power off hard").slow()],
 static MP: Lines =
     Lines::new(POWER, ON, &[Say::line("stop -f /system1").slow()], &["exit"]).starts(START).refuses(REFUSALS);
 
-/// Slot, identifier, …, power in the ninth of ten columns.
+/// The table of nodes. It begins with slot and identifier, and has the power in the ninth of ten columns.
 const NODES: Question = Question::new(
     &[Say::line("show node list")],
     Rows::new(r"\S+\s+(?P<plug>\S+)(?:\s+\S+){6}\s+(?P<state>\S+)\s+\S+", ON_OFF),
@@ -52,14 +52,14 @@ static CHASSIS: Lines = Lines::new(
 const PROMPT_TEXT: &str = "['MP>', 'hpiLO->']";
 const PROMPTS: &[&str] = &["MP>", "hpiLO->"];
 
-/// What `fence_ilo_ssh` and its fellows speak to.
+/// The consoles of `fence_ilo_ssh` and its other names.
 pub(crate) static ILO_SSH: Kind =
     Kind::new(Choice::Always(&ILO)).prompts_are(PROMPT_TEXT, PROMPTS).eol("\r").plugs(Notation::Single);
 
-/// What `fence_ilo_mp` speaks to.
+/// The consoles of `fence_ilo_mp`.
 pub(crate) static ILO_MP: Kind =
     Kind::new(Choice::Always(&MP)).prompts_are(PROMPT_TEXT, PROMPTS).plugs(Notation::Single);
 
-/// What `fence_ilo_moonshot` speaks to.
+/// The consoles of `fence_ilo_moonshot`.
 pub(crate) static ILO_MOONSHOT: Kind =
     Kind::new(Choice::Always(&CHASSIS)).prompts_are(PROMPT_TEXT, PROMPTS).ssh().plugs(Notation::Word);

@@ -1,8 +1,8 @@
 //! Logical domains of a SPARC server ("Oracle VM Server for SPARC Administration Guide", `ldm`), in the shell of its control
 //! domain.
 //!
-//! A domain that is `bound` has its resources and does not run; one that is `inactive` has none, and so cannot run either.
-//! One that is on its way (`starting`, `stopping`, `suspended`, `resuming`) is neither on nor off.
+//! A `bound` domain has its resources but does not run. An `inactive` domain has no resources, and so cannot
+//! run either. The states `starting`, `stopping`, `suspended` and `resuming` are neither on nor off.
 
 use crate::console::{
     kind::{Choice, Kind},
@@ -14,7 +14,7 @@ use crate::console::{
 
 const STATES: Words = Words { on: &["active"], off: &["bound", "inactive"] };
 
-/// A prompt that looks like nothing else, for shells of both families.
+/// Sets an unmistakable prompt, in a Bourne shell or in a C shell.
 const START: &[Say] = &[Say::line("PS1='[PEXPECT]'")
     .until(r"(?:^|\n)\[PEXPECT\]")
     .otherwise("set prompt='[PEXPECT]'")
@@ -36,7 +36,7 @@ static CONTROL_DOMAIN: Lines = Lines::new(
 .lists_all()
 .refuses(Refusals::line(r"(?i)not found|not supported|failed|permission denied|^(?:invalid|usage)"));
 
-/// What `fence_ldom` speaks to.
+/// The consoles of `fence_ldom`.
 pub(crate) static LDOM: Kind = Kind::new(Choice::Always(&CONTROL_DOMAIN))
     .prompts_are(r"['\\ $']", &[" $"])
     .ssh()

@@ -1,7 +1,7 @@
 //! Logical partitions of IBM Power servers, through an HMC or IVM ("HMC commands", `lssyscfg`, `chsysstate`).
 //!
-//! `Not Activated` is the only state in which a partition has no power; on the oldest consoles it is called `Ready`. What is
-//! on its way (`Starting`, `Shutting Down`), migrated, suspended or in error is neither on nor off for sure.
+//! `Not Activated` is the only state in which a partition has no power. The oldest consoles call it `Ready`.
+//! A partition that is starting, shutting down, migrated, suspended or in error is neither on nor off.
 
 use crate::{
     console::{
@@ -20,7 +20,8 @@ use crate::{
 
 const STATES: Words = Words { on: &["Running", "Open Firmware"], off: &["Not Activated"] };
 
-/// Version 3 of the HMC, whose guide (SA38-0590) was not at hand: `Ready` is a partition that is ready to be activated.
+/// The states of HMC version 3, in which `Ready` means ready to be activated. They were not checked against
+/// its guide (SA38-0590).
 const STATES_3: Words = Words { on: &["Running", "Open Firmware"], off: &["Ready", "Not Activated"] };
 
 const REFUSALS: Refusals = Refusals::line(
@@ -30,7 +31,7 @@ const REFUSALS: Refusals = Refusals::line(
 
 const OFF: &[Say] = &[Say::line("chsysstate -o shutdown -r lpar --immed -m {managed} -n {plug}").slow()];
 
-/// On a system that another console manages too, the profile is that console's affair.
+/// The order for a system that another console also manages. That console chooses the profile.
 const ON_CO_MANAGED: &[Say] = &[Say::line("chsysstate -o on -r lpar -m {managed} -n {plug}").slow()];
 
 const ON: &[Say] = &[Say::line(
@@ -38,13 +39,14 @@ const ON: &[Say] = &[Say::line(
 )
 .slow()];
 
-/// All attributes, the first of which is the name; a value with commas stands in quotes together with its name.
+/// The query for all attributes, of which the name is the first. An attribute whose value has commas is
+/// quoted together with its name.
 const PARTITION: Question = Question::new(
     &[Say::line("lssyscfg -r lpar -m {managed} --filter 'lpar_names={plug}'")],
     Rows::new(r#"name=(?P<plug>[^,"]*),(?:(?:"[^"]*"|[^,"]*),)*?state=(?P<state>[^,"]*)(?:,.*)?"#, STATES),
 );
 
-/// Commands stay in one line; the goodbye is the field's.
+/// The command that ends the session, as in ClusterLabs' agent.
 const QUIT: &[&str] = &["quit"];
 
 static HMC_4: Lines = Lines::new(PARTITION, ON, OFF, QUIT)
@@ -76,7 +78,7 @@ static HMC_3: Lines = Lines::new(
 ))
 .refuses(REFUSALS);
 
-/// A console of version 4 or later, or IVM.
+/// The dialect of an HMC of version 4 or later, or of IVM.
 struct Console(&'static Lines);
 
 static CONSOLE: Console = Console(&HMC_4);
@@ -115,7 +117,7 @@ fn choose(talk: &mut Talk<'_, '_>) -> Result<&'static dyn Dialect, Failure> {
     })
 }
 
-/// What `fence_lpar` speaks to.
+/// The consoles of `fence_lpar`.
 pub(crate) static LPAR: Kind = Kind::new(Choice::By(choose))
     .prompts_are(r"[':~>', ']\\$', '\\$ ']", &[":~>", r"\]\$", r"\$ "])
     .ssh()

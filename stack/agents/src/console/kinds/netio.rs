@@ -1,7 +1,8 @@
-//! Koukaam NETIO-230 ("NETIO-230B manual", the KSHELL protocol): one line each way, a number and a text in each reply.
+//! Koukaam NETIO-230 ("NETIO-230B manual", the KSHELL protocol). Each command is one line, and each reply is
+//! one line with a number and a text.
 //!
-//! There is no prompt. A reply is a line that begins with three digits, and it does not say what it is about, so after
-//! anything odd the session is given up.
+//! There is no prompt. A reply begins with three digits and does not say which command it answers, so the
+//! session is abandoned after anything unexpected.
 
 use crate::{
     console::{
@@ -18,7 +19,8 @@ use crate::{
     fence::{Outlet, PowerState, Wanted},
 };
 
-/// Other replies are for outlets that are switched by hand, by a timer, or just being restarted.
+/// The query for a state. Other replies mean that the outlet is switched by hand or by a timer, or is being
+/// restarted.
 const STATE: Question = Question::new(
     &[Say::line("port {plug}")],
     Rows::new(r"250 (?P<state>\S+)", Words { on: &["1"], off: &["0"] }),
@@ -30,9 +32,10 @@ static LINES: Lines =
     Lines::new(STATE, &[Say::line("port {plug} 1").slow()], &[Say::line("port {plug} 0").slow()], &["quit"])
         .refuses(REFUSALS);
 
-/// It has four outlets.
+/// The outlets of the device.
 const OUTLETS: [&str; 4] = ["1", "2", "3", "4"];
 
+/// The dialect of a NETIO.
 struct Netio;
 
 impl Netio {
@@ -60,7 +63,7 @@ impl Dialect for Netio {
         for number in OUTLETS {
             let plug = Plug { name: number.to_owned(), written: number.to_owned(), switch: None };
             let setup = talk.say(&Say::line("port setup {plug}"), &plug, &REFUSALS, &[])?.text;
-            // The name stands first, in quotes.
+            // The name comes first, in quotes.
             let name = whole(r#"250 "(?P<name>[^"]*)".*"#);
             let alias = setup
                 .lines()
@@ -78,7 +81,7 @@ impl Dialect for Netio {
 
 static NETIO_230: Netio = Netio;
 
-/// What `fence_netio` speaks to.
+/// The consoles of `fence_netio`.
 pub(crate) static NETIO: Kind = Kind::new(Choice::Always(&NETIO_230))
     .telling(&[r"(?:^|\n)\d{3} [^\n]*\n+"])
     .telnet()

@@ -14,7 +14,7 @@ const STATE: Question = Question::new(
         .about(r"(?P<plug>/?(?:system1/)?outlet\d+)"),
 );
 
-/// The field's agent has no list.
+/// The query for all outlets, which ClusterLabs' agent does not have.
 const OUTLETS: Question = Question::new(
     &[Say::line("show -d targets /system1")],
     Rows::new(r"(?:/system1/)?outlet(?P<plug>\d+)", Words { on: &[], off: &[] }),
@@ -32,6 +32,6 @@ static PX: Lines = Lines::new(
     r"(?i)^\s*(?:status_tag=COMMAND (?:PROCESSING FAILED|ERROR)|error|invalid|.*(?:not found|denied|failed))",
 ));
 
-/// What `fence_raritan` speaks to.
+/// The consoles of `fence_raritan`.
 pub(crate) static RARITAN: Kind =
     Kind::new(Choice::Always(&PX)).fixed_prompts(&[r"clp:[^\n]*>", "clp:"]).telnet().plugs(Notation::Outlet);

@@ -1,6 +1,7 @@
 //! Raritan PX2 and PX3 ("PX2/PX3 User Guide", "Using the Command Line Interface": `show outlets`, `power outlets`).
 //!
-//! An outlet is called by its number or its name, a group of outlets by its name. A group is off only when all of it is.
+//! An outlet is given by its number or its name, and a group of outlets by its name. A group is off only if
+//! all its outlets are.
 
 use crate::{
     console::{
@@ -26,7 +27,7 @@ const OUTLET_STATE: &str = r"Power state:\s*(?P<state>\S.*)";
 const GROUP: &str = r"Outlet Group (?P<number>\d+) - (?P<name>.*):";
 const GROUP_STATE: &str = r"State:\s*(?P<state>\S.*)";
 
-/// What stands in a paragraph of an answer.
+/// The paragraph of an answer that describes one outlet or group.
 #[derive(Clone, Debug)]
 struct Paragraph {
     number: String,
@@ -34,7 +35,8 @@ struct Paragraph {
     state: PowerState,
 }
 
-/// The paragraphs of an answer: a line that begins each, and one in it that tells the state.
+/// Parses the paragraphs of an answer. Each begins with a line that matches `head`, and has one line that
+/// matches `state`.
 fn paragraphs(
     answer: &str,
     head: &'static str,
@@ -62,12 +64,12 @@ fn paragraphs(
     found.into_iter().map(|(paragraph, _)| paragraph).collect()
 }
 
-/// `On`, `Off`.
+/// Parses `On` or `Off`.
 fn outlet_state(word: &str) -> PowerState {
     ON_OFF.read(word)
 }
 
-/// `2 on`, `2 off`, `1 on, 1 off`.
+/// Parses a text such as `2 on`, `2 off` or `1 on, 1 off`.
 fn group_state(text: &str) -> PowerState {
     let part = whole(r"(?i)(?P<count>[1-9]\d*) (?P<state>on|off)");
     let states: Option<Vec<PowerState>> = text
@@ -81,6 +83,7 @@ fn group_state(text: &str) -> PowerState {
     }
 }
 
+/// The dialect of a PX2 or PX3.
 struct Px3;
 
 impl Px3 {
@@ -101,7 +104,7 @@ impl Px3 {
         Ok(paragraphs(&answer.text, GROUP, GROUP_STATE, group_state))
     }
 
-    /// The outlet or the group of a name, and what an order calls its kind.
+    /// Returns the outlet or group of this name, and the word that orders use for its kind.
     fn find(talk: &mut Talk<'_, '_>, plug: &Plug) -> Result<(Paragraph, &'static str), Failure> {
         let outlets = Self::outlets(talk)?;
         let name = plug.name.as_str();
@@ -118,7 +121,7 @@ impl Px3 {
     }
 }
 
-/// The only paragraph of this name.
+/// Returns the paragraph of this name, and fails if there are several.
 fn the_only_one(
     all: &[Paragraph],
     wanted: &str,
@@ -165,7 +168,7 @@ impl Dialect for Px3 {
 
 static PX3: Px3 = Px3;
 
-/// What `fence_raritan_px3` speaks to.
+/// The consoles of `fence_raritan_px3`.
 pub(crate) static RARITAN_PX3: Kind = Kind::new(Choice::Always(&PX3))
     .prompts_are(r".*\[My PDU\] #", &[r"\[My PDU\] #"])
     .plugs(Notation::Listed);

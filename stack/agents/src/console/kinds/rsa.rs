@@ -15,7 +15,7 @@ static RSA_II: Lines =
     Lines::new(POWER, &[Say::line("power on").slow()], &[Say::line("power off").slow()], &["exit"])
         .refuses(Refusals::line(r"(?i)^(?:error|invalid|unknown command|syntax|unauthorized|permission)"));
 
-/// What `fence_rsa` speaks to.
+/// The consoles of `fence_rsa`.
 pub(crate) static RSA: Kind = Kind::new(Choice::Always(&RSA_II))
     .prompts_are("['>']", &[">"])
     .ssh_options_are("-F /dev/null")

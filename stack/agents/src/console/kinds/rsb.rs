@@ -1,4 +1,5 @@
-//! Fujitsu-Siemens Remote Service Board S2: a menu, in which single keys choose ("RSB S2 manual", "Power Management").
+//! Fujitsu-Siemens Remote Service Board S2, which has a menu that is operated with single keys ("RSB S2
+//! manual", "Power Management").
 
 use crate::console::{
     kind::{Choice, Kind},
@@ -14,7 +15,8 @@ const POWER: Question =
     Question::new(&[POWER_MENU], Rows::new(r"(?i)(?:.*\s)?Power Status\s*: (?P<state>\S+)(?:\s.*)?", ON_OFF))
         .back(&[Say::key("0")]);
 
-/// The key chooses already, so the end of its line may stand behind the question.
+/// The confirmation. The device acts on the key at once, so the end of the line may appear after its next
+/// question.
 const YES: Say = Say::line("yes").until("any key to continue[^\n]*").slow();
 const ANY_KEY: Say = Say::line("");
 const BACK: Say = Say::line("0");
@@ -39,7 +41,7 @@ static MENU: Lines = Lines::new(
 )
 .refuses(Refusals::line(r"(?i)^\s*(?:error|invalid|access denied|not allowed)"));
 
-/// What `fence_rsb` speaks to.
+/// The consoles of `fence_rsb`.
 pub(crate) static RSB: Kind = Kind::new(Choice::Always(&MENU))
     .prompts_are("['to quit:']", &["to quit:"])
     .menu()

@@ -1,7 +1,7 @@
 //! Virtual machines of a host, through the shell of that host: `virsh` of libvirt (virsh(1), `dominfo`) and VirtualBox's
 //! `VBoxManage` (VirtualBox manual, "VBoxManage showvminfo", "controlvm").
 //!
-//! The shell gets a prompt that looks like nothing else, by the command that `ssh_options` gives for it.
+//! The command in `ssh_options` gives the shell an unmistakable prompt.
 
 use crate::{
     console::{
@@ -19,17 +19,17 @@ use crate::{
     fence::{Outlet, PowerState, Wanted},
 };
 
-/// The states of a domain. One that is on its way down, sleeps or has crashed may still hold its devices, so it is not off
-/// for sure, and not on either.
+/// The states of a domain. A domain that is shutting down, sleeping or crashed may still hold its devices, so
+/// it is neither on nor off.
 const DOMAIN_STATES: Words = Words { on: &["running", "blocked", "idle", "paused"], off: &["shut off"] };
 
-/// The answer names the domain, as that to `domstate` does not.
+/// The query for a state. Unlike the answer to `domstate`, its answer names the domain.
 const DOMAIN: Question = Question::new(
     &[Say::line("{sudo}virsh dominfo {plug}")],
     Rows::new(r"State:\s+(?P<state>\S.*)", DOMAIN_STATES).names_itself(r"(?:Id|Name|UUID):\s+(?P<plug>\S.*)"),
 );
 
-/// Number or a dash, name, state.
+/// The table of domains. Its columns are a number or a dash, the name and the state.
 const DOMAINS: Question = Question::new(
     &[Say::line("{sudo}virsh list --all")],
     Rows::new(r"(?:\d+|-)\s+(?P<plug>\S+)\s+(?P<state>\S.*)", DOMAIN_STATES).below(r"(?i)^Id\s+Name\b"),
@@ -47,24 +47,25 @@ static VIRSH_LINES: Lines = Lines::new(
         .absent(r"(?i)^error: failed to get domain"),
 );
 
-/// What `fence_virsh` speaks to.
+/// The consoles of `fence_virsh`.
 pub(crate) static VIRSH: Kind = Kind::new(Choice::Always(&VIRSH_LINES))
     .prompts_are(r"['\\[EXPECT\\]#']", &[r"\[EXPECT\]#"])
     .ssh()
     .ssh_options_are(r#"-t '/bin/bash -c "PS1=\\[EXPECT\\]# /bin/bash --noprofile --norc"'"#)
     .plugs(Notation::Shell);
 
-/// Name and UUID.
+/// The rows of the list of machines, each with a name and a UUID.
 const MACHINES: Rows = Rows::new(r#""(?P<plug>[^"]*)" \{(?P<name>[^}]*)\}"#, Words { on: &[], off: &[] });
 
 const VBOX_REFUSALS: Refusals =
     Refusals::line(r"(?i)\berror:|command not found|: not found$|permission denied|no such file")
         .absent(r"(?i)error: Could not find a registered machine");
 
-/// The states of a machine (VirtualBox SDK, MachineState). One that is saved goes on as it was when it is started.
+/// The states of a machine (VirtualBox SDK, MachineState). A saved machine resumes where it was when it is
+/// started.
 const MACHINE_STATES: Words = Words { on: &["running", "paused"], off: &["powered off", "aborted"] };
 
-/// The answer names the machine; among its many lines the state is the one with a time.
+/// The query for a state. The answer names the machine, and the state is in the line that has a time.
 const MACHINE: Question = Question::new(
     &[Say::line("{sudo}{program} showvminfo {plug}")],
     Rows::new(r"State:\s+(?P<state>\S.*?) \(since .*\)", MACHINE_STATES)
@@ -80,8 +81,9 @@ static VBOX_LINES: Lines = Lines::new(
 .writes(Notation::Quoted)
 .refuses(VBOX_REFUSALS);
 
-/// VirtualBox's list of machines, in which every line must be one. Its list of running ones tells no states: a machine that is
-/// being started is in it, one that has left for another host is not. So each is asked for its own.
+/// The dialect of VirtualBox. Each line of its list must be a machine. The state of each machine is queried
+/// separately, because the list of running machines includes those that are starting and omits those that
+/// have moved to another host.
 struct VirtualBox;
 
 impl VirtualBox {
@@ -124,7 +126,7 @@ impl Dialect for VirtualBox {
 
 static VIRTUAL_BOX: VirtualBox = VirtualBox;
 
-/// What `fence_vbox` speaks to.
+/// The consoles of `fence_vbox`.
 pub(crate) static VBOX: Kind = Kind::new(Choice::Always(&VIRTUAL_BOX))
     .prompts_are(r"['\\[EXPECT\\]#']", &[r"\[EXPECT\]#"])
     .ssh()

@@ -1,8 +1,8 @@
 //! WTI's network power switches ("NPS Series User's Guide", `/S`, `/SG`, `/ON`, `/OFF`).
 //!
-//! The status screen is a table whose columns differ from model to model, so they are found by what their heads say. A plug
-//! is called as in the column "plug", or a group by its name; a plug that is busy shows an asterisk, which is neither on
-//! nor off. A group is off only when all of its plugs are.
+//! The status screen is a table whose columns differ between models, so they are found by their headings. A
+//! plug is given as in the column "plug", and a group by its name. A busy plug shows an asterisk, and is
+//! neither on nor off. A group is off only if all its plugs are.
 
 use crate::{
     console::{
@@ -23,7 +23,7 @@ use crate::{
 const REFUSALS: Refusals =
     Refusals::line(r"(?i)^\s*(?:error|invalid|.*(?:invalid (?:command|plug)|access denied|not permitted))");
 
-/// A row of a table: what stands in each column.
+/// The cells of one row of a table.
 type Row = Vec<String>;
 
 /// A table of a status screen.
@@ -33,8 +33,8 @@ struct Table {
 }
 
 impl Table {
-    /// The table whose first head is `first`. Each page may repeat the heads. A row that is shorter than they are ends it, and
-    /// what is no row is passed over.
+    /// Parses the table whose first heading is `first`. Each page may repeat the headings. A row with too few
+    /// cells ends the table, and other lines are skipped.
     fn read(screen: &str, first: &str) -> Option<Self> {
         let columns = |line: &str| line.split('|').map(|column| column.trim().to_owned()).collect::<Row>();
         let mut lines = screen.lines().map(str::trim_end);
@@ -54,7 +54,7 @@ impl Table {
     }
 }
 
-/// What a plug or a group is called, its alias, its state.
+/// The name, the alias and the state of a plug or a group.
 type Found = (String, String, PowerState);
 
 fn plugs(screen: &str) -> Result<Vec<Found>, Failure> {
@@ -70,7 +70,7 @@ fn plugs(screen: &str) -> Result<Vec<Found>, Failure> {
     Ok(rows.map(|row| (cell(row, plug), cell(row, name), ON_OFF.read(&cell(row, status)))).collect())
 }
 
-/// The rows of a group stand below each other, its name in the first of them.
+/// Parses the groups. The rows of a group are consecutive, and only the first has its name.
 fn groups(screen: &str) -> Result<Vec<Found>, Failure> {
     let Some(table) = Table::read(screen, "GROUP NAME") else { return Ok(Vec::new()) };
     let name = table.column("GROUP NAME")?;
@@ -93,7 +93,7 @@ fn groups(screen: &str) -> Result<Vec<Found>, Failure> {
     Ok(groups.into_iter().map(|(name, states)| (name.clone(), name, together(&states))).collect())
 }
 
-/// On if any is, off if all are, and unknown otherwise.
+/// Returns on if any state is on, off if all are off, and otherwise unknown.
 fn together(states: &[PowerState]) -> PowerState {
     let unknown = || PowerState::Unknown("not all plugs of the group are known to be off".to_owned());
     match states {
@@ -104,7 +104,8 @@ fn together(states: &[PowerState]) -> PowerState {
     }
 }
 
-/// The only one of this name. The device does not mind the case, so another case is the second choice.
+/// Returns the only entry of this name. The device ignores case, so a name in another case is the second
+/// choice.
 fn find(all: &[Found], wanted: &str) -> Result<Option<Found>, Failure> {
     for same in [str::eq, str::eq_ignore_ascii_case] {
         let mut found = all.iter().filter(|(name, ..)| same(name, wanted));
@@ -119,6 +120,7 @@ fn find(all: &[Found], wanted: &str) -> Result<Option<Found>, Failure> {
     Ok(None)
 }
 
+/// The dialect of WTI's switches.
 struct Wti;
 
 impl Wti {
@@ -152,7 +154,7 @@ impl Dialect for Wti {
     }
 
     fn set(&self, talk: &mut Talk<'_, '_>, plug: &Plug, wanted: Wanted) -> Result<(), Failure> {
-        // An expression for several plugs is none that the device lists.
+        // This refuses expressions for several plugs, because the device does not list them.
         Self::find(talk, plug)?;
         let say = match wanted {
             Wanted::On => Say::line("/on {plug},y"),
@@ -175,7 +177,7 @@ impl Dialect for Wti {
 
 static NPS: Wti = Wti;
 
-/// What `fence_wti` speaks to. Some of these devices ask for a password only, or for nothing.
+/// The consoles of `fence_wti`. Some of these devices ask for a password only, or for nothing.
 pub(crate) static WTI: Kind = Kind::new(Choice::Always(&NPS))
     .prompts_are(
         "['RSM>', 'MPC>', 'IPS>', 'TPS>', 'NBB>', 'NPS>', 'VMR>']",

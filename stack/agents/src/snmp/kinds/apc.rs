@@ -6,7 +6,8 @@ use crate::snmp::{
     index::{Arc, Column, Notation},
 };
 
-/// PowerNet-MIB has two numbers in the index of a MasterSwitch plus; hardware was seen with a 1 between them.
+/// The index of a MasterSwitch plus as it was observed on hardware. It has a 1 between the two numbers that
+/// PowerNet-MIB specifies.
 const SWITCH_1_OUTLET: &[Arc] = &[Arc::Part(0, 0), Arc::Fixed(1), Arc::Part(1, 0)];
 
 /// masterswitchV1 to V3.
@@ -47,7 +48,7 @@ const LX_COMMAND: Column =
 const LX_NAME: Column =
     column("tlpPduOutletName", &[1, 3, 6, 1, 4, 1, 850, 1, 1, 3, 2, 3, 3, 1, 1, 2], FIRST_OUTLET);
 
-/// Every APC PDU answers to the objects of the oldest, so a device that is not known is tried as that.
+/// The oldest dialect. Every PDU of APC has its objects, so it is tried for unknown devices.
 const MASTER_SWITCH: Dialect = Dialect {
     names: Some(MASTER_SWITCH_NAME),
     notation: Notation::OneSwitch,
@@ -58,7 +59,7 @@ const MASTER_SWITCH: Dialect = Dialect {
     )
 };
 
-/// A MasterSwitch plus: off is ordered as 3 and shown as 2.
+/// Returns the dialect of a MasterSwitch plus, on which off is ordered as 3 and shown as 2.
 const fn master_switch_plus(index: &'static [Arc]) -> Dialect {
     let state =
         column("sPDUOutletStatusMSPOutletState", &[1, 3, 6, 1, 4, 1, 318, 1, 1, 6, 7, 1, 1, 5], index);
@@ -112,5 +113,5 @@ const KNOWN: &[Dialect] = &[
     },
 ];
 
-/// What `fence_apc_snmp` and `fence_tripplite_snmp` speak to.
+/// The devices of `fence_apc_snmp` and `fence_tripplite_snmp`.
 pub(crate) const APC: Dialects = Dialects::Identified { known: KNOWN, otherwise: &[MASTER_SWITCH] };

@@ -16,7 +16,8 @@ const CONTROL: Column =
 const LABEL: Column =
     column("lgpPduRcpEntryUsrLabel", &[1, 3, 6, 1, 4, 1, 476, 1, 42, 3, 8, 50, 20, 1, 10], RECEPTACLE);
 
-/// What `fence_emerson` speaks to. A state of 3 is "off, and on again soon by itself", which is neither.
+/// The devices of `fence_emerson`. The state 3 means that an outlet is off and will soon come on by itself,
+/// which counts as unknown.
 pub(crate) const EMERSON: Dialects = Dialects::One(&Dialect {
     names: Some(LABEL),
     notation: Notation::Dotted(3),

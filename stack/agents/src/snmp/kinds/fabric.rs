@@ -1,5 +1,6 @@
-//! Switches whose ports are cut off: anything with IF-MIB (RFC 2863), and Cisco MDS (FIBRE-CHANNEL-FE-MIB, RFC 2837). The
-//! administrative state is what was ordered; a port is off only if it does not work any more either.
+//! Switches whose ports are disabled to fence a node: any with IF-MIB (RFC 2863), and Cisco MDS
+//! (FIBRE-CHANNEL-FE-MIB, RFC 2837). The administrative state shows only what was ordered, so a port is off
+//! only if it is also no longer operational.
 
 use super::{OUTLET, column};
 use crate::snmp::{
@@ -7,16 +8,17 @@ use crate::snmp::{
     index::{Arc, Column, Notation},
 };
 
-/// What an interface is called.
+/// The device's name for an interface.
 pub(crate) const IF_DESCR: Column = column("ifDescr", &[1, 3, 6, 1, 2, 1, 2, 2, 1, 2], OUTLET);
 
-/// What somebody has called it.
+/// The name that an operator gave an interface.
 pub(crate) const IF_ALIAS: Column = column("ifAlias", &[1, 3, 6, 1, 2, 1, 31, 1, 1, 1, 18], OUTLET);
 
 const IF_ADMIN_STATUS: Column = column("ifAdminStatus", &[1, 3, 6, 1, 2, 1, 2, 2, 1, 7], OUTLET);
 const IF_OPER_STATUS: Column = column("ifOperStatus", &[1, 3, 6, 1, 2, 1, 2, 2, 1, 8], OUTLET);
 
-/// What `fence_ifmib` speaks to: an interface by its index or its description. 3 is "testing", which is neither.
+/// The devices of `fence_ifmib`. An interface is given by its index or its description. The state 3 is
+/// "testing", which is neither on nor off.
 pub(crate) const IF_MIB: Dialects = Dialects::One(&Dialect {
     confirmation: Some(Confirmation { column: IF_OPER_STATUS, on: 1 }),
     names: Some(IF_DESCR),
@@ -32,7 +34,7 @@ const PORT_ADMIN_STATUS: Column =
 const PORT_OPER_STATUS: Column =
     column("fcFxPortPhysOperStatus", &[1, 3, 6, 1, 2, 1, 75, 1, 2, 2, 1, 2], PORT);
 
-/// What `fence_cisco_mds` speaks to.
+/// The devices of `fence_cisco_mds`.
 pub(crate) const CISCO_MDS: Dialects = Dialects::One(&Dialect {
     confirmation: Some(Confirmation { column: PORT_OPER_STATUS, on: 1 }),
     notation: Notation::Port,

@@ -13,8 +13,8 @@ const NAME: Column = column("ibmPduOutletName", &[1, 3, 6, 1, 4, 1, 2, 6, 223, 8
 /// Most firmware has the state in column 11.
 const STATE_11: Column = column("ibmPduOutletState", &[1, 3, 6, 1, 4, 1, 2, 6, 223, 8, 2, 2, 1, 11], OUTLET);
 
-/// Lenovo's has it in column 13, and so has IBM's 1.3_3. Column 11 is the threshold of a warning there: it takes any number
-/// and tells it back, so that whoever writes 0 into it finds the outlet off, which is on.
+/// Lenovo's firmware and IBM's 1.3_3 have the state in column 13. Their column 11 is a warning threshold that
+/// accepts any number. An agent that writes 0 to it would read off while the outlet is on.
 const STATE_13: Column = column("ibmPduOutletState", &[1, 3, 6, 1, 4, 1, 2, 6, 223, 8, 2, 2, 1, 13], OUTLET);
 
 /// ibmPduSoftwareVersion.
@@ -27,14 +27,15 @@ const fn ipdu(name: &'static str, state: Column, sign: Sign) -> Dialect {
     Dialect {
         identities: &[IDENTITY],
         sign,
-        // error (-1), off, on, cycling, and three kinds of delayed switching; a threshold is a number of milliamperes.
+        // The states are error (-1), off, on, cycling and three kinds of delayed switching. A threshold, in
+        // milliamperes, is far higher.
         range: Some(Range(-1, 5)),
         names: Some(NAME),
         ..Dialect::new(name, Codes::new(state, 1, 0), Codes::new(state, 1, 0))
     }
 }
 
-/// The longer table first: it has a sign.
+/// The dialects. That of the longer table comes first, because it has a distinguishing feature.
 const IPDUS: &[Dialect] = &[
     ipdu(
         "iPDU with 15 columns",
@@ -44,7 +45,7 @@ const IPDUS: &[Dialect] = &[
     ipdu("iPDU", STATE_11, Sign::Identity),
 ];
 
-/// What `fence_ipdu` speaks to; what is sold under other identities has the same objects.
+/// The devices of `fence_ipdu`. Models with other identities have the same objects.
 pub(crate) const IPDU: Dialects = Dialects::Identified { known: IPDUS, otherwise: IPDUS };
 
 const BLADE_STATE: Column =
@@ -52,7 +53,8 @@ const BLADE_STATE: Column =
 const BLADE_ORDER: Column =
     column("powerOnOffBlade", &[1, 3, 6, 1, 4, 1, 2, 3, 51, 2, 22, 1, 6, 1, 1, 7], OUTLET);
 
-/// What `fence_ibmblade` speaks to. States of 3 (standby), 4 (hibernate) and 255 (unknown) are neither.
+/// The devices of `fence_ibmblade`. The states 3 (standby), 4 (hibernate) and 255 (unknown) are neither on
+/// nor off.
 pub(crate) const BLADE_CENTER: Dialects = Dialects::One(&Dialect::new(
     "IBM BladeCenter",
     Codes::new(BLADE_STATE, 1, 0),

@@ -9,8 +9,8 @@ use crate::snmp::{
 const POWER_LED: Column =
     column("bladePowerLed", &[1, 3, 6, 1, 4, 1, 343, 2, 19, 1, 2, 10, 202, 1, 1, 6], OUTLET);
 
-/// What `fence_intelmodular` speaks to. The light that shows the power is also what is written to; off is shown as 0, and
-/// ordered as 3. Standby (1) is neither.
+/// The devices of `fence_intelmodular`. The object of the power LED also takes the orders. Off is shown as 0
+/// and ordered as 3. Standby (1) is neither on nor off.
 pub(crate) const MODULAR_SERVER: Dialects = Dialects::One(&Dialect::new(
     "Intel Modular Server",
     Codes::new(POWER_LED, 2, 0),
