@@ -1,7 +1,7 @@
-//! The agents of consoles in memory, in virtual time, against scripted peers that know little more than each dialect needs.
+//! The agents for consoles against the devices of the corpus, in memory and in virtual time.
 
+mod bench;
 mod cuts;
+mod models;
 mod repertoire;
 mod repetition;
-mod shells;
-mod unit;

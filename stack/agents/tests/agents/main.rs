@@ -1,8 +1,8 @@
 //! The tests of the agents that need no other program. They are one program, which builds much faster than one for each file.
 
-mod bmc;
 mod console;
-mod memory;
+mod emulated;
+mod ipmi;
 mod metadata;
 mod program;
 mod properties;

@@ -1,4 +1,4 @@
-//! The multi-call program: who it is, and how it installs itself.
+//! Tests how the program `fence-agents` chooses an agent by its name, and how it installs itself.
 
 use std::{
     fs,
@@ -31,8 +31,8 @@ fn a_link_or_a_copy_is_the_agent_of_its_name() {
     let link = folder.path().join("fence_ilo4");
     let copy = folder.path().join("fence_ilo3");
     symlink(PROGRAM, &link).unwrap();
-    // By another process: if this one wrote it, a child that another test starts at that moment would hold it open for writing,
-    // and what is open for writing cannot be run.
+    // Another process makes the copy. If this one did, a child that another test starts at that moment would
+    // inherit the open file, and a file that is open for writing cannot be run.
     assert!(Command::new("cp").arg(PROGRAM).arg(&copy).status().expect("cp runs").success());
     assert!(stdout(&call(&link, &["-o", "metadata"])).contains("name=\"fence_ilo4\""));
     assert!(stdout(&call(&copy, &["-o", "metadata"])).contains("name=\"fence_ilo3\""));

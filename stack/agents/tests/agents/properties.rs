@@ -1,4 +1,4 @@
-//! Whatever is thrown at an agent: it ends, it does not panic, and it keeps its secrets.
+//! With any input, an agent ends, does not panic, and reveals no secret.
 
 use fencelab_agents::{Invocation, names, run};
 use fencelab_link::memory::MemoryWorld;
@@ -106,7 +106,8 @@ fn check(invocation: &Invocation) -> Result<(), TestCaseError> {
 proptest! {
     #[test]
     fn any_stdin(program in program(), lines in prop::collection::vec((word(KEYS), word(VALUES)), 0..12), raw in any::<String>()) {
-        // The secret may stand anywhere but where an agent is to repeat it: in the address, or the name of a file.
+        // The secret may appear anywhere except in values that an agent must repeat, such as the address or a
+        // file name.
         let lines = lines.iter().filter(|(key, value)| !value.contains(SECRET) || !matches!(key.as_str(), "ip" | "ipaddr" | "plug" | "port" | "debug_file"));
         let text: String = lines.map(|(key, value)| format!("{key}={value}\n")).collect();
         let program = program.replace(SECRET, "");

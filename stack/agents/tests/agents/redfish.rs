@@ -1,4 +1,8 @@
-//! `fence_redfish` against a scripted service with two systems: links, redirects, pages and chassis.
+//! `fence_redfish` against a scripted service with two systems.
+//!
+//! No device of the corpus can play these cases, because its links always follow from its plugs. They need
+//! links and redirects to other origins, to other systems and out of a proxy's prefix, lists that contradict
+//! their counts, and chassis with arbitrary members.
 
 use std::{cell::RefCell, collections::BTreeMap, net::SocketAddr, rc::Rc, time::Duration};
 
@@ -17,7 +21,7 @@ const RESET: &str = "/Actions/ComputerSystem.Reset";
 const CHASSIS: &str = "/redfish/v1/Chassis/1";
 const NAMES_TWO: &str = "systems_uri=/redfish/v1/Systems/2";
 
-/// By default, only system 1 is listed.
+/// A scripted Redfish service with arbitrary resources and redirects. By default, it lists only system 1.
 #[derive(Default)]
 struct Service {
     resources: BTreeMap<String, Value>,

@@ -1,5 +1,6 @@
-//! The SNMP agents in memory, in virtual time.
+//! The SNMP agents against the devices of the corpus, in memory and in virtual time.
 
+mod bench;
 mod faults;
+mod models;
 mod repertoire;
-mod unit;

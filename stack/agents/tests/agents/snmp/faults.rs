@@ -1,34 +1,33 @@
 //! The SNMP agents against devices and networks that misbehave.
 
-use std::time::Duration;
-
-use crate::snmp::unit::{
-    Unit, expect, expect_failure,
-    kinds::{
-        IPDU_COLUMNS, IPDU_VERSION, KINDS, LINDY_STRING, cisco_mds, if_mib, ipdu_of_lenovo, lindy, rack_pdu,
-    },
-    play, play_at,
-};
+use fencelab_devices::Power;
 use fencelab_wire::snmp::{Binding, ErrorStatus, Oid, Pdu, PduKind, Value};
 
+use crate::{
+    emulated::{DeviceFile, expect, expect_failure},
+    snmp::{
+        bench::{RewriteAnswer, SnmpBench},
+        models::{CISCO_MDS, IF_MIB, LINDY, MODELS, RACK_PDU},
+    },
+};
+
+/// The state of outlet 7 of a rack PDU.
 const STATUS: &str = "1.3.6.1.4.1.318.1.1.12.3.5.1.1.4.7";
 
 fn oid(text: &str) -> Oid {
     text.parse().unwrap()
 }
 
-/// A rack PDU that answers something else when it is asked for the state of outlet 7.
-fn instead(how: impl Fn(Pdu) -> Option<Pdu> + 'static) -> std::rc::Rc<std::cell::RefCell<Unit>> {
-    let unit = rack_pdu().shared();
+/// Returns a rack PDU whose answers about the state of outlet 7 pass through `how`.
+fn instead(how: impl Fn(Pdu) -> Option<Pdu> + 'static) -> SnmpBench {
     let status = oid(STATUS);
-    unit.borrow_mut().answer = Some(Box::new(move |_, asked, usual| {
+    SnmpBench::rewriting(&RACK_PDU, move |asked, usual| {
         if asked.kind == PduKind::Get && asked.bindings.iter().any(|binding| binding.object == status) {
             how(usual)
         } else {
             Some(usual)
         }
-    }));
-    unit
+    })
 }
 
 fn with_value(value: Value) -> impl Fn(Pdu) -> Option<Pdu> {
@@ -86,11 +85,11 @@ fn whatever_is_not_the_documented_code_is_never_off() {
         ),
     ];
     for (what, how) in cases {
-        let unit = instead(how);
+        let mut bench = instead(how);
         for version in ["1", "2c", "3"] {
             for action in ["status", "off", "reboot"] {
                 let args = ["-n", "7", "-o", action, "--power-timeout=3"];
-                let ran = play_at(&unit, "fence_apc_snmp", version, &args, 1);
+                let ran = bench.play_version("fence_apc_snmp", version, &args);
                 assert_eq!(
                     (ran.outcome.exit, ran.outcome.stdout.as_str()),
                     (1, ""),
@@ -103,17 +102,16 @@ fn whatever_is_not_the_documented_code_is_never_off() {
 
 #[test]
 fn an_order_is_verified() {
-    for kind in KINDS {
-        let unit = (kind.make)().shared();
-        unit.borrow_mut().deaf = true;
-        let ran = play(&unit, kind.agent, &["-n", kind.plug, "-o", "off", "--power-wait=0"]);
+    for model in MODELS.iter() {
+        let mut bench = SnmpBench::new(&model.spec).with_faults("not-done");
+        let ran = bench.play(model.agent, &["-n", model.plug_options[0], "-o", "off", "--power-wait=0"]);
         expect_failure(&ran, "verify", "is ON");
         assert!((19.0..23.0).contains(&ran.seconds), "{}", ran.seconds);
     }
 }
 
 #[test]
-fn a_refused_order_is_told_and_not_waited_for() {
+fn a_refused_order_is_reported_and_not_waited_for() {
     for (error, passing) in [
         (ErrorStatus::NO_SUCH_NAME, false),
         (ErrorStatus::NOT_WRITABLE, false),
@@ -124,12 +122,11 @@ fn a_refused_order_is_told_and_not_waited_for() {
         (ErrorStatus::GEN_ERR, true),
         (ErrorStatus::COMMIT_FAILED, true),
     ] {
-        let unit = rack_pdu().shared();
-        unit.borrow_mut().deaf = true;
-        unit.borrow_mut().answer = Some(Box::new(move |_, asked, usual| {
+        let mut bench = SnmpBench::rewriting(&RACK_PDU, move |asked, usual| {
             Some(if asked.kind == PduKind::Set { asked.refusal(error, 1) } else { usual })
-        }));
-        let ran = play(&unit, "fence_apc_snmp", &["-n", "7", "-o", "off"]);
+        })
+        .with_faults("not-done");
+        let ran = bench.play("fence_apc_snmp", &["-n", "7", "-o", "off"]);
         expect_failure(&ran, if passing { "verify" } else { "command" }, "");
         assert!((ran.seconds < 1.0) != passing, "{error}: {ran:?}");
         assert!(ran.outcome.stderr.contains("refuses to set"), "{ran:?}");
@@ -138,31 +135,15 @@ fn a_refused_order_is_told_and_not_waited_for() {
 
 #[test]
 fn an_order_that_fails_at_first_is_given_again() {
-    let unit = rack_pdu().shared();
-    let mut failures = 2;
-    unit.borrow_mut().answer = Some(Box::new(move |_, asked, usual| {
-        if asked.kind == PduKind::Set && failures > 0 {
-            failures -= 1;
-            return Some(asked.refusal(ErrorStatus::GEN_ERR, 1));
-        }
-        Some(usual)
-    }));
-    unit.borrow_mut().relay = Duration::ZERO;
-    expect(&play(&unit, "fence_apc_snmp", &["-n", "7", "-o", "off"]), 0, "Success: Powered OFF\n");
+    let mut bench = SnmpBench::new(&RACK_PDU).with_faults("error(gen-err)@control,first=2");
+    expect(&bench.play("fence_apc_snmp", &["-n", "7", "-o", "off"]), 0, "Success: Powered OFF\n");
+    assert!(bench.have_faults_acted());
 }
 
 #[test]
 fn a_confirmation_of_another_object_is_none() {
-    let unit = rack_pdu().shared();
-    unit.borrow_mut().deaf = true;
-    unit.borrow_mut().answer = Some(Box::new(|_, asked, usual| {
-        if asked.kind != PduKind::Set {
-            return Some(usual);
-        }
-        let other = Binding { object: oid("1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.8"), value: Value::Integer(2) };
-        Some(asked.answer(vec![other]))
-    }));
-    let ran = play(&unit, "fence_apc_snmp", &["-n", "7", "-o", "off", "--power-timeout=3"]);
+    let mut bench = SnmpBench::new(&RACK_PDU).with_faults("not-done + other-object@control");
+    let ran = bench.play("fence_apc_snmp", &["-n", "7", "-o", "off", "--power-timeout=3"]);
     expect_failure(&ran, "verify", "");
     assert!(ran.outcome.stderr.contains("the device confirms 1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.8"), "{ran:?}");
 }
@@ -171,12 +152,11 @@ fn a_confirmation_of_another_object_is_none() {
 fn a_lost_datagram_is_sent_again_whichever_it_is() {
     for version in ["1", "2c", "3"] {
         for lost in 1..=12 {
-            let unit = rack_pdu().shared();
-            unit.borrow_mut().lose = Some(Box::new(move |_, n| n == lost));
-            let ran = play_at(&unit, "fence_apc_snmp", version, &["-n", "Outlet 7", "-o", "reboot"], 1);
+            let mut bench = SnmpBench::new(&RACK_PDU).with_faults(&format!("drop@to-device,nth={lost}"));
+            let ran = bench.play_version("fence_apc_snmp", version, &["-n", "Outlet 7", "-o", "reboot"]);
             expect(&ran, 0, "Success: Rebooted\n");
             assert!(ran.seconds < 4.0, "datagram {lost}: {}", ran.seconds);
-            assert_eq!(unit.borrow().timeline.len(), 2, "an order that came twice moves once");
+            assert_eq!(bench.changes().len(), 2, "an order that came twice moves once");
         }
     }
 }
@@ -191,14 +171,11 @@ fn silence_ends_in_time() {
     ] {
         for version in ["2c", "3"] {
             for action in ["status", "off", "list"] {
-                let unit = rack_pdu().shared();
-                unit.borrow_mut().lose = Some(Box::new(|_, _| true));
-                let ran = play_at(
-                    &unit,
+                let mut bench = SnmpBench::new(&RACK_PDU).with_faults("drop@to-device");
+                let ran = bench.play_version(
                     "fence_apc_snmp",
                     version,
                     &[&["-n", "7", "-o", action], args].concat(),
-                    1,
                 );
                 expect_failure(&ran, "reach", "no answer from pdu:161");
                 assert!((seconds..seconds + 0.5).contains(&ran.seconds), "{args:?}: {}", ran.seconds);
@@ -209,23 +186,20 @@ fn silence_ends_in_time() {
 
 #[test]
 fn a_device_that_restarts_is_asked_on() {
-    // Its engine has another count of boots, and its time begins anew: the agent must learn both and go on.
-    let unit = rack_pdu().shared();
-    unit.borrow_mut().relay = Duration::from_secs(4);
-    unit.borrow_mut().reboots = Some(Duration::from_secs(2));
-    let ran = play_at(&unit, "fence_apc_snmp", "3", &["-n", "7", "-o", "off"], 1);
+    // After the restart, the engine has a new boot count and time. The agent must learn both and continue.
+    let mut bench = SnmpBench::new(&RACK_PDU).with_faults("done-late(4s) + close@status,nth=4");
+    let ran = bench.play_version("fence_apc_snmp", "3", &["-n", "7", "-o", "off"]);
     expect(&ran, 0, "Success: Powered OFF\n");
-    assert!(unit.borrow().reboots.is_none(), "it has restarted");
+    assert!(bench.have_faults_acted(), "it has restarted");
 }
 
 #[test]
 fn a_walk_has_an_end() {
-    type How = Box<dyn FnMut(Duration, &Pdu, Pdu) -> Option<Pdu>>;
     let walks = |kind| matches!(kind, PduKind::GetNext | PduKind::GetBulk);
-    type Case = (&'static str, fn() -> How);
+    type Case = (&'static str, fn() -> RewriteAnswer);
     let cases: Vec<Case> = vec![
         ("it stands still", || {
-            Box::new(|_, asked, usual| {
+            Box::new(|asked, usual| {
                 Some(if asked.bindings[0].object.as_arcs().len() > 14 {
                     asked.answer(vec![Binding {
                         object: asked.bindings[0].object.clone(),
@@ -237,7 +211,7 @@ fn a_walk_has_an_end() {
             })
         }),
         ("it turns back", || {
-            Box::new(|_, asked, usual| {
+            Box::new(|asked, usual| {
                 let first = oid("1.3.6.1.4.1.318.1.1.12.3.5.1.1.2.1");
                 Some(if asked.bindings[0].object > first {
                     asked.answer(vec![Binding { object: first, value: Value::text("x") }])
@@ -248,7 +222,7 @@ fn a_walk_has_an_end() {
         }),
         ("it never ends", || {
             let mut n = 0;
-            Box::new(move |_, asked, _| {
+            Box::new(move |asked, _| {
                 let base = oid("1.3.6.1.4.1.318.1.1.12.3.5.1.1.2");
                 let bindings = (0..20).map(|_| {
                     n += 1;
@@ -258,7 +232,7 @@ fn a_walk_has_an_end() {
             })
         }),
         ("it breaks off with an error", || {
-            Box::new(|_, asked, usual| {
+            Box::new(|asked, usual| {
                 Some(if asked.bindings[0].object.as_arcs().len() > 14 {
                     asked.refusal(ErrorStatus::GEN_ERR, 1)
                 } else {
@@ -266,23 +240,19 @@ fn a_walk_has_an_end() {
                 })
             })
         }),
-        ("it is answered with nothing", || Box::new(|_, asked, _| Some(asked.answer(vec![])))),
+        ("it is answered with nothing", || Box::new(|asked, _| Some(asked.answer(vec![])))),
     ];
     for (what, how) in cases {
         for version in ["1", "2c"] {
             for args in [&["-o", "list"][..], &["-o", "monitor"], &["-o", "off", "-n", "Outlet 7"]] {
-                let unit = rack_pdu().shared();
                 let mut how = how();
-                unit.borrow_mut().answer =
-                    Some(Box::new(
-                        move |now, asked, usual| {
-                            if walks(asked.kind) { how(now, asked, usual) } else { Some(usual) }
-                        },
-                    ));
-                let ran = play_at(&unit, "fence_apc_snmp", version, args, 1);
+                let mut bench = SnmpBench::rewriting(&RACK_PDU, move |asked, usual| {
+                    if walks(asked.kind) { how(asked, usual) } else { Some(usual) }
+                });
+                let ran = bench.play_version("fence_apc_snmp", version, args);
                 expect_failure(&ran, "parse", "the walk of ");
                 assert!(ran.seconds < 40.0, "{what}: {}", ran.seconds);
-                assert!(unit.borrow().timeline.is_empty(), "{what}");
+                assert!(bench.orders().is_empty(), "{what}");
             }
         }
     }
@@ -291,40 +261,29 @@ fn a_walk_has_an_end() {
 #[test]
 fn a_device_without_get_bulk_is_walked_step_by_step() {
     for error in [ErrorStatus::GEN_ERR, ErrorStatus::TOO_BIG] {
-        let unit = if_mib().shared();
-        unit.borrow_mut().answer = Some(Box::new(move |_, asked, usual| {
+        let mut bench = SnmpBench::rewriting(&IF_MIB, move |asked, usual| {
             Some(if asked.kind == PduKind::GetBulk { asked.refusal(error, 0) } else { usual })
-        }));
-        let ran = play(&unit, "fence_ifmib", &["-o", "list-status"]);
-        assert_eq!((ran.outcome.exit, ran.outcome.stdout.lines().count()), (0, 24), "{ran:?}");
+        });
+        let ran = bench.play("fence_ifmib", &["-o", "list-status"]);
+        assert_eq!((ran.outcome.exit, ran.outcome.stdout.lines().count()), (0, 29), "{ran:?}");
     }
 }
 
 #[test]
 fn a_list_does_not_guess_a_state() {
-    let unit = cisco_mds().shared();
-    unit.borrow_mut().answer = Some(Box::new(|_, asked, mut usual| {
-        for binding in &mut usual.bindings {
-            if binding.object == oid("1.3.6.1.2.1.75.1.2.2.1.1.22.6") {
-                binding.value = Value::Integer(3);
-            }
-        }
-        let _ = asked;
-        Some(usual)
-    }));
-    let list = play(&unit, "fence_cisco_mds", &["-o", "list-status"]).outcome.stdout;
-    assert!(list.contains("fc1/7,to node 7,UNKNOWN\n") && list.contains("fc1/8,to node 8,ON\n"), "{list}");
+    let mut bench = SnmpBench::overriding(&CISCO_MDS, "1.3.6.1.2.1.75.1.2.2.1.1.22.6", Value::Integer(3));
+    let list = bench.play("fence_cisco_mds", &["-o", "list-status"]).outcome.stdout;
+    assert!(list.contains("fc1/7,node7,UNKNOWN\n") && list.contains("fc1/8,node8,ON\n"), "{list}");
 }
 
 #[test]
 fn a_port_that_is_still_up_is_not_off() {
-    for (agent, make, plug, oper) in [
-        ("fence_ifmib", if_mib as fn() -> Unit, "10107", "1.3.6.1.2.1.2.2.1.8.10107"),
-        ("fence_cisco_mds", cisco_mds, "fc1/7", "1.3.6.1.2.1.75.1.2.2.1.2.22.6"),
+    for (agent, spec, plug, oper) in [
+        ("fence_ifmib", &IF_MIB, "10107", "1.3.6.1.2.1.2.2.1.8.10107"),
+        ("fence_cisco_mds", &CISCO_MDS, "fc1/7", "1.3.6.1.2.1.75.1.2.2.1.2.22.6"),
     ] {
         let still = |value: Option<Value>, error: ErrorStatus| {
-            let unit = make().shared();
-            unit.borrow_mut().answer = Some(Box::new(move |_, asked, mut usual| {
+            let mut bench = SnmpBench::rewriting(spec, move |asked, mut usual| {
                 if asked.bindings.iter().any(|binding| binding.object == oid(oper)) {
                     usual.error = error;
                     for binding in &mut usual.bindings {
@@ -332,102 +291,86 @@ fn a_port_that_is_still_up_is_not_off() {
                     }
                 }
                 Some(usual)
-            }));
-            play(&unit, agent, &["-n", plug, "-o", "off", "--power-timeout=3"])
+            });
+            bench.play(agent, &["-n", plug, "-o", "off", "--power-timeout=3"])
         };
         let ran = still(Some(Value::Integer(1)), ErrorStatus::NO_ERROR);
         expect_failure(&ran, "verify", "it is switched off, but");
         assert_eq!(still(Some(Value::Integer(2)), ErrorStatus::GEN_ERR).outcome.exit, 1);
         assert_eq!(still(None, ErrorStatus::NO_ERROR).outcome.exit, 1, "silence");
-        // A device without the object has told what it can.
+        // A device without the object has reported all that it can.
         assert_eq!(still(Some(Value::NoSuchInstance), ErrorStatus::NO_ERROR).outcome.exit, 0);
     }
 }
 
 #[test]
 fn what_is_not_a_state_is_not_written() {
-    // A firmware whose version is not told and that hides its last column: then the threshold would be taken for the state.
-    let unit = ipdu_of_lenovo().shared();
-    unit.borrow_mut().fixed.remove(&oid(IPDU_VERSION));
-    unit.borrow_mut().fixed.retain(|object, _| !object.starts_with(&oid(&format!("{IPDU_COLUMNS}.15"))));
+    const VERSION: &str = "1.3.6.1.4.1.2.6.223.7.3";
+    const LAST_COLUMN: &str = "1.3.6.1.4.1.2.6.223.8.2.2.1.15";
+    // Lenovo's PDU has a writable threshold where IBM's has the state. Only these two objects show which one it is.
+    let lenovo_without = |objects: &[&str]| {
+        let spec = DeviceFile::read("lenovo/ipdu").set("face.snmp.lacks", objects.to_vec()).load();
+        SnmpBench::rewriting(&spec, |_, answer| Some(answer))
+    };
+    let mut bench = lenovo_without(&[VERSION, LAST_COLUMN]);
     for action in ["off", "on", "reboot"] {
-        let ran = play(&unit, "fence_ipdu", &["-n", "7", "-o", action]);
+        let ran = bench.play("fence_ipdu", &["-n", "7", "-o", action]);
         expect_failure(&ran, "command", "is 6000, which is neither on (1) nor off (0); with this firmware");
-        assert!(unit.borrow().asked.iter().all(|(_, pdu)| pdu.kind != PduKind::Set));
+        assert!(!bench.was_written_to());
     }
-    // With either of the two signs it is known.
-    for sign in ["version", "column"] {
-        let unit = ipdu_of_lenovo().shared();
-        if sign == "version" {
-            unit.borrow_mut()
-                .fixed
-                .retain(|object, _| !object.starts_with(&oid(&format!("{IPDU_COLUMNS}.15"))));
-        } else {
-            unit.borrow_mut().fixed.remove(&oid(IPDU_VERSION));
-        }
-        expect(&play(&unit, "fence_ipdu", &["-n", "7", "-o", "off"]), 0, "Success: Powered OFF\n");
-        assert_eq!(unit.borrow().off(), ["7"]);
+    // Either object alone is enough.
+    for missing in [VERSION, LAST_COLUMN] {
+        let mut bench = lenovo_without(&[missing]);
+        expect(&bench.play("fence_ipdu", &["-n", "7", "-o", "off"]), 0, "Success: Powered OFF\n");
+        assert_eq!(bench.plugs_off(), ["7"]);
     }
 }
 
 mod lindy_string {
     use super::*;
 
-    fn shows(text: &'static str) -> std::rc::Rc<std::cell::RefCell<Unit>> {
-        let unit = lindy().shared();
-        unit.borrow_mut().answer = Some(Box::new(move |_, asked, mut usual| {
-            for binding in &mut usual.bindings {
-                if asked.kind == PduKind::Get && binding.object == oid(LINDY_STRING) {
-                    binding.value = Value::text(text);
-                }
-            }
-            Some(usual)
-        }));
-        unit
-    }
+    /// The object that holds all outlets of the first PDU in one string.
+    const STRING: &str = "1.3.6.1.4.1.17420.1.2.9.1.13.0";
 
     #[test]
     fn what_is_not_zeros_and_ones_is_neither_believed_nor_written_back() {
         for text in
             ["", "0", "1,1,1,1,1,1,0", "1,1,1,1,1,1,0,x", "1,1,1,1,1,1,2,1", "1111110", "0,0,0,0,0,0,0,"]
         {
-            let unit = shows(text);
-            let ran = play(&unit, "fence_lindypdu", &["-n", "7", "-o", "off", "--power-timeout=3"]);
-            // A string that ends early but tells outlet 7 is believed about 7, and still not written back.
+            let mut bench = SnmpBench::overriding(&LINDY, STRING, Value::text(text));
+            let ran = bench.play("fence_lindypdu", &["-n", "7", "-o", "off", "--power-timeout=3"]);
+            // A string that ends early but includes outlet 7 is believed for that outlet, and is still not written back.
             if text != "1,1,1,1,1,1,0" {
                 assert_eq!(ran.outcome.exit, 1, "{text:?}: {ran:?}");
             }
-            let on = play(&unit, "fence_lindypdu", &["-n", "7", "-o", "on", "--power-timeout=3"]);
+            let on = bench.play("fence_lindypdu", &["-n", "7", "-o", "on", "--power-timeout=3"]);
             assert_eq!(on.outcome.exit, 1, "{text:?}: {on:?}");
-            assert!(unit.borrow().asked.iter().all(|(_, pdu)| pdu.kind != PduKind::Set), "{text:?}");
-            assert!(unit.borrow().timeline.is_empty(), "{text:?}");
+            assert!(!bench.was_written_to(), "{text:?}");
+            assert!(bench.orders().is_empty(), "{text:?}");
         }
     }
 
     #[test]
     fn no_other_plug_is_written_as_anything_but_what_it_was() {
-        let unit = lindy().shared();
-        for off in ["1:2", "1:24"] {
-            unit.borrow_mut().plug(off).on = false;
+        let mut bench = SnmpBench::new(&LINDY).with_faults("done-late(2s)");
+        for off in ["1:2", "1:4"] {
+            bench.set_power(off, Power::Off);
         }
-        unit.borrow_mut().relay = Duration::from_secs(2);
-        expect(&play(&unit, "fence_lindypdu", &["-n", "7,8", "-o", "reboot"]), 0, "Success: Rebooted\n");
-        assert_eq!(unit.borrow().off(), ["1:2", "1:24"]);
-        let moved: Vec<String> = unit.borrow().timeline.iter().map(|(_, plug, _)| plug.clone()).collect();
-        assert_eq!(moved, ["1:7", "1:8", "1:7", "1:8"]);
+        let earlier_changes = bench.changes().len();
+        expect(&bench.play("fence_lindypdu", &["-n", "7,8", "-o", "reboot"]), 0, "Success: Rebooted\n");
+        assert_eq!(bench.plugs_off(), ["1:2", "1:4"]);
+        assert_eq!(bench.changes()[earlier_changes..], ["1:7", "1:8", "1:7", "1:8"]);
     }
 
     #[test]
-    fn who_changes_other_plugs_meanwhile_is_noticed() {
-        let unit = lindy().shared();
-        unit.borrow_mut().relay = Duration::ZERO;
+    fn a_change_of_other_plugs_meanwhile_is_reported() {
         let mut written = false;
-        unit.borrow_mut().answer = Some(Box::new(move |_, asked, mut usual| {
+        let mut bench = SnmpBench::rewriting(&LINDY, move |asked, mut usual| {
             written |= asked.kind == PduKind::Set;
             if written && asked.kind == PduKind::Get {
                 for binding in &mut usual.bindings {
                     if let Value::OctetString(text) = &mut binding.value {
-                        // Outlet 3 goes off by another hand.
+                        // Outlet 3 is switched off by somebody else.
                         if let Some(third) = text.get_mut(4) {
                             *third = b'0';
                         }
@@ -435,8 +378,8 @@ mod lindy_string {
                 }
             }
             Some(usual)
-        }));
-        let ran = play(&unit, "fence_lindypdu", &["-n", "7", "-o", "off"]);
+        });
+        let ran = bench.play("fence_lindypdu", &["-n", "7", "-o", "off"]);
         expect(&ran, 0, "Success: Powered OFF\n");
         assert!(ran.outcome.stderr.contains("other plugs changed: 1:3"), "{ran:?}");
     }
