@@ -16,7 +16,7 @@ fn sim() -> IpmiSim {
     IpmiSim::start(Setup { power: Power::Script, password: PASSWORD, ..Setup::default() })
 }
 
-/// How the options are handed over.
+/// The way in which an agent gets its options.
 #[derive(Clone, Copy, Debug)]
 enum By {
     Argv,
@@ -99,7 +99,7 @@ fn every_action_over_both_interfaces_and_both_inputs() {
             assert!(sim.is_on());
             assert_eq!(sim.orders(), ["0", "1"]);
 
-            // It knows no diagnostic interrupt, and what it says instead must be told.
+            // The simulator has no diagnostic interrupt, and the agent must report its refusal.
             let (exit, stdout, stderr) = run(&[("action", "diag")]);
             assert_eq!((exit, stdout.as_str()), (1, ""));
             assert!(

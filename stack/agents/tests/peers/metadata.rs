@@ -1,5 +1,5 @@
-//! The metadata is what the field's grammar and the field's own agents say it must be. Needs Debian's `fence-agents`
-//! (with its RELAX NG grammar) and `libxml2-utils`; both are run, nothing is copied from them.
+//! Compares our metadata with ClusterLabs' grammar and agents. It needs Debian's `fence-agents` (with its
+//! RELAX NG grammar) and `libxml2-utils`. Both are only run, and nothing is copied from them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
@@ -22,7 +22,7 @@ pub(crate) fn theirs(name: &str) -> String {
     String::from_utf8(output.stdout).expect("metadata is UTF-8")
 }
 
-/// What matters of a parameter: attributes, type, default, choices.
+/// The parts of a parameter in the metadata that are compared: attributes, type, default and choices.
 #[derive(Debug, Default, Eq, PartialEq)]
 pub(crate) struct Parameter {
     pub(crate) attributes: BTreeMap<String, String>,
@@ -117,20 +117,21 @@ fn a_broken_document_is_seen_by_the_grammar() {
     assert!(!output.status.success(), "the check above can fail");
 }
 
-/// Options for which ours have more choices than the field's: algorithms that newer devices want.
+/// The options for which our agents have more choices than ClusterLabs', because newer devices need further
+/// algorithms.
 const WIDER: [&str; 2] = ["snmp_auth_prot", "snmp_priv_prot"];
 
-/// An agent of the field that Debian's package does not have yet.
+/// An agent of ClusterLabs that Debian's package does not have yet.
 pub(crate) const NOT_PACKAGED: &str = "fence_eaton_ssh";
 
-/// Agents of the field that do not use its Python library, and so describe their options in another way.
+/// The agents of ClusterLabs that do not use its Python library, and so describe their options differently.
 const IN_C: [&str; 2] = ["fence_virt", "fence_xvm"];
 
 #[test]
 fn the_options_of_fence_virt_are_taken_except_for_other_transports() {
     let missing = IN_C.map(|agent| {
         let ours = parse(&ours(agent)).0;
-        // `domain` is taken, but not listed.
+        // `domain` is accepted, but not listed.
         parse(&theirs(agent))
             .0
             .into_keys()
@@ -155,8 +156,8 @@ fn whatever_the_fields_agents_take_and_do_ours_do_too() {
             assert_eq!(our, their, "{}: {name}", agent.name);
         }
         assert_eq!(our_actions, their_actions, "{}", agent.name);
-        // Beyond theirs: the address families, which theirs leave to SSH, and for devices with many plugs what a plug
-        // means that is not there.
+        // Ours also have the address families, which theirs have only for SSH, and `missing_as_off` for
+        // devices with many plugs.
         let more: BTreeSet<&str> =
             ours.keys().filter(|name| !theirs.contains_key(*name)).map(String::as_str).collect();
         let mut wanted = BTreeSet::from(["inet4_only", "inet6_only"]);

@@ -1,6 +1,6 @@
-//! The binary against net-snmp's `snmpd`, an agent that we have not written: its table is what a device would have, and
-//! `snmpget` tells what the agent did to it. Where a device keeps state and order in objects of their own, snmpd does not tie
-//! them together, so there the order is looked at.
+//! The program against net-snmp's `snmpd`, an agent that we have not written. It serves the table of a
+//! device, and `snmpget` shows what the fence agent has changed. snmpd does not connect separate objects for
+//! state and order, so for such devices the test reads the order.
 
 use std::process::{Command, Stdio};
 
@@ -10,8 +10,8 @@ const COMMUNITY: &str = "geheime-gemeinde";
 const AUTH: &str = "geheim-und-lang";
 const PRIVACY: &str = "noch-geheimer";
 
-/// A device as snmpd serves it: an agent, a plug, its state object with the codes for on and off, its order object likewise, and
-/// what else it must have.
+/// A device for snmpd to serve: its fence agent, a plug, the objects for state and order with their codes,
+/// and any further objects.
 struct Device {
     agent: &'static str,
     plug: &'static str,
@@ -149,7 +149,7 @@ fn tool(name: &str) -> Command {
     command
 }
 
-/// The number that stands in an object.
+/// Reads the number in an object.
 fn get(snmpd: &Snmpd, oid: &str) -> String {
     let got = run(tool("snmpget").args(["-v2c", "-c", COMMUNITY, "-Oqv", &snmpd.peer(), oid]));
     assert_eq!(got.code, Some(0), "{}", got.text());
@@ -162,7 +162,7 @@ fn set(snmpd: &Snmpd, oid: &str, value: &str) {
     assert_eq!(ran.code, Some(0), "{}", ran.text());
 }
 
-/// Runs an agent; exit status, standard output, standard error.
+/// Runs an agent, and returns its exit status, standard output and standard error.
 fn agent(snmpd: &Snmpd, name: &str, args: &[&str]) -> (i32, String, String) {
     let output = Command::new(env!("CARGO_BIN_EXE_fence-agents"))
         .args([name, "-a", "127.0.0.1", "-u", &snmpd.address.port().to_string(), "--power-wait=0"])
@@ -184,11 +184,11 @@ const LOGINS: [&[&str]; 4] = [
     &["-d", "1", "-c", COMMUNITY],
     &["-d", "2c", "-c", COMMUNITY],
     &["-d", "3", "-l", "lab", "-p", AUTH, "-P", PRIVACY, "-b", "SHA-256", "-B", "AES"],
-    // What net-snmp takes where no algorithm is named.
+    // These are net-snmp's default algorithms.
     &["-d", "3", "-l", "weak", "-p", AUTH, "-P", PRIVACY, "-E", "authPriv"],
 ];
 
-/// Status and orders; whether the state follows an order depends on the objects being one.
+/// Tests the status and the orders. The state follows an order only if both are one object.
 fn play(device: &Device) {
     let snmpd = device.start();
     let status = device.status;

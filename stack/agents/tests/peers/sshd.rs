@@ -1,5 +1,5 @@
-//! The binary against OpenSSH's `sshd`, with a real shell behind it, in which `virsh` is a script of ours: each action, by a
-//! key with and without a passphrase, and with the algorithms of old devices.
+//! The program against OpenSSH's `sshd` and a real shell, in which `virsh` is a script. It tests each action,
+//! keys with and without a passphrase, and the algorithms of old devices.
 
 use std::{
     fs,
@@ -12,7 +12,7 @@ use fencelab_peers::{HANG_LIMIT, Sshd};
 
 const PASSPHRASE: &str = "geheim-und-lang";
 
-/// What stands in for libvirt: a file for each machine holds its state.
+/// A replacement for `virsh` that keeps the state of each machine in a file.
 const VIRSH: &str = r#"#!/bin/sh
 cd "$FENCELAB_MACHINES" || exit 1
 name="$2"
@@ -34,7 +34,7 @@ list)
 esac
 "#;
 
-/// A host whose machines are files.
+/// An SSH server whose virtual machines are files.
 struct Host {
     sshd: Sshd,
 }

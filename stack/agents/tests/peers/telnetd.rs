@@ -1,5 +1,5 @@
-//! The binary over a real socket against inetutils' `telnetd`: real negotiation, and a real terminal, in which a script plays
-//! an adapter.
+//! The program against inetutils' `telnetd`, with a real socket, real negotiation and a real terminal, in
+//! which a script acts as an RSA II.
 
 use std::{
     fs,
@@ -14,7 +14,7 @@ use tempfile::TempDir;
 
 const PASSWORD: &str = "geheim-und-lang";
 
-/// An RSA II, whose state is a file.
+/// A script that acts as an RSA II, and keeps its state in a file.
 const ADAPTER: &str = r#"#!/bin/sh
 state="$(dirname "$0")/state"
 printf 'username: '
@@ -40,7 +40,7 @@ while printf 'system-x> ' && read -r line; do
 done
 "#;
 
-/// The adapter behind a port, for so many connections.
+/// A telnet server that runs the script for a given number of connections.
 struct Adapter {
     folder: TempDir,
     port: u16,
@@ -87,7 +87,7 @@ impl Adapter {
     }
 }
 
-/// As a superserver starts it: the connection is its input and output.
+/// Starts telnetd as inetd would, with the connection as its input and output.
 fn telnetd(link: TcpStream, script: &Path) -> Child {
     let link = OwnedFd::from(link);
     let path = std::env::var("PATH").unwrap_or_default() + ":/usr/sbin:/sbin";

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::table::{Agent, Row, Style, Table};
 
+/// The options of one run, by name.
 pub(super) type Options = BTreeMap<String, String>;
 
 /// Returns the options of the family, changed by those of the agent and then by those of the row.

@@ -14,7 +14,7 @@ use fencelab_serve::Served;
 use super::command::{self, Options};
 use super::table::{Agent, Evidence, Row, Style, Table};
 
-/// What an agent did.
+/// The observed behaviour of an agent in one run.
 pub(super) struct Observation {
     /// The exit code, each change of power, and the row's evidence if it was seen: the form of `expect`.
     pub(super) summary: String,

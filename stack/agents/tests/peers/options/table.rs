@@ -11,6 +11,7 @@ use serde::Deserialize;
 use crate::metadata::{NOT_PACKAGED, Parameter, parse, theirs};
 use crate::support::ours;
 
+/// The contents of `table.toml`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Table {
@@ -22,6 +23,7 @@ pub(super) struct Table {
     pub(super) not_compared: Vec<NotCompared>,
 }
 
+/// An agent of the table, with its device and the metadata of both implementations.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Agent {
@@ -62,7 +64,7 @@ pub(super) struct Row {
     pub(super) watch: Option<Evidence>,
 }
 
-/// How options are passed.
+/// The way in which an agent gets its options.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Style {
@@ -72,7 +74,7 @@ pub(super) enum Style {
     Short,
 }
 
-/// What is observed besides the exit code and the plugs.
+/// An effect that is observed in addition to the exit code and the plugs.
 #[derive(Clone, Copy, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Evidence {
