@@ -1,4 +1,4 @@
-//! `cargo xtask guest`: guests with soft-RoCE for whoever sits at a terminal.
+//! `cargo xtask guest`, which boots guests with soft-RoCE for interactive use.
 
 use std::io::IsTerminal;
 use std::path::PathBuf;
@@ -188,7 +188,7 @@ impl Guest {
         options
     }
 
-    /// Runs the bench, shows how far it is and what it found, and writes its results.
+    /// Runs the benchmark, prints its progress and its results, and writes the reports.
     fn bench(&self, lab: &Lab, options: &str) -> anyhow::Result<()> {
         let bench = Bench::start(lab, &options.split_whitespace().collect::<Vec<_>>())?;
         let deadline = Instant::now() + Duration::from_secs(self.limit);
@@ -213,7 +213,7 @@ impl Guest {
         Ok(())
     }
 
-    /// Runs the commands beside each other and shows what they said, each after its end.
+    /// Runs the commands in parallel, and prints the output of each after it has ended.
     fn commands(&self, lab: &Lab) -> anyhow::Result<()> {
         let mut running: Vec<(&Node, Process)> = Vec::new();
         for (node, line) in lab.nodes().iter().zip(&self.runs) {
@@ -225,7 +225,7 @@ impl Guest {
         let deadline = Instant::now() + Duration::from_secs(self.limit);
         let servers = usize::from(self.server_port.is_some());
         let mut failed = Vec::new();
-        // The server comes last, for it may have nothing to say before the others are done.
+        // The server comes last, because it may print nothing before its clients are done.
         for (node, process) in running.iter().skip(servers) {
             let ran = process.wait(deadline.saturating_duration_since(Instant::now()))?;
             show(node, &ran.text());
@@ -234,7 +234,7 @@ impl Guest {
             }
         }
         for (node, process) in running.iter().take(servers) {
-            // perftest's servers end by themselves after their client, qperf's does not: both are right.
+            // perftest's servers end after their client, and qperf's keeps running. Both are fine.
             let _ = process.wait(SERVER_PATIENCE);
             show(node, &process.output());
         }
@@ -245,7 +245,7 @@ impl Guest {
     }
 }
 
-/// How often progress is looked at.
+/// The interval between checks of the progress.
 const LOOK: Duration = Duration::from_secs(1);
 /// How long a server may take to end after its clients.
 const SERVER_PATIENCE: Duration = Duration::from_secs(3);
@@ -256,7 +256,7 @@ fn show(node: &Node, text: &str) {
     }
 }
 
-/// A shell on the console of a guest, until it is left.
+/// Runs a shell on the console of a guest, until the user leaves it.
 fn shell(node: &Node) -> anyhow::Result<()> {
     eprintln!("guest: a shell in node1; `exit` leaves it and ends all guests");
     let terminal = Terminal::raw();
@@ -273,10 +273,11 @@ fn shell(node: &Node) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Whoever forgets a shell does not keep its guests for ever.
+/// The time limit of a shell, so that the guests of a forgotten one eventually end.
 const LONGEST_SHELL: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// Our own terminal, which hands every key to the guest until this value is dropped. Without a terminal it does nothing.
+/// A guard that keeps our terminal in raw mode, so that every key goes to the guest. It does nothing without
+/// a terminal.
 struct Terminal {
     before: Option<String>,
     /// Rows and columns.

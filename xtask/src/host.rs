@@ -1,4 +1,4 @@
-//! The machine that the chores run on: its programs, and the rights of root.
+//! Finds programs on this machine, and runs them as root.
 
 use std::ffi::OsStr;
 use std::os::unix::fs::MetadataExt;

@@ -1,4 +1,4 @@
-//! Emulated Redfish services before the programs with which DMTF judges services, and emulated iLOs before python-hpilo.
+//! Checks the emulated Redfish services with DMTF's validators, and the emulated iLOs with python-hpilo.
 
 use std::path::PathBuf;
 
@@ -31,7 +31,7 @@ fn download_schemas() -> anyhow::Result<()> {
     run("schemas", cargo().args(["vendor", "--quiet", "--respect-source-config"]).current_dir(&folder))
 }
 
-/// Runs them.
+/// Runs the validators.
 ///
 /// # Errors
 /// When they find a mistake.

@@ -63,7 +63,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The files that git has and a shell runs.
+/// Returns the shell scripts that git tracks.
 fn shell_scripts() -> anyhow::Result<Vec<String>> {
     let files = output(Command::new("git").current_dir(workspace_root()).args(["ls-files", "-z"]))?;
     let files = String::from_utf8(files)?;

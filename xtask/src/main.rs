@@ -1,4 +1,4 @@
-//! `cargo xtask ci` and friends: what CI runs is what everybody runs.
+//! `cargo xtask`, which runs CI, the campaigns and other tasks in the same way for everybody.
 
 mod apt;
 mod benches;

@@ -1,4 +1,4 @@
-//! What a chore has to install before it can run, and the question whether it may.
+//! The packages and downloads that a task needs, and the question whether to install them.
 
 use std::io::{BufRead, IsTerminal, Write};
 
@@ -7,7 +7,7 @@ use anyhow::bail;
 use crate::apt::{self, Package};
 use crate::host;
 
-/// Something that is downloaded or built into the folder `target`, and changes nothing outside it.
+/// A tool or a file that is downloaded or built into the folder `target`, and changes nothing outside it.
 pub(crate) struct Download {
     /// What it is and where it comes from.
     pub(crate) name: &'static str,
@@ -15,7 +15,7 @@ pub(crate) struct Download {
     pub(crate) fetch: fn() -> anyhow::Result<()>,
 }
 
-/// What one or several chores need.
+/// The packages and downloads that one or several tasks need.
 #[derive(Default)]
 pub(crate) struct Needs {
     /// The packages that our crates are built with.
@@ -26,7 +26,7 @@ pub(crate) struct Needs {
 }
 
 impl Needs {
-    /// Adds what another chore needs.
+    /// Adds what another task needs.
     pub(crate) fn and(mut self, other: Self) -> Self {
         self.libraries.extend(other.libraries);
         self.programs.extend(other.programs);

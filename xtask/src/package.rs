@@ -25,11 +25,11 @@ use crate::tools;
 /// The features of the packaged programs. Only the quorum device may link the libraries of corosync.
 const FEATURES: &str = "--features=fencelab/labgrid,fencelab-quorum/corosync";
 
-/// What builds packages.
+/// The tools that build packages.
 pub(crate) const BUILD_TOOLS: &[apt::Package] =
     &[("dpkg-shlibdeps", "dpkg-dev"), ("git", "git"), ("rpmbuild", "rpm"), ("strip", "binutils")];
 
-/// What checks packages. The tests of the wheel run an agent of ClusterLabs.
+/// The tools that check packages. The tests of the wheel run an agent of ClusterLabs.
 pub(crate) const TRIAL_TOOLS: &[apt::Package] = &[
     ("fence_ipmilan", "fence-agents"),
     ("ipmitool", "ipmitool"),
@@ -98,7 +98,7 @@ struct Packages {
     wheel: PathBuf,
 }
 
-/// What is packaged, and where.
+/// The inputs and the output folder of a build of packages.
 struct Build {
     /// The folder of the packages, and of what they are made of.
     output: PathBuf,
@@ -106,7 +106,7 @@ struct Build {
     programs: PathBuf,
     /// Licences and copyright notices of the libraries in the programs.
     notices: String,
-    /// Whether the packages are for this machine's tests only: fast beats small.
+    /// Whether the packages are only for tests on this machine, so that speed matters more than size.
     is_trial: bool,
 }
 
@@ -148,7 +148,8 @@ fn build(is_trial: bool) -> anyhow::Result<Packages> {
     Ok(Packages { debs: debs?, rpms: rpms?, wheel: python::wheel(&build)? })
 }
 
-/// Seconds since 1970 of the newest commit, so that the same source gives the same packages.
+/// Returns the time of the newest commit in seconds since 1970, so that the same source gives the same
+/// packages.
 fn source_date() -> anyhow::Result<String> {
     let output = Command::new("git")
         .current_dir(step::workspace_root())

@@ -79,7 +79,7 @@ pub(crate) const CLUSTER: &[Package] = &[
     ("xsltproc", "xsltproc"),
 ];
 
-/// What rings in namespaces and RDMA guests need.
+/// The programs that token rings in namespaces and RDMA guests need.
 pub(crate) const FABRIC: &[Package] = &[
     ("corosync", "corosync"),
     ("ip", "iproute2"),
@@ -147,7 +147,7 @@ fn build_cpgbench() -> anyhow::Result<()> {
     step::run("corosync: cpgbench", gcc.args(["-lcpg", "-lqb", "-lpthread"]))
 }
 
-/// The machine's own places for packages, as places for sources.
+/// Returns the machine's apt sources for packages, rewritten as sources for source packages.
 pub(crate) fn source_list() -> anyhow::Result<String> {
     apt::update()?;
     let format = "$(ORIGIN)|$(REPO_URI) $(RELEASE) $(COMPONENT)";

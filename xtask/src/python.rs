@@ -8,7 +8,8 @@ use crate::needs::Download;
 use crate::step::run;
 use crate::tools;
 
-/// What makes environments. Debian's python3 comes without pip for them, and python3-venv only pulls in the package that has it.
+/// The packages that create virtual environments. Debian's python3 has no pip for them, and python3-venv only
+/// depends on the package that has it.
 pub(crate) const PACKAGES: &[Package] =
     &[("python3", "python3"), ("/usr/share/doc/python3-venv", "python3-venv")];
 
@@ -31,13 +32,13 @@ impl Environment {
         Command::new(self.bin().join(program))
     }
 
-    /// Returns whether it was made with today's requirements.
+    /// Returns whether it was made with the current requirements.
     pub(crate) fn is_installed(&self) -> bool {
         std::fs::read_to_string(self.record())
             .is_ok_and(|installed| installed == self.requirements.join("\n"))
     }
 
-    /// Makes it anew.
+    /// Creates the environment, and replaces an existing one.
     ///
     /// # Errors
     /// When Python or pip fails.
@@ -83,7 +84,7 @@ macro_rules! environment {
 
 environment!(LINTERS, GET_LINTERS, "linters", ["mypy==2.4.1", "pytest==9.2.0", "ruff==0.17.7"]);
 environment!(PACKAGING, GET_PACKAGING, "packaging", ["maturin==1.16.0", "pytest==9.2.0", "wheel==0.48.0"]);
-// Debian 12 has a version from before its gRPC.
+// Debian 12 has an older version, without gRPC.
 environment!(LABGRID, GET_LABGRID, "labgrid", ["labgrid==26.0.1"]);
 environment!(
     JUDGES,

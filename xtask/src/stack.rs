@@ -1,4 +1,4 @@
-//! The daemons of the stack among real ones.
+//! Tests the daemons of our cluster stack together with real ones.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -14,7 +14,7 @@ fn programs() -> PathBuf {
     tools::target().join("debug")
 }
 
-/// What a guest needs to crash and dump.
+/// The kernel and the programs for a guest that crashes and dumps.
 pub(crate) const CRASH_KERNEL: Download = Download {
     name: "from Debian: a kernel and busybox for a guest that crashes",
     is_there: || crash_packages().join("unpacked").exists(),

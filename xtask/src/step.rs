@@ -1,4 +1,4 @@
-//! One step of a chore: a named child process that must succeed.
+//! Runs the steps of a task. Each step is a named child process that must succeed.
 
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
@@ -7,14 +7,14 @@ use std::time::Instant;
 
 use anyhow::{Context, anyhow, bail};
 
-/// The root of the workspace: the folder above this crate.
+/// Returns the root of the workspace, which is the folder above this crate.
 pub(crate) fn workspace_root() -> PathBuf {
     let mut root = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
     root.pop();
     root
 }
 
-/// The cargo that started us, so that a pinned toolchain stays pinned.
+/// Returns a command for the cargo that started us, so that a pinned toolchain stays pinned.
 pub(crate) fn cargo() -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.current_dir(workspace_root());
@@ -40,8 +40,9 @@ pub(crate) fn guarded(program: impl AsRef<std::ffi::OsStr>) -> Command {
 /// When the program can't be started or exits with anything but 0.
 pub(crate) fn run(name: &str, command: &mut Command) -> anyhow::Result<()> {
     eprintln!("=== {name}");
-    // What cargo says of this crate is no business of the child's: some build scripts would run again because of it, and all
-    // that depends on them would be built twice, here and when somebody calls cargo by hand.
+    // Cargo's variables for this crate must not reach the child. Some build scripts would run again because
+    // of them, and all that depends on those would be built twice: here, and when somebody calls cargo by
+    // hand.
     for (variable, _) in std::env::vars_os() {
         if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|own| variable.to_string_lossy().starts_with(own)) {
             command.env_remove(variable);
@@ -55,7 +56,7 @@ pub(crate) fn run(name: &str, command: &mut Command) -> anyhow::Result<()> {
     report(name, status, started)
 }
 
-/// The search path with the folders where distributions put fence agents and SNMP daemons.
+/// Returns the search path, with the folders in which distributions put fence agents and SNMP daemons.
 fn path_with_sbin() -> std::ffi::OsString {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let folders = std::env::split_paths(&path).chain(["/usr/sbin", "/sbin"].map(PathBuf::from));
@@ -71,7 +72,7 @@ fn report(name: &str, status: ExitStatus, started: Instant) -> anyhow::Result<()
     bail!("{name} failed after {seconds} s with {status}")
 }
 
-/// What a command prints.
+/// Runs a command, and returns its standard output.
 ///
 /// # Errors
 /// When it can't be started or fails.
@@ -83,7 +84,7 @@ pub(crate) fn output(command: &mut Command) -> anyhow::Result<Vec<u8>> {
     Ok(output.stdout)
 }
 
-/// Does all of it at the same time.
+/// Runs all functions in parallel.
 ///
 /// # Errors
 /// When one has failed, after the others are done.
@@ -94,7 +95,7 @@ pub(crate) fn side_by_side<F: FnOnce() -> anyhow::Result<()> + Send>(
         let running: Vec<_> = all.map(|one| scope.spawn(one)).collect();
         let ended =
             running.into_iter().map(|one| one.join().unwrap_or_else(|_| Err(anyhow!("it has panicked"))));
-        // Each is waited for before the first error counts.
+        // All threads are joined before the first error is returned.
         ended.collect::<Vec<_>>().into_iter().collect()
     })
 }

@@ -1,6 +1,6 @@
-//! Cargo's helpers that CI needs beyond the toolchain. A machine that has them uses its own;
-//! elsewhere they are installed once into `target/tools`: as conda-forge has built them where micromamba is there, which
-//! takes seconds, and else from their source.
+//! The cargo subcommands that CI needs in addition to the toolchain. A machine that has them uses its own.
+//! Otherwise they are installed once into `target/tools`, from conda-forge if micromamba is available, which
+//! takes seconds, or else from their source.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -71,7 +71,7 @@ impl Tool {
         if fetch(self, &self.conda_prefix()) && self.find().is_some() {
             return Ok(());
         }
-        // A debug build: it compiles in a third of the time, and the tool waits for others anyway.
+        // A debug build compiles in a third of the time, and the tool mostly waits for other programs.
         let mut cargo = step::cargo();
         cargo
             .args(["install", "--locked", "--debug", "--version", self.version, self.name, "--root"])

@@ -1,4 +1,5 @@
-//! The archive that every guest starts from: programs of Debian's packages, their libraries, kernel modules, `/init`.
+//! Builds the archive that every guest boots from, with programs of Debian's packages, their libraries,
+//! kernel modules and `/init`.
 
 use std::fs;
 use std::path::Path;
@@ -9,7 +10,7 @@ use crate::error::GuestError;
 use crate::libraries::{self, Libraries};
 use crate::{modules, packages};
 
-/// Programs of the packages; busybox has the rest.
+/// The programs that are taken from the packages. busybox provides the rest.
 pub(crate) const PROGRAMS: &[&str] = &[
     "busybox",
     "ip",
@@ -32,8 +33,8 @@ pub(crate) const PROGRAMS: &[&str] = &[
     "udaddy",
 ];
 
-/// Files that stay where they are: the parts of libibverbs for RDMA in software, which names its files and loads them at run
-/// time.
+/// The files that keep their paths. They are libibverbs' providers for software RDMA, which it loads by name
+/// at run time.
 pub(crate) const FILES: &[&str] = &[
     "etc/libibverbs.d/rxe.driver",
     "etc/libibverbs.d/siw.driver",
@@ -73,7 +74,7 @@ const LINKS: &[(&str, &str)] = &[
 /// Makes the archive of the packages that are unpacked in `root`.
 ///
 /// # Errors
-/// When something that must be in it is not in the packages.
+/// If a required file is not in the packages.
 pub(crate) fn archive(root: &Path, release: &str) -> Result<Vec<u8>, GuestError> {
     let mut archive = Cpio::default();
     for folder in FOLDERS {

@@ -1,4 +1,4 @@
-//! `fencelab bench fabric` between guests, with a node in each.
+//! Runs `fencelab bench fabric` between guests, with a node in each.
 
 use std::time::Duration;
 
@@ -6,37 +6,38 @@ use crate::error::GuestError;
 use crate::lab::Lab;
 use crate::process::{Process, Ran};
 
-/// Where a guest serves its node.
+/// The port on which each guest runs its node.
 const PORT: u16 = 7000;
-/// The results, in the first guest.
+/// The path of the report in the first guest.
 const REPORT: &str = "/tmp/fabric.json";
 const PAGE: &str = "/tmp/fabric.html";
 
-/// A bench that runs. It ends with this value.
+/// A running benchmark between guests. Dropping it ends the benchmark.
 pub struct Bench<'a> {
     lab: &'a Lab,
     leader: Process,
     nodes: Vec<Process>,
 }
 
-/// What a bench has found.
+/// The reports and the output of a finished benchmark.
 #[derive(Clone, Debug)]
 pub struct Found {
     /// The report for programs (JSON).
     pub report: Vec<u8>,
     /// The page (HTML).
     pub page: Vec<u8>,
-    /// What it printed, and how it ended: not with success if something is missing in the report.
+    /// The output and the exit code of the benchmark, which fails if the report is incomplete.
     pub ran: Ran,
-    /// What the nodes said.
+    /// The output of the nodes.
     pub nodes: String,
 }
 
 impl<'a> Bench<'a> {
-    /// Starts it with these options, led by the first guest. `fencelab` must be in the guests: `Options::program`.
+    /// Starts the benchmark with these options, led by the first guest. `fencelab` must have been added to
+    /// the guests with `Options::program`.
     ///
     /// # Errors
-    /// A guest is gone, or its node does not come up.
+    /// If a guest has ended, or its node does not start.
     pub fn start(lab: &'a Lab, options: &[&str]) -> Result<Self, GuestError> {
         let mut line = vec!["fencelab".to_owned(), "bench".to_owned(), "fabric".to_owned()];
         let mut nodes = Vec::new();
@@ -51,16 +52,16 @@ impl<'a> Bench<'a> {
         Ok(Self { lab, leader: lab.node(1).spawn(line)?, nodes })
     }
 
-    /// The process that leads: it tells its progress.
+    /// Returns the leading process, which prints the progress.
     #[must_use]
     pub fn leader(&self) -> &Process {
         &self.leader
     }
 
-    /// Waits for its end.
+    /// Waits for the end of the benchmark, and returns its results.
     ///
     /// # Errors
-    /// It is not done within `limit`, has no report, or a guest is gone.
+    /// If it does not end within `limit`, writes no report, or a guest has ended.
     pub fn found(&self, limit: Duration) -> Result<Found, GuestError> {
         let ran = self.leader.wait(limit)?;
         let of_node = |(number, node): (usize, &Process)| {

@@ -1,4 +1,4 @@
-//! A switch's mirror port: frames in a pcap file.
+//! Writes the frames that pass the switch to a pcap file.
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
@@ -10,7 +10,7 @@ use pcap_file::pcap::{PcapHeader, PcapPacket, PcapTsResolution, PcapWriter};
 
 use crate::error::GuestError;
 
-/// A file that frames are written to.
+/// An open pcap file.
 pub(crate) struct Capture {
     path: PathBuf,
     writer: PcapWriter<BufWriter<File>>,
@@ -18,7 +18,7 @@ pub(crate) struct Capture {
 }
 
 impl Capture {
-    /// Starts the file.
+    /// Creates the file.
     ///
     /// # Errors
     /// When it can't be written.
@@ -35,7 +35,8 @@ impl Capture {
         Ok(Self { path: path.to_owned(), writer, failed: None })
     }
 
-    /// Writes a frame with the present time. A failure is kept for the end: the switch goes on.
+    /// Writes a frame with the current time. An error is reported by `finish`, so that the switch keeps
+    /// running.
     pub(crate) fn frame(&mut self, frame: &[u8]) {
         let time = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let length = u32::try_from(frame.len()).unwrap_or(u32::MAX);

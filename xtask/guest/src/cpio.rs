@@ -1,7 +1,7 @@
-//! Archives as the kernel unpacks them into its first file system: cpio in the format "newc"
-//! (Linux, Documentation/driver-api/early-userspace/buffer-format.rst).
+//! Writes the cpio archives, in the format "newc", that the kernel unpacks as its initial file system (Linux,
+//! Documentation/driver-api/early-userspace/buffer-format.rst).
 
-/// An archive that grows in memory. Everything in it belongs to root.
+/// A cpio archive in memory. All its files belong to root.
 #[derive(Debug, Default)]
 pub(crate) struct Cpio {
     bytes: Vec<u8>,
@@ -13,12 +13,12 @@ const FILE: u32 = 0o100_000;
 const LINK: u32 = 0o120_000;
 
 impl Cpio {
-    /// Adds a folder. The kernel makes no folders by itself: parents come first.
+    /// Adds a folder. The kernel creates no missing folders, so parents must come first.
     pub(crate) fn folder(&mut self, path: &str) {
         self.entry(path, FOLDER | 0o755, 2, &[]);
     }
 
-    /// Adds a file with its rights, such as `0o755`.
+    /// Adds a file with its permissions, such as `0o755`.
     pub(crate) fn file(&mut self, path: &str, rights: u32, data: &[u8]) {
         self.entry(path, FILE | rights, 1, data);
     }
@@ -28,7 +28,7 @@ impl Cpio {
         self.entry(path, LINK | 0o777, 1, target.as_bytes());
     }
 
-    /// The archive with its trailer, filled up so that another may follow it.
+    /// Returns the archive with its trailer, padded so that another archive may follow.
     pub(crate) fn finish(mut self) -> Vec<u8> {
         self.entry("TRAILER!!!", 0, 1, &[]);
         self.bytes.resize(self.bytes.len().next_multiple_of(512), 0);

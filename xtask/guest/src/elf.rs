@@ -1,13 +1,13 @@
-//! What an ELF program asks of the dynamic linker (System V ABI, chapter 5; 64 bits, little-endian).
+//! Reads which libraries an ELF file needs (System V ABI, chapter 5; 64 bits, little-endian).
 
-/// The part of a program or library that says what it needs to run.
+/// The dynamic linker and the libraries that a program or library needs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Dynamic {
-    /// The dynamic linker's path; none in libraries and static programs.
+    /// The path of the dynamic linker. Libraries and static programs have none.
     pub(crate) interpreter: Option<String>,
     /// The libraries by their names (`DT_NEEDED`).
     pub(crate) needed: Vec<String>,
-    /// Folders of its own (`DT_RUNPATH`, or the older `DT_RPATH`), not expanded.
+    /// The file's own search path (`DT_RUNPATH`, or the older `DT_RPATH`), not expanded.
     pub(crate) folders: Vec<String>,
 }
 
@@ -19,6 +19,7 @@ const DT_STRTAB: u64 = 5;
 const DT_RPATH: u64 = 15;
 const DT_RUNPATH: u64 = 29;
 
+/// An entry of the program header table.
 struct Segment {
     kind: u32,
     offset: u64,
@@ -26,7 +27,7 @@ struct Segment {
     size: u64,
 }
 
-/// Reads any bytes; none if they are no such file, as scripts are not.
+/// Parses a file. Returns `None` if it is not such an ELF file, as for a script.
 pub(crate) fn read(file: &[u8]) -> Option<Dynamic> {
     if !file.starts_with(b"\x7fELF\x02\x01") {
         return None;
@@ -47,7 +48,8 @@ pub(crate) fn read(file: &[u8]) -> Option<Dynamic> {
         .take_while(|&(tag, _)| tag != 0)
         .collect();
     let strings = entries.iter().find(|&&(tag, _)| tag == DT_STRTAB)?.1;
-    // The table's address is the one in memory: the segment that is loaded there says where it is in the file.
+    // The table is given by its address in memory. The segment that is loaded there gives its position in the
+    // file.
     let home = segments.iter().find(|segment| {
         segment.kind == PT_LOAD && strings.checked_sub(segment.address).is_some_and(|by| by < segment.size)
     })?;

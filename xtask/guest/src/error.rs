@@ -1,4 +1,4 @@
-//! What can go wrong between a lab and its guests.
+//! The errors of a lab and its guests.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -8,29 +8,29 @@ use std::time::Duration;
 /// A failure of a lab, of its image or of one of its guests.
 #[derive(Debug, thiserror::Error)]
 pub enum GuestError {
-    /// A file, folder or socket of the host.
+    /// An operation on a file, folder or socket of the host failed.
     #[error("can't {what} {}: {source}", path.display())]
     File {
-        /// What was tried, as a verb.
+        /// The operation, as a verb.
         what: &'static str,
-        /// On what.
+        /// The path that it concerned.
         path: PathBuf,
-        /// What the system says.
+        /// The error of the system.
         source: io::Error,
     },
-    /// A program of the host that is not there.
+    /// A program of the host is missing.
     #[error(
         "can't start {program}: {source}; Debian's package {package} has it, and `cargo xtask peers` installs it"
     )]
     Program {
         /// Its name.
         program: String,
-        /// Who has it.
+        /// The package of Debian that has it.
         package: &'static str,
-        /// What the system says.
+        /// The error of the system.
         source: io::Error,
     },
-    /// Programs of the host that a kernel is built with.
+    /// Tools for building a kernel are missing on the host.
     #[error("to build a kernel, {programs} missing; `apt-get install {packages}` mends it")]
     BuildTools {
         /// Their names, and a verb.
@@ -38,29 +38,29 @@ pub enum GuestError {
         /// Debian's packages that have them.
         packages: String,
     },
-    /// Options that exclude each other.
+    /// Two options exclude each other.
     #[error("these options of guests exclude each other: {problem}")]
     Options {
-        /// Which, and what mends it.
+        /// The conflict, and how to fix it.
         problem: &'static str,
     },
-    /// A program of the host that failed.
+    /// A program of the host failed.
     #[error("{what} failed: {said}")]
     Chore {
-        /// What it was to do.
+        /// Its task.
         what: String,
-        /// Its status and the end of what it said.
+        /// Its exit status and the end of its output.
         said: String,
     },
-    /// A file that does not hold what it should.
+    /// A file has unexpected contents.
     #[error("{}: {problem}", path.display())]
     Malformed {
         /// The file.
         path: PathBuf,
-        /// What is wrong, and what mends it.
+        /// What is wrong, and how to fix it.
         problem: String,
     },
-    /// Our own program for the inside of guests has not been built.
+    /// Our agent for the guests has not been built.
     #[error(
         "the guest's agent {} is not there; `cargo build -p fencelab-guest --bins` builds it",
         path.display()
@@ -69,17 +69,17 @@ pub enum GuestError {
         /// Where it should be.
         path: PathBuf,
     },
-    /// A guest did not come up in time.
+    /// A guest did not boot in time.
     #[error("guest {node} is not up after {} s; its console ends with:\n{console}", limit.as_secs())]
     NotUp {
         /// Its number, from 1.
         node: usize,
-        /// How long it had.
+        /// The time limit.
         limit: Duration,
         /// The end of its console.
         console: String,
     },
-    /// A guest is not there any more.
+    /// A guest has ended.
     #[error("guest {node} is gone; its console ends with:\n{console}")]
     Gone {
         /// Its number, from 1.
@@ -94,17 +94,17 @@ pub enum GuestError {
         node: usize,
         /// The command line.
         command: String,
-        /// What the guest says.
+        /// The error in the guest.
         problem: String,
     },
-    /// A program in a guest is not done in time.
+    /// A program in a guest did not end in time.
     #[error("{command} on guest {node} is not done after {} s; it has said:\n{said}", limit.as_secs_f32())]
     Late {
         /// The guest's number, from 1.
         node: usize,
         /// The command line.
         command: String,
-        /// How long it had.
+        /// The time limit.
         limit: Duration,
         /// Its output by then.
         said: String,
@@ -112,13 +112,13 @@ pub enum GuestError {
 }
 
 impl GuestError {
-    /// For `map_err`: a failure to do `what` with `path`.
+    /// Returns a function for `map_err` that reports a failure to do `what` with `path`.
     pub(crate) fn file(what: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self + use<> {
         let path = path.to_owned();
         move |source| Self::File { what, path, source }
     }
 
-    /// A chore's failure, with the end of what it said.
+    /// Returns the error for a failed program, with the end of its output.
     pub(crate) fn chore(what: impl Into<String>, output: &Output) -> Self {
         let said = [&output.stdout, &output.stderr]
             .map(|bytes| String::from_utf8_lossy(bytes).into_owned())
@@ -127,7 +127,7 @@ impl GuestError {
     }
 }
 
-/// The last lines of a text.
+/// Returns the last lines of a text.
 pub(crate) fn end_of(text: &str, lines: usize) -> String {
     let all: Vec<&str> = text.lines().collect();
     all[all.len().saturating_sub(lines)..].join("\n")

@@ -1,5 +1,5 @@
-//! What a switch does with a frame: where it goes, and what the cables on its way do to it. No sockets and no clock in
-//! here: frames and times go in, frames and their due times come out.
+//! The logic of the switch, without sockets or a clock. It takes frames and times, applies the loss and delay
+//! of the cables, and returns the frames with their ports and due times.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
@@ -9,33 +9,33 @@ use std::time::{Duration, Instant};
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
-/// What the cable between a node and the switch does to each frame, in either direction.
+/// The loss, delay and state of the cable between a node and the switch. They apply in both directions.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Cable {
     /// The probability that a frame is lost: 0.0 to 1.0.
     pub loss: f64,
-    /// How long a frame is under way on it.
+    /// The time that a frame takes on the cable.
     pub delay: Duration,
-    /// Nothing goes through.
+    /// Whether the cable is cut, so that no frame passes.
     pub cut: bool,
 }
 
-/// What has happened on a cable. Frames.
+/// The numbers of frames that a cable has carried and lost.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// The node sent them and they reached the switch.
+    /// Frames from the node that reached the switch.
     pub received: u64,
-    /// They left the switch and reached the node.
+    /// Frames from the switch that reached the node.
     pub sent: u64,
-    /// Lost by chance.
+    /// Frames that were lost at random.
     pub lost: u64,
-    /// Lost since the cable was cut.
+    /// Frames that were lost because the cable was cut.
     pub cut: u64,
-    /// Lost since the node did not fetch what waited for it.
+    /// Frames that were lost because the node's queue was full.
     pub overflowed: u64,
 }
 
-/// A frame on its way to a port, counted from 0.
+/// A frame that is scheduled for a port. Ports are counted from 0.
 #[derive(Debug)]
 pub(crate) struct Due {
     at: Instant,
@@ -44,6 +44,7 @@ pub(crate) struct Due {
     pub(crate) frame: Arc<[u8]>,
 }
 
+/// The cable of one port, with its counters and its random numbers.
 struct Port {
     cable: Cable,
     counts: Counts,
@@ -51,13 +52,14 @@ struct Port {
 }
 
 impl Port {
-    /// Whether a frame gets through the cable now.
+    /// Decides whether a frame passes the cable.
     fn passes(&mut self) -> bool {
         if self.cable.cut {
             self.counts.cut += 1;
             return false;
         }
-        // 53 bits are what a double holds exactly. A cable without loss draws none, so that setting it changes no other draw.
+        // A double holds exactly 53 bits. A cable without loss draws no number, so that setting it does not
+        // shift later draws.
         let drawn = |chance: &mut ChaCha8Rng| (chance.next_u64() >> 11) as f64 / (1u64 << 53) as f64;
         if self.cable.loss > 0.0 && drawn(&mut self.chance) < self.cable.loss {
             self.counts.lost += 1;
@@ -67,7 +69,7 @@ impl Port {
     }
 }
 
-/// A learning switch.
+/// The state of a learning Ethernet switch.
 pub(crate) struct Forwarding {
     ports: Vec<Port>,
     addresses: HashMap<[u8; 6], usize>,
@@ -76,7 +78,8 @@ pub(crate) struct Forwarding {
 }
 
 impl Forwarding {
-    /// Each cable draws from a seed of its own, so that the traffic of one does not change what another loses.
+    /// Creates a switch. Each cable has its own seed, so that the traffic on one does not change what another
+    /// loses.
     pub(crate) fn new(ports: usize, cable: Cable, seed: u64) -> Self {
         let ports = (0..ports as u64)
             .map(|number| Port {
@@ -96,7 +99,7 @@ impl Forwarding {
         &mut self.ports[port].counts
     }
 
-    /// Takes a frame that a node sent; tells whether it reached the switch.
+    /// Takes a frame from a node, and returns whether it reached the switch.
     pub(crate) fn arrive(&mut self, now: Instant, from: usize, frame: &[u8]) -> bool {
         if !self.ports[from].passes() {
             return false;
@@ -120,12 +123,12 @@ impl Forwarding {
         true
     }
 
-    /// When the next frame is due.
+    /// Returns the time at which the next frame is due.
     pub(crate) fn next(&self) -> Option<Instant> {
         self.under_way.peek().map(|Reverse(due)| due.at)
     }
 
-    /// The next frame that is due by now, if its cable has not been cut meanwhile.
+    /// Returns the next frame that is due, and skips those whose cable has been cut in the meantime.
     pub(crate) fn due(&mut self, now: Instant) -> Option<Due> {
         while self.next().is_some_and(|at| at <= now) {
             let Reverse(due) = self.under_way.pop()?;

@@ -1,17 +1,18 @@
-//! What a host and the agent in a guest say to each other, in both directions: frames of a length (4 bytes, little-endian),
-//! a process's number (4 bytes), a kind (1 byte) and a payload.
+//! The protocol between the host and the agent in a guest. Each frame has a length (4 bytes, little-endian),
+//! the number of a process (4 bytes), a kind (1 byte) and a payload.
 
 use std::io::{self, Read, Write};
 
 use serde::{Deserialize, Serialize};
 
-/// The version of this language; both sides are built of one source, but an old agent may lie around.
+/// The version of the protocol. Both sides are built from the same source, but an old build of the agent may
+/// remain.
 pub const VERSION: u32 = 1;
 
-/// The longest payload; output is cut into pieces of at most this.
+/// The maximum size of a payload. Output is split into pieces of at most this size.
 pub const MAX_PAYLOAD: usize = 32 * 1024;
 
-/// What is said.
+/// A message between the host and the agent in a guest.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Frame {
     /// Guest: the agent runs, and speaks this version.
@@ -28,9 +29,9 @@ pub enum Frame {
     Output(Vec<u8>),
     /// Guest: bytes of standard error.
     Errors(Vec<u8>),
-    /// Guest: it has ended and all of its output has been sent.
+    /// Guest: the process has ended, and all its output has been sent.
     Ended(End),
-    /// Guest: it could not be started, and why.
+    /// Guest: the process could not be started, for this reason.
     Refused(String),
 }
 
@@ -43,7 +44,7 @@ pub struct Start {
     pub environment: Vec<(String, String)>,
 }
 
-/// How a process ended.
+/// The exit status of a process in a guest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub struct End {
     /// Its exit code; none if a signal ended it.
@@ -52,7 +53,7 @@ pub struct End {
     pub signal: Option<i32>,
 }
 
-/// Writes one frame at once.
+/// Writes one frame with a single call.
 ///
 /// # Errors
 /// When the line is closed.
@@ -77,10 +78,10 @@ pub fn write(line: &mut impl Write, process: u32, frame: &Frame) -> io::Result<(
     line.flush()
 }
 
-/// Reads one frame; none when the line ends.
+/// Reads one frame, or returns `None` at the end of the line.
 ///
 /// # Errors
-/// When the line breaks, or what is read is no frame.
+/// If the line fails, or the bytes are not a frame.
 pub fn read(line: &mut impl Read) -> io::Result<Option<(u32, Frame)>> {
     let mut head = [0; 9];
     if line.read(&mut head[..1])? == 0 {

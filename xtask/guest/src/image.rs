@@ -1,4 +1,4 @@
-//! What guests boot from, made once and kept in `target/guest`.
+//! The image that guests boot from, which is built once and kept in `target/guest`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,22 +9,23 @@ use crate::error::GuestError;
 use crate::kernel::Kernel;
 use crate::{base, modules, packages, user_mode_kernel};
 
-/// The kernel and the first file system of all guests.
+/// The kernel and the initial file system of all guests.
 #[derive(Clone, Debug)]
 pub struct Image {
     /// The uncompressed kernel.
     pub kernel: PathBuf,
     /// The archive with Debian's programs and modules.
     pub base: PathBuf,
-    /// The packages that it was made of, one a line, with their versions.
+    /// The list of the packages in the image, with their versions.
     pub packages: PathBuf,
 }
 
 impl Image {
-    /// The image, made now if it is not there or if what goes into it has changed. Others who ask meanwhile wait.
+    /// Returns the image, and builds it first if it is missing or out of date. Concurrent callers wait for
+    /// the build.
     ///
     /// # Errors
-    /// When apt can't download, or the packages do not hold what they should.
+    /// If apt can't download the packages, or they lack required files.
     pub fn ready() -> Result<Self, GuestError> {
         Self::ready_in(&cache::folder())
     }
@@ -35,8 +36,8 @@ impl Image {
         is_made(&cache::folder())
     }
 
-    /// Forgets the image and the downloads, so that the next guest gets the newest packages. A User-Mode Linux kernel stays if
-    /// it is of the newest source.
+    /// Removes the image and the downloads, so that the next guest gets the newest packages. A User-Mode
+    /// Linux kernel stays if it was built from the newest source.
     ///
     /// # Errors
     /// When files can't be removed.
@@ -74,7 +75,7 @@ impl Image {
         kernel.write_uncompressed(&root, &image.kernel)?;
         write(&image.base, &base::archive(&root, &kernel.release)?)?;
         write(&image.packages, (packages.join("\n") + "\n").as_bytes())?;
-        // Half a gigabyte that nobody reads again.
+        // The unpacked packages take half a gigabyte, and are no longer needed.
         remove(&root)?;
         write(&stamp, recipe().as_bytes())?;
         eprintln!("guest: the image is made, {} s", started.elapsed().as_secs());
@@ -82,17 +83,17 @@ impl Image {
     }
 }
 
-/// Holds the recipe. It is written last, so that an interrupted image is made again.
+/// The file with the recipe. It is written last, so that an interrupted build is repeated.
 const STAMP: &str = "recipe.txt";
 
 fn is_made(cache: &Path) -> bool {
     fs::read_to_string(cache.join(STAMP)).is_ok_and(|made| made == recipe())
 }
 
-/// Everything of ours that decides what is in the image.
+/// Returns all our inputs to the image, as a text whose change causes a rebuild.
 fn recipe() -> String {
     let lists = [packages::PACKAGES, modules::MODULES, base::PROGRAMS, base::FILES];
     let lists: Vec<String> = lists.iter().map(|list| list.join("\n")).collect();
-    // Count up when the archive is laid out in another way.
+    // Increase the number when the layout of the archive changes.
     format!("layout 1\n{}\n{}", lists.join("\n\n"), base::INIT)
 }

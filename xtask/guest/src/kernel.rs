@@ -1,5 +1,5 @@
-//! The kernel: uncompressed, for QEMU starts an ELF kernel by its PVH note at once, where the compressed one would unpack
-//! itself in emulation, which takes more time than all the rest of the boot.
+//! Extracts the uncompressed kernel from Debian's package. QEMU starts such an ELF file directly by its PVH
+//! note. A compressed kernel would unpack itself in emulation, which takes longer than the rest of the boot.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use crate::error::GuestError;
 use crate::packages;
 
-/// A kernel of the unpacked packages.
+/// A kernel in the unpacked packages.
 pub(crate) struct Kernel {
     /// Its release, such as `6.1.0-56-amd64`.
     pub(crate) release: String,
@@ -15,7 +15,7 @@ pub(crate) struct Kernel {
 }
 
 impl Kernel {
-    /// The newest kernel below `root`.
+    /// Finds the newest kernel below `root`.
     ///
     /// # Errors
     /// When there is none.
@@ -48,7 +48,7 @@ impl Kernel {
             [0x1f, 0x8b, ..] => "gzip",
             _ => return Err(malformed("it is packed with neither xz nor zstd nor gzip")),
         };
-        // The kernel's build appends the size to what is packed.
+        // The kernel's build appends the size to the compressed data.
         let packed = &packed[..packed.len().saturating_sub(4)];
         let part = to.with_extension("packed");
         fs::write(&part, packed).map_err(GuestError::file("write", &part))?;
@@ -64,8 +64,8 @@ impl Kernel {
     }
 }
 
-/// The packed kernel in a bzImage (Linux, Documentation/arch/x86/boot.rst: `setup_sects`, `payload_offset`,
-/// `payload_length`).
+/// Returns the compressed kernel in a bzImage (Linux, Documentation/arch/x86/boot.rst: `setup_sects`,
+/// `payload_offset`, `payload_length`).
 fn payload(image: &[u8]) -> Option<&[u8]> {
     let number = |at: usize| Some(u32::from_le_bytes(image.get(at..at + 4)?.try_into().ok()?) as usize);
     if image.get(0x202..0x206)? != b"HdrS" {

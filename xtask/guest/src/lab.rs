@@ -1,4 +1,4 @@
-//! A lab: guests and the switch between them.
+//! Boots a set of guests and the switch between them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,10 +10,10 @@ use crate::plan::Plan;
 use crate::port::Framing;
 use crate::switch::Switch;
 
-/// How long a guest may take to show that the host's hardware runs it; it takes less than a second where it does.
+/// The time limit for a trial boot with KVM, which takes less than a second where it works.
 const PROBE_LIMIT: Duration = Duration::from_secs(15);
 
-/// Guests on a switch. All of it ends with this value, and with its process.
+/// A set of running guests on a switch. They end when this value is dropped or its process ends.
 pub struct Lab {
     nodes: Vec<Node>,
     switch: Switch,
@@ -49,7 +49,7 @@ impl Lab {
         Ok(Self { nodes, switch })
     }
 
-    /// A guest, counted from 1.
+    /// Returns a guest by its number, counted from 1.
     ///
     /// # Panics
     /// When there is no such guest.
@@ -60,13 +60,13 @@ impl Lab {
         &self.nodes[number - 1]
     }
 
-    /// All guests, in order.
+    /// Returns all guests, in order.
     #[must_use]
     pub fn nodes(&self) -> &[Node] {
         &self.nodes
     }
 
-    /// The switch between them.
+    /// Returns the switch between the guests.
     #[must_use]
     pub fn switch(&self) -> &Switch {
         &self.switch

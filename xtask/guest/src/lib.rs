@@ -1,8 +1,10 @@
-//! Guests with soft-RoCE: real verbs between real kernels, on a machine without RDMA, without root, without a kernel build.
+//! Virtual machines with soft-RoCE, for tests of RDMA verbs between real kernels. They need no RDMA hardware,
+//! no root and no kernel build.
 //!
-//! Debian's kernel runs under QEMU, by default in software emulation. Where a kernel may be built, a User-Mode Linux kernel
-//! boots in a fraction of the time ([`Kernel::UserMode`]). The guests' network is a [`Switch`] of ours over unix
-//! sockets, which can lose, delay, cut and capture. A lab and everything in it ends with its [`Lab`].
+//! Debian's kernel runs under QEMU, by default in software emulation. A User-Mode Linux kernel must be built
+//! first, but boots in a fraction of the time ([`Kernel::UserMode`]). The guests are connected by our own
+//! [`Switch`] over Unix sockets, which can lose, delay, cut and capture frames. Dropping a [`Lab`] ends
+//! everything in it.
 //!
 //! ```no_run
 //! use fencelab_guest::{Lab, Options};
@@ -19,7 +21,7 @@
 //! # Ok::<(), fencelab_guest::GuestError>(())
 //! ```
 //!
-//! `docs/fabric/guests.md` says what soft-RoCE can tell and what it can't.
+//! `docs/fabric/guests.md` explains the use and the limits of the guests.
 
 mod base;
 mod bench;

@@ -1,4 +1,4 @@
-//! The libraries that a program needs, found as the dynamic linker would find them.
+//! Finds the libraries that a program needs, as the dynamic linker would.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fs;
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use crate::elf;
 use crate::error::GuestError;
 
-/// Where Debian keeps libraries, and where others do.
+/// The folders in which Debian and other distributions keep libraries.
 const FOLDERS: &[&str] = &[
     "lib/x86_64-linux-gnu",
     "usr/lib/x86_64-linux-gnu",
@@ -18,17 +18,17 @@ const FOLDERS: &[&str] = &[
     "usr/lib",
 ];
 
-/// The files that must be beside a program: where they go in the guest → where they are on the host.
+/// The libraries of a program, as a map from the path in the guest to the path on the host.
 pub(crate) type Libraries = BTreeMap<String, PathBuf>;
 
-/// In the guest all libraries are in one folder, which its dynamic linker searches by default.
+/// The one folder for all libraries in a guest, which its dynamic linker searches by default.
 pub(crate) const GUEST_FOLDER: &str = "usr/lib/x86_64-linux-gnu";
 
-/// Adds to `found` what `program` needs, and what that needs in turn. `root` is the tree to search: `/`, or unpacked
-/// packages.
+/// Adds the direct and indirect libraries of `program` to `found`. `root` is the tree to search, which is `/`
+/// or the unpacked packages.
 ///
 /// # Errors
-/// When a file can't be read or a library is nowhere.
+/// If a file can't be read or a library is not found.
 pub(crate) fn add(root: &Path, program: &Path, found: &mut Libraries) -> Result<(), GuestError> {
     let mut queue = VecDeque::from([program.to_owned()]);
     while let Some(file) = queue.pop_front() {
@@ -67,10 +67,11 @@ fn search(root: &Path, file: &Path, name: &str, own: &[String]) -> Option<PathBu
         .find(|path| path.is_file())
 }
 
-/// Follows a link that counts from `root`, as links in unpacked packages do.
+/// Follows a symbolic link as if `root` were the root of the file system, as links in unpacked packages
+/// expect.
 pub(crate) fn resolve(root: &Path, path: &Path) -> PathBuf {
     let mut path = path.to_owned();
-    // Links to links are short chains; a circle is no file.
+    // Chains of links are short, so a long one is a loop.
     for _ in 0..8 {
         let Ok(target) = fs::read_link(&path) else { break };
         path = match target.strip_prefix("/") {

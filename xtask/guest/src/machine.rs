@@ -1,4 +1,4 @@
-//! A running guest from outside: its process, its console, and the line to the agent in it.
+//! The host's side of a running guest: its process, its console, and the line to its agent.
 
 use std::collections::HashMap;
 use std::io::{self, Read, Write};
@@ -22,13 +22,13 @@ use crate::options::Kernel;
 use crate::parts::Parts;
 use crate::spawn::{Spawn, Spawned};
 
-/// How much of a console is kept; beyond that its beginning is forgotten.
+/// The number of bytes that are kept of the end of a console's output.
 const CONSOLE_MAX: usize = 1 << 18;
 
-/// How long a guest may take to fetch what is sent to its agent. One that is frozen does not.
+/// The time limit for sending to a guest's agent. A frozen guest exceeds it.
 const LINE_PATIENCE: Duration = Duration::from_secs(10);
 
-/// A guest that has been started; it is killed with this value.
+/// A started guest. Dropping it kills the guest.
 pub(crate) struct Machine {
     pub(crate) node: usize,
     pid: Pid,
@@ -37,6 +37,7 @@ pub(crate) struct Machine {
     threads: Vec<JoinHandle<()>>,
 }
 
+/// The data that a guest's owner shares with the threads that watch it.
 #[derive(Default)]
 struct Shared {
     state: Mutex<State>,
@@ -45,6 +46,7 @@ struct Shared {
     line: Mutex<Option<UnixStream>>,
 }
 
+/// What the host knows about a guest and its processes.
 #[derive(Default)]
 pub(crate) struct State {
     phase: Phase,
@@ -54,6 +56,7 @@ pub(crate) struct State {
     last: u32,
 }
 
+/// The phase of a guest's life.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Phase {
     #[default]
@@ -62,7 +65,7 @@ enum Phase {
     Gone,
 }
 
-/// What has been heard of a process in the guest.
+/// The output and the exit status that have arrived from a process in the guest.
 #[derive(Debug, Default)]
 pub(crate) struct Heard {
     pub(crate) stdout: Vec<u8>,
@@ -83,7 +86,7 @@ impl Machine {
     /// When QEMU is not installed, or the line's socket can't be made.
     pub(crate) fn start(parts: &Parts<'_>) -> Result<Self, GuestError> {
         let node = parts.node.0;
-        // One that ran before in its place has left its socket.
+        // An earlier guest with the same number may have left its socket.
         let _ = std::fs::remove_file(parts.agent);
         let listener = UnixListener::bind(parts.agent).map_err(GuestError::file("listen on", parts.agent))?;
         let shared = Arc::<Shared>::default();
@@ -109,7 +112,7 @@ impl Machine {
         Ok(Self { node, pid, shared, keyboard: Mutex::new(keyboard), threads: vec![keeper, listener_of] })
     }
 
-    /// Waits until the agent has spoken.
+    /// Waits until the agent has reported that it is ready.
     ///
     /// # Errors
     /// When it does not within `limit`, or the guest ends.
@@ -122,7 +125,7 @@ impl Machine {
         }
     }
 
-    /// Waits until `done`, the guest is gone, or the time is over; and shows the state that it found.
+    /// Waits until `done` holds, the guest ends or the time is up, and returns the state at that moment.
     pub(crate) fn wait(&self, limit: Duration, done: impl Fn(&State) -> bool) -> MutexGuard<'_, State> {
         let deadline = Instant::now() + limit;
         let mut state = self.state();
@@ -143,7 +146,7 @@ impl Machine {
     /// Starts a process in the guest and returns its number.
     ///
     /// # Errors
-    /// When the guest is gone or does not listen.
+    /// If the guest has ended or does not read its line.
     pub(crate) fn begin(&self, start: Start) -> Result<u32, GuestError> {
         let number = {
             let mut state = self.state();
@@ -167,7 +170,7 @@ impl Machine {
             None => Err(io::ErrorKind::NotConnected.into()),
         };
         if told.is_err() {
-            // Half a frame may have gone out: nothing that follows would be understood.
+            // Half a frame may have been sent, so the agent could not parse any later one.
             *line = None;
             drop(line);
             return Err(self.gone(&self.state()));
@@ -197,11 +200,11 @@ impl Machine {
         keyboard.flush()
     }
 
-    /// Sends the guest's process a signal, unless it has ended: nothing in the guest goes on without it. What kills goes to the
-    /// whole group, for processes of a User-Mode Linux kernel that lose it would run on as the host's.
+    /// Sends a signal to the guest's process, unless it has ended. A fatal signal goes to the whole process
+    /// group, because the processes of a User-Mode Linux guest would otherwise continue on the host.
     pub(crate) fn signal(&self, signal: Signal) {
         let state = self.state();
-        // The keeper says that it is gone before it lets the process's number go.
+        // The watching thread marks the guest as ended before it releases the process id.
         if state.phase != Phase::Gone {
             if signal == Signal::SIGKILL {
                 GroupId::of_leader(self.pid.as_raw().cast_unsigned()).kill();
@@ -216,26 +219,26 @@ impl Drop for Machine {
     fn drop(&mut self) {
         self.signal(Signal::SIGKILL);
         for thread in self.threads.drain(..) {
-            // They have nothing to tell; a panic of theirs has been printed.
+            // The threads return nothing, and a panic has already been printed.
             let _ = thread.join();
         }
     }
 }
 
-/// Starts a guest, reads its console until it ends, and says so. The console must be read all the time: a full one stops the
-/// guest. That QEMU ends with the thread that started it is why both are done here.
+/// Starts a guest, reads its console until it ends, and records the end. A full console would block the
+/// guest, so it is read continuously. One thread does both, because QEMU ends with the thread that started
+/// it.
 fn keep(
     spawn: Spawn,
     shared: &Shared,
     agent: &PathBuf,
     started: &Sender<io::Result<(Pid, Box<dyn Write + Send>)>>,
 ) {
-    // The lab outlives this: whatever is sent is received.
+    // The lab outlives this thread, so the send cannot fail.
     let Spawned { mut child, mut console, keyboard, owner } = match spawn.start() {
         Ok(spawned) => spawned,
         Err(error) => {
             let _ = started.send(Err(error));
-            // Nobody listens for it then.
             return;
         }
     };
@@ -243,9 +246,9 @@ fn keep(
     let _ = started.send(Ok((pid, keyboard)));
     thread::scope(|scope| {
         scope.spawn(|| {
-            // Its number stays its own until `wait` below.
+            // The process id stays valid until `wait` below.
             let _ = waitid(Id::Pid(pid), WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT);
-            // What it leaves behind holds the console, too, and must not run without it.
+            // Remaining processes of the guest hold the console open, and must not outlive it.
             GroupId::of_leader(pid.as_raw().cast_unsigned()).kill();
         });
         let mut bytes = [0; 4096];
@@ -260,7 +263,8 @@ fn keep(
         }
     });
     drop(owner);
-    // If it ended before it called, the listener still waits: this is the call. Afterwards another guest may have its socket.
+    // If the guest ended before it connected, this connection wakes the listener. It happens now, because
+    // another guest may take over the socket later.
     let _ = UnixStream::connect(agent);
     locked(&shared.state).phase = Phase::Gone;
     shared.changed.notify_all();
@@ -271,7 +275,7 @@ fn pid_of(child: &Child) -> Pid {
     Pid::from_raw(child.id().cast_signed())
 }
 
-/// Hears the agent until its line ends.
+/// Reads frames from the agent until its line closes.
 fn listen(listener: &UnixListener, shared: &Shared) {
     let Ok((mut stream, _)) = listener.accept() else { return };
     let sending = stream.set_write_timeout(Some(LINE_PATIENCE)).and_then(|()| stream.try_clone());
@@ -298,7 +302,7 @@ fn listen(listener: &UnixListener, shared: &Shared) {
         drop(state);
         shared.changed.notify_all();
     }
-    // The agent ends on this, and the guest with it.
+    // Closing the line ends the agent, and with it the guest.
     let _ = stream.shutdown(Shutdown::Both);
     *locked(&shared.line) = None;
 }
@@ -314,7 +318,7 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Where the lab waits for a guest's agent.
+/// Returns the socket on which the lab waits for a guest's agent.
 pub(crate) fn agent_socket(folder: &Path, node: usize) -> PathBuf {
     folder.join(format!("{node}.agent"))
 }

@@ -1,4 +1,4 @@
-//! Kernel modules of the guests: those named, and those that they depend on.
+//! Selects the kernel modules of the guests, with their dependencies.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -8,7 +8,8 @@ use crate::cpio::Cpio;
 use crate::error::GuestError;
 use crate::packages;
 
-/// What guests load, or what the kernel asks for by itself (`crc32…`: soft-RoCE's checksum).
+/// The modules that guests load, and those that the kernel requests by itself (`crc32…` is soft-RoCE's
+/// checksum).
 pub(crate) const MODULES: &[&str] = &[
     "crc32_generic",
     "crc32_pclmul",
@@ -65,7 +66,8 @@ pub(crate) fn add(root: &Path, release: &str, archive: &mut Cpio) -> Result<(), 
     Ok(())
 }
 
-/// The paths of the named modules and of all that they depend on; or the name that is not there.
+/// Returns the paths of the named modules and all their dependencies. The error is the name of a missing
+/// module.
 fn chosen<'a>(dependencies: &str, names: &[&'a str]) -> Result<BTreeSet<String>, &'a str> {
     let mut paths = BTreeSet::new();
     for &name in names {
@@ -73,13 +75,13 @@ fn chosen<'a>(dependencies: &str, names: &[&'a str]) -> Result<BTreeSet<String>,
             .lines()
             .find(|line| line.split(':').next().is_some_and(|path| name_of(path) == name))
             .ok_or(name)?;
-        // depmod lists a module's dependencies in full, not only the nearest.
+        // depmod lists the indirect dependencies of a module, too.
         paths.extend(line.split([':', ' ']).filter(|path| !path.is_empty()).map(str::to_owned));
     }
     Ok(paths)
 }
 
-/// A module's name, from its path: `kernel/drivers/net/virtio_net.ko` → `virtio_net`.
+/// Returns the name of a module, such as `virtio_net` for `kernel/drivers/net/virtio_net.ko`.
 fn name_of(path: &str) -> String {
     let file = path.rsplit('/').next().unwrap_or_default();
     file.split('.').next().unwrap_or_default().replace('-', "_")

@@ -1,4 +1,4 @@
-//! One guest of a lab.
+//! Runs commands in one guest of a lab, and stops and restarts it.
 
 use std::io::{Read, Write};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -13,7 +13,8 @@ use crate::options::Kernel;
 use crate::plan::Plan;
 use crate::process::{Process, Ran};
 
-/// A guest. Its address is `10.77.0.N` on `eth0`, its name `nodeN`, its RDMA device [`Node::device`].
+/// One guest of a lab. It has the name `nodeN`, the address `10.77.0.N` on `eth0`, and the RDMA device
+/// [`Node::device`].
 pub struct Node {
     number: usize,
     plan: Arc<Plan>,
@@ -26,25 +27,25 @@ impl Node {
         Ok(Self { number, plan: Arc::clone(plan), machine })
     }
 
-    /// Its number, from 1.
+    /// Returns the number of the guest, counted from 1.
     #[must_use]
     pub fn number(&self) -> usize {
         self.number
     }
 
-    /// Its address in the guests' network.
+    /// Returns its address in the guests' network.
     #[must_use]
     pub fn address(&self) -> String {
         format!("10.77.0.{}", self.number)
     }
 
-    /// Its RDMA device: `rxe0` or `siw0`.
+    /// Returns its RDMA device, which is `rxe0` or `siw0`.
     #[must_use]
     pub fn device(&self) -> String {
         format!("{}0", self.plan.options.rdma.name())
     }
 
-    /// The device of its console, for a shell that [`Node::type_from`] is to type to.
+    /// Returns the device of its console, on which a shell can read the input of [`Node::type_from`].
     #[must_use]
     pub fn terminal(&self) -> &'static str {
         match self.plan.options.kernel {
@@ -53,15 +54,16 @@ impl Node {
         }
     }
 
-    /// Runs a command to its end, within the lab's patience.
+    /// Runs a command to its end, within the lab's default time limit.
     ///
     /// # Errors
-    /// When it can't be started, is not done in time, or the guest is gone. That it fails is no error: see [`Ran::code`].
+    /// If it can't be started, does not end in time, or the guest has ended. A failing command is not an
+    /// error; see [`Ran::code`].
     pub fn run<S: Into<String>>(&self, argv: impl IntoIterator<Item = S>) -> Result<Ran, GuestError> {
         self.run_within(self.plan.options.patience, argv)
     }
 
-    /// The same within another time.
+    /// Like [`Node::run`], with another time limit.
     ///
     /// # Errors
     /// As [`Node::run`].
@@ -75,15 +77,15 @@ impl Node {
         process.wait(limit)
     }
 
-    /// Starts a command, any number of them beside each other.
+    /// Starts a command in the background.
     ///
     /// # Errors
-    /// When the guest is gone. A program that is not there is told by what waits for it.
+    /// If the guest has ended. A missing program is reported when the process is waited for.
     pub fn spawn<S: Into<String>>(&self, argv: impl IntoIterator<Item = S>) -> Result<Process, GuestError> {
         self.spawn_with(argv, &[])
     }
 
-    /// The same, with more in the environment.
+    /// Like [`Node::spawn`], with additional environment variables.
     ///
     /// # Errors
     /// As [`Node::spawn`].
@@ -101,7 +103,7 @@ impl Node {
     /// Waits until a program in the guest listens on a TCP port.
     ///
     /// # Errors
-    /// When none does within the lab's patience, or the guest is gone.
+    /// If none does within the lab's default time limit, or the guest has ended.
     pub fn wait_until_listening(&self, port: u16) -> Result<(), GuestError> {
         // The kernel's table: local address, remote address, state 0A (listening).
         let script = format!(
@@ -110,7 +112,7 @@ impl Node {
         self.run(["sh", "-c", &script]).map(drop)
     }
 
-    /// Writes a file in the guest, executable, by its standard input.
+    /// Writes an executable file in the guest.
     ///
     /// # Errors
     /// When it can't be written.
@@ -132,30 +134,30 @@ impl Node {
         Ok(ran.stdout)
     }
 
-    /// Stops the whole guest as if it hung: nothing in it runs, nothing in it answers. Its clocks go on.
+    /// Stops the whole guest as if it hung. It runs and answers nothing, but its clocks continue.
     pub fn freeze(&self) {
         self.machine().signal(Signal::SIGSTOP);
     }
 
-    /// Lets a frozen guest go on.
+    /// Resumes a frozen guest.
     pub fn thaw(&self) {
         self.machine().signal(Signal::SIGCONT);
     }
 
-    /// Ends the guest at once, as if its power were cut; and waits until it has ended.
+    /// Kills the guest as if its power were cut, and waits until it has ended.
     pub fn kill(&self) {
         let machine = self.machine();
         machine.signal(Signal::SIGKILL);
         drop(machine.wait(self.plan.options.patience, |_| false));
     }
 
-    /// Whether the guest has ended.
+    /// Returns whether the guest has ended.
     #[must_use]
     pub fn is_gone(&self) -> bool {
         self.machine().is_gone()
     }
 
-    /// Boots the guest anew, from whatever state, and waits until it is up.
+    /// Boots the guest again from any state, and waits until it is up.
     ///
     /// # Errors
     /// When it does not come up.
@@ -166,21 +168,22 @@ impl Node {
         self.wait_until_up()
     }
 
-    /// What its console has said, or the end of it if that is long.
+    /// Returns the output of its console, or the end of it if it is long.
     #[must_use]
     pub fn console(&self) -> String {
         self.machine().console()
     }
 
-    /// From now on what the console says is also written to `to`.
+    /// Copies all further output of the console to `to`.
     pub fn echo_console(&self, to: impl Write + Send + 'static) {
         self.machine().echo_console(Box::new(to));
     }
 
-    /// From now on what comes from `from` is typed on its console, and Ctrl-D after its end. Somebody must read there, such
-    /// as a shell on [`Node::terminal`].
+    /// Types all input from `from` on the console, followed by Ctrl-D. A program must read it there, such as
+    /// a shell on [`Node::terminal`].
     pub fn type_from(&self, mut from: impl Read + Send + 'static) {
-        // Nothing ends a read of a terminal: this must not keep the guest alive, and ends with the program.
+        // A read from a terminal cannot be interrupted, so this thread must not keep the guest alive. It ends
+        // with the program.
         let machine = Arc::downgrade(&self.machine());
         thread::spawn(move || {
             let mut bytes = [0; 256];

@@ -1,4 +1,4 @@
-//! How a lab is to be.
+//! The options of a lab.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -6,26 +6,26 @@ use std::time::Duration;
 use crate::error::GuestError;
 use crate::forwarding::Cable;
 
-/// What runs the guests' processors.
+/// The accelerator with which QEMU runs a guest.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Accel {
-    /// QEMU's software emulation: everywhere, and slow.
+    /// QEMU's software emulation, which is slow but works everywhere.
     #[default]
     Tcg,
-    /// The host's hardware. That `/dev/kvm` can be opened does not say that a guest boots with it.
+    /// KVM. A guest may fail to boot with it even if `/dev/kvm` can be opened.
     Kvm,
-    /// Hardware if a guest boots with it in a few seconds, else emulation.
+    /// KVM if a guest boots with it in a few seconds, and otherwise emulation.
     Probe,
 }
 
-/// What guests boot.
+/// The kernel that guests boot.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Kernel {
-    /// Debian's own under QEMU: nothing is built, and a boot takes 4 to 6 seconds.
+    /// Debian's kernel under QEMU. Nothing is built, and a boot takes 4 to 6 seconds.
     #[default]
     Debian,
-    /// A User-Mode Linux kernel, a program of the host: made of Debian's source by the first call, in minutes; then a boot
-    /// takes less than a second.
+    /// A User-Mode Linux kernel, which runs as a program of the host. The first use builds it from Debian's
+    /// source, which takes minutes. A boot then takes less than a second.
     UserMode,
 }
 
@@ -40,7 +40,7 @@ pub enum Rdma {
 }
 
 impl Rdma {
-    /// The name of the driver, which the kernel goes by.
+    /// Returns the kernel's name for the driver.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -50,40 +50,41 @@ impl Rdma {
     }
 }
 
-/// A file of the host for the inside of the guests.
+/// A file of the host that is copied into each guest.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Inside {
-    /// Where it is on the host.
+    /// Its path on the host.
     pub host: PathBuf,
-    /// Where it is to be in the guests, such as `/etc/corosync.conf`.
+    /// Its path in the guests, such as `/etc/corosync.conf`.
     pub guest: String,
 }
 
-/// How a lab is to be; `Options::default()` suits most tests.
+/// The options of a lab. `Options::default()` suits most tests.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// What runs the guests' processors; for Debian's kernel only.
+    /// The accelerator. It applies only to Debian's kernel.
     pub accel: Accel,
     /// How long a boot may take.
     pub boot_limit: Duration,
-    /// What every cable is like in the beginning.
+    /// The initial settings of every cable.
     pub cable: Cable,
     /// Files for the guests. Programs bring their libraries, and are in the guests' search path if they are in `/bin`.
     pub inside: Vec<Inside>,
-    /// What the guests boot.
+    /// The kernel that the guests boot.
     pub kernel: Kernel,
-    /// The memory of a guest beyond what its first file system takes. MiB.
+    /// The memory of a guest in MiB, in addition to that of its initial file system.
     pub memory: usize,
-    /// The largest IP packet. RoCE takes the power of two below: 1500 gives it 1024 bytes, 4200 gives it 4096.
+    /// The largest IP packet. RoCE uses the next lower power of two, which is 1024 bytes for 1500, and 4096
+    /// for 4200.
     pub mtu: u16,
-    /// How long a command may take for which nothing else is said.
+    /// The default time limit of a command.
     pub patience: Duration,
-    /// Whether each keeps to one processor of the host, in turn: what they measure does not depend on where the host puts them,
-    /// then.
+    /// Whether the guests are pinned to the host's processors in turn, so that measurements do not depend on
+    /// the host's scheduler.
     pub pinned: bool,
     /// Their RDMA device.
     pub rdma: Rdma,
-    /// What the cables draw their losses from.
+    /// The seed of the random losses on the cables.
     pub seed: u64,
 }
 
@@ -115,7 +116,7 @@ impl Options {
         self
     }
 
-    /// Adds a file of the host at another place.
+    /// Adds a file of the host, at a given path in the guests.
     #[must_use]
     pub fn file(mut self, host: impl Into<PathBuf>, guest: impl Into<String>) -> Self {
         self.inside.push(Inside { host: host.into(), guest: guest.into() });
@@ -123,7 +124,7 @@ impl Options {
     }
 
     /// # Errors
-    /// When two of them exclude each other.
+    /// If two options exclude each other.
     pub(crate) fn check(&self) -> Result<(), GuestError> {
         let problem = match (self.kernel, self.rdma, self.accel) {
             (Kernel::Debian, Rdma::Siw, _) => {

@@ -1,4 +1,4 @@
-//! Debian's packages in a private tree: downloaded and unpacked, never installed on the host.
+//! Downloads Debian's packages and unpacks them into a private tree, without installing them on the host.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -79,7 +79,8 @@ pub(crate) fn download_one(cache: &Path, name: &str, folder: &Path) -> Result<Pa
         })
 }
 
-/// apt-get with a state of its own: an empty list of installed packages makes it fetch every dependency.
+/// A way to call apt-get with private state. Its list of installed packages is empty, so it downloads every
+/// dependency.
 struct Apt {
     folder: PathBuf,
 }
@@ -101,7 +102,7 @@ impl Apt {
 
     fn download(&self) -> Result<(), GuestError> {
         eprintln!("guest: downloading {} and what they need (about 105 MB)", PACKAGES.join(", "));
-        // The host's lists of packages serve if they are fresh; if they are old or absent, lists of our own.
+        // Try the host's package lists first, and fetch private ones if those are old or missing.
         let hosts = output(&mut self.install(false), "apt")?;
         if hosts.status.success() {
             return Ok(());
@@ -125,7 +126,7 @@ impl Apt {
         let mut settings = vec![
             format!("Dir::State::status={folder}/status"),
             format!("Dir::Cache={folder}"),
-            // Nothing of the host is changed: its locks are none of our business, and root is not needed.
+            // Nothing on the host changes, so neither its locks nor root are needed.
             "Debug::NoLocking=1".to_owned(),
             "APT::Sandbox::User=root".to_owned(),
         ];
@@ -139,7 +140,7 @@ impl Apt {
     }
 }
 
-/// A program of the unpacked packages, by its name.
+/// Finds a program of the unpacked packages by its name.
 ///
 /// # Errors
 /// When no package has it.
@@ -154,7 +155,8 @@ pub(crate) fn find(root: &Path, name: &str) -> Result<PathBuf, GuestError> {
         })
 }
 
-/// Runs a program of the unpacked packages with their own libraries, as the host may have others or none.
+/// Returns a command for a program of the unpacked packages. It uses their libraries, because the host's may
+/// differ or be missing.
 ///
 /// # Errors
 /// When no package has it.
@@ -163,12 +165,12 @@ pub(crate) fn program(root: &Path, name: &str) -> Result<Command, GuestError> {
     let folders = ["lib/x86_64-linux-gnu", "usr/lib/x86_64-linux-gnu"]
         .map(|folder| root.join(folder).display().to_string())
         .join(":");
-    // Some go by the name that they are called with.
+    // Some programs act according to the name by which they are called.
     command.args(["--argv0", name, "--library-path", &folders]).arg(find(root, name)?);
     Ok(command)
 }
 
-/// What a program says, however it ends.
+/// Runs a program, and returns its output regardless of its exit status.
 pub(crate) fn output(command: &mut Command, package: &'static str) -> Result<Output, GuestError> {
     command.output().map_err(|source| GuestError::Program {
         program: command.get_program().to_string_lossy().into_owned(),
@@ -177,7 +179,7 @@ pub(crate) fn output(command: &mut Command, package: &'static str) -> Result<Out
     })
 }
 
-/// The output of a program that must succeed.
+/// Runs a program that must succeed, and returns its output.
 pub(crate) fn checked(
     what: &str,
     command: &mut Command,

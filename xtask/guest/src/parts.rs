@@ -1,33 +1,33 @@
-//! What a guest is made of, whatever runs it.
+//! The configuration of one guest, for both QEMU and User-Mode Linux.
 
 use std::path::Path;
 
 use crate::options::{Kernel, Rdma};
 
-/// What a guest is made of. All of its files are in one folder, but for the kernel.
+/// The configuration of one guest. All its files except the kernel are in one folder.
 pub(crate) struct Parts<'a> {
     pub(crate) kind: Kernel,
-    /// Whether the host's hardware runs it.
+    /// Whether it runs with KVM.
     pub(crate) kvm: bool,
     pub(crate) rdma: Rdma,
-    /// Its number and how many there are.
+    /// Its number, and the number of guests.
     pub(crate) node: (usize, usize),
     pub(crate) kernel: &'a Path,
     pub(crate) initrd: &'a Path,
-    /// MiB.
+    /// Its memory in MiB.
     pub(crate) memory: usize,
     pub(crate) mtu: u16,
-    /// Whether it keeps to one processor of the host.
+    /// Whether it is pinned to one processor of the host.
     pub(crate) pinned: bool,
-    /// The unix socket where the lab waits for its agent's line.
+    /// The Unix socket on which the lab waits for its agent.
     pub(crate) agent: &'a Path,
     /// The unix socket of its port of the switch.
     pub(crate) port: &'a Path,
 }
 
 impl Parts<'_> {
-    /// What `/init` is told on the kernel's command line: what the kernel does not know and has no full stop in its name becomes
-    /// the environment.
+    /// Returns the variables for `/init`, as words for the kernel's command line. The kernel passes unknown
+    /// words without a dot on as environment.
     pub(crate) fn environment(&self) -> String {
         let (number, count) = self.node;
         let kernel = match self.kind {
@@ -37,7 +37,7 @@ impl Parts<'_> {
         format!("KERNEL={kernel} NODE={number} NODES={count} MTU={} RDMA={}", self.mtu, self.rdma.name())
     }
 
-    /// Its address in the Ethernet of the lab.
+    /// Returns its Ethernet address.
     pub(crate) fn hardware_address(&self) -> String {
         format!("52:54:00:77:00:{:02x}", self.node.0)
     }

@@ -1,4 +1,4 @@
-//! Programs that are started on one processor of the host.
+//! Pins newly started programs to one processor of the host.
 
 use nix::errno::Errno;
 use nix::sched::{CpuSet, sched_getaffinity, sched_setaffinity};
@@ -7,14 +7,14 @@ use nix::unistd::Pid;
 /// This thread.
 const SELF: Pid = Pid::from_raw(0);
 
-/// Has what this thread starts meanwhile run on one processor, with all that it starts in turn. The thread itself does, too, until
-/// this is dropped.
+/// A guard that pins this thread to one processor until it is dropped. Programs that the thread starts in the
+/// meantime stay pinned, with all their children.
 pub(crate) struct Pinned {
     before: CpuSet,
 }
 
 impl Pinned {
-    /// To the processor of this number, of those that this thread may use, counted round and round.
+    /// Pins this thread to one of the processors that it may use. The number wraps around.
     pub(crate) fn to(number: usize) -> Result<Self, Errno> {
         let before = sched_getaffinity(SELF)?;
         let allowed: Vec<usize> =
@@ -28,7 +28,7 @@ impl Pinned {
 
 impl Drop for Pinned {
     fn drop(&mut self) {
-        // It was so before.
+        // The earlier set was valid, so restoring it does not fail.
         let _ = sched_setaffinity(SELF, &self.before);
     }
 }
@@ -39,7 +39,7 @@ mod tests {
 
     use super::*;
 
-    /// What a program says that is started now.
+    /// Returns the processors that a program started now may use.
     fn processors() -> String {
         let ran = Command::new("nproc").output().unwrap();
         String::from_utf8(ran.stdout).unwrap().trim().to_owned()

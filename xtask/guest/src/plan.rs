@@ -16,7 +16,7 @@ use crate::parts::Parts;
 use crate::switch::Switch;
 use crate::user_mode_kernel;
 
-/// What every boot of a guest needs to know.
+/// The files and options that all guests of a lab boot with.
 pub(crate) struct Plan {
     pub(crate) options: Options,
     count: usize,
@@ -34,14 +34,14 @@ impl Plan {
             Kernel::Debian => image.kernel,
             Kernel::UserMode => user_mode_kernel::ready()?,
         };
-        // Sockets' paths have at most 107 bytes, which a temporary folder in a deep place would exceed.
+        // The path of a socket has at most 107 bytes, so the folder must not be deeply nested.
         let folder = tempfile::Builder::new()
             .prefix("guests-")
             .tempdir()
             .map_err(GuestError::file("make a temporary folder in", &std::env::temp_dir()))?;
         let initrd = folder.path().join("initrd");
         let size = write_initrd(&initrd, &image.base, &options.inside)?;
-        // Twice: packed, and unpacked.
+        // The archive is in memory twice: packed and unpacked.
         let memory = options.memory + 2 * usize::try_from(size >> 20).unwrap_or_default();
         Ok(Self { options, count, kernel, initrd, memory, folder })
     }
@@ -64,7 +64,8 @@ impl Plan {
     }
 }
 
-/// Writes the image's archive and behind it ours: the kernel unpacks both. Returns the size in bytes.
+/// Writes the image's archive, followed by that of the host's files. The kernel unpacks both. Returns the
+/// size in bytes.
 fn write_initrd(path: &Path, base: &Path, inside: &[Inside]) -> Result<u64, GuestError> {
     let mut from = File::open(base).map_err(GuestError::file("open", base))?;
     let mut to = File::create(path).map_err(GuestError::file("make", path))?;
@@ -74,7 +75,7 @@ fn write_initrd(path: &Path, base: &Path, inside: &[Inside]) -> Result<u64, Gues
     Ok(size + more.len() as u64)
 }
 
-/// The archive of the host's files, first of all our agent.
+/// Returns the archive of the host's files, beginning with our agent.
 fn archive(inside: &[Inside]) -> Result<Vec<u8>, GuestError> {
     let agent = Inside { host: agent()?, guest: "/bin/fencelab-guest-agent".to_owned() };
     let mut archive = Cpio::default();
@@ -94,7 +95,8 @@ fn archive(inside: &[Inside]) -> Result<Vec<u8>, GuestError> {
     Ok(archive.finish())
 }
 
-/// The agent's program: cargo puts it beside the programs of the workspace, and tests into a folder below.
+/// Returns the path of the agent. Cargo puts it with the other programs, which are one folder above the
+/// tests.
 fn agent() -> Result<PathBuf, GuestError> {
     let own = std::env::current_exe().map_err(GuestError::file("find", Path::new("our own program")))?;
     let folder = own.parent().filter(|folder| folder.ends_with("deps")).unwrap_or(&own);

@@ -1,4 +1,4 @@
-//! A port of the switch: one unix socket, which a guest's network card connects to, and how frames go over it.
+//! A port of the switch, which is a Unix socket that a guest's network card connects to.
 
 use std::collections::VecDeque;
 use std::io::{self, Read, Write};
@@ -8,37 +8,38 @@ use std::path::Path;
 
 use nix::sys::socket::{AddressFamily, Backlog, SockFlag, SockType, UnixAddr, bind, listen, socket};
 
-/// How much may wait for a guest that fetches nothing; then frames are dropped, as by any switch. Bytes.
+/// The maximum number of bytes that are queued for a guest. Further frames are dropped, as by any switch.
 const WAITING_MAX: usize = 1 << 20;
 
 /// The longest frame that QEMU sends.
 const FRAME_MAX: usize = 4096 + 65536;
 
-/// How many frames are taken from a port before the others have their turn.
+/// The number of frames that are read from a port before the next port has its turn.
 const TURN: usize = 64;
 
-/// How frames go over a port's socket.
+/// The way in which frames are delimited on a port's socket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Framing {
-    /// A stream of frames with their length before them (4 bytes, big-endian): QEMU's `-netdev stream`.
+    /// A stream in which each frame follows its length (4 bytes, big-endian), as with QEMU's `-netdev
+    /// stream`.
     Lengths,
-    /// A frame a packet (`SOCK_SEQPACKET`): the transport `bess` of User-Mode Linux.
+    /// One frame in each packet (`SOCK_SEQPACKET`), as with the transport `bess` of User-Mode Linux.
     Packets,
 }
 
-/// A listening socket, and the guest that has called.
+/// A port of the switch: a listening socket, and the guest that is connected to it.
 pub(crate) struct Port {
     framing: Framing,
     listener: UnixListener,
-    /// Reads and writes of it are packets where the framing is.
+    /// The connection. With `Framing::Packets`, each read and write is one packet.
     guest: Option<UnixStream>,
-    /// Where a read puts what it gets.
+    /// The buffer for reads.
     piece: Box<[u8]>,
-    /// What has come of a stream and is no whole frame.
+    /// The received bytes of a stream that are not yet a whole frame.
     received: Vec<u8>,
-    /// What is written at once: a frame, or the rest of it.
+    /// The queue for the guest. Each entry is written with one call.
     waiting: VecDeque<Vec<u8>>,
-    /// The bytes of all that waits.
+    /// The number of bytes in the queue.
     waits: usize,
 }
 
@@ -65,7 +66,7 @@ impl Port {
         })
     }
 
-    /// Takes a guest's call, if there is one and the last guest is gone.
+    /// Accepts a guest's connection, if one is waiting and the previous guest is gone.
     pub(crate) fn accept(&mut self) {
         if self.guest.is_none()
             && let Ok((guest, _)) = self.listener.accept()
@@ -75,7 +76,7 @@ impl Port {
         }
     }
 
-    /// Hands over the frames that have arrived in full.
+    /// Passes each complete received frame to `frame`.
     pub(crate) fn receive(&mut self, mut frame: impl FnMut(&[u8])) {
         for _ in 0..TURN {
             let Some(guest) = &mut self.guest else { return };
@@ -94,13 +95,13 @@ impl Port {
         }
     }
 
-    /// Hands over the frames of a stream.
+    /// Splits the received bytes of a stream into frames.
     fn take_apart(&mut self, mut frame: impl FnMut(&[u8])) {
         let mut rest = self.received.as_slice();
         while let Some((head, behind)) = rest.split_first_chunk::<4>() {
             let length = u32::from_be_bytes(*head) as usize;
             if length > FRAME_MAX {
-                // Whoever speaks thus is no QEMU.
+                // QEMU never sends such a length.
                 return self.close();
             }
             let Some((whole, behind)) = behind.split_at_checked(length) else { break };
@@ -110,7 +111,7 @@ impl Port {
         self.received = rest.to_vec();
     }
 
-    /// Puts a frame into the queue to the guest; tells whether it had room. An absent guest has none.
+    /// Queues a frame for the guest, and returns whether there was room. There is none without a guest.
     pub(crate) fn queue(&mut self, frame: &[u8]) -> bool {
         if self.guest.is_none() || self.waits > WAITING_MAX {
             return false;
@@ -123,7 +124,7 @@ impl Port {
             }
         };
         self.waits += framed.len();
-        // A stream is one piece, so that all of it goes out by one call.
+        // Frames of a stream are joined, so that one call sends them all.
         match (self.framing, self.waiting.back_mut()) {
             (Framing::Lengths, Some(stream)) => stream.extend(framed),
             _ => self.waiting.push_back(framed),
@@ -131,12 +132,12 @@ impl Port {
         true
     }
 
-    /// Whether something waits for the guest.
+    /// Returns whether frames are queued for the guest.
     pub(crate) fn has_waiting(&self) -> bool {
         !self.waiting.is_empty()
     }
 
-    /// Sends what waits, as far as the guest takes it.
+    /// Sends as much of the queue as the guest accepts.
     pub(crate) fn send(&mut self) {
         while let (Some(guest), Some(piece)) = (&mut self.guest, self.waiting.front_mut()) {
             match guest.write(piece) {
@@ -153,7 +154,7 @@ impl Port {
         }
     }
 
-    /// The guest has ended; another may come.
+    /// Closes the connection, so that another guest can connect.
     fn close(&mut self) {
         self.guest = None;
         self.received.clear();
@@ -163,7 +164,7 @@ impl Port {
 }
 
 impl AsFd for Port {
-    /// The socket that says something next.
+    /// Returns the socket on which the next event is expected.
     fn as_fd(&self) -> BorrowedFd<'_> {
         self.guest.as_ref().map_or(self.listener.as_fd(), AsFd::as_fd)
     }
@@ -179,7 +180,7 @@ mod tests {
 
     use super::*;
 
-    /// A port and the guest that has called it.
+    /// Returns a port, and the guest's end of its connection.
     fn pair(framing: Framing) -> (Port, UnixStream) {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("port");
@@ -232,7 +233,7 @@ mod tests {
         let mut bytes = [0; 19];
         guest.read_exact(&mut bytes).unwrap();
         assert_eq!(&bytes, b"\0\0\0\x05first\0\0\0\x06second");
-        // No QEMU says this: it is treated as gone.
+        // QEMU never sends this, so the guest is disconnected.
         guest.write_all(&[0xff; 8]).unwrap();
         assert!(received(&mut port).is_empty());
         assert!(!port.queue(b"third"));

@@ -1,4 +1,4 @@
-//! A process in a guest, as its owner on the host sees it.
+//! The host's handle for a process in a guest.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use crate::error::GuestError;
 use crate::frame::{Frame, MAX_PAYLOAD, Start};
 use crate::machine::{Heard, Machine, State};
 
-/// What a program printed and how it ended.
+/// The output and the exit status of a finished program in a guest.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ran {
     /// The exit code; none if a signal ended it.
@@ -23,22 +23,23 @@ pub struct Ran {
 }
 
 impl Ran {
-    /// Whether it exited with 0.
+    /// Returns whether it exited with 0.
     #[must_use]
     pub fn is_success(&self) -> bool {
         self.code == Some(0)
     }
 
-    /// Standard output, then standard error: what a person would have seen.
+    /// Returns standard output, followed by standard error.
     #[must_use]
     pub fn text(&self) -> String {
         text(&self.stdout, &self.stderr)
     }
 }
 
-/// A process in a guest. Whoever drops it kills it with its children.
+/// A process in a guest. Dropping it kills the process and its children.
 ///
-/// It has ended when all of its output is closed, too: a daemon that it leaves behind must close what it inherits.
+/// It counts as ended only when its output is closed too, so a daemon that it starts must close the inherited
+/// output.
 pub struct Process {
     machine: Arc<Machine>,
     number: u32,
@@ -56,10 +57,10 @@ impl Process {
         Ok(Self { machine, number, command })
     }
 
-    /// Waits for its end.
+    /// Waits for the end of the process.
     ///
     /// # Errors
-    /// When it could not be started, is not done within `limit`, or the guest is gone.
+    /// If it could not be started, does not end within `limit`, or the guest has ended.
     pub fn wait(&self, limit: Duration) -> Result<Ran, GuestError> {
         let state = self.machine.wait(limit, |state| self.heard(state).end.is_some());
         let heard = self.heard(&state);
@@ -76,7 +77,7 @@ impl Process {
 
     /// Waits until it has written `words` to standard output or standard error.
     ///
-    /// Programs that use the C library's buffers, such as perftest's, say nothing before the end.
+    /// Programs that buffer their output in the C library, such as perftest, print nothing before they end.
     ///
     /// # Errors
     /// When it ends without them, has not written them within `limit`, or the guest is gone.
@@ -97,13 +98,13 @@ impl Process {
         }
     }
 
-    /// What it has written by now: standard output, then standard error.
+    /// Returns its standard output so far, followed by its standard error.
     #[must_use]
     pub fn output(&self) -> String {
         said(self.heard(&self.machine.state()))
     }
 
-    /// Whether it has ended, or can't have anything more to say since its guest is gone.
+    /// Returns whether the process or its guest has ended.
     #[must_use]
     pub fn is_over(&self) -> bool {
         self.heard(&self.machine.state()).end.is_some() || self.machine.is_gone()
@@ -112,7 +113,7 @@ impl Process {
     /// Writes to its standard input.
     ///
     /// # Errors
-    /// When the guest is gone or does not listen.
+    /// If the guest has ended or does not read its line.
     pub fn write(&self, bytes: &[u8]) -> Result<(), GuestError> {
         for piece in bytes.chunks(MAX_PAYLOAD) {
             self.machine.tell(self.number, &Frame::Input(piece.to_vec()))?;
@@ -120,23 +121,24 @@ impl Process {
         Ok(())
     }
 
-    /// Ends its standard input.
+    /// Closes its standard input.
     ///
     /// # Errors
-    /// When the guest is gone or does not listen.
+    /// If the guest has ended or does not read its line.
     pub fn close_input(&self) -> Result<(), GuestError> {
         self.machine.tell(self.number, &Frame::InputEnd)
     }
 
-    /// Sends a signal to it and its children: `SIGSTOP` freezes it alone, where [`crate::Node::freeze`] freezes the guest.
+    /// Sends a signal to the process and its children. `SIGSTOP` stops only these, whereas
+    /// [`crate::Node::freeze`] stops the whole guest.
     ///
     /// # Errors
-    /// When the guest is gone or does not listen.
+    /// If the guest has ended or does not read its line.
     pub fn signal(&self, signal: Signal) -> Result<(), GuestError> {
         self.machine.tell(self.number, &Frame::Signal(signal as i32))
     }
 
-    /// It is in the table from its start until this value is dropped.
+    /// Returns the record of the process, which exists until this value is dropped.
     fn heard<'a>(&self, state: &'a State) -> &'a Heard {
         &state.processes[&self.number]
     }
@@ -167,7 +169,7 @@ impl Process {
 impl Drop for Process {
     fn drop(&mut self) {
         if !self.is_over() {
-            // A guest that does not listen is about to end, or frozen and will be killed.
+            // If this fails, the guest is about to end, or is frozen and will be killed.
             let _ = self.signal(Signal::SIGKILL);
         }
         self.machine.state().processes.remove(&self.number);

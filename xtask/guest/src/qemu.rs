@@ -5,12 +5,12 @@ use std::process::Command;
 
 use crate::parts::Parts;
 
-/// QEMU as a child that the kernel kills when the thread that starts it ends, however that comes about.
+/// Returns the command for QEMU. The kernel kills it when the thread that starts it ends for any reason.
 pub(crate) fn command(parts: &Parts<'_>) -> Command {
     let mut command = Command::new("setpriv");
     command.args(["--pdeathsig", "KILL", "--", "qemu-system-x86_64"]);
-    // Emulated, a plain processor is the faster one: what a newer one can do is done by slow routines of QEMU's. Random
-    // numbers from it spare the kernel its wait for others.
+    // A plain processor is faster in emulation, because QEMU emulates newer instructions with slow routines.
+    // Its random numbers save the kernel from waiting for entropy.
     let (accel, cpu) =
         if parts.kvm { ("kvm", "host") } else { ("tcg,thread=multi", "qemu64,+rdrand,+rdseed") };
     command
@@ -34,8 +34,8 @@ pub(crate) fn command(parts: &Parts<'_>) -> Command {
 }
 
 fn kernel_line(parts: &Parts<'_>) -> String {
-    // `rootfstype`: not limited to half of the memory. The second line leaves out tests of the kernel's ciphers, a third of the
-    // boot.
+    // `rootfstype` lifts the limit of half the memory. The second line skips the self-tests of the kernel's
+    // ciphers, which take a third of the boot.
     format!(
         "console=ttyS0 quiet panic=-1 nokaslr mitigations=off tsc=reliable rootfstype=ramfs \
         cryptomgr.notests initcall_blacklist=crypto_kdf108_init {}",
@@ -47,7 +47,7 @@ fn socket(id: &str, path: &Path) -> String {
     format!("socket,id={id},server=off,path={}", escaped(path))
 }
 
-/// QEMU's options are lists: a comma in a path is doubled.
+/// Escapes a path for QEMU's options, in which a comma must be doubled.
 fn escaped(path: &Path) -> String {
     path.display().to_string().replace(',', ",,")
 }

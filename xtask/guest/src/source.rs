@@ -1,4 +1,4 @@
-//! The source of Debian's kernel, which User-Mode Linux kernels are made of.
+//! Downloads the source of Debian's kernel, from which the User-Mode Linux kernel is built.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,10 +7,10 @@ use std::process::Command;
 use crate::error::GuestError;
 use crate::packages;
 
-/// Debian's package that depends on the source of the kernel that it has now.
+/// Debian's metapackage that depends on the source of its current kernel.
 const CURRENT: &str = "linux-source";
 
-/// A source package that apt has.
+/// A package with the kernel's source.
 pub(crate) struct Source {
     /// Such as `linux-source-6.1`.
     package: String,
@@ -19,7 +19,7 @@ pub(crate) struct Source {
 }
 
 impl Source {
-    /// The newest that apt has. `work` is a folder for what is downloaded.
+    /// Finds the newest source that apt has. `work` is a folder for downloads.
     ///
     /// # Errors
     /// When apt has none.
@@ -45,7 +45,7 @@ impl Source {
     /// Downloads it and unpacks it below `work`. Returns the root of the source.
     ///
     /// # Errors
-    /// When apt can't download it, it does not hold the source, or there is no room.
+    /// If apt can't download it, it does not contain the source, or the disk is full.
     pub(crate) fn unpack(&self, cache: &Path, work: &Path) -> Result<PathBuf, GuestError> {
         eprintln!("guest: downloading {} {} (about 140 MB)", self.package, self.version);
         let file = packages::download_one(cache, &self.package, work)?;

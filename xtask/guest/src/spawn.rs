@@ -1,4 +1,4 @@
-//! The start of a guest's process, with its console and what else it is tied to us by.
+//! Starts the process of a guest, and connects its console and its agent.
 
 use std::io::{self, Read, Write};
 use std::os::fd::OwnedFd;
@@ -12,23 +12,23 @@ use crate::parts::Parts;
 use crate::pinned::Pinned;
 use crate::{qemu, user_mode};
 
-/// A guest that is about to be started.
+/// The command of a guest that is about to be started.
 pub(crate) struct Spawn {
     command: Command,
     kind: Kernel,
     agent: PathBuf,
-    /// The number of its processor of the host.
+    /// The host's processor to which it is pinned.
     processor: Option<usize>,
 }
 
-/// A guest that has been started, as the leader of its process group.
+/// The process of a started guest, which leads its own process group.
 pub(crate) struct Spawned {
     pub(crate) child: Child,
-    /// What its console says.
+    /// The output of its console.
     pub(crate) console: Box<dyn Read + Send>,
-    /// What is typed on its console.
+    /// The input of its console.
     pub(crate) keyboard: Box<dyn Write + Send>,
-    /// What the guest ends with when it is closed.
+    /// A pipe that ends the guest when it is closed.
     pub(crate) owner: Option<ChildStdin>,
 }
 
@@ -44,7 +44,7 @@ impl Spawn {
         Self { command, kind: parts.kind, agent: parts.agent.to_owned(), processor }
     }
 
-    /// Starts it. Our copies of its ends of the console are closed when this returns.
+    /// Starts the guest. Our copies of its ends of the console are closed when this returns.
     pub(crate) fn start(mut self) -> io::Result<Spawned> {
         let _pinned = self.processor.map(Pinned::to).transpose()?;
         match self.kind {
@@ -55,7 +55,7 @@ impl Spawn {
                 Ok(Spawned { child, console: Box::new(console), keyboard: Box::new(keyboard), owner: None })
             }
             Kernel::UserMode => {
-                // The kernel calls nobody: we do it in its place, and give it the line.
+                // This kernel cannot connect to a socket, so we connect for it and pass it the line.
                 let line = OwnedFd::from(UnixStream::connect(&self.agent)?);
                 let (console, end) = UnixStream::pair()?;
                 let mut child = self.command.stdout(line).stderr(OwnedFd::from(end)).spawn()?;

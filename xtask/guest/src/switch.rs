@@ -1,4 +1,4 @@
-//! The switch between guests: a thread with one unix socket a guest.
+//! The Ethernet switch between guests, which is a thread with one Unix socket for each guest.
 
 use std::os::fd::AsFd;
 use std::os::unix::net::UnixStream;
@@ -15,7 +15,8 @@ use crate::error::GuestError;
 use crate::forwarding::{Cable, Counts, Forwarding};
 use crate::port::{Framing, Port};
 
-/// A switch and what can be done to its cables. Nodes count from 1. It ends with this value.
+/// A running switch whose cables a test can cut, delay and make lossy. Nodes are counted from 1. Dropping it
+/// stops the switch.
 pub struct Switch {
     shared: Arc<Mutex<Shared>>,
     nodes: usize,
@@ -24,6 +25,7 @@ pub struct Switch {
     thread: Option<JoinHandle<()>>,
 }
 
+/// The state that a switch shares with its thread.
 struct Shared {
     forwarding: Forwarding,
     capture: Option<Capture>,
@@ -55,43 +57,43 @@ impl Switch {
         Ok(Self { shared, nodes, stop: Some(stop), thread: Some(thread) })
     }
 
-    /// Where the switch listens for a node.
+    /// Returns the socket on which the switch listens for a node.
     #[must_use]
     pub fn socket(folder: &Path, node: usize) -> PathBuf {
         folder.join(format!("{node}.port"))
     }
 
-    /// Cuts a node's cable: nothing goes in or out.
+    /// Cuts a node's cable, so that no frame passes.
     ///
     /// # Panics
-    /// Like everything here, when there is no such node.
+    /// If there is no such node. This applies to all methods that take a node.
     pub fn cut(&self, node: usize) {
         self.change(node, |cable| cable.cut = true);
     }
 
-    /// Mends a node's cable.
+    /// Reconnects a node's cable.
     pub fn mend(&self, node: usize) {
         self.change(node, |cable| cable.cut = false);
     }
 
-    /// From now on each frame on a node's cable is lost with this probability, 0.0 to 1.0.
+    /// Sets the probability, from 0.0 to 1.0, that a frame is lost on a node's cable.
     pub fn lose(&self, node: usize, probability: f64) {
         assert!((0.0..=1.0).contains(&probability), "a probability is between 0 and 1, not {probability}");
         self.change(node, |cable| cable.loss = probability);
     }
 
-    /// From now on each frame takes this long on a node's cable. A frame from one node to another passes two cables.
+    /// Sets the time that a frame takes on a node's cable. A frame between two nodes passes two cables.
     pub fn delay(&self, node: usize, delay: Duration) {
         self.change(node, |cable| cable.delay = delay);
     }
 
-    /// What a node's cable is like now.
+    /// Returns the current settings of a node's cable.
     #[must_use]
     pub fn cable(&self, node: usize) -> Cable {
         *self.lock().forwarding.cable(self.port(node))
     }
 
-    /// What has happened on a node's cable.
+    /// Returns the counters of a node's cable.
     #[must_use]
     pub fn counts(&self, node: usize) -> Counts {
         *self.lock().forwarding.counts(self.port(node))
@@ -134,10 +136,10 @@ impl Drop for Switch {
     fn drop(&mut self) {
         self.stop = None;
         if let Some(thread) = self.thread.take() {
-            // It has nothing to tell; a panic of it has been printed.
+            // The thread returns nothing, and a panic has already been printed.
             let _ = thread.join();
         }
-        // Whoever cares for the file has ended the capture.
+        // A caller that needs the file has ended the capture, and has seen its errors.
         let _ = self.end_capture();
     }
 }
@@ -178,7 +180,7 @@ fn serve(mut ports: Vec<Port>, shared: &Mutex<Shared>, stopped: &UnixStream) {
     }
 }
 
-/// Waits until something can be done; tells whether that is to stop.
+/// Waits for an event or for the next due frame, and returns whether the switch must stop.
 fn wait(ports: &[Port], stopped: &UnixStream, next: Option<Instant>) -> bool {
     let mut files = vec![PollFd::new(stopped.as_fd(), PollFlags::POLLIN)];
     for port in ports {
@@ -187,7 +189,7 @@ fn wait(ports: &[Port], stopped: &UnixStream, next: Option<Instant>) -> bool {
         files.push(PollFd::new(port.as_fd(), events));
     }
     let limit = next.map(|at| TimeSpec::from_duration(at.saturating_duration_since(Instant::now())));
-    // An interrupted wait is a short one.
+    // An interrupted wait only returns early.
     let _ = ppoll(&mut files, limit, None);
     files[0].any().unwrap_or(false)
 }

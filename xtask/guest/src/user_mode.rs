@@ -1,5 +1,5 @@
-//! The command line of a guest that is a User-Mode Linux kernel: a program of the host, whose processes the guest's own
-//! programs are.
+//! The command line of a User-Mode Linux guest. Its kernel is a program of the host, and its programs are
+//! processes of the host.
 
 use std::fs;
 use std::path::Path;
@@ -9,19 +9,21 @@ use nix::sys::statvfs::{FsFlags, statvfs};
 
 use crate::parts::Parts;
 
-/// Ends the guest with its owner. Standard input is a pipe that the owner holds open and never writes to; a process beside
-/// the guest's waits for its end, in whatever way the owner goes, and then kills the whole group: a kernel that dies alone
-/// sets the processes of its guest free, to call the host's kernel instead. The guest finds its agent's line as standard
-/// input, and its console as standard output and error.
+/// The script that ends the guest with its owner. Standard input is a pipe that the owner holds open and
+/// never writes to. A separate process waits until that pipe closes, and then kills the whole group. If only
+/// the kernel died, the guest's processes would continue on the host's kernel. The guest gets its agent's
+/// line as standard input, and its console as standard output and error.
 const KEPT: &str = r#"exec 3<&0
 { read -r _; kill -s KILL 0; } <&3 >/dev/null 2>&1 &
 exec "$@" 3<&- <&1 >&2"#;
 
-/// The guest as the leader of its process group: standard input is to be a pipe of its owner's, standard output the agent's
-/// line, and standard error the console, both sockets.
+/// Returns the command for a guest that leads its own process group. Its standard input must be the owner's
+/// pipe, its standard output the socket of the agent's line, and its standard error the socket of the
+/// console.
 pub(crate) fn command(parts: &Parts<'_>) -> Command {
     let folder = parts.initrd.parent().unwrap_or(Path::new("."));
-    // One that ran before in its place has left its control socket, and the number of its process, which may be another's now.
+    // An earlier guest with the same number may have left its control socket and its process id, which may
+    // now belong to another process.
     let _ = fs::remove_dir_all(folder.join(name_of(parts)));
     let mut command = kept(parts.kernel);
     command.args(arguments(parts, megahertz())).current_dir(folder);
@@ -35,8 +37,8 @@ fn kept(program: &Path) -> Command {
     command
 }
 
-/// Files are named without their folder, in which the kernel starts: its options are lists of words with commas, and a
-/// socket's path is short.
+/// Returns the kernel's arguments. Files are relative to the folder in which it starts, because commas
+/// separate its options and the path of a socket must be short.
 fn arguments(parts: &Parts<'_>, megahertz: u32) -> Vec<String> {
     let name = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     let mut arguments = vec![
@@ -49,14 +51,14 @@ fn arguments(parts: &Parts<'_>, megahertz: u32) -> Vec<String> {
         "ssl=null".to_owned(),
         "ssl0=fd:0".to_owned(),
         "console=tty0".to_owned(),
-        // The switch's sockets are of the kind that the transport of this name speaks.
+        // The switch's sockets speak the protocol of this transport.
         format!(
             "vec0:transport=bess,dst={},mac={},mtu={}",
             name(parts.port),
             parts.hardware_address(),
             parts.mtu
         ),
-        // The power goes where others boot again, as in other guests.
+        // The guest powers off instead of rebooting, like other guests.
         "noreboot".to_owned(),
         "quiet".to_owned(),
         "rootfstype=ramfs".to_owned(),
@@ -70,7 +72,7 @@ fn name_of(parts: &Parts<'_>) -> String {
     format!("node{}", parts.node.0)
 }
 
-/// The clock of the host's processor, which guests don't see by themselves and perftest asks for.
+/// Returns the clock rate of the host's processor, which perftest needs and guests cannot find out.
 fn megahertz() -> u32 {
     fs::read_to_string("/proc/cpuinfo").ok().and_then(|text| clock_in(&text)).unwrap_or(1000)
 }
@@ -80,8 +82,9 @@ fn clock_in(cpuinfo: &str) -> Option<u32> {
     line.split([':', '.']).nth(1)?.trim().parse().ok()
 }
 
-/// Where a guest's memory is a file. In a file system on a disk it would be written there, so that it is shared memory where
-/// that has room for all guests (MiB) and lets programs run; containers often have 64 MiB, or forbid it.
+/// Returns the folder for the file that holds a guest's memory. Shared memory avoids writes to a disk, so it
+/// is chosen if it has `needed` MiB for all guests and allows programs to run. Containers often have only 64
+/// MiB, or forbid that.
 fn memory_folder(needed: usize, otherwise: &Path) -> &Path {
     let shared = Path::new("/dev/shm");
     match statvfs(shared) {
@@ -143,7 +146,7 @@ mod tests {
         ] {
             assert!(arguments.iter().any(|argument| argument == wanted), "{wanted} is not in {arguments:?}");
         }
-        // The kernel joins them to one line, and takes it apart at each space.
+        // The kernel joins the arguments into one line, and splits it at each space.
         assert!(arguments.iter().all(|argument| !argument.contains(' ')), "{arguments:?}");
     }
 

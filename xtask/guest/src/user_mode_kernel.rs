@@ -1,5 +1,5 @@
-//! The User-Mode Linux kernel of guests: built once of Debian's source, and kept in `target/guest` by the version of the source
-//! and the hash of our configuration.
+//! Builds the User-Mode Linux kernel from Debian's source. It is cached in `target/guest`, under the version
+//! of the source and the hash of our configuration.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
@@ -16,20 +16,20 @@ use crate::source::Source;
 
 const CONFIG: &str = include_str!("user_mode.config");
 
-/// The serial lines of the kernel, whose driver stops listening when a reader falls behind, and never begins again (seen with
-/// 6.1: after 4 KiB in one go the agent heard no more). Without the two entries of its table that name this word, it leaves what
-/// is not read with the sender, which is all that is wanted.
+/// The driver of the serial lines, and a word whose lines are removed from it. The driver stops reading when
+/// a reader falls behind, and never resumes; with 6.1, the agent received nothing after a burst of 4 KiB.
+/// Without the two entries of its table that have this word, unread data stays with the sender, as it should.
 const LINES: (&str, &str) = ("arch/um/drivers/ssl.c", "throttle");
 
-/// What else is changed in the source: where, what, and into what.
+/// The other changes to the source, each as the file, the old text and the new text.
 const CHANGES: &[(&str, &str, &str)] = &[
-    // Room for what a processor of the host keeps for a program (its XSAVE area), which the kernel hands back whole or not at all:
-    // 6.1 has it for AVX-512, 2696 bytes, and a host with AMX, which keeps 11,008, refuses it (`ptrace set fp regs failed`). A host
-    // with less takes what it needs. Stacks hold two of them, hence `CONFIG_KERNEL_STACK_ORDER`.
+    // Enlarges the buffer for a program's processor state (its XSAVE area), which the host accepts only as a
+    // whole. 6.1 has 2696 bytes for AVX-512, and a host with AMX needs 11,008 (`ptrace set fp regs failed`).
+    // Other hosts use only a part. Each stack holds two such buffers, hence `CONFIG_KERNEL_STACK_ORDER`.
     ("arch/x86/um/user-offsets.c", "DEFINE_LONGS(HOST_FP_SIZE, 2696)", "DEFINE_LONGS(HOST_FP_SIZE, 12288)"),
-    // An idle kernel sleeps until a signal comes, and blocks only that of the timer while it looks whether it may. What the network
-    // card signals just then, it has noted but sleeps on, until the timer: every hundredth packet or so was some milliseconds late.
-    // Blocked, too, and looked for among what is noted, it wakes.
+    // Fixes a lost wake-up. An idle kernel blocks only the timer's signal while it checks whether it may
+    // sleep. A signal of the network card at that moment was noted, but handled only at the next tick, so
+    // about every hundredth packet was some milliseconds late. That signal is now blocked and checked too.
     (
         "arch/um/os-Linux/time.c",
         "sigaddset(&set, SIGALRM);",
@@ -43,10 +43,10 @@ const CHANGES: &[(&str, &str, &str)] = &[
     ("arch/um/os-Linux/signal.c", "static unsigned int signals_pending;", "unsigned int signals_pending;"),
 ];
 
-/// What the name of a kernel begins with.
+/// The prefix of the file name of each cached kernel.
 const PREFIX: &str = "linux-user-mode-";
 
-/// Which of the kernels is the current one.
+/// The file that names the current kernel.
 const CURRENT: &str = "user-mode.txt";
 
 /// Programs that the build calls, and Debian's packages that have them.
@@ -61,13 +61,14 @@ const TOOLS: &[(&str, &str)] = &[
     ("xz", "xz-utils"),
 ];
 
-/// How often a build shows that it goes on.
+/// The interval between progress messages of a build.
 const PROGRESS: Duration = Duration::from_secs(15);
 
-/// The kernel, built now if there is none of our configuration. Others who ask meanwhile wait.
+/// Returns the kernel, and builds it first if there is none with our configuration. Concurrent callers wait
+/// for the build.
 ///
 /// # Errors
-/// When a tool is missing, the source can't be had, or the build fails.
+/// If a tool is missing, the source can't be downloaded, or the build fails.
 pub(crate) fn ready() -> Result<PathBuf, GuestError> {
     let cache = cache::folder();
     let _lock = cache::lock(&cache, "user-mode.lock")?;
@@ -87,7 +88,7 @@ pub(crate) fn ready() -> Result<PathBuf, GuestError> {
         need_tools()?;
         let started = Instant::now();
         let root = source.unpack(&cache, &work)?;
-        // Renamed when it is whole: whoever was interrupted before has made nothing.
+        // The file gets its name only when it is complete, so an interrupted build leaves no kernel.
         let part = work.join("linux.stripped");
         build(&root, &work, &part)?;
         fs::rename(&part, &kernel).map_err(GuestError::file("make", &kernel))?;
@@ -98,17 +99,17 @@ pub(crate) fn ready() -> Result<PathBuf, GuestError> {
     absolute(kernel)
 }
 
-/// Whether a path of the cache is a kernel that has been built.
+/// Returns whether a path in the cache is a built kernel.
 pub(crate) fn is_built(path: &Path) -> bool {
     path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(PREFIX))
 }
 
-/// Guests start in a folder of their own.
+/// Makes a path absolute, because guests start in another folder.
 fn absolute(path: PathBuf) -> Result<PathBuf, GuestError> {
     std::path::absolute(&path).map_err(GuestError::file("find", &path))
 }
 
-/// Of all of ours that is in a kernel. Twelve digits are enough to tell such from each other.
+/// Returns the hash of our configuration and changes. Twelve digits are enough to distinguish kernels.
 fn hash() -> String {
     Sha256::digest(format!("{CONFIG}{LINES:?}{CHANGES:?}"))
         .iter()
@@ -149,7 +150,7 @@ fn build(root: &Path, work: &Path, to: &Path) -> Result<(), GuestError> {
     fs::create_dir_all(&out).map_err(GuestError::file("make the folder", &out))?;
     let out = absolute(out)?;
     let make = |arguments: &[&str]| {
-        // Whoever waits for the kernel has other work for the machine as well, and may change their mind.
+        // The build runs at a low priority, and ends if the caller is killed.
         let mut command = Command::new("setpriv");
         command
             .args(["--pdeathsig", "TERM", "--", "nice", "make"])
@@ -180,7 +181,7 @@ fn build(root: &Path, work: &Path, to: &Path) -> Result<(), GuestError> {
     packages::checked("stripping the kernel", &mut strip, "binutils").map(drop)
 }
 
-/// Runs a build and shows how far it is. What it says stands in the file `log`, which stays when it fails.
+/// Runs a build and prints its progress. Its output goes to the file `log`, which remains if it fails.
 fn compile(mut command: Command, log: &Path) -> Result<(), GuestError> {
     let file = File::create(log).map_err(GuestError::file("make", log))?;
     let mut child = command.stdout(Stdio::piped()).stderr(file).spawn().map_err(|source| {
@@ -214,7 +215,8 @@ fn compile(mut command: Command, log: &Path) -> Result<(), GuestError> {
     })
 }
 
-/// Changes a file of the source. One that it does not change has become another, which our reasons may not hold for.
+/// Changes a file of the source, and fails if the change has no effect. The file then differs from the one
+/// that we know, and our reasons may not apply.
 fn change(path: &Path, how: impl FnOnce(&str) -> String) -> Result<(), GuestError> {
     let before = fs::read_to_string(path).map_err(GuestError::file("read", path))?;
     let after = how(&before);
@@ -227,12 +229,12 @@ fn change(path: &Path, how: impl FnOnce(&str) -> String) -> Result<(), GuestErro
     cache::write(path, after.as_bytes())
 }
 
-/// A text without the lines that have a word.
+/// Returns a text without the lines that contain a word.
 fn without(text: &str, word: &str) -> String {
     text.lines().filter(|line| !line.contains(word)).map(|line| format!("{line}\n")).collect()
 }
 
-/// The settings that a configuration did not take: they depend on others.
+/// Returns the settings that the configuration has dropped because they depend on others.
 fn dropped<'a>(wanted: &'a str, made: &str) -> Vec<&'a str> {
     wanted
         .lines()

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 const OURS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/captures");
 
-/// A recording of our own, such as `ipmi/ipmisim-ipmitool-C3-poweroff.pcap`.
+/// Returns the path of one of our recordings, such as `ipmi/ipmisim-ipmitool-C3-poweroff.pcap`.
 ///
 /// # Panics
 /// If there is no such file.
@@ -18,7 +18,8 @@ pub fn own(file: &str) -> PathBuf {
     path
 }
 
-/// A recording in the folder that `FENCELAB_CAPTURES` names, if the variable is set and the file exists.
+/// Returns the path of a recording in the folder that `FENCELAB_CAPTURES` names, if the variable is set and
+/// the file exists.
 ///
 /// # Panics
 /// If the variable names something that is not a folder.
@@ -27,7 +28,7 @@ pub fn further(file: &str) -> Option<PathBuf> {
     further_folder().map(|folder| folder.join(file)).filter(|path| path.is_file())
 }
 
-/// Our own recording and the further one of the same name: both show the same commands.
+/// Returns our recording and any further one of the same name. Both show the same commands.
 ///
 /// # Panics
 /// As [`own`] and [`further`].
@@ -36,7 +37,7 @@ pub fn named(file: &str) -> Vec<PathBuf> {
     [own(file)].into_iter().chain(further(file)).collect()
 }
 
-/// All recordings of a kind, such as `ipmi`: our own and the further ones.
+/// Returns all recordings of a kind, such as `ipmi`, including the further ones.
 ///
 /// # Panics
 /// If we have none, or `FENCELAB_CAPTURES` names something that is not a folder.
@@ -54,7 +55,7 @@ fn further_folder() -> Option<PathBuf> {
     Some(folder)
 }
 
-/// The files of a folder by name; none if there is no such folder.
+/// Returns the files of a folder, sorted by name. A missing folder has none.
 fn files(folder: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
     let mut files: Vec<PathBuf> = entries.map(|entry| entry.path()).filter(|path| path.is_file()).collect();

@@ -1,4 +1,4 @@
-//! Our own program as anybody starts it.
+//! Starts `fencelab` as a user would, and reads the addresses of its endpoints.
 
 use std::ffi::OsStr;
 use std::io::{BufRead, BufReader};
@@ -8,33 +8,33 @@ use std::process::{Child, Command, Stdio};
 
 use serde_json::Value;
 
-/// A running `fencelab emulate` (or another verb that serves); it ends with this value.
+/// A running `fencelab emulate`, or another verb that serves. Dropping it kills the process.
 #[derive(Debug)]
 pub struct Emulator {
-    /// Its faces, in the order in which it named them.
+    /// Its endpoints, in the order in which it announced them.
     pub faces: Vec<Ready>,
     child: Child,
 }
 
-/// The line that says that a face is ready.
+/// The line with which an endpoint announces that it is ready.
 #[derive(Clone, Debug)]
 pub struct Ready {
-    /// Where the face listens.
+    /// The address of the endpoint.
     pub address: SocketAddr,
     /// The whole line.
     pub line: Value,
 }
 
 impl Emulator {
-    /// Starts `program` with `args` and reads the lines of its first `faces` faces.
+    /// Starts `program` with `args`, and waits until it has announced `faces` endpoints.
     ///
     /// # Panics
-    /// When it can't be started, or says something else than that it is ready.
+    /// If it can't be started, or prints anything else.
     pub fn start<S: AsRef<OsStr>>(program: &Path, args: impl IntoIterator<Item = S>, faces: usize) -> Self {
         Self::start_with(program, args, faces, &[])
     }
 
-    /// The same, with more in the environment.
+    /// Like [`Emulator::start`], with additional environment variables.
     ///
     /// # Panics
     /// As [`Emulator::start`].
@@ -63,13 +63,13 @@ impl Emulator {
         Self { faces, child }
     }
 
-    /// The process's number.
+    /// Returns the process id.
     #[must_use]
     pub fn id(&self) -> u32 {
         self.child.id()
     }
 
-    /// Where its first face listens.
+    /// Returns the address of its first endpoint.
     ///
     /// # Panics
     /// When it has none.
@@ -92,7 +92,7 @@ impl Ready {
 
 impl Drop for Emulator {
     fn drop(&mut self) {
-        // It may have ended already; then there is nothing to end.
+        // The process may have ended already.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

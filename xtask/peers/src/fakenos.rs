@@ -1,4 +1,4 @@
-//! FakeNOS of PyPI: the simulator of network devices over SSH that the field uses.
+//! Starts FakeNOS from PyPI, a common simulator of network devices with SSH.
 
 use std::io::{BufRead, BufReader};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// Devices of its kind `cisco_ios` on a range of ports. It lives until its input ends.
+/// A script that serves devices of the kind `cisco_ios` on a range of ports, until its input ends.
 const SCRIPT: &str = r#"
 import sys
 from fakenos import FakeNOS
@@ -20,18 +20,19 @@ print("ready", flush=True)
 sys.stdin.read()
 "#;
 
-/// A running FakeNOS; it ends with this value.
+/// A running FakeNOS. Dropping it kills the process.
 #[derive(Debug)]
 pub struct FakeNos {
-    /// Where its devices listen on loopback, one after another.
+    /// The loopback address of the first device. The others have the following ports.
     pub first: SocketAddr,
-    /// From its start until all of them listened.
+    /// The time from its start until all devices listened.
     pub started_in: Duration,
     child: Child,
 }
 
 impl FakeNos {
-    /// Starts `count` devices with one user. `python` is the interpreter of the virtual environment that has it.
+    /// Starts `count` devices with one user. `python` is the interpreter of the virtual environment that has
+    /// FakeNOS.
     ///
     /// # Panics
     /// When it does not start.
@@ -55,7 +56,7 @@ impl FakeNos {
         fakenos
     }
 
-    /// Its process, for memory figures.
+    /// Returns the process id, for measuring its memory.
     #[must_use]
     pub fn process(&self) -> u32 {
         self.child.id()
@@ -64,14 +65,14 @@ impl FakeNos {
 
 impl Drop for FakeNos {
     fn drop(&mut self) {
-        // It may have ended already; then there is nothing to end.
+        // The process may have ended already.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
-/// The first of so many ports on end that were free a moment ago: it can't ask the kernel for them itself. They lie below the
-/// range from which the kernel gives ports to others.
+/// Returns the first of `count` consecutive ports that were free a moment ago, because FakeNOS cannot let the
+/// kernel choose. They are below the kernel's range of ephemeral ports.
 fn free_range(count: u16) -> u16 {
     let is_free = |port: u16| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
     (10_000..30_000_u16)

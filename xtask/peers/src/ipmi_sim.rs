@@ -1,4 +1,4 @@
-//! OpenIPMI's `ipmi_sim`: a BMC that we did not write.
+//! Starts OpenIPMI's `ipmi_sim`, a BMC that we did not write.
 
 use std::fs;
 use std::net::{SocketAddr, UdpSocket};
@@ -10,17 +10,18 @@ use tempfile::TempDir;
 
 use crate::HANG_LIMIT;
 
-/// How `ipmi_sim` keeps the power state.
+/// The way in which `ipmi_sim` keeps the power state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Power {
-    /// It claims one state and refuses to change it.
+    /// It reports one state and refuses to change it.
     #[default]
     Fixed,
-    /// In a file, by a script that it runs for each question and each change. A node behind the BMC has a file of its own.
+    /// A script keeps it in a file, and runs for each query and each change. A bridged node has a file of its
+    /// own.
     Script,
 }
 
-/// What is set beyond the users, which are always the same.
+/// The settings of `ipmi_sim`, apart from its users, which are always the same.
 #[derive(Clone, Copy, Debug)]
 pub struct Setup<'a> {
     /// How the power state is kept.
@@ -37,7 +38,7 @@ impl Default for Setup<'_> {
     }
 }
 
-/// A running `ipmi_sim`; it ends with this value.
+/// A running `ipmi_sim`. Dropping it kills the process.
 #[derive(Debug)]
 pub struct IpmiSim {
     /// Where it listens on loopback.
@@ -65,7 +66,7 @@ impl IpmiSim {
     /// (disabled), and one without a name.
     pub const LOGIN: (&'static str, &'static str) = ("admin", "secret");
 
-    /// The address of the node behind the BMC, which is there where a script keeps the power.
+    /// The address of the bridged node, which exists only if a script keeps the power state.
     pub const NODE: &'static str = "0x82";
 
     /// Starts it with the power on, and waits until it answers.
@@ -75,7 +76,7 @@ impl IpmiSim {
     #[must_use]
     pub fn start(setup: Setup<'_>) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        // It can't ask the kernel for a port itself: this one was free a moment ago.
+        // It cannot let the kernel choose a port, so it gets one that was free a moment ago.
         let address = UdpSocket::bind("127.0.0.1:0")
             .and_then(|socket| socket.local_addr())
             .expect("loopback has a free port");
@@ -102,13 +103,13 @@ impl IpmiSim {
         sim
     }
 
-    /// A file in its folder, which goes with it.
+    /// Returns the path of a file in its temporary folder.
     #[must_use]
     pub fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
 
-    /// What the plug really is.
+    /// Returns whether the plug is really on.
     ///
     /// # Panics
     /// When the power is not kept by the script.
@@ -117,7 +118,7 @@ impl IpmiSim {
         fs::read_to_string(self.path("power")).expect("the power file is there").trim() == "1"
     }
 
-    /// What the plug of the node behind the BMC really is.
+    /// Returns whether the plug of the bridged node is really on.
     ///
     /// # Panics
     /// When the power is not kept by the script.
@@ -126,7 +127,7 @@ impl IpmiSim {
         fs::read_to_string(self.path("power.node")).expect("the node's power file is there").trim() == "1"
     }
 
-    /// Each order to the plug since the last call: `1` on, `0` off.
+    /// Returns the orders since the last call, as `1` for on and `0` for off.
     #[must_use]
     pub fn orders(&self) -> Vec<String> {
         let log = self.path("power").with_extension("log");
@@ -136,7 +137,7 @@ impl IpmiSim {
         orders
     }
 
-    /// Whoever listens answers a presence ping: no need to guess how long a start takes.
+    /// Waits until it answers a presence ping.
     fn wait_until_it_answers(&mut self) {
         const PING: [u8; 12] = [0x06, 0x00, 0xff, 0x06, 0x00, 0x00, 0x11, 0xbe, 0x80, 0x00, 0x00, 0x00];
         let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
@@ -154,7 +155,7 @@ impl IpmiSim {
 
 impl Drop for IpmiSim {
     fn drop(&mut self) {
-        // It may have ended already; then there is nothing to end.
+        // The process may have ended already.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

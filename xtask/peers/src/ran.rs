@@ -1,8 +1,8 @@
-//! A program that is run to its end.
+//! Runs a program to its end, and collects its output.
 
 use std::process::{Command, Stdio};
 
-/// What a program printed and how it ended.
+/// The output and the exit code of a finished program.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ran {
     /// The exit code; none if a signal ended it.
@@ -14,7 +14,7 @@ pub struct Ran {
 }
 
 impl Ran {
-    /// Standard output, then standard error: what a person would have seen.
+    /// Returns standard output, followed by standard error.
     #[must_use]
     pub fn text(&self) -> String {
         format!("{}{}", self.stdout, self.stderr)

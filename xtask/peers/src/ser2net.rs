@@ -1,4 +1,4 @@
-//! `ser2net`: a port server that we did not write.
+//! Starts `ser2net`, a port server that we did not write.
 
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
@@ -10,10 +10,10 @@ use tempfile::TempDir;
 
 use crate::HANG_LIMIT;
 
-/// Where Debian has it, which not every PATH does.
+/// The path on Debian, which is not in every PATH.
 const PROGRAM: &str = "/usr/sbin/ser2net";
 
-/// A running `ser2net` on loopback with one port; it ends with this value.
+/// A running `ser2net` with one port on loopback. Dropping it kills the process.
 #[derive(Debug)]
 pub struct Ser2net {
     /// Where it listens.
@@ -23,15 +23,15 @@ pub struct Ser2net {
 }
 
 impl Ser2net {
-    /// Starts it before the port at `path`, at 9600 bits a second until a client says otherwise, with telnet and, if
-    /// `rfc2217`, with its option; waits until it listens.
+    /// Starts it for the serial port at `path`, and waits until it listens. It speaks telnet, with RFC 2217
+    /// if `rfc2217` is set. The speed is 9600 bits a second until a client changes it.
     ///
     /// # Panics
     /// When it is not installed or does not start.
     #[must_use]
     pub fn start(path: &Path, rfc2217: bool) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        // It can't ask the kernel for a port itself: this one was free a moment ago.
+        // It cannot let the kernel choose a port, so it gets one that was free a moment ago.
         let address = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
             .and_then(|listener| listener.local_addr())
             .expect("loopback has a free port");
@@ -58,7 +58,7 @@ impl Ser2net {
         server
     }
 
-    /// The system's own list tells: whoever connects would have the port already.
+    /// Waits until the system lists the socket. A trial connection would occupy the serial port.
     fn wait_until_it_listens(&mut self) {
         let listening = format!(":{:04X} 00000000:0000 0A", self.address.port());
         let started = Instant::now();
@@ -76,7 +76,7 @@ impl Ser2net {
 
 impl Drop for Ser2net {
     fn drop(&mut self) {
-        // It may have ended already; then there is nothing to end.
+        // The process may have ended already.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

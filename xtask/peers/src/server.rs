@@ -1,4 +1,4 @@
-//! Programs that listen on a TCP port which they are told.
+//! Starts any server that takes its TCP port as an argument.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
@@ -9,7 +9,7 @@ use tempfile::TempDir;
 
 use crate::HANG_LIMIT;
 
-/// A running program, which ends with this value.
+/// A running TCP server. Dropping it kills the process.
 #[derive(Debug)]
 pub struct Server {
     /// Where it listens on loopback.
@@ -31,7 +31,7 @@ impl Server {
                        -keyout key.pem -out cert.pem";
         let made = Command::new("openssl").args(request.split_whitespace()).current_dir(&folder).output();
         assert!(made.is_ok_and(|made| made.status.success()), "openssl makes a certificate");
-        // It can't ask the kernel for a port itself: this one was free a moment ago.
+        // It cannot let the kernel choose a port, so it gets one that was free a moment ago.
         let address = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
             .and_then(|socket| socket.local_addr())
             .expect("loopback has a free port");

@@ -1,4 +1,4 @@
-//! net-snmp's `snmpd`: an SNMP agent that we did not write.
+//! Starts net-snmp's `snmpd`, an SNMP agent that we did not write.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -21,20 +21,20 @@ pub struct SnmpUser<'a> {
     pub privacy: Option<(&'a str, &'a str)>,
 }
 
-/// What it serves, beside its own tables.
+/// The accounts and objects that `snmpd` gets in addition to its own tables.
 #[derive(Clone, Debug, Default)]
 pub struct SnmpdSetup {
     lines: String,
 }
 
 impl SnmpdSetup {
-    /// One that lets nobody in.
+    /// Returns a setup without any account.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Any line of snmpd.conf(5).
+    /// Adds any line of snmpd.conf(5).
     #[must_use]
     pub fn line(mut self, line: &str) -> Self {
         self.lines.push_str(line);
@@ -42,13 +42,13 @@ impl SnmpdSetup {
         self
     }
 
-    /// A community that may read, and write if `writes`.
+    /// Adds a community that may read, and may write if `writes` is set.
     #[must_use]
     pub fn community(self, name: &str, writes: bool) -> Self {
         self.line(&format!("{} {name} 127.0.0.0/8", if writes { "rwcommunity" } else { "rocommunity" }))
     }
 
-    /// A user that may read and write at its own level and above.
+    /// Adds a user that may read and write at its own security level and above.
     #[must_use]
     pub fn user(self, user: SnmpUser<'_>) -> Self {
         let mut create = format!("createUser {}", user.name);
@@ -64,21 +64,21 @@ impl SnmpdSetup {
         self.line(&create).line(&format!("rwuser {} {level}", user.name))
     }
 
-    /// An object that it would not have by itself, and that can be written. `kind` as snmpd.conf's `override` has it:
-    /// `integer`, `octet_str`, `object_id` …
+    /// Adds a writable object. `kind` is a type of snmpd.conf's `override`, such as `integer`, `octet_str` or
+    /// `object_id`.
     #[must_use]
     pub fn object(self, oid: &str, kind: &str, value: &str) -> Self {
         self.line(&format!("override -rw {oid} {kind} {value}"))
     }
 }
 
-/// A running `snmpd` on loopback; it ends with this value.
+/// A running `snmpd` on loopback. Dropping it kills the process.
 #[derive(Debug)]
 pub struct Snmpd {
     /// Where it listens, on a port of the kernel's choice.
     pub address: SocketAddr,
     child: Child,
-    /// Its configuration and its persistent files go with it.
+    /// The temporary folder of its configuration and its persistent files.
     _folder: TempDir,
 }
 
@@ -91,7 +91,8 @@ impl Snmpd {
     pub fn start(setup: &SnmpdSetup) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let configuration = folder.path().join("snmpd.conf");
-        // Without the first line it would try to become the master of other agents, at a socket shared by the whole machine.
+        // Without the first line, it would try to become the AgentX master, on a socket that the whole
+        // machine shares.
         fs::write(&configuration, format!("master no\n{}", setup.lines)).expect("snmpd.conf is written");
         let child = Command::new("/usr/sbin/snmpd")
             .args(["-m", "", "-f", "-Lo", "-C", "-c"])
@@ -117,13 +118,13 @@ impl Snmpd {
         }
     }
 
-    /// The address as net-snmp's tools take it.
+    /// Returns the address as net-snmp's tools take it.
     #[must_use]
     pub fn peer(&self) -> String {
         format!("udp:{}", self.address)
     }
 
-    /// Its process, for memory figures.
+    /// Returns the process id, for measuring its memory.
     #[must_use]
     pub fn process(&self) -> u32 {
         self.child.id()
@@ -132,13 +133,14 @@ impl Snmpd {
 
 impl Drop for Snmpd {
     fn drop(&mut self) {
-        // It may have ended already; then there is nothing to end.
+        // The process may have ended already.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
-/// The UDP port on 127.0.0.1 that a process listens on: snmpd tells nobody which one the kernel gave it.
+/// Returns the UDP port on 127.0.0.1 on which a process listens. snmpd does not print the port that the
+/// kernel chose.
 fn loopback_port(process: u32) -> Option<u16> {
     let sockets: Vec<String> = fs::read_dir(format!("/proc/{process}/fd"))
         .ok()?

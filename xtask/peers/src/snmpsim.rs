@@ -1,4 +1,4 @@
-//! The `snmpsim-command-responder` of PyPI's snmpsim: the simulator of SNMP agents that the field uses.
+//! Starts `snmpsim-command-responder` from PyPI's snmpsim, a common simulator of SNMP agents.
 
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
@@ -9,23 +9,23 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
-/// A running snmpsim; it ends with this value.
+/// A running snmpsim. Dropping it kills the process.
 #[derive(Debug)]
 pub struct Snmpsim {
     /// Where it listens on loopback.
     pub address: SocketAddr,
-    /// From its start until it answered.
+    /// The time from its start until it answered.
     pub started_in: Duration,
     child: Child,
     _folder: TempDir,
 }
 
-/// How long a start may take: ten thousand devices cost it over a minute.
+/// The time limit of a start. With ten thousand devices, it takes over a minute.
 const PATIENCE: Duration = Duration::from_secs(600);
 
 impl Snmpsim {
-    /// Starts `program` on devices of one table each: community and text in the format snmprec. It waits until `ping`, a
-    /// request as a datagram, is answered.
+    /// Starts `program` with devices that each have a community and a table in the format snmprec. Waits
+    /// until the request `ping` is answered.
     ///
     /// # Panics
     /// When it does not start or stays silent.
@@ -41,14 +41,14 @@ impl Snmpsim {
         for path in [&data, &cache] {
             fs::create_dir(path).expect("a folder in it");
         }
-        // It gives up root's rights before it reads and writes there.
+        // It drops root's privileges before it reads and writes there.
         for (path, mode) in [(folder.path(), 0o755), (&data, 0o755), (&cache, 0o777)] {
             fs::set_permissions(path, fs::Permissions::from_mode(mode)).expect("its rights are set");
         }
         for (community, table) in devices {
             fs::write(data.join(format!("{community}.snmprec")), table).expect("a table is written");
         }
-        // It can't ask the kernel for a port itself: this one was free a moment ago.
+        // It cannot let the kernel choose a port, so it gets one that was free a moment ago.
         let address = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))
             .and_then(|socket| socket.local_addr())
             .expect("loopback has a free port");
@@ -71,7 +71,7 @@ impl Snmpsim {
         snmpsim
     }
 
-    /// Its process, for memory figures.
+    /// Returns the process id, for measuring its memory.
     #[must_use]
     pub fn process(&self) -> u32 {
         self.child.id()
@@ -93,7 +93,7 @@ impl Snmpsim {
 
 impl Drop for Snmpsim {
     fn drop(&mut self) {
-        // It may have ended already; then there is nothing to end.
+        // The process may have ended already.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

@@ -1,4 +1,4 @@
-//! OpenSSH's `sshd`: an SSH server that we did not write, with a real shell behind it.
+//! Starts OpenSSH's `sshd`, an SSH server that we did not write, with a real shell.
 
 use std::fs;
 use std::io::Read;
@@ -13,10 +13,11 @@ use tempfile::TempDir;
 
 use crate::{HANG_LIMIT, run};
 
-/// Where Debian has it; it wants to be called by its whole path.
+/// The path on Debian. sshd must be started by its absolute path.
 const PROGRAM: &str = "/usr/sbin/sshd";
 
-/// A running `sshd` on loopback, which lets the user in who runs the tests, by a key of its own; it ends with this value.
+/// A running `sshd` on loopback, which accepts the current user with a generated key. Dropping it kills the
+/// process.
 #[derive(Debug)]
 pub struct Sshd {
     /// Where it listens.
@@ -26,7 +27,7 @@ pub struct Sshd {
 }
 
 impl Sshd {
-    /// Starts it, and waits until it greets. `lines` are further ones of sshd_config(5).
+    /// Starts it, and waits for its greeting. `lines` are added to sshd_config(5).
     ///
     /// # Panics
     /// When it is not installed or does not start.
@@ -36,7 +37,7 @@ impl Sshd {
         let path = |name: &str| folder.path().join(name);
         host_key(&path("host"));
         keygen(&path("key"), &["-t", "ed25519"]);
-        // It can't ask the kernel for a port itself: this one was free a moment ago.
+        // It cannot let the kernel choose a port, so it gets one that was free a moment ago.
         let address = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
             .and_then(|listener| listener.local_addr())
             .expect("loopback has a free port");
@@ -47,7 +48,7 @@ impl Sshd {
             path("key.pub").display(),
         );
         fs::write(path("sshd_config"), configuration).expect("sshd_config is written");
-        // Root's sshd wants this folder, which only an installed service has made already.
+        // As root, sshd needs this folder, which exists only if its service has run.
         let _ = fs::create_dir("/run/sshd");
         let log = fs::File::create(path("log")).expect("its log is made");
         let child = Command::new(PROGRAM)
@@ -65,19 +66,19 @@ impl Sshd {
         sshd
     }
 
-    /// A file in its folder, which goes with it.
+    /// Returns the path of a file in its temporary folder.
     #[must_use]
     pub fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
 
-    /// The private key that is let in.
+    /// Returns the private key that it accepts.
     #[must_use]
     pub fn identity(&self) -> PathBuf {
         self.path("key")
     }
 
-    /// The same key with a passphrase.
+    /// Returns the same key, encrypted with a passphrase.
     ///
     /// # Panics
     /// When `ssh-keygen` does not change it.
@@ -85,17 +86,17 @@ impl Sshd {
     pub fn encrypted_identity(&self, passphrase: &str) -> PathBuf {
         let copy = self.path("encrypted");
         fs::copy(self.identity(), &copy).expect("the key is copied");
-        // One round of the function that makes guessing slow: a debug build needs half a minute for the usual 24.
+        // One round of key derivation is enough. A debug build needs half a minute for the usual 24.
         let change = ["-q", "-p", "-a", "1", "-P", "", "-N", passphrase, "-f"];
         let ran = run(Command::new("ssh-keygen").args(change).arg(&copy));
         assert_eq!(ran.code, Some(0), "{}", ran.text());
         copy
     }
 
-    /// The user who is let in: the one who runs the tests.
+    /// Returns the user that it accepts, who is the one that runs the tests.
     ///
     /// # Panics
-    /// When the system does not tell.
+    /// If the name is unknown.
     #[must_use]
     pub fn user() -> String {
         let ran = run(Command::new("id").arg("-un"));
@@ -103,7 +104,7 @@ impl Sshd {
         ran.stdout.trim().to_owned()
     }
 
-    /// What it logged.
+    /// Returns its log.
     #[must_use]
     pub fn log(&self) -> String {
         fs::read_to_string(self.path("log")).unwrap_or_default()
@@ -127,7 +128,7 @@ impl Sshd {
 
 impl Drop for Sshd {
     fn drop(&mut self) {
-        // It may have ended already; then there is nothing to end.
+        // The process may have ended already.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

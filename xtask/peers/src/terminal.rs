@@ -1,4 +1,4 @@
-//! A program on a terminal, as a person uses it.
+//! Runs a program on a pseudo-terminal, as a person would use it.
 
 use std::process::Command;
 
@@ -7,7 +7,7 @@ use rexpect::session::{PtySession, spawn_command};
 
 use crate::HANG_LIMIT;
 
-/// Starts it.
+/// Starts a program on a new pseudo-terminal.
 ///
 /// # Panics
 /// When it can't be started.
@@ -18,7 +18,7 @@ pub fn start(command: Command) -> PtySession {
     })
 }
 
-/// Reads up to and with this text; what stood before it.
+/// Reads until this text has appeared, and returns the output before it.
 ///
 /// # Panics
 /// When it does not come.
@@ -27,17 +27,17 @@ pub fn wait_for(terminal: &mut PtySession, text: &str) -> String {
     terminal.exp_string(text).unwrap_or_else(|error| panic!("no `{text}`: {error}"))
 }
 
-/// Types a password where one is asked for.
+/// Waits for a password prompt, and types the password.
 ///
 /// # Panics
-/// When nobody asks.
+/// If no prompt appears.
 #[track_caller]
 pub fn answer(terminal: &mut PtySession, password: &str) {
     wait_for(terminal, "assword:");
     terminal.send_line(password).unwrap_or_else(|error| panic!("it does not listen: {error}"));
 }
 
-/// Reads to its end; what it still said, and its exit code.
+/// Reads until the program ends, and returns the remaining output and the exit code.
 ///
 /// # Panics
 /// When it does not end, or a signal ends it.

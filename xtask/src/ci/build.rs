@@ -13,7 +13,8 @@ use crate::needs::Needs;
 use crate::step::{cargo, linting, run, workspace_root};
 use crate::{peers, python, tools};
 
-/// The parts that run. They share one build with all their features, because other features would rebuild most crates.
+/// The build that the selected parts of CI share. It has all their features, because different features would
+/// rebuild most crates.
 pub(crate) struct Build {
     parts: BTreeSet<Part>,
 }
@@ -78,7 +79,7 @@ impl Build {
         let mut nextest = Command::new(workspace_root().join("xtask/short-tables.sh"));
         nextest.arg(tools::NEXTEST.command()?.get_program()).current_dir(workspace_root());
         nextest.args(["nextest", "run", "--binaries-metadata"]).arg(test_list());
-        // ClusterLabs' agents sleep for most of their time: with one test a processor, the machine would do so, too.
+        // ClusterLabs' agents mostly sleep, so one test for each processor would leave the machine idle.
         let threads = thread::available_parallelism().map_or(2, usize::from) * 3;
         nextest.args(["--test-threads", &threads.to_string()]);
         nextest.env("FENCELAB_CPGBENCH", peers::cpgbench());

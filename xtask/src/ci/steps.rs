@@ -6,7 +6,7 @@ use super::Part::{self, Cluster, Fabric, Lab, Lint, Packages, Test};
 use crate::step::{cargo, linting, run, side_by_side};
 use crate::{judges, lint, package, stack};
 
-/// A step, or several of them.
+/// A step of CI, or a group of steps that run in order or in parallel.
 pub(super) enum Work {
     /// Its name, the parts that it belongs to, and what it does.
     Step(&'static str, &'static [Part], fn(&str, &Build) -> anyhow::Result<()>),

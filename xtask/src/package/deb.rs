@@ -62,9 +62,9 @@ pub(super) fn build(build: &Build, entry: &Entry) -> anyhow::Result<PathBuf> {
     Ok(file)
 }
 
-/// The packages with the C libraries that the programs are linked to.
+/// Returns the packages with the C libraries that the programs are linked to.
 fn depends(build: &Build, entry: &Entry, tree: &Tree) -> anyhow::Result<String> {
-    // dpkg-shlibdeps works beside a source package only.
+    // dpkg-shlibdeps works only in the folder of a source package.
     let source = build.output.join("shlibdeps");
     fs::create_dir_all(source.join("debian"))?;
     fs::write(source.join("debian/control"), "Source: fencelab\n\nPackage: fencelab\nArchitecture: any\n")?;

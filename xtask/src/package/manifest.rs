@@ -1,4 +1,4 @@
-//! `packaging/manifest.toml`.
+//! Reads `packaging/manifest.toml`, which lists the packages and their files.
 
 use std::collections::BTreeMap;
 
@@ -8,13 +8,14 @@ use serde::Deserialize;
 pub(super) const TEXT: &str = include_str!("../../../packaging/manifest.toml");
 pub(super) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
+/// The contents of `packaging/manifest.toml`.
 #[derive(Deserialize)]
 struct Manifest {
     version: String,
     package: BTreeMap<String, Entry>,
 }
 
-/// One package.
+/// The description of one package.
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Entry {

@@ -24,15 +24,17 @@ const CRATES: [&str; 7] = [
 /// Files with such names hold licences and notices.
 const NAMES: [&str; 5] = ["LICENSE", "LICENCE", "COPYING", "COPYRIGHT", "NOTICE"];
 
-/// Each library with its licence, then each text with the libraries that have it.
+/// Returns a text that lists each library with its licence, and then each notice with the libraries that have
+/// it.
 ///
 /// # Errors
-/// When cargo can't say what the programs are made of.
+/// If cargo can't list the libraries.
 pub(super) fn collect() -> anyhow::Result<String> {
     let tree = ["tree", "--locked", "-e", "normal,no-proc-macro"].into_iter().chain(CRATES);
     let tree = output(cargo().args(tree).args(["--prefix", "none", "--format", "{p}"]))?;
     let tree = String::from_utf8(tree)?;
-    // Such as `serde v1.0.229`; what is ours, or shown a second time, has more words.
+    // A library's line is like `serde v1.0.229`. The lines of our crates and of repeated ones have more
+    // words.
     let used: BTreeSet<(&str, &str)> =
         tree.lines().filter_map(|line| line.trim_end_matches(" (*)").split_once(" v")).collect();
     let metadata = output(cargo().args(["metadata", "--locked", "--format-version=1", super::FEATURES]))?;

@@ -45,7 +45,7 @@ pub(super) fn wheel(build: &Build) -> anyhow::Result<PathBuf> {
         .context("there is no wheel")
 }
 
-/// The oldest glibc 2 that has all functions which the program calls.
+/// Returns the minor version of the oldest glibc 2 that has all functions which the program calls.
 fn glibc_minor(program: &Path) -> anyhow::Result<u32> {
     let symbols = String::from_utf8(output(Command::new("objdump").arg("-T").arg(program))?)?;
     let versions = symbols.split("GLIBC_2.").skip(1);
@@ -64,7 +64,7 @@ pub(super) fn test(wheel: &Path) -> anyhow::Result<()> {
     let mut pip = PACKAGING.pip()?;
     pip.args(["install", "--quiet", "--force-reinstall", "--no-deps"]).arg(wheel);
     run("python: install the wheel", &mut pip)?;
-    // Away from the source, whose module would be found first.
+    // The tests run outside the source tree, whose module would otherwise be found first.
     pytest.current_dir(std::env::temp_dir()).args(["-q", "-p", "no:cacheprovider"]);
     run("python: pytest", pytest.arg(workspace_root().join("python/tests")))
 }

@@ -13,13 +13,14 @@ use crate::step::{output, workspace_root};
 
 const MAN: &str = "usr/share/man/man1";
 
-/// A folder that is filled as the root of a machine.
+/// A folder that holds the files of a package at the paths where they are installed.
 pub(super) struct Tree {
     root: PathBuf,
 }
 
 impl Tree {
-    /// The programs, their man pages and completions below `root`. Zsh looks for completions in `zsh`.
+    /// Puts the programs, their man pages and their completions below `root`. `zsh` is the folder for the
+    /// completions of Zsh.
     ///
     /// # Errors
     /// When a file can't be written, or the program fails.
@@ -74,7 +75,7 @@ impl Tree {
         Ok(())
     }
 
-    /// An empty folder.
+    /// Returns an empty tree.
     pub(super) fn new(root: PathBuf) -> Self {
         Self { root }
     }

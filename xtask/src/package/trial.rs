@@ -19,7 +19,7 @@ pub(super) fn run_all(packages: &Packages) -> anyhow::Result<()> {
     side_by_side(checks.into_iter())
 }
 
-/// What can be said of them without their installation.
+/// Runs the checks that need no installation.
 fn check(packages: &Packages) -> anyhow::Result<()> {
     let mut lintian = Command::new("lintian");
     run("packages: lintian", lintian.args(["--allow-root", "--fail-on=error,warning"]).args(&packages.debs))?;
@@ -50,12 +50,12 @@ fn in_clean_root(packages: &Packages) -> anyhow::Result<Command> {
         .map(|files| files.iter().map(|file| format!(" '{}'", file.display())).collect::<String>());
     let sources = peers::source_list()?.replace("deb-src ", "deb ");
     let mut command = guarded("mmdebstrap");
-    // Nothing of it has to survive a power failure.
+    // The system is temporary, so its files need not be synced to disk.
     command.args(["--variant=apt", "--dpkgopt=force-unsafe-io", "--include=ipmitool,python3-venv"]);
     for hook in [
         format!("copy-in{debs}{others} /tmp"),
         "chroot \"$1\" sh /tmp/trial.sh deb".to_owned(),
-        // Debian's own database of packages can't answer what the package requires; the programs' start does.
+        // Debian's package database cannot check what an RPM requires, so starting the programs checks it.
         format!("rpm --root \"$1\" --install --nodeps{rpms}"),
         "chroot \"$1\" sh /tmp/trial.sh rpm".to_owned(),
         "rpm --root \"$1\" --erase $(rpm --root \"$1\" --query --all)".to_owned(),

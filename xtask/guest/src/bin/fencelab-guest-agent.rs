@@ -1,5 +1,5 @@
-//! The agent inside of a guest: starts what the host asks for on the line that is its only argument, and sends back what
-//! it says. It ends when the host closes the line.
+//! The agent inside a guest. It starts the programs that the host requests, and sends their output back. Its
+//! only argument is the serial line to the host, and it ends when the host closes that line.
 
 use std::collections::HashMap;
 use std::fs::{File, OpenOptions};
@@ -14,12 +14,14 @@ use std::time::Duration;
 use fencelab_guest::frame::{self, End, Frame, Start};
 use fencelab_process::{GroupId, Signal};
 
-/// The host's line, shared by the threads that write to it.
+/// The line to the host, shared by the threads that write to it.
 type Line = Arc<Mutex<File>>;
 
+/// A process that the agent has started.
 struct Running {
     group: GroupId,
-    /// Standard input has a thread of its own, as whoever does not read it must not hold up the others.
+    /// The channel to the thread that feeds standard input, so that a process that does not read it blocks no
+    /// other.
     input: Option<Sender<Vec<u8>>>,
 }
 
@@ -43,7 +45,7 @@ fn main() -> io::Result<()> {
                 }
                 Err(error) => say(&line, number, &Frame::Refused(error.to_string())),
             },
-            // What comes for a process that has just ended is late, not wrong.
+            // A frame may still arrive for a process that has just ended, and is ignored.
             Frame::Input(bytes) => {
                 if let Some(Running { input: Some(input), .. }) = table.get(&number) {
                     let _ = input.send(bytes);
@@ -65,7 +67,8 @@ fn main() -> io::Result<()> {
     Ok(())
 }
 
-/// The kernel makes the device some time after its driver is loaded, and says nothing that could be waited for.
+/// Opens the line, and retries until it exists. The kernel creates the device some time after loading its
+/// driver, and gives no signal for that.
 fn open(path: &str) -> io::Result<File> {
     loop {
         match OpenOptions::new().read(true).write(true).open(path) {
@@ -98,7 +101,7 @@ fn attend(
     let stdin = child.stdin.take();
     let stdout = child.stdout.take();
     let stderr = child.stderr.take();
-    // It ends with the process at the latest, when nobody reads what it writes or nobody sends any more.
+    // The thread ends with the process at the latest, when its write fails or its channel closes.
     thread::spawn(move || stdin.map(|stdin| feed(stdin, &input)));
     thread::scope(|scope| {
         scope.spawn(|| stdout.map(|out| forward(out, line, number, Frame::Output)));
@@ -127,7 +130,8 @@ fn forward(mut from: impl Read, line: &Line, number: u32, kind: fn(Vec<u8>) -> F
     }
 }
 
-/// Without the host nobody is left to be told that it is gone; the reader of the line notices and ends the guest.
+/// Sends a frame to the host. Errors are ignored, because the thread that reads the line notices a lost host
+/// and ends the guest.
 fn say(line: &Line, number: u32, frame: &Frame) {
     let _ = frame::write(&mut *line.lock().unwrap_or_else(PoisonError::into_inner), number, frame);
 }

@@ -1,6 +1,7 @@
-//! Two guests, from their boot to their end: what soft-RoCE, the switch and the host's hold on them promise.
+//! Tests a pair of guests from their boot to their end: soft-RoCE, the switch, and the host's control over
+//! them.
 //!
-//! A boot costs seconds, so that one pair serves all of it in turn.
+//! A boot takes seconds, so one pair is used for all steps.
 
 use std::fs;
 use std::path::Path;
@@ -13,9 +14,11 @@ use nix::sys::signal::Signal;
 /// How long a test waits for something that must happen.
 const HANG_LIMIT: Duration = Duration::from_secs(120);
 
-/// rdma_cm's ports are in no table of the network: a client whose server is not there yet is refused.
+/// A client that retries. It is refused until its server runs, and no table of the network shows the ports of
+/// rdma_cm.
 const RPING: &str = "until rping -c -a 10.77.0.1 -C 10 -v; do usleep 50000; done";
 
+/// One step of the test of a pair of guests.
 type Step = fn(&Lab, &Path);
 
 #[test]
@@ -23,7 +26,8 @@ fn a_pair_does_what_it_promises() {
     keeps_its_promises(Kernel::Debian);
 }
 
-/// With the feature only, as is the next: they build a kernel. docs/fabric/guests.md has the command.
+/// This test and the next build a kernel, so they need the feature. `cargo xtask campaign user-mode` runs
+/// them.
 #[cfg(feature = "user-mode-linux")]
 #[test]
 fn a_user_mode_pair_does_what_it_promises() {
@@ -40,8 +44,8 @@ fn three_user_mode_guests_speak_siw() {
         assert!(text.contains("PORT_ACTIVE") && text.contains("iWARP"), "{text}");
     }
     let server = lab.node(1).spawn(["rping", "-s", "-P", "-a", "10.77.0.1", "-v"]).unwrap();
-    // Of ten of its connections on a busy machine one stays silent for ever, which is the kernel's soft-iWARP for now
-    // (docs/fabric/guests.md): what is asked for here is that data gets through.
+    // On a busy machine, about one in ten connections of the kernel's soft-iWARP stays silent
+    // (docs/fabric/guests.md). This test only requires that data gets through.
     let until_answered = RPING.replace("rping", "timeout 5 rping");
     for client in [2, 3] {
         let text = succeeds(&lab, client, &["sh", "-c", &until_answered]);
@@ -84,7 +88,7 @@ fn succeeds(lab: &Lab, node: usize, argv: &[&str]) -> String {
     ran.text()
 }
 
-/// Ping's summary: how many of `count` came back.
+/// Pings, and returns how many of `count` answers came back.
 fn pings(lab: &Lab, count: u32) -> u32 {
     let text = run(
         lab,
@@ -149,7 +153,7 @@ fn server(lab: &Lab, port: u16, argv: &[&str]) -> Process {
 fn perftest_measures_and_the_capture_shows_roce(lab: &Lab, folder: &Path) {
     let pcap = folder.join("roce.pcap");
     lab.switch().capture(&pcap).unwrap();
-    // -C: what it makes of a busy machine's clock may be infinite microseconds.
+    // -C prints cycles, because microseconds may come out as infinite on a busy machine.
     // It polls, because with events (-e) it has been seen to hang in these guests.
     let perftest = ["ib_send_lat", "-d", "rxe0", "-F", "-C", "-n", "100", "-s", "64"];
     let server = server(lab, 18515, &perftest);
@@ -164,7 +168,7 @@ fn perftest_measures_and_the_capture_shows_roce(lab: &Lab, folder: &Path) {
     let fields: Vec<f64> = line.split_whitespace().map(|field| field.parse().unwrap()).collect();
     eprintln!("ib_send_lat, RC, 64 bytes, by events: median {} cycles", fields[4]);
     assert_eq!(fields[..2], [64.0, 100.0]);
-    // Least, greatest, median: all of one-way cycles.
+    // The minimum, the maximum and the median, in cycles for one direction.
     let least = fields[2];
     let greatest = fields[3];
     let median = fields[4];
@@ -177,7 +181,7 @@ fn perftest_measures_and_the_capture_shows_roce(lab: &Lab, folder: &Path) {
         .expect("tshark is a peer: `cargo xtask peers` installs it");
     let opcodes = String::from_utf8(tshark.stdout).unwrap();
     let sends = opcodes.lines().filter(|&opcode| opcode == "4").count();
-    // RC SEND Only: there and back; a busy guest sends some again.
+    // RC SEND Only packets in both directions. A busy guest retransmits some.
     assert!(sends >= 200, "{sends} sends among {} RoCE packets", opcodes.lines().count());
     assert!(fs::metadata(&pcap).unwrap().len() > 10_000);
 }
@@ -206,7 +210,7 @@ fn a_cut_cable_is_silent_until_it_is_mended(lab: &Lab, _: &Path) {
     lab.switch().cut(2);
     assert_eq!(pings(lab, 3), 0);
     assert!(lab.switch().counts(2).cut > 0);
-    // The host reaches it all the same.
+    // The host still reaches it.
     succeeds(lab, 2, &["true"]);
     lab.switch().mend(2);
     succeeds(lab, 1, &["sh", "-c", "until ping -c 1 -W 1 10.77.0.2; do :; done"]);
@@ -246,7 +250,7 @@ fn a_killed_guest_is_gone_and_can_be_booted_again(lab: &Lab, _: &Path) {
 
     lab.node(2).restart().unwrap_or_else(|error| panic!("{error}"));
     succeeds(lab, 1, &["sh", "-c", "until ping -c 1 -W 1 10.77.0.2; do :; done"]);
-    // The power goes with the program that is the guest, too.
+    // A guest that powers itself off has ended, too.
     let off = lab.node(2).spawn(["poweroff", "-f"]).unwrap();
     assert!(matches!(off.wait(HANG_LIMIT), Err(GuestError::Gone { .. })));
 }
