@@ -1,4 +1,4 @@
-//! Fence agents as whole processes, options on stdin as Pacemaker gives them.
+//! Runs fence agents as processes, with their options on stdin as Pacemaker passes them.
 
 use std::io::Write;
 use std::net::SocketAddr;
@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 use crate::{PASSWORD, USER, peer};
 
-/// Our agent under its name: a link to the multi-call program, as it is installed.
+/// One of our agents, installed as a link to `fence-agents` in a temporary folder.
 #[derive(Debug)]
 pub struct Ours {
     path: PathBuf,
@@ -23,7 +23,7 @@ impl Ours {
     /// Makes the link.
     ///
     /// # Errors
-    /// The program is not built.
+    /// If the program is not built.
     pub fn install(name: &str) -> Result<Self> {
         let folder = tempfile::tempdir().context("failed to make a folder")?;
         let path = folder.path().join(name);
@@ -31,13 +31,13 @@ impl Ours {
         Ok(Self { path, _folder: folder })
     }
 
-    /// The program to start.
+    /// Returns the path of the link.
     pub fn path(&self) -> &Path {
         &self.path
     }
 }
 
-/// What an SNMP agent is told: the status of this plug of our emulated device, by this version of SNMP.
+/// Returns the input with which an SNMP agent reads the status of a plug of our emulated device.
 pub fn snmp_options(device: SocketAddr, version: &str, plug: &str) -> String {
     let ip = device.ip();
     let port = device.port();
@@ -51,8 +51,8 @@ pub fn snmp_options(device: SocketAddr, version: &str, plug: &str) -> String {
     format!("action=status\nip={ip}\nipport={port}\nplug={plug}\nsnmp_version={version}\n{login}")
 }
 
-/// What a console agent is told: the status of this plug of our emulated device, by telnet or SSH. Of SSH's host keys the lab
-/// knows none.
+/// Returns the input with which a console agent reads the status of a plug of our emulated device, over
+/// telnet or SSH. No host key is known in advance.
 pub fn console_options(device: SocketAddr, link: &str, plug: &str) -> String {
     let ip = device.ip();
     let port = device.port();
@@ -65,14 +65,16 @@ pub fn console_options(device: SocketAddr, link: &str, plug: &str) -> String {
     format!("action=status\nip={ip}\nipport={port}\nusername={USER}\npassword={PASSWORD}\n{plug}{secure}")
 }
 
-/// What `fence_redfish` is told: the status of our emulated service, whatever its certificate.
+/// Returns the input with which `fence_redfish` reads the status of our emulated service, without checking
+/// its certificate.
 pub fn web_options(service: SocketAddr) -> String {
     let ip = service.ip();
     let port = service.port();
     format!("action=status\nip={ip}\nipport={port}\nssl_insecure=1\nusername={USER}\npassword={PASSWORD}\n")
 }
 
-/// What `fence_ipmilan` is told: the status of our emulated BMC, over lanplus with this suite.
+/// Returns the input with which `fence_ipmilan` reads the status of our emulated BMC, over lanplus with this
+/// cipher suite.
 pub fn options(bmc: SocketAddr, suite: u8) -> String {
     let ip = bmc.ip();
     let port = bmc.port();
@@ -81,10 +83,10 @@ pub fn options(bmc: SocketAddr, suite: u8) -> String {
     )
 }
 
-/// The time of one run, from start to exit.
+/// Runs an agent, and returns the time from its start to its exit.
 ///
 /// # Errors
-/// It exits with anything but 0: the plug is on.
+/// If its exit code is not 0, which is the code for a plug that is on.
 pub fn status(agent: &Path, input: &str) -> Result<Duration> {
     let start = Instant::now();
     let mut child = Command::new(agent)

@@ -1,4 +1,5 @@
-//! A person's shortest visit to a console, counted: log in, say one command, read the answer to the next prompt.
+//! A load generator for consoles. Each visit logs in, sends one command, and reads the answer up to the next
+//! prompt.
 
 use std::net::SocketAddr;
 use std::thread;
@@ -13,19 +14,19 @@ use crate::{PASSWORD, USER};
 /// How long a device may be silent.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// What carries the bytes.
+/// The protocol over which a console is reached.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Carrier {
-    /// Telnet: the device itself asks who it is.
+    /// Telnet, where the device prompts for the login.
     Telnet,
-    /// SSH: the login is the protocol's.
+    /// SSH, where the login is part of the protocol.
     Ssh,
 }
 
-/// One visit: `show clock`, answered up to the next prompt, which ends in `>`.
+/// Makes one visit. It sends `show clock`, and reads up to the next prompt, which ends in `>`.
 ///
 /// # Errors
-/// The device lets nobody in, hangs up, or is silent.
+/// If the device refuses the login, hangs up, or is silent.
 pub fn visit(device: SocketAddr, carrier: Carrier) -> Result<()> {
     let mut world = LiveWorld::quiet();
     let target = Target::new(device.ip().to_string(), device.port());
@@ -71,7 +72,7 @@ fn hear(stream: &mut dyn Stream, end: &str) -> Result<()> {
     }
 }
 
-/// Visits a second by so many clients at once, each making one visit after another for this time.
+/// Returns the visits per second of `clients` parallel clients, each of which makes one visit after another.
 ///
 /// # Errors
 /// As [`visit`].

@@ -1,4 +1,5 @@
-//! Ping-pong and streams between two machines: `fencelab bench fabric` and the tools of the field, in turn.
+//! Measures latency and message rate between two machines, with `fencelab bench fabric` and with the common
+//! tools.
 
 mod guests;
 mod loopback;
@@ -16,7 +17,7 @@ pub use perftest::Perftest;
 pub use qperf::Qperf;
 pub use sockperf::Sockperf;
 
-/// A transport, a way of waiting and a size.
+/// The parameters of one measurement: a transport, a way of waiting and a message size.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Subject {
     /// As `--transport` has it: `udp`, `tcp`, `rc` or `ud`.
@@ -27,63 +28,65 @@ pub struct Subject {
     pub bytes: usize,
 }
 
-/// What a tool measured.
+/// The latency and the message rate that a tool measured.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Figures {
     /// The median of half the round trips, in microseconds.
     pub median: Option<f64>,
     /// The mean of half the round trips, in microseconds.
     pub mean: Option<f64>,
-    /// Messages a second that came.
+    /// The received messages per second.
     pub rate: Option<f64>,
 }
 
-/// Two machines: programs run on each, by number, 0 and 1.
+/// A pair of machines, numbered 0 and 1, on which programs can run.
 pub trait Machines {
-    /// Where it is found by the other.
+    /// Returns the address at which the other machine reaches this one.
     fn address(&self, machine: usize) -> String;
 
-    /// A port that is free on both.
+    /// Returns a port that is free on both.
     ///
     /// # Errors
-    /// There is none.
+    /// If there is none.
     fn port(&self) -> Result<u16>;
 
-    /// So many round trips take about a second, as qperf's and sockperf's: the first hundreds are slower, which shows in means.
+    /// Returns the number of round trips that take about a second, like the runs of qperf and sockperf. The
+    /// first few hundred are slower, which affects the means.
     fn round_trips(&self, subject: Subject) -> u32;
 
-    /// Waits until what was measured before leaves nothing that the next would have to bear.
+    /// Waits until no remains of the previous measurement can affect the next one.
     ///
     /// # Errors
-    /// It stays.
+    /// If they do not go away.
     fn settle(&self) -> Result<()> {
         Ok(())
     }
 
-    /// Runs a program to its end. Answers its standard output.
+    /// Runs a program to its end, and returns its standard output.
     ///
     /// # Errors
-    /// It fails, or is not done in time.
+    /// If it fails, or does not end in time.
     fn run(&self, machine: usize, argv: &[&str]) -> Result<String>;
 
-    /// Starts a program that serves, and waits until it listens on this TCP port, where one is given. It ends with what is answered.
+    /// Starts a server, and waits until it listens on the TCP port, if one is given. Dropping the result
+    /// kills it.
     ///
     /// # Errors
-    /// It cannot be started, or does not listen.
+    /// If it cannot be started, or does not listen.
     fn serve(&self, machine: usize, argv: &[&str], port: Option<u16>) -> Result<Box<dyn Serving + '_>>;
 }
 
-/// A program that serves, and is killed when this is dropped.
+/// A running server, which is killed when this is dropped.
 pub trait Serving {}
 
-/// A tool of the field.
+/// A tool that measures an interconnect.
 pub trait Tool {
-    /// Its name, as its documentation has it.
+    /// Returns the name of the tool.
     fn name(&self) -> &'static str;
 
-    /// Measures, where it can: machine 0 asks machine 1.
+    /// Measures the figures that the tool supports, with machine 0 as the client and machine 1 as the server.
     ///
     /// # Errors
-    /// It failed, or says what is not understood.
+    /// If the tool fails, or its output cannot be parsed.
     fn measure(&self, machines: &dyn Machines, subject: Subject) -> Result<Figures>;
 }

@@ -1,8 +1,9 @@
-//! What the side-by-side comparisons share: a load generator, the peers to compare with, and the table.
+//! The code that the benchmarks share: load generators, the programs to compare with, and the table of
+//! results.
 //!
-//! Each program in `src/bin` measures one thing, ours and the other's in turn in one run, prints ratios, and
-//! with `--write` puts its table into `benches/README.md`. Wall-clock numbers hold for one machine and one
-//! hour; the ratios are what counts.
+//! Each program in `src/bin` measures one thing, for fencelab and another program in turn, and prints the
+//! ratios. With `--write`, it puts its table into `benches/README.md`. Absolute times depend on the machine
+//! and its load, so only the ratios are meaningful.
 
 pub mod agent;
 pub mod console;
@@ -18,7 +19,7 @@ pub const USER: &str = "lab";
 /// That user's password. It is no secret: it opens only emulations.
 pub const PASSWORD: &str = "fencelab";
 
-/// The middle of the values; 0 if there are none.
+/// Returns the median of the values, or 0 if there are none.
 pub fn median(mut values: Vec<f64>) -> f64 {
     values.sort_by(f64::total_cmp);
     values.get(values.len() / 2).copied().unwrap_or(0.0)

@@ -1,4 +1,4 @@
-//! Whole lanplus sessions with a change of state, over blocking UDP, counted.
+//! A load generator for IPMI, which runs complete lanplus sessions over blocking UDP sockets.
 
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::thread;
@@ -10,26 +10,26 @@ use fencelab_wire::ipmi::client::{Client, Config, Interface, Progress};
 use fencelab_wire::ipmi::command::chassis::{ChassisControl, Control, GetStatus, Status};
 use fencelab_wire::ipmi::command::{Command, Payload};
 
-/// How long an answer may take before the question is asked again.
+/// The timeout after which a request is repeated.
 const PATIENCE: Duration = Duration::from_secs(1);
-/// How often a question is asked at all.
+/// The maximum number of tries for a request.
 const ATTEMPTS: usize = 4;
 
-/// One client: a socket and a source of random bytes that costs nearly nothing.
+/// An IPMI client with its socket and a fast source of random bytes.
 #[derive(Debug)]
 pub struct Caller {
     socket: UdpSocket,
     config: Config,
     seed: u64,
-    /// Questions that had to be asked again.
+    /// The number of requests that had to be repeated.
     pub repeated: u64,
 }
 
 impl Caller {
-    /// A client of the BMC at this address.
+    /// Creates a client for the BMC at this address.
     ///
     /// # Errors
-    /// No socket is to be had.
+    /// If no socket can be opened.
     pub fn new(bmc: SocketAddr, user: &str, password: &str, interface: Interface, seed: u64) -> Result<Self> {
         let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).context("failed to open a socket")?;
         socket.connect(bmc).with_context(|| format!("failed to aim at {bmc}"))?;
@@ -51,9 +51,10 @@ impl Caller {
         Ok(open)
     }
 
-    /// Log in, set the power, read it back, log out. Gives the power that the BMC claims at the end.
+    /// Logs in, sets the power, reads it back and logs out. Returns whether the BMC reports on at the end.
     ///
-    /// Without a control the status is read twice: as many exchanges, but no change.
+    /// Without a control, the status is read twice, which takes the same number of exchanges but changes
+    /// nothing.
     ///
     /// # Errors
     /// The BMC refuses or is silent.
@@ -69,7 +70,7 @@ impl Caller {
     }
 }
 
-/// xorshift64: the peers only need bytes that differ.
+/// A xorshift64 generator. The peers only need bytes that differ.
 #[derive(Debug)]
 struct Random(u64);
 
@@ -84,7 +85,7 @@ impl Random {
     }
 }
 
-/// An open session.
+/// An open IPMI session.
 #[derive(Debug)]
 pub struct Open<'a> {
     caller: &'a mut Caller,
@@ -93,7 +94,7 @@ pub struct Open<'a> {
 }
 
 impl Open<'_> {
-    /// One command and its answer.
+    /// Sends one command, and returns its answer.
     ///
     /// # Errors
     /// The BMC is silent, or the completion code is not 00h.
@@ -109,7 +110,7 @@ impl Open<'_> {
         }
     }
 
-    /// Whether the BMC claims that the power is on.
+    /// Returns whether the BMC reports that the power is on.
     ///
     /// # Errors
     /// As [`Open::request`].
@@ -127,7 +128,7 @@ impl Open<'_> {
         self.ask(datagram).map(drop)
     }
 
-    /// Sends, and goes on until the client has what it wanted.
+    /// Sends a datagram, and continues the exchange until the client has its result.
     fn ask(&mut self, mut datagram: Vec<u8>) -> Result<Progress> {
         let Self { caller, client, random } = self;
         let mut random = |bytes: &mut [u8]| random.fill(bytes);
@@ -161,30 +162,31 @@ impl Open<'_> {
     }
 }
 
-/// What a number of clients achieved together.
+/// The combined result of several clients.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Rate {
-    /// Sessions in all.
+    /// The total number of sessions.
     pub sessions: u64,
-    /// How long it took.
+    /// The duration of the measurement.
     pub time: Duration,
-    /// Sessions after which the status was not what had been asked for; with one client there must be none.
+    /// The number of sessions whose status did not show the ordered state. With one client, it must be 0.
     pub unchanged: u64,
-    /// Questions that had to be asked again.
+    /// The number of requests that had to be repeated.
     pub repeated: u64,
 }
 
 impl Rate {
-    /// Sessions a second.
+    /// Returns the sessions per second.
     pub fn per_second(&self) -> f64 {
         self.sessions as f64 / self.time.as_secs_f64()
     }
 }
 
-/// Lets `clients` threads speak to the BMC for about `time`; if `change`, each turns the power off and on in turn.
+/// Runs sessions in `clients` threads for about `time`. If `change` is set, each thread alternately switches
+/// the power off and on.
 ///
 /// # Errors
-/// Any session that fails.
+/// If any session fails.
 pub fn run(
     bmc: SocketAddr,
     (user, password): (&str, &str),

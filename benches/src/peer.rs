@@ -1,4 +1,4 @@
-//! Where the programs to compare are. How they start stands in `fencelab-peers`.
+//! Finds and starts our programs for the benchmarks. `fencelab-peers` starts the programs to compare with.
 
 use std::ffi::OsString;
 use std::fs;
@@ -18,7 +18,7 @@ pub fn emulate(count: usize) -> Result<Emulator> {
     emulate_folders(&["bmc"], count)
 }
 
-/// Starts `fencelab emulate` with a device of the corpus, and waits for so many of its faces.
+/// Starts `fencelab emulate` with a device of the corpus, and waits for `faces` of its endpoints.
 ///
 /// # Errors
 /// The program is not built.
@@ -53,12 +53,12 @@ fn emulate_faces(folders: &[&str], count: usize, faces: usize) -> Result<Emulato
     Ok(Emulator::start(&program("fencelab")?, args, count * folders.len() * faces))
 }
 
-/// Where the face of this name listens, of each device that has one.
+/// Returns the addresses of all endpoints with this name.
 pub fn faces(emulator: &Emulator, name: &str) -> Vec<SocketAddr> {
     emulator.faces.iter().filter(|face| face.line["face"] == name).map(|face| face.address).collect()
 }
 
-/// The memory of a process that is in use, in bytes.
+/// Returns the resident memory of a process, in bytes.
 ///
 /// # Errors
 /// The process is gone.
@@ -70,7 +70,8 @@ pub fn resident(process: u32) -> Result<u64> {
     Ok(kilobytes * 1024)
 }
 
-/// A program of the workspace: beside the one that runs, as `cargo build --release` puts it.
+/// Returns the path of a program of the workspace, which `cargo build --release` puts in the folder of the
+/// running one.
 ///
 /// # Errors
 /// It is not there.
@@ -83,7 +84,7 @@ pub fn program(name: &str) -> Result<PathBuf> {
     Ok(path)
 }
 
-/// Waits until the BMC answers a presence ping; at most ten seconds.
+/// Waits for at most ten seconds until the BMC answers a presence ping.
 ///
 /// # Errors
 /// It does not.

@@ -1,4 +1,4 @@
-//! GETs over blocking UDP, counted, and a walk of a whole device.
+//! A load generator for SNMP over blocking UDP sockets, which can also walk a whole device.
 
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::thread;
@@ -9,12 +9,12 @@ use fencelab_wire::Secret;
 use fencelab_wire::snmp::walk::{self, Entry};
 use fencelab_wire::snmp::{Binding, Body, ErrorStatus, Message, Oid, Pdu, PduKind, Value, Version};
 
-/// How long an answer may take before the question is asked again.
+/// The timeout after which a request is repeated.
 const PATIENCE: Duration = Duration::from_secs(1);
-/// How often a question is asked at all.
+/// The maximum number of tries for a request.
 const ATTEMPTS: usize = 4;
 
-/// A GET of one object, SNMPv2c, as a datagram.
+/// Returns the datagram of an SNMPv2c GET of one object.
 #[must_use]
 pub fn get(community: &str, object: &Oid, id: i32) -> Vec<u8> {
     ask(PduKind::Get, community, object, id)
@@ -29,7 +29,7 @@ fn ask(kind: PduKind, community: &str, object: &Oid, id: i32) -> Vec<u8> {
     Message::Community { version: Version::V2c, community, body: Body::Pdu(pdu) }.emit()
 }
 
-/// One client: a socket, and the number of its last question.
+/// An SNMP client with its socket and its last request id.
 #[derive(Debug)]
 pub struct Caller {
     socket: UdpSocket,
@@ -38,10 +38,10 @@ pub struct Caller {
 }
 
 impl Caller {
-    /// A client of the agent at this address.
+    /// Creates a client for the agent at this address.
     ///
     /// # Errors
-    /// No socket is to be had.
+    /// If no socket can be opened.
     pub fn new(agent: SocketAddr, community: &str) -> Result<Self> {
         let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).context("failed to open a socket")?;
         socket.connect(agent).with_context(|| format!("failed to aim at {agent}"))?;
@@ -49,7 +49,7 @@ impl Caller {
         Ok(Self { socket, community: community.to_owned(), id: 0 })
     }
 
-    /// One GET and its answer, which must hold a value for that object.
+    /// Reads one object, which must have a value.
     ///
     /// # Errors
     /// The agent is silent, or has no such object.
@@ -63,7 +63,7 @@ impl Caller {
         }
     }
 
-    /// Everything that the agent has, but for the time since its start.
+    /// Returns all objects of the agent except its uptime.
     ///
     /// # Errors
     /// The agent is silent.
@@ -105,7 +105,7 @@ impl Caller {
     }
 }
 
-/// What the agent at this address has, in the format snmprec.
+/// Returns the objects of the agent at this address, in the format snmprec.
 ///
 /// # Errors
 /// It is silent.
@@ -113,10 +113,10 @@ pub fn table(agent: SocketAddr, community: &str) -> Result<String> {
     Ok(walk::to_snmprec(&Caller::new(agent, community)?.walk()?))
 }
 
-/// Answered GETs a second of one client for so long, from an agent that may be too busy to answer some.
+/// Returns the answered GETs per second of one client, for an agent that may be too busy to answer all.
 ///
 /// # Errors
-/// No socket is to be had.
+/// If no socket can be opened.
 pub fn answered(agent: SocketAddr, community: &str, object: &Oid, time: Duration) -> Result<f64> {
     let begun = Instant::now();
     let mut caller = Caller::new(agent, community)?;
@@ -127,7 +127,7 @@ pub fn answered(agent: SocketAddr, community: &str, object: &Oid, time: Duration
     Ok(done as f64 / begun.elapsed().as_secs_f64())
 }
 
-/// GETs a second of so many clients, each with one question at a time, for so long.
+/// Returns the GETs per second of `clients` parallel clients, each with one request at a time.
 ///
 /// # Errors
 /// The agent is silent or refuses.

@@ -1,4 +1,4 @@
-//! The result: printed, and with `--write` put into the README.
+//! The table of a benchmark's results, which is printed and, with `--write`, put into the README.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -16,7 +16,7 @@ pub struct Table {
 }
 
 impl Table {
-    /// An empty one; `name` is the program's, and marks the table's place in the README.
+    /// Creates an empty table. `name` marks its place in the README.
     pub fn new<const N: usize>(name: &'static str, head: [&str; N]) -> Self {
         Self { name, head: head.map(str::to_owned).to_vec(), rows: Vec::new(), failed: Vec::new() }
     }
@@ -26,7 +26,7 @@ impl Table {
         self.rows.push(cells.to_vec());
     }
 
-    /// A target as a cell: it says whether it is met, and [`Table::finish`] fails if it is not.
+    /// Returns the cell for a target, which shows whether it is met. [`Table::finish`] fails if it is not.
     pub fn target(&mut self, what: &str, met: bool) -> String {
         if !met {
             self.failed.push(what.to_owned());
@@ -34,7 +34,7 @@ impl Table {
         format!("{what} {}", if met { "✓" } else { "✗" })
     }
 
-    /// The table as Markdown with columns of one width.
+    /// Returns the table as Markdown, with aligned columns.
     pub fn markdown(&self) -> String {
         let width = |column: usize| {
             let cells = self.rows.iter().chain([&self.head]).filter_map(|row| row.get(column));

@@ -1,4 +1,4 @@
-//! GETs over HTTPS, over blocking sockets, counted.
+//! A load generator for HTTPS over blocking sockets.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -18,7 +18,7 @@ use crate::{PASSWORD, USER};
 /// How long an answer may take.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// One client, which keeps its connection as long as the server does.
+/// An HTTPS client that reuses its connection until the server closes it.
 #[derive(Debug)]
 pub struct Caller {
     server: SocketAddr,
@@ -27,7 +27,7 @@ pub struct Caller {
 }
 
 impl Caller {
-    /// A client of the server at this address. It takes any certificate.
+    /// Creates a client for the server at this address. It accepts any certificate.
     ///
     /// # Errors
     /// The library lacks an algorithm.
@@ -73,10 +73,10 @@ impl Caller {
     }
 }
 
-/// GETs of one resource a second, by so many clients together.
+/// Returns the GETs of one resource per second of `clients` parallel clients.
 ///
 /// # Errors
-/// One fails.
+/// If any GET fails.
 pub fn gets(server: SocketAddr, target: &str, clients: usize, time: Duration) -> Result<f64> {
     let callers: Vec<Caller> = (0..clients).map(|_| Caller::new(server)).collect::<Result<_>>()?;
     let start = Instant::now();

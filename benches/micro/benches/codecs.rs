@@ -1,4 +1,4 @@
-//! The codecs and session machines without any socket.
+//! Benchmarks of the IPMI codec and its sessions, without sockets.
 
 use std::hint::black_box;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -39,7 +39,7 @@ fn server_config() -> Arc<server::Config> {
     })
 }
 
-/// A session with one request; every datagram of it.
+/// Runs a session with one request, and returns all its datagrams.
 fn session(config: &Arc<server::Config>, cipher: u8) -> Vec<(Direction, Vec<u8>)> {
     let mut for_agent = counting();
     let mut for_bmc = counting();

@@ -1,4 +1,4 @@
-//! The SNMP codec, its security, and a walk's text, each alone.
+//! Benchmarks of the SNMP codec, its security, and the parser for the text of a walk.
 
 use std::hint::black_box;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ fn object() -> Oid {
     OBJECT.parse().expect("an object")
 }
 
-/// One GET and its answer between our own two ends; `level` none: version 2c.
+/// Our SNMP manager and agent, connected in memory. Without a security level, they use version 2c.
 struct Pair {
     agent: Agent,
     manager: Manager,
@@ -47,7 +47,7 @@ impl Pair {
         Self { agent: Agent::new(Arc::new(config)), manager }
     }
 
-    /// Asks until there is an answer; the first time an engine is discovered on the way.
+    /// Sends a GET until it is answered. The first call also discovers the engine.
     fn get(&mut self) {
         let mut random = |bytes: &mut [u8]| bytes.fill(7);
         let now = Duration::from_secs(1);

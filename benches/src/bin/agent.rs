@@ -1,4 +1,4 @@
-//! The status of one plug by whole processes: our fence agents against ClusterLabs', both at the same emulated device.
+//! Compares the run time of `status` in our fence agents and in ClusterLabs', on the same emulated device.
 
 use std::path::PathBuf;
 
@@ -22,7 +22,7 @@ struct Options {
     write: bool,
 }
 
-/// Each SNMP agent with the devices of the corpus that it is measured at, the versions that are tried, and a plug.
+/// The SNMP agents, each with its device in the corpus, the versions to measure, and a plug.
 const SNMP: &[(&str, &str, &[&str], &str)] = &[
     ("fence_apc_snmp", "apc/rpdu", &["1", "3"], "8"),
     ("fence_tripplite_snmp", "tripplite/poweralert", &["1"], "8"),
@@ -36,8 +36,8 @@ const SNMP: &[(&str, &str, &[&str], &str)] = &[
     ("fence_cisco_mds", "cisco/mds", &["2c"], "fc1/8"),
 ];
 
-/// Each console agent with the device of the corpus that it is measured at, how many ways in that has, by which of them, and a
-/// plug.
+/// The console agents, each with its device in the corpus, the number of its endpoints, the protocols to
+/// measure, and a plug.
 const CONSOLES: &[(&str, &str, usize, &[&str], &str)] = &[
     ("fence_apc", "apc/rpdu-cli", 2, &["telnet", "ssh"], "8"),
     ("fence_apc", "apc/masterswitch-menu-2", 2, &["telnet"], "8"),

@@ -1,4 +1,4 @@
-//! Property cases a second in virtual time.
+//! Measures how many cases of the property search run in a second, in virtual time.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -9,7 +9,7 @@ use fencelab_benches::table::Table;
 use fencelab_devices::corpus;
 use fencelab_suites::{AgentChoice, Plan, Suite, run_plan};
 
-/// The program has the same one.
+/// The same allocator as in `fencelab`.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -76,7 +76,7 @@ fn pairs(report: &fencelab_suites::Report) -> usize {
         .len()
 }
 
-/// How much of a core this process has used.
+/// Returns the processor time that this process has used.
 fn cpu_time() -> Result<Duration> {
     let stat = std::fs::read_to_string("/proc/self/stat").context("failed to read /proc/self/stat")?;
     let (_, fields) = stat.rsplit_once(')').context("no name in /proc/self/stat")?;

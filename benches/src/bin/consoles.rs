@@ -1,4 +1,5 @@
-//! Visits to consoles a second, by SSH against FakeNOS, and by telnet; and a thousand SSH devices: start and memory.
+//! Compares console sessions per second with FakeNOS, and measures the start and the memory of a thousand SSH
+//! devices.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -36,7 +37,7 @@ struct Options {
 
 const CLIENTS: [usize; 2] = [1, 16];
 
-/// What is visited, with its visits a second by the number of clients.
+/// One server in the comparison, with its sessions per second for each number of clients.
 struct Arm {
     name: &'static str,
     device: SocketAddr,

@@ -1,4 +1,5 @@
-//! SNMP GETs a second: ours against net-snmp's snmpd and snmpsim; and what a slow device costs its neighbours.
+//! Compares SNMP GETs per second with net-snmp's snmpd and snmpsim, and measures how a slow device affects
+//! others in its process.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -31,15 +32,16 @@ struct Options {
     write: bool,
 }
 
+/// One SNMP agent in the comparison, with its results.
 struct Arm {
     name: &'static str,
     address: SocketAddr,
-    /// GETs a second by the number of clients.
+    /// The GETs per second of each round, for each number of clients.
     rates: [Vec<f64>; 2],
 }
 
 const CLIENTS: [usize; 2] = [1, 16];
-/// sysName.0: all three have it.
+/// sysName.0, which all three agents have.
 const OBJECT: &str = "1.3.6.1.2.1.1.5.0";
 
 fn main() -> Result<()> {
@@ -100,12 +102,14 @@ fn of(arm: &Arm, place: usize) -> &[f64] {
     arm.rates.get(place).map_or(&[], Vec::as_slice)
 }
 
-/// The middle of the ratios of each round: what slows the machine down for a while slows both.
+/// Returns the median of the ratios of each round. A temporary slowdown of the machine affects both sides of
+/// a ratio.
 fn ratio(arm: &Arm, to: &Arm, place: usize) -> f64 {
     median(of(arm, place).iter().zip(of(to, place)).map(|(one, other)| one / other).collect())
 }
 
-/// The rate of a quick device in the same process as a slow one, without and with eight clients waiting for the slow one.
+/// Measures the rate of a fast device in the same process as a slow one, with and without eight clients that
+/// wait for the slow one.
 fn neighbours(
     options: &Options,
     time: Duration,
@@ -118,7 +122,8 @@ fn neighbours(
         Table::new("slow-neighbour", ["agent", "GETs/s alone", "beside a slow device", "kept", "target"]);
     for (name, address, (slow, community)) in arms {
         let quick = || snmp::answered(address, PASSWORD, object, time);
-        // All of the one before the other: questions that wait in a slow agent would be in the way of the next round.
+        // All rounds of one kind come first, because requests that wait in a slow agent would disturb the
+        // next round.
         let rounds = 0..options.rounds;
         let alone = rounds.clone().map(|_| quick()).collect::<Result<Vec<f64>>>()?;
         let beside = rounds
@@ -137,7 +142,7 @@ fn neighbours(
     table.finish(options.write)
 }
 
-/// Does something while eight clients ask a slow device, each waiting for its answer before it asks again.
+/// Runs a measurement while eight clients query a slow device, each with one request at a time.
 fn while_others_wait<T>(
     slow: SocketAddr,
     community: &str,
@@ -150,7 +155,7 @@ fn while_others_wait<T>(
             scope.spawn(|| -> Result<()> {
                 let mut caller = Caller::new(slow, community)?;
                 while !over.load(Ordering::Relaxed) {
-                    // A device that holds up all others may let it run out of patience; that is what is measured.
+                    // A device that blocks all others may cause timeouts, which is what this measures.
                     let _ = caller.get(object);
                 }
                 Ok(())

@@ -1,5 +1,5 @@
-//! Cases a minute of real agents: as the hunt plays them (many side by side, scripts warm) against one after the other and cold, in
-//! turn in one run.
+//! Compares the cases per minute of real agents in a hunt, which runs them in parallel from a warm
+//! interpreter, with sequential cold starts.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ struct Options {
     write: bool,
 }
 
-/// What an agent mostly does.
+/// An agent, and the kind of cases that it runs.
 struct Kind {
     what: &'static str,
     agent: &'static str,
@@ -61,12 +61,12 @@ const KINDS: [Kind; 3] = [
     },
 ];
 
-/// What a hunt took.
+/// The speed and the resource use of one hunt.
 struct Took {
     per_minute: f64,
-    /// How busy the machine's processors were, 0 to 1.
+    /// The load of the machine's processors, from 0 to 1.
     busy: f64,
-    /// Memory that the whole machine used more than before, at most.
+    /// The peak increase of the memory that the whole machine used.
     megabytes: u64,
 }
 
@@ -93,7 +93,7 @@ fn main() -> Result<()> {
         let alone = hunt(kind, budget, Some(1))?;
         let many = hunt(kind, budget, None)?;
         let ratio = many.per_minute / alone.per_minute.max(0.001);
-        // Where an agent sleeps, its own sleep bounds how busy it can keep anybody.
+        // An agent that sleeps limits how busy the processors can be.
         let holds = ratio >= kind.target && (many.busy >= 0.9 || !kind.options.is_empty());
         let target = table.target(&format!("≥ {} ×", kind.target), holds);
         table.row([
@@ -110,7 +110,8 @@ fn main() -> Result<()> {
     table.finish(options.write)
 }
 
-/// One hunt: the property `bounded` looks into little, so that what is counted are cases. `jobs`: so many at once, and cold.
+/// Runs one hunt for the property `bounded`, whose check is cheap, so that the cases themselves are measured.
+/// With `jobs`, it runs that many cases at once, each from a cold start.
 fn hunt(kind: &Kind, budget: Duration, jobs: Option<usize>) -> Result<Took> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus").join(kind.device);
     let mut plan = Plan::new(vec![DeviceSpec::load(&folder)?]);
@@ -153,7 +154,7 @@ fn hunt(kind: &Kind, budget: Duration, jobs: Option<usize>) -> Result<Took> {
     })
 }
 
-/// Idle and all ticks of the machine's processors (proc(5), /proc/stat).
+/// Returns the idle ticks and all ticks of the machine's processors (proc(5), /proc/stat).
 fn ticks() -> Result<(u64, u64)> {
     let text = std::fs::read_to_string("/proc/stat").context("failed to read /proc/stat")?;
     let line = text.lines().next().context("/proc/stat is empty")?;
@@ -163,7 +164,7 @@ fn ticks() -> Result<(u64, u64)> {
     Ok((idle, numbers.iter().take(8).sum()))
 }
 
-/// Kilobytes of the machine that are in use (proc(5), /proc/meminfo).
+/// Returns the kilobytes of memory that the machine uses (proc(5), /proc/meminfo).
 fn used_memory() -> Result<u64> {
     let text = std::fs::read_to_string("/proc/meminfo").context("failed to read /proc/meminfo")?;
     let field = |name: &str| {

@@ -1,5 +1,5 @@
-//! Ping-pong and streams over verbs, TCP and UDP: ours against perftest, qperf and sockperf, between two guests with soft-RoCE
-//! and on loopback.
+//! Compares latency and message rate over verbs, TCP and UDP with perftest, qperf and sockperf, on loopback
+//! and between two guests with soft-RoCE.
 
 use anyhow::Result;
 use clap::Parser;
@@ -37,14 +37,14 @@ struct Options {
     write: bool,
 }
 
-/// How far ours may be from theirs.
+/// The factor by which our figures may be worse than theirs.
 const WITHIN: f64 = 1.1;
 
-/// A subject with the tools that can measure it.
+/// One combination of transport, waiting and size, with the tools that can measure it.
 struct Row<'a> {
     subject: Subject,
     peers: Vec<&'a dyn Tool>,
-    /// By round, ours first.
+    /// The figures of each round, beginning with ours.
     measured: Vec<Vec<Figures>>,
 }
 
@@ -90,7 +90,7 @@ fn on_loopback() -> Vec<Row<'static>> {
 
 fn in_guests() -> Vec<Row<'static>> {
     let mut all = rows("rc", &["events", "polled"], &[64, 1024, 65_536], &[&Perftest, &Qperf]);
-    // A datagram of verbs has 4096 bytes at most; qperf's do not work over RoCE.
+    // A datagram of verbs has at most 4096 bytes. qperf's datagrams do not work over RoCE.
     all.extend(rows("ud", &["events", "polled"], &[64, 1024], &[&Perftest]));
     all.extend(rows("tcp", &["events"], &[64, 1024, 65_536], &[&Qperf]));
     all.extend(rows("udp", &["events"], &[64, 1024, 32_768], &[&Qperf]));
@@ -110,7 +110,7 @@ fn measure(
     for round in 0..options.rounds {
         for row in &mut rows {
             let mut tools: Vec<&dyn Tool> = std::iter::once(ours).chain(row.peers.iter().copied()).collect();
-            // In turn forwards and backwards, so that none always comes after the same other.
+            // The order alternates, so that no tool always runs after the same other one.
             let backwards = round % 2 == 1;
             if backwards {
                 tools.reverse();
@@ -158,10 +158,11 @@ fn measure(
     table.finish(options.write)
 }
 
-/// The row beside one tool: medians of each, and of the ratios of each round.
+/// Adds the row that compares ours with one tool. It has the median of each figure, and the median of the
+/// ratios of each round.
 fn show(table: &mut Table, row: &Row<'_>, place: usize, tool: &str) {
     let pairs = |of: &dyn Fn(&Figures) -> Option<f64>| -> Vec<(f64, f64)> {
-        // On a busy machine perftest says `inf` and qperf 0, which are no figures.
+        // On a busy machine, perftest prints `inf` and qperf prints 0, which are not valid figures.
         let is_figure = |value: &f64| value.is_finite() && *value > 0.0;
         let figure = |figures: Option<&Figures>| figures.and_then(of).filter(is_figure);
         let pair = |round: &Vec<Figures>| Some((figure(round.first())?, figure(round.get(place))?));

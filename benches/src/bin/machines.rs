@@ -1,4 +1,4 @@
-//! BMCs for libvirt domains: ours against virtualbmc. `benches/machines.sh` prepares both, and ends them.
+//! Compares our BMCs for libvirt domains with virtualbmc. `benches/machines.sh` prepares both and stops them.
 
 use std::net::SocketAddr;
 use std::process::{Command, Stdio};
@@ -23,7 +23,7 @@ struct Options {
 const INTERFACE: Interface = Interface::LanPlus { cipher: Some(3) };
 const COUNT: u16 = 10;
 const PATIENCE: Duration = Duration::from_secs(60);
-/// The command of each, and its first port. The other BMCs are at every second port.
+/// The command of each server, and the port of its first BMC. The other BMCs are at every second port.
 const SERVERS: [(&str, u16); 2] = [
     ("vbmcd --foreground", 7230),
     ("fencelab emulate generic/bmc --count 10 --port 6230 --nodes nodes.toml", 6230),
@@ -77,7 +77,8 @@ fn in_turn(measure: impl Fn(u16) -> Result<f64>) -> Result<[f64; 2]> {
     Ok(values.map(median))
 }
 
-/// Each server has a guest of its own, so that neither sees what the other does.
+/// Returns a client for a guest that only this server switches, so that the servers do not disturb each
+/// other.
 fn own_guest(port: u16) -> Result<Caller> {
     caller(if port == SERVERS[0].1 { port + 2 } else { port })
 }

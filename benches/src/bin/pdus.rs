@@ -1,5 +1,5 @@
-//! Ten thousand PDUs of 24 outlets in one process: how long they take to start, how much memory they need, and that each
-//! answers; snmpsim with as many devices beside them.
+//! Measures the start and the memory of ten thousand PDUs of 24 outlets in one process, and checks that each
+//! answers. snmpsim serves the same number for comparison.
 
 use std::path::PathBuf;
 use std::time::Instant;

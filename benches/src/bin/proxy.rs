@@ -1,4 +1,4 @@
-//! A round trip through the recording proxy against the direct one.
+//! Compares a round trip through the recording proxy with a direct one.
 
 use std::net::{SocketAddr, UdpSocket};
 use std::path::Path;
@@ -31,7 +31,7 @@ struct Options {
     write: bool,
 }
 
-/// Seconds of each block: direct, through the proxy, through a relay that records nothing.
+/// The seconds of each block: direct, through the proxy, and through a relay that records nothing.
 type Times = [Vec<f64>; 3];
 
 fn main() -> Result<()> {
@@ -66,7 +66,7 @@ fn main() -> Result<()> {
     table.finish(arguments.write)
 }
 
-/// Measures with three addresses: the BMC's own, the proxy's, the bare relay's.
+/// Runs a measurement with three addresses: that of the BMC, of the proxy and of the bare relay.
 fn through(
     bmc: SocketAddr,
     (user, password): (&str, &str),
@@ -125,8 +125,8 @@ fn micros(seconds: f64) -> String {
     format!("{:.0} µs", seconds * 1e6)
 }
 
-/// The least that any process between two others can do: two threads that pass datagrams on. One client; it ends with
-/// the program.
+/// Starts the simplest possible relay, which is two threads that forward the datagrams of one client. It ends
+/// with the program.
 fn bare_relay(bmc: SocketAddr) -> Result<SocketAddr> {
     let down = Arc::new(UdpSocket::bind("127.0.0.1:0").context("failed to open a socket")?);
     let up = Arc::new(UdpSocket::bind("127.0.0.1:0").context("failed to open a socket")?);

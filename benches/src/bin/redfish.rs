@@ -1,4 +1,4 @@
-//! Redfish GETs a second: ours against OpenStack's sushy-emulator, and our recorder against mitmproxy.
+//! Compares Redfish GETs per second with OpenStack's sushy-emulator, and our recorder with mitmproxy.
 
 use std::net::{SocketAddr, TcpStream};
 use std::path::PathBuf;
@@ -107,7 +107,7 @@ fn overheads(options: &Options, service: SocketAddr) -> Result<()> {
     table.finish(options.write)
 }
 
-/// The address of the first system that a service lists.
+/// Returns the path of the first system that a service lists.
 fn system(service: SocketAddr) -> Result<String> {
     let systems: Value = serde_json::from_slice(&Caller::new(service)?.get("/redfish/v1/Systems")?.body)
         .context("the list of systems is no JSON")?;

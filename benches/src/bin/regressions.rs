@@ -1,4 +1,5 @@
-//! How often `fencelab bench agent` is right about an equal agent, and about one that sleeps a tenth longer.
+//! Measures how often `fencelab bench agent` is right about an equally fast agent, and about one that sleeps
+//! a tenth longer.
 
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::process::{Command, Stdio};

@@ -1,4 +1,4 @@
-//! Whole lanplus sessions a second, each with a change of the power state: ours against `ipmi_sim`.
+//! Compares complete lanplus sessions per second with `ipmi_sim`. Each session changes the power state.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -26,6 +26,7 @@ struct Options {
     write: bool,
 }
 
+/// One BMC and cipher suite in the comparison, with its results.
 struct Arm {
     name: &'static str,
     address: SocketAddr,
@@ -33,7 +34,7 @@ struct Arm {
     suite: u8,
     /// Whether the power is changed; ipmi_sim without a script refuses that (CCh), and is asked for its status instead.
     change: bool,
-    /// Sessions a second by the number of clients.
+    /// The sessions per second of each round, for each number of clients.
     rates: [Vec<f64>; 2],
 }
 
@@ -103,7 +104,8 @@ fn rates(arm: &Arm, place: usize) -> &[f64] {
     arm.rates.get(place).map_or(&[], Vec::as_slice)
 }
 
-/// The middle of the ratios of each round: what slows the machine down for a while slows both.
+/// Returns the median of the ratios of each round. A temporary slowdown of the machine affects both sides of
+/// a ratio.
 fn ratio(arm: &Arm, to: &Arm, place: usize) -> f64 {
     median(rates(arm, place).iter().zip(rates(to, place)).map(|(one, other)| one / other).collect())
 }

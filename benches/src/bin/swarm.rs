@@ -1,4 +1,4 @@
-//! Ten thousand BMCs in one process: how long they take to start, how much memory each needs, and that each answers.
+//! Measures the start and the memory of ten thousand BMCs in one process, and checks that each answers.
 
 use std::time::Instant;
 

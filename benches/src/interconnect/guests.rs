@@ -9,31 +9,32 @@ use fencelab_guest::{Kernel, Lab, Options, Process};
 
 use super::{Machines, Serving, Subject};
 
-/// With it, RoCE carries 4096 bytes in a packet.
+/// The MTU at which RoCE carries 4096 bytes in a packet.
 const MTU: u16 = 4200;
-/// A measurement takes one or two.
+/// The first port to use. Each measurement takes one or two.
 const FIRST_PORT: u16 = 20_000;
-/// Longer than any measurement.
+/// A time limit that is longer than any measurement.
 const PATIENCE: Duration = Duration::from_secs(120);
 
-/// How long the kernel waits for the rest of a datagram, in seconds, and whether it waits for any (ip-sysctl, proc_pid_net(5)). Once a
-/// flood has filled its room with beginnings, it takes no others.
+/// Commands that shorten the time for which the kernel keeps fragments, and check whether it has any
+/// (ip-sysctl, proc_pid_net(5)). Once a flood has filled its buffer with incomplete datagrams, it accepts no
+/// others.
 const FORGETS_FRAGMENTS: &str = "echo 1 > /proc/sys/net/ipv4/ipfrag_time";
 const HAS_FORGOTTEN: &str = "until grep -q 'FRAG: inuse 0 ' /proc/net/sockstat; do sleep 0.1; done";
 
-/// Two guests.
+/// A pair of guests with soft-RoCE.
 pub struct Guests {
     lab: Lab,
     kernel: Kernel,
-    /// Nobody else listens in them.
+    /// The next unused port. No other program listens in the guests.
     next_port: Cell<u16>,
 }
 
 impl Guests {
-    /// Boots them with this program.
+    /// Boots the guests, with this `fencelab` in them.
     ///
     /// # Errors
-    /// They do not come up.
+    /// If they do not boot.
     pub fn boot(fencelab: &Path, kernel: Kernel) -> Result<Self> {
         let options = Options { kernel, mtu: MTU, patience: PATIENCE, pinned: true, ..Options::default() };
         let lab = Lab::boot(2, options.program(fencelab))?;
@@ -47,6 +48,7 @@ impl Guests {
     }
 }
 
+/// A server in a guest.
 struct Server {
     _process: Process,
 }
@@ -67,7 +69,8 @@ impl Machines for Guests {
     fn round_trips(&self, subject: Subject) -> u32 {
         match self.kernel {
             Kernel::Debian => 500,
-            // Who polls with long messages keeps its guest from them: a second is enough for some hundreds.
+            // Polling with long messages starves the guest's kernel, so a second is enough for only some
+            // hundred round trips.
             Kernel::UserMode if subject.bytes > 4096 && subject.waiting == "polled" => 1000,
             Kernel::UserMode => 4000,
         }

@@ -1,5 +1,5 @@
-//! This machine, twice: each half has a processor of its own. Where both share one, a message takes a twentieth of the time, and
-//! whether they do changes from second to second.
+//! Uses this machine as both ends, each pinned to its own processor. If both share one, a message takes a
+//! twentieth of the time, and without pinning that changes from second to second.
 
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::process::{Child, Command, Stdio};
@@ -13,16 +13,17 @@ use super::{Machines, Serving, Subject};
 /// How long a server may take until it listens.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// The loopback interface.
+/// A pair of machines that are both this one, connected by the loopback interface.
 pub struct Loopback;
 
+/// A server on this machine.
 struct Server(Child);
 
 impl Serving for Server {}
 
 impl Drop for Server {
     fn drop(&mut self) {
-        // It has ended by itself, or does so now.
+        // The process may have ended already.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }

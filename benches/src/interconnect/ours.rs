@@ -1,11 +1,11 @@
-//! `fencelab bench fabric`.
+//! Measures with `fencelab bench fabric`.
 
 use anyhow::{Context, Result};
 use serde_json::Value;
 
 use super::{Figures, Machines, Serving, Subject, Tool};
 
-/// Our bench, with its nodes on these machines.
+/// `fencelab bench fabric` as a measuring tool, with a node on each machine.
 pub struct Ours<'a> {
     program: String,
     nodes: Vec<String>,
@@ -13,10 +13,10 @@ pub struct Ours<'a> {
 }
 
 impl<'a> Ours<'a> {
-    /// With a node on each machine.
+    /// Starts a node on each machine.
     ///
     /// # Errors
-    /// One cannot be started.
+    /// If a node cannot be started.
     pub fn with_nodes(program: &str, machines: &'a dyn Machines) -> Result<Self> {
         let mut nodes = Vec::new();
         let mut servers = Vec::new();

@@ -1,22 +1,23 @@
-//! `ib_send_lat` and `ib_send_bw` of perftest.
+//! Measures with perftest's `ib_send_lat` and `ib_send_bw`.
 
 use anyhow::Result;
 
 use super::{Figures, Machines, Subject, Tool};
 
-/// perftest.
+/// perftest as a measuring tool.
 pub struct Perftest;
 
-/// Longer than any measurement, in seconds.
+/// A time limit in seconds that is longer than any measurement.
 const PATIENCE: u32 = 20;
 
 impl Perftest {
-    /// The last line of figures that a client says, by its columns; none where it hangs, as by events it may.
+    /// Runs a server and a client, and returns the columns of the client's last line of figures. There are
+    /// none if it hangs, which can happen when it waits for events.
     fn run(machines: &dyn Machines, program: &str, count: u32, subject: Subject) -> Result<Vec<f64>> {
         let port = machines.port()?;
         let connection = subject.transport.to_uppercase();
         let events = if subject.waiting == "events" { " -e" } else { "" };
-        // Buffers for all of them: datagrams that find none are lost, and the server waits for them for ever.
+        // Each datagram needs a buffer. Otherwise it is lost, and the server never ends.
         let line = format!(
             "{program} -d rxe0 -F -p {port} -c {connection} -n {count} -r {} -s {}{events}",
             count.max(512),
@@ -25,7 +26,7 @@ impl Perftest {
         let server: Vec<&str> = line.split(' ').collect();
         let _server = machines.serve(1, &server, Some(port))?;
         let there = machines.address(1);
-        // A datagram that is lost leaves both waiting for it after they have said their figures.
+        // After a lost datagram, both print their figures and then keep waiting for it.
         let client = format!("timeout {PATIENCE} {line} {there} || test $? -ge 124");
         let said = machines.run(0, &["sh", "-c", &client])?;
         Ok(columns(&said, subject.bytes).unwrap_or_else(|| {
@@ -35,7 +36,7 @@ impl Perftest {
     }
 }
 
-/// The columns behind the number of bytes.
+/// Returns the columns after the number of bytes.
 fn columns(said: &str, bytes: usize) -> Option<Vec<f64>> {
     let numbers =
         |line: &str| line.split_whitespace().map(|word| word.parse().ok()).collect::<Option<Vec<f64>>>();

@@ -1,10 +1,10 @@
-//! qperf: TCP, UDP and RC.
+//! Measures TCP, UDP and RC with qperf.
 
 use anyhow::{Context, Result};
 
 use super::{Figures, Machines, Subject, Tool};
 
-/// qperf.
+/// qperf as a measuring tool.
 pub struct Qperf;
 
 impl Tool for Qperf {
@@ -36,7 +36,7 @@ impl Tool for Qperf {
     }
 }
 
-/// A figure in seconds, or in bytes a second.
+/// Parses a figure of the output, in seconds or in bytes per second.
 fn value(said: &str, name: &str) -> Option<f64> {
     let line = said.lines().find(|line| line.split('=').next().is_some_and(|own| own.trim() == name))?;
     let mut words = line.split('=').nth(1)?.split_whitespace();

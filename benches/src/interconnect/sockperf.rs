@@ -1,10 +1,10 @@
-//! sockperf's ping-pong: TCP and UDP.
+//! Measures the latency of TCP and UDP with sockperf.
 
 use anyhow::{Context, Result};
 
 use super::{Figures, Machines, Subject, Tool};
 
-/// sockperf.
+/// sockperf as a measuring tool.
 pub struct Sockperf;
 
 impl Tool for Sockperf {

@@ -1,4 +1,4 @@
-//! What an event costs in the flight recorder, and what the recorder costs `emulate`.
+//! Measures the cost of an event in the flight recorder, and the cost of the recorder for `emulate`.
 
 use std::process::Command;
 use std::time::{Duration, Instant};
