@@ -3,6 +3,9 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use fencelab_base::position::TextPosition;
+use fencelab_base::spelling::EditMetric;
+
 /// An error in a device folder. Shown as `file:line:column: what; mend`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Error {
@@ -49,20 +52,9 @@ impl Error {
         what: impl Into<String>,
         mend: Option<String>,
     ) -> Self {
-        Self { file: file.to_owned(), position: Some(position(text, byte)), what: what.into(), mend }
+        let TextPosition { line, column } = TextPosition::from_offset(text, byte);
+        Self { file: file.to_owned(), position: Some((line, column)), what: what.into(), mend }
     }
-}
-
-/// Line and column (in characters), both from 1, of a byte.
-fn position(text: &str, byte: usize) -> (usize, usize) {
-    let mut end = byte.min(text.len());
-    while !text.is_char_boundary(end) {
-        end -= 1;
-    }
-    let before = text.get(..end).unwrap_or_default();
-    let line = before.matches('\n').count() + 1;
-    let column = before.rsplit('\n').next().unwrap_or_default().chars().count() + 1;
-    (line, column)
 }
 
 /// The candidate nearest to `word`, if it is near enough to be a slip of the pen.
@@ -91,20 +83,8 @@ pub(crate) fn suggest<'a>(
 
 /// Levenshtein distance in characters; words are cut at 64 so that a hostile file costs nothing.
 fn distance(a: &str, b: &str) -> usize {
-    let b: Vec<char> = b.chars().take(64).collect();
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, a) in a.chars().take(64).enumerate() {
-        let mut left = i + 1;
-        let mut next = Vec::with_capacity(row.len());
-        next.push(left);
-        for (pair, b) in row.windows(2).zip(&b) {
-            let [diagonal, above] = pair else { continue };
-            left = (left + 1).min(above + 1).min(diagonal + usize::from(a != *b));
-            next.push(left);
-        }
-        row = next;
-    }
-    row.last().copied().unwrap_or_default()
+    let cut = |word: &str| word.chars().take(64).collect::<String>();
+    EditMetric::Levenshtein.distance(&cut(a), &cut(b))
 }
 
 #[cfg(test)]
@@ -121,13 +101,5 @@ mod tests {
             Some("chassis-control")
         );
         assert_eq!(nearest("zzz", ["chassis-control"]), None);
-    }
-
-    #[test]
-    fn positions_count_characters() {
-        assert_eq!(position("äb\ncd", 0), (1, 1));
-        assert_eq!(position("äb\ncd", 2), (1, 2));
-        assert_eq!(position("äb\ncd", 4), (2, 1));
-        assert_eq!(position("äb\ncd", 99), (2, 3));
     }
 }

@@ -3,7 +3,8 @@
 use std::io::{self, Cursor, Read};
 use std::path::{Path, PathBuf};
 
-use fencelab_transcript::{self as transcript, Transcript, Whole};
+use fencelab_base::input::Whole;
+use fencelab_transcript::{self as transcript, Transcript};
 
 use crate::corpus::Corpus;
 
@@ -51,7 +52,7 @@ impl Folder {
         let path = self.path.join(name);
         let about = |source| transcript::Error::Io { doing: "read", path: path.clone(), source };
         let bytes = self.read(name).map_err(about)?;
-        Transcript::read(path.display().to_string(), &*transcript::encoding::to_utf8(&bytes))
+        Transcript::read(path.display().to_string(), &*fencelab_base::encoding::to_utf8(&bytes))
     }
 
     /// Returns its path, unless it is inside the program.
@@ -72,7 +73,7 @@ impl Folder {
             }
         }
         let main = self.read("device.toml").unwrap_or_default();
-        let table = transcript::encoding::decode(&main).text.parse().unwrap_or_default();
+        let table = fencelab_base::encoding::decode(&main).text.parse().unwrap_or_default();
         // Texts such as "/dev/null" or "." are no files of the folder.
         let is_file = |name: &String| match self.directory() {
             Some(folder) => Path::new(name).is_relative() && folder.join(name).is_file(),

@@ -103,7 +103,7 @@ pub(crate) fn read(folder: &Folder) -> Result<(PathBuf, String), Error> {
         let what = format!("the file has {size} bytes; the limit is {FILE_LIMIT}");
         return Err(Error::of_file(&file, what, None));
     }
-    let text = fencelab_transcript::encoding::decode(&folder.read(NAME).map_err(about)?).text;
+    let text = fencelab_base::encoding::decode(&folder.read(NAME).map_err(about)?).text;
     Ok((file, text))
 }
 

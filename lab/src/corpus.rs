@@ -8,7 +8,7 @@ use fencelab_devices::DeviceSpec;
 use fencelab_devices::corpus::Corpus;
 use fencelab_recorder::import::{Kind, recognise};
 use fencelab_suites::{Expected, quoted};
-use fencelab_transcript::Whole;
+use fencelab_base::input::Whole;
 
 use crate::exit::{Exit, Failure, OrExit};
 

@@ -24,12 +24,11 @@ pub(crate) struct Bytes {
 
 impl Bytes {
     pub(crate) fn new(of: &'static str, bytes: &[u8], marked: Range<usize>) -> Self {
-        let hex: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
         // Each byte takes three characters, except the last.
         let from = marked.start.min(bytes.len());
         let to = marked.end.min(bytes.len());
         let mark = if from < to { from * 3..to * 3 - 1 } else { 0..0 };
-        Self { of, hex: hex.join(" "), mark }
+        Self { of, hex: fencelab_base::hex::encode_spaced(bytes), mark }
     }
 }
 

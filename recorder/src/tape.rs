@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use fencelab_transcript::atomic::{self, AtomicFile};
+use fencelab_base::atomic::{self, AtomicFile};
 use fencelab_transcript::joined::{JoinedLine, LineJoiner, SecretParts};
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::{Scan, Secret};

@@ -3,6 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
+use fencelab_base::hex;
+
 /// Bytes as they were on the wire. A redacted one is `None`, so the width of a field is kept.
 ///
 /// Written as lower-case hex without blanks; a redacted byte is `xx`.
@@ -90,18 +92,11 @@ impl FromStr for Bytes {
     fn from_str(text: &str) -> Result<Self, HexError> {
         let pairs = text.as_bytes().chunks(2).enumerate().map(|(place, pair)| match pair {
             b"xx" => Ok(None),
-            [high, low] => match (digit(*high), digit(*low)) {
-                (Some(high), Some(low)) => Ok(Some(high << 4 | low)),
-                _ => Err(HexError::Digit(place)),
-            },
+            [_, _] => hex::decode_byte(pair).map(Some).ok_or(HexError::Digit(place)),
             _ => Err(HexError::Odd),
         });
         pairs.collect::<Result<_, _>>().map(Self)
     }
-}
-
-fn digit(ascii: u8) -> Option<u8> {
-    char::from(ascii).to_digit(16).and_then(|d| u8::try_from(d).ok())
 }
 
 #[cfg(test)]

@@ -4,13 +4,10 @@
 //! described for people (and for other implementations) in `FORMAT.md` beside this crate.
 //!
 //! * [`Transcript`] holds a whole file; [`Reader`] and [`Writer`] stream one; what a [`Saver`] writes appears whole or not at all.
-//! * [`atomic`] replaces files and folders as a whole.
-//! * [`encoding`] reads text files in whatever encoding they were saved.
 //! * [`fmt`] is the canonical form, so that a review diff stays small.
 //! * [`lint`] says what is wrong with a file, where, and how to mend it.
 //! * [`redact`] replaces secrets by placeholders; [`scan`] refuses what still holds one; [`review`] lists both.
 //! * [`joined`] finds the secrets that are spread over several events.
-//! * [`Whole`] reads whole files, each kind up to its limit.
 //! * [`turns`] makes turns of the chunks of a stream, and hides the passwords that are typed in it.
 //!
 //! ```
@@ -26,11 +23,9 @@
 //! # Ok::<(), fencelab_transcript::Error>(())
 //! ```
 
-pub mod atomic;
 mod bytes;
 mod decode;
 mod encode;
-pub mod encoding;
 mod error;
 pub mod fmt;
 mod header;
@@ -47,18 +42,18 @@ mod text;
 mod transcript;
 pub mod turns;
 mod version;
-pub mod whole;
 mod writer;
 
 pub use bytes::{Bytes, HexError};
 pub use error::{Error, Place};
+pub use fencelab_base::input::{self as whole, Whole};
+pub use fencelab_base::{atomic, encoding};
 pub use header::{DeviceIdentity, Header, LinkInfo, Speaker};
 pub use model::{Body, Event, Kind, Mark, Side};
 pub use reader::Reader;
 pub use saver::Saver;
 pub use transcript::Transcript;
 pub use version::Version;
-pub use whole::Whole;
 pub use writer::Writer;
 
 /// A JSON object that keeps the order of its fields.

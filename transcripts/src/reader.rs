@@ -4,8 +4,10 @@ use std::fs::File;
 use std::io::BufRead;
 use std::path::Path;
 
+use fencelab_base::encoding;
+
 use crate::text::Lines;
-use crate::{Error, Event, Header, decode, encoding};
+use crate::{Error, Event, Header, decode};
 
 /// Reads a transcript event by event, without holding the whole.
 ///

@@ -3,7 +3,8 @@
 use std::io::{self, BufWriter, IntoInnerError};
 use std::path::{Path, PathBuf};
 
-use crate::atomic::{self, AtomicFile};
+use fencelab_base::atomic::{self, AtomicFile};
+
 use crate::scan::Scan;
 use crate::{Error, Event, Header, Writer};
 

@@ -3,10 +3,9 @@
 use std::io::{BufRead, Read};
 use std::path::PathBuf;
 
-use crate::error::{Error, Place};
+use fencelab_base::input::LINE_BYTES_MAX;
 
-/// A line longer than this is refused: no event of a fencing device comes near.
-pub(crate) const LINE_BYTES_MAX: u64 = 16 << 20;
+use crate::error::{Error, Place};
 
 /// Reads the lines of a source one by one, with their numbers.
 pub(crate) struct Lines<R> {

@@ -3,8 +3,10 @@
 use std::io::BufRead;
 use std::path::Path;
 
+use fencelab_base::input::Whole;
+
 use crate::scan::Scan;
-use crate::{Error, Event, Header, Reader, Saver, Whole, encode};
+use crate::{Error, Event, Header, Reader, Saver, encode};
 
 /// A header and its events.
 #[derive(Clone, Debug, PartialEq)]

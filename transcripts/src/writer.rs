@@ -3,8 +3,9 @@
 use std::io::{self, Write};
 use std::path::PathBuf;
 
+use fencelab_base::input::LINE_BYTES_MAX;
+
 use crate::scan::Scan;
-use crate::text::LINE_BYTES_MAX;
 use crate::{Error, Event, Header, encode};
 
 /// Writes a transcript as it happens: the header first, then one event a line, each flushed, so

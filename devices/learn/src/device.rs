@@ -97,7 +97,7 @@ impl Learned {
             files.push((name, recorded.as_bytes()));
         }
         files.push((DESCRIPTION, self.toml.as_bytes()));
-        fencelab_transcript::atomic::write_folder(folder, &files)
+        fencelab_base::atomic::write_folder(folder, &files)
     }
 }
 

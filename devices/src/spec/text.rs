@@ -116,18 +116,9 @@ impl<'de, E: Deserialize<'de>, T: Deserialize<'de>> Deserialize<'de> for ListOr<
 
 /// Bytes of hexadecimal text; blanks are free.
 pub(crate) fn hex(text: &str) -> Result<Vec<u8>, String> {
-    let digits: Vec<u8> = text
-        .chars()
-        .filter(|c| !c.is_whitespace() && *c != '-' && *c != ':')
-        .map(|c| {
-            c.to_digit(16)
-                .and_then(|digit| u8::try_from(digit).ok())
-                .ok_or_else(|| format!("`{c}` is no hexadecimal digit"))
-        })
-        .collect::<Result<_, _>>()?;
-    let pairs = digits.chunks_exact(2);
-    if !pairs.remainder().is_empty() {
-        return Err("an odd number of hexadecimal digits".to_owned());
+    let digits = text.replace(|c: char| c.is_whitespace() || c == '-' || c == ':', "");
+    if let Some(c) = digits.chars().find(|c| !c.is_ascii_hexdigit()) {
+        return Err(format!("`{c}` is no hexadecimal digit"));
     }
-    Ok(pairs.map(|pair| pair.iter().fold(0, |byte, digit| byte << 4 | digit)).collect())
+    fencelab_base::hex::decode(digits.as_bytes()).ok_or_else(|| "an odd number of hexadecimal digits".to_owned())
 }

@@ -166,7 +166,7 @@ impl TestPlan {
 
     fn digest(&self) -> String {
         let cases = format!("{:?}", self.schedule.runs().collect::<Vec<_>>());
-        data_encoding::HEXLOWER.encode(&self.sources.clone().chain_update(cases).finalize())
+        fencelab_base::hex::encode(&self.sources.clone().chain_update(cases).finalize())
     }
 
     /// Allows the plan for one hour, and returns its id.

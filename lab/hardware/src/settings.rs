@@ -2,8 +2,10 @@
 
 use std::path::Path;
 
+use fencelab_base::position::TextPosition;
 use fencelab_devices::spec::PlantSpec;
-use fencelab_transcript::{Whole, encoding};
+use fencelab_base::input::Whole;
+use fencelab_base::encoding;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -14,20 +16,14 @@ pub(crate) fn read(path: &Path) -> Result<String, Error> {
     let bytes = Whole::Settings
         .read(path)
         .map_err(|error| Error::Input(format!("cannot read {}: {error}", path.display())))?;
-    Ok(encoding::decode(&bytes).text.replace("\r\n", "\n").replace('\r', "\n"))
+    Ok(encoding::decode_with_unix_lines(&bytes))
 }
 
 /// Reads TOML. An error does not quote its line, where somebody may have put a password.
 pub(crate) fn parse<T: DeserializeOwned>(path: &Path, text: &str) -> Result<T, Error> {
     toml::from_str(text).map_err(|error| {
-        let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
-        let column = before.rsplit('\n').next().unwrap_or_default().chars().count() + 1;
-        Error::Input(format!(
-            "{}:{}:{column}: {}",
-            path.display(),
-            before.split('\n').count(),
-            error.message().trim()
-        ))
+        let position = TextPosition::from_span(text, error.span());
+        Error::Input(format!("{}:{position}: {}", path.display(), error.message().trim()))
     })
 }
 

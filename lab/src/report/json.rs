@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context, anyhow, ensure};
 use fencelab_suites::{Finding, Report, Suite, Verdict};
-use fencelab_transcript::Whole;
+use fencelab_base::input::Whole;
 use serde::{Deserialize, Serialize};
 
 use super::{advice, marked_dialogue, similarities};

@@ -5,10 +5,11 @@ use std::io::{self, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use fencelab_transcript::encoding::to_utf8;
+use fencelab_base::encoding::to_utf8;
 use fencelab_transcript::fmt::canonical;
 use fencelab_transcript::scan::Scan;
-use fencelab_transcript::{Saver, Whole, Writer};
+use fencelab_base::input::Whole;
+use fencelab_transcript::{Saver, Writer};
 
 use crate::exit::{Exit, Failure, OrExit};
 use crate::{input, output};

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use fencelab_devices::DeviceSpec;
-use fencelab_transcript::Whole;
-use fencelab_transcript::encoding::to_utf8;
+use fencelab_base::input::Whole;
+use fencelab_base::encoding::to_utf8;
 use fencelab_transcript::lint::{self, Rules, Severity};
 use fencelab_transcript::redact::is_secret_field;
 use fencelab_transcript::review::Review;

@@ -65,7 +65,7 @@ fn write_pages(command: &Command, dir: &Path) -> io::Result<()> {
     if name != PROGRAM {
         write!(page, ".SH SEE ALSO\n.BR {PROGRAM} (1)\n")?;
     }
-    fencelab_transcript::atomic::write(&dir.join(man.get_filename()), &page)
+    fencelab_base::atomic::write(&dir.join(man.get_filename()), &page)
 }
 
 /// Converts the text below the options of `--help` into sections of a man page.

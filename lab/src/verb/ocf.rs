@@ -151,7 +151,7 @@ pub(crate) fn run(args: &OcfArgs) -> Result<Exit, Failure> {
         is_stopped: &|| stop.is_asked(),
         progress: &progress,
     };
-    let mut outcomes = fencelab_host::side_by_side(jobs, (1..).zip(&recipes), |(number, recipe)| {
+    let mut outcomes = fencelab_base::parallel::map(jobs, (1..).zip(&recipes), |(number, recipe)| {
         if !stop.is_asked() {
             bar.suspend(|| tell(format!("testing {} ({number} of {})", recipe.name(), recipes.len())));
         }

@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 use anyhow::anyhow;
 use clap::Args;
 use fencelab_recorder::fabric::Counter;
-use fencelab_transcript::{Header, Reader, Side, encoding};
+use fencelab_base::encoding;
+use fencelab_transcript::{Header, Reader, Side};
 use serde::de::IgnoredAny;
 
 use crate::dialogue::{self, Line};

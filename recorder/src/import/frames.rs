@@ -12,7 +12,7 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use bytes::Source;
-use fencelab_transcript::whole::packed;
+use fencelab_base::input::packed;
 
 /// One captured packet.
 pub(super) struct Packet<'a> {

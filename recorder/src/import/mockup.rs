@@ -5,7 +5,7 @@ use std::path::Path;
 
 use fencelab_secrets::fields::{Finder, Syntax};
 use fencelab_secrets::{Masker, PLACEHOLDER, Review, audit};
-use fencelab_transcript::encoding::decode;
+use fencelab_base::encoding::decode;
 use fencelab_transcript::scan::Scan;
 use serde_json::Value;
 

@@ -1,6 +1,6 @@
 //! Detects the format of a file from its contents.
 
-use fencelab_transcript::encoding::{to_utf8, with_line_feeds};
+use fencelab_base::encoding::{to_utf8, with_line_feeds};
 use fencelab_wire::snmp::walk;
 
 use super::{console, frames, har};

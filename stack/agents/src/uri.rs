@@ -94,7 +94,7 @@ fn unescape(segment: &str) -> Vec<u8> {
     let mut bytes = Vec::new();
     while let [first, after @ ..] = rest {
         let digits = after.get(..2).filter(|_| *first == b'%');
-        let escaped = digits.and_then(|digits| data_encoding::HEXLOWER_PERMISSIVE.decode(digits).ok());
+        let escaped = digits.and_then(fencelab_base::hex::decode);
         rest = after.get(if escaped.is_some() { 2 } else { 0 }..).unwrap_or_default();
         bytes.extend(escaped.unwrap_or_else(|| vec![*first]));
     }

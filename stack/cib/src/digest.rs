@@ -45,7 +45,7 @@ impl Element {
 }
 
 fn md5(text: &str) -> String {
-    data_encoding::HEXLOWER.encode(&Md5::digest(text))
+    fencelab_base::hex::encode(&Md5::digest(text))
 }
 
 #[cfg(test)]

@@ -5,8 +5,9 @@ use std::io::{self, Read, Write};
 use std::path::Path;
 
 use anyhow::{Context, anyhow, bail};
-use fencelab_transcript::atomic::{self, AtomicFile};
-use fencelab_transcript::{encoding, whole};
+use fencelab_base::atomic::{self, AtomicFile};
+use fencelab_base::position::TextPosition;
+use fencelab_base::{encoding, input};
 use serde::de::DeserializeOwned;
 
 const MIB_MAX: u64 = 64;
@@ -31,10 +32,10 @@ pub fn text_of(stream: impl Read) -> anyhow::Result<String> {
     if stream.take((MIB_MAX << 20) + 1).read_to_end(&mut bytes)? as u64 > MIB_MAX << 20 {
         bail!("it is larger than the limit of {MIB_MAX} MiB");
     }
-    if let Some(reason) = whole::packed(&bytes) {
+    if let Some(reason) = input::packed(&bytes) {
         bail!(reason);
     }
-    Ok(encoding::decode(&bytes).text.replace("\r\n", "\n").replace('\r', "\n"))
+    Ok(encoding::decode_with_unix_lines(&bytes))
 }
 
 /// Reads a TOML file. An error quotes neither a line nor a value, because those may hold a password.
@@ -47,7 +48,7 @@ pub fn settings<T: DeserializeOwned>(path: &Path) -> anyhow::Result<T> {
 
 fn parse<T: DeserializeOwned>(text: &str) -> anyhow::Result<T> {
     toml::from_str(text).map_err(|error| {
-        let line = text.get(..error.span().unwrap_or_default().start).unwrap_or_default().split('\n').count();
+        let line = TextPosition::from_span(text, error.span()).line;
         match error.message().rsplit_once(", expected ") {
             Some((found, wanted)) if found.starts_with("invalid type") => {
                 anyhow!("line {line}: the value must be {wanted}")

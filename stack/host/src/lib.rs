@@ -10,4 +10,5 @@ pub mod terminal;
 mod threads;
 
 pub use program::{daemon, exit_code};
-pub use threads::{Limit, side_by_side};
+pub use threads::Limit;
+pub use fencelab_base::parallel::map as side_by_side;

@@ -42,29 +42,6 @@ impl Limit {
     }
 }
 
-/// Works on up to `threads` items at the same time, and returns the results in the order of the items.
-pub fn side_by_side<T, R: Send>(
-    threads: usize,
-    items: impl Iterator<Item = T> + Send,
-    work: impl Fn(T) -> R + Sync,
-) -> Vec<R> {
-    let items = Mutex::new(items.enumerate());
-    let share = || {
-        std::iter::from_fn(|| items.lock().ok()?.next())
-            .map(|(at, item)| (at, work(item)))
-            .collect::<Vec<_>>()
-    };
-    let mut results: Vec<_> = std::thread::scope(|scope| {
-        let running: Vec<_> = (0..threads).map(|_| scope.spawn(share)).collect();
-        running
-            .into_iter()
-            .flat_map(|thread| thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
-            .collect()
-    });
-    results.sort_by_key(|(at, _)| *at);
-    results.into_iter().map(|(_, result)| result).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::Barrier;
@@ -77,7 +54,7 @@ mod tests {
         let limit = Limit::new(3);
         let all_places_taken = Barrier::new(3);
         let running = AtomicUsize::new(0);
-        let seen = side_by_side(300, 0..300, |_| {
+        let seen = fencelab_base::parallel::map(300, 0..300, |_| {
             limit.run(|| {
                 let seen = running.fetch_add(1, SeqCst) + 1;
                 all_places_taken.wait();

@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use fencelab_host::command;
 use fencelab_quorum::conf::Section;
-use fencelab_transcript::atomic::{self, AtomicFile};
+use fencelab_base::atomic::{self, AtomicFile};
 use nix::sys::signal::{SigSet, Signal};
 
 use crate::node::{self, PROBLEMS};
@@ -69,7 +69,7 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<String> {
     let interrupt = SigSet::from(Signal::SIGINT);
     interrupt.thread_block()?;
     let interrupted = std::thread::spawn(move || interrupt.wait());
-    let nodes = BTreeMap::from_iter(fencelab_host::side_by_side(names.len(), names.into_iter(), |name| {
+    let nodes = BTreeMap::from_iter(fencelab_base::parallel::map(names.len(), names.into_iter(), |name| {
         let mut files = Files::new();
         let result = ask(options, &name, &mut files, |elapsed| elapsed > limit || interrupted.is_finished());
         eprintln!("{name} has sent {} files.", files.len());

@@ -1,4 +1,4 @@
-//! The product replaces files only through `fencelab_transcript::atomic`, so that a failed write loses nothing.
+//! The product replaces files only through `fencelab_base::atomic`, so that a failed write loses nothing.
 
 use crate::workspace::{files, read};
 
@@ -7,7 +7,7 @@ const REPLACING: [&str; 5] = ["fs::write(", "fs::copy(", "File::create(", ".trun
 
 /// The beginnings of paths that may use such calls, and why.
 const EXCEPTIONS: &[(&str, &str)] = &[
-    ("transcripts/src/atomic", "the mechanism itself"),
+    ("stack/base/src/atomic", "the mechanism itself"),
     ("benches/", "not a part of the product"),
     ("xtask/", "not a part of the product"),
     ("lab/build.rs", "a file of the build"),
@@ -45,6 +45,6 @@ fn files_are_replaced_by_one_mechanism() {
     }
     assert!(
         found.is_empty(),
-        "use fencelab_transcript::atomic, or add an exception with its reason: {found:#?}"
+        "use fencelab_base::atomic, or add an exception with its reason: {found:#?}"
     );
 }

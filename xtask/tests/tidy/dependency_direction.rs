@@ -6,8 +6,12 @@ use serde_json::Value;
 
 use crate::workspace::{files, metadata, read};
 
-/// Each crate of ours and the crates of ours that it may use in its normal build.
+/// The crate that every crate may use.
+const BASE: &str = "fencelab-base";
+
+/// Each crate of ours and the crates of ours that it may use in its normal build, besides [`BASE`].
 const ALLOWED: &[(&str, &[&str])] = &[
+    (BASE, &[]),
     ("fencelab-secrets", &[]),
     ("fencelab-transcript", &["fencelab-secrets"]),
     ("fencelab-wire", &["fencelab-secrets"]),
@@ -15,7 +19,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("fencelab-link", &["fencelab-ssh", "fencelab-wire"]),
     ("fencelab-blackbox", &[]),
     ("fencelab-fenced", &["fencelab-process", "fencelab-blackbox", "fencelab-cib", "fencelab-host"]),
-    ("fencelab-host", &["fencelab-process", "fencelab-blackbox", "fencelab-transcript"]),
+    ("fencelab-host", &["fencelab-process", "fencelab-blackbox"]),
     ("fencelab-cib", &["fencelab-secrets", "fencelab-host"]),
     ("fencelab-check", &["fencelab-cib", "fencelab-fenced", "fencelab-host", "fencelab-quorum"]),
     ("fencelab-quorum", &["fencelab-host"]),
@@ -29,7 +33,6 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "fencelab-cib",
             "fencelab-host",
             "fencelab-quorum",
-            "fencelab-transcript",
         ],
     ),
     ("fencelab-simulation", &[]),
@@ -159,7 +162,7 @@ fn no_crate_uses_one_that_the_design_does_not_allow() {
         let may = allowed
             .get(package.as_str())
             .unwrap_or_else(|| panic!("{package} is new: give it its place in the design and in this test"));
-        for used in uses {
+        for used in uses.into_iter().filter(|used| used != BASE) {
             assert!(may.contains(&used.as_str()), "{package} uses {used}, which the design does not allow");
         }
     }
@@ -177,7 +180,7 @@ fn every_crate_of_the_design_is_there() {
 #[test]
 fn sans_io_crates_name_no_clock_and_no_socket() {
     let folders =
-        ["stack/secrets/src", "stack/wire/src", "devices/src", "devices/learn/src", "transcripts/src"];
+        ["stack/secrets/src", "stack/wire/src", "devices/src", "devices/learn/src", "transcripts/src", "stack/base/src"];
     for file in folders.iter().flat_map(|folder| files(folder, ".rs")) {
         let text = read(&file);
         for banned in ["Instant::now", "SystemTime::now", "UdpSocket", "TcpStream", "TcpListener"] {

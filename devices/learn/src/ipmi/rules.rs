@@ -171,10 +171,10 @@ pub(super) fn others(recordings: &[Recording], notes: &mut Vec<Note>) -> Vec<Rul
                 }
                 _ => continue,
             };
-            let data: Vec<String> = exchange.request.data.iter().map(|byte| format!("{byte:02x}")).collect();
+            let data = fencelab_base::hex::encode_spaced(&exchange.request.data);
             let on = match data.is_empty() || alike {
                 true => format!("command = {command}"),
-                false => format!("command = {command}, data = \"{}\"", data.join(" ")),
+                false => format!("command = {command}, data = \"{data}\""),
             };
             let rule = Rule { on, answer, more: Vec::new(), source: place.clone() };
             if !rules.iter().any(|known: &Rule| known.on == rule.on) {

@@ -14,6 +14,7 @@ use crate::ipmi::power;
 use crate::ipmi::power::{History, PLUG};
 use crate::ipmi::rules::Rule;
 use crate::timing;
+use fencelab_base::hex;
 use fencelab_devices::Power;
 use fencelab_devices::duration;
 
@@ -138,7 +139,7 @@ fn access(text: &mut String, access: &Access) {
         let _ = writeln!(text, "oem = {{ id = {oem}, aux = {aux} }}");
     }
     if let Some(guid) = &access.guid {
-        let _ = writeln!(text, "guid = \"{}\"", hex(guid));
+        let _ = writeln!(text, "guid = \"{}\"", hex::encode_spaced(guid));
     }
     if let Some(id) = &access.device_id {
         let firmware =
@@ -170,7 +171,7 @@ fn states(text: &mut String, history: &History, shapes: bool) {
     };
     for (power, bit) in [(Power::On, "01"), (Power::Off, "00")] {
         let (seen, source) = match history.shape(power).filter(|_| shapes) {
-            Some((data, place)) => (format!("data = \"{}\"", hex(data)), place.to_string()),
+            Some((data, place)) => (format!("data = \"{}\"", hex::encode_spaced(data)), place.to_string()),
             None => (format!("mask = \"01\", data = \"{bit}\""), "IPMI 2.0, table 28-3".to_owned()),
         };
         state(&format!("power-{power}"), &power.to_string(), &seen, &source);
@@ -200,10 +201,6 @@ pub(super) fn has_shapes(history: &History) -> bool {
     };
     let shapes: BTreeSet<Vec<u8>> = [Power::On, Power::Off].into_iter().filter_map(without_power).collect();
     shapes.len() > 1
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(" ")
 }
 
 /// Measures the delay of each kind of Chassis Control.

@@ -51,7 +51,7 @@ pub(crate) fn code(value: &Value) -> String {
     match value {
         Value::OctetString(bytes) => match std::str::from_utf8(bytes) {
             Ok(text) if !text.chars().any(char::is_control) => text.to_owned(),
-            _ => bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(" "),
+            _ => fencelab_base::hex::encode_spaced(bytes),
         },
         Value::ObjectId(object) => object.to_string(),
         Value::IpAddress([a, b, c, d]) => format!("{a}.{b}.{c}.{d}"),

@@ -94,7 +94,7 @@ fn is_plain_target(target: &str) -> bool {
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~!$&'()*+,=:@".contains(&byte);
     let is_plain_escape = |rest: &str| {
-        let byte = rest.get(..2).and_then(|digits| u8::from_str_radix(digits, 16).ok());
+        let byte = rest.as_bytes().get(..2).and_then(fencelab_base::hex::decode_byte);
         byte.is_some_and(|byte| b" #!$&'()*+,=:@".contains(&byte) || !byte.is_ascii())
     };
     path.starts_with('/')

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use data_encoding::{BASE64, HEXLOWER};
+use data_encoding::BASE64;
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_wire::http::{Request, Response, without_secrets};
 use regex::Captures;
@@ -155,7 +155,7 @@ impl Service {
                 }
                 let mut bytes = [0; 16];
                 (context.random)(&mut bytes);
-                let token = HEXLOWER.encode(&bytes);
+                let token = fencelab_base::hex::encode(&bytes);
                 context.secrets.push(token.clone());
                 given.insert("token".to_owned(), token.clone());
                 if self.tokens.len() >= LOGINS_MAX {

@@ -15,6 +15,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fencelab_base::hex;
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::bridge::Carried;
 use fencelab_wire::ipmi::command::number;
@@ -435,7 +436,7 @@ pub fn request_text(request: &Request) -> String {
     match op::of(request) {
         Op::Command(command) => format!("{name} {command}"),
         _ if request.data.is_empty() => name.into_owned(),
-        _ => format!("{name} {}", hex(&request.data)),
+        _ => format!("{name} {}", hex::encode(&request.data)),
     }
 }
 
@@ -443,12 +444,8 @@ pub fn request_text(request: &Request) -> String {
 pub fn response_text(response: &Response) -> String {
     let code = response.completion;
     if code.is_ok() {
-        format!("ok {}", hex(&response.data)).trim_end().to_owned()
+        format!("ok {}", hex::encode(&response.data)).trim_end().to_owned()
     } else {
         format!("{:#04x} {}", code.0, code.meaning())
     }
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }

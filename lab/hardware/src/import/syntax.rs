@@ -3,6 +3,8 @@
 //! A line that begins with `#` is a statement, and `##` begins a comment. The engine has such prefixes too, but it joins the line
 //! after a comment to the one before. Its `%` does not format strings, so that operator becomes a function.
 
+use fencelab_base::position::TextPosition;
+
 /// The function that stands for `%`.
 pub(super) const PERCENT: &str = "__percent";
 /// The deepest nesting of brackets.
@@ -64,7 +66,7 @@ pub(super) fn translate(name: &str, text: &str) -> Result<String, String> {
             Some(scanner.take(c.len_utf8()).to_owned())
         };
         source += &piece.ok_or_else(|| {
-            let line = text[..text.len() - start.len()].matches('\n').count() + 1;
+            let line = TextPosition::from_offset(text, text.len() - start.len()).line;
             format!("its template is wrong in line {line} of {name}: a tag, bracket or string is not closed, or has more than {DEPTH_MAX} levels of brackets or {TOKENS_MAX} tokens in an expression")
         })?;
         is_line_start = text[..text.len() - scanner.rest.len()].ends_with('\n');

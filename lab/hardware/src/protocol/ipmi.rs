@@ -1,6 +1,6 @@
 //! Queries for IPMI: the serial numbers of the FRU inventory, and the system's GUID.
 
-use data_encoding::HEXLOWER;
+use fencelab_base::hex;
 use fencelab_devices::{IpmiFace, Privilege};
 use fencelab_link::live::LiveWorld;
 use fencelab_link::{Datagrams, World};
@@ -27,7 +27,7 @@ impl Protocol for Ipmi {
 
     fn secret_options(&self, device: &RealDevice) -> Options {
         Vec::from_iter(
-            device.login.get("kg").map(|key| ("hexadecimal_kg".to_owned(), HEXLOWER.encode(key.as_bytes()))),
+            device.login.get("kg").map(|key| ("hexadecimal_kg".to_owned(), hex::encode(key.as_bytes()))),
         )
     }
 
@@ -113,7 +113,7 @@ impl Session {
                 Area::parse(kind, &bytes).into_iter().flat_map(|area| area.texts).zip(kind.field_names());
             texts.extend(fields.filter(|(_, name)| **name == "serial number").map(|(text, _)| text.text()));
         }
-        texts.push(HEXLOWER.encode(&self.ask(&Request::new(NetFn::APP, GET_SYSTEM_GUID, []))?));
+        texts.push(hex::encode(&self.ask(&Request::new(NetFn::APP, GET_SYSTEM_GUID, []))?));
         Ok(texts)
     }
 }

@@ -20,7 +20,7 @@ impl Protocol for Snmp {
             if let Some(Value::OctetString(bytes)) = get(device, object)? {
                 texts.push(
                     String::from_utf8(bytes)
-                        .unwrap_or_else(|other| data_encoding::HEXLOWER.encode(other.as_bytes())),
+                        .unwrap_or_else(|other| fencelab_base::hex::encode(other.as_bytes())),
                 );
             }
         }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::anyhow;
-use fencelab_transcript::atomic;
+use fencelab_base::atomic;
 
 use crate::exit::{Exit, Failure, OrExit};
 

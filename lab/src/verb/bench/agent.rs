@@ -4,13 +4,12 @@ mod figures;
 mod table;
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, mpsc};
+use std::sync::Arc;
 
 use clap::Args;
 use fencelab_devices::DeviceSpec;
 use fencelab_suites::{Action, Agent, AgentChoice, Caller, Stop, Subject, agents_for, stopwatch};
-use fencelab_transcript::Whole;
+use fencelab_base::input::Whole;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
@@ -148,18 +147,9 @@ impl Bench<'_> {
     fn all(&self, tasks: &[Task]) -> Vec<Row> {
         let bar = indicatif::ProgressBar::new(tasks.len() as u64 * u64::from(self.rounds));
         eprintln!("Measuring {} in real time. Ctrl-C ends it and shows what was measured.", self.args.action);
-        let next = AtomicUsize::new(0);
-        let (sender, measured) = mpsc::channel();
-        let work = || {
-            while let Some(task) =
-                tasks.get(next.fetch_add(1, Ordering::Relaxed)).filter(|_| !self.stop.is_asked())
-            {
-                let _ = sender.send(self.row(task, &bar));
-            }
-        };
-        std::thread::scope(|scope| (0..self.jobs).for_each(|_| drop(scope.spawn(work))));
+        let tasks = tasks.iter().take_while(|_| !self.stop.is_asked());
+        let mut rows = fencelab_base::parallel::map(self.jobs, tasks, |task| self.row(task, &bar));
         bar.finish_and_clear();
-        let mut rows: Vec<Row> = measured.try_iter().collect();
         rows.sort_by_key(|row| (row.device.clone(), row.series.agent.clone()));
         rows
     }

@@ -9,7 +9,7 @@ use fencelab_fabric::bench::{self, Comparison, Parts, Plan, Report, Settings, Te
 use fencelab_fabric::load::Offer;
 use fencelab_fabric::transport::{Error, Kind, Waiting};
 use fencelab_fabric::{Nodes, Stop};
-use fencelab_transcript::Whole;
+use fencelab_base::input::Whole;
 
 use super::fabric_progress::Watch;
 use super::node::{address, worker};

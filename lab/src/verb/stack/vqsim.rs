@@ -27,7 +27,7 @@ pub(super) struct VqsimArgs {
 pub(super) fn run(args: &VqsimArgs) -> Result<Exit, Failure> {
     let stop = Stop::default();
     let (seeds, bar) = args.seeds.start(&stop)?;
-    let results = fencelab_host::side_by_side(args.jobs.into(), seeds, |seed| {
+    let results = fencelab_base::parallel::map(args.jobs.into(), seeds, |seed| {
         compare(seed, !args.no_timers)
             .map(|it| (seed, it))
             .inspect_err(|_| stop.ask())

@@ -127,21 +127,12 @@ fn key(values: &Values) -> Result<Option<Secret>, Failure> {
     let Some(text) = values.filled("hexadecimal_kg") else { return Ok(None) };
     let digits = text.trim();
     let digits = digits.strip_prefix("0x").unwrap_or(digits);
-    let pairs = digits.as_bytes().chunks(2);
-    let byte = |pair: &[u8]| match pair {
-        [high, low] => Some(hex_digit(*high)? << 4 | hex_digit(*low)?),
-        _ => None,
-    };
-    let bytes: Option<Vec<u8>> = pairs.map(byte).collect();
+    let bytes = fencelab_base::hex::decode(digits.as_bytes());
     let bytes = bytes.filter(|bytes| !bytes.is_empty() && bytes.len() <= KEY_MAX);
     let bytes = bytes.ok_or_else(|| {
         wrong("--hexadecimal-kg must be two hexadecimal digits for each of at most 20 bytes")
     })?;
     Ok(Some(Secret::new(bytes)))
-}
-
-fn hex_digit(digit: u8) -> Option<u8> {
-    char::from(digit).to_digit(16).and_then(|digit| u8::try_from(digit).ok())
 }
 
 /// Parses a number as ipmitool does: decimal, or hexadecimal after `0x`.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use fencelab_base::spelling::EditMetric;
 use fencelab_fenced::cib::{FenceResource, Placement};
 
 use super::Subject;
@@ -218,7 +219,7 @@ fn corrected_levels(subject: &Subject<'_>, plan: &NodePlan<'_>) -> Vec<Change> {
         || plan.candidates.iter().map(Candidate::id).filter(|id| plan.used().all(|it| it.id() != *id));
     let corrected = |id: &String| match plan.candidate(id) {
         None if subject.setup.resource(id).is_none_or(|resource| resource.device.is_ok()) => {
-            unused().min_by_key(|other| strsim::levenshtein(id, other)).map(str::to_owned)
+            unused().min_by_key(|other| EditMetric::Levenshtein.distance(id, other)).map(str::to_owned)
         }
         _ => Some(id.clone()),
     };

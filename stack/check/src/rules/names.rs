@@ -1,5 +1,6 @@
 //! Rules that find names in devices and levels which are not nodes of the cluster.
 
+use fencelab_base::spelling::EditMetric;
 use fencelab_fenced::cib::FenceResource;
 use fencelab_fenced::device::{DelayBase, Device};
 use fencelab_fenced::topology::Target;
@@ -29,7 +30,7 @@ fn intended<'a>(
     // The name may be that of a former node, whose plug must not be given to another. So a similar name is not enough.
     let rank = |plan: &NodePlan<'_>| {
         let is_misspelt = digits(name) == digits(plan.name)
-            && strsim::damerau_levenshtein(&short(name), &short(plan.name)) <= 1;
+            && EditMetric::DamerauLevenshtein.distance(&short(name), &short(plan.name)) <= 1;
         let has_device = plan.routes.iter().flatten().any(|id| Some(id.as_str()) == device);
         [short(name) == short(plan.name), is_misspelt, has_device && digits(name) == digits(plan.name)]
             .iter()

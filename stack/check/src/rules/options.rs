@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fencelab_base::spelling::EditMetric;
 use fencelab_cib::Element;
 use fencelab_cib::agent::AgentMetadata;
 use fencelab_fenced::Action;
@@ -83,13 +84,11 @@ fn unknown_options(
     let mut names = Vec::new();
     let mut values = Vec::new();
     for name in given.iter().filter(|name| known().all(|known| known != **name)) {
-        let similar =
-            known().map(|known| (strsim::damerau_levenshtein(&name.to_lowercase(), known), known)).min();
-        let meant =
-            similar.filter(|(distance, known)| *distance <= 2 && name.len() > 3 && !given.contains(known));
-        names.push(meant.map_or((*name).to_owned(), |(_, known)| format!("{name} (probably {known})")));
+        let similar = EditMetric::DamerauLevenshtein.nearest(&name.to_lowercase(), known(), 2);
+        let meant = similar.filter(|known| name.len() > 3 && !given.contains(known));
+        names.push(meant.map_or((*name).to_owned(), |known| format!("{name} (probably {known})")));
         values.push(((*name).to_owned(), String::new()));
-        values.extend(meant.map(|(_, known)| (known.to_owned(), "VALUE".to_owned())));
+        values.extend(meant.map(|known| (known.to_owned(), "VALUE".to_owned())));
     }
     let agent = resource.agent.as_deref().filter(|_| !names.is_empty())?;
     let reason = format!(

@@ -193,12 +193,7 @@ fn number<T: std::str::FromStr>(text: &[u8]) -> Option<T> {
 
 /// Hex digits, two a byte, with nothing between.
 fn unhex(digits: &[u8]) -> Option<Vec<u8>> {
-    let digit = |byte: u8| char::from(byte).to_digit(16).map(|digit| digit as u8);
-    let pair = |pair: &[u8]| match *pair {
-        [high, low] => Some(digit(high)? << 4 | digit(low)?),
-        _ => None,
-    };
-    digits.chunks(2).map(pair).collect()
+    fencelab_base::hex::decode(digits)
 }
 
 /// Formats a value for a report.

@@ -185,7 +185,7 @@ impl Logins {
         }
         let mut token = [0; 16];
         random(&mut token);
-        let token = data_encoding::HEXLOWER.encode(&token);
+        let token = fencelab_base::hex::encode(&token);
         self.last.1 += 1;
         let id = self.last.1.to_string();
         let session = Session { id, user, token: token.clone(), last_used: now };

@@ -35,7 +35,7 @@ fn read(folder: &Path, device: &str, name: &str) -> Result<String> {
     };
     let value = text(name)?.trim_end().to_owned();
     ensure!(!value.contains(|it: char| it.is_control() && it != '\t'), "it is not one line of text");
-    let digest: String = Md5::digest(&value).iter().map(|byte| format!("{byte:02x}")).collect();
+    let digest = fencelab_base::hex::encode(&Md5::digest(&value));
     let is_signed = text(&format!("{name}.sign"))?.trim_end().eq_ignore_ascii_case(&digest);
     ensure!(is_signed, "it does not match {name}.sign; set it again with cibsecret");
     Ok(value)

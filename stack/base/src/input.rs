@@ -5,7 +5,8 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-use crate::text::LINE_BYTES_MAX;
+/// The longest line of a transcript or a recording. No event of a fencing device comes near it.
+pub const LINE_BYTES_MAX: u64 = 16 << 20;
 
 /// The kinds of files that are read whole.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

@@ -79,6 +79,12 @@ pub fn decode(bytes: &[u8]) -> Decoded {
     }
 }
 
+/// Decodes a text like [`decode`], and ends all its lines with a single line feed.
+#[must_use]
+pub fn decode_with_unix_lines(bytes: &[u8]) -> String {
+    decode(bytes).text.replace("\r\n", "\n").replace('\r', "\n")
+}
+
 /// UTF-16 without its mark: the first two characters of any file that we read are in ASCII.
 fn without_mark(bytes: &[u8]) -> &'static Encoding {
     match bytes {
@@ -91,6 +97,12 @@ fn without_mark(bytes: &[u8]) -> &'static Encoding {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn all_line_ends_become_line_feeds() {
+        assert_eq!(decode_with_unix_lines(b"a\r\nb\rc\n"), "a\nb\nc\n");
+        assert_eq!(decode_with_unix_lines(b"a\rb\r"), "a\nb\n");
+    }
 
     #[test]
     fn every_editors_file_is_the_same_text() {

@@ -1,0 +1,20 @@
+//! Small mechanisms that several crates need. Every crate may use this one, and it uses none of ours.
+//!
+//! * [`atomic`] replaces files and folders so that a crash leaves the old or the new content.
+//! * [`input`] reads whole files, each kind up to its size limit.
+//! * `encoding` decodes text files in any usual encoding. It needs the feature of the same name.
+//! * [`position`] finds the line and column of an error in a text, such as a TOML file.
+//! * [`hex`] converts between bytes and hexadecimal text.
+//! * [`spelling`] measures edit distances, for "did you mean" hints.
+//! * [`parallel`] runs work on scoped threads.
+//!
+//! Only `atomic` and `input` open files, and only `parallel` starts threads or waits. Sans-I/O code may use the rest.
+
+pub mod atomic;
+#[cfg(feature = "encoding")]
+pub mod encoding;
+pub mod hex;
+pub mod input;
+pub mod parallel;
+pub mod position;
+pub mod spelling;
