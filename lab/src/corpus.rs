@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
+use fencelab_base::input::Whole;
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::corpus::Corpus;
 use fencelab_recorder::import::{Kind, recognise};
 use fencelab_suites::{Expected, quoted};
-use fencelab_base::input::Whole;
 
 use crate::exit::{Exit, Failure, OrExit};
 

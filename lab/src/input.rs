@@ -4,9 +4,9 @@ use std::fs::File;
 use std::io::{self, BufRead};
 use std::path::Path;
 
-use fencelab_recorder::memory::Room;
-use fencelab_base::input::packed;
 use fencelab_base::encoding;
+use fencelab_base::input::packed;
+use fencelab_recorder::memory::Room;
 use fencelab_transcript::{Reader, Transcript};
 
 use crate::exit::{Exit, Failure, OrExit};

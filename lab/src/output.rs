@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use clap::Args;
-use fencelab_serve::authority_certificate;
-use fencelab_base::input::Whole;
 use fencelab_base::atomic;
-use fencelab_transcript::{Error};
+use fencelab_base::input::Whole;
+use fencelab_serve::authority_certificate;
+use fencelab_transcript::Error;
 
 use crate::exit::{Exit, Failure, OrExit};
 

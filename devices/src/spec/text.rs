@@ -120,5 +120,6 @@ pub(crate) fn hex(text: &str) -> Result<Vec<u8>, String> {
     if let Some(c) = digits.chars().find(|c| !c.is_ascii_hexdigit()) {
         return Err(format!("`{c}` is no hexadecimal digit"));
     }
-    fencelab_base::hex::decode(digits.as_bytes()).ok_or_else(|| "an odd number of hexadecimal digits".to_owned())
+    fencelab_base::hex::decode(digits.as_bytes())
+        .ok_or_else(|| "an odd number of hexadecimal digits".to_owned())
 }

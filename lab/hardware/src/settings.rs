@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
+use fencelab_base::encoding;
+use fencelab_base::input::Whole;
 use fencelab_base::position::TextPosition;
 use fencelab_devices::spec::PlantSpec;
-use fencelab_base::input::Whole;
-use fencelab_base::encoding;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use fencelab_base::input::Whole;
 use fencelab_base::encoding::{Decoded, decode};
+use fencelab_base::input::Whole;
 
 use crate::exit::{Exit, Failure};
 use crate::output;

@@ -15,12 +15,12 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
+use fencelab_base::input::Whole;
 use fencelab_recorder::import::fabric::Fabric;
 use fencelab_recorder::import::{self, Kind, console, walk};
 use fencelab_recorder::link::{Protocol, console as link};
+use fencelab_transcript::Transcript;
 use fencelab_transcript::scan::Scan;
-use fencelab_base::input::Whole;
-use fencelab_transcript::{Transcript};
 
 use crate::exit::{Exit, Failure};
 use crate::identity::IdentityArgs;

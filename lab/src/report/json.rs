@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, anyhow, ensure};
-use fencelab_suites::{Finding, Report, Suite, Verdict};
 use fencelab_base::input::Whole;
+use fencelab_suites::{Finding, Report, Suite, Verdict};
 use serde::{Deserialize, Serialize};
 
 use super::{advice, marked_dialogue, similarities};

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use fencelab_base::encoding::to_utf8;
+use fencelab_base::input::Whole;
 use fencelab_transcript::fmt::canonical;
 use fencelab_transcript::scan::Scan;
-use fencelab_base::input::Whole;
 use fencelab_transcript::{Saver, Writer};
 
 use crate::exit::{Exit, Failure, OrExit};

@@ -5,9 +5,9 @@ use std::io::{BufRead, Cursor, Read};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use fencelab_devices::DeviceSpec;
-use fencelab_base::input::Whole;
 use fencelab_base::encoding::to_utf8;
+use fencelab_base::input::Whole;
+use fencelab_devices::DeviceSpec;
 use fencelab_transcript::lint::{self, Rules, Severity};
 use fencelab_transcript::redact::is_secret_field;
 use fencelab_transcript::review::Review;

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use clap::Args;
-use fencelab_recorder::fabric::Counter;
 use fencelab_base::encoding;
+use fencelab_recorder::fabric::Counter;
 use fencelab_transcript::{Header, Reader, Side};
 use serde::de::IgnoredAny;
 

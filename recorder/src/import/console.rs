@@ -22,9 +22,9 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use fencelab_base::encoding::{to_utf8, with_line_feeds};
+use fencelab_base::input::Whole;
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::turns::Prompts;
-use fencelab_base::input::Whole;
 use fencelab_transcript::{DeviceIdentity, Transcript};
 
 use super::recognise::reason;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use data_encoding::BASE64;
-use fencelab_secrets::fields::{Field, Finder, Syntax};
 use fencelab_base::encoding::to_utf8;
+use fencelab_secrets::fields::{Field, Finder, Syntax};
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::{Side, Transcript};
 use fencelab_wire::http::{Headers, Request, Response};

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use fencelab_base::encoding::decode;
 use fencelab_secrets::fields::{Finder, Syntax};
 use fencelab_secrets::{Masker, PLACEHOLDER, Review, audit};
-use fencelab_base::encoding::decode;
 use fencelab_transcript::scan::Scan;
 use serde_json::Value;
 

@@ -9,9 +9,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use fencelab_base::encoding::to_utf8;
+use fencelab_base::input::Whole;
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::Secret;
-use fencelab_base::input::Whole;
 use fencelab_transcript::{Body, DeviceIdentity, Event, Header, Kind, Map, Mark, Side, Transcript};
 use fencelab_wire::snmp::body;
 use fencelab_wire::snmp::walk::{self, Entry, Walk};

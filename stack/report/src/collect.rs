@@ -6,9 +6,9 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
+use fencelab_base::atomic::{self, AtomicFile};
 use fencelab_host::command;
 use fencelab_quorum::conf::Section;
-use fencelab_base::atomic::{self, AtomicFile};
 use nix::sys::signal::{SigSet, Signal};
 
 use crate::node::{self, PROBLEMS};

@@ -70,7 +70,7 @@ impl<'a> Reader<'a> {
         Ok(taken)
     }
 
-    fn array<const N: usize>(&mut self) -> Result<[u8; N], Malformed> {
+    pub(crate) fn array<const N: usize>(&mut self) -> Result<[u8; N], Malformed> {
         let mut array = [0; N];
         array.copy_from_slice(self.bytes(N)?);
         Ok(array)
@@ -85,6 +85,11 @@ impl<'a> Reader<'a> {
         let count = usize::try_from(count).unwrap_or(usize::MAX);
         self.expect(count.saturating_mul(width))?;
         (0..count).map(|_| self.read()).collect()
+    }
+
+    /// Returns the number of bytes that have not been read.
+    pub(crate) fn left(&self) -> usize {
+        self.left.len()
     }
 
     /// All that is left.
@@ -146,6 +151,33 @@ impl<const N: usize> Field for [u8; N] {
     }
 }
 
+/// Takes all remaining bytes.
+impl Field for Vec<u8> {
+    fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+        Ok(reader.rest().to_vec())
+    }
+    fn write(&self, writer: &mut Writer) {
+        writer.out.extend(self);
+    }
+}
+
+/// An optional field is present if all its bytes are. Otherwise they are left to the fields after it.
+impl<T: Field> Field for Option<T> {
+    fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+        let mut ahead = reader.clone();
+        let value = T::read(&mut ahead).ok();
+        if value.is_some() {
+            *reader = ahead;
+        }
+        Ok(value)
+    }
+    fn write(&self, writer: &mut Writer) {
+        if let Some(value) = self {
+            writer.put(value);
+        }
+    }
+}
+
 /// A number of 24 bits, most significant byte first: InfiniBand's queue pairs and sequence numbers.
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub struct U24(
@@ -165,11 +197,11 @@ impl Field for U24 {
 
 /// A number of which some values have names; every other one is `Unknown`.
 macro_rules! named {
-    ($(#[$meta:meta])* pub enum $name:ident: $int:ty { $($variant:ident = $value:literal $text:literal,)* }) => {
+    ($(#[$meta:meta])* pub enum $name:ident: $int:ty { $($(#[$value_meta:meta])* $variant:ident = $value:literal $text:literal,)* }) => {
         $(#[$meta])*
         #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
         pub enum $name {
-            $(#[doc = concat!("`", stringify!($value), "`: ", $text, ".")] $variant,)*
+            $($(#[$value_meta])* #[doc = concat!("`", stringify!($value), "`: ", $text, ".")] $variant,)*
             /// Any other value, kept whole.
             Unknown($int),
         }
@@ -189,6 +221,12 @@ macro_rules! named {
                     $($name::$variant => $value,)*
                     $name::Unknown(other) => other,
                 }
+            }
+        }
+
+        impl Default for $name {
+            fn default() -> Self {
+                Self::from(0)
             }
         }
 
@@ -236,4 +274,43 @@ macro_rules! row {
     };
 }
 
-pub(crate) use {named, row};
+/// A byte of single bits with names; the bits without a name are kept.
+macro_rules! bits {
+    ($(#[$meta:meta])* pub struct $name:ident { $($(#[$bit_meta:meta])* $bit:ident = $mask:literal $text:literal,)* }) => {
+        $(#[$meta])*
+        #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+        pub struct $name(pub u8);
+
+        #[allow(dead_code, reason = "a table of names; not each is asked for")]
+        impl $name {
+            $($(#[$bit_meta])* #[doc = concat!("`", stringify!($mask), "`: ", $text, ".")] pub const $bit: u8 = $mask;)*
+
+            /// Whether every bit of `mask` is set.
+            pub const fn has(self, mask: u8) -> bool {
+                self.0 & mask == mask
+            }
+
+            /// The same with the bits of `mask` set or cleared.
+            #[must_use]
+            pub const fn with(self, mask: u8, set: bool) -> Self {
+                Self(if set { self.0 | mask } else { self.0 & !mask })
+            }
+
+            /// The names of the bits that are set, highest last.
+            pub fn names(self) -> Vec<&'static str> {
+                [$(($mask, $text)),*].into_iter().filter(|(mask, _)| self.has(*mask)).map(|(_, text)| text).collect()
+            }
+        }
+
+        impl $crate::octets::Field for $name {
+            fn read(reader: &mut $crate::octets::Reader<'_>) -> Result<Self, $crate::octets::Malformed> {
+                reader.read().map(Self)
+            }
+            fn write(&self, writer: &mut $crate::octets::Writer) {
+                writer.put(&self.0);
+            }
+        }
+    };
+}
+
+pub(crate) use {bits, named, row};

@@ -43,8 +43,5 @@ fn files_are_replaced_by_one_mechanism() {
             }
         }
     }
-    assert!(
-        found.is_empty(),
-        "use fencelab_base::atomic, or add an exception with its reason: {found:#?}"
-    );
+    assert!(found.is_empty(), "use fencelab_base::atomic, or add an exception with its reason: {found:#?}");
 }

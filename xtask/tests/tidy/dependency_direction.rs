@@ -27,13 +27,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("fencelab-resources", &["fencelab-blackbox", "fencelab-host"]),
     (
         "fencelab-report",
-        &[
-            "fencelab-secrets",
-            "fencelab-blackbox",
-            "fencelab-cib",
-            "fencelab-host",
-            "fencelab-quorum",
-        ],
+        &["fencelab-secrets", "fencelab-blackbox", "fencelab-cib", "fencelab-host", "fencelab-quorum"],
     ),
     ("fencelab-simulation", &[]),
     ("fencelab-fencing", &["fencelab-fenced", "fencelab-simulation"]),
@@ -176,11 +170,36 @@ fn every_crate_of_the_design_is_there() {
     }
 }
 
+/// Returns the packages whose normal build depends on `library` directly.
+fn direct_users<'a>(metadata: &'a Value, library: &str) -> Vec<&'a str> {
+    let is_it = |dependency: &Value| dependency["name"] == library && dependency["kind"] != "dev";
+    let packages = metadata["packages"].as_array().expect("packages").iter();
+    let users =
+        packages.filter(|package| package["dependencies"].as_array().expect("a list").iter().any(is_it));
+    let mut names: Vec<&str> = users.filter_map(|package| package["name"].as_str()).collect();
+    names.sort_unstable();
+    names
+}
+
+#[test]
+fn edit_distances_and_text_encodings_come_from_the_base_crate() {
+    let metadata = metadata();
+    assert_eq!(direct_users(&metadata, "strsim"), [BASE, "fencelab-suites"]);
+    // An XML document declares its encoding, so its reader must not guess as the base crate does.
+    assert_eq!(direct_users(&metadata, "encoding_rs"), [BASE, "fencelab-cib"]);
+}
+
 /// Sources below the line of I/O: no socket, clock or random source may be named there.
 #[test]
 fn sans_io_crates_name_no_clock_and_no_socket() {
-    let folders =
-        ["stack/secrets/src", "stack/wire/src", "devices/src", "devices/learn/src", "transcripts/src", "stack/base/src"];
+    let folders = [
+        "stack/secrets/src",
+        "stack/wire/src",
+        "devices/src",
+        "devices/learn/src",
+        "transcripts/src",
+        "stack/base/src",
+    ];
     for file in folders.iter().flat_map(|folder| files(folder, ".rs")) {
         let text = read(&file);
         for banned in ["Instant::now", "SystemTime::now", "UdpSocket", "TcpStream", "TcpListener"] {

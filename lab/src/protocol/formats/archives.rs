@@ -1,7 +1,7 @@
 //! Imports HTTP archives (HAR).
 
-use fencelab_recorder::import::har;
 use fencelab_base::input::Whole;
+use fencelab_recorder::import::har;
 
 use super::{Read, Source, consoles, warn};
 use crate::exit::{Exit, Failure};

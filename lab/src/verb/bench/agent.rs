@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
+use fencelab_base::input::Whole;
 use fencelab_devices::DeviceSpec;
 use fencelab_suites::{Action, Agent, AgentChoice, Caller, Stop, Subject, agents_for, stopwatch};
-use fencelab_base::input::Whole;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 

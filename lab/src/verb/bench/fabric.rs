@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use clap::{Args, Parser, ValueEnum};
+use fencelab_base::input::Whole;
 use fencelab_fabric::bench::{self, Comparison, Parts, Plan, Report, Settings, Tested};
 use fencelab_fabric::load::Offer;
 use fencelab_fabric::transport::{Error, Kind, Waiting};
 use fencelab_fabric::{Nodes, Stop};
-use fencelab_base::input::Whole;
 
 use super::fabric_progress::Watch;
 use super::node::{address, worker};

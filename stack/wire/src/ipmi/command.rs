@@ -27,8 +27,8 @@ pub mod storage;
 mod tests;
 pub mod transport;
 
-pub use super::layout::{Malformed, Payload};
 use super::message::{NetFn, Request};
+pub use super::payload::{Malformed, Payload};
 
 /// A request type with its network function, command number and response type.
 pub trait Command: Payload {

@@ -1,8 +1,9 @@
 //! The contents of a FRU inventory device (*IPMI Platform Management FRU Information Storage Definition*,
 //! v1.0 rev 1.3): a common header, and areas that describe the chassis, the board and the product.
 
-use super::layout::{Field, Malformed, Reader};
+use super::payload::Malformed;
 use super::typed_text::TypedText;
+use crate::octets::{Field, Order, Reader, Writer};
 
 /// Returns the zero checksum, which makes the bytes add up to zero (§8 and later).
 pub fn checksum(bytes: &[u8]) -> u8 {
@@ -97,9 +98,9 @@ impl Area {
     /// The data is shorter than its stated length or its lead. A wrong checksum is no error; see
     /// [`Area::is_sound`].
     pub fn parse(kind: Kind, data: &[u8]) -> Result<Self, Malformed> {
-        let mut outer = Reader::new("FRU area", data);
+        let mut outer = Reader::new("FRU area", Order::Little, data);
         let [version, length] = outer.clone().array()?;
-        let mut reader = Reader::new("FRU area", outer.bytes(usize::from(length) * 8)?);
+        let mut reader = Reader::new("FRU area", Order::Little, outer.bytes(usize::from(length) * 8)?);
         reader.array::<2>()?;
         let lead = reader.bytes(kind.lead_length())?.to_vec();
         let mut texts = Vec::new();
@@ -119,13 +120,12 @@ impl Area {
 
     /// Encodes the area.
     pub fn emit(&self) -> Vec<u8> {
-        let mut out = vec![self.version, self.length];
-        out.extend(&self.lead);
-        for text in &self.texts {
-            text.write(&mut out);
-        }
-        out.extend(&self.tail);
-        out
+        let mut writer = Writer::new(Order::Little);
+        writer.put(&[self.version, self.length]);
+        writer.put(&self.lead);
+        self.texts.iter().for_each(|text| writer.put(text));
+        writer.put(&self.tail);
+        writer.out
     }
 
     /// Returns whether the checksum is right.
@@ -177,7 +177,7 @@ impl Inventory {
     /// # Errors
     /// Shorter than the common header.
     pub fn parse(image: &[u8]) -> Result<Self, Malformed> {
-        let header: [u8; 8] = Reader::new("FRU common header", image).array()?;
+        let header: [u8; 8] = Reader::new("FRU common header", Order::Little, image).array()?;
         let areas = Kind::ALL
             .into_iter()
             .filter_map(|kind| {
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_built_reads_back_with_right_checksums() -> Result<(), crate::ipmi::layout::Malformed> {
+    fn what_is_built_reads_back_with_right_checksums() -> Result<(), crate::ipmi::payload::Malformed> {
         let built = server();
         let read = Inventory::parse(&built.emit())?;
         assert!(read.is_sound());
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_byte_is_unsound() -> Result<(), crate::ipmi::layout::Malformed> {
+    fn a_changed_byte_is_unsound() -> Result<(), crate::ipmi::payload::Malformed> {
         let mut image = server().emit();
         let board = 8 + 16 + 6;
         image[board] ^= 1;

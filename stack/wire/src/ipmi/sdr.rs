@@ -5,8 +5,9 @@ mod repository;
 
 use std::fmt;
 
-use super::layout::{Field, Malformed, Payload, Reader, layout};
+use super::payload::{Malformed, Payload, layout};
 use super::typed_text::TypedText;
+use crate::octets::{Order, Reader};
 
 pub use reading::{Analog, unit_name};
 pub use repository::Repository;
@@ -269,12 +270,12 @@ impl Body {
 
 impl Payload for Record {
     fn parse(data: &[u8]) -> Result<Self, Malformed> {
-        let mut reader = Reader::new("SDR", data);
+        let mut reader = Reader::new("SDR", Order::Little, data);
         let header = Header {
-            id: Field::read(&mut reader)?,
-            version: Field::read(&mut reader)?,
-            kind: Field::read(&mut reader)?,
-            length: Field::read(&mut reader)?,
+            id: reader.read()?,
+            version: reader.read()?,
+            kind: reader.read()?,
+            length: reader.read()?,
             rest: Vec::new(),
         };
         let body = Body::parse(header.kind, reader.rest());

@@ -1,6 +1,6 @@
 //! Texts with a type/length byte, as SDRs and FRU areas carry them (IPMI 2.0, §43.15; FRU 1.3, §13).
 
-use super::layout::{Field, Malformed, Reader};
+use crate::octets::{Field, Malformed, Reader, Writer};
 
 /// The encoding of a text: bits 7:6 of its type/length byte.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -89,13 +89,13 @@ fn six_bit(bytes: &[u8]) -> String {
 
 impl Field for TypedText {
     fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
-        let type_length = reader.u8()?;
+        let type_length: u8 = reader.read()?;
         let length = usize::from(type_length & 0x3f).min(reader.left());
         Ok(Self { type_length, bytes: reader.bytes(length)?.to_vec() })
     }
-    fn write(&self, out: &mut Vec<u8>) {
-        out.push(self.type_length);
-        out.extend(&self.bytes);
+    fn write(&self, writer: &mut Writer) {
+        writer.put(&self.type_length);
+        writer.put(&self.bytes);
     }
 }
 

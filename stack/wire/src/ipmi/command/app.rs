@@ -3,7 +3,8 @@
 use std::fmt;
 
 use crate::hex::hex;
-use crate::ipmi::layout::{bits, byte_enum, layout};
+use crate::ipmi::payload::layout;
+use crate::octets::{bits, named};
 
 layout! {
     /// Get Device ID, request (§20.1).
@@ -71,9 +72,9 @@ layout! {
     pub struct GetSelfTest {}
 }
 
-byte_enum! {
+named! {
     /// The result of the self test (§20.4, byte 2). Other values are device-specific.
-    pub enum SelfTestResult {
+    pub enum SelfTestResult: u8 {
         Passed = 0x55 "passed",
         NotImplemented = 0x56 "not implemented",
         Corrupted = 0x57 "corrupted or inaccessible data",
@@ -91,9 +92,9 @@ layout! {
     }
 }
 
-byte_enum! {
+named! {
     /// ACPI system power state (§20.6), without bit 7.
-    pub enum SystemState {
+    pub enum SystemState: u8 {
         S0 = 0x00 "S0/G0 working",
         S1 = 0x01 "S1",
         S2 = 0x02 "S2",
@@ -112,9 +113,9 @@ byte_enum! {
     }
 }
 
-byte_enum! {
+named! {
     /// ACPI device power state (§20.6), without bit 7.
-    pub enum DeviceState {
+    pub enum DeviceState: u8 {
         D0 = 0x00 "D0",
         D1 = 0x01 "D1",
         D2 = 0x02 "D2",

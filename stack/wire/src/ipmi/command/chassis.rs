@@ -3,7 +3,8 @@
 use std::fmt;
 
 use crate::hex::hex;
-use crate::ipmi::layout::{bits, byte_enum, layout};
+use crate::ipmi::payload::layout;
+use crate::octets::{bits, named};
 
 layout! {
     /// Get Chassis Capabilities, request (§28.1).
@@ -54,9 +55,9 @@ bits! {
     }
 }
 
-byte_enum! {
+named! {
     /// The power state that the system takes when AC returns (§28.2 and §28.8).
-    pub enum RestorePolicy {
+    pub enum RestorePolicy: u8 {
         StayOff = 0 "stays off",
         Previous = 1 "restores the previous state",
         PowerUp = 2 "powers up",
@@ -99,9 +100,9 @@ bits! {
     }
 }
 
-byte_enum! {
+named! {
     /// The state of the identify light (§28.2, byte 4, bits 5:4).
-    pub enum IdentifyState {
+    pub enum IdentifyState: u8 {
         Off = 0 "off",
         Temporary = 1 "on for a while",
         Indefinite = 2 "on until further notice",
@@ -161,9 +162,9 @@ impl Status {
     }
 }
 
-byte_enum! {
+named! {
     /// The action of a Chassis Control request (§28.3). A byte with reserved bits set is `Unknown`.
-    pub enum Control {
+    pub enum Control: u8 {
         PowerDown = 0 "power down",
         PowerUp = 1 "power up",
         PowerCycle = 2 "power cycle",
@@ -259,9 +260,9 @@ layout! {
     pub struct GetRestartCause {}
 }
 
-byte_enum! {
+named! {
     /// The cause of the system's last start (§28.11, byte 2).
-    pub enum RestartCauseCode {
+    pub enum RestartCauseCode: u8 {
         Unspecified = 0 "unknown",
         ChassisControl = 1 "chassis control command",
         ResetButton = 2 "reset button",

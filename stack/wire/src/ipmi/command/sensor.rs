@@ -3,7 +3,8 @@
 use std::fmt;
 
 use crate::hex::hex;
-use crate::ipmi::layout::{bits, layout};
+use crate::ipmi::payload::layout;
+use crate::octets::bits;
 
 layout! {
     /// Get Device SDR Info, request (§35.2).

@@ -5,7 +5,8 @@
 use std::fmt;
 
 use crate::hex::hex;
-use crate::ipmi::layout::{byte_enum, layout};
+use crate::ipmi::payload::layout;
+use crate::octets::named;
 
 layout! {
     /// Get FRU Inventory Area Info, request (§34.1).
@@ -225,9 +226,9 @@ layout! {
     }
 }
 
-byte_enum! {
+named! {
     /// The action of a Clear SEL request (§31.9, byte 6).
-    pub enum ClearStep {
+    pub enum ClearStep: u8 {
         Status = 0x00 "ask for progress",
         Start = 0xaa "start",
     }

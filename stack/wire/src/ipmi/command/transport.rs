@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::hex::hex;
-use crate::ipmi::layout::layout;
+use crate::ipmi::payload::layout;
 
 layout! {
     /// Set LAN Configuration Parameters, request (§23.1).
