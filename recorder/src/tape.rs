@@ -356,7 +356,7 @@ mod tests {
             let transcript = Transcript::parse("t", &text).unwrap();
             assert_eq!(transcript.events.len(), count + 1);
             assert_eq!(transcript.events[count].at, at(3), "time does not go back");
-            assert_eq!(scan.transcript(&transcript), []);
+            assert_eq!(transcript.find_leaks(&scan), []);
             assert!(!transcript.header.redacted.is_empty());
         }
         assert_eq!((tape.events(), tape.masked()), (2, 0));

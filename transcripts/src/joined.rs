@@ -267,7 +267,7 @@ mod tests {
         let rules = Rules { scan: Scan::new().with("password", "Zk7mQ9vx"), scratch: true };
         for text in ["Zk7mQ9vx\r", "Zk7mQ9vx"] {
             let transcript = Transcript { header: header.clone(), events: typed(text, 1) };
-            let leaks = rules.scan.transcript(&transcript);
+            let leaks = transcript.find_leaks(&rules.scan);
             assert_eq!(leaks.iter().map(|leak| leak.line).collect::<Vec<_>>(), [2, 3]);
             let findings = lint("t", &transcript.canonical(), &rules);
             assert_eq!(findings.iter().map(|finding| finding.line).collect::<Vec<_>>(), [2, 3]);

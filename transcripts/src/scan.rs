@@ -11,8 +11,7 @@ use fencelab_secrets::{Masker, PLACEHOLDER, audit};
 pub use fencelab_secrets::{SHORTEST, Secret};
 use serde_json::Value;
 
-use crate::joined::LineJoiner;
-use crate::{Body, Bytes, Error, Event, Header, Kind, Map, Transcript};
+use crate::{Body, Bytes, Error, Event, Header, Kind, Map};
 
 /// The lengths to which IPMI cuts a password: RMCP+ and IPMI 1.5 (IPMI 2.0, 22.30, Set User Password).
 const CUTS: [usize; 2] = [20, 16];
@@ -125,26 +124,6 @@ impl Scan {
         }
         found.map("", &event.extra);
         found.leaks
-    }
-
-    /// The secrets left in a transcript, with the line each would stand on.
-    pub fn transcript(&self, transcript: &Transcript) -> Vec<Leak> {
-        let header = self.header(&transcript.header);
-        let events = transcript.events.iter().map(|event| self.event(event));
-        let spread = LineJoiner::lines_of(&transcript.events).into_iter().flat_map(|line| {
-            let leak = |secret: &Secret| Leak {
-                secret: secret.name.clone(),
-                line: line.start() + 2,
-                field: "text".into(),
-            };
-            line.leaks(self).into_iter().map(leak).collect::<Vec<_>>()
-        });
-        std::iter::once(header)
-            .chain(events)
-            .enumerate()
-            .flat_map(|(index, leaks)| leaks.into_iter().map(move |leak| Leak { line: index + 1, ..leak }))
-            .chain(spread)
-            .collect()
     }
 
     /// The error for what was found, if anything was.

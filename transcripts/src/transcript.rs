@@ -5,7 +5,8 @@ use std::path::Path;
 
 use fencelab_base::input::Whole;
 
-use crate::scan::Scan;
+use crate::joined::LineJoiner;
+use crate::scan::{Leak, Scan, Secret};
 use crate::{Error, Event, Header, Reader, Saver, encode};
 
 /// A header and its events.
@@ -64,6 +65,27 @@ impl Transcript {
         lines.map(|line| line + "\n")
     }
 
+    /// Returns the known secrets that are still in the transcript, each with its line in the canonical text.
+    pub fn find_leaks(&self, scan: &Scan) -> Vec<Leak> {
+        let header = scan.header(&self.header);
+        let events = self.events.iter().map(|event| scan.event(event));
+        let spread = LineJoiner::lines_of(&self.events).into_iter().flat_map(|line| {
+            let leak = |secret: &Secret| Leak {
+                secret: secret.name.clone(),
+                line: line.start() + 2,
+                field: "text".into(),
+            };
+            line.leaks(scan).into_iter().map(leak).collect::<Vec<_>>()
+        });
+        // The header is line 1, so the event with index 0 is in line 2.
+        std::iter::once(header)
+            .chain(events)
+            .enumerate()
+            .flat_map(|(index, leaks)| leaks.into_iter().map(move |leak| Leak { line: index + 1, ..leak }))
+            .chain(spread)
+            .collect()
+    }
+
     /// Writes the canonical text to a file: all of it or nothing.
     ///
     /// # Errors
@@ -78,7 +100,7 @@ impl Transcript {
     /// The version is newer than this program's, an event could not be read back the same, a secret
     /// is left, or the file cannot be written.
     pub fn save_scanned(&self, path: &Path, scan: &Scan) -> Result<(), Error> {
-        if let Some(error) = Scan::error(scan.transcript(self)) {
+        if let Some(error) = Scan::error(self.find_leaks(scan)) {
             return Err(error);
         }
         let mut saver = Saver::new(path, &self.header, Scan::default())?;

@@ -59,7 +59,7 @@ fn finish(shared: &Shared, proxy: Proxy, link: &Link) -> (Transcript, Summary) {
     let transcript = Transcript::parse("streams", &text).unwrap();
     assert_eq!(transcript.canonical(), text, "what is written is canonical");
     assert_clean("streams", &transcript, link);
-    assert_eq!(Scan::new().with("password", PASSWORD).transcript(&transcript), []);
+    assert_eq!(transcript.find_leaks(&Scan::new().with("password", PASSWORD)), []);
     (transcript, summary)
 }
 
@@ -191,7 +191,7 @@ fn a_person_types_and_no_password_is_written_whether_it_is_known_or_not() {
         serving.join().unwrap();
         shared.wait_for_ends(1);
         let (transcript, _) = finish(&shared, proxy, &link);
-        assert_eq!(Scan::new().with("password", "Tr0ub4dor&3").transcript(&transcript), []);
+        assert_eq!(transcript.find_leaks(&Scan::new().with("password", "Tr0ub4dor&3")), []);
         let said = said(&transcript.events, 1);
         let masked: Vec<_> = said.iter().filter(|(_, text)| text.contains('*')).collect();
         let placeholder = (Side::Agent, "********\r".to_owned());

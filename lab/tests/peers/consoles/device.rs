@@ -126,7 +126,7 @@ impl Recording {
         let transcript = Transcript::load(&path).unwrap();
         assert_eq!(transcript.canonical(), text, "what is written is canonical");
         let scan = secrets.iter().fold(self.link.secrets().clone(), |scan, it| scan.with("secret", it));
-        assert_eq!(scan.transcript(&transcript), [], "{text}");
+        assert_eq!(transcript.find_leaks(&scan), [], "{text}");
         // A secret must not appear split over several events either.
         for side in [Side::Agent, Side::Device] {
             let all = said(&transcript, side);
