@@ -5,6 +5,7 @@
 //!
 //! Nothing here waits for another node without an end: what cannot be sent now is kept or lost, as [`Guarantees`] say, and counted.
 
+pub(crate) mod ipoib;
 mod kind;
 mod multicast;
 mod tcp;

@@ -6,9 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::verbs;
-use super::{Error, Place, Unlinked, multicast, tcp, udp};
-use crate::ipoib;
+use super::{Error, Place, Unlinked, ipoib, multicast, tcp, udp, verbs};
 
 /// A transport.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
