@@ -12,8 +12,8 @@ use flate2::Compression;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
-use crate::Files;
-use crate::node::{CLOCK, PROBLEMS, blackbox};
+use crate::files::{CLOCK, Files, PROBLEMS};
+use crate::timeline::format_blackbox;
 
 const SIZE_MAX: u64 = 1 << 30;
 
@@ -66,7 +66,7 @@ pub(crate) fn read(stream: impl Read, files: &mut Files) -> anyhow::Result<Times
             let text = String::from_utf8(bytes).unwrap_or_else(|error| {
                 fencelab_blackbox::parse(error.as_bytes()).map_or_else(
                     || String::from_utf8_lossy(error.as_bytes()).into_owned(),
-                    |dump| blackbox(&dump),
+                    |dump| format_blackbox(&dump),
                 )
             });
             files.insert(normal(&path), text);

@@ -11,8 +11,8 @@ use fencelab_host::command;
 use fencelab_quorum::conf::Section;
 use nix::sys::signal::{SigSet, Signal};
 
-use crate::node::{self, PROBLEMS};
-use crate::{Files, archive, summary, timeline};
+use crate::files::{Files, PROBLEMS};
+use crate::{archive, node, summary, timeline};
 
 #[derive(clap::Args)]
 pub(crate) struct Options {

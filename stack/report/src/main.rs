@@ -2,13 +2,13 @@
 
 mod archive;
 mod collect;
+mod files;
 mod items;
 mod mask;
 mod node;
 mod summary;
 mod timeline;
 
-use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -16,9 +16,6 @@ use std::process::ExitCode;
 use anyhow::Context;
 use clap::Parser;
 use fencelab_host::terminal::harmless_lines;
-
-/// The text of each file, by its path.
-type Files = BTreeMap<String, String>;
 
 /// Collect from all nodes of a cluster what a supporter needs, within a time limit and without secrets.
 #[derive(Parser)]

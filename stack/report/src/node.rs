@@ -6,19 +6,17 @@ use std::io::{Read, Seek, SeekFrom};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Sender, channel};
-use std::time::{Duration, Instant, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 use fencelab_host::command;
 use jiff::{Span, Timestamp, Zoned, civil};
 use regex::Regex;
 
+use crate::files::{CLOCK, Files, PROBLEMS};
 use crate::items::{COMMANDS, FILES, Kind};
-use crate::{Files, archive, mask, timeline};
+use crate::{archive, mask, timeline};
 
-/// This file of a node lists what is missing, and why.
-pub(crate) const PROBLEMS: &str = "problems.txt";
-pub(crate) const CLOCK: &str = "clock.txt";
 const FILE_MAX: u64 = 64 << 20;
 /// Of each folder, only this number of the newest files is taken.
 const FILES_MAX: usize = 100;
@@ -180,7 +178,7 @@ impl Collector {
         ensure!(metadata.is_file(), "it is not a regular file, so it was not opened");
         let mut text = if kind == Kind::Blackbox {
             name += ".txt";
-            blackbox(&fencelab_blackbox::read(path)?)
+            timeline::format_blackbox(&fencelab_blackbox::read(path)?)
         } else {
             let mut file = File::options().read(true).custom_flags(nix::libc::O_NONBLOCK).open(path)?;
             let mut bytes = Vec::new();
@@ -201,18 +199,4 @@ impl Collector {
         ensure!(!is_cut, "only {} MiB of it were read", FILE_MAX >> 20);
         Ok(())
     }
-}
-
-/// Returns a flight recorder as a log.
-pub(crate) fn blackbox(dump: &fencelab_blackbox::Dump) -> String {
-    let lines = dump.records.iter().map(|record| {
-        let at = Timestamp::try_from(UNIX_EPOCH + record.at).unwrap_or_default();
-        format!(
-            "{at:.6} ({}) {}: {}\n",
-            record.function,
-            fencelab_blackbox::PRIORITIES[record.priority],
-            record.message
-        )
-    });
-    lines.collect()
 }

@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_cib::{COUNTERS, Element};
 
-use crate::Files;
-use crate::node::{CLOCK, PROBLEMS};
+use crate::files::{CLOCK, Files, PROBLEMS};
 
 const ERRORS_SHOWN: usize = 20;
 

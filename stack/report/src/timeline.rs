@@ -1,11 +1,11 @@
 //! The times of log lines, and the logs of all nodes in one order.
 
 use std::collections::{BTreeMap, HashMap};
+use std::time::UNIX_EPOCH;
 
 use jiff::{Timestamp, Zoned, civil};
 
-use crate::Files;
-use crate::node::CLOCK;
+use crate::files::{CLOCK, Files};
 
 const MONTHS: [&str; 12] =
     ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
@@ -42,6 +42,20 @@ fn time<'a>(line: &'a str, now: &Zoned) -> Option<(Timestamp, &'a str)> {
     };
     let (clock, rest) = rest.split_once(' ')?;
     Some((now.time_zone().to_timestamp(date.to_datetime(clock.parse().ok()?)).ok()?, rest))
+}
+
+/// Formats the records of a flight recorder as log lines.
+pub(crate) fn format_blackbox(dump: &fencelab_blackbox::Dump) -> String {
+    let lines = dump.records.iter().map(|record| {
+        let at = Timestamp::try_from(UNIX_EPOCH + record.at).unwrap_or_default();
+        format!(
+            "{at:.6} ({}) {}: {}\n",
+            record.function,
+            fencelab_blackbox::PRIORITIES[record.priority],
+            record.message
+        )
+    });
+    lines.collect()
 }
 
 pub(crate) fn merge(nodes: &BTreeMap<String, Files>) -> String {
