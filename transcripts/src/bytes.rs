@@ -1,54 +1,54 @@
-//! Bytes of which some may be redacted.
+//! Recorded bytes, some of which may be redacted.
 
 use std::fmt;
 use std::str::FromStr;
 
 use fencelab_base::hex;
 
-/// Bytes as they were on the wire. A redacted one is `None`, so the width of a field is kept.
+/// The bytes of a message as they were on the wire. A redacted byte is `None`, so each field keeps its width.
 ///
-/// Written as lower-case hex without blanks; a redacted byte is `xx`.
+/// They are written as lower-case hex without spaces, and a redacted byte as `xx`.
 #[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]
 pub struct Bytes(pub Vec<Option<u8>>);
 
-/// Why a text is not the hex of [`Bytes`].
+/// The reason why a text cannot be parsed as [`Bytes`].
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum HexError {
-    /// A byte is two digits.
+    /// The number of digits is odd.
     #[error("has an odd number of digits")]
     Odd,
-    /// The pair at this place (in bytes, from 0) is neither two hex digits nor `xx`.
+    /// The pair at this index is neither two hex digits nor `xx`.
     #[error("byte {0} is neither two hex digits nor `xx`")]
     Digit(usize),
 }
 
 impl Bytes {
-    /// The number of bytes, redacted ones included.
+    /// Returns the number of bytes, including redacted ones.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether there is no byte at all.
+    /// Returns whether there are no bytes.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Whether any byte is redacted.
+    /// Returns whether any byte is redacted.
     pub fn is_redacted(&self) -> bool {
         self.0.iter().any(Option::is_none)
     }
 
-    /// The bytes with zero in place of each redacted one.
+    /// Returns the bytes, with zero in place of each redacted one.
     pub fn to_lossy(&self) -> Vec<u8> {
         self.0.iter().map(|b| b.unwrap_or(0)).collect()
     }
 
-    /// The bytes, if none is redacted.
+    /// Returns the bytes if none is redacted.
     pub fn to_exact(&self) -> Option<Vec<u8>> {
         self.0.iter().copied().collect()
     }
 
-    /// Redacts the bytes of a range, as far as they exist. Answers whether any was not yet redacted.
+    /// Redacts the bytes in a range, as far as they exist. Returns whether that changed anything.
     pub fn mask(&mut self, range: std::ops::Range<usize>) -> bool {
         let end = range.end.min(self.0.len());
         let Some(part) = self.0.get_mut(range.start.min(end)..end) else { return false };
@@ -88,7 +88,7 @@ impl fmt::Display for Bytes {
 impl FromStr for Bytes {
     type Err = HexError;
 
-    /// Digits of either case are read.
+    /// Parses hex digits of either case.
     fn from_str(text: &str) -> Result<Self, HexError> {
         let pairs = text.as_bytes().chunks(2).enumerate().map(|(place, pair)| match pair {
             b"xx" => Ok(None),

@@ -1,4 +1,4 @@
-//! One line of JSON into a header or an event.
+//! Parses one line of JSON as a header or an event.
 
 use std::time::Duration;
 
@@ -9,17 +9,17 @@ use crate::{
     Body, Bytes, DeviceIdentity, Event, Header, Kind, LinkInfo, Map, Mark, Side, Speaker, Version, json,
 };
 
-/// Times at and above this many seconds (31 years) are no times of a recording.
+/// The exclusive limit for the time of an event, in seconds (31 years).
 const LATEST_S: f64 = 1e9;
 
-/// Fields that say which kind an event is; exactly one of them stands in an event.
+/// The fields that decide the kind of an event. Each event has exactly one of them.
 pub(crate) const KINDS: [&str; 4] = ["open", "close", "from", "mark"];
 
-/// Fields that are bodies wherever they stand. Any other field is a body only if no one of these is
-/// there and it is the first further field that holds an object or an array.
+/// The fields that always hold the body of an event. Without any of them, the body is the first other field
+/// that holds an object or an array.
 pub(crate) const BODIES: [&str; 6] = ["text", "hex", "ipmi", "rmcp+", "asf", "snmp"];
 
-/// What is wrong with a line that is an object.
+/// An error in a field of a line that is valid JSON.
 pub(crate) struct Bad {
     pub(crate) path: Vec<&'static str>,
     pub(crate) what: String,
@@ -31,7 +31,7 @@ impl Bad {
         Self { path: path.to_vec(), what: what.into(), mend: mend.into() }
     }
 
-    /// The same with its place.
+    /// Converts it to an error with a file, line and column.
     pub(crate) fn at(self, file: &str, line: usize, text: &str) -> Error {
         let column = json::column(text, json::locate(text, &self.path));
         Error::Line {
@@ -43,13 +43,13 @@ impl Bad {
     }
 }
 
-/// Reads a line as the header.
+/// Parses a line as the header.
 pub(crate) fn header_line(file: &str, line: usize, text: &str) -> Result<Header, Error> {
     let map = object(file, line, text)?;
     header(map).map_err(|bad| bad.at(file, line, text))
 }
 
-/// Reads a line as an event of a transcript of that version.
+/// Parses a line as an event in a transcript of this version.
 pub(crate) fn event_line(file: &str, line: usize, text: &str, version: Version) -> Result<Event, Error> {
     let map = object(file, line, text)?;
     event(map, version).map_err(|bad| bad.at(file, line, text))
@@ -120,7 +120,7 @@ fn header(mut map: Map) -> Result<Header, Bad> {
 }
 
 fn event(map: Map, version: Version) -> Result<Event, Bad> {
-    // What a newer minor has invented is kept, as long as it has a time and a session.
+    // An event of a newer minor version is kept if it has a time and a session.
     let kept = (version > Version::CURRENT).then(|| map.clone());
     known_event(map).or_else(|bad| match kept {
         Some(kept) => other_event(kept).map_err(|_| bad),
@@ -226,7 +226,7 @@ fn missing(field: &'static str, example: &str) -> Bad {
     Bad::new(&[field], "is missing", format!("add {example}"))
 }
 
-/// Takes fields out of an object; what stays is what this version does not know.
+/// A reader that removes the known fields from an object. Those that remain are unknown to this version.
 struct Fields<'a> {
     map: &'a mut Map,
     path: &'a [&'static str],

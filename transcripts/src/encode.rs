@@ -1,11 +1,11 @@
-//! A header or an event into its one canonical line.
+//! Writes a header or an event as its canonical line.
 
 use serde_json::Value;
 
 use crate::decode::{BODIES, KINDS};
 use crate::{Body, Event, Header, Kind, Map};
 
-/// Writes `{"name":value,…}` field by field, skipping a name that stands already.
+/// A builder of `{"name":value,…}`. It skips a field whose name it has already written.
 struct Line {
     text: String,
     names: Vec<String>,
@@ -43,6 +43,7 @@ impl Line {
         }
     }
 
+    /// Adds an object unless it is empty.
     fn some(&mut self, name: &str, map: &Map) {
         if !map.is_empty() {
             self.raw(name, &object(map));
@@ -61,7 +62,7 @@ impl Line {
     }
 }
 
-/// The header's line, without a line feed.
+/// Returns the line of a header, without a line feed.
 pub(crate) fn header(header: &Header) -> String {
     let mut device = Line::new();
     device.string("vendor", &header.device.vendor);
@@ -98,7 +99,7 @@ pub(crate) fn header(header: &Header) -> String {
     line.end()
 }
 
-/// The event's line, without a line feed.
+/// Returns the line of an event, without a line feed.
 pub(crate) fn event(event: &Event) -> String {
     let mut line = Line::new();
     line.raw("t", &seconds(event.at.as_micros()));
@@ -130,7 +131,7 @@ pub(crate) fn event(event: &Event) -> String {
     line.end()
 }
 
-/// Why an event would not be read back as it is, if so.
+/// Returns the reason if an event would not be read back unchanged.
 pub(crate) fn problem(event: &Event) -> Option<String> {
     let own: &[&str] = match &event.kind {
         Kind::Mark(_) => &["action", "plug", "before", "exit", "after"],
@@ -164,7 +165,7 @@ fn object(map: &Map) -> String {
     serde_json::to_string(map).unwrap_or_default()
 }
 
-/// Seconds with one to six digits after the point, as in `0.0`, `0.25` and `1.000001`.
+/// Formats seconds with one to six decimals, as in `0.0`, `0.25` and `1.000001`.
 fn seconds(micros: u128) -> String {
     let fraction = format!("{:06}", micros % 1_000_000);
     let kept = fraction.trim_end_matches('0');

@@ -1,17 +1,17 @@
-//! What can go wrong with a transcript: what, where, how to mend.
+//! The errors of reading and writing transcripts. An error in a line has a position and a hint.
 
 use std::fmt;
 use std::io;
 use std::path::PathBuf;
 
-/// Where in a file: `file:line:column`.
+/// A position in a file, displayed as `file:line:column`.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Place {
     /// The file's name, as it was given.
     pub file: String,
     /// The line, from 1.
     pub line: usize,
-    /// The character in the line, from 1.
+    /// The column in characters, from 1.
     pub column: usize,
 }
 
@@ -21,32 +21,32 @@ impl fmt::Display for Place {
     }
 }
 
-/// Why a transcript could not be read or written.
+/// The reason why a transcript could not be read or written.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// A line is not what the format asks for.
+    /// A line violates the format.
     #[error("{place}: {}{what}; {mend}", field_prefix(.field))]
     Line {
-        /// Where it is.
+        /// The position of the error.
         place: Place,
-        /// The field it is about, as a path of names with points between; none for a whole line.
+        /// The dotted path of the field, or `None` if the error is about the whole line.
         field: Option<String>,
         /// What is wrong.
         what: String,
-        /// How to mend it.
+        /// How to fix it.
         mend: String,
     },
     /// A file could not be read or written.
     #[error("cannot {doing} {}: {source}", path.display())]
     Io {
-        /// `read`, `write` …
+        /// The operation, such as `read` or `write`.
         doing: &'static str,
-        /// The file, or what stands for it.
+        /// The path of the file, or the name of another source.
         path: PathBuf,
         /// The system's reason.
         source: io::Error,
     },
-    /// An event cannot be written down so that it would be read back the same.
+    /// An event cannot be written so that it would be read back unchanged.
     #[error("cannot write this event: {what}")]
     Unwritable {
         /// Which field is at fault, and how.
@@ -62,20 +62,20 @@ pub enum Error {
         /// The transcript's version.
         version: crate::Version,
     },
-    /// A known secret would be written. The secret itself is never part of this.
+    /// A known secret would be written. The error never contains the secret itself.
     #[error("the transcript still holds a secret: {} in {place}{}; redact it first", .secret, more(.others))]
     Secret {
         /// The secret's name, for example `password`.
         secret: String,
-        /// Where: the line (0 = unknown) and field.
+        /// The line, if it is known, and the field.
         place: String,
-        /// How many other places hold one.
+        /// The number of other places that hold a secret.
         others: usize,
     },
 }
 
 impl Error {
-    /// Where in the file, if the error is about a line.
+    /// Returns the position, if the error is about a line.
     pub fn place(&self) -> Option<&Place> {
         match self {
             Self::Line { place, .. } => Some(place),
@@ -83,7 +83,7 @@ impl Error {
         }
     }
 
-    /// The field it is about, if any.
+    /// Returns the field that the error is about, if any.
     pub fn field(&self) -> Option<&str> {
         match self {
             Self::Line { field, .. } => field.as_deref(),

@@ -2,16 +2,16 @@
 
 use crate::{Map, Version};
 
-/// The first line: what was recorded, how, by whom, and what was redacted.
+/// The first line of a transcript: what was recorded, how, by whom, and what was redacted.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Header {
     /// `transcript`: the version of the format.
     pub version: Version,
-    /// `device`: the device that was spoken to.
+    /// `device`: the recorded device.
     pub device: DeviceIdentity,
-    /// `link`: how it was spoken to.
+    /// `link`: how the device was reached.
     pub link: LinkInfo,
-    /// `speaker`: the agent or tool that spoke, if known.
+    /// `speaker`: the agent or tool that talked to the device, if known.
     pub speaker: Option<Speaker>,
     /// `captured`: the wall clock at time 0 of the events, RFC 3339.
     pub captured: Option<String>,
@@ -21,14 +21,14 @@ pub struct Header {
     pub licence: Option<String>,
     /// `provenance`: where the recording comes from, in words.
     pub provenance: Option<String>,
-    /// `redacted`: the fields that are masked wherever they occur (not: did occur).
+    /// `redacted`: the fields that are masked wherever they occur. A field may be listed without occurring.
     pub redacted: Vec<String>,
     /// Fields this version does not know, in their order.
     pub extra: Map,
 }
 
 impl Header {
-    /// A header of the [current](Version::CURRENT) version with nothing optional in it.
+    /// Creates a header of the [current](Version::CURRENT) version without optional fields.
     pub fn new(device: DeviceIdentity, link: LinkInfo) -> Self {
         Self {
             version: Version::CURRENT,
@@ -45,12 +45,12 @@ impl Header {
     }
 }
 
-/// Which device was spoken to.
+/// The vendor, model and firmware of a recorded device.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct DeviceIdentity {
-    /// The maker, as it writes itself.
+    /// The vendor, in its own spelling.
     pub vendor: String,
-    /// The model, as the maker writes it.
+    /// The model, in the vendor's spelling.
     pub model: String,
     /// The firmware's version, if known.
     pub firmware: Option<String>,
@@ -59,13 +59,13 @@ pub struct DeviceIdentity {
 }
 
 impl DeviceIdentity {
-    /// A device of unknown firmware.
+    /// Creates an identity with unknown firmware.
     pub fn new(vendor: impl Into<String>, model: impl Into<String>) -> Self {
         Self { vendor: vendor.into(), model: model.into(), ..Self::default() }
     }
 }
 
-/// How the device was spoken to.
+/// The protocol, transport and port over which the device was reached.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct LinkInfo {
     /// `ipmi`, `snmp`, `telnet`, `ssh`, `http` …
@@ -79,7 +79,7 @@ pub struct LinkInfo {
 }
 
 impl LinkInfo {
-    /// A link, for example `("ipmi", "udp", Some(623))`.
+    /// Creates a link, for example `("ipmi", "udp", Some(623))`.
     pub fn new(
         protocol: impl Into<String>,
         transport: impl Into<String>,
@@ -89,7 +89,7 @@ impl LinkInfo {
     }
 }
 
-/// The agent or tool on the other end.
+/// The agent or tool that talked to the device.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Speaker {
     /// Its program's name, for example `fence_ipmilan`.
@@ -101,7 +101,7 @@ pub struct Speaker {
 }
 
 impl Speaker {
-    /// A speaker of unknown version.
+    /// Creates a client of unknown version.
     pub fn new(name: impl Into<String>) -> Self {
         Self { name: name.into(), ..Self::default() }
     }

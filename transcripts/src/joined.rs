@@ -27,7 +27,7 @@ pub struct JoinedLine {
     bytes: Vec<PlacedByte>,
 }
 
-/// Joins what each side of each session says into lines.
+/// A collector that joins what each side of each session sends into lines.
 #[derive(Default)]
 pub struct LineJoiner {
     unfinished: BTreeMap<(u32, bool), JoinedLine>,
@@ -51,7 +51,7 @@ impl LineJoiner {
             _ => return Vec::new(),
         };
         let mut line = self.unfinished.remove(&key(from)).unwrap_or(JoinedLine { from, bytes: Vec::new() });
-        // A message of HTTP is whole, and has a length that must stay right.
+        // An HTTP message is not joined, because it is complete and its length must stay right.
         if !http::starts_message(said) {
             let placed = |offset: usize| PlacedByte { byte: said[offset], event: number, offset };
             let is_end = |byte: &u8| matches!(byte, b'\r' | b'\n');

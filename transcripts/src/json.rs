@@ -1,4 +1,5 @@
-//! JSON as this format wants it: an object a line, no field twice, and where a field stands.
+//! Parses the JSON of one line, refuses duplicate fields, and finds the position of a field for error
+//! messages.
 
 use std::fmt;
 
@@ -7,15 +8,15 @@ use serde_json::Value;
 
 use crate::Map;
 
-/// A syntax error: the byte of the line it was met at (from 0), what, and how to mend.
+/// A syntax error, with its byte offset in the line, a message and a hint.
 pub(crate) struct Syntax {
     pub(crate) offset: usize,
     pub(crate) what: String,
     pub(crate) mend: String,
 }
 
-/// Reads one line as an object. A field that stands twice is an error at any depth: one of the two
-/// would be lost.
+/// Parses one line as an object. A duplicate field is an error at any depth, because one of the two would be
+/// lost.
 pub(crate) fn object(line: &str) -> Result<Map, Syntax> {
     let mut parser = serde_json::Deserializer::from_str(line);
     let value = Strict.deserialize(&mut parser).and_then(|value| parser.end().map(|()| value));
@@ -44,6 +45,7 @@ pub(crate) fn object(line: &str) -> Result<Map, Syntax> {
     }
 }
 
+/// A deserializer of JSON values that refuses duplicate fields.
 struct Strict;
 
 impl<'de> DeserializeSeed<'de> for Strict {
@@ -109,13 +111,13 @@ impl<'de> Visitor<'de> for Strict {
     }
 }
 
-/// The column (in characters, from 1) of a byte of the line.
+/// Returns the column of a byte of the line, in characters from 1.
 pub(crate) fn column(line: &str, offset: usize) -> usize {
     line.char_indices().take_while(|(at, _)| *at < offset).count() + 1
 }
 
-/// The byte offset of the name of a field in a line that is valid JSON; of the deepest part of the
-/// path that is there, else 0.
+/// Returns the byte offset of a field's name in a line of valid JSON. If only a part of the path exists, it
+/// is the offset of the deepest such part, and otherwise 0.
 pub(crate) fn locate(line: &str, path: &[&str]) -> usize {
     let mut walk = Walk { line, at: 0 };
     let mut found = 0;
@@ -128,14 +130,15 @@ pub(crate) fn locate(line: &str, path: &[&str]) -> usize {
     found
 }
 
+/// A cursor in a line of valid JSON, which skips values without building them.
 struct Walk<'a> {
     line: &'a str,
     at: usize,
 }
 
 impl Walk<'_> {
-    /// Steps into the object that starts here, to the value of the named field; answers where the
-    /// name stands.
+    /// Moves into the object that starts here, to the value of the named field. Returns the offset of the
+    /// name.
     fn enter(&mut self, wanted: &str) -> Option<usize> {
         self.blank();
         self.take(b'{')?;

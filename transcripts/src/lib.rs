@@ -1,14 +1,16 @@
-//! The transcript: what an agent and a fencing device said to each other, as JSON Lines.
+//! Transcripts: recorded dialogues between an agent and a fencing device, stored as JSON Lines.
 //!
-//! The first line of a file is the [`Header`], each other line one [`Event`]. The format itself is
-//! described for people (and for other implementations) in `FORMAT.md` beside this crate.
+//! The first line of a file is the [`Header`], and each other line is one [`Event`]. `FORMAT.md` beside this
+//! crate specifies the format.
 //!
-//! * [`Transcript`] holds a whole file; [`Reader`] and [`Writer`] stream one; what a [`Saver`] writes appears whole or not at all.
-//! * [`fmt`] is the canonical form, so that a review diff stays small.
-//! * [`lint`] says what is wrong with a file, where, and how to mend it.
-//! * [`redact`] replaces secrets by placeholders; [`scan`] refuses what still holds one; [`review`] lists both.
+//! * [`Transcript`] holds a whole file, [`Reader`] and [`Writer`] stream one, and a [`Saver`] writes one
+//!   atomically.
+//! * [`fmt`] produces the canonical form, which keeps diffs small.
+//! * [`lint`] reports what is wrong with a file, where, and how to fix it.
+//! * [`redact`] replaces secrets with placeholders, [`scan`] finds those that remain, and [`review`]
+//!   summarizes both.
 //! * [`joined`] finds the secrets that are spread over several events.
-//! * [`turns`] makes turns of the chunks of a stream, and hides the passwords that are typed in it.
+//! * [`turns`] groups the chunks of a stream into turns, and masks the passwords that are typed in it.
 //!
 //! ```
 //! use fencelab_transcript::{Kind, Transcript};

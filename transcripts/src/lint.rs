@@ -1,4 +1,4 @@
-//! What is wrong with a transcript, where, and how to mend it.
+//! Checks a transcript, and reports each problem with its position and a hint.
 
 mod snmp;
 
@@ -16,31 +16,31 @@ use crate::scan::{Scan, join, searchable};
 use crate::text::Lines;
 use crate::{Body, Error, Event, Header, Kind, Mark, Version, decode, encode, json, redact};
 
-/// One thing that is wrong.
+/// One problem in a transcript.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Finding {
     /// The file's name, as it was given.
     pub file: String,
     /// The line, from 1.
     pub line: usize,
-    /// The character in the line, from 1.
+    /// The column in characters, from 1.
     pub column: usize,
-    /// The field, as a path of names with points between; none for a whole line.
+    /// The dotted path of the field, or `None` if the finding is about the whole line.
     pub field: Option<String>,
     /// What is wrong.
     pub what: String,
-    /// How to mend it.
+    /// How to fix it.
     pub mend: String,
-    /// How bad it is.
+    /// Whether it is a warning or an error.
     pub severity: Severity,
 }
 
-/// How bad a finding is.
+/// The severity of a finding.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub enum Severity {
-    /// It can be read, but should be mended before others rely on it.
+    /// The file can be read, but should be fixed before others rely on it.
     Warning,
-    /// It is against the format, or holds a secret.
+    /// The file violates the format, or holds a secret.
     Error,
 }
 
@@ -58,31 +58,31 @@ impl fmt::Display for Finding {
     }
 }
 
-/// What to look for beside the rules of the format.
+/// The options of the lint: what to check besides the format.
 #[derive(Clone, Debug, Default)]
 pub struct Rules {
-    /// Secrets that must not be left in.
+    /// The secrets that must not occur.
     pub scan: Scan,
-    /// Do not ask for `captured`, `by`, `licence` and `provenance` (a scratch recording).
+    /// Whether this is a scratch recording, which needs no `captured`, `by`, `licence` and `provenance`.
     pub scratch: bool,
 }
 
-/// All findings of a text, in the order of its lines; `name` stands for it in them.
+/// Returns all findings of a text, in the order of its lines. `name` is the file name in the findings.
 pub fn lint(name: &str, text: &str, rules: &Rules) -> Vec<Finding> {
     bytes(name, text.as_bytes(), rules)
 }
 
-/// The same for bytes that need not be text.
+/// Lints bytes that need not be valid UTF-8.
 pub fn bytes(name: &str, text: &[u8], rules: &Rules) -> Vec<Finding> {
     read(name, &mut &*text, rules)
 }
 
-/// The same for a source of any size.
+/// Lints a stream of any size.
 pub fn read(name: &str, text: &mut dyn std::io::BufRead, rules: &Rules) -> Vec<Finding> {
     read_reviewed(name, text, rules, &mut Review::default())
 }
 
-/// Does the same, and adds what is masked and what may still be a secret to a review.
+/// Lints a stream, and adds what is masked and what may still be a secret to a review.
 pub fn read_reviewed(
     name: &str,
     text: &mut dyn std::io::BufRead,
@@ -123,12 +123,14 @@ pub fn read_reviewed(
     lint.findings
 }
 
+/// The state of a session at the line that is being checked.
 #[derive(Clone, Copy, PartialEq)]
 enum Session {
     Open,
     Closed,
 }
 
+/// The state of the lint while it goes through one file.
 struct Lint<'a> {
     name: &'a str,
     rules: &'a Rules,
@@ -136,12 +138,12 @@ struct Lint<'a> {
     findings: Vec<Finding>,
     last: Option<Duration>,
     sessions: HashMap<u32, Session>,
-    /// Actions that have begun and not ended: (action, plug) → the lines they began on.
+    /// The actions that have begun and not ended, by action and plug, with the lines in which they began.
     marks: BTreeMap<(Option<String>, Option<String>), Vec<usize>>,
     joiner: LineJoiner,
 }
 
-/// A line under the lint.
+/// The line that is being checked, with its number.
 struct At<'a> {
     number: usize,
     line: &'a str,
@@ -463,19 +465,19 @@ impl Lint<'_> {
     }
 }
 
-/// Whether a message sets a session up, and so may come before its `open`.
+/// Returns whether a message sets up a session, and so may come before its `open`.
 fn sets_up(body: &Body) -> bool {
     let Body::Object { protocol, value } = body else { return false };
     let number = |name: &str| value.get(name).and_then(Value::as_u64);
     let is_text = |name: &str, text: &str| value.get(name).and_then(Value::as_str) == Some(text);
     let is_empty = |name: &str| value.get(name).and_then(Value::as_array).is_some_and(Vec::is_empty);
-    // Activate Session and its answer; the discovery of an engine of SNMPv3.
+    // These are Activate Session with its answer, and the engine discovery of SNMPv3.
     protocol == "rmcp+"
         || protocol == "snmp" && (is_text("pdu", "report") || is_text("pdu", "get") && is_empty("vars"))
         || protocol == "ipmi" && matches!(number("netfn"), Some(6 | 7)) && number("cmd") == Some(0x3a)
 }
 
-/// `2026-11-22T13:10:04Z`, with a fraction or an offset if need be.
+/// Returns whether a time looks like `2026-11-22T13:10:04Z`. A fraction and an offset are allowed.
 fn is_rfc3339(time: &str) -> bool {
     let shape = |text: &str, shape: &str| {
         text.len() == shape.len()

@@ -1,4 +1,4 @@
-//! One event of a transcript.
+//! The events of a transcript: messages, the starts and ends of sessions, and marks.
 
 use std::time::Duration;
 
@@ -6,49 +6,49 @@ use serde_json::Value;
 
 use crate::{Bytes, Map};
 
-/// One line after the header: one turn of the dialogue, or a mark beside it.
+/// One line after the header: a turn of the dialogue, the start or end of a session, or a mark.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Event {
     /// `t`: time since the start, in seconds; written with at most microseconds.
     pub at: Duration,
-    /// `s`: the session this belongs to, unique in the transcript; 0 = outside any session.
+    /// `s`: the number of the session, which is unique in the transcript. 0 means outside any session.
     pub session: u32,
     /// What happened.
     pub kind: Kind,
-    /// Fields beside those of the kind, in their order (for `close` and `mark` too).
+    /// The fields besides those of the kind, in their order. `close` and `mark` can have them too.
     pub extra: Map,
 }
 
-/// Who did it.
+/// One of the two parties of a dialogue.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub enum Side {
-    /// The fence agent, or whatever client stands in its place.
+    /// The fence agent, or another client in its place.
     Agent,
     /// The fencing device.
     Device,
 }
 
-/// What an event is.
+/// The kind of an event, with the data of that kind.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Kind {
-    /// `open`: a session begins; how is told by fields of the link (version, cipher, user …).
+    /// `open`: a session begins. The fields depend on the protocol, such as version, cipher and user.
     Open(Map),
     /// `close`: a session ends; `close` names who ended it.
     Close(Side),
-    /// `from`: one side says something.
+    /// `from`: one side sends something.
     Say {
-        /// Who says it.
+        /// The sender.
         from: Side,
-        /// What it says.
+        /// What it sends.
         body: Body,
     },
-    /// `mark`: what was going on around the dialogue.
+    /// `mark`: an annotation of the dialogue.
     Mark(Mark),
     /// A kind of event of a newer minor version; all its fields are in [`Event::extra`].
     Other,
 }
 
-/// What was said: exactly one of three.
+/// The content of a message: text, bytes or a decoded object.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Body {
     /// `text`: characters.
@@ -64,7 +64,7 @@ pub enum Body {
     },
 }
 
-/// What was going on: which action was running on which plug, and what was known of its state.
+/// An annotation of the dialogue: which action ran on which plug, and what was known about the power states.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Mark {
     /// `mark`: `begin`, `end`, `note`, or a word of the writer's own.
@@ -82,57 +82,57 @@ pub struct Mark {
 }
 
 impl Mark {
-    /// The phase at which an action starts.
+    /// The phase that starts an action.
     pub const BEGIN: &'static str = "begin";
-    /// The phase at which an action is over.
+    /// The phase that ends an action.
     pub const END: &'static str = "end";
-    /// The phase of a remark (its words in the extra field `text`).
+    /// The phase of a remark, whose words are in the extra field `text`.
     pub const NOTE: &'static str = "note";
 
-    /// A mark with nothing but its phase.
+    /// Creates a mark that has only a phase.
     pub fn new(phase: impl Into<String>) -> Self {
         Self { phase: phase.into(), ..Self::default() }
     }
 
-    /// The start of an action.
+    /// Creates the mark for the start of an action.
     pub fn begin(action: impl Into<String>, plug: Option<String>) -> Self {
         Self { action: Some(action.into()), plug, ..Self::new(Self::BEGIN) }
     }
 
-    /// The end of an action.
+    /// Creates the mark for the end of an action.
     pub fn end(action: impl Into<String>, plug: Option<String>, exit: Option<i32>) -> Self {
         Self { action: Some(action.into()), plug, exit, ..Self::new(Self::END) }
     }
 }
 
 impl Event {
-    /// An event of any kind. `at` is cut to whole microseconds, which is all a transcript holds.
+    /// Creates an event of any kind. `at` is cut to whole microseconds, the resolution of a transcript.
     pub fn new(at: Duration, session: u32, kind: Kind) -> Self {
         let at = Duration::from_micros(u64::try_from(at.as_micros()).unwrap_or(u64::MAX));
         Self { at, session, kind, extra: Map::new() }
     }
 
-    /// A session begins.
+    /// Creates the start of a session.
     pub fn open(at: Duration, session: u32, details: Map) -> Self {
         Self::new(at, session, Kind::Open(details))
     }
 
-    /// A session ends.
+    /// Creates the end of a session.
     pub fn close(at: Duration, session: u32, by: Side) -> Self {
         Self::new(at, session, Kind::Close(by))
     }
 
-    /// Somebody says characters.
+    /// Creates a message of text.
     pub fn say_text(at: Duration, session: u32, from: Side, text: impl Into<String>) -> Self {
         Self::new(at, session, Kind::Say { from, body: Body::Text(text.into()) })
     }
 
-    /// Somebody says bytes.
+    /// Creates a message of bytes.
     pub fn say_hex(at: Duration, session: u32, from: Side, bytes: impl Into<Bytes>) -> Self {
         Self::new(at, session, Kind::Say { from, body: Body::Hex(bytes.into()) })
     }
 
-    /// Somebody says a message of a protocol. `value` is an object or an array.
+    /// Creates a decoded message of a protocol. `value` is an object or an array.
     pub fn say_object(
         at: Duration,
         session: u32,
@@ -143,12 +143,12 @@ impl Event {
         Self::new(at, session, Kind::Say { from, body: Body::Object { protocol: protocol.into(), value } })
     }
 
-    /// A mark beside the dialogue.
+    /// Creates a mark.
     pub fn mark(at: Duration, session: u32, mark: Mark) -> Self {
         Self::new(at, session, Kind::Mark(mark))
     }
 
-    /// The same event with one more extra field.
+    /// Adds an extra field.
     #[must_use]
     pub fn with(mut self, field: impl Into<String>, value: impl Into<Value>) -> Self {
         self.extra.insert(field.into(), value.into());
@@ -157,7 +157,7 @@ impl Event {
 }
 
 impl Side {
-    /// The word in the file: `agent` or `device`.
+    /// Returns the name that the file uses: `agent` or `device`.
     pub fn name(self) -> &'static str {
         match self {
             Self::Agent => "agent",
@@ -165,7 +165,7 @@ impl Side {
         }
     }
 
-    /// The side of that name.
+    /// Returns the side that has this name.
     pub fn from_name(name: &str) -> Option<Self> {
         [Self::Agent, Self::Device].into_iter().find(|side| side.name() == name)
     }

@@ -1,4 +1,4 @@
-//! Reading a transcript line by line.
+//! Reads a transcript line by line.
 
 use std::fs::File;
 use std::io::BufRead;
@@ -9,10 +9,10 @@ use fencelab_base::encoding;
 use crate::text::Lines;
 use crate::{Error, Event, Header, decode};
 
-/// Reads a transcript event by event, without holding the whole.
+/// An iterator over the events of a transcript, which holds only one line in memory.
 ///
-/// The header is read at once. After an error the iterator goes on with the next line, so that all
-/// that is readable of a damaged file can be had; who wants all or nothing stops at the first.
+/// The header is read at once. After an error the iterator continues with the next line, so all readable
+/// events of a damaged file are available. A caller that needs all or nothing stops at the first error.
 pub struct Reader<R> {
     lines: Lines<R>,
     header: Header,
@@ -31,7 +31,7 @@ impl Reader<Box<dyn BufRead>> {
 }
 
 impl<R: BufRead> Reader<R> {
-    /// Reads the header; `name` stands for the source in errors.
+    /// Reads the header. `name` is the name of the source in errors.
     ///
     /// # Errors
     /// The source cannot be read, or its first line is not a header this program can read.
@@ -49,12 +49,12 @@ impl<R: BufRead> Reader<R> {
         Ok(Self { lines, header })
     }
 
-    /// The first line.
+    /// Returns the header.
     pub fn header(&self) -> &Header {
         &self.header
     }
 
-    /// The next event together with the number of its line (from 1).
+    /// Returns the next event with the number of its line, from 1.
     pub fn next_line(&mut self) -> Option<(usize, Result<Event, Error>)> {
         match self.lines.next()? {
             Ok((number, line)) => {

@@ -1,7 +1,7 @@
-//! Redaction: placeholders in place of secrets, at the time of capture.
+//! Replaces secrets with placeholders while a dialogue is recorded.
 //!
-//! Characters become [`PLACEHOLDER`], which has always the same width so that the length of the
-//! secret does not leak. Bytes are masked one by one and keep their width, which is the protocol's.
+//! In text, a secret becomes [`PLACEHOLDER`], whose fixed width hides the length of the secret. Bytes are
+//! masked one by one, because the protocol fixes their width.
 
 use std::ops::Range;
 
@@ -27,7 +27,7 @@ fn finder_for(field: &str, text: &str) -> Option<Finder<'static>> {
     can_name.then(|| Finder::new(Syntax::Console))
 }
 
-/// Masks secrets in events: those that it knows, and the values whose names mark them as secrets.
+/// A masker of events. It masks the secrets that it knows, and the values whose names mark them as secrets.
 ///
 /// Messages of HTTP keep valid lengths. Content that cannot be read is left out, with a note in [`OMITTED`].
 #[derive(Clone, Debug, Default)]
@@ -42,21 +42,20 @@ impl Redactor {
         Self { scan, fields: Vec::new() }
     }
 
-    /// The same with one more field to redact, as a path of names with points between that starts
-    /// with `open`, `text`, `hex` or the protocol's name.
+    /// Adds a field to redact. Its dotted path starts with `open`, `text`, `hex` or the name of a protocol.
     #[must_use]
     pub fn field(mut self, path: impl Into<String>) -> Self {
         self.fields.push(path.into());
         self
     }
 
-    /// One more secret, under a name that may be shown.
+    /// Adds a secret, under a name that may be shown.
     pub fn know(&mut self, name: &str, secret: impl AsRef<[u8]>) {
         let scan = std::mem::take(&mut self.scan);
         self.scan = scan.with(name, secret);
     }
 
-    /// The secrets it knows.
+    /// Returns the known secrets.
     pub fn scan(&self) -> &Scan {
         &self.scan
     }
@@ -87,7 +86,7 @@ impl Redactor {
         }
     }
 
-    /// Does the same for a line that was typed in several events.
+    /// Remembers the secrets that are named in a line that was typed in several events.
     pub fn learn_line(&mut self, line: &JoinedLine) {
         line.teach(&mut self.scan.masker);
     }
@@ -107,7 +106,8 @@ impl Redactor {
         }
     }
 
-    /// Masks an event and checks the result. If a secret is left, all that was said is masked. Returns whether that happened.
+    /// Masks an event and checks the result. If a secret is left, the whole content is masked. Returns
+    /// whether that happened.
     pub fn clean(&self, event: &mut Event) -> bool {
         self.redact(event);
         let has_secret = !self.scan.event(event).is_empty();
@@ -119,7 +119,7 @@ impl Redactor {
         has_secret
     }
 
-    /// Redacts an event; answers which fields were touched, each once.
+    /// Redacts an event, and returns the changed fields, each once.
     pub fn redact(&self, event: &mut Event) -> Vec<String> {
         let mut pass = Pass { redactor: self, touched: Vec::new() };
         match &mut event.kind {
@@ -153,8 +153,8 @@ impl Redactor {
         pass.touched
     }
 
-    /// The last resort for an event that still holds a secret somewhere: every character and byte of
-    /// what was said is masked; when, who and how much stays.
+    /// Masks every character and byte of an event's content, but keeps its time, sender and size. This is the
+    /// last resort for an event that still holds a secret.
     pub fn blank(event: &mut Event) {
         match &mut event.kind {
             Kind::Open(details) => details.values_mut().for_each(blank_value),
@@ -168,9 +168,9 @@ impl Redactor {
     }
 }
 
-/// Which bytes of `data` hold something that must not be kept in a message of a known protocol:
-/// * `rmcp+`: the authentication codes of RAKP 2, 3 and 4 (IPMI 2.0, 13.21 to 13.23), from which a
-///   password can be searched for at leisure;
+/// Returns the range of `data` that is secret in a message of a known protocol:
+/// * `rmcp+`: the authentication codes of RAKP 2, 3 and 4 (IPMI 2.0, 13.21 to 13.23), which allow an offline
+///   search for the password;
 /// * `ipmi`: the password of Set User Password (22.30), the keys of Set Channel Security Keys (22.25)
 ///   and the community of Set LAN Configuration Parameters (23.1, parameter 16).
 pub fn secret_range(protocol: &str, value: &Value) -> Option<Range<usize>> {
@@ -215,7 +215,7 @@ pub(crate) fn body_of(bytes: Vec<u8>) -> Body {
     String::from_utf8(bytes).map_or_else(|error| Body::Hex(error.into_bytes().into()), Body::Text)
 }
 
-/// Whether a value is what redaction leaves: a placeholder, masked bytes, or nothing.
+/// Returns whether a value is a result of redaction: a placeholder, masked bytes, or empty.
 pub fn is_masked(text: &str) -> bool {
     text == PLACEHOLDER || text.chars().all(|c| c == 'x')
 }
@@ -241,7 +241,7 @@ fn blank_value(value: &mut Value) {
     }
 }
 
-/// One walk through one event.
+/// The state of redacting one event, which collects the changed fields.
 struct Pass<'a> {
     redactor: &'a Redactor,
     touched: Vec<String>,

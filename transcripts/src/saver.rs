@@ -1,4 +1,4 @@
-//! A transcript's file that appears whole or not at all.
+//! Writes a transcript's file atomically, so that it appears completely or not at all.
 
 use std::io::{self, BufWriter, IntoInnerError};
 use std::path::{Path, PathBuf};
@@ -8,17 +8,18 @@ use fencelab_base::atomic::{self, AtomicFile};
 use crate::scan::Scan;
 use crate::{Error, Event, Header, Writer};
 
-/// Writes a transcript event by event beside its file, and gives it its name when it is whole.
+/// A transcript's file that is written event by event under a temporary name, and renamed when it is
+/// complete.
 ///
-/// Dropped before [`finish`](Self::finish), it leaves nothing behind. A program that may be ended by a signal removes
-/// [`unfinished`](Self::unfinished) itself.
+/// If it is dropped before [`finish`](Self::finish), it leaves nothing behind. A program that may be ended by
+/// a signal must remove [`unfinished`](Self::unfinished) itself.
 pub struct Saver {
     writer: Writer<BufWriter<AtomicFile>>,
     path: PathBuf,
 }
 
 impl Saver {
-    /// Begins with the header; what still holds one of the secrets will be refused.
+    /// Creates the file and writes the header. Anything that holds a secret of `scan` will be refused.
     ///
     /// # Errors
     /// As [`Writer::guarded`], or the file cannot be created.
@@ -28,8 +29,8 @@ impl Saver {
         Ok(Self { writer: writer.map_err(|error| named(path, error))?, path: path.into() })
     }
 
-    /// The name under which this process writes a file as long as it is not whole: beside the target, so that the rename stays in
-    /// one file system.
+    /// Returns the temporary name under which this process writes a file. It is beside the target, so that
+    /// the rename stays in one file system.
     #[must_use]
     pub fn unfinished(path: &Path) -> PathBuf {
         AtomicFile::temporary_path(path)
@@ -43,7 +44,7 @@ impl Saver {
         self.writer.add(event).map_err(|error| named(&self.path, error))
     }
 
-    /// The file is whole, and gets its name. One that has it already is replaced.
+    /// Gives the complete file its name, and replaces any file of that name.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -57,7 +58,7 @@ fn cannot_write(path: &Path, source: io::Error) -> Error {
     Error::Io { doing: "write", path: path.into(), source }
 }
 
-/// The writer does not know the name of what it writes to.
+/// Adds the path to an I/O error, because the writer does not know it.
 fn named(path: &Path, error: Error) -> Error {
     match error {
         Error::Io { source, .. } => cannot_write(path, source),

@@ -1,8 +1,8 @@
-//! The check before a write: does anything still hold a known secret?
+//! Checks headers and events for known secrets before they are written.
 //!
-//! The search is that of [`fencelab_secrets::audit`], which shares no code with the masking. A secret longer than 20 or 16 bytes
-//! is also searched for cut to these lengths, as IPMI cuts it. A secret of fewer than [`SHORTEST`] bytes is found only where it is
-//! a whole value.
+//! The search is that of [`fencelab_secrets::audit`], which shares no code with the masking. A secret is also
+//! searched for cut to 20 and to 16 bytes, as IPMI cuts it. A secret of fewer than [`SHORTEST`] bytes is
+//! found only where it is a whole value.
 
 use std::fmt;
 
@@ -16,20 +16,20 @@ use crate::{Body, Bytes, Error, Event, Header, Kind, Map};
 /// The lengths to which IPMI cuts a password: RMCP+ and IPMI 1.5 (IPMI 2.0, 22.30, Set User Password).
 const CUTS: [usize; 2] = [20, 16];
 
-/// The secrets to look for. Its `Debug` shows only their names.
+/// A set of secrets to search for. Its `Debug` shows only their names.
 #[derive(Clone, Default)]
 pub struct Scan {
     pub(crate) masker: Masker,
 }
 
-/// A secret that was found. It never holds the secret itself.
+/// A place where a secret was found. It never holds the secret itself.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Leak {
     /// The secret's name, as given to [`Scan::with`].
     pub secret: String,
-    /// The line of the canonical text (from 1), or 0 where a single event was looked at.
+    /// The line in the canonical text, from 1. It is 0 if a single event was searched.
     pub line: usize,
-    /// The field that holds it, as a path of names with points between.
+    /// The dotted path of the field that holds it.
     pub field: String,
 }
 
@@ -40,12 +40,12 @@ impl fmt::Debug for Scan {
 }
 
 impl Scan {
-    /// Nothing to look for.
+    /// Creates a scan without secrets.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// The same scan with one more secret, under a name that may be shown. An empty one is nothing.
+    /// Adds a secret, under a name that may be shown. An empty secret is ignored.
     #[must_use]
     pub fn with(mut self, name: impl Into<String>, secret: impl AsRef<[u8]>) -> Self {
         let name = name.into();
@@ -56,7 +56,7 @@ impl Scan {
         self
     }
 
-    /// Whether there is nothing to look for.
+    /// Returns whether there are no secrets.
     pub fn is_empty(&self) -> bool {
         self.secrets().is_empty()
     }
@@ -78,8 +78,8 @@ impl Scan {
         short.fold(masked, |text, secret| text.replace(&*String::from_utf8_lossy(&secret.value), PLACEHOLDER))
     }
 
-    /// The secrets left in a header. Its `by`, `licence` and `redacted` are not looked at: they are
-    /// words of programs and lawyers, and a password may well be one of them.
+    /// Returns the secrets that are left in a header. `by`, `licence` and `redacted` are not searched,
+    /// because they hold fixed words that a password may happen to equal.
     pub fn header(&self, header: &Header) -> Vec<Leak> {
         let mut found = Found::new(self);
         for (field, text) in [
@@ -106,7 +106,7 @@ impl Scan {
         found.leaks
     }
 
-    /// The secrets left in an event.
+    /// Returns the secrets that are left in an event.
     pub fn event(&self, event: &Event) -> Vec<Leak> {
         let mut found = Found::new(self);
         match &event.kind {
@@ -126,7 +126,7 @@ impl Scan {
         found.leaks
     }
 
-    /// The error for what was found, if anything was.
+    /// Returns the error that reports these leaks, if there are any.
     pub(crate) fn error(leaks: Vec<Leak>) -> Option<Error> {
         let others = leaks.len().saturating_sub(1);
         let Leak { secret, line, field } = leaks.into_iter().next()?;
@@ -140,7 +140,7 @@ pub(crate) fn searchable(bytes: &Bytes) -> Vec<u8> {
     bytes.0.iter().map(|byte| byte.unwrap_or(b'*')).collect()
 }
 
-/// Collects leaks on a walk through values.
+/// A visitor of JSON values that collects the leaks in them.
 struct Found<'a> {
     scan: &'a Scan,
     leaks: Vec<Leak>,
@@ -197,22 +197,23 @@ impl<'a> Found<'a> {
     }
 }
 
-/// A path one name longer.
+/// Appends a name to a dotted path.
 pub(crate) fn join(path: &str, name: &str) -> String {
     if path.is_empty() { name.into() } else { format!("{path}.{name}") }
 }
 
-/// The name that an element of a list goes by if it holds bytes as hex.
+/// The name in a path of a list element that holds bytes as hex.
 pub(crate) const HEX: &str = "hex";
 
-/// The bytes of a field that holds bytes as hex: one named `data`, or [`HEX`]. Digits in it are no characters.
+/// Decodes a field that holds bytes as hex, which is one named `data` or [`HEX`]. Its digits must not be
+/// searched as text.
 pub(crate) fn as_bytes(field: &str, text: &str) -> Option<Bytes> {
     let name = field.rsplit('.').next().unwrap_or(field);
     if name == "data" || name == HEX { text.parse().ok() } else { None }
 }
 
-/// Which element of a list holds bytes as hex: the last of `[object, type, value]` and `["hex", value]`, if the
-/// type says so (FORMAT.md, 6.5).
+/// Returns the index of the list element that holds bytes as hex. It is the last of `[object, type, value]`
+/// or `["hex", value]`, if the type says so (FORMAT.md, 6.5).
 pub(crate) fn hex_element(list: &[Value]) -> Option<usize> {
     let [.., Value::String(kind), Value::String(_)] = list else { return None };
     let is_hex = kind == "hex" || kind == "opaque" || kind.starts_with("0x");

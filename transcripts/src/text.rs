@@ -1,4 +1,4 @@
-//! Lines of a source that may be anything: bounded, and UTF-8 or an error.
+//! Splits an untrusted source into lines. A line that is too long or not UTF-8 is an error.
 
 use std::io::{BufRead, Read};
 use std::path::PathBuf;
@@ -7,7 +7,7 @@ use fencelab_base::input::LINE_BYTES_MAX;
 
 use crate::error::{Error, Place};
 
-/// Reads the lines of a source one by one, with their numbers.
+/// A reader of numbered lines.
 pub(crate) struct Lines<R> {
     source: R,
     file: String,
@@ -24,7 +24,7 @@ impl<R: BufRead> Lines<R> {
         &self.file
     }
 
-    /// The next line and its number from 1, without its line end; blank lines are passed over.
+    /// Returns the next line that is not blank, without its line end, and its number from 1.
     pub(crate) fn next(&mut self) -> Option<Result<(usize, String), Error>> {
         while !self.over {
             let mut line = Vec::new();
@@ -75,7 +75,7 @@ impl<R: BufRead> Lines<R> {
         None
     }
 
-    /// An error about the whole of the current line.
+    /// Returns an error about the current line.
     pub(crate) fn error(&self, column: usize, what: &str, mend: &str) -> Error {
         let place = Place { file: self.file.clone(), line: self.number.max(1), column };
         Error::Line { place, field: None, what: what.into(), mend: mend.into() }

@@ -9,7 +9,7 @@ use crate::joined::LineJoiner;
 use crate::scan::{Leak, Scan, Secret};
 use crate::{Error, Event, Header, Reader, Saver, encode};
 
-/// A header and its events.
+/// A recorded dialogue between an agent and a device: a header and its events.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Transcript {
     /// The first line.
@@ -19,10 +19,10 @@ pub struct Transcript {
 }
 
 impl Transcript {
-    /// Reads a text; `name` stands for it in errors.
+    /// Parses a text. `name` is its name in errors.
     ///
     /// # Errors
-    /// The first line that is not what the format asks for.
+    /// A line violates the format. Only the first such line is reported.
     pub fn parse(name: &str, text: &str) -> Result<Self, Error> {
         Self::read(name, text.as_bytes())
     }
@@ -30,7 +30,7 @@ impl Transcript {
     /// Reads a file.
     ///
     /// # Errors
-    /// The file cannot be read, or the first line that is not what the format asks for.
+    /// The file cannot be read, or a line violates the format.
     pub fn load(path: &Path) -> Result<Self, Error> {
         Whole::Transcript.check(path).map_err(|source| Error::Io {
             doing: "read",
@@ -40,10 +40,10 @@ impl Transcript {
         Self::collect(Reader::open(path)?)
     }
 
-    /// Reads any source; `name` stands for it in errors.
+    /// Reads any source. `name` is its name in errors.
     ///
     /// # Errors
-    /// The source cannot be read, or the first line that is not what the format asks for.
+    /// The source cannot be read, or a line violates the format.
     pub fn read(name: impl Into<String>, source: impl BufRead) -> Result<Self, Error> {
         Self::collect(Reader::new(name, source)?)
     }
@@ -53,12 +53,12 @@ impl Transcript {
         Ok(Self { header: reader.header().clone(), events })
     }
 
-    /// The canonical text: one line each, fields in their fixed order.
+    /// Returns the canonical text, with one line for each event and the fields in their fixed order.
     pub fn canonical(&self) -> String {
         self.lines().collect()
     }
 
-    /// The lines of the canonical text, each with its line end.
+    /// Returns the lines of the canonical text, each with its line end.
     pub fn lines(&self) -> impl Iterator<Item = String> {
         let lines =
             std::iter::once(encode::header(&self.header)).chain(self.events.iter().map(encode::event));
@@ -86,15 +86,15 @@ impl Transcript {
             .collect()
     }
 
-    /// Writes the canonical text to a file: all of it or nothing.
+    /// Writes the canonical text to a file, atomically.
     ///
     /// # Errors
-    /// As [`Transcript::save_scanned`], but for secrets.
+    /// As for [`Transcript::save_scanned`], except that no secrets are searched for.
     pub fn save(&self, path: &Path) -> Result<(), Error> {
         self.save_scanned(path, &Scan::default())
     }
 
-    /// The same, unless it still holds one of the secrets.
+    /// Writes the canonical text to a file atomically, unless it holds a secret of `scan`.
     ///
     /// # Errors
     /// The version is newer than this program's, an event could not be read back the same, a secret
@@ -109,7 +109,7 @@ impl Transcript {
     }
 }
 
-/// The canonical text.
+/// Writes the canonical text.
 impl std::fmt::Display for Transcript {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(&self.canonical())

@@ -1,10 +1,12 @@
-//! Streams in turns: all that a side says until the other one answers.
+//! Groups a stream into turns. A turn is everything that one side sends until the other one answers.
 //!
-//! A stream comes in chunks that mean nothing: however the bytes are cut, the same turns come out. A turn is text if it is
-//! UTF-8, else hex, and its time is when it began. What an agent types after a prompt for a password, up to the end of the
-//! line, is always [`PLACEHOLDER`] and the end of the line, also if it comes byte by byte: the device's echo of it, be it in
-//! asterisks, blanks or characters, is left out, so that not even the length shows. Whatever was typed there is looked for in
-//! the rest of the session, too. [`Turns::take_secrets`] returns what must be masked in the rest of the file.
+//! The same turns result however the stream is cut into chunks. A turn is text if it is UTF-8, and otherwise
+//! hex. Its time is that of its first byte.
+//!
+//! What an agent types after a password prompt becomes [`PLACEHOLDER`] and the line end, even if it is typed
+//! byte by byte. The device's echo is left out, whether it consists of asterisks, spaces or characters, so
+//! that not even the length shows. The typed secret is also masked in the rest of the session.
+//! [`Turns::take_secrets`] returns what must be masked in the rest of the file.
 
 mod entry;
 mod messages;
@@ -23,12 +25,12 @@ pub use messages::Unpack;
 use prompt::LastLine;
 pub use prompt::Prompts;
 
-/// A turn of this length ends at the next end of a line.
+/// A turn of this length ends at the next line end.
 const TURN_BYTES: usize = 1 << 20;
-/// And at this length anywhere, so that no line of a transcript becomes too long.
+/// A turn of this length ends at once, so that no line of a transcript becomes too long.
 const TURN_BYTES_MAX: usize = 1 << 21;
 
-/// Makes the turns of one session. Sans-I/O: chunks in, events out.
+/// A sans-I/O builder of the turns of one session: it takes chunks and returns events.
 ///
 /// ```
 /// use std::time::Duration;
@@ -53,9 +55,9 @@ pub struct Turns {
     /// The device's last line, if it spoke last.
     line: LastLine,
     entry: Option<Entry>,
-    /// When the device began to say what may be an echo.
+    /// The time at which a possible echo began.
     echo_at: Duration,
-    /// The next that the agent says is a secret, whatever the prompt.
+    /// Whether the agent's next line is a secret, whatever the prompt is.
     is_secret_due: bool,
     /// Whether a prompt asked for what is being typed. Without one it may be a command, which is masked only in this session.
     is_prompted: bool,
@@ -67,7 +69,7 @@ pub struct Turns {
 }
 
 impl Turns {
-    /// The turns of the session of this number.
+    /// Creates a builder for the session with this number.
     pub fn new(session: u32, redactor: Redactor) -> Self {
         Self {
             session,
@@ -85,7 +87,7 @@ impl Turns {
         }
     }
 
-    /// The same with other prompts for secrets.
+    /// Replaces the prompts that ask for a secret.
     #[must_use]
     pub fn with_prompts(mut self, prompts: Prompts) -> Self {
         self.prompts = prompts;
@@ -104,12 +106,12 @@ impl Turns {
         std::mem::take(&mut self.found)
     }
 
-    /// The session's number.
+    /// Returns the number of the session.
     pub fn session(&self) -> u32 {
         self.session
     }
 
-    /// What the agent says next is a secret, up to the end of its line; for whoever knows it without a prompt.
+    /// Treats the agent's next line as a secret. This is for a caller that knows it without a prompt.
     pub fn expect_secret(&mut self) {
         self.is_secret_due = self.entry.as_ref().is_none_or(|entry| entry.is_complete);
     }
@@ -120,8 +122,8 @@ impl Turns {
         is_typing || self.is_secret_due || self.asks(self.line.peek())
     }
 
-    /// A side said something here that is not known. If it was the device, it may have asked for a secret; if it was the agent,
-    /// what follows may be the rest of one.
+    /// Notes a gap in what one side sent. In a gap the device may have asked for a secret, and after a gap
+    /// the agent may be sending the rest of one.
     pub fn lose(&mut self, from: Side) {
         match from {
             Side::Device => self.line.lose(),
@@ -138,18 +140,18 @@ impl Turns {
         line.is_lost || self.prompts.asks(&line.text)
     }
 
-    /// A secret that must not stand anywhere in what is still to come.
+    /// Adds a secret that must be masked from now on.
     pub fn know(&mut self, name: &str, secret: impl AsRef<[u8]>) {
         self.found.push(Secret { name: name.to_owned(), value: secret.as_ref().to_vec() });
         self.redactor.know(name, secret);
     }
 
-    /// When the turn that is being said began.
+    /// Returns when the current turn began.
     pub fn since(&self) -> Option<Duration> {
         self.messages.as_ref().map_or(self.turn.as_ref().map(|turn| turn.at), MessageTurns::since)
     }
 
-    /// Somebody says something; the turns that are over by it.
+    /// Takes the next bytes of one side, and returns the turns that they end.
     pub fn say(&mut self, at: Duration, from: Side, bytes: &[u8]) -> Vec<Event> {
         let mut events = Vec::new();
         if bytes.is_empty() {
@@ -171,14 +173,14 @@ impl Turns {
         events
     }
 
-    /// Does the same as [`flush`](Self::flush), but keeps back a message of HTTP whose rest is still to come.
+    /// Does the same as [`flush`](Self::flush), but keeps back an incomplete HTTP message.
     pub fn pause(&mut self) -> Vec<Event> {
         let Some(messages) = &mut self.messages else { return self.flush() };
         let over = messages.pause(self.session);
         self.redacted(over)
     }
 
-    /// The turn that is being said, as far as it has been.
+    /// Ends the current turn, and returns it.
     pub fn flush(&mut self) -> Vec<Event> {
         if let Some(messages) = &mut self.messages {
             let over = messages.flush(self.session);
@@ -190,7 +192,7 @@ impl Turns {
         events
     }
 
-    /// The session ends; its last turn, and its end.
+    /// Ends the session, and returns its last turn and its `close`.
     pub fn close(mut self, at: Duration, by: Side) -> Vec<Event> {
         let mut events = self.flush();
         events.push(Event::close(at, self.session, by));
@@ -237,7 +239,8 @@ impl Turns {
         }
     }
 
-    /// The agent speaks, or nobody any more: what may have been an echo is one, or not.
+    /// Decides whether the held bytes were an echo. Call it when the agent sends again or the turn is
+    /// flushed.
     fn settle_echo(&mut self, events: &mut Vec<Event>) {
         if let Some(entry) = self.entry.as_mut().filter(|entry| entry.has_heard()) {
             let heard = entry.decide();
@@ -255,7 +258,7 @@ impl Turns {
         }
     }
 
-    /// The agent types a secret: one placeholder, however often it goes on.
+    /// Writes one placeholder for the secret that is being typed, however many chunks it has.
     fn mask(&mut self, at: Duration, events: &mut Vec<Event>) {
         let is_masked = |turn: &Turn| {
             turn.from == Side::Agent && turn.masked.last().is_some_and(|masked| masked.end == turn.said.len())
@@ -307,13 +310,13 @@ impl Turns {
     }
 }
 
-/// What one side is saying.
+/// The bytes that one side has sent in the current turn.
 #[derive(Debug)]
 struct Turn {
     at: Duration,
     from: Side,
     said: Vec<u8>,
-    /// Where placeholders stand in it.
+    /// The ranges of the placeholders.
     masked: Vec<Range<usize>>,
 }
 
@@ -322,7 +325,7 @@ impl Turn {
         Self { at, from, said: Vec::new(), masked: Vec::new() }
     }
 
-    /// Where in these bytes it becomes too long.
+    /// Returns the position in these bytes at which the turn must end because of its length.
     fn end_in(&self, bytes: &[u8]) -> Option<usize> {
         let is_over =
             |length: usize, byte: u8| length >= TURN_BYTES_MAX || length >= TURN_BYTES && byte == b'\n';

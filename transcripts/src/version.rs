@@ -1,13 +1,13 @@
-//! The version of the format: what may be read, and what may be written.
+//! The version of the format, and which versions may be read and written.
 
 use std::fmt;
 use std::str::FromStr;
 
 /// A version of the transcript format, written `major.minor`.
 ///
-/// A new minor adds fields or kinds of events that an older reader may pass over; a new major
-/// changes the meaning of what is there. So a reader keeps what it does not know of a newer minor
-/// and refuses a foreign major, and a writer refuses to write a version newer than its own.
+/// A new minor version adds fields or kinds of events that an older reader may skip. A new major version
+/// changes the meaning of existing ones. So a reader keeps the unknown parts of a newer minor version and
+/// refuses another major version, and a writer refuses any version that is newer than its own.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub struct Version {
     /// Breaking changes.
@@ -20,12 +20,12 @@ impl Version {
     /// The version that this crate writes.
     pub const CURRENT: Self = Self { major: 1, minor: 0 };
 
-    /// Whether this crate can read a file of this version: the major is its own.
+    /// Returns whether this crate can read this version, which needs the same major number.
     pub fn is_readable(self) -> bool {
         self.major == Self::CURRENT.major
     }
 
-    /// Whether this crate may write a file of this version: readable and not newer than its own.
+    /// Returns whether this crate may write this version, which must be readable and not newer than its own.
     pub fn is_writable(self) -> bool {
         self.is_readable() && self <= Self::CURRENT
     }
@@ -40,7 +40,7 @@ impl fmt::Display for Version {
 impl FromStr for Version {
     type Err = ();
 
-    /// Two decimal numbers with a point between, no signs, no leading zeros.
+    /// Parses two decimal numbers with a dot between them. Signs and leading zeros are refused.
     fn from_str(text: &str) -> Result<Self, ()> {
         let (major, minor) = text.split_once('.').ok_or(())?;
         Ok(Self { major: number(major)?, minor: number(minor)? })

@@ -1,4 +1,4 @@
-//! Writing a transcript event by event.
+//! Writes a transcript event by event.
 
 use std::io::{self, Write};
 use std::path::PathBuf;
@@ -8,11 +8,10 @@ use fencelab_base::input::LINE_BYTES_MAX;
 use crate::scan::Scan;
 use crate::{Error, Event, Header, encode};
 
-/// Writes a transcript as it happens: the header first, then one event a line, each flushed, so
-/// that a killed program leaves all but the event it was at.
+/// A writer of a transcript while it is recorded. It flushes each event, so a killed program loses at most
+/// the current one.
 ///
-/// It refuses what would not be read back the same, and what still holds a secret of its
-/// [`Scan`].
+/// It refuses an event that would not be read back unchanged, or that holds a secret of its [`Scan`].
 pub struct Writer<W> {
     to: W,
     scan: Scan,
@@ -28,7 +27,7 @@ impl<W: Write> Writer<W> {
         Self::guarded(to, header, Scan::default())
     }
 
-    /// Writes the header; what still holds one of the secrets will be refused.
+    /// Writes the header. Anything that holds a secret of `scan` will be refused.
     ///
     /// # Errors
     /// As [`Writer::new`], or the header holds a secret.
@@ -54,7 +53,7 @@ impl<W: Write> Writer<W> {
         self.flush()
     }
 
-    /// Writes one event without flushing: for much at a time that nobody waits for.
+    /// Writes one event without flushing, which is faster for many events at once.
     ///
     /// # Errors
     /// As [`Writer::write`].
@@ -78,7 +77,7 @@ impl<W: Write> Writer<W> {
         &mut self.to
     }
 
-    /// Gives the destination back.
+    /// Returns the destination.
     pub fn into_inner(self) -> W {
         self.to
     }

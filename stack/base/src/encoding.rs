@@ -1,14 +1,15 @@
-//! The encodings in which people and programs save text files. All that reads such a file begins here.
+//! Decodes text files from the encodings in which people and programs save them. Every reader of such a file
+//! starts here.
 
 use std::borrow::Cow;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 
-/// The same text in UTF-8 and without a byte-order mark.
+/// Returns the text in UTF-8, without a byte-order mark.
 ///
-/// UTF-16 is recognised by its mark or by its zero bytes. Bytes in any other encoding stay as they are: they may be what a
-/// device said.
+/// UTF-16 is recognised by its mark or by its zero bytes. Bytes in any other encoding stay as they are,
+/// because they may be the output of a device.
 #[must_use]
 pub fn to_utf8(bytes: &[u8]) -> Cow<'_, [u8]> {
     let (encoding, mark) = of(bytes);
@@ -29,7 +30,7 @@ pub fn with_line_feeds(text: Cow<'_, [u8]>) -> Cow<'_, [u8]> {
     Cow::Owned(text.split(|byte| *byte == b'\r').collect::<Vec<_>>().join(&b"\r\n"[..]))
 }
 
-/// The text of a file as [`to_utf8`] reads it. What is in UTF-8 is read as it is needed, all else at once.
+/// Returns a reader that converts a file as [`to_utf8`] does. UTF-8 is streamed, and UTF-16 is read at once.
 ///
 /// # Errors
 /// The file cannot be read.
@@ -45,12 +46,13 @@ pub fn read(mut file: impl Read + 'static) -> io::Result<Box<dyn BufRead>> {
     Ok(Box::new(Cursor::new(to_utf8(&bytes).into_owned())))
 }
 
-/// So many bytes at the beginning of a file tell its encoding.
+/// The number of bytes at the start of a file from which its encoding is detected.
 const TOLD_BY: u64 = 4;
 
-/// The encoding of a file, and the length of its mark.
+/// Returns the encoding of a file, and the length of its byte-order mark.
 fn of(bytes: &[u8]) -> (&'static Encoding, usize) {
-    // Telnet's own bytes can look like the mark of UTF-16, but text has a zero byte with its first character.
+    // Telnet commands can look like the mark of UTF-16, but in real UTF-16 the first character has a zero
+    // byte.
     Encoding::for_bom(bytes)
         .filter(|(encoding, _)| {
             *encoding == UTF_8 || matches!(bytes, [_, _] | [_, _, 0, ..] | [_, _, _, 0, ..])
@@ -58,7 +60,7 @@ fn of(bytes: &[u8]) -> (&'static Encoding, usize) {
         .unwrap_or_else(|| (without_mark(bytes), 0))
 }
 
-/// A text that a person wrote.
+/// The decoded text of a file that a person wrote.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Decoded {
     /// The text.
@@ -85,7 +87,8 @@ pub fn decode_with_unix_lines(bytes: &[u8]) -> String {
     decode(bytes).text.replace("\r\n", "\n").replace('\r', "\n")
 }
 
-/// UTF-16 without its mark: the first two characters of any file that we read are in ASCII.
+/// Detects UTF-16 that has no mark. This works because every file that we read starts with two ASCII
+/// characters.
 fn without_mark(bytes: &[u8]) -> &'static Encoding {
     match bytes {
         [a, 0, b, 0, ..] if a.is_ascii_graphic() && b.is_ascii_graphic() => UTF_16LE,

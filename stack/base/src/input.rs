@@ -1,5 +1,5 @@
-//! Reading whole files. Each kind has a limit, so that an endless or a wrong file ends in a refusal at once, and not with the
-//! memory of the machine.
+//! Reads whole files. Each kind of file has a size limit, so that an endless or wrong file is refused at once
+//! and does not fill the memory.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -8,7 +8,7 @@ use std::path::Path;
 /// The longest line of a transcript or a recording. No event of a fencing device comes near it.
 pub const LINE_BYTES_MAX: u64 = 16 << 20;
 
-/// The kinds of files that are read whole.
+/// A kind of file that is read whole. Each kind has its own size limit.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Whole {
     /// A transcript.
@@ -17,12 +17,12 @@ pub enum Whole {
     Recording,
     /// A JSON report.
     Report,
-    /// What a person writes: logins, expected findings.
+    /// A file that a person writes, such as logins or expected findings.
     Settings,
 }
 
 impl Whole {
-    /// The most bytes that such a file may have. `docs/limits.md` has the table.
+    /// Returns the largest allowed size in bytes. `docs/limits.md` has the table.
     #[must_use]
     pub const fn limit(self) -> u64 {
         match self {
@@ -32,14 +32,14 @@ impl Whole {
         }
     }
 
-    /// Looks whether a file may be read, for those who read it piece by piece.
+    /// Checks a file without reading all of it, for a caller that will stream it.
     ///
     /// # Errors
-    /// As [`read`](Self::read), as far as the length and the first bytes tell.
+    /// As for [`read`](Self::read), as far as the length and the first bytes show.
     pub fn check(self, path: &Path) -> io::Result<()> {
         let (file, _) = self.open(path)?;
         if !file.metadata()?.is_file() {
-            // What is read from a pipe is gone.
+            // Reading from a pipe would take the bytes away from the caller.
             return Ok(());
         }
         let mut start = Vec::new();
@@ -47,7 +47,7 @@ impl Whole {
         packed(&start).map_or(Ok(()), |reason| Err(io::Error::new(io::ErrorKind::InvalidData, reason)))
     }
 
-    /// The file and its length, which a pipe does not have.
+    /// Opens a file and returns it with its length, which is 0 for a pipe.
     fn open(self, path: &Path) -> io::Result<(File, u64)> {
         let file = File::open(path)?;
         let length = file.metadata()?.len();
@@ -57,7 +57,7 @@ impl Whole {
     /// Reads a file.
     ///
     /// # Errors
-    /// It cannot be read, is larger than the limit, or is packed; the text says so and is about this file.
+    /// The file cannot be read, is larger than the limit, or is compressed. The message calls the file "it".
     pub fn read(self, path: &Path) -> io::Result<Vec<u8>> {
         let (file, length) = self.open(path)?;
         let mut bytes = Vec::new();
@@ -92,12 +92,12 @@ impl Whole {
     }
 }
 
-/// `16 MiB`, `1 GiB`.
+/// Formats a limit, such as `16 MiB` or `1 GiB`.
 fn size(bytes: u64) -> String {
     if bytes >= 1 << 30 { format!("{} GiB", bytes >> 30) } else { format!("{} MiB", bytes >> 20) }
 }
 
-/// The first bytes of packed files.
+/// The magic bytes of compressed files, each with its error message.
 const PACKED: [(&[u8], &str); 4] = [
     (&[0x1f, 0x8b], "it is packed by gzip; unpack it first"),
     (&[0x28, 0xb5, 0x2f, 0xfd], "it is packed by zstd; unpack it first"),
@@ -105,7 +105,7 @@ const PACKED: [(&[u8], &str); 4] = [
     (b"PK\x03\x04", "it is a ZIP archive; unpack it first"),
 ];
 
-/// What packed these bytes, and that they must be unpacked.
+/// Returns the message for a file that starts with these bytes, if it is compressed.
 #[must_use]
 pub fn packed(bytes: &[u8]) -> Option<&'static str> {
     PACKED.iter().find(|(magic, _)| bytes.starts_with(magic)).map(|(_, reason)| *reason)
@@ -130,7 +130,7 @@ mod tests {
     #[test]
     fn a_large_file_is_refused_by_its_length() {
         let path = std::env::temp_dir().join(format!("fencelab-whole-{}", std::process::id()));
-        // Nothing is written: the file has a length only.
+        // Nothing is written, so the file is sparse.
         File::create(&path).unwrap().set_len(Whole::Report.limit() + 1).unwrap();
         let report = Whole::Report.read(&path).unwrap_err().to_string();
         File::create(&path).unwrap().set_len(Whole::Settings.limit()).unwrap();

@@ -1,4 +1,4 @@
-//! Where the ring of a program is, and how long it stays.
+//! Creates the ring file of a program, and removes the files of its earlier runs.
 
 use std::fs::{self, DirBuilder, File};
 use std::io;
@@ -24,7 +24,7 @@ pub fn folder() -> Option<PathBuf> {
     }
 }
 
-/// The ring of this process. Its file stays unless [`Flight::discard`] is called.
+/// The flight recorder of this process. Its file stays unless [`Flight::discard`] is called.
 pub struct Flight {
     path: PathBuf,
     /// Its lock shows that the process is alive.
@@ -32,7 +32,8 @@ pub struct Flight {
 }
 
 impl Flight {
-    /// Makes a ring of about `size` bytes, and has panics recorded. If that fails, the program has to run without it.
+    /// Creates a ring of about `size` bytes, and records panics in it. If that fails, the program has to run
+    /// without it.
     #[must_use]
     pub fn start(program: &str, size: usize) -> Option<(Self, Recorder)> {
         let folder = folder()?;

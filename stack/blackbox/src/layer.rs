@@ -14,7 +14,7 @@ use crate::ring::Ring;
 
 /// qb-blackbox stops at a message of more than 512 bytes, whether stored or formatted.
 const MESSAGE_MAX: usize = 480;
-/// What a number and the signs around it may need of that.
+/// The room that a number and the characters around it may take in a message.
 const NUMBER: usize = 24;
 
 /// The number of places in the source whose records a thread keeps ready.
@@ -22,7 +22,7 @@ const DRAFTS: usize = 16;
 /// Further fields of an event are left out.
 const FIELDS_MAX: usize = 21;
 
-/// How a field is stored. Each is an index of [`CONVERSIONS`].
+/// The type in which a field is stored. Each is an index of [`CONVERSIONS`].
 #[derive(Clone, Copy)]
 enum Kind {
     Text = 1,
@@ -33,7 +33,7 @@ enum Kind {
 
 const CONVERSIONS: [&str; 5] = ["", "%s", "%lld", "%llu", "%g"];
 
-/// The layer that writes the ring.
+/// The `tracing` layer that writes each event to the ring.
 pub struct Recorder(Mutex<Ring>);
 
 impl Recorder {
@@ -64,7 +64,8 @@ impl<S: Subscriber> Layer<S> for Recorder {
     }
 }
 
-/// A record whose start, up to the end of the format, serves the next event of the same place again.
+/// A record that is being built. Its start, up to the end of the format, is reused for the next event from
+/// the same call site.
 #[derive(Default)]
 struct Draft {
     record: Vec<u8>,

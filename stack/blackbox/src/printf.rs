@@ -1,6 +1,6 @@
 //! Formats a message as libqb stores it: a printf format, a NUL, and the arguments without padding.
 
-/// A damaged width must not fill the memory.
+/// The largest width of a conversion, so that a damaged one cannot fill the memory.
 const WIDTH_MAX: usize = 1024;
 
 pub(crate) fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {

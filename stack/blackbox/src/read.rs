@@ -12,7 +12,7 @@ pub const PRIORITIES: [&str; 9] =
     ["emerg", "alert", "crit", "error", "warning", "notice", "info", "debug", "trace"];
 const FILE_MAX: u64 = 512 << 20;
 
-/// One event.
+/// One event that was read from a flight recorder.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Record {
     /// The time since 1970.
@@ -29,7 +29,7 @@ pub struct Record {
     pub message: String,
 }
 
-/// What a file holds.
+/// The contents of a flight recorder's file.
 #[derive(Debug, Default)]
 pub struct Dump {
     /// The records, oldest first.

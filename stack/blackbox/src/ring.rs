@@ -1,4 +1,4 @@
-//! The ring as it is written. The file is a valid dump between any two writes, and readable during one.
+//! Writes the ring buffer. The file is a valid dump between any two writes, and readable during one.
 
 use std::fs::File;
 use std::io;
@@ -14,6 +14,7 @@ const DATA: usize = 40;
 /// libqb maps a ring in whole pages, and these are the largest ones.
 const PAGE: usize = 1 << 16;
 
+/// A ring buffer of records in a memory-mapped file.
 pub(crate) struct Ring {
     map: MmapMut,
     /// The size minus one. The size is a power of two.

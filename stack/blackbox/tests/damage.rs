@@ -1,4 +1,4 @@
-//! Damaged files.
+//! Tests of reading damaged files.
 
 mod common;
 

@@ -5,7 +5,7 @@ use std::ffi::CString;
 use nix::errno::Errno;
 use nix::unistd::{Gid, Group, Uid, User, getgrouplist, setgroups, setresgid, setresuid};
 
-/// Why a daemon cannot run under an account.
+/// The reason why a daemon cannot run under an account.
 #[derive(Debug, thiserror::Error)]
 pub enum AccountError {
     /// No user has this name.
@@ -25,7 +25,7 @@ pub enum AccountError {
     Switch(u32, u32, #[source] Errno),
 }
 
-/// A user with its groups.
+/// A system user with its groups.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Account {
     user: Uid,

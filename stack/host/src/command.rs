@@ -1,4 +1,4 @@
-//! Commands that cannot hold up their caller.
+//! Runs commands with a time limit and an output limit, so that they cannot block their caller.
 
 use std::fs::File;
 use std::io;
@@ -11,7 +11,7 @@ use anyhow::{Context, bail};
 use fencelab_process::{ProcessGroup, Signal};
 use nix::sys::memfd::{MFdFlags, memfd_create};
 
-/// A command that prints more is ended.
+/// The output size in bytes at which a command is killed.
 const OUTPUT_MAX: u64 = 256 << 20;
 
 /// A command that has been started in a process group of its own. Dropping it kills the group.
@@ -22,7 +22,7 @@ pub struct Running {
     outputs: [File; 2],
 }
 
-/// What a command has done.
+/// The exit code and the output of a command that has ended.
 pub struct Ended {
     /// Its exit code, or `None` if it was killed.
     pub code: Option<i32>,
@@ -69,7 +69,8 @@ impl Running {
         self.end_when(|elapsed| elapsed >= limit)
     }
 
-    /// Waits, and kills the process group as soon as `is_over` says so. That gets the time since the start.
+    /// Waits for the command, and kills the process group as soon as `is_over` returns true. `is_over` gets
+    /// the time since the start.
     #[must_use]
     pub fn end_when(mut self, mut is_over: impl FnMut(Duration) -> bool) -> Ended {
         let size = |file: &File| file.metadata().map_or(0, |metadata| metadata.len());

@@ -17,7 +17,7 @@ pub struct ConnectionLimits {
     pub request_time: Duration,
 }
 
-/// The place that a new connection has got.
+/// The result of adding a connection to the set.
 #[derive(Debug, Eq, PartialEq)]
 pub struct Admission<T> {
     /// The number of the new connection. Numbers start at 1 and are never reused.
@@ -26,11 +26,12 @@ pub struct Admission<T> {
     pub pushed_out: Option<(u64, T)>,
 }
 
-/// A new connection was refused, because every place has a busy one.
+/// The error for a new connection when the set is full of busy ones.
 #[derive(Debug, Eq, PartialEq, thiserror::Error)]
 #[error("all {0} connections are busy")]
 pub struct AllBusy(usize);
 
+/// One open connection in the set.
 struct Entry<T> {
     handle: T,
     /// When the request must be complete. A busy connection has no deadline.

@@ -1,4 +1,4 @@
-//! Files that are read or written as a whole.
+//! Reads text files and TOML settings, and replaces files atomically.
 
 use std::fs::File;
 use std::io::{self, Read, Write};
@@ -23,7 +23,7 @@ pub fn text(path: &Path) -> anyhow::Result<String> {
         .with_context(|| format!("cannot read {}", path.display()))
 }
 
-/// Does what [`text`] does for a stream.
+/// Reads a stream as [`text`] reads a file.
 ///
 /// # Errors
 /// See [`text`].

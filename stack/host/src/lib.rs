@@ -1,4 +1,5 @@
-//! What the programs of the stack need from their machine: a log, files, and commands with a time limit.
+//! What the programs of the stack need from their machine: a log, files, commands with a time limit, user
+//! accounts, and servers with a bounded number of connections.
 
 pub mod account;
 pub mod command;

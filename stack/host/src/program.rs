@@ -1,4 +1,4 @@
-//! The start and the end of a program.
+//! Sets up the log of a daemon, and turns the result of a program into its exit code.
 
 use std::process::ExitCode;
 

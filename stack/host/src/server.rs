@@ -12,7 +12,7 @@ use crate::connections::{ConnectionLimits, ConnectionSet};
 /// The pause after a failed `accept`. Without it, a lack of descriptors would keep a processor busy.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
-/// A connected socket.
+/// A connected, blocking TCP or Unix socket.
 pub trait Socket: Read + Write + Send + Sized {
     /// Returns another handle of the same socket.
     ///

@@ -1,9 +1,9 @@
-//! Text from outside in a terminal.
+//! Makes untrusted text safe to print in a terminal.
 
 use std::ops::RangeInclusive;
 
-/// Characters that nobody sees but that change the order or the lines of what is around them (Unicode's bidirectional controls and
-/// separators). Text could look like another one with them.
+/// Invisible characters that change the order or the line breaks of the text around them (Unicode's
+/// bidirectional controls and separators). They can make one text look like another.
 const UNSEEN: [RangeInclusive<char>; 5] = [
     '\u{61c}'..='\u{61c}',
     '\u{200e}'..='\u{200f}',
@@ -12,13 +12,13 @@ const UNSEEN: [RangeInclusive<char>; 5] = [
     '\u{feff}'..='\u{feff}',
 ];
 
-/// Text that came from outside, made safe for a terminal: control characters and unseen ones are spelled out.
+/// Returns the text with control characters and invisible characters escaped.
 #[must_use]
 pub fn harmless(text: &str) -> String {
     spelled_out(text, |c| c.is_control() || is_unseen(c))
 }
 
-/// The same for a whole page of HTML or XML, whose line ends and tabs stay.
+/// Escapes a page of HTML or XML like [`harmless`], but keeps line ends and tabs.
 #[must_use]
 pub fn harmless_page(text: &str) -> String {
     spelled_out(text, |c| c.is_control() && !c.is_ascii_whitespace() || is_unseen(c))
@@ -40,7 +40,7 @@ fn spelled_out(text: &str, is_harmful: fn(char) -> bool) -> String {
     spelled
 }
 
-/// The same for several lines, which stay lines.
+/// Escapes a text like [`harmless`], but keeps its lines.
 #[must_use]
 pub fn harmless_lines(text: &str) -> String {
     text.split('\n').map(harmless).collect::<Vec<_>>().join("\n")

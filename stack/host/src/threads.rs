@@ -1,15 +1,15 @@
-//! Work that mostly waits for other processes.
+//! A semaphore for work that mostly waits for other processes.
 
 use std::sync::{Condvar, Mutex, PoisonError};
 
-/// A limit for the work that several threads do at the same time.
+/// A counting semaphore, which limits the number of threads that do some work at the same time.
 pub struct Limit {
     most: usize,
     running: Mutex<usize>,
     has_room: Condvar,
 }
 
-/// Frees its place when it is dropped, so that a panic does not block the other threads.
+/// A permit that is returned when it is dropped, so that a panic does not block the other threads.
 struct Place<'a>(&'a Limit);
 
 impl Drop for Place<'_> {
@@ -20,7 +20,7 @@ impl Drop for Place<'_> {
 }
 
 impl Limit {
-    /// Returns a limit that lets `most` threads work at the same time.
+    /// Creates a semaphore that lets `most` threads work at the same time.
     #[must_use]
     pub fn new(most: usize) -> Self {
         Self { most, running: Mutex::new(0), has_room: Condvar::new() }

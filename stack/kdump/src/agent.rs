@@ -1,4 +1,4 @@
-//! The fence agent.
+//! The fence agent, which waits for a node to report from its crash kernel.
 
 use std::net::{IpAddr, SocketAddr};
 use std::time::{Duration, Instant};
@@ -10,6 +10,7 @@ use crate::listen::{self, Receiver};
 use crate::memory::Patience;
 use crate::net::Port;
 
+// An action of the fence agent.
 #[derive(Clone, Copy, ValueEnum)]
 enum Action {
     Off,
@@ -18,6 +19,7 @@ enum Action {
     ValidateAll,
 }
 
+// The options of the fence agent. A doc comment here would change the help.
 #[derive(Args)]
 pub(crate) struct Options {
     /// The names or addresses of the node, separated by commas.

@@ -1,10 +1,11 @@
-//! Whether this node could report after a crash.
+//! Checks whether this node could report after a crash.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
+// The options of `check`. A doc comment here would change the help.
 #[derive(clap::Args)]
 pub(crate) struct Options {
     /// The initrd of the crash kernel. Without it: the usual places of Debian, Red Hat and SUSE.

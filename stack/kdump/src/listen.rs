@@ -17,6 +17,7 @@ use crate::net::Port;
 
 const LIMITS: ConnectionLimits = ConnectionLimits { capacity: 64, request_time: Duration::from_secs(5) };
 
+// The options of `listen`. A doc comment here would change the help.
 #[derive(clap::Args)]
 pub(crate) struct Options {
     #[command(flatten)]
@@ -26,7 +27,7 @@ pub(crate) struct Options {
     user: String,
 }
 
-/// Receives messages until the program ends.
+/// A handle of the thread that receives crash messages until the program ends.
 #[derive(Clone)]
 pub(crate) struct Receiver(Arc<Mutex<Memory>>, Instant);
 
@@ -52,6 +53,7 @@ impl Receiver {
         receiver
     }
 
+    /// Calls `act` with the known crashes and the current time in seconds.
     pub(crate) fn with<T>(&self, act: impl FnOnce(&mut Memory, f64) -> T) -> T {
         act(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner), self.1.elapsed().as_secs_f64())
     }

@@ -1,4 +1,5 @@
-//! What has been heard of each node, and what an agent makes of it. No clock is read here; times are seconds.
+//! Remembers the crash messages of each node, and decides when an agent ends. No clock is read here; times
+//! are in seconds.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -12,7 +13,7 @@ use crate::number;
 const SAME_CRASH: f64 = 120.0;
 const NODES_MAX: usize = 1024;
 
-/// A crash. In [`Memory`] its times are instants, and in an answer they are ages.
+/// The progress of one crash dump. In [`Memory`] its times are instants, and in an answer they are ages.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
 pub(crate) struct Crash {
     begun: f64,
@@ -22,16 +23,18 @@ pub(crate) struct Crash {
     is_done: bool,
 }
 
+/// The latest crash of each node, by its address.
 #[derive(Default)]
 pub(crate) struct Memory(BTreeMap<IpAddr, Crash>);
 
 impl Memory {
+    /// Notes a message from a node, and forgets the crashes that have been silent for too long.
     pub(crate) fn hear(&mut self, now: f64, node: IpAddr, message: Message) {
         self.0.retain(|_, crash| now - crash.heard < SAME_CRASH);
         let known = self.0.remove(&node).filter(|crash| !crash.is_done);
         let mut crash = known.unwrap_or(Crash { begun: now, ..Crash::default() });
         match message {
-            // A sender that tells no size makes progress for as long as it sends.
+            // A sender that reports no size makes progress for as long as it sends.
             Message::Crashed if crash.bytes.is_none() => crash.grown = now,
             Message::Progress(bytes) if crash.bytes.replace(bytes) != Some(bytes) => crash.grown = now,
             message => crash.is_done = message == Message::Done,

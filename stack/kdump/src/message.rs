@@ -2,6 +2,7 @@
 
 const MAGIC: u32 = 0x1b30_2a40;
 
+/// A datagram from a node that runs its crash kernel.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Message {
     /// The node runs its crash kernel.

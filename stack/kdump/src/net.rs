@@ -1,4 +1,4 @@
-//! The port and the addresses.
+//! The options for the UDP port, and the sockets and addresses that follow from them.
 
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV6, ToSocketAddrs, UdpSocket};
 use std::os::fd::AsRawFd;
@@ -10,6 +10,7 @@ use nix::sys::socket::{self, AddressFamily, SockFlag, SockType, SockaddrIn6, soc
 
 use crate::number;
 
+// The address family to use.
 #[derive(Clone, Copy, Eq, PartialEq, clap::ValueEnum)]
 enum Family {
     Auto,
@@ -17,6 +18,7 @@ enum Family {
     Ipv6,
 }
 
+// The options that choose the UDP port and the address family.
 #[derive(Clone, Copy, clap::Args)]
 pub(crate) struct Port {
     /// The UDP port of the messages.

@@ -1,8 +1,8 @@
-//! Numbers in options.
+//! Parses the numbers in options.
 
 use std::str::FromStr;
 
-/// Why the value of an option is no number.
+/// The reason why the value of an option is not a valid number.
 #[derive(Debug, Eq, PartialEq, thiserror::Error)]
 pub(crate) enum NumberError {
     #[error("write a whole number, such as 10")]

@@ -13,6 +13,7 @@ use crate::message::Message;
 use crate::net::Port;
 use crate::number;
 
+// The options of `send`. A doc comment here would change the help.
 #[derive(clap::Args)]
 pub(crate) struct Options {
     /// The other nodes of the cluster.
@@ -45,7 +46,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
             Command::new(program).args(arguments).spawn().with_context(|| format!("cannot run {program}"))?;
         let sender = sender.clone();
         std::thread::spawn(move || sender.send(dump.wait()));
-        // The dump must be written even if nobody can be told.
+        // The dump must be written even if no message can be sent.
         nodes.inspect_err(|error| eprintln!("{error}")).unwrap_or_default()
     } else {
         nodes?
@@ -70,7 +71,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
             break;
         }
         if let Ok(status) = ended.recv_timeout(Duration::from_secs(options.interval.get().into())) {
-            // The power may go as soon as this is heard.
+            // The power may be cut as soon as this message arrives.
             nix::unistd::sync();
             send(Message::Done);
             ensure!(status?.success(), "{} has failed", options.command[0]);

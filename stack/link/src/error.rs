@@ -1,53 +1,53 @@
-//! What can go wrong on the way to a device.
+//! The errors of reaching a device.
 
 use crate::Target;
 
-/// A failure of the link itself; what the device says is never an error here.
+/// A failure of the link itself. An error that the device reports in its own protocol is not one of these.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[non_exhaustive]
 pub enum LinkError {
-    /// The host answers, and says that nothing listens on the port.
+    /// The host reports that nothing listens on the port.
     #[error("{target} refuses: nothing listens on that port")]
     Refused {
-        /// Whom we spoke to.
+        /// The target of the link.
         target: Target,
     },
-    /// There is no way to the host.
+    /// The host cannot be reached.
     #[error("{target} is unreachable: {why}")]
     Unreachable {
-        /// Whom we spoke to.
+        /// The target of the link.
         target: Target,
-        /// What the system says.
+        /// The system's message.
         why: String,
     },
-    /// The host name means nothing, or has no address of the wanted family.
+    /// The host name is unknown, or has no address of the wanted family.
     #[error("cannot resolve {target}: {why}")]
     Name {
-        /// Whom we looked for.
+        /// The target of the link.
         target: Target,
-        /// What the resolver says.
+        /// The resolver's message.
         why: String,
     },
-    /// The host is there, and does not let the user in.
+    /// The host refuses the login.
     #[error("{target} does not let the user in: {why}")]
     Denied {
-        /// Whom we spoke to.
+        /// The target of the link.
         target: Target,
-        /// What it said, or which methods it wants.
+        /// The host's message, or the methods that it accepts.
         why: String,
     },
-    /// Another program has it.
+    /// Another program is using the line or the port.
     #[error("{target} is busy: {why}")]
     Busy {
-        /// Whom we wanted to speak to.
+        /// The target of the link.
         target: Target,
-        /// Who has it, as far as that is known.
+        /// What uses it, as far as that is known.
         why: String,
     },
-    /// This world has no such link.
+    /// This kind of link is not supported here.
     #[error("{target}: {why}")]
     Unsupported {
-        /// Whom we wanted to speak to.
+        /// The target of the link.
         target: Target,
         /// What is missing.
         why: String,
@@ -55,12 +55,13 @@ pub enum LinkError {
     /// Any other failure of a socket.
     #[error("{target}: {why}")]
     Io {
-        /// Whom we spoke to.
+        /// The target of the link.
         target: Target,
-        /// What the system says.
+        /// The system's message.
         why: String,
     },
-    /// A script (of a password, for example) did not run or gave nothing. The command is not repeated: it may hold secrets.
+    /// A script, such as a password script, failed or printed nothing. The error leaves out the command,
+    /// which may hold secrets.
     #[error("script: {why}")]
     Script {
         /// What happened.
@@ -71,7 +72,7 @@ pub enum LinkError {
     File {
         /// The path as given.
         path: String,
-        /// What the system says.
+        /// The system's message.
         why: String,
     },
 }

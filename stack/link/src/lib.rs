@@ -4,10 +4,11 @@
 //! [`Datagrams`] or a [`Stream`], the password scripts of its user, and a log. The same agent code therefore runs against
 //! real hardware ([`live`]) and in virtual time against an emulated device ([`memory`]).
 //!
-//! Everything is synchronous: an agent is a short program that asks and waits, and it must start in a millisecond.
+//! Everything is synchronous, because an agent is a short program that asks and waits, and it must start in a
+//! millisecond.
 //!
-//! With the feature `ssh` the live world speaks SSH, which brings `russh` and `tokio`; with `tls` it speaks TLS, which brings
-//! `rustls`. Without them it says that it cannot.
+//! The feature `ssh` adds SSH to the live world, with `russh` and `tokio`. The feature `tls` adds TLS, with
+//! `rustls`. Without its feature, such a link fails as unsupported.
 
 mod error;
 pub mod live;

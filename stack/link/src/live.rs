@@ -38,10 +38,10 @@ pub use russh::keys::PrivateKey;
 #[cfg(feature = "ssh")]
 pub use ssh::private_key;
 
-/// Where log lines go.
+/// A function that receives log lines.
 type Sink = Box<dyn FnMut(Level, &str)>;
 
-/// The real world.
+/// The [`World`] of an agent that runs against a real device.
 pub struct LiveWorld {
     origin: Instant,
     random: Option<File>,
@@ -49,12 +49,12 @@ pub struct LiveWorld {
 }
 
 impl LiveWorld {
-    /// A world whose clock starts now and whose log lines go to `sink`.
+    /// Creates a world whose clock starts now and whose log lines go to `sink`.
     pub fn new(sink: impl FnMut(Level, &str) + 'static) -> Self {
         Self { origin: Instant::now(), random: None, sink: Box::new(sink) }
     }
 
-    /// A world that throws its log away (the agent's own outcome holds what a user would see).
+    /// Creates a world that discards its log. The agent's outcome still holds what a user would see.
     pub fn quiet() -> Self {
         Self::new(|_, _| ())
     }
@@ -156,7 +156,7 @@ impl World for LiveWorld {
     }
 }
 
-/// The addresses of a target that may be used.
+/// Resolves a target to its addresses of the allowed family.
 fn addresses(target: &Target) -> Result<Vec<SocketAddr>, LinkError> {
     let name = |why: String| LinkError::Name { target: target.clone(), why };
     let resolved =
@@ -177,8 +177,10 @@ fn unsupported(target: &Target, why: &str) -> LinkError {
     LinkError::Unsupported { target: target.clone(), why: why.to_owned() }
 }
 
-/// Waits until a socket or a port can be read or written; false: the time was up. With no time left, it says what is so now.
-/// (The timeouts of sockets are of whole ticks of the system's clock, 4 to 10 ms each.)
+/// Waits until a socket or a port can be read or written. Returns false on a timeout. If `until` has passed,
+/// it checks once.
+///
+/// Socket timeouts are not used because they count whole ticks of the system's clock, 4 to 10 ms each.
 fn is_ready(of: &impl AsFd, for_what: PollFlags, until: Instant) -> Result<bool, Errno> {
     loop {
         let left = until.saturating_duration_since(Instant::now());
@@ -191,7 +193,7 @@ fn is_ready(of: &impl AsFd, for_what: PollFlags, until: Instant) -> Result<bool,
     }
 }
 
-/// Whether an error only says that nothing has come yet.
+/// Returns whether an error only means that nothing has arrived yet.
 fn is_patience(kind: ErrorKind) -> bool {
     matches!(kind, ErrorKind::WouldBlock | ErrorKind::TimedOut | ErrorKind::Interrupted)
 }
@@ -215,7 +217,8 @@ fn from_io(target: &Target, error: &io::Error) -> LinkError {
     }
 }
 
-/// A last resort where `/dev/urandom` is missing: the keys of the standard library's hashers come from the system too.
+/// Fills a buffer where `/dev/urandom` is missing. The keys of the standard library's hashers also come from
+/// the system.
 fn fill_from_hasher(buf: &mut [u8]) {
     use std::hash::{BuildHasher, Hasher, RandomState};
     for chunk in buf.chunks_mut(8) {

@@ -1,11 +1,11 @@
-//! A world in memory: virtual time, emulated devices, no thread, no socket.
+//! A world in memory, with virtual time and emulated devices, and without threads or sockets.
 //!
-//! Time moves only when somebody waits. [`MemoryWorld::sleep`](crate::World::sleep) and a waiting
+//! Time moves only while the agent waits. [`MemoryWorld::sleep`](crate::World::sleep) and a waiting
 //! [`receive`](crate::Datagrams::receive) step from one event of a [`Peer`] to the next, so a run with
 //! minutes of timeouts takes microseconds and is the same each time.
 //!
-//! A stream differs from datagrams only in its ends: the peer is asked whether it takes the connection, and *empty bytes*
-//! in either direction mean that the one who sends them has hung up.
+//! A stream differs from datagrams only at its start and end: the peer is asked whether it accepts the
+//! connection, and *empty bytes* in either direction mean that the sender has closed it.
 
 mod links;
 
@@ -20,69 +20,76 @@ use std::{
 use crate::{Datagrams, Level, LinkError, Stream, Target, Way, World, port_server, telnet::TelnetStream};
 use links::{MemoryDatagrams, MemoryStream};
 
-/// How far time moves when a peer says that it has work now, yet gives none: keeps a faulty peer from stopping the clock.
+/// The step of the clock when a peer claims to have work now but produces nothing. It keeps a faulty peer
+/// from stopping the clock.
 const STUCK_STEP: Duration = Duration::from_millis(1);
 
-/// How long a run may last if nobody says otherwise: long beyond any option of an agent, and still only some thousand
-/// steps, so that an agent without limits ends too.
+/// The default time limit of a run. It is far beyond any option of an agent, but takes only a few thousand
+/// steps, so that an agent without limits also ends.
 const PATIENCE: Duration = Duration::from_secs(3_600);
 
-/// The first of the ports from which links come.
+/// The first source port of links.
 const FIRST_PORT: u16 = 49_152;
 
-/// What stands at the other end of a link: an emulated device, or a script of a test.
+/// The other end of a link: an emulated device, or the script of a test.
 pub trait Peer {
-    /// A datagram arrives, or the next bytes of a stream. `from` differs for each link that is opened, as the source ports
-    /// of real sockets do. Empty bytes of a stream are its end: the agent has hung up.
+    /// Takes a datagram, or the next bytes of a stream. `from` differs for each link, like the source ports
+    /// of real sockets. On a stream, empty bytes mean that the agent has closed it.
     fn deliver(&mut self, now: Duration, from: SocketAddr, bytes: &[u8]);
 
-    /// When the peer next has output or work of its own; `None` when it only waits.
+    /// Returns when the peer next has output or work of its own, or `None` if it only waits.
     fn next(&self) -> Option<Duration>;
 
-    /// The datagrams and pieces of streams that are due at `now`, in their order, each with its receiver. What goes to a
-    /// link that is closed by then is lost, as it is in reality. Empty bytes to a stream are its end: the peer has hung up.
+    /// Returns the datagrams and pieces of streams that are due at `now`, in order, each with its receiver.
+    /// Output for a closed link is lost, as in reality. On a stream, empty bytes mean that the peer has
+    /// closed it.
     fn take(&mut self, now: Duration) -> Vec<(SocketAddr, Vec<u8>)>;
 
-    /// Whether a stream from `from` is taken. `way` says what is spoken on it: over SSH with user and password, which are
-    /// to be checked here, as the stream itself then carries the plain text of the session; over telnet and to a port server
-    /// the stream carries the bytes of RFC 854. A peer that speaks in datagrams takes none; that is the default.
+    /// Returns whether the peer accepts a stream from `from`. By default it accepts none, which suits a peer
+    /// that uses datagrams.
+    ///
+    /// For SSH, the user and password in `way` must be checked here, because the stream then carries the
+    /// plain text of the session. For telnet and a port server, the stream carries the bytes of RFC 854.
     fn connect(&mut self, now: Duration, from: SocketAddr, way: &Way) -> bool {
         let _ = (now, from, way);
         false
     }
 
-    /// Whether the host now says that nothing listens on the port.
+    /// Returns whether the host now reports that nothing listens on the port.
     fn refuses(&self, now: Duration) -> bool {
         let _ = now;
         false
     }
 }
 
-/// A peer shared with the test, which keeps looking at it.
+/// A peer that is shared with the test, which can inspect it during the run.
 pub type SharedPeer = Rc<RefCell<dyn Peer>>;
 
 /// A line of the log, with its time.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct LogLine {
-    /// When.
+    /// The virtual time of the line.
     pub at: Duration,
-    /// How much it matters.
+    /// Its severity.
     pub level: Level,
     /// The text.
     pub line: String,
 }
 
+/// A peer with the host and port at which it is reached.
 struct Route {
     host: String,
     port: u16,
     peer: SharedPeer,
 }
 
+/// The bytes that have arrived for one open link and have not been received yet.
 struct Mailbox {
     address: SocketAddr,
     queue: VecDeque<Vec<u8>>,
 }
 
+/// The clock, the peers and the open links, which the world shares with its links.
 struct Core {
     now: Duration,
     routes: Vec<Route>,
@@ -90,7 +97,7 @@ struct Core {
     next_port: u16,
 }
 
-/// The world.
+/// The `World` of an agent that runs against emulated devices in virtual time.
 pub struct MemoryWorld {
     core: Rc<RefCell<Core>>,
     random: u64,
@@ -102,7 +109,7 @@ pub struct MemoryWorld {
 }
 
 impl MemoryWorld {
-    /// An empty world at time 0. The seed decides every random byte.
+    /// Creates an empty world at time 0. The seed decides every random byte.
     pub fn new(seed: u64) -> Self {
         let core =
             Core { now: Duration::ZERO, routes: Vec::new(), mailboxes: Vec::new(), next_port: FIRST_PORT };
@@ -117,7 +124,7 @@ impl MemoryWorld {
         }
     }
 
-    /// Puts `peer` behind `host` and `port`; a later route to the same place wins.
+    /// Makes `peer` reachable at `host` and `port`. A later route to the same address wins.
     pub fn route(&mut self, host: impl Into<String>, port: u16, peer: SharedPeer) {
         self.core.borrow_mut().routes.push(Route { host: host.into(), port, peer });
     }
@@ -127,19 +134,19 @@ impl MemoryWorld {
         self.scripts.insert(command.into(), output.into());
     }
 
-    /// Moves the clock to `now` without a waiting agent (a later start of a second run in the same world).
+    /// Advances the clock to `now` while no agent runs, for example before a second run in the same world.
     pub fn advance_to(&mut self, now: Duration) {
         advance(&self.core, now, |_| false);
         self.started = self.now();
     }
 
-    /// When the caller loses patience ([`World::cancelled`]): the agent's run ends soon after. Without a word an hour after
-    /// the start, or after the last [`advance_to`](Self::advance_to).
+    /// Sets the time at which the run is cancelled ([`World::cancelled`]). The agent ends soon after. The
+    /// default is an hour after the start, or after the last [`advance_to`](Self::advance_to).
     pub fn set_patience(&mut self, until: Duration) {
         self.patience = Some(until);
     }
 
-    /// A line to the peer behind `target`, with an address of its own.
+    /// Opens an endpoint with a new address, connected to the peer at `target`.
     fn line(&mut self, target: &Target) -> Result<Line, LinkError> {
         let mut core = self.core.borrow_mut();
         let peer =
@@ -156,12 +163,12 @@ impl MemoryWorld {
         Ok(Line { core: Rc::clone(&self.core), peer, address, target: target.clone() })
     }
 
-    /// What was logged.
+    /// Returns the lines of the log.
     pub fn log_lines(&self) -> &[LogLine] {
         &self.log
     }
 
-    /// What was written to files, by path.
+    /// Returns what was written to files, by path.
     pub fn files(&self) -> &BTreeMap<String, String> {
         &self.files
     }
@@ -230,7 +237,7 @@ impl World for MemoryWorld {
     }
 }
 
-/// One end of a link.
+/// The agent's end of a link in memory.
 struct Line {
     core: Rc<RefCell<Core>>,
     peer: SharedPeer,
@@ -243,7 +250,7 @@ impl Line {
         self.core.borrow().now
     }
 
-    /// The next bytes that have come, waiting for them until `until`.
+    /// Returns the next bytes from the peer, and waits for them until `until`.
     fn next(&self, until: Duration) -> Option<Vec<u8>> {
         let address = self.address;
         advance(&self.core, until, |core| {
@@ -298,7 +305,8 @@ fn collect(core: &RefCell<Core>, now: Duration) {
     }
 }
 
-/// SplitMix64 (Steele, Lea, Flood 2014): small, fast, the same everywhere. Not for real secrets; nothing here is.
+/// Returns the next number of SplitMix64 (Steele, Lea, Flood 2014), which is small, fast and portable. It is
+/// unfit for real secrets, but there are none here.
 fn split_mix(state: &mut u64) -> u64 {
     *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
     let mut z = *state;
@@ -311,7 +319,7 @@ fn split_mix(state: &mut u64) -> u64 {
 mod tests {
     use super::*;
 
-    /// Answers each datagram with itself, `delay` later.
+    /// A peer that sends each datagram back after `delay`.
     struct Echo {
         delay: Duration,
         out: Vec<(Duration, SocketAddr, Vec<u8>)>,
@@ -431,6 +439,7 @@ mod tests {
 
     #[test]
     fn a_peer_that_is_always_busy_does_not_stop_time() {
+        /// A faulty peer that always claims to have work.
         struct Busy;
         impl Peer for Busy {
             fn deliver(&mut self, _: Duration, _: SocketAddr, _: &[u8]) {}

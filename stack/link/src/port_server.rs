@@ -1,4 +1,4 @@
-//! A serial line behind a port server: telnet with the option COM-PORT, by which the line is set (RFC 2217).
+//! Streams to a serial line behind a port server. The telnet option COM-PORT configures the line (RFC 2217).
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use fencelab_wire::{
 
 use crate::{Heard, LinkError, Stream, Target, telnet::TelnetStream};
 
-/// Opens the conversation, and has the line set. The stream is that of the line's bytes.
+/// Negotiates with the server and configures the line. The returned stream carries the bytes of the line.
 pub(crate) fn open<S: Stream>(
     inner: S,
     target: &Target,
@@ -30,7 +30,7 @@ pub(crate) fn open<S: Stream>(
     Ok(stream)
 }
 
-/// A line that is being set.
+/// The negotiation that configures the line.
 struct Setting<'s, S> {
     stream: &'s mut TelnetStream<S>,
     target: &'s Target,
@@ -38,7 +38,7 @@ struct Setting<'s, S> {
 }
 
 impl<S: Stream> Setting<'_, S> {
-    /// The server says whether it lets its lines be set.
+    /// Waits until the server has agreed to the option COM-PORT.
     fn agree(&mut self) -> Result<(), LinkError> {
         while self.stream.codec.awaits(Opt::COM_PORT, Side::Ours) {
             self.hear("does not say whether it lets the line be set")?;
@@ -51,7 +51,7 @@ impl<S: Stream> Setting<'_, S> {
         ))
     }
 
-    /// One setting comes into force.
+    /// Requests one setting, and waits until the server confirms it.
     fn have(&mut self, wanted: &ComPort) -> Result<(), LinkError> {
         self.stream.tell(Opt::COM_PORT, &wanted.emit(false))?;
         loop {
@@ -59,7 +59,7 @@ impl<S: Stream> Setting<'_, S> {
                 if said == *wanted {
                     return Ok(());
                 }
-                // Some tell the modem wires in between.
+                // Some servers report the modem lines in between.
                 if std::mem::discriminant(&said) == std::mem::discriminant(wanted) {
                     return Err(self.unsupported(&format!("asked for {wanted}, the port server has {said}")));
                 }
@@ -67,7 +67,7 @@ impl<S: Stream> Setting<'_, S> {
         }
     }
 
-    /// What the server says of its line next; the bytes of the line are kept.
+    /// Returns the server's next COM-PORT messages. Data from the line is kept for later.
     fn hear(&mut self, otherwise: &str) -> Result<Vec<ComPort>, LinkError> {
         match self.stream.hear(self.until)? {
             Ok(received) => {
@@ -105,7 +105,7 @@ mod tests {
 
     const SOON: Duration = Duration::from_secs(1);
 
-    /// Another end: what it makes of the bytes goes back.
+    /// A fake port server, which answers with the result of a function.
     struct Server<F>(F, Vec<(SocketAddr, Vec<u8>)>);
 
     impl<F: FnMut(&[u8]) -> Vec<u8>> Peer for Server<F> {
@@ -147,7 +147,7 @@ mod tests {
             }
             let mut reply = server.receive(bytes);
             *keep.borrow_mut() = *server.line();
-            // The line talks while it is being set.
+            // The line sends data while it is being configured.
             reply.reply.extend(server.send(b"x\xff\r"));
             reply.reply
         })

@@ -6,41 +6,44 @@ use fencelab_wire::{Secret, serial::Line};
 
 use crate::LinkError;
 
-/// How a stream is opened.
+/// The transport of a stream, with what is needed to open it.
 #[derive(Clone, Debug, Eq, PartialEq)]
 #[non_exhaustive]
 pub enum Way {
-    /// TCP: the bytes as they are.
+    /// Plain TCP.
     Tcp,
-    /// TLS over TCP. The link encrypts; its user sees the bytes inside.
+    /// TLS over TCP. The link encrypts, and its user sees the plain bytes.
     Tls {
         /// Whether the device must prove by its certificate that it is the target.
         is_checked: bool,
     },
-    /// Telnet over TCP (RFC 854). The link negotiates, and escapes; its user sees text only.
+    /// Telnet over TCP (RFC 854). The link negotiates and escapes, and its user sees only text.
     Telnet,
-    /// A terminal session over SSH (RFC 4254 §6). The link authenticates; its user sees what a terminal would show.
+    /// A terminal session over SSH (RFC 4254 §6). The link authenticates, and its user sees what a terminal
+    /// would show.
     Ssh(SshLogin),
-    /// A serial line of this machine. The target's host is the path of the line; its port means nothing.
+    /// A serial line of this machine. The target's host is the path of the line, and its port is ignored.
     Serial(Line),
-    /// A serial line behind a port server, which is asked to set it so (RFC 2217).
+    /// A serial line behind a port server, which is asked to apply these settings (RFC 2217).
     PortServer(Line),
 }
 
 impl Way {
-    /// Whether it ends at a serial line: nothing is said there to whoever comes, and nobody is logged out by going.
+    /// Returns whether the stream ends at a serial line. Such a line sends no greeting to a new client, and
+    /// closing it logs nobody out.
     #[must_use]
     pub fn is_line(&self) -> bool {
         matches!(self, Self::Serial(_) | Self::PortServer(_))
     }
 }
 
-/// Who logs in over SSH, and to what. A password is given whenever the device asks for one, by whichever method.
+/// The user, credentials and command of an SSH session. The password is given whenever the device asks for
+/// one, by any method.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct SshLogin {
     /// The user.
     pub user: String,
-    /// The password; with an identity, the passphrase of that.
+    /// The password, or the passphrase of the identity if there is one.
     pub password: Option<Secret>,
     /// The file of a private key. With one, no password is offered.
     pub identity: Option<PathBuf>,
@@ -48,33 +51,35 @@ pub struct SshLogin {
     pub command: Option<String>,
 }
 
-/// What came of listening.
+/// The result of waiting for bytes on a stream.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Heard {
-    /// Some bytes, at least one. How the device's words are cut into these means nothing.
+    /// At least one byte. The borders between such chunks have no meaning.
     Bytes(Vec<u8>),
-    /// Nothing, until the time was up.
+    /// Nothing arrived before the deadline.
     Silence,
-    /// The device has hung up. Nothing more will come.
+    /// The device has closed the stream.
     End,
 }
 
-/// A stream to one target. Dropping it hangs up.
+/// A byte stream to one target. Dropping it closes it.
 pub trait Stream {
-    /// Time since the start of the run: the clock of the [`World`](crate::World) that made this link.
+    /// Returns the time since the start of the run, on the clock of the [`World`](crate::World) that made
+    /// this link.
     fn now(&self) -> Duration;
 
-    /// Sends all these bytes. That the device has hung up shows at the next [`receive`](Self::receive), not here.
+    /// Sends all these bytes. If the device has closed the stream, that shows only at the next
+    /// [`receive`](Self::receive).
     ///
     /// # Errors
-    /// When the link itself fails, or takes no bytes for a long time.
+    /// The link fails, or accepts no bytes for a long time.
     fn send(&mut self, bytes: &[u8]) -> Result<(), LinkError>;
 
-    /// Waits until bytes are there, the device hangs up, or `until` has come on the clock of the
-    /// [`World`](crate::World). With an `until` that is past, what has come already is still given.
+    /// Waits for bytes, for the end of the stream, or until `until` on the clock of the
+    /// [`World`](crate::World). If `until` has passed, bytes that have already arrived are still returned.
     ///
     /// # Errors
-    /// When the link fails in another way than by being closed.
+    /// The link fails for another reason than being closed.
     fn receive(&mut self, until: Duration) -> Result<Heard, LinkError>;
 }
 

@@ -1,11 +1,11 @@
-//! Who is spoken to.
+//! The address of a device.
 
 use std::fmt;
 
-/// Which addresses of a host may be used.
+/// The address family that may be used to reach a host.
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
 pub enum Family {
-    /// Whatever the resolver gives first.
+    /// Either family, in the resolver's order.
     #[default]
     Any,
     /// IPv4 only.
@@ -14,10 +14,10 @@ pub enum Family {
     V6,
 }
 
-/// A host and a port.
+/// The host and port of a device.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
 pub struct Target {
-    /// A name or an address, without brackets; of a serial line its path, which begins with a slash.
+    /// A name or an address, without brackets. For a serial line it is the path, which begins with a slash.
     pub host: String,
     /// The port.
     pub port: u16,
@@ -26,12 +26,12 @@ pub struct Target {
 }
 
 impl Target {
-    /// A target of any address family.
+    /// Creates a target of any address family.
     pub fn new(host: impl Into<String>, port: u16) -> Self {
         Self { host: host.into(), port, family: Family::Any }
     }
 
-    /// Whether it is a serial line of this machine, by its path.
+    /// Returns whether the target is the path of a serial line of this machine.
     #[must_use]
     pub fn is_path(&self) -> bool {
         self.host.starts_with('/')

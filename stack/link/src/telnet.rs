@@ -1,4 +1,4 @@
-//! Telnet over a stream: what the codec of RFC 854 makes of it is all that the link's user sees.
+//! Telnet over a stream. The link's user sees only the data that the codec of RFC 854 has decoded.
 
 use std::time::Duration;
 
@@ -6,32 +6,32 @@ use fencelab_wire::telnet::{Config, Opt, Received, Telnet};
 
 use crate::{Heard, LinkError, Stream};
 
-/// So many pieces that hold nothing but negotiation are taken at one moment before the caller gets a word in: a device that
-/// negotiates without end must not keep it for ever.
+/// The number of chunks of pure negotiation after which a receive returns. A device that negotiates endlessly
+/// must not block the caller.
 const NEGOTIATIONS_MAX: u32 = 1_000;
 
-/// Columns and rows of the terminal that is claimed: wide and high enough that no line is folded and little is paged.
+/// The columns and rows of the announced terminal. The size avoids wrapped lines and most paging.
 const WINDOW: (u16, u16) = (500, 200);
 
 /// A stream whose options are negotiated and whose escapes are undone.
 pub(crate) struct TelnetStream<S> {
     inner: S,
     pub(crate) codec: Telnet,
-    /// What came while something else was awaited.
+    /// The data that arrived while a negotiation was awaited.
     pub(crate) early: Vec<u8>,
 }
 
 impl<S: Stream> TelnetStream<S> {
-    /// Opens the conversation.
+    /// Starts the negotiation.
     pub(crate) fn open(inner: S) -> Result<Self, LinkError> {
         let mut config = Config { window: WINDOW, ..Config::client() };
-        // What is sent is lines, and only without BINARY is CR LF the end of one and not two keys (RFC 854, RFC 856). A
-        // device that wants it lives without.
+        // We send lines, and only without BINARY is CR LF one line end and not two keys (RFC 854, RFC 856).
+        // Devices that ask for BINARY also work without it.
         config.ours.retain(|opt| *opt != Opt::BINARY);
         Self::begin(inner, config)
     }
 
-    /// What the codec wants to say first is said.
+    /// Starts with this configuration, and sends the codec's opening requests.
     pub(crate) fn begin(mut inner: S, config: Config) -> Result<Self, LinkError> {
         let mut codec = Telnet::new(config);
         let opening = codec.open();
@@ -41,7 +41,8 @@ impl<S: Stream> TelnetStream<S> {
         Ok(Self { inner, codec, early: Vec::new() })
     }
 
-    /// What comes next, once the codec has had its say; `Err` in it: silence, or the end.
+    /// Receives and decodes the next chunk, and sends the codec's replies. The inner `Err` is a timeout or
+    /// the end of the stream.
     pub(crate) fn hear(&mut self, until: Duration) -> Result<Result<Received, Heard>, LinkError> {
         let bytes = match self.inner.receive(until)? {
             Heard::Bytes(bytes) => bytes,
@@ -54,7 +55,7 @@ impl<S: Stream> TelnetStream<S> {
         Ok(Ok(received))
     }
 
-    /// Says something about an option.
+    /// Sends a subnegotiation for an option.
     pub(crate) fn tell(&mut self, opt: Opt, bytes: &[u8]) -> Result<(), LinkError> {
         self.inner.send(&Telnet::tell(opt, bytes))
     }
@@ -91,7 +92,7 @@ mod tests {
 
     use super::*;
 
-    /// What was sent, and what is to be heard.
+    /// A fake stream that records what is sent, and returns prepared results.
     #[derive(Clone, Default)]
     struct Script {
         sent: Rc<RefCell<Vec<u8>>>,
@@ -118,7 +119,7 @@ mod tests {
         let script = Script::default();
         let mut telnet = TelnetStream::open(script.clone()).unwrap();
         script.sent.borrow_mut().clear();
-        // WILL ECHO alone, then its end cut off from the text.
+        // First WILL ECHO alone, and then a command that is split between two chunks.
         script.heard.borrow_mut().extend([
             Heard::Bytes(vec![255, 251, 1]),
             Heard::Bytes(b"log\xff".to_vec()),

@@ -1,25 +1,25 @@
-//! The traits.
+//! The traits through which an agent reaches everything outside itself.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Duration;
 
 use crate::{LinkError, Stream, Target, Way};
 
-/// How much a log line matters.
+/// The severity of a log line.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub enum Level {
     /// The action failed, or a part of it.
     Error,
     /// Something is not as it should be.
     Warning,
-    /// What is being done.
+    /// A step of the action.
     Info,
-    /// What is being said.
+    /// The messages that are exchanged.
     Debug,
 }
 
 impl Level {
-    /// The name as it is printed.
+    /// Returns the name as it is printed.
     pub fn name(self) -> &'static str {
         match self {
             Self::Error => "ERROR",
@@ -30,9 +30,9 @@ impl Level {
     }
 }
 
-/// Everything that an agent may touch outside itself.
+/// The environment of an agent: its clock, random source, links, scripts, files and log.
 pub trait World {
-    /// Time since the start of the run.
+    /// Returns the time since the start of the run.
     fn now(&self) -> Duration;
 
     /// Waits.
@@ -44,24 +44,25 @@ pub trait World {
     /// Opens a datagram link. Nothing is sent, so a silent or absent device shows only later.
     ///
     /// # Errors
-    /// When the name does not resolve, or there is no way to the host.
+    /// The name does not resolve, or the host cannot be reached.
     fn datagrams(&mut self, target: &Target) -> Result<Box<dyn Datagrams>, LinkError>;
 
-    /// Opens a stream, at longest until `until` on this world's clock. Over SSH that includes the login.
+    /// Opens a stream, and gives up at `until` on this world's clock. Over SSH that includes the login.
     ///
     /// # Errors
-    /// When the name does not resolve, nobody listens, there is no way to the host, or the user is not let in. A world
-    /// without streams says so; that is the default.
+    /// The name does not resolve, nothing listens, the host cannot be reached, or the login is refused. The
+    /// default implementation reports that streams are unsupported.
     fn stream(&mut self, target: &Target, way: &Way, until: Duration) -> Result<Box<dyn Stream>, LinkError> {
         let _ = (way, until);
         Err(LinkError::Unsupported { target: target.clone(), why: "no streams in this world".to_owned() })
     }
 
-    /// Sends a request to a multicast group once in each `period`, until somebody connects to the address that `request` was given.
-    /// A world without multicast connects to `group` itself and sends the request there; that is the default.
+    /// Sends a request to a multicast group once in each `period`, until a device connects to the address
+    /// that `request` was given. The default implementation has no multicast: it connects to `group` itself
+    /// and sends the request there.
     ///
     /// # Errors
-    /// When nobody has connected by `until`.
+    /// No device has connected by `until`.
     fn call_back(
         &mut self,
         group: &Target,
@@ -78,30 +79,32 @@ pub trait World {
     /// Reads the first 4,096 bytes of a file with a shared key.
     ///
     /// # Errors
-    /// When it cannot be read. A world without files says so; that is the default.
+    /// The file cannot be read. The default implementation has no files, and always fails.
     fn read_key(&mut self, path: &str) -> Result<Vec<u8>, LinkError> {
         Err(LinkError::File { path: path.to_owned(), why: "there are no files in this world".to_owned() })
     }
 
-    /// Runs a command of the user in a shell; its output, with the white space at the end removed.
+    /// Runs a command of the user in a shell, and returns its output without trailing white space.
     ///
     /// # Errors
-    /// When it cannot be run, or fails without output. The text never holds the command nor its output.
+    /// The command cannot be run, or fails without output. The error holds neither the command nor its
+    /// output.
     fn run_script(&mut self, command: &str) -> Result<String, LinkError>;
 
-    /// A line for the log. It never holds a secret.
+    /// Logs a line, which must not hold a secret.
     fn log(&mut self, level: Level, line: &str);
 
-    /// Whether the caller has lost patience: the run should end soon, with a failure. An agent asks before it goes on
-    /// polling, so that even a run without limits of its own ends. A real caller kills the process instead.
+    /// Returns whether the run has been cancelled, and should soon end with a failure. An agent asks this
+    /// before it polls again, so that even a run without limits ends. A real caller kills the process
+    /// instead.
     fn cancelled(&self) -> bool {
         false
     }
 
-    /// Adds a line to a file (the debug file of an agent), which is made if it is missing.
+    /// Appends a line to a file, such as the debug file of an agent. A missing file is created.
     ///
     /// # Errors
-    /// When it cannot be written. A world without files says so; that is the default.
+    /// The file cannot be written. The default implementation has no files, and always fails.
     fn append_file(&mut self, path: &str, line: &str) -> Result<(), LinkError> {
         let _ = line;
         Err(LinkError::File { path: path.to_owned(), why: "there are no files in this world".to_owned() })
@@ -110,18 +113,18 @@ pub trait World {
 
 /// A datagram link to one target.
 pub trait Datagrams {
-    /// Time since the start of the run: the clock of the [`World`] that made this link.
+    /// Returns the time since the start of the run, on the clock of the [`World`] that made this link.
     fn now(&self) -> Duration;
 
     /// Sends one datagram.
     ///
     /// # Errors
-    /// [`LinkError::Refused`] may also speak of an earlier datagram, as the system reports it late.
+    /// [`LinkError::Refused`] may concern an earlier datagram, because the system reports it late.
     fn send(&mut self, bytes: &[u8]) -> Result<(), LinkError>;
 
-    /// Waits until a datagram is there, or until `until` on the clock of the [`World`]; `None` is a timeout.
+    /// Waits for a datagram until `until` on the clock of the [`World`]. Returns `None` on a timeout.
     ///
     /// # Errors
-    /// [`LinkError::Refused`] when the host says that nothing listens; others as they come.
+    /// [`LinkError::Refused`] if the host reports that nothing listens, or another error of the socket.
     fn receive(&mut self, until: Duration) -> Result<Option<Vec<u8>>, LinkError>;
 }

@@ -1,4 +1,4 @@
-//! Process groups. No wait here is unlimited.
+//! Starts, signals and waits for process groups. Every wait has a time limit.
 
 use std::borrow::BorrowMut;
 use std::io::{self, ErrorKind};
@@ -45,7 +45,8 @@ impl GroupId {
     }
 }
 
-/// Kills a process group when it is dropped, and thus also when the future that waits for the group is cancelled.
+/// A guard that kills a process group when it is dropped, and thus also when the future that waits for the
+/// group is cancelled.
 #[derive(Debug)]
 pub struct KillOnDrop(Option<GroupId>);
 
@@ -189,7 +190,7 @@ pub fn output_stream() -> io::Result<(UnixStream, Stdio)> {
     Ok((ours, OwnedFd::from(theirs).into()))
 }
 
-/// Gives words to the error of a read from an [`output_stream`] whose time is over, and leaves other errors as they are.
+/// Replaces a timeout of an [`output_stream`] with a readable error, and leaves other errors as they are.
 #[must_use]
 pub fn explain_timeout(error: io::Error) -> io::Error {
     if error.kind() != ErrorKind::WouldBlock {

@@ -20,7 +20,7 @@ pub const VARIABLE: &str = "FENCELAB_RUN";
 /// A process that waits for a dead disk never ends, so the search gives up after this number of rounds.
 pub(crate) const ROUNDS: u32 = 200;
 
-/// Kills the processes of the runs in a folder, and in the folders below it, when it is dropped.
+/// A guard that kills the processes of the runs in a folder, and in the folders below it, when it is dropped.
 #[derive(Debug)]
 pub struct Leftovers {
     folder: PathBuf,
@@ -64,7 +64,7 @@ impl Leftovers {
     }
 }
 
-/// What the environment of a process says about its origin.
+/// The environment variables of a process that show where it came from.
 pub(crate) struct Marks {
     run: Option<PathBuf>,
     has_home: bool,

@@ -1,11 +1,12 @@
-//! How many of this process's descendants want a processor. Other programs on the machine count only by the time that they make ours wait.
+//! Measures how many of this process's descendants want a processor. Other programs on the machine count only
+//! by the time that they make ours wait.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::procfs::{self, Stat};
 
-/// The descendants that run or wait for a processor now.
+/// A measurement of the descendants that run or wait for a processor now.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub struct Load {
     /// Their number.
@@ -16,7 +17,7 @@ pub struct Load {
     pub waited: Duration,
 }
 
-/// Measures the [`Load`]. It remembers which processes are ours, so that those of others are read only once.
+/// A meter of the [`Load`]. It remembers which processes are ours, so that the others are read only once.
 #[derive(Debug, Default)]
 pub struct LoadMeter {
     is_descendant: BTreeMap<u32, bool>,

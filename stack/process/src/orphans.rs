@@ -10,8 +10,8 @@ use nix::unistd::Pid;
 use crate::leftovers::{Marks, ROUNDS};
 use crate::procfs::{self, Stat};
 
-/// Kills all children that this process has got since its creation, when it is dropped. It is meant for a program's main thread,
-/// which is where the kernel puts orphans, and not for a library.
+/// A guard that kills all children that this process has got since the guard was created, when it is dropped.
+/// It is meant for a program's main thread, which is where the kernel puts orphans, and not for a library.
 #[derive(Debug)]
 pub struct Orphans {
     /// A shell can hand children to the program that it becomes, such as the `tee` of `> >(tee log)`.
@@ -19,7 +19,7 @@ pub struct Orphans {
 }
 
 impl Orphans {
-    /// Begins to adopt.
+    /// Starts adopting orphans.
     ///
     /// # Errors
     /// The kernel refuses it.

@@ -1,4 +1,4 @@
-//! What proc(5) says about processes. A process may end at any moment, so everything here can be absent.
+//! Reads facts about processes from proc(5). A process may end at any moment, so every result is optional.
 
 use std::fs;
 use std::path::PathBuf;

@@ -19,7 +19,8 @@ use nix::unistd::Pid;
 
 use crate::{KillOnDrop, procfs};
 
-/// Waits for a line, which comes when the tracer is attached, and then becomes the program.
+/// A shell script that waits for a line, which comes when the tracer is attached, and then executes the
+/// program.
 const GATE: &str = r#"read -r _ && exec "$0" "$@""#;
 
 /// The arguments of all programs may take this number of bytes. Beyond it, they count as not watched.
@@ -38,7 +39,7 @@ pub struct Traced {
     pub group: KillOnDrop,
 }
 
-/// What a traced program has done.
+/// The exit status of a traced program, and the programs that it has started.
 #[derive(Debug)]
 pub struct Trace {
     /// How it ended.
@@ -94,6 +95,7 @@ fn start(mut command: Command) -> io::Result<(Traced, Tracer)> {
     Ok((traced, Tracer { leader, alive: BTreeSet::from([leader]), programs, size: 0, has_begun: false }))
 }
 
+/// The state of the thread that traces a process and its descendants.
 struct Tracer {
     leader: Pid,
     /// The processes and threads that we have seen and not reaped. Their ids cannot belong to anything else.
@@ -181,7 +183,7 @@ impl Tracer {
     }
 }
 
-/// How a stopped process goes on.
+/// The way in which a stopped process continues.
 #[derive(Clone, Copy)]
 enum Resume {
     /// At once, and it gets this signal unless it is 0.

@@ -1,4 +1,5 @@
-//! Pseudo-terminals in the place of serial ports: any terminal program opens one by its path, leaves it, and comes back.
+//! Pseudo-terminals in place of serial ports. Any terminal program can open one by its path, close it, and
+//! open it again.
 
 mod presence;
 mod watched;
@@ -15,36 +16,37 @@ use tokio::io::unix::AsyncFd;
 
 pub use watched::watched;
 
-/// What is read at once.
+/// The number of bytes that are read at once.
 const PIECE: usize = 4096;
 
 /// Both ends of a pseudo-terminal. Dropping it closes the terminal.
 #[derive(Debug)]
 pub struct Pty {
     path: PathBuf,
-    /// Ours.
+    /// The device's end.
     master: AsyncFd<OwnedFd>,
-    /// The other one, which is kept open so that the terminal outlives its users.
+    /// The clients' end, which is kept open so that the terminal outlives its clients.
     slave: OwnedFd,
     presence: Presence,
 }
 
-/// What happens at the other end.
+/// An event at the clients' end of a terminal.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Event {
-    /// Somebody has opened the terminal, which nobody had open. What nobody has read is thrown away: it was said to somebody else.
+    /// The first client has opened the terminal. Unread output is discarded, because it was meant for an
+    /// earlier client.
     Came,
-    /// Nobody has it open any more.
+    /// The last client has closed it.
     Went,
-    /// Bytes, of whoever is there or was.
+    /// Bytes from a client, which may have closed the terminal since.
     Bytes(Vec<u8>),
 }
 
 impl Pty {
-    /// Opens a new one at so many bits a second. Needs a tokio runtime.
+    /// Opens a new terminal with this speed in bits per second. It needs a tokio runtime.
     ///
     /// # Errors
-    /// The system has no more of them.
+    /// The system has no more pseudo-terminals.
     pub fn open(speed: u32) -> io::Result<Self> {
         let master =
             openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC).map_err(|errno| {
@@ -59,7 +61,8 @@ impl Pty {
         let path = Path::new(name.to_str().map_err(io::Error::other)?).to_owned();
         let slave = rustix::fs::open(&path, OFlags::RDWR | OFlags::NOCTTY | OFlags::CLOEXEC, Mode::empty())?;
         rustix::io::ioctl_fionbio(&master, true)?;
-        // As a port that nobody has set yet: the bytes as they are. Later it stays as it was left.
+        // It starts in raw mode, like an unconfigured port. Later it keeps the settings that a client has
+        // left.
         let mut settings = tcgetattr(&slave)?;
         settings.make_raw();
         settings.set_speed(speed)?;
@@ -68,20 +71,23 @@ impl Pty {
         Ok(Self { path, master: watched(master)?, slave, presence })
     }
 
-    /// What is to be opened.
+    /// Returns the path that clients open.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// The speed that the other end was set to, in bits a second. (Data bits and parity are always 8 and none.)
+    /// Returns the speed that the client has set, in bits per second. There are always 8 data bits and no
+    /// parity.
     #[must_use]
     pub fn speed(&self) -> Option<u32> {
         Some(tcgetattr(&self.slave).ok()?.output_speed())
     }
 
-    /// Waits until something happens, and says what, in order; it may be nothing. Unless `listens`, bytes wait. One at a time may
-    /// ask; who stops waiting misses nothing.
+    /// Waits for events and returns them in order. The list may be empty. Bytes are read only if `listens` is
+    /// true.
+    ///
+    /// Only one caller may wait at a time. Cancelling the wait loses no event.
     ///
     /// # Errors
     /// The terminal cannot be read any more.
@@ -97,13 +103,13 @@ impl Pty {
                 }
             }
         };
-        // Who wrote has come before, and must be known before the bytes are.
+        // A client opens the terminal before it writes, so that event must come before its bytes.
         let mut events = self.presence.steps();
         for event in &events {
             if *event == Event::Came {
                 let _ = tcflush(&self.slave, QueueSelector::IFlush);
             } else {
-                // A program that was killed may have left its mark that it is the only one.
+                // A killed program may have left the terminal in exclusive mode.
                 let _ = ioctl_tiocnxcl(&self.slave);
             }
         }
@@ -112,7 +118,8 @@ impl Pty {
         Ok(events)
     }
 
-    /// Waits until the other end takes bytes, and says how many it took. Who stops waiting has written nothing.
+    /// Waits until the terminal accepts bytes, and returns how many it took. If the wait is cancelled,
+    /// nothing was written.
     ///
     /// # Errors
     /// The terminal cannot be written any more.

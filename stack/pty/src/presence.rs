@@ -1,8 +1,8 @@
-//! Whether anybody has a terminal open. The device's own end cannot tell while it keeps the terminal open itself, as it must:
-//! otherwise reading fails from the moment when the last one goes until the next one comes.
+//! Finds out whether any client has a terminal open. The device cannot see that at its own end, because it
+//! keeps the clients' end open too. It must do so, or reading would fail whenever no client is there.
 //!
-//! The kernel tells who opens a file by inotify, of which a user has 128 instances on many systems. So all terminals of the
-//! process share one, with a watch for each.
+//! inotify reports each open and close of a file. Many systems allow a user only 128 instances of it, so all
+//! terminals of the process share one, with a watch for each.
 
 use std::collections::HashMap;
 use std::io;
@@ -17,7 +17,7 @@ use tokio::sync::Notify;
 
 use crate::Event;
 
-/// Counts those who open a file and close it.
+/// A counter of the clients that have a file open.
 #[derive(Debug)]
 pub(super) struct Presence {
     watcher: Arc<Watcher>,
@@ -25,38 +25,39 @@ pub(super) struct Presence {
     seen: Arc<Seen>,
 }
 
-/// What happened to one file.
+/// The state of one watched file, and the signal that it has changed.
 #[derive(Debug, Default)]
 struct Seen {
     state: Mutex<State>,
     changed: Notify,
 }
 
+/// The clients of one watched file.
 #[derive(Debug, Default)]
 struct State {
-    /// Who has it open.
+    /// The number of clients that have it open.
     count: usize,
-    /// Comings and goings that nobody has asked for yet.
+    /// The events that have not been taken yet.
     steps: Vec<Event>,
 }
 
-/// The instance of inotify, and the file of each watch.
+/// The shared instance of inotify, and the file of each watch.
 #[derive(Debug)]
 struct Watcher {
     inotify: OwnedFd,
     files: Mutex<HashMap<i32, Arc<Seen>>>,
 }
 
-/// It lives as long as the process once a terminal was opened.
+/// The one watcher, which lives from the first terminal until the process ends.
 static WATCHER: Mutex<Option<Arc<Watcher>>> = Mutex::new(None);
 
 impl Presence {
-    /// Whoever has it open already is not counted.
+    /// Starts watching a file. Clients that have it open already are not counted.
     pub(super) fn of(path: &Path) -> io::Result<Self> {
         let watcher = Watcher::shared()?;
         let seen = Arc::new(Seen::default());
         let what = WatchFlags::OPEN | WatchFlags::CLOSE_WRITE | WatchFlags::CLOSE_NOWRITE;
-        // Nobody reads what comes of the watch before its file is known.
+        // The lock keeps the events of the new watch from being read before its file is registered.
         let mut files = taken(&watcher.files);
         let watch =
             inotify::add_watch(&watcher.inotify, path, what).map_err(|errno| refused(errno, "watches"))?;
@@ -70,7 +71,7 @@ impl Presence {
         self.seen.changed.notified().await;
     }
 
-    /// All comings and goings since the last look, in order.
+    /// Takes all events since the last call, in order.
     pub(super) fn steps(&self) -> Vec<Event> {
         self.watcher.read();
         std::mem::take(&mut taken(&self.seen.state).steps)
@@ -95,22 +96,23 @@ impl Watcher {
             .map_err(|errno| refused(errno, "instances"))?;
         let watcher = Arc::new(Self { inotify, files: Mutex::default() });
         let waiting = Arc::clone(&watcher);
-        // A thread and no task: terminals may live in several runtimes, and outlive the first of them.
+        // This is a thread and not a task, because terminals may live in several runtimes and outlive the
+        // first of them.
         std::thread::Builder::new().name("fencelab-pty".into()).spawn(move || waiting.wait())?;
         *shared = Some(Arc::clone(&watcher));
         Ok(watcher)
     }
 
-    /// Wakes whom something concerns, for ever.
+    /// Waits for events and dispatches them, until the process ends.
     fn wait(&self) {
         loop {
-            // An interrupted call is made again.
+            // An interrupted call is repeated.
             let _ = poll(&mut [PollFd::new(&self.inotify, PollFlags::IN)], None);
             self.read();
         }
     }
 
-    /// Hands out all that has happened until now.
+    /// Dispatches all pending events to their files.
     fn read(&self) {
         let files = taken(&self.files);
         let mut buffer = [MaybeUninit::uninit(); 4096];
@@ -143,7 +145,7 @@ impl Seen {
     }
 }
 
-/// Nobody panics while holding one of these.
+/// Locks a mutex. No code panics while it holds one of these.
 fn taken<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

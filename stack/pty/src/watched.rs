@@ -1,12 +1,15 @@
+//! Registers descriptors with the tokio runtime.
+
 use std::io;
 use std::os::fd::AsRawFd;
 
 use tokio::io::unix::AsyncFd;
 
-/// A socket, or another descriptor, whose readiness the runtime watches, and that can be read without asking it.
+/// Registers a socket or another descriptor with the runtime. The result can be awaited for readiness, and
+/// also read directly.
 ///
 /// # Errors
-/// The descriptor cannot be watched: a file on a disk cannot.
+/// The descriptor cannot be polled, as with a file on a disk.
 #[expect(
     deprecated,
     reason = "its successor is unsafe, for descriptors that change under way; sockets and files keep their own while they live"

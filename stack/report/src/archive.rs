@@ -1,4 +1,4 @@
-//! Tar files. They are only read into memory, so no name in one can reach the file system.
+//! Reads and writes tar files. They are only read into memory, so no name in one can reach the file system.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Cursor, Read, Write};
@@ -31,6 +31,7 @@ pub(crate) fn write(out: impl Write, folder: &str, files: &Files) -> anyhow::Res
     Ok(tar.into_inner()?.finish()?.flush()?)
 }
 
+/// Returns a reader that decompresses a stream if it is compressed.
 pub(crate) fn unpacked<'a>(stream: impl Read + 'a) -> anyhow::Result<Box<dyn Read + 'a>> {
     let mut stream = BufReader::new(stream);
     Ok(match stream.fill_buf()? {

@@ -14,6 +14,7 @@ use nix::sys::signal::{SigSet, Signal};
 use crate::files::{Files, PROBLEMS};
 use crate::{archive, node, summary, timeline};
 
+// The options of `collect`. A doc comment here would change the help.
 #[derive(clap::Args)]
 pub(crate) struct Options {
     /// The .tar.gz to write. It must not exist.
@@ -48,7 +49,7 @@ fn configured_nodes() -> anyhow::Result<Vec<String>> {
         .collect()
 }
 
-/// Returns the summary.
+/// Collects the report, and returns its summary.
 pub(crate) fn run(options: &Options) -> anyhow::Result<String> {
     let names = if options.nodes.is_empty() {
         configured_nodes()

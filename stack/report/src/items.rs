@@ -1,4 +1,4 @@
-//! What is collected on each node.
+//! The lists of commands and files that are collected on each node.
 
 /// The file that each command fills. `$1` and `$2` are the start and the end of the time span, in seconds since 1970.
 pub(crate) const COMMANDS: [(&str, &str); 18] = [
@@ -29,6 +29,7 @@ pub(crate) const COMMANDS: [(&str, &str); 18] = [
     ("disks.txt", "df -h"),
 ];
 
+/// The kind of a collected file, which decides how much of it is taken.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Kind {
     /// It is taken whatever its age.

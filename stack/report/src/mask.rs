@@ -67,7 +67,7 @@ fn blocks(mut text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// Reads Pacemaker's log lines about a changed option, which name the pair only by its id.
+/// A reader of Pacemaker's log lines about a changed option, which name the pair only by its id.
 struct ChangeLog<'a> {
     finder: Finder<'a>,
     line: Regex,

@@ -22,6 +22,7 @@ const FILE_MAX: u64 = 64 << 20;
 const FILES_MAX: usize = 100;
 const NOT_INSTALLED: i32 = 127;
 
+// The options that decide what is collected on a node. A doc comment here would change the help.
 #[derive(clap::Args, Clone)]
 #[group(id = "span")]
 pub(crate) struct Options {
@@ -59,12 +60,14 @@ pub(crate) fn word(text: &str) -> anyhow::Result<String> {
     Ok(text.to_owned())
 }
 
+/// A message from the thread that collects one item.
 enum News {
     Started(String),
     File(String, String),
     Ended(String, anyhow::Result<()>),
 }
 
+/// The time span, the time limit and the channel that the collecting threads share.
 #[derive(Clone)]
 struct Collector {
     news: Sender<News>,

@@ -1,4 +1,4 @@
-//! What a supporter looks at first.
+//! Writes the summary of a report, which a supporter reads first.
 
 use std::collections::{BTreeMap, BTreeSet};
 

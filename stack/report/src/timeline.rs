@@ -1,4 +1,4 @@
-//! The times of log lines, and the logs of all nodes in one order.
+//! Parses the times of log lines, and merges the logs of all nodes by time.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::UNIX_EPOCH;
@@ -10,6 +10,7 @@ use crate::files::{CLOCK, Files};
 const MONTHS: [&str; 12] =
     ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
+/// A line of a log, with its time.
 pub(crate) struct Line<'a> {
     /// A line without a time has that of the line before.
     pub(crate) at: Option<Timestamp>,

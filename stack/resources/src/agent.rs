@@ -20,7 +20,7 @@ enum Exit {
     Stopped = 7,
 }
 
-/// The actions that need parameters.
+/// An action that needs the parameters.
 #[derive(Clone, Copy, Eq, PartialEq)]
 enum Action {
     Start,
@@ -44,6 +44,7 @@ impl Action {
 /// The name, default and description of a parameter. One without a default is required.
 pub(crate) type Parameter = (&'static str, Option<&'static str>, &'static str);
 
+/// The definition of a resource agent: its metadata, and how it opens its service.
 pub(crate) struct Agent {
     pub(crate) name: &'static str,
     pub(crate) about: &'static str,
@@ -53,6 +54,7 @@ pub(crate) struct Agent {
     pub(crate) has_remains: fn(Call) -> anyhow::Result<bool>,
 }
 
+/// A configured service that an agent starts, stops and monitors.
 pub(crate) trait Service {
     /// Returns the programs that a start needs.
     fn programs(&self) -> Vec<&str>;

@@ -1,4 +1,4 @@
-//! A name that points to the active site, by dynamic updates (RFC 2136).
+//! The agent for a DNS name that points to the active site, by dynamic updates (RFC 2136).
 //!
 //! Every node sees the same address, so a TXT record names the node that has set it. Each update requires that the records are
 //! still what the agent has read: a late stop at the old site cannot remove the record of the new one.
@@ -31,9 +31,10 @@ pub(crate) const AGENT: Agent = Agent {
     has_remains,
 };
 
-/// A name and a type.
+/// A set of DNS records, identified by its name and type.
 struct Set(String, &'static str);
 
+/// The service of this agent: an address record, and the TXT record that names its owner.
 struct Record {
     call: Call,
     /// The sets of the address and of the owner, and this node's value for each.

@@ -1,4 +1,4 @@
-//! An address that bird or FRR announces.
+//! The agent for an address that bird or FRR announces.
 //!
 //! The agent only adds the address to an interface whose addresses the daemon exports. So the daemon's configuration stays as it
 //! is, and neither a reload nor a restart of it can announce an address that the node does not have.
@@ -32,6 +32,7 @@ pub(crate) const OSPF: Agent = Agent {
     has_remains,
 };
 
+/// The service of this agent: an address on an interface that a routing daemon exports.
 struct Address {
     call: Call,
     protocol: &'static str,

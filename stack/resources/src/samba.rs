@@ -1,4 +1,4 @@
-//! Clustered Samba on one node.
+//! The agent for clustered Samba on one node.
 //!
 //! The monitor only asks the local ctdbd. A question to the whole cluster waits for a node that has lost its power, and then the
 //! monitors of all healthy nodes time out.
@@ -35,6 +35,7 @@ pub(crate) const AGENT: Agent = Agent {
     has_remains: |_| Ok(["ctdbd", "smbd"].into_iter().any(|program| !processes(program).is_empty())),
 };
 
+/// The service of this agent: ctdbd and the Samba daemons of one node.
 struct Samba {
     call: Call,
     daemons: Vec<String>,

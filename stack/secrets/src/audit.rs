@@ -1,4 +1,4 @@
-//! The check before a write: does a text still contain a known secret?
+//! Checks that a text no longer contains a known secret, before it is written.
 //!
 //! This module deliberately uses nothing of the masking. The masking searches for encoded forms and tracks positions. The audit
 //! only decodes, in every order, and compares. Bytes are kept as the characters U+0000 to U+00FF, so that `str` can search them.

@@ -17,6 +17,7 @@ const LATIN_1: &str = "nbsp iexcl cent pound curren yen brvbar sect uml copy ord
     Uuml Yacute THORN szlig agrave aacute acirc atilde auml aring aelig ccedil egrave eacute ecirc euml igrave iacute icirc iuml \
     eth ntilde ograve oacute ocirc otilde ouml divide oslash ugrave uacute ucirc uuml yacute thorn yuml";
 
+/// A kind of escape that can hide a secret.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Escape {
     Percent,
@@ -33,10 +34,11 @@ pub(crate) struct Decoded {
     escapes: Vec<(Range<usize>, Range<usize>)>,
 }
 
-/// Maps a range of a decoded text to the range of the original that it came from.
+/// A function that maps a range of a decoded text to the range of the original that it came from.
 pub(crate) type ToSource<'a> = &'a dyn Fn(Range<usize>) -> Range<usize>;
 
-/// Takes a decoded text, the number of times that it was decoded, and the way back to the original.
+/// A callback that takes a decoded text, the number of times that it was decoded, and the mapping to the
+/// original.
 type Visitor<'a> = &'a mut dyn FnMut(&[u8], usize, ToSource<'_>);
 
 /// Calls `visit` with the text, and with each different result of decoding it, depth first.
@@ -127,9 +129,10 @@ impl Decoded {
     }
 }
 
-/// Returns what the escape at the start of a text stands for, and its length.
+/// A function that returns what the escape at the start of a text stands for, and its length.
 type ReadEscape = fn(&[u8]) -> Option<(Unit, usize)>;
 
+/// The byte or character that one escape stands for.
 enum Unit {
     Byte(u8),
     Char(char),

@@ -12,7 +12,7 @@ use crate::{Edit, Masker, PLACEHOLDER, apply, position, tail};
 /// Longer content is left out, so that a message fits into one line of a transcript.
 pub const CONTENT_MAX: usize = 7 << 20;
 
-/// One message, as far as it was recorded.
+/// One HTTP message, as far as it was recorded.
 #[derive(Debug)]
 pub struct Message<'a> {
     /// All of its bytes.
@@ -26,6 +26,7 @@ pub struct Message<'a> {
     pub is_complete: bool,
 }
 
+/// A contiguous part of the content: one chunk, or all content of a message without chunks.
 #[derive(Debug)]
 struct Piece {
     /// Where the line with the size of the chunk starts.
@@ -35,6 +36,7 @@ struct Piece {
     missing: usize,
 }
 
+/// The way in which a message marks the end of its content.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum Framing {
     Length,

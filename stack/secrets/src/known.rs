@@ -59,12 +59,14 @@ pub struct KnownSecrets {
     filter: Box<[u64; 32]>,
 }
 
+/// One encoded form of a secret to search for.
 #[derive(Clone)]
 struct Needle {
     bytes: Vec<u8>,
     form: Form,
 }
 
+/// The rule for where and in which case a needle matches.
 #[derive(Clone, Copy, Eq, PartialEq)]
 enum Form {
     /// Matches anywhere, in either case.
@@ -170,7 +172,8 @@ impl KnownSecrets {
         self.candidates(*text.first_chunk()?)?.iter().filter(matches).map(|needle| needle.bytes.len()).max()
     }
 
-    /// Does the same for hex, which may have one separator between its bytes.
+    /// Returns the length of a secret in hex at the start of a text. It may have one separator between its
+    /// bytes.
     fn hex_at(&self, text: &[u8]) -> Option<usize> {
         let next = |at: &mut usize| {
             *at += usize::from(*at > 0 && matches!(text.get(*at), Some(b' ' | b':' | b'-' | b',')));

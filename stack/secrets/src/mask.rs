@@ -18,7 +18,7 @@ pub struct Edit {
     pub needs_quotes: bool,
 }
 
-/// Masks the secrets that it knows, and the values whose names mark them as secrets.
+/// A masker of the secrets that it knows, and of the values whose names mark them as secrets.
 ///
 /// To mask a value everywhere, [`learn`](Self::learn) from all texts before masking the first one.
 #[derive(Clone, Debug, Default)]

@@ -6,7 +6,7 @@
 use std::cell::RefCell;
 use std::collections::HashMap;
 
-/// What the value of a name is.
+/// The kind of sensitive value that a name stands for.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum NameKind {
     /// A secret that a person chose, so it can be any word.
@@ -24,9 +24,9 @@ pub enum NameKind {
 /// A word that contains one of these marks a password.
 const PASSWORD_STEMS: &str =
     "community communities credential kennwort passcode passphrase passwd password passwort secret";
-/// So does a word that ends with one of these.
+/// A word that ends with one of these marks a password.
 const PASSWORD_ENDINGS: &str = "pass psk psw pswd pw pwd";
-/// So do these words.
+/// These whole words mark a password.
 const PASSWORD_WORDS: &str = "creds kg otp pin pincode totp";
 /// A name whose main word ends with one of these holds a token.
 const TOKEN_ENDINGS: &str =

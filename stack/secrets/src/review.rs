@@ -10,7 +10,7 @@ const LISTED_MAX: usize = 8;
 /// A shorter run of letters and digits is more often a serial number than a token.
 const RANDOM_MIN: usize = 24;
 
-/// The summary of one or more files.
+/// A summary of what is masked, what is left out and what may still be a secret in one or more files.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Review {
     /// The number of masks for each name.

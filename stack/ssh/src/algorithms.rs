@@ -1,5 +1,5 @@
-//! What is negotiated: today's algorithms first, then those of devices that are twenty years old, which their agents still ask
-//! for.
+//! The algorithms that are offered: current ones first, and then those that old devices and their agents
+//! still need.
 
 use std::borrow::Cow;
 
@@ -54,7 +54,7 @@ const MACS: &[mac::Name] = &[
     mac::HMAC_SHA1,
 ];
 
-/// What a server offers that stands in a device's place, in this order.
+/// Returns the algorithms that an emulated device or a proxy offers, in order of preference.
 #[must_use]
 pub fn server() -> Preferred {
     Preferred {
@@ -67,8 +67,9 @@ pub fn server() -> Preferred {
     }
 }
 
-/// What a client offers to a device of any age: what the library offers, and behind it what devices knew that are twenty years
-/// old. What the best common one is, is the device's affair (RFC 4253, 7.1).
+/// Returns the algorithms that a client offers to a device of any age: the library's defaults, followed by
+/// those of devices that are twenty years old. The first one that the device supports is used (RFC 4253,
+/// 7.1).
 #[must_use]
 pub fn client() -> Preferred {
     let usual = Preferred::DEFAULT;
@@ -89,7 +90,7 @@ pub fn client() -> Preferred {
     }
 }
 
-/// What the library offers already stays where it is.
+/// Removes duplicates, and keeps the first of each.
 fn without_doubles<T: PartialEq>(list: Vec<T>) -> Vec<T> {
     let mut once = Vec::new();
     for item in list {

@@ -1,24 +1,24 @@
-//! The host keys that the lab shows.
+//! The host keys of emulated devices and of the recording proxy.
 
 use std::sync::OnceLock;
 
 use russh::keys::PrivateKey;
 use russh::keys::ssh_key::private::Ed25519Keypair;
 
-/// The Ed25519 key is made of this.
+/// The seed of the Ed25519 key.
 const SEED: &[u8; 32] = b"fencelab lab key: protects none.";
-/// To make an RSA key takes a second or two, longer than to start a thousand devices; to read this one takes less than a
-/// millisecond.
+/// A fixed RSA key. Generating one takes a second or two, which is longer than starting a thousand devices,
+/// and reading this one takes less than a millisecond.
 const RSA: &str = include_str!("lab_key_that_protects_nothing.pem");
 
-/// The keys of every emulated device and of the recording proxy. They are public, so they protect nothing; and they are the same in each run, so a client
-/// that remembers them is not alarmed by the next one.
+/// Returns the host keys of every emulated device and of the recording proxy. They are published, so they
+/// protect nothing. They are the same in each run, so a client that remembers them sees no change.
 #[must_use]
 pub fn keys() -> Vec<PrivateKey> {
     static MADE: OnceLock<Vec<PrivateKey>> = OnceLock::new();
     let made = MADE.get_or_init(|| {
         let mut keys = vec![PrivateKey::from(Ed25519Keypair::from_seed(SEED))];
-        // That it can be read shows in the test below.
+        // The test below shows that this key can be parsed.
         keys.extend(PrivateKey::from_openssh(RSA));
         keys
     });

@@ -1,5 +1,7 @@
-//! SSH, as far as both ends must know it: which algorithms are offered, and which keys the lab shows. The protocol itself is
-//! `russh`'s, which has its own I/O. Only the recorder has a transport of its own, because it must pass on every message.
+//! What both ends of SSH share: the algorithms that are offered, and the host keys of the lab.
+//!
+//! The protocol itself comes from `russh`, which does its own I/O. Only the recorder has a transport of its
+//! own, because it must pass on every message.
 
 mod algorithms;
 mod keys;

@@ -1,4 +1,4 @@
-//! The shape of an `snmp` body (FORMAT.md, 6.5), as far as it can be seen without knowing SNMP.
+//! Checks the structure of an `snmp` body (FORMAT.md, 6.5), as far as that needs no knowledge of SNMP.
 
 use serde_json::Value;
 
@@ -10,7 +10,7 @@ const VARS: &str = "write a list of [object], [object, type] or [object, type, v
 const OBJECT: &str = "write an object identifier without a dot in front: \"1.3.6.1.2.1.1.1.0\"";
 const HEX: &str = "write two hex digits a byte, and `xx` for a redacted one";
 
-/// What is wrong: the field, what, and how to mend it.
+/// Returns the problems of a body, each as a field, a message and a hint.
 pub(super) fn faults(body: &Value) -> Vec<(String, String, &'static str)> {
     let mut faults = Vec::new();
     let mut find = |field: &str, what: &str, mend| faults.push((field.to_owned(), what.to_owned(), mend));

@@ -1,40 +1,40 @@
-//! A secret that is being typed: what hides it, and what of the device's words is its echo.
+//! Follows a secret while it is typed, and separates the device's echo of it from other output.
 
-/// Bytes after which nothing more belongs to what is being typed: the ends of a line, and what gives it up (^C, ^D).
+/// The bytes that end the typed secret: line ends, ^C and ^D.
 const ENDS: [u8; 4] = [b'\r', b'\n', 0x03, 0x04];
-/// What devices show in the place of a typed character, and how they take it back.
+/// The bytes that devices echo in place of a typed character, or to erase one.
 const MASKS: [u8; 5] = [b'*', b' ', 0x08, 0x07, 0x00];
-/// An echo that is not complete is one nevertheless from this length on; a shorter one may well be the beginning of a word.
+/// The length from which a partial echo counts as an echo. A shorter one may be the start of an ordinary
+/// word.
 const COINCIDENCE: usize = 4;
-/// No echo is longer.
+/// The maximum length of an echo.
 const ECHO_BYTES_MAX: usize = 4096;
 
-/// A secret, from the prompt for it until the device has answered.
+/// A secret that is being typed, from its prompt until the device has answered.
 #[derive(Debug, Default)]
 pub(super) struct Entry {
     typed: Vec<u8>,
-    /// How many of these have been echoed.
+    /// The number of typed bytes that have been echoed.
     echoed: usize,
-    /// The line has ended.
+    /// Whether the line has ended.
     pub(super) is_complete: bool,
-    /// What the device has said since the agent typed, while it may be an echo.
+    /// The device's output since the agent last typed, as long as it may be an echo.
     echo: Option<Vec<u8>>,
 }
 
-/// What the device's words behind a secret are.
+/// The verdict on whether the device's output after a typed secret is an echo.
 #[derive(Debug, Eq, PartialEq)]
 pub(super) enum Heard {
     /// It may still be an echo.
     Undecided,
-    /// These were none.
+    /// It is no echo, and these bytes belong in the transcript.
     Words(Vec<u8>),
-    /// An echo, of which nothing is kept.
+    /// It is an echo, and is dropped.
     Echo,
 }
 
 impl Entry {
-    /// Takes what belongs to the secret, and answers what is behind it: the end of the line and the rest. Nothing if the line
-    /// has not ended.
+    /// Takes the bytes that belong to the secret. If the line ends, returns the line end and what follows it.
     pub(super) fn type_in<'a>(&mut self, bytes: &'a [u8]) -> Option<&'a [u8]> {
         let end = bytes.iter().position(|byte| ENDS.contains(byte));
         let (secret, rest) = bytes.split_at(end.unwrap_or(bytes.len()));
@@ -44,7 +44,7 @@ impl Entry {
         self.is_complete.then_some(rest)
     }
 
-    /// The secret as it was meant: what was taken back by backspace or ^U is not part of it.
+    /// Returns the secret without the characters that were erased with backspace or ^U.
     pub(super) fn secret(&self) -> Vec<u8> {
         let mut secret = Vec::new();
         for byte in &self.typed {
@@ -57,17 +57,18 @@ impl Entry {
         secret
     }
 
-    /// Whether what the device says now may be an echo.
+    /// Returns whether the device's next output may be an echo.
     pub(super) fn listens(&self) -> bool {
         self.echo.is_some()
     }
 
-    /// Whether the device has said something that may be an echo.
+    /// Returns whether output is held back because it may be an echo.
     pub(super) fn has_heard(&self) -> bool {
         self.echo.as_ref().is_some_and(|echo| !echo.is_empty())
     }
 
-    /// The device says something; how much of it was taken, and what came of it. An echo ends before the end of a line.
+    /// Takes output of the device, and returns the number of bytes taken and the verdict. An echo ends before
+    /// a line end.
     pub(super) fn hear(&mut self, bytes: &[u8]) -> (usize, Heard) {
         let Some(echo) = &mut self.echo else { return (0, Heard::Words(Vec::new())) };
         let end = bytes.iter().position(|byte| matches!(byte, b'\r' | b'\n'));
@@ -78,7 +79,8 @@ impl Entry {
         (taken, if is_over { self.decide() } else { Heard::Undecided })
     }
 
-    /// The device has said so much, and now somebody else speaks, or it says something else.
+    /// Decides whether the output that is held back is an echo. Call it when no more of that output can
+    /// follow.
     pub(super) fn decide(&mut self) -> Heard {
         let Some(echo) = self.echo.take() else { return Heard::Echo };
         let shown: Vec<u8> = echo.iter().copied().filter(|byte| !MASKS.contains(byte)).collect();
@@ -95,7 +97,7 @@ impl Entry {
             self.echoed += if is_begun { shown.len() } else { 0 };
             return Heard::Echo;
         }
-        // `******Welcome`: only behind the asterisks it speaks.
+        // In `******Welcome`, the real output starts after the asterisks.
         let masks = echo.iter().take_while(|byte| MASKS.contains(byte) && is_same(byte)).count();
         let behind = if masks == due.len() { masks } else { 0 };
         Heard::Words(echo.get(behind..).unwrap_or_default().to_vec())

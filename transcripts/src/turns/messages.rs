@@ -8,13 +8,13 @@ use fencelab_secrets::http::{CONTENT_MAX, split, starts_message};
 use crate::redact::{OMITTED, PLACEHOLDER, body_of};
 use crate::{Event, Kind, Side};
 
-/// No more of a turn is kept. Masking leaves out such long content anyway.
+/// The maximum size of a turn that is kept. Masking leaves out such long content anyway.
 const TURN_BYTES_MAX: usize = CONTENT_MAX + (1 << 20);
 
-/// Returns what one side said, with the content of its messages unpacked.
+/// A function that returns what one side sent, with the content of its messages decompressed.
 pub type Unpack = fn(&[u8]) -> Vec<u8>;
 
-/// Collects the turns of one connection.
+/// A collector of the turns of one HTTP connection.
 #[derive(Debug)]
 pub(super) struct MessageTurns {
     unpack: Unpack,
@@ -26,6 +26,7 @@ pub(super) struct MessageTurns {
     is_upgraded: bool,
 }
 
+/// The bytes that one side of an HTTP connection has sent in one turn.
 #[derive(Debug)]
 struct Turn {
     at: Duration,

@@ -1,34 +1,35 @@
-//! Which prompts ask for a secret.
+//! Recognises the prompts that ask for a secret.
 
 use super::words::{ANYWHERE, LAST_WORDS, STEMS, WITH_COLON};
 
-/// What may follow the word in a prompt: `password for lab`, `passphrase again`.
+/// The words that may follow the keyword, as in `password for lab` and `passphrase again`.
 const ADDITIONS: [&str; 3] = [" for ", " of ", " again"];
-/// What prompts end in.
+/// The characters that end a prompt.
 const ENDS: [char; 5] = [':', '>', '?', '\u{ff1a}', '\u{17d6}'];
-/// Those of them behind which a value is expected.
+/// The colons among them, after which a value is expected.
 const COLONS: [char; 3] = [':', '\u{ff1a}', '\u{17d6}'];
-/// What ends a part of a line that is a sentence of its own: `Wrong password. Login:`.
+/// The separators after which a new sentence starts, as in `Wrong password. Login:`.
 const BREAKS: [&str; 6] = [". ", "! ", "? ", ", ", "; ", " - "];
-/// The last line of a device is looked at from here on, counted in bytes from its end.
+/// The number of bytes at the end of the device's last line that are examined.
 const LINE_BYTES_MAX: usize = 256;
 /// The number of prompts for commands that are remembered.
 const ECHOING_MAX: usize = 16;
 
-/// Knows a prompt for a password by the last line of what a device said, without regard to case, trailing blanks, `:`, `>`
-/// and `?`.
+/// A recogniser of password prompts in the last line of a device's output. It ignores case, trailing spaces,
+/// `:`, `>` and `?`.
 #[derive(Clone, Debug, Default)]
 pub struct Prompts {
     more: Vec<String>,
 }
 
 impl Prompts {
-    /// `Password:`, `password for lab:`, `Passphrase`, `PIN` and the like, also in other languages.
+    /// Creates a recogniser of `Password:`, `password for lab:`, `Passphrase`, `PIN` and the like, in many
+    /// languages.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Also prompts that end in these words.
+    /// Also recognises prompts that end in these words.
     #[must_use]
     pub fn with(mut self, words: &str) -> Self {
         let words = without_ends(words).to_lowercase();
@@ -38,7 +39,7 @@ impl Prompts {
         self
     }
 
-    /// Whether the device asks for a secret; `line` is its last line.
+    /// Returns whether the device's last line asks for a secret.
     pub fn asks(&self, line: &[u8]) -> bool {
         let line = plain(line).to_lowercase();
         let end = without_additions(&line);
@@ -47,7 +48,7 @@ impl Prompts {
     }
 }
 
-/// Whether the line ends in these words, but for what may follow them.
+/// Returns whether the line ends in these words, apart from [`ADDITIONS`].
 fn ends_in(line: &str, words: &str) -> bool {
     line.match_indices(words).any(|(at, _)| {
         let before = line.get(..at);
@@ -58,8 +59,8 @@ fn ends_in(line: &str, words: &str) -> bool {
     })
 }
 
-/// Whether the line ends in a colon, and a word for a secret stands somewhere before it: other languages put the user's name
-/// behind it. Without a colon the word must be the last one.
+/// Returns whether the line has a word for a secret anywhere before a final colon, because some languages put
+/// the user's name after that word. Without a colon, it must be the last word.
 fn is_value_of(line: &str) -> bool {
     let end = without_ends(line);
     let part = BREAKS.iter().filter_map(|mark| Some(end.rfind(mark)? + mark.len())).max();
@@ -76,7 +77,7 @@ fn is_value_of(line: &str) -> bool {
     words.any(|word| ANYWHERE.contains(&word)) || stems.any(|stem| part.contains(stem))
 }
 
-/// Whether nothing is said in a line but that something may be typed.
+/// Returns whether a line is a bare prompt without words, such as `>`.
 fn is_bare(line: &[u8]) -> bool {
     without_ends(&plain(line)).is_empty()
 }
@@ -85,14 +86,16 @@ fn without_ends(text: &str) -> &str {
     text.trim_end_matches(|c: char| c.is_whitespace() || c.is_control() || ENDS.contains(&c))
 }
 
-/// The line without its ends, and without what stands in parentheses there: `Password (16 characters at most):`.
+/// Removes the final signs of a prompt and a remark in parentheses, as in `Password (16 characters at
+/// most):`.
 fn without_additions(line: &str) -> &str {
     let end = without_ends(line);
     let before = end.strip_suffix(')').and_then(|end| Some(end.rsplit_once('(')?.0));
     before.map_or(end, without_ends)
 }
 
-/// The text without what colours it or moves the cursor (ECMA-48, 5.4: CSI, parameters, a final byte).
+/// Returns the text without the sequences for colours and cursor movement (ECMA-48, 5.4: CSI, parameters, a
+/// final byte).
 fn plain(line: &[u8]) -> String {
     let text = String::from_utf8_lossy(line);
     let mut plain = String::new();
@@ -103,15 +106,15 @@ fn plain(line: &[u8]) -> String {
         rest = rest.strip_prefix(|c: char| matches!(c, '@'..='~')).unwrap_or(rest);
     }
     plain.push_str(rest);
-    // Khmer has invisible blanks between its words.
+    // Khmer has invisible spaces between its words.
     plain.replace('\u{200b}', "")
 }
 
-/// The last line of what a device said, as far as it matters.
+/// A tracker of the last line of a device's output, which may be a prompt.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LastLine {
     line: Heard,
-    /// The last one before it that said something: a prompt may end its line.
+    /// The previous line that had any words, because a prompt may be followed by a line end.
     before: Heard,
     /// The bare prompts, such as `>`, at which the device has echoed what was typed.
     echoing: Vec<String>,
@@ -119,11 +122,11 @@ pub(super) struct LastLine {
     awaited: Option<(String, Vec<u8>)>,
 }
 
-/// A line as far as it was heard.
+/// A line of the device's output, as far as it was recorded.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Heard {
     pub(super) text: Vec<u8>,
-    /// Something of it, or all of it, is not known.
+    /// Whether a part of it, or all of it, was not recorded.
     pub(super) is_lost: bool,
 }
 
@@ -154,12 +157,12 @@ impl LastLine {
         }
     }
 
-    /// The device said something here that is not known.
+    /// Notes a gap in the device's output.
     pub(super) fn lose(&mut self) {
         self.line.is_lost = true;
     }
 
-    /// Returns the line that the agent answers with these bytes. Afterwards there is none.
+    /// Returns the line that the agent answers with these bytes, and forgets it.
     pub(super) fn take(&mut self, typed: &[u8]) -> Heard {
         let answered = self.peek().clone();
         let prompt = plain(&self.line.text).trim().to_owned();
@@ -181,7 +184,7 @@ impl LastLine {
             && !plain(&self.before.text).trim_end().ends_with(ENDS)
     }
 
-    /// Returns the same line, and keeps it.
+    /// Returns the line that the agent would answer now, and keeps it.
     pub(super) fn peek(&self) -> &Heard {
         if !self.line.is_lost && is_bare(&self.line.text) && !self.awaits_command() {
             &self.before

@@ -1,9 +1,9 @@
-//! The words for a secret, as prompts have them: data for [`super::prompt`], all in lower case.
+//! The words with which prompts ask for a secret, in lower case. [`super::prompt`] uses them.
 //!
 //! The languages are those into which Debian 12 translates the prompts of sudo, PAM, login and the tools of krb5 and util-linux.
 
-/// English words, and those that are used in English, which ask for a secret only if the prompt ends in them: elsewhere they
-/// are ordinary words.
+/// Words of English prompts that ask for a secret only at the end of the prompt. Elsewhere they are ordinary
+/// words.
 pub(super) const LAST_WORDS: [&str; 18] = [
     "pin",
     "pin code",
@@ -25,13 +25,13 @@ pub(super) const LAST_WORDS: [&str; 18] = [
     "encryption key",
 ];
 
-/// The same, but only if nothing else stands before the colon: `Self test pass: 3`.
+/// Words that ask for a secret only if they stand alone before the colon, unlike in `Self test pass: 3`.
 pub(super) const WITH_COLON: [&str; 3] = ["pass", "pw", "pwd"];
 
-/// Words that ask for a secret wherever they stand before the colon, as words of their own.
+/// Words that ask for a secret anywhere before the colon.
 pub(super) const ANYWHERE: [&str; 5] = ["password", "passwd", "passphrase", "passcode", "passkey"];
 
-/// The same in other languages, as far as inflection leaves them alone; with the languages that have them.
+/// The stems of such words in other languages, each with the languages that use it.
 pub(super) const STEMS: [(&str, &[&str]); 62] = [
     ("ar", &["كلمة السر", "كلمة سر", "كلمة المرور"]),
     ("as", &["গুপ্তশব্দ"]),
@@ -94,7 +94,7 @@ pub(super) const STEMS: [(&str, &[&str]); 62] = [
     ("vi", &["mật khẩu"]),
     ("zh", &["密码", "密碼", "密語", "口令"]),
     ("zu", &["iphasiwedi"]),
-    // With a letter that cannot be read, because the terminal has an 8-bit encoding.
+    // This is the word with a letter that cannot be decoded, because the terminal has an 8-bit encoding.
     (
         "8-bit encodings",
         &[

@@ -1,4 +1,5 @@
-//! Every transcript that is shipped is right, canonical, complete in its header, and holds no secret.
+//! Checks that every transcript of the corpus is valid and canonical, has a complete header, and holds no
+//! secret.
 
 use std::path::{Path, PathBuf};
 

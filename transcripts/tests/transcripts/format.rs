@@ -1,4 +1,5 @@
-//! The format as its readers meet it: versions, unknown fields, places of errors, the page.
+//! Tests of the file format: versions, unknown fields, the positions of errors, and the examples in
+//! FORMAT.md.
 
 use std::time::Duration;
 
@@ -61,7 +62,7 @@ fn a_newer_minor_is_read_and_kept_but_never_written() {
     assert!(!path.exists());
     assert!(matches!(Writer::new(Vec::new(), &transcript.header), Err(Error::NewerVersion { .. })));
     assert!(matches!(fmt::canonical("f", &text), Err(Error::NewerVersion { .. })));
-    // The same lines in a transcript of our own version are no events.
+    // In a transcript of our own version, the same lines are errors.
     let error = Transcript::parse("f", &text.replace("\"1.7\"", "\"1.0\"")).unwrap_err();
     assert!(error.to_string().starts_with("f:2:1: the event has none of"), "{error}");
 }

@@ -1,4 +1,4 @@
-//! What must hold for any transcript, any text and any bytes.
+//! Property tests over arbitrary transcripts, texts and bytes.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ fn text() -> impl Strategy<Value = String> {
     prop_oneof![".{0,12}", "\\PC{0,12}", "[\\x00-\\x7f]{0,8}"]
 }
 
-/// A name that no field of the format has.
+/// Generates a name that no field of the format has.
 fn name() -> impl Strategy<Value = String> {
     "x-[a-zé\"\\\\]{0,6}"
 }
@@ -105,7 +105,7 @@ fn transcript() -> impl Strategy<Value = Transcript> {
     (header(), vec(event(), 0..6)).prop_map(|(header, events)| Transcript { header, events })
 }
 
-/// Text that is nearly a transcript: lines of one, with some characters changed.
+/// Generates the text of a transcript with some characters changed.
 fn nearly() -> impl Strategy<Value = Vec<u8>> {
     (transcript(), vec((any::<prop::sample::Index>(), any::<u8>()), 0..6)).prop_map(
         |(transcript, changes)| {
@@ -119,7 +119,7 @@ fn nearly() -> impl Strategy<Value = Vec<u8>> {
     )
 }
 
-/// Reads any bytes in every way there is; what counts is that it comes to an end without a panic.
+/// Passes bytes to every reader. Each must end without a panic.
 fn read_all_ways(bytes: &[u8]) {
     if let Ok(reader) = Reader::new("any", bytes) {
         for event in reader {
@@ -188,7 +188,7 @@ proptest! {
         }
     }
 
-    /// Whatever form a secret takes, after redaction nothing of it is left; and the event is still one.
+    /// After redaction nothing is left of a secret in any encoding, and the event is still valid.
     #[test]
     fn redaction_leaves_no_secret(mut event in event(), secret in "[a-zA-Z0-9&%+/]{4,24}", before in ".{0,4}", form in 0..5,
                                   split in any::<prop::sample::Index>()) {

@@ -1,4 +1,4 @@
-//! Streams in turns: whichever way the bytes are cut, the same turns; and no password in any of them.
+//! Tests that a stream gives the same turns however it is cut, and that no turn holds a password.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ fn at(number: usize) -> Duration {
     Duration::from_millis(number as u64)
 }
 
-/// All turns of a session that nobody closes; the n-th chunk comes after n milliseconds.
+/// Returns all turns of a session that is not closed. The n-th chunk arrives after n milliseconds.
 fn turns_of(turns: Turns, chunks: &[(Side, &[u8])]) -> Vec<Event> {
     let mut turns = turns;
     let mut events: Vec<Event> = Vec::new();
@@ -87,7 +87,7 @@ fn a_password_is_one_placeholder_however_it_is_typed_and_echoed() {
     let whole = [(Device, "Password: "), (Agent, "********\r"), (Device, "\r\n> ")];
     for chunks in [
         &[(Device, &b"Password: "[..]), (Agent, b"geheim\r"), (Device, b"\r\n> ")][..],
-        // A person types.
+        // A person types key by key.
         &[(Device, b"Password: "), (Agent, b"ge"), (Agent, b"h"), (Agent, b"eim\r"), (Device, b"\r\n> ")],
         &[
             (Device, b"Password: "),
@@ -99,7 +99,7 @@ fn a_password_is_one_placeholder_however_it_is_typed_and_echoed() {
             (Agent, b"eim\r"),
             (Device, b"***\r\n> "),
         ],
-        // The device shows what is typed.
+        // The device echoes what is typed.
         &[
             (Device, b"Password: "),
             (Agent, b"g"),
@@ -108,7 +108,7 @@ fn a_password_is_one_placeholder_however_it_is_typed_and_echoed() {
             (Device, b"eheim\r\n> "),
         ],
         &[(Device, b"Password: "), (Agent, b"geheim\r"), (Device, b"gehe"), (Device, b"im\r\n> ")],
-        // Blanks, and a character that was taken back.
+        // The echo has spaces, and a character is erased.
         &[
             (Device, b"Password: "),
             (Agent, b"gx"),
@@ -213,7 +213,7 @@ fn a_turn_without_an_end_is_cut_between_lines() {
     assert!(by(100) == turns && by(1_048_577) == turns && by(4_096) == turns);
 }
 
-/// What a session may be made of.
+/// Generates one piece of a session.
 fn word() -> impl Strategy<Value = (Side, Vec<u8>)> {
     let fixed = |side, text: &'static str| Just((side, text.as_bytes().to_vec()));
     prop_oneof![
@@ -230,7 +230,7 @@ fn word() -> impl Strategy<Value = (Side, Vec<u8>)> {
     ]
 }
 
-/// Every form in which the secret could be read.
+/// Returns whether the events are free of the secret in every form.
 fn is_clean(events: &[Event]) -> bool {
     let scan = Scan::new().with("password", SECRET);
     events.iter().all(|event| scan.event(event).is_empty())
@@ -242,7 +242,7 @@ proptest! {
         words in prop::collection::vec(word(), 0..20),
         sizes in prop::collection::vec(1..7_usize, 1..20),
     ) {
-        // All that a side says until the other speaks, in one piece; then in any.
+        // Each turn is first passed in one piece, and then in arbitrary chunks.
         let mut whole: Vec<(Side, Vec<u8>)> = Vec::new();
         for (side, bytes) in words {
             match whole.last_mut() {

@@ -1,3 +1,5 @@
+//! Tests of atomic writes, with failures, links and special files.
+
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::{PermissionsExt, symlink};
 

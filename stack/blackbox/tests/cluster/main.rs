@@ -1,4 +1,4 @@
-//! libqb on both sides of the format.
+//! Tests that libqb reads our files, and that we read those of libqb.
 
 #[path = "../common/mod.rs"]
 mod common;

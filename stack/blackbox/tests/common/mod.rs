@@ -1,4 +1,4 @@
-//! What both test programs need.
+//! A sample ring for both test programs.
 
 use std::fs::File;
 use std::path::Path;

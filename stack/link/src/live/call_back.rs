@@ -1,4 +1,4 @@
-//! Asks a multicast group for a connection.
+//! Sends a request to a multicast group, and waits for a device to connect back.
 
 use std::{
     io::{self, ErrorKind},
@@ -24,7 +24,8 @@ pub(super) fn wait(
     let failed = |error: io::Error| from_io(group, &error);
     let listener = listen(group.port, until).map_err(failed)?;
     while Instant::now() < until {
-        // Nothing says on which network the device is, and an interface that is down is no reason to give up.
+        // The device may be on any network, so all are tried, and an interface that is down is no reason to
+        // give up.
         let interfaces = nix::ifaddrs::getifaddrs().map_err(|errno| failed(errno.into()))?;
         for own in interfaces.filter_map(|interface| Some(interface.address?.as_sockaddr_in()?.ip())) {
             let _ = send(own, &to, &request(SocketAddrV4::new(own, group.port)));
@@ -42,7 +43,7 @@ pub(super) fn wait(
     Err(LinkError::Unreachable { target: group.clone(), why })
 }
 
-/// Listens on the group's own port number, because that is the one which firewalls are told to let through.
+/// Listens on the group's own port number, because firewalls are configured to let that one through.
 fn listen(port: u16, until: Instant) -> io::Result<TcpListener> {
     loop {
         match TcpListener::bind((Ipv4Addr::UNSPECIFIED, port)) {

@@ -1,4 +1,4 @@
-//! UDP.
+//! Datagram links over UDP.
 
 use std::{
     io,
@@ -21,7 +21,7 @@ pub(super) struct LiveDatagrams {
 }
 
 impl LiveDatagrams {
-    /// Opens a socket to the first address that takes one. Nothing is sent.
+    /// Opens a socket to the first address to which one can be connected. Nothing is sent.
     pub(super) fn open(target: &Target, origin: Instant) -> Result<Self, LinkError> {
         let mut last = None;
         for address in addresses(target)? {
@@ -58,7 +58,7 @@ impl Datagrams for LiveDatagrams {
             let Some(wait) = until.checked_sub(self.now()).filter(|wait| !wait.is_zero()) else {
                 return Ok(None);
             };
-            // A timeout is rounded up by the system, never down to nothing.
+            // The system rounds a timeout up, so it never becomes zero.
             let wait = wait.max(Duration::from_micros(1));
             self.socket.set_read_timeout(Some(wait)).map_err(|error| from_io(&self.target, &error))?;
             match self.socket.recv(&mut self.buffer) {

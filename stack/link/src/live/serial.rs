@@ -1,4 +1,4 @@
-//! A serial line of this machine.
+//! Streams over a serial port of this machine.
 
 use std::{
     io,
@@ -20,20 +20,20 @@ use rustix::{
 use super::is_ready;
 use crate::{Heard, LinkError, Stream, Target};
 
-/// How long a line may take no bytes at all.
+/// How long a send may make no progress.
 const SEND_LIMIT: Duration = Duration::from_secs(20);
 
-/// So much is read at once.
+/// The number of bytes that are read at once.
 const PIECE: usize = 4_096;
 
-/// An open port, which no other program may open meanwhile. Reading and writing it never wait.
+/// An open serial port, which no other program can open meanwhile. Reading and writing never block.
 #[derive(Debug)]
 pub struct SerialPort {
     port: OwnedFd,
     target: Target,
 }
 
-/// What goes over it.
+/// A stream over a [`SerialPort`].
 #[derive(Debug)]
 pub(super) struct SerialStream {
     port: SerialPort,
@@ -42,12 +42,13 @@ pub(super) struct SerialStream {
 }
 
 impl SerialPort {
-    /// Opens the port at the target's path and sets it. What came before is thrown away.
+    /// Opens and configures the port at the target's path. Earlier input is discarded.
     ///
     /// # Errors
-    /// There is no such port, it is no serial line, it may not be opened, somebody else has it open, or it cannot be set so.
+    /// The port is missing, is not a serial line, may not be opened, is in use, or does not support these
+    /// settings.
     pub fn open(target: &Target, line: &Line) -> Result<Self, LinkError> {
-        // Not to wait for a carrier, and not to be hung up with it.
+        // These flags avoid waiting for a carrier, and being hung up when it drops.
         let flags = OFlags::RDWR | OFlags::NOCTTY | OFlags::NONBLOCK | OFlags::CLOEXEC;
         let port = rustix::fs::open(target.host.as_str(), flags, Mode::empty())
             .map_err(|errno| not_opened(target, errno))?;
@@ -59,7 +60,8 @@ impl SerialPort {
         Ok(port)
     }
 
-    /// The port is ours alone: by a lock, which binds the administrator too, and by the terminal's own mark.
+    /// Takes the port for this process alone, with the terminal's exclusive mode and with a lock, which also
+    /// binds root.
     fn claim(&self) -> Result<(), LinkError> {
         match flock(&self.port, FlockOperation::NonBlockingLockExclusive) {
             Ok(()) => {}
@@ -69,10 +71,10 @@ impl SerialPort {
         ioctl_tiocexcl(&self.port).map_err(|errno| self.failed(errno))
     }
 
-    /// Sets it.
+    /// Applies the speed and the other settings of a line.
     ///
     /// # Errors
-    /// It cannot be set so.
+    /// The port does not support them.
     pub fn set(&self, line: &Line) -> Result<(), LinkError> {
         let mut settings = tcgetattr(self).map_err(|errno| self.failed(errno))?;
         settings.make_raw();
@@ -94,14 +96,14 @@ impl SerialPort {
         control.set(ControlModes::CSTOPB, line.stop_bits > 1);
         control.set(ControlModes::CRTSCTS, line.flow == Flow::RtsCts);
         settings.input_modes.set(InputModes::IXON | InputModes::IXOFF, line.flow == Flow::XonXoff);
-        // An empty read would look like the end.
+        // An empty read would look like the end of the stream.
         settings.special_codes[SpecialCodeIndex::VMIN] = 1;
         settings.special_codes[SpecialCodeIndex::VTIME] = 0;
         let refused = |what: String| LinkError::Unsupported { target: self.target.clone(), why: what };
         let cannot = || refused(format!("the port cannot be set to {line}"));
         settings.set_speed(line.speed).map_err(|_| cannot())?;
         tcsetattr(&self.port, OptionalActions::Now, &settings).map_err(|_| cannot())?;
-        // The system sets what it can, and says nothing of the rest.
+        // The system silently ignores the settings that it does not support.
         let got = tcgetattr(&self.port).map_err(|errno| self.failed(errno))?;
         if got.output_speed() == line.speed { Ok(()) } else { Err(cannot()) }
     }
@@ -163,7 +165,7 @@ impl Stream for SerialStream {
         loop {
             let is_ready = self.wait(PollFlags::IN, until)?;
             match rustix::io::read(&self.port, self.buffer.as_mut_slice()) {
-                // The adapter was pulled out, or the other end of a pseudo-terminal has gone.
+                // The adapter was unplugged, or the other end of a pseudo-terminal was closed.
                 Ok(0) | Err(Errno::IO | Errno::NXIO | Errno::NODEV) => return Ok(Heard::End),
                 Ok(length) => {
                     return Ok(Heard::Bytes(self.buffer.get(..length).unwrap_or_default().to_vec()));
@@ -178,7 +180,7 @@ impl Stream for SerialStream {
 
 impl Drop for SerialPort {
     fn drop(&mut self) {
-        // Others may open it again, also where the port lives on without us, as a pseudo-terminal does.
+        // Exclusive mode must be cleared, because a pseudo-terminal lives on after we close it.
         let _ = ioctl_tiocnxcl(&self.port);
     }
 }
@@ -206,7 +208,7 @@ fn not_opened(target: &Target, errno: Errno) -> LinkError {
 fn no_terminal(target: &Target, errno: Errno) -> LinkError {
     let why = match errno {
         Errno::NOTTY => "it is no serial line".to_owned(),
-        // What the driver says of a port without hardware.
+        // This is the driver's error for a port without hardware.
         Errno::IO => "there is no hardware behind that port".to_owned(),
         errno => io::Error::from(errno).to_string(),
     };

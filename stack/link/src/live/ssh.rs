@@ -1,8 +1,8 @@
-//! SSH: a terminal session by `russh`, behind the same synchronous face as every other link.
+//! Terminal sessions over SSH, with `russh` behind the same synchronous interface as every other link.
 //!
-//! The protocol runs on a small runtime of its own within the link, which makes progress whenever the link is used. Devices
-//! that are fenced through may be twenty years old, so the algorithms of then are offered, too. The host key is accepted as it is: who wants to find out that
-//! it has changed finds its fingerprint in the log.
+//! The protocol runs on a small runtime inside the link, which makes progress whenever the link is used.
+//! Fencing devices may be twenty years old, so old algorithms are offered too. Any host key is accepted, and
+//! its fingerprint is logged so that a change can be noticed.
 
 mod auth;
 
@@ -31,21 +31,22 @@ use tokio::{
 use super::tcp::TcpLink;
 use crate::{Heard, LinkError, SshLogin, Stream, Target};
 
-/// The terminal that is claimed: one that devices know, so wide and high that no line is folded and little is paged.
+/// The terminal type that is requested. Devices know it, and its size avoids wrapped lines and most paging.
 const TERMINAL: &str = "vt100";
 const COLUMNS: u32 = 500;
 const ROWS: u32 = 200;
 
-/// How long a device may take no bytes at all.
+/// How long a send may make no progress.
 const SEND_LIMIT: Duration = Duration::from_secs(20);
 
-/// How many turns the protocol gets to read and decipher what has come already. A turn looks at the socket once.
+/// The number of runtime turns in which data that has already arrived is read and decrypted. Each turn polls
+/// the socket once.
 const TURNS: u32 = 16;
 
-/// How long the goodbye may take.
+/// How long disconnecting may take.
 const GOODBYE: Duration = Duration::from_millis(300);
 
-/// A terminal session.
+/// A terminal session over SSH.
 pub(super) struct SshLink {
     runtime: Runtime,
     session: client::Handle<HostKey>,
@@ -57,14 +58,14 @@ pub(super) struct SshLink {
 }
 
 impl SshLink {
-    /// Connects, logs in, and opens a terminal; the second part is the fingerprint of the host key.
+    /// Connects, logs in, and opens a terminal. Returns the link and the fingerprint of the host key.
     pub(super) fn open(
         target: &Target,
         login: &SshLogin,
         origin: Instant,
         until: Duration,
     ) -> Result<(Self, String), LinkError> {
-        // A passphrase takes its time, which is not to be the device's.
+        // Decrypting a key is slow, and that time must not count against the device.
         let key = auth::key(login)?;
         let socket = TcpLink::open(target, origin, until)?.into_socket();
         let io = |why: String| LinkError::Io { target: target.clone(), why };
@@ -100,7 +101,7 @@ impl SshLink {
 
 /// Asks for a terminal, and for a shell or a command in it.
 async fn terminal(channel: &ChannelWriteHalf<Msg>, command: Option<&str>) -> Result<(), russh::Error> {
-    // A device without terminals refuses one, and has a shell all the same.
+    // A device without terminals refuses the request, but still gives a shell.
     channel.request_pty(false, TERMINAL, COLUMNS, ROWS, 0, 0, &[]).await?;
     match command {
         Some(command) => channel.exec(true, command).await,
@@ -118,7 +119,7 @@ impl Stream for SshLink {
             return Ok(());
         }
         let sending = self.writer.data_bytes(bytes.to_vec());
-        // That the device has hung up shows when it is listened to.
+        // A closed connection shows at the next receive.
         let sent = self.runtime.block_on(async { timeout(SEND_LIMIT, sending).await });
         sent.map(drop).map_err(|_| LinkError::Io {
             target: self.target.clone(),
@@ -150,7 +151,7 @@ impl Stream for SshLink {
     }
 }
 
-/// What has come already; `None` if nothing has.
+/// Returns a message that has already arrived, or `None` if there is none.
 async fn glance(reader: &mut ChannelReadHalf) -> Option<Option<ChannelMsg>> {
     let mut waiting = pin!(reader.wait());
     for _ in 0..TURNS {
@@ -166,7 +167,7 @@ async fn glance(reader: &mut ChannelReadHalf) -> Option<Option<ChannelMsg>> {
 impl Drop for SshLink {
     fn drop(&mut self) {
         let session = &mut self.session;
-        // Nothing can be done about a device that does not listen to a goodbye.
+        // Nothing can be done if the device ignores the disconnect.
         let _ = self.runtime.block_on(async {
             timeout(GOODBYE, async {
                 let _ = session.disconnect(Disconnect::ByApplication, "", "en").await;
@@ -177,7 +178,7 @@ impl Drop for SshLink {
     }
 }
 
-/// The host key that was shown.
+/// The SSH client handler, which accepts any host key and keeps its fingerprint.
 #[derive(Clone, Default)]
 struct HostKey(Arc<Mutex<String>>);
 

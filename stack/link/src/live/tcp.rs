@@ -1,4 +1,4 @@
-//! TCP.
+//! Streams over TCP.
 
 use std::{
     io::{ErrorKind, Read, Write},
@@ -11,10 +11,10 @@ use rustix::event::PollFlags;
 use super::{addresses, from_io, is_patience, is_ready};
 use crate::{Heard, LinkError, Stream, Target};
 
-/// How long a device may take no bytes at all.
+/// How long a send may make no progress.
 const SEND_LIMIT: Duration = Duration::from_secs(20);
 
-/// So much is read at once.
+/// The number of bytes that are read at once.
 const PIECE: usize = 4_096;
 
 /// A TCP connection.
@@ -26,7 +26,8 @@ pub(super) struct TcpLink {
 }
 
 impl TcpLink {
-    /// Connects to the first address that answers. What remains of the time is shared out among the addresses that are left.
+    /// Connects to the first address that answers. The remaining time is divided among the remaining
+    /// addresses.
     pub(super) fn open(target: &Target, origin: Instant, until: Duration) -> Result<Self, LinkError> {
         let addresses = addresses(target)?;
         let mut last = None;
@@ -46,17 +47,17 @@ impl TcpLink {
         Err(last.unwrap_or_else(|| LinkError::Name { target: target.clone(), why: "no address".to_owned() }))
     }
 
-    /// Uses a socket that is connected.
+    /// Wraps a connected socket.
     pub(super) fn over(socket: TcpStream, target: &Target, origin: Instant) -> std::io::Result<Self> {
         // Commands are short, and each waits for its answer.
         socket.set_nodelay(true)?;
-        // A byte that telnet marks as urgent is one of the stream.
+        // A byte that telnet marks as urgent must stay in the stream.
         rustix::net::sockopt::set_socket_oobinline(&socket, true)?;
         socket.set_write_timeout(Some(SEND_LIMIT))?;
         Ok(Self { socket, target: target.clone(), origin, buffer: vec![0; PIECE] })
     }
 
-    /// The socket itself, for a protocol that has its own way with it.
+    /// Returns the socket, for a protocol that does its own I/O.
     #[cfg(feature = "ssh")]
     pub(super) fn into_socket(self) -> TcpStream {
         self.socket
@@ -96,7 +97,7 @@ impl Stream for TcpLink {
     }
 }
 
-/// Whether an error only says that the other side has hung up.
+/// Returns whether an error only means that the other side has closed the connection.
 fn is_end(kind: ErrorKind) -> bool {
     matches!(kind, ErrorKind::BrokenPipe | ErrorKind::ConnectionReset | ErrorKind::ConnectionAborted)
 }

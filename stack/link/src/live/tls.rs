@@ -1,4 +1,4 @@
-//! TLS over TCP.
+//! Streams over TLS.
 
 use std::{
     io,
@@ -17,14 +17,14 @@ pub(super) struct TlsLink {
     tcp: TcpLink,
     tls: Box<dyn Session>,
     target: Target,
-    /// What has been decrypted and not yet received.
+    /// The decrypted bytes that the caller has not received yet.
     plain: Vec<u8>,
     is_open: bool,
 }
 
 impl TlsLink {
-    /// Connects, and agrees on keys. With `is_checked` the device must have a certificate for the target's name that somebody
-    /// signed whom this machine trusts.
+    /// Connects and does the handshake. With `is_checked`, the device needs a certificate for the target's
+    /// name that this machine trusts.
     pub(super) fn open(
         target: &Target,
         is_checked: bool,
@@ -34,7 +34,8 @@ impl TlsLink {
         let io = |why: String| LinkError::Io { target: target.clone(), why };
         let name = match ServerName::try_from(target.host.clone()) {
             Ok(name) => name,
-            // An address with a zone, for example. The name of nobody is not sent.
+            // The host is no valid server name, for example an address with a zone. The placeholder is not
+            // sent.
             Err(_) if !is_checked => ServerName::from(IpAddr::from(Ipv4Addr::UNSPECIFIED)),
             Err(_) => {
                 return Err(io(
@@ -54,7 +55,8 @@ impl TlsLink {
         let modern =
             config(is_checked).map_err(io::Error::other).and_then(|config| tls::connect(config, name));
         match connect(modern.map_err(|error| from_tls(target, &error))?)?.shake_hands(until) {
-            // Somebody who could force the older version could as well pose as a device that is not checked.
+            // This is no downgrade risk: whatever could force the older version could also pose as a device
+            // that is not checked.
             Err(LinkError::Io { why, .. }) if !is_checked && origin.elapsed() < until => {
                 connect(tls::old::connect(&target.host).map_err(|error| io(format!("{why}; {error}")))?)?
                     .shake_hands(until)
@@ -79,7 +81,7 @@ impl TlsLink {
         Ok(self)
     }
 
-    /// Sends what is encrypted.
+    /// Sends the pending encrypted bytes.
     fn flush(&mut self) -> Result<(), LinkError> {
         let bytes = self.tls.output();
         if bytes.is_empty() { Ok(()) } else { self.tcp.send(&bytes) }

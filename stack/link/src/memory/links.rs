@@ -1,4 +1,4 @@
-//! The two kinds of links to a peer.
+//! Datagram links and streams to a peer in memory.
 
 use std::time::Duration;
 
@@ -31,12 +31,12 @@ impl Datagrams for MemoryDatagrams {
 /// A link that carries a stream.
 pub(super) struct MemoryStream {
     line: Line,
-    /// Whether the peer has hung up.
+    /// Whether the peer has closed the stream.
     ended: bool,
 }
 
 impl MemoryStream {
-    /// Connects. Whoever refuses an SSH login where something listens does not like the user.
+    /// Connects. If a listening peer refuses an SSH connection, that counts as a refused login.
     pub(super) fn open(line: Line, way: &Way) -> Result<Self, LinkError> {
         let now = line.now();
         let target = line.target.clone();
@@ -81,7 +81,7 @@ impl Stream for MemoryStream {
 
 impl Drop for MemoryStream {
     fn drop(&mut self) {
-        // Both sides have hung up then, and there is nobody left to be told.
+        // If the peer has closed the stream already, it needs no notice.
         if !self.ended {
             self.line.peer.borrow_mut().deliver(self.line.now(), self.line.address, &[]);
         }
@@ -98,7 +98,7 @@ mod tests {
         memory::{MemoryWorld, Peer},
     };
 
-    /// Says everything back a tenth of a second later, and hangs up after `bye`.
+    /// A peer that sends everything back after a tenth of a second, and closes the stream after `bye`.
     #[derive(Default)]
     struct Parrot {
         heard: Vec<Vec<u8>>,

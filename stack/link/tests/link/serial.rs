@@ -1,4 +1,4 @@
-//! Serial lines of this machine, which are pseudo-terminals here: opened, set, locked and lost.
+//! Tests of opening, configuring, locking and losing a serial line. Pseudo-terminals stand in for the ports.
 
 use std::fs::File;
 use std::io::Write;
@@ -51,7 +51,7 @@ fn what_an_earlier_program_did_not_hear_is_gone() {
     let mut pair = Pair::new();
     let mut world = LiveWorld::quiet();
     let path = pair.path.to_str().unwrap().to_owned();
-    // Somebody keeps it open, so that it does not end in between.
+    // This handle keeps the terminal open, so that it does not end in between.
     let _other = File::open(&pair.path).unwrap();
     drop(open(&mut world, &path, "9600").unwrap());
     pair.device.write_all(b"old").unwrap();

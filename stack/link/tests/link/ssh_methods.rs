@@ -1,5 +1,7 @@
-//! A password is given by whichever method a device takes. The server is of the library that the link uses, as no system's
-//! `sshd` has a user whose password a test could know; OpenSSH's own stands opposite to the agents, with keys.
+//! Tests that a password is given by whichever method a device accepts.
+//!
+//! The server uses the same library as the link, because no system's `sshd` has a user whose password a test
+//! could know. The tests of the agents use OpenSSH, with keys.
 
 use std::{borrow::Cow, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -14,7 +16,7 @@ use tokio::{net::TcpListener, runtime::Runtime};
 
 const PASSWORD: &str = "geheim-und-lang";
 
-/// A device that takes one method only, and says back what it hears.
+/// An SSH server that accepts only one method, and echoes its input.
 #[derive(Clone)]
 struct Device(MethodKind);
 
@@ -73,7 +75,7 @@ impl Handler for Device {
     }
 }
 
-/// The device on a port of the kernel's choice, until the runtime is dropped.
+/// Serves the device on a free port until the runtime is dropped.
 fn serve(method: MethodKind) -> (Runtime, SocketAddr) {
     let runtime = Runtime::new().expect("a runtime");
     let key = PrivateKey::from(Ed25519Keypair::from_seed(&[7; 32]));

@@ -1,4 +1,4 @@
-//! Live links against real programs. A program that is missing fails the test.
+//! Tests of live links against real programs. A missing program fails the test.
 
 mod serial;
 #[path = "../support/mod.rs"]

@@ -1,4 +1,4 @@
-//! Serial lines that `socat` makes, and lines behind `ser2net`.
+//! Tests with serial lines that `socat` creates, and with lines behind `ser2net`.
 
 use std::fs::File;
 use std::io::Write;
@@ -12,7 +12,7 @@ use rustix::termios::tcgetattr;
 
 use crate::support::{Pair, open, receive};
 
-/// Ends a program of ours.
+/// A child process that is killed when it is dropped.
 struct Running(Child);
 
 impl Drop for Running {
@@ -50,7 +50,7 @@ fn socat_says_back_what_it_hears() {
 #[test]
 fn ser2net_sets_the_line_as_it_is_told() {
     let mut pair = Pair::new();
-    // Kept open: ser2net closes its end when a client goes.
+    // It is kept open because ser2net closes its end when a client leaves.
     let _other = File::open(&pair.path).unwrap();
     let server = Ser2net::start(&pair.path, true);
     let target = Target::new(server.address.ip().to_string(), server.address.port());

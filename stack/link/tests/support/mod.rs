@@ -9,7 +9,7 @@ use fencelab_link::{Heard, LinkError, Stream, Target, Way, World};
 use fencelab_peers::HANG_LIMIT;
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 
-/// Both ends of a line: ours as the device's, and the path of the other.
+/// A pseudo-terminal: the device's end, and the path that the agent opens.
 pub(crate) struct Pair {
     pub(crate) device: File,
     pub(crate) path: PathBuf,

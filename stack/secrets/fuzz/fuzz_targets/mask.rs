@@ -1,4 +1,5 @@
-//! Any bytes to the masking: see `mask.rs` one folder up, which `cargo test` replays.
+//! Passes arbitrary bytes to the masking. The checks are in `mask.rs` one folder up, so that `cargo test` can
+//! replay them.
 #![no_main]
 
 #[path = "../mask.rs"]

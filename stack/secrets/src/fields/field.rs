@@ -1,4 +1,4 @@
-//! A value that was found by its name.
+//! A value that was found by its name, and the decision whether to mask it elsewhere too.
 
 use std::fmt;
 use std::ops::Range;

@@ -35,7 +35,7 @@ pub enum Syntax {
     Log,
 }
 
-/// Finds the fields of a text.
+/// A finder of the values in a text whose names mark them as secrets or users.
 #[derive(Clone, Copy, Debug)]
 pub struct Finder<'a> {
     syntax: Syntax,
@@ -49,7 +49,7 @@ impl<'a> Finder<'a> {
         Self { syntax, extra_words: &[] }
     }
 
-    /// Also takes each name that contains one of these words for that of a password.
+    /// Also treats each name that contains one of these words as the name of a password.
     #[must_use]
     pub fn with_words(self, extra_words: &'a [String]) -> Self {
         Self { extra_words, ..self }
@@ -103,7 +103,7 @@ impl<'a> Finder<'a> {
     }
 }
 
-/// Reads one decoding of a text.
+/// A reader of one decoding of a text, which collects its fields.
 struct Reader<'a> {
     finder: &'a Finder<'a>,
     text: &'a [u8],

@@ -5,11 +5,12 @@ use std::ops::Range;
 use super::pairs::{Members, NAME_MAX, Pair, Shape, quoted};
 use crate::{find, position, tail};
 
-/// No tag is longer.
+/// The maximum length of a tag.
 const TAG_MAX: usize = 1 << 14;
 /// An element is read only to this depth.
 const NESTING_MAX: usize = 16;
 
+/// A start tag of XML or HTML.
 struct Tag {
     /// The name without its prefix.
     name: String,

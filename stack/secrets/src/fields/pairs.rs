@@ -8,12 +8,12 @@ use super::markup;
 use crate::escapes::Escape;
 use crate::{find, names, position, tail};
 
-/// No name is longer.
+/// The maximum length of a name.
 pub(super) const NAME_MAX: usize = 128;
 /// A container is read only to this depth.
 const NESTING_MAX: usize = 16;
 
-/// How a value is written.
+/// The way in which a value is written.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Shape {
     Quoted,
@@ -29,6 +29,7 @@ pub(super) enum Shape {
     Element,
 }
 
+/// A name and the position of its value in a text.
 pub(super) struct Pair {
     pub(super) name: String,
     /// Where the name, its quote or its tag starts.

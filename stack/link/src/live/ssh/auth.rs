@@ -1,4 +1,4 @@
-//! Being let in over SSH (RFC 4252, RFC 4256).
+//! Authentication over SSH (RFC 4252, RFC 4256).
 
 use std::{path::Path, sync::Arc};
 
@@ -12,10 +12,10 @@ use fencelab_wire::Secret;
 
 use crate::{LinkError, SshLogin, Target};
 
-/// So often a device may ask for something before that counts as a refusal.
+/// The number of rounds of questions after which the login counts as refused.
 const ROUNDS: u32 = 8;
 
-/// Logs in with what there is: the key, or the password by whichever method the device offers.
+/// Logs in with the key if there is one, and otherwise with the password by a method that the device offers.
 pub(super) async fn log_in<H: Handler>(
     session: &mut Handle<H>,
     target: &Target,
@@ -26,7 +26,7 @@ pub(super) async fn log_in<H: Handler>(
         |error: russh::Error| LinkError::Io { target: target.clone(), why: format!("no SSH login: {error}") };
     let denied = |why: String| LinkError::Denied { target: target.clone(), why };
     if let Some(key) = key {
-        // A device that says nothing of the hashes it takes knows the oldest one only (RFC 8332 §3.3).
+        // A device that does not list its hashes supports only the oldest one (RFC 8332 §3.3).
         let hash = session.best_supported_rsa_hash().await.map_err(io)?.flatten();
         let key = PrivateKeyWithHashAlg::new(Arc::new(key), hash);
         return match session.authenticate_publickey(&login.user, key).await.map_err(io)? {
@@ -36,7 +36,8 @@ pub(super) async fn log_in<H: Handler>(
             }
         };
     }
-    // Some devices let everybody in here and ask in the terminal; the others say what they take.
+    // Some devices accept `none` and ask in the terminal. The others answer with the methods that they
+    // accept.
     let methods = match session.authenticate_none(&login.user).await.map_err(io)? {
         AuthResult::Success => return Ok(()),
         AuthResult::Failure { remaining_methods, .. } => remaining_methods,
@@ -61,7 +62,7 @@ pub(super) async fn log_in<H: Handler>(
             KeyboardInteractiveAuthResponse::Success => return Ok(()),
             KeyboardInteractiveAuthResponse::Failure { .. } => break,
             KeyboardInteractiveAuthResponse::InfoRequest { prompts, .. } => {
-                // What may be seen on the screen is no password.
+                // A question whose answer is echoed does not ask for a password.
                 let answer = |prompt: &russh::client::Prompt| {
                     if prompt.echo { login.user.clone() } else { password.clone() }
                 };
@@ -73,7 +74,7 @@ pub(super) async fn log_in<H: Handler>(
     Err(denied("user name or password are refused".to_owned()))
 }
 
-/// The private key, if there is to be one; a password is its passphrase.
+/// Reads the private key of a login, if it has one. The password is its passphrase.
 pub(super) fn key(login: &SshLogin) -> Result<Option<keys::PrivateKey>, LinkError> {
     login.identity.as_deref().map(|identity| private_key(identity, login.password.as_ref())).transpose()
 }
@@ -85,7 +86,7 @@ pub(super) fn key(login: &SshLogin) -> Result<Option<keys::PrivateKey>, LinkErro
 pub fn private_key(identity: &Path, passphrase: Option<&Secret>) -> Result<keys::PrivateKey, LinkError> {
     let passphrase = passphrase.map(|passphrase| String::from_utf8_lossy(passphrase.expose()).into_owned());
     let passphrase = passphrase.filter(|passphrase| !passphrase.is_empty());
-    // A key without a passphrase may be given together with one.
+    // A passphrase may be given for a key that needs none.
     let loaded = load_secret_key(identity, None).or_else(|error| match passphrase {
         Some(passphrase) => load_secret_key(identity, Some(&passphrase)),
         None => Err(error),
