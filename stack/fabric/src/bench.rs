@@ -1,4 +1,4 @@
-//! The bench: what each transport gives, in the terms of a cluster.
+//! Runs the benchmark, which measures each transport in the terms of a cluster.
 
 mod compare;
 mod cpgbench;
@@ -29,32 +29,32 @@ pub use verdict::{Difference, Estimate, Headline, headlines};
 use steps::{Stage, Steps};
 use team::Team;
 
-/// What is to be measured.
+/// The plan of a benchmark: what to measure, where, and how.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// Where the nodes are.
+    /// Where the nodes run.
     pub nodes: Nodes,
-    /// Over which transports.
+    /// The transports to measure.
     pub kinds: Vec<Kind>,
     /// How messages are awaited.
     pub waitings: Vec<Waiting>,
     /// The RDMA device.
     pub device: Option<String>,
-    /// How it is measured.
+    /// The sizes, durations and repetitions.
     pub settings: Settings,
-    /// What the nodes of the ring offer.
+    /// The loads to offer to the ring.
     pub offers: Vec<Offer>,
-    /// Which parts.
+    /// The parts to run.
     pub parts: Parts,
     /// corosync's cpgbench, which is run in turn with the rings of corosync.
     pub cpgbench: Option<PathBuf>,
-    /// End with the first answer.
+    /// Whether to end after the first, quick result.
     pub quick: bool,
-    /// What ends it early; all that was measured by then is in the report.
+    /// The signal that ends it early. Everything measured by then is in the report.
     pub stop: Stop,
 }
 
-/// Which parts of the bench are run.
+/// The parts of the benchmark to run.
 #[derive(Clone, Copy, Debug)]
 pub struct Parts {
     /// Ping-pong and streams between two nodes.
@@ -63,23 +63,26 @@ pub struct Parts {
     pub rings: bool,
     /// The lowest safe token timeout.
     pub timeout: bool,
-    /// How long a failure is not noticed.
+    /// The time until a failure is detected.
     pub detection: bool,
 }
 
-/// Who follows a bench.
+/// An observer of the progress of a benchmark.
 pub trait Watcher {
-    /// What is done now, how much of the time is over (0 to 1), and how long the rest is likely to take.
+    /// Reports the current step, the fraction of the time that is over (0 to 1), and the expected remaining
+    /// time.
     fn doing(&mut self, doing: &str, done: f64, left: Duration);
 
-    /// The first answer is there: a token timeout for each transport. The rest makes it surer, and adds the other parts.
+    /// Reports the first result, which is a token timeout for each transport. The rest of the benchmark
+    /// refines it and adds the other parts.
     fn first_answer(&mut self, report: &Report);
 }
 
-/// Measures. What a transport does not do is in the report, and so is why a bench ended early that had measured something.
+/// Runs a benchmark. The report also says which transports failed, and why the benchmark ended early if it
+/// had measured something.
 ///
 /// # Errors
-/// Nothing was measured: the plan cannot be followed, or a node cannot be started or reached.
+/// Nothing was measured, because the plan is invalid or a node cannot be started or reached.
 pub fn run(plan: &Plan, watcher: &mut dyn Watcher) -> Result<Report, Error> {
     plan.check()?;
     let mut report = Report::new(plan.settings.clone());
@@ -131,7 +134,7 @@ fn measure(plan: &Plan, report: &mut Report, steps: &mut Steps<'_>) -> Result<()
 
 impl Plan {
     /// # Errors
-    /// A transport would refuse it in the middle of the bench.
+    /// A transport would refuse the plan in the middle of the benchmark.
     fn check(&self) -> Result<(), Error> {
         let settings = &self.settings;
         let tokens = [
@@ -151,19 +154,19 @@ impl Plan {
         Ok(())
     }
 
-    /// Whether the first answer is all.
+    /// Returns whether the benchmark ends with its first result.
     fn is_quick(&self) -> bool {
         self.quick && self.parts.timeout
     }
 
-    /// Each transport in each way of waiting.
+    /// Returns each transport with each way of waiting.
     fn transports(&self) -> impl Iterator<Item = (Kind, Waiting)> + '_ {
         self.kinds.iter().flat_map(|kind| self.waitings.iter().map(|waiting| (*kind, *waiting)))
     }
 }
 
 impl Nodes {
-    /// Only the first of them.
+    /// Returns the first `wanted` nodes.
     fn first(&self, wanted: usize) -> Self {
         match self {
             Self::Here { count, command, ip } => {

@@ -1,5 +1,5 @@
-//! Rings of real corosync: a corosync of its own for each node, in the node's namespaces, and its closed process groups (CPG), by
-//! which a node says and hears what the load wants.
+//! Runs rings of real corosync. Each node has its own corosync in its own namespaces, and sends and receives
+//! the load through a closed process group (CPG).
 
 mod config;
 mod daemon;
@@ -18,10 +18,10 @@ use crate::transport::{Error, Guarantees, Kind, Limits, NodeId, Place, Waiting};
 
 use config::Wire;
 
-/// The longest message, in bytes: that of cpgbench. CPG cuts messages itself.
+/// The longest message in bytes, which is that of cpgbench. CPG fragments messages itself.
 const LONGEST: usize = 1_000_000;
 
-/// A node where corosync can run, before it knows the others.
+/// A node that can run corosync, before it knows the others.
 #[derive(Debug)]
 pub(crate) struct Site {
     wire: Wire,
@@ -30,13 +30,14 @@ pub(crate) struct Site {
 }
 
 impl Site {
-    /// Sees whether corosync can run here.
+    /// Checks that corosync can run here.
     ///
     /// # Errors
-    /// It is not installed, or would not have the node's files for itself.
+    /// corosync is not installed, or the node has no namespaces of its own.
     pub(crate) fn open(kind: Kind, place: &Place) -> Result<Self, Error> {
         let wire = if kind == Kind::CorosyncKnet { Wire::Knet } else { Wire::Udpu };
-        // Outside, its configuration and its sockets would be the machine's, and perhaps those of a cluster.
+        // Outside the namespaces it would use the machine's configuration and sockets, which may belong to a
+        // real cluster.
         if !Path::new(MARK).exists() {
             let why = "corosync runs in namespaces of its own only: on one machine, without --node";
             return Err(Error::NoDevice(why.to_owned()));
@@ -49,10 +50,10 @@ impl Site {
         &self.address
     }
 
-    /// Takes the others' addresses. corosync is started when its token timeout is known, with a load.
+    /// Takes the addresses of all nodes. corosync starts later, when a load gives the token timeout.
     ///
     /// # Errors
-    /// An address is none.
+    /// An address is invalid.
     pub(crate) fn link(self, addresses: &[String]) -> Result<Ring, Error> {
         let parse = |address: &String| {
             address.parse().map_err(|error| Error::Unfit(format!("`{address}` is no address: {error}")))
@@ -62,7 +63,7 @@ impl Site {
     }
 }
 
-/// A node that knows the others.
+/// A node that can run corosync and knows the others.
 #[derive(Debug)]
 pub(crate) struct Ring {
     wire: Wire,
@@ -71,16 +72,16 @@ pub(crate) struct Ring {
 }
 
 impl Ring {
-    /// What a message may be, and what becomes of it.
+    /// Returns the limits and the guarantees of its messages.
     pub(crate) fn nature(&self) -> (Limits, Guarantees) {
         let limits = Limits { message: LONGEST, piece: None, inline: 0 };
         (limits, Guarantees { reliable: true, ordered: true, multicast: false })
     }
 
-    /// Starts corosync, joins the others, does what the load says until it is stopped, and ends corosync.
+    /// Starts corosync, joins the group, runs the load until it is stopped, and ends corosync.
     ///
     /// # Errors
-    /// corosync does not start, or ends.
+    /// corosync does not start, or ends early.
     pub(crate) fn turn(
         &mut self,
         load: &RingLoad,
@@ -97,17 +98,17 @@ impl Ring {
     }
 }
 
-/// corosync's number of a node: 0 is none.
+/// Returns corosync's id of a node. Its ids start at 1.
 fn nodeid(node: NodeId) -> u32 {
     u32::try_from(node + 1).unwrap_or(u32::MAX)
 }
 
-/// The node that has corosync's number; `None`: it is none of ours.
+/// Returns the node that has this id in corosync, if it is one of ours.
 fn node(nodeid: u32) -> Option<NodeId> {
     usize::try_from(nodeid).ok()?.checked_sub(1)
 }
 
-/// Milliseconds, whole ones.
+/// Returns the time in whole milliseconds.
 fn milliseconds(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }

@@ -1,4 +1,4 @@
-//! The nodes of a bench, on this machine or others, as one hand leads them.
+//! Controls the nodes of a benchmark, on this machine or on others.
 
 use std::collections::VecDeque;
 use std::ffi::OsString;
@@ -16,37 +16,38 @@ use crate::order::{Answer, Order};
 use crate::stop::Stop;
 use crate::transport::{Error, Guarantees, Kind, Limits, NodeId, Waiting};
 
-/// How long a node may take for an order that is quick.
+/// How long a node may take for a quick order.
 const QUICK: Duration = Duration::from_secs(30);
-/// How long it may take to notice that the bench is to end.
+/// How long it may take to notice that the benchmark should end.
 const STOPS_WITHIN: Duration = Duration::from_millis(100);
-/// How often clocks are compared: the closest counts.
+/// The number of times that clocks are compared. The fastest exchange counts.
 const CLOCKS: usize = 20;
 
-/// Where the nodes are.
+/// The place where the nodes of a benchmark run.
 #[derive(Clone, Debug)]
 pub enum Nodes {
-    /// So many processes on this machine, made by this command, with their transports at this address.
+    /// Processes on this machine.
     Here {
-        /// How many.
+        /// The number of nodes.
         count: usize,
-        /// What makes one.
+        /// The command that starts one.
         command: Vec<OsString>,
-        /// Where they open transports.
+        /// The address at which they open transports.
         ip: IpAddr,
     },
-    /// So many on this machine, each in [`Namespaces`] of its own, made by this command with `--ip` and its address behind it. Its
-    /// program is to be named by its whole path.
+    /// Processes on this machine, each in [`Namespaces`] of its own. The command gets `--ip` and the node's
+    /// address appended, and must name its program by an absolute path.
     Apart {
-        /// How many.
+        /// The number of nodes.
         count: usize,
-        /// What makes one.
+        /// The command that starts one.
         command: Vec<OsString>,
     },
-    /// At these addresses [`serve`](crate::serve) runs, a node each.
+    /// Other machines. At each address, [`serve`](crate::serve) runs one node.
     There(Vec<SocketAddr>),
 }
 
+/// The channel for orders to one node, which is a local process or a remote server.
 enum Hand {
     Here(Box<Keeper>),
     There(TcpStream),
@@ -55,53 +56,54 @@ enum Hand {
 impl Drop for Hand {
     fn drop(&mut self) {
         if let Self::There(stream) = self {
-            // The thread that hears the node holds the connection, too: it has to end for the node to serve the next bench.
+            // The reading thread also holds the connection, and it has to end before the node can serve the
+            // next benchmark.
             let _ = stream.shutdown(std::net::Shutdown::Both);
         }
     }
 }
 
-/// The nodes.
+/// The running nodes of a benchmark, which take orders and send answers.
 pub struct Crew {
-    // Before their namespaces they end.
+    // The nodes are dropped before their namespaces.
     hands: Vec<Hand>,
     namespaces: Option<Namespaces>,
     answers: Receiver<(NodeId, String)>,
-    /// What nodes have said while another was listened to.
+    /// The answers that arrived while another node's answer was awaited.
     kept: VecDeque<(NodeId, Answer)>,
     ip: Option<IpAddr>,
-    /// What is to be added to each node's clock for that of the first, in nanoseconds, and how far that may be off.
+    /// The offset from each node's clock to that of the first, and its possible error, in nanoseconds.
     clocks: Vec<(i64, u64)>,
-    /// What is to be added to this machine's clock for that of the first node.
+    /// The offset from this machine's clock to that of the first node.
     here: i64,
-    /// The machines, as they said when a transport was last opened.
+    /// The machines, as the nodes described them when a transport was last opened.
     pub environments: Vec<Environment>,
-    /// What the machines had done by then.
+    /// The processor time of the machines at that moment.
     pub(crate) work: Vec<Option<Work>>,
     stop: Stop,
 }
 
-/// A transport that all nodes have linked.
+/// The capabilities of a transport that all nodes have linked.
 #[derive(Clone, Copy, Debug)]
 pub struct Linked {
-    /// What it can carry.
+    /// The sizes that it can carry.
     pub limits: Limits,
-    /// What it promises.
+    /// Its delivery guarantees.
     pub guarantees: Guarantees,
 }
 
 impl Crew {
-    /// Starts or reaches the nodes.
+    /// Starts the nodes, or connects to them.
     ///
     /// # Errors
-    /// One cannot be started or reached.
+    /// A node cannot be started or reached.
     pub fn assemble(nodes: &Nodes) -> Result<Self, Error> {
         let (sender, answers) = channel();
         let mut hands = Vec::new();
         let mut namespaces = None;
         let keep = |node, command: &[OsString]| {
             let sender = sender.clone();
-            // A bench that is over hears nobody.
+            // After the benchmark has ended, answers are dropped.
             let tell = Arc::new(move |line| drop(sender.send((node, line))));
             let keeper = Keeper::start(command, tell).map_err(Error::system(format!("node {node}")))?;
             Ok::<Hand, Error>(Hand::Here(Box::new(keeper)))
@@ -166,45 +168,45 @@ impl Crew {
         Ok(crew)
     }
 
-    /// Gives up waiting for nodes once this is asked: [`Error::Stopped`].
+    /// Makes every wait for a node fail with [`Error::Stopped`] once a stop is requested.
     #[must_use]
     pub fn until(mut self, stop: Stop) -> Self {
         self.stop = stop;
         self
     }
 
-    /// Lets the nodes go.
+    /// Ends the nodes, or disconnects from them.
     pub(crate) fn disband(&mut self) {
         self.hands.clear();
         self.namespaces = None;
     }
 
-    /// How many nodes there are.
+    /// Returns the number of nodes.
     #[must_use]
     pub fn count(&self) -> usize {
         self.hands.len()
     }
 
-    /// A command that runs where a node does; `None`: that is not on this machine.
+    /// Returns a command that runs where a node runs, or `None` if that is not on this machine.
     pub(crate) fn beside(&self, node: NodeId, words: &[OsString]) -> Option<Command> {
         let mut all = self.namespaces.as_ref()?.enter(node);
         all.extend_from_slice(words);
         Some(command(&all))
     }
 
-    /// What is to be added to a node's clock, in nanoseconds.
+    /// Returns the offset from a node's clock to that of the first node, in nanoseconds.
     #[must_use]
     pub fn clock(&self, node: NodeId) -> i64 {
         self.clocks.get(node).map_or(0, |(offset, _)| *offset)
     }
 
-    /// The time, by the first node's clock, in nanoseconds.
+    /// Returns the time by the first node's clock, in nanoseconds.
     #[must_use]
     pub fn now(&self) -> u64 {
         measure::now().saturating_add_signed(self.here)
     }
 
-    /// How far clocks may be off each other, in nanoseconds: 0 on one machine.
+    /// Returns the largest possible difference between the clocks, in nanoseconds. It is 0 on one machine.
     #[must_use]
     pub fn clock_error(&self) -> u64 {
         self.clocks.iter().map(|(_, error)| *error).max().unwrap_or_default()
@@ -227,10 +229,10 @@ impl Crew {
         given.map_err(Error::system(format!("node {node} takes no orders")))
     }
 
-    /// The next answer of any node, within `patience`.
+    /// Waits for the next answer of any node, for at most `patience`.
     ///
     /// # Errors
-    /// A node failed, or says what is no answer.
+    /// A node failed, or sent an invalid answer.
     pub fn next(&mut self, patience: Duration) -> Result<Option<(NodeId, Answer)>, Error> {
         match self.kept.pop_front() {
             Some(kept) => Ok(Some(kept)),
@@ -262,11 +264,11 @@ impl Crew {
         }
     }
 
-    /// The answer of a node that `wanted` takes; what else it says is dropped, and what others say meanwhile is kept for
-    /// [`next`](Self::next).
+    /// Waits for the answer of a node that `wanted` accepts. Its other answers are dropped, and those of
+    /// other nodes are kept for [`next`](Self::next).
     ///
     /// # Errors
-    /// As [`next`](Self::next), or none came in time.
+    /// As for [`next`](Self::next), or no such answer came in time.
     pub fn answer<T>(
         &mut self,
         node: NodeId,
@@ -298,7 +300,7 @@ impl Crew {
     /// Opens a transport on all nodes and links it.
     ///
     /// # Errors
-    /// A node cannot.
+    /// A node cannot open or link it.
     pub fn link(
         &mut self,
         kind: Kind,
@@ -306,7 +308,7 @@ impl Crew {
         message: usize,
         device: Option<&str>,
     ) -> Result<Linked, Error> {
-        // What was said of the transport before is nobody's affair any more.
+        // Answers about the previous transport no longer matter.
         self.kept.clear();
         let nodes = self.count();
         let mut addresses = Vec::new();
@@ -347,7 +349,7 @@ impl Crew {
         linked.ok_or_else(|| Error::Unfit("there are no nodes".to_owned()))
     }
 
-    /// Compares each node's clock with the first's, by the shortest question and answer of some.
+    /// Compares each node's clock with that of the first, using the fastest of several round trips.
     fn compare_clocks(&mut self) -> Result<(), Error> {
         let mut here = Vec::new();
         for node in 0..self.count() {

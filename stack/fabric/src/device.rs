@@ -1,10 +1,10 @@
-//! The RDMA devices of a machine, as sysfs tells of them: no library and no permission is needed.
+//! Reads the RDMA devices of a machine from sysfs, which needs no library and no permission.
 
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-/// What a port's link is.
+/// The link layer of a port.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum LinkLayer {
@@ -12,23 +12,24 @@ pub enum LinkLayer {
     Infiniband,
     /// Ethernet: RoCE or iWARP.
     Ethernet,
-    /// What else the kernel says.
+    /// Any other name that the kernel reports.
     #[serde(untagged)]
     Unknown(String),
 }
 
-/// A port of a device.
+/// A port of an RDMA device.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Port {
-    /// Its number; the first is 1.
+    /// Its number, from 1.
     pub number: u32,
-    /// What its link is.
+    /// Its link layer.
     pub link_layer: LinkLayer,
-    /// As the kernel says it, like `ACTIVE`.
+    /// Its state in the kernel's words, such as `ACTIVE`.
     pub state: String,
-    /// As the kernel says it, like `100 Gb/sec (4X EDR)`. For software devices it is made up.
+    /// Its rate in the kernel's words, such as `100 Gb/sec (4X EDR)`. For software devices it is made up.
     pub rate: String,
-    /// The longest packet in bytes that goes out by its network interface; `None`: it has none here, and libibverbs knows.
+    /// The MTU of its network interface in bytes. It is `None` without an interface here, and then only
+    /// libibverbs knows it.
     pub mtu: Option<u32>,
 }
 
@@ -37,20 +38,20 @@ pub struct Port {
 pub struct Device {
     /// Its name, like `mlx5_0`.
     pub name: String,
-    /// The kernel's driver; of software devices `None`, for they have none by name.
+    /// The kernel's driver, or `None` for a software device.
     pub driver: Option<String>,
     /// Its firmware's version, where it has firmware.
     pub firmware: Option<String>,
-    /// The network interface that a software device stands on.
+    /// The network interface that a software device runs on.
     pub parent: Option<String>,
-    /// Whether it is software: soft-RoCE or soft-iWARP. What is measured with it says nothing of hardware.
+    /// Whether it is soft-RoCE or soft-iWARP. Measurements with those say nothing about hardware.
     pub is_emulated: bool,
     /// Its ports.
     pub ports: Vec<Port>,
 }
 
 impl Device {
-    /// The devices under a root folder, which is `/` for this machine's own, by their names.
+    /// Returns the devices under a root folder, sorted by name. The root of this machine is `/`.
     #[must_use]
     pub fn all(root: &Path) -> Vec<Self> {
         names(&root.join("sys/class/infiniband")).iter().map(|name| Self::read(root, name)).collect()
@@ -75,8 +76,9 @@ impl Device {
             name: name.to_owned(),
             driver,
             firmware: text(&folder.join("fw_ver")).filter(|version| version != "0.0.0"),
-            // Hardware hangs on a bus; rxe and siw only name the interface that they stand on (Documentation/ABI of the kernel,
-            // stable/sysfs-class-infiniband). In old kernels rxe hangs on that interface's bus besides.
+            // Hardware is attached to a bus, while rxe and siw only name their interface (Documentation/ABI
+            // of the kernel, stable/sysfs-class-infiniband). In old kernels, rxe is also attached to the bus
+            // of that interface.
             is_emulated,
             parent,
             ports,
@@ -93,7 +95,7 @@ impl Port {
             "Ethernet" => LinkLayer::Ethernet,
             other => LinkLayer::Unknown(other.to_owned()),
         };
-        // "4: ACTIVE".
+        // The file reads "4: ACTIVE".
         let state = value("state");
         let state = state.split_once(": ").map_or(state.as_str(), |(_, name)| name).to_owned();
         let interface = text(&folder.join("gid_attrs/ndevs/0"));
@@ -103,7 +105,7 @@ impl Port {
     }
 }
 
-/// The names in a folder, sorted. None where there is no such folder.
+/// Returns the sorted names in a folder, or none if the folder is missing.
 pub(crate) fn names(folder: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
     let mut names: Vec<_> = entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
@@ -111,7 +113,7 @@ pub(crate) fn names(folder: &Path) -> Vec<String> {
     names
 }
 
-/// What a file of sysfs says, without the end of its line. `None`: nothing, or it cannot be read.
+/// Returns the content of a sysfs file without its line end, or `None` if it is empty or unreadable.
 pub(crate) fn text(file: &Path) -> Option<String> {
     let text = std::fs::read_to_string(file).ok()?;
     let text = text.trim();
@@ -161,7 +163,7 @@ mod tests {
         write(root, "sys/class/infiniband/rxe0/fw_ver", "0.0.0");
         write(root, "sys/class/net/eth0/mtu", "4200");
 
-        // As old kernels have it: the adapter's driver is that of the interface.
+        // In old kernels, the adapter's driver is that of the interface.
         fs::create_dir_all(root.join("sys/class/infiniband/rxe0/device")).unwrap();
         std::os::unix::fs::symlink(
             "../../../bus/pci/drivers/e1000e",

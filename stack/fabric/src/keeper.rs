@@ -1,4 +1,4 @@
-//! Keeps the processes of a node: hands it its orders, and kills, freezes and thaws it.
+//! Supervises the processes of a node: passes orders to it, and kills, freezes and thaws it.
 
 use std::ffi::OsString;
 use std::io::{BufRead, BufReader, Write};
@@ -13,10 +13,10 @@ use crate::measure;
 use crate::namespaces::command;
 use crate::order::{Answer, Order};
 
-/// Takes a line of the node's.
+/// A callback that takes each output line of a node.
 type Tell = Arc<dyn Fn(String) + Send + Sync>;
 
-/// A node's processes and who hears them. They end with this.
+/// The supervisor of one node's processes, which end when it is dropped.
 pub(crate) struct Keeper {
     command: Vec<OsString>,
     tell: Tell,
@@ -25,13 +25,13 @@ pub(crate) struct Keeper {
 }
 
 impl Keeper {
-    /// Starts a process.
+    /// Starts the node's process.
     pub(crate) fn start(command: &[OsString], tell: Tell) -> std::io::Result<Self> {
         let (processes, input) = spawn(command, &tell)?;
         Ok(Self { command: command.to_vec(), tell, processes, input })
     }
 
-    /// Carries an order out, or hands it on.
+    /// Carries out an order, or passes it to the node.
     pub(crate) fn take(&mut self, order: &Order) -> std::io::Result<()> {
         let signal = match order {
             Order::Kill => Signal::SIGKILL,
@@ -53,7 +53,7 @@ impl Keeper {
     }
 }
 
-/// A node is a group of processes, so that what happens to it happens to all that it has started.
+/// Starts a node as a process group, so that a signal also reaches everything that it has started.
 fn spawn(words: &[OsString], tell: &Tell) -> std::io::Result<(ProcessGroup, ChildStdin)> {
     let mut command = command(words);
     command.stdin(Stdio::piped()).stdout(Stdio::piped());
@@ -67,7 +67,7 @@ fn spawn(words: &[OsString], tell: &Tell) -> std::io::Result<(ProcessGroup, Chil
     Ok((processes, input))
 }
 
-/// Serves benches of other machines, one after the other, with a process for each that is made by `command`.
+/// Serves the benchmarks of other machines, one after the other. `command` starts the node for each.
 ///
 /// # Errors
 /// A connection cannot be accepted.
@@ -81,13 +81,13 @@ pub fn serve(listener: &TcpListener, command: &[OsString]) -> std::io::Result<()
     }
 }
 
-/// One bench, until it hangs up.
+/// Serves one benchmark until it closes the connection.
 fn attend(stream: TcpStream, command: &[OsString]) -> std::io::Result<()> {
     stream.set_nodelay(true)?;
     let output = Mutex::new(stream.try_clone()?);
     let tell = move |line: String| {
         let mut output = output.lock().unwrap_or_else(PoisonError::into_inner);
-        // Who has hung up needs no answer.
+        // A closed connection needs no answer.
         let _ = output.write_all(format!("{line}\n").as_bytes());
     };
     let mut keeper = Keeper::start(command, Arc::new(tell))?;

@@ -1,8 +1,9 @@
-//! What a cluster interconnect gives a cluster: transports ([`transport`]), a token ring with ordered multicast over them
-//! ([`ring`]), the loads that measure both ([`load`]), and the bench that runs them ([`mod@bench`]).
+//! Measures cluster interconnects. It has transports ([`transport`]), a token ring with ordered multicast
+//! over them ([`ring`]), the loads that measure both ([`load`]), and the benchmark that runs them
+//! ([`mod@bench`]).
 //!
-//! The ring is sans-I/O: it is given messages and the time, and says what to send. So it runs in virtual time in tests and over
-//! every transport in a measurement.
+//! The ring is sans-I/O: it takes messages and the time, and returns what to send. So the same code runs in
+//! virtual time in tests, and over every transport in a measurement.
 
 #![deny(unsafe_code)]
 

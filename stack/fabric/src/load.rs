@@ -1,4 +1,4 @@
-//! The loads: ping-pong, streams, and the ring.
+//! The loads that a node runs: ping-pong, streams, and the ring.
 
 mod pingpong;
 mod ring;
@@ -20,7 +20,7 @@ pub(crate) use {
     span::Span,
 };
 
-/// What others may want of a load that is running.
+/// The flags with which another thread stops a running load, or cuts its node off.
 #[derive(Debug, Default)]
 pub struct Wishes {
     stop: AtomicBool,
@@ -28,12 +28,12 @@ pub struct Wishes {
 }
 
 impl Wishes {
-    /// Ends it.
+    /// Stops the load.
     pub fn stop(&self) {
         self.stop.store(true, Ordering::Relaxed);
     }
 
-    /// Cuts the node off from all others, or heals that.
+    /// Cuts the node off from all others, or reconnects it.
     pub fn cut(&self, is_cut: bool) {
         self.cut.store(is_cut, Ordering::Relaxed);
     }

@@ -1,4 +1,4 @@
-//! What is measured: latencies, what they cost, and where.
+//! The measuring tools: a clock, latency histograms, processor time, and a description of the machine.
 
 mod clock;
 mod environment;

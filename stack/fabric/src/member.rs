@@ -1,11 +1,11 @@
-//! A node's part in a ring: ours, over a transport, or an engine of others, which turns a ring of its own.
+//! A node's part in a ring, which is either our own ring over a transport or a ring of corosync.
 
 #[cfg(feature = "corosync")]
 use crate::corosync;
 use crate::load::{self, RingEvent, RingLoad, Standing, Wishes};
 use crate::transport::{Error, Guarantees, Kind, Limits, NodeId, Place, Transport, Unlinked};
 
-/// Before the others are known.
+/// A node's part in a ring, before the other nodes are known.
 pub(crate) enum Opened {
     Ours(Box<dyn Unlinked>),
     #[cfg(feature = "corosync")]
@@ -16,7 +16,7 @@ impl Opened {
     /// Opens this node's part.
     ///
     /// # Errors
-    /// What it needs is not here, or the system refused.
+    /// Something that it needs is missing, or the system refused.
     pub(crate) fn open(kind: Kind, place: &Place) -> Result<Self, Error> {
         if !kind.is_corosync() {
             return kind.open(place).map(Self::Ours);
@@ -27,7 +27,7 @@ impl Opened {
         Err(Error::NoDevice("this fencelab was built without the feature `corosync`".to_owned()))
     }
 
-    /// Where the others find it.
+    /// Returns the address at which the others reach it.
     pub(crate) fn address(&self) -> String {
         match self {
             Self::Ours(unlinked) => unlinked.address().to_owned(),
@@ -39,7 +39,7 @@ impl Opened {
     /// Links it with the others.
     ///
     /// # Errors
-    /// An address is none, or a node cannot be reached.
+    /// An address is invalid, or a node cannot be reached.
     pub(crate) fn link(self, own: NodeId, addresses: &[String]) -> Result<Member, Error> {
         match self {
             Self::Ours(unlinked) => unlinked.link(own, addresses).map(Member::Ours),
@@ -49,7 +49,7 @@ impl Opened {
     }
 }
 
-/// Once the others are known.
+/// A node's part in a ring, linked with the other nodes.
 pub(crate) enum Member {
     Ours(Box<dyn Transport>),
     #[cfg(feature = "corosync")]
@@ -57,7 +57,7 @@ pub(crate) enum Member {
 }
 
 impl Member {
-    /// What a message may be, and what becomes of it.
+    /// Returns the limits and the guarantees of its messages.
     pub(crate) fn nature(&self) -> (Limits, Guarantees) {
         match self {
             Self::Ours(transport) => (transport.limits(), transport.guarantees()),
@@ -66,10 +66,10 @@ impl Member {
         }
     }
 
-    /// What carries messages between two nodes.
+    /// Returns the transport for messages between two nodes.
     ///
     /// # Errors
-    /// It is a ring and nothing else.
+    /// It is a ring of corosync, which has none.
     #[cfg_attr(not(feature = "corosync"), expect(clippy::unnecessary_wraps, reason = "corosync is none"))]
     pub(crate) fn transport(&mut self) -> Result<&mut dyn Transport, Error> {
         match self {
@@ -81,7 +81,7 @@ impl Member {
         }
     }
 
-    /// Turns until it is stopped. Answers how the node stood then; an engine of others does not tell.
+    /// Runs the ring until it is stopped. Returns the node's final status, which corosync does not report.
     ///
     /// # Errors
     /// The transport or the engine failed.

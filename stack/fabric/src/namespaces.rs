@@ -1,9 +1,10 @@
-//! Namespaces on this machine, a set for each node: each has an address, a link of its own that can be cut, and a private place for
-//! the files of programs that have only one place for them on a machine.
+//! Gives each node on this machine a set of namespaces. It gets an address, a link that can be cut, and
+//! private copies of the folders that programs such as corosync always use.
 //!
-//! The nodes' links meet at a bridge in one more network namespace. Nothing of it has a name on the machine: a process holds each
-//! set (`unshare` of util-linux), which ends when its standard input does. So all of it is gone when the bench is, however that ends,
-//! and with it every process within, for each set is a process namespace, too. A user namespace takes the place of root's rights.
+//! The nodes' links meet at a bridge in one more network namespace. None of this has a name on the machine:
+//! each set is held by a process (`unshare` of util-linux) that ends when its standard input does. So
+//! everything is gone when the benchmark ends, however it ends. Each set is also a PID namespace, so its
+//! processes end with it. A user namespace replaces the rights of root.
 
 use std::ffi::OsString;
 use std::io::{self, BufRead, BufReader, Read, Write};
@@ -15,37 +16,37 @@ use fencelab_process::{ProcessGroup, adopt_orphans, explain_timeout, output_stre
 
 use crate::transport::{Error, NodeId};
 
-/// Where a process can see that it is in such namespaces: no other place has this file.
+/// A file that exists only inside such namespaces, so that a process can tell that it is in one.
 #[cfg(feature = "corosync")]
 pub(crate) const MARK: &str = "/run/fencelab-node";
-/// As many as have an address.
+/// The number of nodes for which there are addresses.
 const MOST: usize = 250;
 
-/// Says which process this is, by the numbers of those outside: `/proc` is still theirs.
+/// A script that prints its process id as it is seen from outside, because `/proc` is still the outer one.
 const TELL: &str = "read -r pid rest < /proc/self/stat; echo \"$pid\"";
 
-/// The bridge.
+/// The script that sets up the bridge.
 const HUB: &str = "ip link set lo up; ip link add br0 type bridge; ip link set br0 up";
 
-/// A node's files, and the mark. What is not there on the machine is not needed.
+/// The script that sets up a node's folders and the mark. Folders that the machine lacks are not needed.
 const NODE: &str = "mount -t proc proc /proc; for folder in /run /dev/shm /var/lib/corosync /etc/corosync; do \
     if [ -d $folder ]; then mount -t tmpfs tmpfs $folder; fi; done; \
     : > /run/fencelab-node; mount -t sysfs sysfs /sys; ip link set lo up";
 
-/// A node's link, once it is told that it is there and its address. Multicast has no route but this.
+/// The script that sets up a node's link after it has read its address. Multicast needs an explicit route.
 const LINK: &str = "read -r address; ip addr add \"$address\" dev eth0; ip link set eth0 up; \
     ip route add 224.0.0.0/4 dev eth0; echo up";
 
-/// The namespaces of all nodes. They end with this.
+/// The namespaces of all nodes, which end when this is dropped.
 pub struct Namespaces {
-    // In this order they end.
+    // The fields are dropped in this order.
     nodes: Vec<Holder>,
     hub: Holder,
     is_root: bool,
 }
 
 impl Namespaces {
-    /// Makes a set for each node, and links them.
+    /// Creates a set of namespaces for each node, and links them.
     ///
     /// From then on this process adopts the orphans among its descendants (`PR_SET_CHILD_SUBREAPER`), so that the namespaces end
     /// even where process 1 reaps none.
@@ -70,14 +71,15 @@ impl Namespaces {
         Ok(all)
     }
 
-    /// The node's address, within.
+    /// Returns a node's address inside its namespaces.
     #[must_use]
     pub fn address(node: NodeId) -> IpAddr {
         let last = u8::try_from(node + 1).unwrap_or(u8::MAX);
         Ipv4Addr::new(10, 77, 0, last).into()
     }
 
-    /// What is to be put before a command so that it runs in a node's namespaces. Programs are to be named by their whole path.
+    /// Returns the prefix that makes a command run in a node's namespaces. The command must name its program
+    /// by an absolute path.
     #[must_use]
     pub fn enter(&self, node: NodeId) -> Vec<OsString> {
         let Some(holder) = self.nodes.get(node) else { return Vec::new() };
@@ -127,7 +129,7 @@ struct Holder {
     input: ChildStdin,
     output: BufReader<UnixStream>,
     errors: UnixStream,
-    /// Its first process, as this one counts them.
+    /// The id of the first process in the namespaces, as this process sees it.
     pid: u32,
 }
 
@@ -174,7 +176,7 @@ impl Holder {
     }
 }
 
-/// Cuts the link of the namespaces that this process is in, or heals it.
+/// Cuts the link of the namespaces that this process is in, or restores it.
 ///
 /// # Errors
 /// The system refuses.
@@ -186,11 +188,11 @@ pub(crate) fn cut(is_cut: bool) -> Result<(), Error> {
         return ip("ip link set eth0 down");
     }
     ip("ip link set eth0 up")?;
-    // The kernel forgot it with the link.
+    // The kernel removed the route when the link went down.
     ip("ip route replace 224.0.0.0/4 dev eth0")
 }
 
-/// A command of these words.
+/// Returns a command that consists of these words.
 pub(crate) fn command(words: &[OsString]) -> Command {
     let mut words = words.iter();
     let mut command = Command::new(words.next().cloned().unwrap_or_default());

@@ -1,4 +1,4 @@
-//! What a bench says to its nodes, and what they answer: a line of JSON each.
+//! The orders of a benchmark to its nodes, and their answers. Each is one line of JSON.
 
 use std::net::IpAddr;
 
@@ -8,33 +8,33 @@ use crate::load::{PingPong, PingPongResult, RingEvent, RingLoad, Standing, Strea
 use crate::measure::{Environment, Work};
 use crate::transport::{Guarantees, Kind, Limits, NodeId, Waiting};
 
-/// To a node.
+/// An order to a node.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Order {
-    /// Open a transport. The one before is closed.
+    /// Open a transport, and close the previous one.
     Open {
-        /// Which.
+        /// The transport.
         kind: Kind,
-        /// At this address; without one at the node's own.
+        /// The address to open it at. The default is the node's own.
         ip: Option<IpAddr>,
-        /// For so many nodes.
+        /// The number of nodes.
         nodes: usize,
-        /// For messages of so many bytes.
+        /// The size of the longest message in bytes.
         message: usize,
-        /// How they are awaited.
+        /// How messages are awaited.
         waiting: Waiting,
         /// The RDMA device.
         device: Option<String>,
     },
-    /// Link it.
+    /// Link the transport with the other nodes.
     Link {
-        /// As which node.
+        /// The number of this node.
         own: NodeId,
-        /// With whom.
+        /// The addresses of all nodes.
         addresses: Vec<String>,
     },
-    /// Tell the time.
+    /// Report the time.
     Clock,
     /// Run a ping-pong.
     PingPong(PingPong),
@@ -42,37 +42,37 @@ pub enum Order {
     Stream(Stream),
     /// Run the ring.
     Ring(Box<RingLoad>),
-    /// End what runs.
+    /// Stop the running load.
     Stop,
-    /// Be cut off from the others, or not any more.
+    /// Cut the node off from the others, or reconnect it.
     Cut(bool),
-    /// Be killed (SIGKILL). A new process takes its place.
+    /// Kill the node (SIGKILL). A new process takes its place.
     Kill,
-    /// Be frozen (SIGSTOP).
+    /// Freeze the node (SIGSTOP).
     Freeze,
-    /// Go on (SIGCONT).
+    /// Let the node continue (SIGCONT).
     Thaw,
 }
 
-/// From a node.
+/// An answer of a node.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Answer {
     /// The transport is open.
     Opened {
-        /// Where the others find it.
+        /// The address at which the others reach it.
         address: String,
         /// The machine.
         environment: Box<Environment>,
-        /// What the machine has done so far, and the bench's part of it.
+        /// The processor time of the machine so far, and the benchmark's part of it.
         #[serde(default)]
         work: Option<Work>,
     },
     /// The transport is linked.
     Linked {
-        /// What it can carry.
+        /// The sizes that it can carry.
         limits: Limits,
-        /// What it promises.
+        /// Its delivery guarantees.
         guarantees: Guarantees,
     },
     /// The time, in nanoseconds.
@@ -83,12 +83,12 @@ pub enum Answer {
     Stream(Box<StreamResult>),
     /// Something happened in the ring.
     Ring(RingEvent),
-    /// The ring was stopped. A ring of ours says how the node stood.
+    /// The ring was stopped. Our own ring reports the node's status.
     Stopped(Option<Box<Standing>>),
     /// The order was carried out, at this time in nanoseconds.
     Done(u64),
     /// This machine has no device for the transport.
     NoDevice(String),
-    /// It failed.
+    /// The order failed.
     Failed(String),
 }

@@ -1,11 +1,13 @@
-//! A token ring with ordered multicast, sans-I/O: what a cluster engine does to its fabric.
+//! A sans-I/O token ring with ordered multicast. It produces the traffic that a cluster engine puts on its
+//! fabric.
 //!
-//! After Y. Amir, L. E. Moser, P. M. Melliar-Smith, D. A. Agarwal and P. Ciarfella, "The Totem single-ring ordering and membership
-//! protocol", ACM Transactions on Computer Systems 13(4), 1995, which corosync follows, too. Left out: safe delivery as a service
-//! of its own (the ring says when a message is stable instead) and encryption. It does not speak corosync's wire format: what is
-//! compared is the traffic, not the bytes.
+//! It follows Y. Amir, L. E. Moser, P. M. Melliar-Smith, D. A. Agarwal and P. Ciarfella, "The Totem
+//! single-ring ordering and membership protocol", ACM Transactions on Computer Systems 13(4), 1995, as
+//! corosync does. It leaves out encryption, and safe delivery as a service of its own; instead it reports
+//! when a message is stable. It does not use corosync's wire format, because the traffic is compared and not
+//! the bytes.
 //!
-//! A [`Node`] is given packets and the time, and says what to send, what to deliver, and who is in the ring.
+//! A [`Node`] takes packets and the time, and returns what to send, what to deliver, and who is in the ring.
 
 mod history;
 mod join;
@@ -25,24 +27,25 @@ use crate::transport::{NodeId, To};
 pub use node::Node;
 pub use wire::{Malformed, OVERHEAD, Packet};
 
-/// How long the ring waits for what.
+/// The timeouts of the ring protocol.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Timeouts {
-    /// Without a token for so long, the ring is broken (corosync.conf(5), `token`).
+    /// The time without a token after which the ring counts as broken (corosync.conf(5), `token`).
     pub token: Duration,
-    /// A token that nobody was seen to take is sent again after this.
+    /// The time after which a token is sent again if no node was seen to receive it.
     pub retransmit: Duration,
-    /// Who looks for others says so at this interval.
+    /// The interval between the joins of a node that looks for others.
     pub join: Duration,
-    /// Who has not agreed by then is taken to have failed.
+    /// The time after which a node that has not agreed counts as failed.
     pub consensus: Duration,
-    /// A ring makes itself known to others at this interval.
+    /// The interval at which a ring announces itself to other rings.
     pub merge: Duration,
 }
 
 impl Timeouts {
-    /// All of them from the first, in corosync's proportions (corosync.conf(5)): four retransmissions before a loss, consensus
-    /// after 1.2 times as long. Joins are not more seldom than retransmissions, so that short timeouts stay short.
+    /// Derives all timeouts from the token timeout, in corosync's proportions (corosync.conf(5)): four
+    /// retransmissions before a loss, and consensus after 1.2 times as long. Joins are at least as frequent
+    /// as retransmissions, so that short timeouts stay short.
     #[must_use]
     pub fn of_token(token: Duration) -> Self {
         let retransmit = token.mul_f64(1.0 / 4.2);
@@ -56,101 +59,101 @@ impl Timeouts {
     }
 }
 
-/// How a ring behaves.
+/// The settings of a ring: timeouts, flow control and packet size.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Config {
-    /// How long it waits.
+    /// The timeouts.
     pub timeouts: Timeouts,
-    /// A node sends so many messages at most while it has the token (corosync.conf(5), `max_messages`).
+    /// The most messages that a node sends while it has the token (corosync.conf(5), `max_messages`).
     pub max_messages: u32,
-    /// All nodes together send so many at most in a rotation (corosync.conf(5), `window_size`).
+    /// The most messages that all nodes together send in one rotation (corosync.conf(5), `window_size`).
     pub window: u32,
     /// The longest packet that the transport carries, in bytes.
     pub packet: usize,
 }
 
 impl Config {
-    /// corosync's flow control, with this token timeout.
+    /// Creates settings with corosync's flow control and this token timeout.
     #[must_use]
     pub fn new(token: Duration, packet: usize) -> Self {
         Self { timeouts: Timeouts::of_token(token), max_messages: 17, window: 50, packet }
     }
 }
 
-/// A ring's number: the node that made it, and one that is higher than that of each ring that any of its members knew.
+/// The identifier of a ring: a sequence number, and the node that formed it.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 pub struct RingId {
-    /// Its place in time.
+    /// A number that is higher than that of every ring that any member knew.
     pub seq: u64,
-    /// Who made it.
+    /// The node that formed it.
     pub by: NodeId,
 }
 
-/// What a node wants or tells.
+/// An action or an event that a node hands to its caller.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Output {
-    /// A packet to be sent, in this order.
+    /// A packet to send. Packets must be sent in the order of the outputs.
     Send(To, Vec<u8>),
-    /// A message, at the same place of the order on every node.
+    /// A message to deliver, in the same order on every node.
     Deliver(Message),
-    /// Messages of this node up to and with this number, by its own count, have come to every member.
+    /// Every member has received this node's messages up to and including this number.
     Stable(u64),
-    /// The ring has other members now.
+    /// The members of the ring have changed.
     Members(RingId, BTreeSet<NodeId>),
-    /// The token has come; so long after the last time, if there was one in this ring.
+    /// The token has arrived. The duration is the time since the previous one in this ring, if any.
     Token(Option<Duration>),
 }
 
 /// A message that was delivered.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Message {
-    /// Who sent it.
+    /// The sender.
     pub from: NodeId,
-    /// When it was to be sent, by the sender's clock, in nanoseconds.
+    /// Its due time, in nanoseconds of the sender's clock.
     pub born: u64,
-    /// What it says.
+    /// Its content.
     pub payload: Vec<u8>,
 }
 
-/// What a node is at.
+/// The phase of the protocol that a node is in.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Doing {
     /// It looks for others.
     Gather,
-    /// All agree who is there, and a ring of them is awaited.
+    /// All nodes agree on the members, and wait for the new ring.
     Commit,
-    /// The ring exists, and its members give each other what is left of the one before.
+    /// The new ring exists, and its members exchange the remaining messages of the previous one.
     Recover,
-    /// The ring turns.
+    /// The ring is in normal operation.
     Operate,
 }
 
-/// What has happened so far.
+/// The statistics of a ring node.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Tally {
-    /// Tokens that came.
+    /// Tokens received.
     pub tokens: u64,
     /// Tokens that this node sent again.
     pub token_retransmits: u64,
-    /// Times that the token did not come.
+    /// Times that the token was lost.
     pub token_losses: u64,
-    /// Packets of messages that this node sent, without repetitions.
+    /// Data packets that this node sent, without retransmissions.
     pub sent: u64,
-    /// Packets of messages that this node sent again for others.
+    /// Data packets that this node retransmitted for others.
     pub retransmits: u64,
     /// Messages that this node delivered.
     pub delivered: u64,
     /// Rings that this node has been in.
     pub rings: u64,
-    /// Packets that were none of this protocol's.
+    /// Packets that could not be parsed.
     pub malformed: u64,
     /// Messages that no member of a new ring had.
     pub lost: u64,
 }
 
 impl Tally {
-    /// What has happened since then.
+    /// Returns the counts since `start`.
     #[must_use]
     pub fn since(self, start: Self) -> Self {
         Self {

@@ -1,19 +1,19 @@
-//! Asking a bench to end early.
+//! Lets the caller end a benchmark early.
 
 use std::fmt;
 use std::sync::Arc;
 
-/// Says whether somebody wants the bench to end. Without a question it runs to its end.
+/// A signal that a benchmark should end early. The default never signals.
 #[derive(Clone, Default)]
 pub struct Stop(Option<Arc<dyn Fn() -> bool + Send + Sync>>);
 
 impl Stop {
-    /// `is_asked` is called several times a second.
+    /// Creates a signal from a function, which is called several times a second.
     pub fn when(is_asked: impl Fn() -> bool + Send + Sync + 'static) -> Self {
         Self(Some(Arc::new(is_asked)))
     }
 
-    /// Whether to end now.
+    /// Returns whether the benchmark should end now.
     #[must_use]
     pub fn is_asked(&self) -> bool {
         self.0.as_ref().is_some_and(|is_asked| is_asked())

@@ -1,9 +1,10 @@
-//! A transport carries messages between the n nodes of a fabric.
+//! The transports, which carry messages between the nodes of a fabric.
 //!
-//! It is opened on each node ([`Kind::open`]), which gives an address; when every node has the addresses of all, each is
-//! linked ([`Unlinked::link`]). How the addresses get about is the caller's affair. Messages keep their bounds on every transport.
+//! Each node opens its end ([`Kind::open`]) and gets an address. The caller distributes the addresses, and
+//! then each node links its end ([`Unlinked::link`]). Every transport preserves the boundaries of messages.
 //!
-//! Nothing here waits for another node without an end: what cannot be sent now is kept or lost, as [`Guarantees`] say, and counted.
+//! Nothing here waits for another node without a limit. What cannot be sent now is queued or dropped, as
+//! [`Guarantees`] say, and counted.
 
 pub(crate) mod ipoib;
 mod kind;
@@ -21,10 +22,10 @@ use serde::{Deserialize, Serialize};
 
 pub use kind::Kind;
 
-/// The number of a node: its place in the list of addresses.
+/// The number of a node, which is its index in the list of addresses.
 pub type NodeId = usize;
 
-/// To whom a message goes.
+/// The destination of a message.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum To {
     /// One other node.
@@ -33,18 +34,18 @@ pub enum To {
     Others,
 }
 
-/// How the arrival of a message is awaited.
+/// The way in which a node waits for a message.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Waiting {
-    /// The kernel wakes the node: a processor is free meanwhile.
+    /// The node sleeps until the kernel wakes it, which leaves the processor free.
     Events,
-    /// The node looks again and again: a processor is busy meanwhile.
+    /// The node polls, which keeps a processor busy.
     Polled,
 }
 
 impl Waiting {
-    /// In a word.
+    /// Returns a short name for reports.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -54,33 +55,34 @@ impl Waiting {
     }
 }
 
-/// Where and how a node takes part.
+/// The parameters with which a node opens its end of a transport.
 #[derive(Clone, Debug)]
 pub struct Place {
     /// The interface's address.
     pub ip: IpAddr,
-    /// How many nodes there are.
+    /// The number of nodes.
     pub nodes: usize,
     /// The longest message that will be sent, in bytes.
     pub message: usize,
     /// How messages are awaited.
     pub waiting: Waiting,
-    /// The RDMA device, by its name; without one the first that reaches `ip`.
+    /// The name of the RDMA device. The default is the first that reaches `ip`.
     pub device: Option<String>,
 }
 
-/// What a transport can carry.
+/// The message sizes that a transport can carry.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Limits {
     /// The longest message, in bytes.
     pub message: usize,
-    /// The bytes of a message that travel in one piece; what is longer is cut by the transport. `None`: the transport does not say.
+    /// The longest message that travels in one packet, if the transport reports that. It fragments longer
+    /// ones.
     pub piece: Option<usize>,
-    /// Messages up to so many bytes are handed to the device with the order to send them. 0: none are.
+    /// The longest message that is passed to the device inside its work request, or 0 if none is.
     pub inline: usize,
 }
 
-/// What a transport promises.
+/// The delivery guarantees of a transport.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Guarantees {
     /// A message arrives unless the link is lost.
@@ -91,31 +93,31 @@ pub struct Guarantees {
     pub multicast: bool,
 }
 
-/// What went wrong on the way, since the transport was linked.
+/// The counters of losses and retries since a transport was linked.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Counters {
-    /// Messages that came and found no room.
+    /// Messages that arrived and found no buffer.
     pub dropped: u64,
-    /// Messages that were not sent because a node did not take them.
+    /// Messages that were not sent because a node did not accept them.
     pub refused: u64,
     /// Receiver not ready: the device at the other end had no buffer posted.
     pub rnr: u64,
-    /// Segments or packets that were sent again by the transport.
+    /// Segments or packets that the transport retransmitted.
     pub retransmits: u64,
-    /// Links that were lost and made again.
+    /// Links that were lost and reconnected.
     pub reconnects: u64,
 }
 
-/// A message that has come.
+/// The sender and the length of a received message.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Received {
     /// The sender.
     pub from: NodeId,
-    /// Its length: it stands at the beginning of the buffer.
+    /// Its length. The message is at the start of the buffer.
     pub bytes: usize,
 }
 
-/// Why a transport failed.
+/// The reason why a transport or a benchmark failed.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// This machine has no device for it.
@@ -124,44 +126,44 @@ pub enum Error {
     /// A message or address does not fit the transport.
     #[error("{0}")]
     Unfit(String),
-    /// Somebody wanted it to end.
+    /// A stop was requested.
     #[error("interrupted")]
     Stopped,
     /// The system refused.
     #[error("{what}: {source}")]
     System {
-        /// What was tried.
+        /// The operation that failed.
         what: String,
-        /// What it said.
+        /// The system's error.
         source: std::io::Error,
     },
 }
 
 impl Error {
-    /// What was tried, for `map_err`.
+    /// Returns a function for `map_err` that names the failed operation.
     pub(crate) fn system<E: Into<std::io::Error>>(what: impl Into<String>) -> impl FnOnce(E) -> Self {
         move |source| Self::System { what: what.into(), source: source.into() }
     }
 }
 
-/// A node's end before the others are known.
+/// A node's end of a transport, before the other nodes are known.
 pub trait Unlinked {
-    /// Where the others find it: one word, to be handed on as it is.
+    /// Returns the address at which the others reach it. It is one word, to be passed on unchanged.
     fn address(&self) -> &str;
 
     /// Links it with the others. All nodes do so at the same time.
     ///
     /// # Errors
-    /// An address is not one of this transport, or a node cannot be reached.
+    /// An address does not belong to this transport, or a node cannot be reached.
     fn link(self: Box<Self>, own: NodeId, addresses: &[String]) -> Result<Box<dyn Transport>, Error>;
 }
 
-/// A node's end of a fabric.
+/// A node's end of a linked transport, which sends and receives messages.
 pub trait Transport {
-    /// Sends a message. It may be under way still when this returns.
+    /// Sends a message. It may still be in flight when this returns.
     ///
     /// # Errors
-    /// The message is too long, or the system failed. A node that is not there is no error.
+    /// The message is too long, or the system failed. An unreachable node is no error.
     fn send(&mut self, to: To, message: &[u8]) -> Result<(), Error>;
 
     /// Sends several messages to one node, with as few system calls as the transport allows. It waits for `patience` at most until
@@ -173,24 +175,24 @@ pub trait Transport {
         messages.iter().try_for_each(|message| self.send(To::Node(to), message))
     }
 
-    /// The next message, put at the beginning of the buffer; `None`: none came within `patience`, which the kernel may extend by
-    /// some milliseconds. What is longer than the buffer is cut.
+    /// Receives the next message into the buffer, and cuts it if it is longer. Returns `None` if none arrived
+    /// within `patience`, which the kernel may extend by some milliseconds.
     ///
     /// # Errors
     /// The system failed.
     fn receive(&mut self, buffer: &mut [u8], patience: Duration) -> Result<Option<Received>, Error>;
 
-    /// What it can carry.
+    /// Returns the sizes that it can carry.
     fn limits(&self) -> Limits;
 
-    /// What it promises.
+    /// Returns its delivery guarantees.
     fn guarantees(&self) -> Guarantees;
 
-    /// What went wrong so far.
+    /// Returns its losses and retries so far.
     fn counters(&self) -> Counters;
 }
 
-/// What [`Transport::send`] refuses.
+/// Checks the length of a message for [`Transport::send`].
 fn fits(message: &[u8], limit: usize) -> Result<(), Error> {
     let bytes = message.len();
     if bytes <= limit {

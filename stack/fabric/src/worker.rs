@@ -1,4 +1,4 @@
-//! The process of one node: it has one part in a fabric at a time, and does what it is told.
+//! The process of one node, which carries out the orders of a benchmark on one transport at a time.
 
 use std::io::{BufRead, Write};
 use std::net::{IpAddr, Ipv4Addr};
@@ -12,7 +12,8 @@ use crate::member::{Member, Opened};
 use crate::order::{Answer, Order};
 use crate::transport::{Error, Place, Transport};
 
-/// Takes orders from `orders` until it ends, and answers on `answers`. `ip` is where it opens transports unless told otherwise.
+/// Carries out the orders from `orders` until that ends, and writes to `answers`. `ip` is the default address
+/// for transports.
 ///
 /// # Errors
 /// `answers` cannot be written to.
@@ -22,7 +23,7 @@ pub fn work(
     ip: Option<IpAddr>,
 ) -> std::io::Result<()> {
     let (sender, receiver) = channel();
-    // What is wished of a load that runs must not wait behind it.
+    // A thread reads the orders, so that `Stop` and `Cut` reach a load while it runs.
     std::thread::spawn(move || {
         let mut wishes = Arc::new(Wishes::default());
         for line in orders.lines() {
@@ -46,8 +47,10 @@ pub fn work(
         .run(&receiver, &mut answers)
 }
 
+/// An order, or the reason why it is invalid, with the flags that control its load.
 type Ordered = (Result<Order, String>, Arc<Wishes>);
 
+/// The state of a node: its default address, and its transport before or after linking.
 struct Worker {
     ip: IpAddr,
     opened: Option<Opened>,
@@ -61,7 +64,7 @@ impl Worker {
             let mut tell = |answer: &Answer| {
                 let line = serde_json::to_string(answer).unwrap_or_default();
                 if let Err(error) = writeln!(answers, "{line}").and_then(|()| answers.flush()) {
-                    // Nobody listens any more.
+                    // The benchmark has gone.
                     wishes.stop();
                     lost = Some(error);
                 }

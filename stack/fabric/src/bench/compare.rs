@@ -1,17 +1,17 @@
-//! Two reports side by side: ratios, and how sure they are.
+//! Compares two reports by the ratios of their figures, with confidence intervals.
 
 use super::figures::{FIGURES, Figure};
 use super::report::{Case, Load, Report, median};
 use crate::transport::{Kind, Waiting};
 
-/// Runs that a confidence interval needs.
+/// The number of runs that a confidence interval needs.
 const LEAST_RUNS: usize = 5;
-/// Samples of the bootstrap.
+/// The number of bootstrap samples.
 const SAMPLES: usize = 2000;
-/// The interval holds so much of them.
+/// The fraction of the samples that the interval covers.
 const CONFIDENCE: f64 = 0.95;
 
-/// A figure of a case in both reports.
+/// The comparison of one figure of one case in two reports.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Comparison {
     /// The transport.
@@ -20,43 +20,43 @@ pub struct Comparison {
     pub waiting: Waiting,
     /// The load.
     pub load: Load,
-    /// Bytes of a message.
+    /// The size of a message in bytes.
     pub bytes: usize,
-    /// What is offered.
+    /// The load that is offered to a ring.
     pub offer: Option<String>,
-    /// Which figure.
+    /// The figure that is compared.
     pub figure: &'static Figure,
-    /// Its median before.
+    /// Its median in the earlier report.
     pub before: f64,
-    /// Its median now.
+    /// Its median in the new report.
     pub now: f64,
-    /// Now by before.
+    /// The new median divided by the earlier one.
     pub ratio: Interval,
 }
 
-/// A ratio of medians with its confidence interval of 95 %.
+/// A ratio of medians with its 95 % confidence interval.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Interval {
     /// The ratio.
     pub ratio: f64,
-    /// It is at least this.
+    /// The lower bound.
     pub low: f64,
-    /// It is at most this.
+    /// The upper bound.
     pub high: f64,
 }
 
 impl Interval {
-    /// Whether it is surely not one.
+    /// Returns whether the interval excludes 1.
     #[must_use]
     pub fn is_sure(&self) -> bool {
         self.low > 1.0 || self.high < 1.0
     }
 }
 
-/// All that both reports have.
+/// Compares all figures that both reports have.
 ///
 /// # Errors
-/// They are not of the same kind, or one has too few runs: in words.
+/// The reports are not comparable, or one has too few runs.
 pub fn compare(before: &Report, now: &Report) -> Result<Vec<Comparison>, String> {
     if before.fabric.split('.').next() != now.fabric.split('.').next() {
         return Err(format!("the reports are of versions {} and {}", before.fabric, now.fabric));
@@ -104,7 +104,7 @@ pub fn compare(before: &Report, now: &Report) -> Result<Vec<Comparison>, String>
     Ok(all)
 }
 
-/// What is emulated is never beside what is not.
+/// Refuses to compare emulated results with those of hardware.
 fn same_kind(kind: Kind, before: Option<String>, now: Option<String>) -> Result<(), String> {
     match (before, now) {
         (None, None) | (Some(_), Some(_)) => Ok(()),
@@ -117,8 +117,8 @@ fn same_kind(kind: Kind, before: Option<String>, now: Option<String>) -> Result<
     }
 }
 
-/// The percentile bootstrap (B. Efron, Annals of Statistics 7(1), 1979): both sets of runs are drawn from again and again. The same
-/// runs give the same interval.
+/// Returns the interval of the percentile bootstrap (B. Efron, Annals of Statistics 7(1), 1979), which
+/// resamples both sets of runs many times. The same runs always give the same interval.
 fn bootstrap(before: &[f64], now: &[f64]) -> Interval {
     let mut random = Random(SEED);
     let ratio = |before: Vec<f64>, now: Vec<f64>| match (median(before), median(now)) {
@@ -163,7 +163,7 @@ impl Interval {
 
 const SEED: u64 = 0x2545_F491_4F6C_DD1D;
 
-/// xorshift64* (S. Vigna, ACM Transactions on Mathematical Software 42(4), 2016).
+/// The random number generator xorshift64* (S. Vigna, ACM Transactions on Mathematical Software 42(4), 2016).
 struct Random(u64);
 
 impl Random {
@@ -174,7 +174,7 @@ impl Random {
         self.0.wrapping_mul(0x2545_F491_4F6C_DD1D) >> 16
     }
 
-    /// As many of these as there are, each any of them.
+    /// Draws as many values as there are, with replacement.
     fn draw(&mut self, values: &[f64]) -> Vec<f64> {
         let count = u64::try_from(values.len()).unwrap_or_default().max(1);
         let mut one = || usize::try_from(self.next() % count).ok().and_then(|at| values.get(at).copied());

@@ -1,4 +1,4 @@
-//! corosync's own benchmark, `test/cpgbench.c` of its source, on the first node of a ring.
+//! Runs corosync's own benchmark, `test/cpgbench.c` of its source, on the first node of a ring.
 
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader};
@@ -15,22 +15,22 @@ use crate::crew::Crew;
 use crate::load::Offer;
 use crate::transport::{Error, Kind, Waiting};
 
-/// How long corosync may put it off.
+/// How long corosync may keep answering "try again".
 const READY: Duration = Duration::from_secs(10);
-/// How it says that corosync has: CS_ERR_TRY_AGAIN (corosync/corotypes.h).
+/// The end of cpgbench's message for CS_ERR_TRY_AGAIN (corosync/corotypes.h).
 const TRY_AGAIN: &str = " failed with result 6";
 
-/// Runs it while the nodes' own load is idle: a run for each size that it tells.
+/// Runs cpgbench while the nodes' own load is idle, and records one run for each size that it reports.
 ///
 /// # Errors
-/// It cannot be started, or tells nothing.
+/// It cannot be started, or reports nothing.
 pub(super) fn measure(
     plan: &Plan,
     crew: &mut Crew,
     kind: Kind,
     program: &Path,
 ) -> Result<Vec<(usize, Run)>, Error> {
-    // Polled, the idle nodes would take the processors from it.
+    // Idle nodes that poll would take the processors from it.
     crew.link(kind, Waiting::Events, plan.settings.packet, None)?;
     let token = Duration::from_secs_f64(plan.settings.token_ms / 1e3);
     let ring = Ring { token, seconds: LONG, bytes: 0, offer: &Offer::Nothing };
@@ -53,10 +53,10 @@ pub(super) fn measure(
     })
 }
 
-/// Figures by size, and the last line.
+/// The output of cpgbench: its figures for each message size, and its last line.
 type Told = (Vec<(usize, Run)>, String);
 
-/// Its figures, until each size that is wanted has come, or its end; and its last line.
+/// Runs cpgbench until it has reported each wanted size, or has ended.
 fn run(crew: &Crew, program: &Path, wanted: &[usize]) -> Result<Told, Error> {
     let what = || program.display().to_string();
     let words = [Path::new("stdbuf"), Path::new("-oL"), program].map(Into::into);
@@ -85,12 +85,14 @@ fn run(crew: &Crew, program: &Path, wanted: &[usize]) -> Result<Told, Error> {
     Ok((found, last))
 }
 
-/// Whether it measures this size: 64 bytes, and five times as many each time, below a megabyte.
+/// Returns whether cpgbench measures this size. It starts at 64 bytes and multiplies by five, up to a
+/// megabyte.
 fn is_size(bytes: usize) -> bool {
     std::iter::successors(Some(64), |size| Some(size * 5)).take(7).any(|size| size == bytes)
 }
 
-/// A line: `12 messages received    64 bytes per write  10.000 Seconds runtime     1.200 TP/s   0.000 MB/s.`
+/// Parses a line such as `12 messages received    64 bytes per write  10.000 Seconds runtime     1.200 TP/s
+/// 0.000 MB/s.`
 fn read(line: &str) -> Option<(usize, Run)> {
     let words: Vec<&str> = line.split_whitespace().collect();
     let before = |unit: &[&str]| -> Option<f64> {

@@ -1,4 +1,4 @@
-//! How long it takes until a node that has failed is out.
+//! Measures how long it takes until a failed node is out of the ring.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -15,12 +15,12 @@ use crate::transport::{Error, Kind, NodeId, Waiting};
 
 /// How long the nodes may take to find each other.
 const FINDING: Duration = Duration::from_secs(30);
-/// What a ring may take to be made, beside the timeouts.
+/// The time that forming a ring may take, besides the timeouts.
 const MAKING: Duration = Duration::from_millis(50);
-/// Longer than any run.
+/// A number of seconds that is longer than any run.
 pub(super) const LONG: f64 = 3600.0;
 
-/// Each way to fail, as often as the plan says.
+/// Measures each kind of failure, as often as the plan says.
 pub(super) fn measure(team: &mut Team<'_, '_>, kind: Kind, waiting: Waiting) -> Result<(), Error> {
     let plan = team.plan;
     let token = Duration::from_secs_f64(plan.settings.detection_token_ms / 1e3);
@@ -35,7 +35,7 @@ pub(super) fn measure(team: &mut Team<'_, '_>, kind: Kind, waiting: Waiting) -> 
             })?;
             let Some(took) = took else { continue };
             let found = &mut team.report.tested(kind, waiting).detection;
-            // Each run at once: the bench may be interrupted.
+            // Each run is recorded at once, because the benchmark may be interrupted.
             match found.iter_mut().find(|found| found.how == how) {
                 Some(found) => found.runs_ms.push(milliseconds(took)),
                 None => found.push(Detection {
@@ -50,7 +50,7 @@ pub(super) fn measure(team: &mut Team<'_, '_>, kind: Kind, waiting: Waiting) -> 
     Ok(())
 }
 
-/// The last node fails. Answers how long it takes until the last of the others has a ring without it.
+/// Makes the last node fail, and returns the time until all the others have a ring without it.
 fn fail(plan: &Plan, crew: &mut Crew, token: Duration, how: How) -> Result<Duration, Error> {
     let nodes = crew.count();
     let ring = Ring { token, seconds: LONG, bytes: 0, offer: &Offer::Nothing };
@@ -77,7 +77,7 @@ fn fail(plan: &Plan, crew: &mut Crew, token: Duration, how: How) -> Result<Durat
         How::CutOff => crew.order(victim, &Order::Cut(false))?,
     }
     if how == How::Killed {
-        // The new process of the victim does not turn yet.
+        // The new process of the failed node is not in a ring yet.
         stop_some(crew, &others)?;
     } else {
         rings::stop(crew)?;
@@ -86,7 +86,8 @@ fn fail(plan: &Plan, crew: &mut Crew, token: Duration, how: How) -> Result<Durat
     Ok(Duration::from_nanos(last.saturating_sub(failed)))
 }
 
-/// Until each of these nodes has a ring of exactly these members; when that was, by the first node's clock.
+/// Waits until each of these nodes has a ring of exactly these members. Returns that time, by the first
+/// node's clock.
 pub(super) fn await_rings(
     crew: &mut Crew,
     nodes: &BTreeSet<NodeId>,
@@ -110,7 +111,7 @@ pub(super) fn await_rings(
     Ok(seen)
 }
 
-/// When the order was carried out, by the first node's clock.
+/// Sends an order, and returns when it was carried out, by the first node's clock.
 fn signal(crew: &mut Crew, node: NodeId, order: &Order) -> Result<u64, Error> {
     crew.order(node, order)?;
     let at = crew.answer(node, FINDING, |answer| match answer {

@@ -1,15 +1,15 @@
-//! The figures by their names: what is measured is data, so that tables, comparisons and pages need not know each.
+//! The table of all figures. They are data, so that tables, comparisons and pages need no code for each.
 
-/// What a figure means.
+/// The definition of a measured figure: its name, label, unit and better direction.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Figure {
-    /// As in the JSON.
+    /// Its name in the JSON.
     pub name: &'static str,
-    /// As a person reads it.
+    /// Its name for people.
     pub label: &'static str,
     /// Its unit.
     pub unit: &'static str,
-    /// Whether less is better. `None`: neither is.
+    /// Whether less is better, or `None` if neither direction is.
     pub less_is_better: Option<bool>,
 }
 
@@ -25,7 +25,7 @@ const fn either(name: &'static str, label: &'static str, unit: &'static str) -> 
     Figure { name, label, unit, less_is_better: None }
 }
 
-/// All of them, in the order in which they are shown.
+/// All figures, in the order in which they are shown.
 pub const FIGURES: &[Figure] = &[
     less("latency_p50_us", "latency p50, one way", "us"),
     less("latency_p99_us", "latency p99, one way", "us"),
@@ -76,7 +76,7 @@ pub const FIGURES: &[Figure] = &[
     less("changes", "changes of membership", ""),
 ];
 
-/// What a figure of this name means.
+/// Returns the definition of the figure with this name.
 #[must_use]
 pub fn figure(name: &str) -> Option<&'static Figure> {
     FIGURES.iter().find(|figure| figure.name == name)

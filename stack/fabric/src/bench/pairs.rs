@@ -1,4 +1,4 @@
-//! Ping-pong and streams between two nodes.
+//! Measures ping-pong and streams between two nodes.
 
 use std::time::Duration;
 
@@ -10,19 +10,20 @@ use crate::load::{PingPong, PingPongResult, Role, Stream, StreamResult};
 use crate::order::{Answer, Order};
 use crate::transport::Error;
 
-/// Longer than any run takes.
+/// A time limit that no run reaches.
 const PATIENCE: Duration = Duration::from_secs(120);
-/// How long what is under way may still take after the sender has ended.
+/// How long messages may still be in flight after the sender has ended.
 const SETTLING: Duration = Duration::from_millis(200);
 
-/// All runs, each transport once before any has its second, so that what changes on the machine meanwhile meets all alike.
+/// Does all runs. The transports take turns, so that changes on the machine affect all of them alike.
 pub(super) fn measure(team: &mut Team<'_, '_>) -> Result<(), Error> {
     let plan = team.plan;
     for _ in 0..plan.settings.repeat {
         for (kind, waiting) in plan.transports().filter(|(kind, _)| !kind.is_corosync()) {
             for bytes in plan.settings.sizes.iter().copied() {
                 let run = team.attempt(kind, waiting, &format!("ping-pong of {bytes} bytes"), |team| {
-                    // Anew for each size: a transport has as many buffers as there is room for, and short messages need many.
+                    // Each size gets a new link, because a transport has as many buffers as fit its memory,
+                    // and short messages need many.
                     let fits = team.link(kind, waiting, bytes)?;
                     fits.then(|| ping_pong(plan, &mut team.crew, bytes)).transpose()
                 })?;
@@ -54,7 +55,7 @@ fn ping_pong(plan: &Plan, crew: &mut Crew, bytes: usize) -> Result<Run, Error> {
     crew.order(1, &Order::PingPong(load))?;
     crew.order(0, &Order::PingPong(PingPong { role: Role::Asks, peer: 1, ..load }))?;
     let asks: PingPongResult = crew.answer(0, PATIENCE, result)?;
-    // Its last messages may be lost, so that it would wait for ever.
+    // The last messages may be lost, and the responder would then wait forever.
     crew.order(1, &Order::Stop)?;
     let answers = crew.answer(1, PATIENCE, result)?;
     let mut run = Run::default();
@@ -78,7 +79,7 @@ fn stream(plan: &Plan, crew: &mut Crew, bytes: usize) -> Result<Run, Error> {
     crew.order(1, &Order::Stream(load))?;
     crew.order(0, &Order::Stream(Stream { role: Role::Asks, peer: 1, ..load }))?;
     let asks: StreamResult = crew.answer(0, PATIENCE, result)?;
-    // What is under way is waited for; nobody knows whether all of it comes.
+    // Messages in flight get a fixed time, because some of them may never arrive.
     let _ = crew.next(SETTLING)?;
     crew.order(1, &Order::Stop)?;
     Ok(stream_figures(asks, crew.answer(1, PATIENCE, result)?))
@@ -97,7 +98,7 @@ fn stream_figures(asks: StreamResult, answers: StreamResult) -> Run {
     run.put("answers_cpu_us", answers.usage.cpu() * 1e6 / answers.messages as f64);
     run.put("asks_s_per_gb", asks.usage.cpu() / gigabytes(&asks));
     run.put("answers_s_per_gb", answers.usage.cpu() / gigabytes(&answers));
-    // The first is not counted among those received.
+    // The first message is not counted as received.
     run.put("lost", asks.messages.saturating_sub(answers.messages + 1) as f64);
     run.put_counters(&[asks.counters, answers.counters]);
     run

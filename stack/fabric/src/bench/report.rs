@@ -1,4 +1,4 @@
-//! What a bench has found, as it is written down.
+//! The report of a benchmark, as it is stored in JSON.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,119 +10,119 @@ use crate::crew::Crew;
 use crate::measure::{Environment, Quantiles, Work};
 use crate::transport::{Counters, Guarantees, Kind, Limits, Waiting};
 
-/// The version of the report's form: another first number is another form.
+/// The version of the report's format. Another major number is an incompatible format.
 const VERSION: &str = "1.6";
 
-/// A bench.
+/// The results of one benchmark, with its settings and machines.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 pub struct Report {
-    /// The version of this form.
+    /// The version of the format.
     pub fabric: String,
     /// When it began (RFC 3339).
     pub started: String,
-    /// How it was called.
+    /// The command line.
     pub command: String,
     /// How it was measured.
     pub settings: Settings,
     /// The nodes' machines, in their order.
     pub environments: Vec<Environment>,
-    /// How far the nodes' clocks may be off each other, in microseconds.
+    /// The largest possible difference between the nodes' clocks, in microseconds.
     pub clock_error_us: f64,
     /// What was measured, for each transport and way of waiting.
     pub transports: Vec<Tested>,
-    /// Why it ended before all was measured.
+    /// The reason why it ended before everything was measured.
     #[serde(default)]
     pub broken_off: Option<String>,
-    /// Whether somebody interrupted it.
+    /// Whether the user interrupted it.
     #[serde(default)]
     pub interrupted: bool,
-    /// What the nodes' machines had done when the bench began.
+    /// The processor time of the nodes' machines when the benchmark began.
     #[serde(skip)]
     before: Vec<Option<Work>>,
 }
 
-/// How it was measured.
+/// The settings of a benchmark: sizes, durations, repetitions and timeouts.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 pub struct Settings {
-    /// Nodes of the ring.
+    /// The number of nodes in the ring.
     pub nodes: usize,
-    /// Bytes of messages.
+    /// The message sizes in bytes.
     pub sizes: Vec<usize>,
-    /// Runs of everything.
+    /// The number of runs of each case.
     pub repeat: usize,
-    /// Round trips of a ping-pong.
+    /// The number of round trips of a ping-pong.
     pub iterations: u64,
-    /// Round trips before them that do not count.
+    /// The number of round trips before them that are not measured.
     pub warm_up: u64,
-    /// Seconds of a stream, and of a ring.
+    /// The duration of a stream and of a ring, in seconds.
     pub seconds: f64,
     /// The token timeout while the ring is measured, in milliseconds.
     pub token_ms: f64,
     /// The token timeout for failures, in milliseconds.
     pub detection_token_ms: f64,
-    /// The longest packet of the ring, in bytes: what is longer goes in parts.
+    /// The longest packet of the ring, in bytes. Longer messages are fragmented.
     pub packet: usize,
 }
 
-/// A transport with one way of waiting.
+/// The results of one transport with one way of waiting.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 pub struct Tested {
-    /// Which.
+    /// The transport.
     pub kind: Kind,
     /// How messages are awaited.
     pub waiting: Waiting,
     /// Why it could not be measured.
     pub unavailable: Option<String>,
-    /// Whether what was measured is emulated, and no figure of hardware. `None`: nothing was measured, or the report is of version 1.4
-    /// or before; [`Report::emulated`] knows it of those, too.
+    /// Whether the results are emulated, and say nothing about hardware. It is `None` if nothing was
+    /// measured, or in a report of version 1.4 or earlier. [`Report::emulated`] also works for those.
     #[serde(default)]
     pub emulated: Option<bool>,
-    /// Why it is.
+    /// The reason why they are emulated.
     #[serde(default)]
     pub emulated_because: Option<String>,
-    /// What was tried and failed: it is missing below.
+    /// The measurements that failed, and are therefore missing below.
     #[serde(default)]
     pub troubles: Vec<String>,
-    /// What it can carry.
+    /// The sizes that it can carry.
     pub limits: Option<Limits>,
-    /// What it promises.
+    /// Its delivery guarantees.
     pub guarantees: Option<Guarantees>,
-    /// What was measured.
+    /// The measured cases.
     pub cases: Vec<Case>,
     /// The lowest token timeout without a false failover.
     pub timeout: Option<SafeTimeout>,
-    /// How long failures took to be noticed.
+    /// The times until failures were detected.
     pub detection: Vec<Detection>,
 }
 
-/// What is measured.
+/// The kind of traffic that a case measures.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Load {
-    /// One asks, one answers.
+    /// One node sends a message, and the other sends it back.
     PingPong,
-    /// One sends, one counts.
+    /// One node sends, and the other counts.
     Stream,
-    /// The ring.
+    /// The token ring.
     Ring,
     /// corosync's own cpgbench, on the first node of a ring of corosync.
     Cpgbench,
 }
 
-/// One load of one size, in all its runs.
+/// All runs of one load with one message size.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 pub struct Case {
-    /// Which load.
+    /// The load.
     pub load: Load,
-    /// Bytes of a message.
+    /// The size of a message in bytes.
     pub bytes: usize,
-    /// What each node offers, of a ring.
+    /// The load that each node offers, for a ring.
     pub offer: Option<String>,
     /// The runs.
     pub runs: Vec<Run>,
 }
 
-/// One run.
+/// The figures of one run.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
 pub struct Run {
     /// Figures by their names, see [`FIGURES`](super::FIGURES).
@@ -134,47 +134,49 @@ pub struct Run {
 /// The result of a search for the lowest token timeout that holds.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 pub struct SafeTimeout {
-    /// The lowest that held, in milliseconds.
+    /// The lowest timeout that held, in milliseconds.
     pub milliseconds: f64,
-    /// Where it lies, when earlier searches of the same bench are taken into account, in milliseconds.
+    /// Its interval in milliseconds, which also covers earlier searches of the same benchmark.
     #[serde(default)]
     pub interval_ms: Option<(f64, f64)>,
-    /// Whether the search was interrupted: a lower one may hold, too.
+    /// Whether the search was interrupted, so that a lower timeout may hold too.
     #[serde(default)]
     pub unfinished: bool,
-    /// In so many runs.
+    /// The number of runs in which it held.
     pub runs: usize,
-    /// And in so many further ones, after half of it had failed.
+    /// The number of further runs in which it held, after half of it had failed.
     #[serde(default)]
     pub further_runs: usize,
-    /// In how many of `runs` half of it failed. `None`: the transport takes none that is lower.
+    /// The number of `runs` in which half of the timeout failed, or `None` if the transport accepts no lower
+    /// one.
     pub half_failed: Option<usize>,
-    /// Seconds of a run.
+    /// The duration of a run in seconds.
     pub seconds: f64,
-    /// The longest time from token to token that was seen with a timeout that none could reach, in milliseconds. 0: corosync does not
-    /// tell.
+    /// The longest time between two tokens while the timeout was out of reach, in milliseconds. It is 0 for
+    /// corosync, which does not report it.
     pub longest_gap_ms: f64,
-    /// Timeouts tried: milliseconds, runs, and in how many of them a node was taken for failed.
+    /// Each timeout that was tried: its milliseconds, its runs, and the runs in which a node was wrongly
+    /// declared failed.
     pub tried: Vec<(f64, usize, usize)>,
 }
 
-/// How a node fails.
+/// The way in which a node is made to fail.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum How {
     /// Its process is killed.
     Killed,
-    /// Its process is stopped, and its sockets stay.
+    /// Its process is stopped, and its sockets stay open.
     Frozen,
-    /// Its packets get through no more.
+    /// Its packets no longer get through.
     CutOff,
 }
 
 impl How {
-    /// All.
+    /// All kinds of failure.
     pub const ALL: [Self; 3] = [Self::Killed, Self::Frozen, Self::CutOff];
 
-    /// In a word or two.
+    /// Returns a short name for people.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -185,40 +187,43 @@ impl How {
     }
 }
 
-/// How long it took until the others had a ring without a node.
+/// The measured times from the failure of a node until the others had a ring without it.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 pub struct Detection {
-    /// What happened to it.
+    /// How the node failed.
     pub how: How,
     /// The token timeout, in milliseconds.
     pub token_ms: f64,
-    /// What the protocol promises at most, in milliseconds: token timeout, consensus, and the making of the ring.
+    /// The protocol's upper bound, in milliseconds: the token timeout, the consensus, and forming the ring.
     pub expected_ms: f64,
-    /// Until the last of the others had the new ring, in milliseconds, each run.
+    /// For each run, the time until all the others had the new ring, in milliseconds.
     pub runs_ms: Vec<f64>,
 }
 
 impl SafeTimeout {
-    /// The noise of the result, in milliseconds. Its ends need not have been tried.
+    /// Returns the uncertainty of the result, in milliseconds. Its bounds need not have been tried.
     #[must_use]
     pub fn interval(&self) -> (f64, f64) {
         self.interval_ms.unwrap_or_else(|| self.bracket())
     }
 
-    /// The highest timeout below that failed, and the lowest that held.
+    /// Returns the highest lower timeout that failed, and the lowest that held.
     fn bracket(&self) -> (f64, f64) {
         let failed = self.tried.iter().filter(|(tried, _, failed)| *failed > 0 && *tried < self.milliseconds);
         let low = failed.map(|(tried, ..)| *tried).max_by(f64::total_cmp);
-        // Where no lower one was tried, a gap that was seen would have failed.
+        // If no lower timeout was tried, one as long as an observed gap would have failed.
         let low = low.unwrap_or(if self.unfinished { self.longest_gap_ms } else { self.milliseconds });
         (low.min(self.milliseconds), self.milliseconds)
     }
 
-    /// With its interval.
+    /// Returns the result with its interval.
     ///
-    /// It also covers an earlier search: changes on the machine in between are part of the noise. What held in a few runs only may fail
-    /// in the next, and the same short search gives another result a minute later: without further runs, the interval is a step of the
-    /// search wider at both ends.
+    /// The interval also covers an earlier search, because changes on the machine in between are part of the
+    /// noise.
+    ///
+    /// A timeout that held in only a few runs may fail in the next, and the same short search gives another
+    /// result a minute later. So without further runs, the interval is one step of the search wider at both
+    /// ends.
     pub(super) fn after(self, earlier: Option<&Self>) -> Self {
         let (low, high) = self.bracket();
         let (earlier_low, earlier_high) = earlier.map_or((low, high), Self::bracket);
@@ -231,7 +236,7 @@ impl SafeTimeout {
 }
 
 impl Detection {
-    /// The median of the runs, in milliseconds.
+    /// Returns the median of the runs, in milliseconds.
     #[must_use]
     pub fn median_ms(&self) -> Option<f64> {
         median(self.runs_ms.clone())
@@ -254,13 +259,13 @@ impl Report {
         }
     }
 
-    /// Somebody did not want to wait for the rest.
+    /// Notes that the user has interrupted the benchmark.
     pub(super) fn interrupt(&mut self) {
         self.interrupted = true;
         self.broken_off = Some("interrupted; what was measured by then is kept".to_owned());
     }
 
-    /// Says of each transport whether its results are emulated.
+    /// Marks each transport whose results are emulated.
     pub(super) fn label(&mut self) {
         for place in 0..self.transports.len() {
             let Some(kind) =
@@ -275,18 +280,18 @@ impl Report {
         }
     }
 
-    /// Whether anything was measured.
+    /// Returns whether anything was measured.
     pub(super) fn has_figures(&self) -> bool {
         self.transports.iter().any(Tested::has_figures)
     }
 
-    /// Whether something was to be measured and was not, though its transport is here.
+    /// Returns whether a planned measurement is missing although its transport is available.
     #[must_use]
     pub fn is_incomplete(&self) -> bool {
         self.broken_off.is_some() || self.transports.iter().any(|tested| !tested.troubles.is_empty())
     }
 
-    /// Notes the machines of these nodes, and how well their clocks are known.
+    /// Records the machines of these nodes, and the error of their clocks.
     pub(super) fn saw(&mut self, crew: &Crew) {
         self.clock_error_us = Duration::from_nanos(crew.clock_error()).as_secs_f64() * 1e6;
         self.environments.clone_from(&crew.environments);
@@ -302,7 +307,7 @@ impl Report {
         }
     }
 
-    /// Why what was measured over a transport is no hardware; `None`: it is.
+    /// Returns the reason why the results of a transport are emulated, or `None` if they come from hardware.
     #[must_use]
     pub fn emulated(&self, kind: Kind) -> Option<String> {
         if kind.is_emulated() {
@@ -316,7 +321,7 @@ impl Report {
         self.environments.iter().find_map(Environment::emulated)
     }
 
-    /// A transport's part.
+    /// Returns the results of a transport, and adds an empty entry if there is none.
     pub(super) fn tested(&mut self, kind: Kind, waiting: Waiting) -> &mut Tested {
         let place =
             self.transports.iter().position(|tested| tested.kind == kind && tested.waiting == waiting);
@@ -360,20 +365,20 @@ impl Tested {
 }
 
 impl Case {
-    /// The figure in each run that has it.
+    /// Returns the value of a figure in each run that has it.
     #[must_use]
     pub fn values(&self, figure: &str) -> Vec<f64> {
         self.runs.iter().filter_map(|run| run.figures.get(figure).copied()).collect()
     }
 
-    /// The median of the runs.
+    /// Returns the median of a figure over the runs.
     #[must_use]
     pub fn median(&self, figure: &str) -> Option<f64> {
         median(self.values(figure))
     }
 }
 
-/// The median; of two in the middle their mean.
+/// Returns the median. For an even number of values, it is the mean of the middle two.
 #[must_use]
 pub fn median(mut values: Vec<f64>) -> Option<f64> {
     values.sort_by(f64::total_cmp);
@@ -389,7 +394,7 @@ impl Run {
         }
     }
 
-    /// Quantiles, and of them the figures that are compared.
+    /// Stores quantiles, and the figures among them that are compared.
     pub(super) fn put_quantiles(&mut self, name: &str, quantiles: Option<Quantiles>) {
         let Some(quantiles) = quantiles else { return };
         for (end, value) in
@@ -420,7 +425,7 @@ mod tests {
 
     use super::*;
 
-    /// Whether all of one value is in another, which may have further fields.
+    /// Returns whether everything in `old` is also in `new`, which may have further fields.
     fn is_in(old: &Value, new: &Value) -> bool {
         match (old, new) {
             (Value::Object(old), Value::Object(new)) => {

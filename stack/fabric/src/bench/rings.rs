@@ -1,4 +1,4 @@
-//! The ring under each load.
+//! Measures the ring under each load.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -13,18 +13,19 @@ use crate::order::{Answer, Order};
 use crate::ring::Config;
 use crate::transport::{Error, NodeId};
 
-/// How long the nodes may take to find each other, beside what is measured.
+/// How long the nodes may take to find each other, besides the measured time.
 const FINDING: Duration = Duration::from_secs(30);
-/// Seconds that do not count once they have.
+/// The seconds after the ring has formed that are not measured.
 pub(super) const WARM_UP: f64 = 0.2;
 
-/// All runs, each transport once before any has its second.
+/// Does all runs. The transports take turns.
 pub(super) fn measure(team: &mut Team<'_, '_>) -> Result<(), Error> {
     let plan = team.plan;
     for _ in 0..plan.settings.repeat {
         for (kind, waiting) in plan.transports() {
             for (bytes, offer) in sizes_and_offers(plan) {
-                // What was recorded is played to its end, and some time is left for what is under way then.
+                // A recorded load is played to its end, with some time for the messages that are then in
+                // flight.
                 let seconds = offer.span().map_or(plan.settings.seconds, |span| span + plan.settings.seconds);
                 let ring = Ring { token: plan.settings.token(), seconds, bytes, offer };
                 let doing = format!("ring, {bytes} bytes, {}", offer.name());
@@ -49,7 +50,7 @@ pub(super) fn measure(team: &mut Team<'_, '_>) -> Result<(), Error> {
     Ok(())
 }
 
-/// Each size under each load; a ring without messages and a recorded load have no sizes.
+/// Returns each size with each load. An idle ring and a recorded load have no sizes.
 pub(super) fn sizes_and_offers(plan: &Plan) -> Vec<(usize, &Offer)> {
     let mut all = Vec::new();
     for offer in &plan.offers {
@@ -63,7 +64,7 @@ pub(super) fn sizes_and_offers(plan: &Plan) -> Vec<(usize, &Offer)> {
     all
 }
 
-/// A ring that is measured once.
+/// The parameters of one run of a ring.
 pub(super) struct Ring<'a> {
     pub(super) token: Duration,
     pub(super) seconds: f64,
@@ -71,7 +72,7 @@ pub(super) struct Ring<'a> {
     pub(super) offer: &'a Offer,
 }
 
-/// A ring that was not made in the time for it: how each node stood at the end.
+/// The error for a ring that did not form in time, with the final status of each node.
 #[derive(Debug)]
 pub(super) struct Unmade {
     after: Duration,
@@ -89,8 +90,8 @@ impl From<Unmade> for Error {
     }
 }
 
-/// Has all nodes turn, until each has measured; then stops them. Where they have not found each other in the time for it, answers how
-/// far they came.
+/// Runs the ring on all nodes until each has measured, and then stops them. The inner error means that they
+/// did not find each other within `finding`.
 pub(super) fn turn(
     crew: &mut Crew,
     settings: &Settings,
@@ -118,7 +119,7 @@ pub(super) fn turn(
     Ok(results.into_iter().collect::<Option<_>>().ok_or(Unmade { after: finding, nodes }))
 }
 
-/// Has one node turn.
+/// Starts the ring on one node.
 pub(super) fn start(crew: &mut Crew, settings: &Settings, ring: &Ring<'_>, own: NodeId) -> Result<(), Error> {
     let load = RingLoad {
         own,
@@ -134,13 +135,13 @@ pub(super) fn start(crew: &mut Crew, settings: &Settings, ring: &Ring<'_>, own: 
     crew.order(own, &Order::Ring(Box::new(load)))
 }
 
-/// Microseconds of the wall clock: no ring of before had a higher number.
+/// Returns the wall clock in microseconds, which is higher than the number of any earlier ring.
 fn epoch() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_micros()).unwrap_or_default()
 }
 
-/// Stops all nodes. Answers how each stood.
+/// Stops all nodes, and returns the status of each.
 pub(super) fn stop(crew: &mut Crew) -> Result<Vec<Option<Standing>>, Error> {
     let nodes = crew.count();
     (0..nodes).try_for_each(|node| crew.order(node, &Order::Stop))?;
@@ -173,11 +174,12 @@ fn run(results: &[RingResult], offer: &Offer) -> Run {
     let mut run = Run::default();
     let rotation = together(|result| &result.rotation);
     let holding = together(|result| &result.holding);
-    // In a rotation each node holds the token once; what is left of it is the wire's, with the kernels' and devices' work for it.
+    // In a rotation each node holds the token once. The rest of the time belongs to the wire, the kernels and
+    // the devices.
     if let (Some(rotation), Some(holding)) = (&rotation, &holding) {
         run.put("wire_share", (1.0 - holding.mean * count / rotation.mean).max(0.0));
     }
-    // Of corosync there is but the count of tokens, so that the mean is the same thing for all rings.
+    // corosync reports only the number of tokens, so the mean is computed from that for all rings.
     let rotations = sum(&|result| result.tally.tokens as f64);
     run.put("rotation_mean_us", sum(&|result| result.seconds) * 1e6 / rotations);
     run.put_quantiles("rotation", rotation);
@@ -191,7 +193,8 @@ fn run(results: &[RingResult], offer: &Offer) -> Run {
         run.quantiles.insert("rtt".to_owned(), round);
     }
     let delivered = sum(&|result| result.messages as f64);
-    // Where the first node alone listens, it alone is counted; a node that listens and hears nothing counts like any.
+    // If only the first node listens, only it is counted. A node that listens and receives nothing counts
+    // like any other.
     let flaws: Vec<Flaws> = results.iter().filter_map(|result| result.flaws).collect();
     let hear = if *offer == Offer::FloodOne && !flaws.is_empty() { 1.0 } else { count };
     run.put("received", delivered / hear);

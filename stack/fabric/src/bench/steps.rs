@@ -1,4 +1,4 @@
-//! How far a bench is, and how long the rest is likely to take.
+//! Tracks the progress of a benchmark, and estimates the remaining time.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -10,10 +10,10 @@ use crate::device::Device;
 use crate::load::Offer;
 use crate::transport::{Kind, Waiting};
 
-/// Seconds that a transport takes to be opened and linked, and a ring to be made.
+/// The seconds that it takes to open and link a transport, and to form a ring.
 const LINKING: f64 = 0.4;
 
-/// What is measured of each transport, in this order.
+/// A stage of measuring a transport. The stages run in this order.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Stage {
     First,
@@ -23,17 +23,17 @@ pub(super) enum Stage {
     Detection,
 }
 
-/// What is left of a stage.
+/// The expected remaining time of one stage.
 #[derive(Debug)]
 struct Budget {
     of: (Kind, Waiting, Stage),
-    /// Seconds that it is expected to take.
+    /// The remaining seconds.
     left: f64,
-    /// Seconds of one of its steps.
+    /// The seconds of one step.
     step: f64,
 }
 
-/// All that is left.
+/// The expected remaining times of all stages.
 #[derive(Debug)]
 struct Budgets {
     all: Vec<Budget>,
@@ -95,9 +95,9 @@ impl Budgets {
         self.all.retain(|budget| !is_over(budget.of));
     }
 
-    /// How long the rest takes, if it goes on as it went so far.
+    /// Estimates the remaining time from the pace so far.
     fn rest(&self, elapsed: f64) -> Duration {
-        /// Fewer seconds say nothing of the pace.
+        /// The number of seconds that must have passed before the pace means anything.
         const ENOUGH: f64 = 5.0;
         let left = self.left();
         let done = self.total - left;
@@ -112,13 +112,13 @@ fn count(steps: usize) -> f64 {
 }
 
 impl Plan {
-    /// How long the bench is likely to take on a machine that has nothing else to do.
+    /// Returns how long the benchmark is likely to take on an idle machine.
     #[must_use]
     pub fn expected(&self) -> Duration {
         Budgets::of(self).rest(0.0)
     }
 
-    /// How much of it the first answer takes. `None`: there is none before the end.
+    /// Returns how long the first result is likely to take, or `None` if there is none before the end.
     #[must_use]
     pub fn expected_first(&self) -> Option<Duration> {
         let mut budgets = Budgets::of(self);
@@ -126,7 +126,8 @@ impl Plan {
         (self.parts.timeout && !self.is_quick()).then(|| budgets.rest(0.0))
     }
 
-    /// Whether the machine may have what the transport needs. What other machines have is not known.
+    /// Returns whether the nodes may have what the transport needs. For other machines that is unknown, so it
+    /// is assumed.
     fn may_have(&self, kind: Kind) -> bool {
         let is_here = !matches!(self.nodes, Nodes::There(_));
         let is_missing = kind.is_rdma() && is_here && Device::all(Path::new("/")).is_empty()
@@ -135,7 +136,7 @@ impl Plan {
     }
 }
 
-/// The steps of a bench, as they are shown.
+/// A tracker that reports each step of a benchmark to its observer.
 pub(super) struct Steps<'w> {
     pub(super) watcher: &'w mut dyn Watcher,
     budgets: Budgets,
@@ -148,12 +149,12 @@ impl<'w> Steps<'w> {
         Self { watcher, budgets: Budgets::of(plan), stage: Stage::First, started: Instant::now() }
     }
 
-    /// What follows belongs to this stage.
+    /// Starts a stage.
     pub(super) fn enter(&mut self, stage: Stage) {
         self.stage = stage;
     }
 
-    /// The next step of a transport.
+    /// Starts the next step of a transport.
     pub(super) fn begin(&mut self, kind: Kind, waiting: Waiting, doing: &str) {
         let elapsed = self.started.elapsed().as_secs_f64();
         let rest = self.budgets.rest(elapsed);
@@ -162,13 +163,13 @@ impl<'w> Steps<'w> {
         self.budgets.step((kind, waiting, self.stage));
     }
 
-    /// The stage of a transport took fewer steps than expected.
+    /// Ends the stage of a transport, which may have taken fewer steps than expected.
     pub(super) fn end_stage(&mut self, kind: Kind, waiting: Waiting) {
         let over = (kind, waiting, self.stage);
         self.budgets.drop_all(|of| of == over);
     }
 
-    /// A transport is not measured any further.
+    /// Drops all remaining stages of a transport.
     pub(super) fn end_transport(&mut self, kind: Kind, waiting: Waiting) {
         self.budgets.drop_all(|of| (of.0, of.1) == (kind, waiting));
     }
@@ -187,7 +188,7 @@ mod tests {
         let mut budgets = Budgets { all, total: 120.0 };
         assert_eq!(budgets.rest(0.0), Duration::from_secs(120));
         (0..3).for_each(|_| budgets.step(UDP));
-        // Thirty seconds of work took a minute: the rest takes twice as long as expected, too.
+        // Thirty seconds of work took a minute, so the rest also takes twice as long as expected.
         assert_eq!(budgets.rest(60.0), Duration::from_secs(180));
         budgets.drop_all(|of| of == TCP);
         assert!(budgets.rest(60.0) < Duration::from_secs(60));

@@ -1,4 +1,5 @@
-//! The nodes at work on a plan. A transport that fails is noted in the report, and the others go on.
+//! Runs the measurements of a plan on the nodes. A transport that fails is noted in the report, and the
+//! others continue.
 
 use super::Plan;
 use super::report::Report;
@@ -6,10 +7,10 @@ use super::steps::Steps;
 use crate::crew::{Crew, Nodes};
 use crate::transport::{Error, Kind, Waiting};
 
-/// A transport that has failed so often is not tried again: each time may take a minute.
+/// The number of failures after which a transport is not tried again. Each may take a minute.
 const ENOUGH: usize = 3;
 
-/// The nodes, and what they have found so far.
+/// A running benchmark: its plan, its nodes, and its report so far.
 pub(super) struct Team<'a, 'b> {
     pub(super) plan: &'a Plan,
     pub(super) crew: Crew,
@@ -19,10 +20,10 @@ pub(super) struct Team<'a, 'b> {
 }
 
 impl<'a, 'b> Team<'a, 'b> {
-    /// Starts or reaches the nodes.
+    /// Starts the nodes, or connects to them.
     ///
     /// # Errors
-    /// One cannot be started or reached.
+    /// A node cannot be started or reached.
     pub(super) fn assemble(
         plan: &'a Plan,
         nodes: Nodes,
@@ -32,10 +33,11 @@ impl<'a, 'b> Team<'a, 'b> {
         Ok(Self { plan, crew: Crew::assemble(&nodes)?.until(plan.stop.clone()), report, steps, nodes })
     }
 
-    /// Does something over a transport. `None`: it was not done, and the report says why; the nodes are new ones then.
+    /// Runs a measurement over a transport. If it fails, the report gets the reason, the nodes are replaced,
+    /// and the result is `None`.
     ///
     /// # Errors
-    /// There are no new nodes.
+    /// The nodes cannot be replaced.
     pub(super) fn attempt<T>(
         &mut self,
         kind: Kind,
@@ -56,26 +58,28 @@ impl<'a, 'b> Team<'a, 'b> {
         };
         let tested = self.report.tested(kind, waiting);
         match error {
-            // Once it was linked, there was a device.
+            // If it was linked before, the device exists.
             Error::NoDevice(why) if tested.limits.is_none() => {
                 tested.unavailable = Some(why);
                 return Ok(None);
             }
             error => tested.troubles.push(format!("{doing}: {error}")),
         }
-        // Whoever did not answer may do so later, and a node serves one bench at a time.
+        // The old nodes must go first: one that did not answer may answer later, and a node serves one
+        // benchmark at a time.
         self.crew.disband();
         self.crew = Crew::assemble(&self.nodes)?.until(self.plan.stop.clone());
         Ok(None)
     }
 
-    /// Links a transport on all nodes. Answers whether messages of so many bytes fit.
+    /// Links a transport on all nodes. Returns whether it can carry messages of this size.
     ///
     /// # Errors
     /// There is no device for it, or a node failed.
     pub(super) fn link(&mut self, kind: Kind, waiting: Waiting, message: usize) -> Result<bool, Error> {
         let linked = self.crew.link(kind, waiting, message, self.plan.device.as_deref())?;
-        // At once: nodes that are new have not told of their machines, and what is emulated must be known to be.
+        // This must happen now: new nodes describe their machines only when they link, and emulated results
+        // must be marked.
         self.report.saw(&self.crew);
         let tested = self.report.tested(kind, waiting);
         tested.limits = Some(linked.limits);

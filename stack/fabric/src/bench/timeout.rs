@@ -1,4 +1,4 @@
-//! The lowest token timeout at which no node is taken for failed that has not failed.
+//! Searches for the lowest token timeout at which no healthy node is declared failed.
 
 use std::time::Duration;
 
@@ -10,38 +10,39 @@ use crate::transport::{Error, Kind, Waiting};
 
 /// A timeout that no gap between tokens reaches.
 const NONE: Duration = Duration::from_secs(10);
-/// Where the search begins, above the longest gap.
+/// The factor above the longest gap at which the search begins.
 const MARGIN: f64 = 1.25;
-/// How much higher the next is if one does not hold.
+/// The factor by which a timeout is raised when it does not hold.
 pub(super) const STEP: f64 = 1.5;
 
-/// How thorough a search is.
+/// The numbers of runs that decide how thorough a search is.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Effort {
-    /// Runs that show how long the token stays away at all.
+    /// The number of runs that measure the longest gap between tokens.
     looks: usize,
-    /// Runs in which a timeout has to hold.
+    /// The number of runs in which a timeout has to hold.
     runs: usize,
-    /// Whether it has to hold in as many further runs when it is known to be the lowest: of many that are tried, one holds by luck
-    /// sooner or later.
+    /// Whether the lowest timeout has to hold in a second series of runs. Among many that are tried, one will
+    /// hold by luck.
     again: bool,
     /// How long the nodes may take to find each other.
     finding: Duration,
 }
 
-/// For the first answer.
+/// The effort for the first result.
 pub(super) const FIRST: Effort = Effort { looks: 1, runs: 3, again: false, finding: Duration::from_secs(5) };
-/// For the final one.
+/// The effort for the final result.
 pub(super) const FULL: Effort = Effort { looks: 3, runs: 10, again: true, finding: Duration::from_secs(15) };
 
 impl Effort {
-    /// How many runs a search usually takes: one timeout that holds, half of it that does not, and one that is too low or too high.
+    /// Returns the usual number of runs of a search: one timeout that holds, half of it that does not, and
+    /// one that is too low or too high.
     pub(super) fn trials(self) -> usize {
         self.looks + self.runs * if self.again { 4 } else { 2 }
     }
 }
 
-/// A quick search for each transport, in the first way of waiting.
+/// Does a quick search for each transport, with the first way of waiting.
 pub(super) fn first(team: &mut Team<'_, '_>) -> Result<(), Error> {
     let Some(waiting) = team.plan.waitings.first().copied() else { return Ok(()) };
     for kind in &team.plan.kinds {
@@ -50,7 +51,7 @@ pub(super) fn first(team: &mut Team<'_, '_>) -> Result<(), Error> {
     Ok(())
 }
 
-/// The thorough search. What the quick one found some minutes before widens its interval.
+/// Does the thorough search. The result of the quick one, some minutes earlier, widens its interval.
 pub(super) fn measure(team: &mut Team<'_, '_>, kind: Kind, waiting: Waiting) -> Result<(), Error> {
     find(team, kind, waiting, FULL)
 }
@@ -74,7 +75,7 @@ fn find(team: &mut Team<'_, '_>, kind: Kind, waiting: Waiting, effort: Effort) -
         .run()
     });
     let tested = team.report.tested(kind, waiting);
-    // A search that was interrupted does not replace one that came to its end.
+    // An interrupted search does not replace a complete one.
     if let Some(found) = found.filter(|found| !found.unfinished || tested.timeout.is_none()) {
         tested.timeout = Some(found.after(tested.timeout.as_ref()));
     }
@@ -82,17 +83,17 @@ fn find(team: &mut Team<'_, '_>, kind: Kind, waiting: Waiting, effort: Effort) -
     ended.map(|_| ())
 }
 
-/// What a run with some token timeout showed.
+/// The result of one run with some token timeout.
 #[derive(Clone, Copy, Debug)]
 struct Trial {
-    /// The longest time from token to token.
+    /// The longest time between two tokens.
     gap: Duration,
-    /// Whether a node was taken for failed.
+    /// Whether a node was declared failed.
     failed: bool,
 }
 
-/// A run under the heaviest load of the plan: as many messages as go, of the middle size. Nodes that do not even find each other have
-/// taken each other for failed.
+/// Does one run under the heaviest load of the plan: a flood of messages of the middle size. Nodes that do
+/// not even find each other count as declared failed.
 fn trial(
     team: &mut Team<'_, '_>,
     kind: Kind,
@@ -117,15 +118,16 @@ fn trial(
     })
 }
 
+/// The state of one search for the lowest safe timeout.
 struct Search<'a> {
     effort: Effort,
-    /// The shortest timeout that the transport takes. The kernel's own timers are not finer than 1 ms.
+    /// The shortest timeout that the transport accepts. The kernel's own timers are not finer than 1 ms.
     least: Duration,
-    /// Seconds of a run.
+    /// The duration of a run in seconds.
     seconds: f64,
     run: &'a mut dyn FnMut(Duration, &str) -> Result<Trial, Error>,
     tried: Vec<(f64, usize, usize)>,
-    /// The lowest that has held so far.
+    /// The lowest timeout that has held so far.
     found: &'a mut Option<SafeTimeout>,
 }
 
@@ -142,7 +144,7 @@ impl Search<'_> {
                 continue;
             }
             self.holds(timeout, longest, None, true);
-            // What holds at half its length is not the lowest.
+            // A timeout is not the lowest if half of it also holds.
             let half = (timeout / 2).max(self.least);
             let half_failed =
                 if half < timeout { Some(self.failures(half, self.effort.runs)?) } else { None };
@@ -158,7 +160,7 @@ impl Search<'_> {
         }
     }
 
-    /// In how many runs the timeout fails; after `enough` of them it is known.
+    /// Returns the number of runs in which the timeout fails, and stops after `enough` failures.
     fn failures(&mut self, timeout: Duration, enough: usize) -> Result<usize, Error> {
         let milliseconds = timeout.as_secs_f64() * 1e3;
         let mut failed = 0;
@@ -193,7 +195,8 @@ mod tests {
 
     const LEAST: Duration = Duration::from_millis(1);
 
-    /// A search on a ring whose token stays away for these times in turn, again and again; it is interrupted after so many runs.
+    /// Searches on a simulated ring whose gaps between tokens repeat these times. It is interrupted after
+    /// `runs` runs.
     fn search(effort: Effort, gaps_ms: &[u64], runs: usize) -> Option<SafeTimeout> {
         let mut found = None;
         let mut count = 0;
@@ -225,7 +228,7 @@ mod tests {
             assert!((found.milliseconds - 50.0).abs() < 1e-9, "{found:?}");
             let (low, high) = found.interval();
             assert!(low <= 25.0 && high >= 50.0 && high / low < 5.0, "{found:?}");
-            // Three runs say less than twenty.
+            // Three runs give a wider interval than twenty.
             assert_eq!(high > 60.0, !effort.again, "{found:?}");
             assert!(found.half_failed.is_some_and(|failed| failed > 0) && !found.unfinished);
         }
@@ -233,7 +236,7 @@ mod tests {
 
     #[test]
     fn a_first_look_that_was_too_long_is_corrected() {
-        // Something disturbed the first look.
+        // The first measurement was disturbed.
         let gaps: Vec<u64> = std::iter::once(400).chain(std::iter::repeat_n(10, 500)).collect();
         let found = search(FIRST, &gaps, usize::MAX).unwrap();
         assert!((10.0..40.0).contains(&found.milliseconds), "{found:?}");

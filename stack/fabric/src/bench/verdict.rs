@@ -1,4 +1,5 @@
-//! What a report means for a cluster: how soon it may call a node failed over each transport, and which differences are real.
+//! Summarizes a report for a cluster: how soon it may declare a node failed over each transport, and which
+//! differences are real.
 
 use std::time::Duration;
 
@@ -6,41 +7,41 @@ use super::report::{SafeTimeout, Tested};
 use crate::ring::Timeouts;
 use crate::transport::Kind;
 
-/// A figure with the interval in which it was seen.
+/// A measured value with its interval.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Estimate {
-    /// The figure.
+    /// The value.
     pub value: f64,
-    /// The least that it may be.
+    /// The lower bound.
     pub low: f64,
-    /// The greatest.
+    /// The upper bound.
     pub high: f64,
 }
 
-/// How two estimates differ.
+/// The difference between two estimates.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Difference {
-    /// The first is less, by this.
+    /// The first is less by this amount.
     Less(Estimate),
-    /// The first is more, by this.
+    /// The first is greater by this amount.
     More(Estimate),
     /// Their intervals overlap.
     Noise,
 }
 
-/// What a transport gives a cluster.
+/// The summary of one transport: its safe token timeout, and the time that it needs to exclude a failed node.
 #[derive(Clone, Copy, Debug)]
 pub struct Headline<'a> {
-    /// The transport, in the way of waiting that serves it best.
+    /// The results of the transport, with its best way of waiting.
     pub tested: &'a Tested,
     /// The lowest token timeout that was safe, in milliseconds.
     pub timeout_ms: Estimate,
-    /// With that timeout, a failed node is out of the ring after this at most, in milliseconds.
+    /// The longest time until a failed node is out of the ring with that timeout, in milliseconds.
     pub out_after_ms: Estimate,
 }
 
 impl Estimate {
-    /// How it differs from another.
+    /// Returns how it differs from another estimate.
     #[must_use]
     pub fn beside(self, other: Self) -> Difference {
         let by = |more: Self, less: Self| Self {
@@ -67,8 +68,8 @@ impl SafeTimeout {
     }
 }
 
-/// A headline for each transport with a safe timeout, in their order. Of several ways of waiting it is the first that was measured,
-/// unless another is better beyond the noise.
+/// Returns a summary for each transport that has a safe timeout, in their order. It uses the first way of
+/// waiting that was measured, unless another is better by more than the noise.
 #[must_use]
 pub fn headlines<'a>(measured: &[&'a Tested]) -> Vec<Headline<'a>> {
     let mut all: Vec<Headline<'a>> = Vec::new();
@@ -88,18 +89,18 @@ pub fn headlines<'a>(measured: &[&'a Tested]) -> Vec<Headline<'a>> {
     all
 }
 
-/// What the others are compared with: plain IP, as clusters use it.
+/// The transports that the others are compared with: plain IP, as clusters use it.
 pub(super) const PLAIN_IP: [Kind; 3] = [Kind::Udp, Kind::Multicast, Kind::Tcp];
 
 impl<'a> Headline<'a> {
-    /// The headline of plain IP among these.
+    /// Finds the summary of plain IP among these.
     #[must_use]
     pub fn of_plain_ip(all: &[Self]) -> Option<Self> {
         PLAIN_IP.iter().find_map(|kind| all.iter().find(|headline| headline.tested.kind == *kind)).copied()
     }
 }
 
-/// The token's timeout, and the time for a consensus.
+/// Returns the token timeout plus the time for a consensus.
 fn out_after(timeout_ms: f64) -> f64 {
     let timeouts = Timeouts::of_token(Duration::from_secs_f64(timeout_ms.max(0.0) / 1e3));
     (timeouts.token + timeouts.consensus).as_secs_f64() * 1e3
@@ -135,7 +136,7 @@ mod tests {
         ];
         let headlines = headlines(&all.iter().collect::<Vec<_>>());
         let [udp, rc] = &headlines[..] else { panic!("{headlines:?}") };
-        // The same command gave 148 ms, then 92 ms: that is noise.
+        // The same command gave 148 ms and then 92 ms, which is noise.
         assert_eq!((udp.tested.waiting, rc.tested.waiting), (Waiting::Events, Waiting::Polled));
         assert_eq!(Headline::of_plain_ip(&headlines).unwrap().tested.kind, Kind::Udp);
         assert!((rc.out_after_ms.value - 22.0).abs() < 1e-6, "{rc:?}");

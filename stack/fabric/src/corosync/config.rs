@@ -1,4 +1,4 @@
-//! corosync.conf(5).
+//! Writes corosync.conf(5) for the nodes of a ring.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -8,7 +8,7 @@ use crate::transport::Error;
 
 use super::{milliseconds, nodeid};
 
-/// What totem's packets go by.
+/// The transport of corosync's totem packets.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Wire {
     /// Kronosnet.
@@ -17,7 +17,7 @@ pub(super) enum Wire {
     Udpu,
 }
 
-/// A configuration, the same on all nodes.
+/// A configuration of corosync, which is the same on all nodes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Config<'a> {
     pub(super) wire: Wire,
@@ -29,7 +29,7 @@ pub(super) struct Config<'a> {
 
 impl Config<'_> {
     /// # Errors
-    /// corosync would not take it: what, and what it takes.
+    /// corosync would refuse it. The error says what corosync accepts.
     pub(super) fn check(&self) -> Result<(), Error> {
         let least = crate::transport::Kind::CorosyncKnet.least_token();
         if self.token < least {
@@ -54,10 +54,11 @@ impl fmt::Display for Config<'_> {
             Wire::Knet => writeln!(f, "    transport: knet\n    crypto_cipher: none\n    crypto_hash: none")?,
             Wire::Udpu => writeln!(f, "    transport: udpu")?,
         }
-        // With a coefficient it would be longer with each node.
+        // With a coefficient, the timeout would grow with each node.
         writeln!(f, "    token: {}\n    token_coefficient: 0\n}}", milliseconds(self.token))?;
         writeln!(f, "quorum {{\n    provider: corosync_votequorum\n}}")?;
-        // As our own nodes run. In a user namespace buffers cannot be as large as knet asks for.
+        // This matches how our own nodes run. In a user namespace, buffers cannot be as large as knet asks
+        // for.
         writeln!(f, "system {{\n    sched_rr: no\n    allow_knet_handle_fallback: yes\n}}")?;
         writeln!(f, "logging {{\n    to_stderr: yes\n    to_syslog: no\n    to_logfile: no\n}}")?;
         writeln!(f, "nodelist {{")?;
@@ -80,7 +81,7 @@ mod tests {
     use crate::Namespaces;
     use std::time::Duration;
 
-    /// `section.key` of each line, and its value.
+    /// Returns `section.key` and the value of each line.
     fn read(text: &str) -> Vec<(String, String)> {
         let mut sections: Vec<&str> = Vec::new();
         let mut all = Vec::new();

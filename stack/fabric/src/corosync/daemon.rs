@@ -1,4 +1,4 @@
-//! A node's corosync: the process, and what it tells of itself.
+//! Starts the corosync process of a node, and reads its statistics.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,19 +12,19 @@ use crate::transport::Error;
 
 use super::config::Config;
 
-/// Its one place for its configuration.
+/// The only place where corosync looks for its configuration.
 const CONFIG: &str = "/etc/corosync/corosync.conf";
-/// What it says of what goes wrong. The folder is the node's own.
+/// The log of corosync. The folder is private to the node.
 const LOG: &str = "/run/fencelab-corosync.log";
-/// Where it shares memory with its clients.
+/// The folder in which corosync shares memory with its clients.
 const SHARED: &str = "/dev/shm";
-/// Lines of the log that an error tells.
+/// The number of log lines that an error quotes.
 const TOLD: usize = 3;
 
-/// Where corosync is installed.
+/// Returns the path of the corosync program.
 ///
 /// # Errors
-/// It is not.
+/// It is not installed.
 pub(super) fn program() -> Result<PathBuf, Error> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&path)
@@ -36,17 +36,17 @@ pub(super) fn program() -> Result<PathBuf, Error> {
         })
 }
 
-/// The process. It ends with this.
+/// A running corosync process, which is killed when this is dropped.
 pub(super) struct Daemon {
     child: Child,
     stats: Option<cmap::Handle>,
 }
 
 impl Daemon {
-    /// Starts it. It may not be ready yet when this returns.
+    /// Starts corosync. It may not be ready yet when this returns.
     ///
     /// # Errors
-    /// It would not take the configuration, or the system refuses.
+    /// The configuration is invalid, or the system refuses.
     pub(super) fn start(config: &Config<'_>) -> Result<Self, Error> {
         config.check()?;
         forget_others()?;
@@ -64,7 +64,7 @@ impl Daemon {
     }
 
     /// # Errors
-    /// It has ended: with what it said last.
+    /// corosync has ended. The error quotes its last log lines.
     pub(super) fn check(&mut self) -> Result<(), Error> {
         let Some(status) = self.child.try_wait().map_err(Error::system("corosync"))? else { return Ok(()) };
         let log = fs::read_to_string(LOG).unwrap_or_default();
@@ -73,12 +73,12 @@ impl Daemon {
         Err(Error::Unfit(format!("corosync has ended, {status}: {last}")))
     }
 
-    /// What its threads have used of processors so far.
+    /// Returns the processor time that its threads have used so far.
     pub(super) fn usage(&self) -> Usage {
         let process = Path::new("/proc").join(self.child.id().to_string());
         let mut usage = Usage::default();
         let mut nanoseconds = 0_u64;
-        // A thread may end while it is looked at: then it has used nothing worth telling.
+        // A thread may end while it is read. It has then used too little to matter.
         for thread in fs::read_dir(process.join("task")).into_iter().flatten().flatten() {
             let read = |file: &str| fs::read_to_string(thread.path().join(file)).unwrap_or_default();
             let field =
@@ -97,10 +97,10 @@ impl Daemon {
         Usage { user: used * (1.0 - share), system: used * share, ..usage }
     }
 
-    /// What its ring has done so far (cmap_keys(7), stats.srp).
+    /// Returns the statistics of its ring (cmap_keys(7), stats.srp).
     ///
     /// # Errors
-    /// It does not say.
+    /// corosync does not answer.
     pub(super) fn tally(&mut self) -> Result<Tally, Error> {
         let failed = |error| Error::Unfit(format!("corosync's statistics (cmap): {error}"));
         let handle = match &self.stats {
@@ -116,7 +116,7 @@ impl Daemon {
             ["operational_token_lost", "gather_token_lost", "commit_token_lost", "recovery_token_lost"];
         Ok(Tally {
             tokens: of("orf_token_rx")?,
-            // It counts none.
+            // corosync does not count these.
             token_retransmits: 0,
             token_losses: losses.into_iter().map(of).sum::<Result<u64, Error>>()?,
             sent: of("mcast_tx")?,
@@ -131,15 +131,15 @@ impl Daemon {
 
 impl Drop for Daemon {
     fn drop(&mut self) {
-        // Before its server ends, the client must.
+        // The client must end before its server.
         self.stats = None;
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
-/// The kernel's share of the processor time in stat (proc_pid_stat(5): utime and stime are the fields 14 and 15, the name before them
-/// may hold anything).
+/// Returns the kernel's share of the processor time in a `stat` file. utime and stime are the fields 14 and
+/// 15, and the name before them may hold anything (proc_pid_stat(5)).
 fn kernel_share(stat: &str) -> f64 {
     let after = stat.rsplit_once(')').map_or("", |(_, after)| after);
     let mut fields = after.split_whitespace().skip(11).map_while(|field| field.parse::<f64>().ok());
@@ -148,7 +148,7 @@ fn kernel_share(stat: &str) -> f64 {
     if user + system > 0.0 { system / (user + system) } else { 0.0 }
 }
 
-/// A corosync that was killed has left memory behind, which nobody else would free.
+/// Removes the shared memory that a killed corosync has left behind, which nothing else would free.
 fn forget_others() -> Result<(), Error> {
     for entry in fs::read_dir(SHARED).map_err(Error::system(SHARED))?.flatten() {
         if entry.file_name().to_string_lossy().starts_with("qb-") {

@@ -1,4 +1,4 @@
-//! A closed process group of corosync's (cpg_overview(3)).
+//! Sends and receives through a closed process group of corosync (cpg_overview(3)).
 
 use std::cell::RefCell;
 use std::os::fd::OwnedFd;
@@ -14,16 +14,16 @@ use crate::transport::Error;
 
 use super::message::{self, Flaw, Header};
 
-/// The load's.
+/// The name of the load's group.
 const NAME: &str = "fencelab";
-/// So many are taken at once, so that who listens comes to speak, too.
+/// The number of events that are received at once, so that the node also gets to send.
 const AT_ONCE: usize = 64;
 
-/// What came.
+/// An event of the group: a message, or a change of its members.
 #[derive(Debug)]
 pub(super) enum Heard {
     Message {
-        /// corosync's number of the sender.
+        /// corosync's id of the sender.
         from: u32,
         at: u64,
         bytes: usize,
@@ -31,15 +31,15 @@ pub(super) enum Heard {
     },
     Members {
         at: u64,
-        /// corosync's numbers.
+        /// corosync's ids of the members.
         members: Vec<u32>,
-        /// Whether nothing more has happened than that a node wanted no more of it.
+        /// Whether the only change is that a node has left the group on purpose.
         is_leave: bool,
     },
 }
 
 thread_local! {
-    // The library's callbacks are functions without a place of their own. They run in the thread that dispatches.
+    // The library's callbacks take no context. They run in the thread that dispatches.
     static HEARD: RefCell<Vec<Heard>> = const { RefCell::new(Vec::new()) };
 }
 
@@ -55,17 +55,17 @@ fn change(_: &Handle, _: &str, members: Vec<Address>, left: Vec<Address>, joined
     HEARD.with_borrow_mut(|all| all.push(Heard::Members { at: measure::now(), members, is_leave }));
 }
 
-/// A member of the group.
+/// This node's membership in the group.
 pub(super) struct Group {
     handle: Handle,
     events: OwnedFd,
 }
 
 impl Group {
-    /// Joins, where corosync is ready; `None`: it is not yet.
+    /// Joins the group. Returns `None` if corosync is not ready yet.
     ///
     /// # Errors
-    /// It refuses, or the kernel does.
+    /// corosync or the kernel refuses.
     pub(super) fn join() -> Result<Option<Self>, Error> {
         HEARD.with_borrow_mut(Vec::clear);
         let model = ModelData::ModelV1(Model1Data {
@@ -74,7 +74,7 @@ impl Group {
             confchg_fn: Some(change),
             totem_confchg_fn: None,
         });
-        // Until it listens there is nobody to connect to, and in the beginning it puts everyone off.
+        // There is no server until corosync listens, and at first it answers "try again".
         let Ok(handle) = cpg::initialize(&model, 0) else { return Ok(None) };
         match cpg::join(&handle, NAME) {
             Ok(()) => {}
@@ -82,27 +82,27 @@ impl Group {
             Err(error) => return Err(failed("join", error)),
         }
         let raw = cpg::fd_get(&handle).map_err(|error| failed("fd_get", error))?;
-        // The library gives the bare number of its socket; a copy made through the process can be owned, and so be waited for.
+        // The library gives only the number of its socket. A duplicate can be owned, and therefore polled.
         let own = pidfd_open(getpid(), PidfdFlags::empty())
             .and_then(|process| pidfd_getfd(process, raw, PidfdGetfdFlags::empty()));
         let events = own.map_err(Error::system("the socket of CPG (pidfd_getfd(2), Linux 5.6)"))?;
         Ok(Some(Self { handle, events }))
     }
 
-    /// Hears nothing from now on. Answers whether corosync took it: if not, it is to be told again.
+    /// Leaves the group. Returns whether corosync accepted that; if not, call it again.
     ///
     /// # Errors
     /// corosync failed.
     pub(super) fn leave(&self) -> Result<bool, Error> {
         match cpg::leave(&self.handle, NAME) {
             Ok(()) => Ok(true),
-            // So it answers as long as the join before is not heard by all.
+            // corosync answers this until all nodes have seen the earlier join.
             Err(CsError::CsErrTryAgain | CsError::CsErrBusy) => Ok(false),
             Err(error) => Err(failed("leave", error)),
         }
     }
 
-    /// Says something to all, in the order in which all hear it (agreed). Answers whether corosync took it: if not, it has enough to do.
+    /// Sends a message to all nodes in agreed order. Returns false if corosync is too busy to accept it.
     ///
     /// # Errors
     /// corosync failed.
@@ -114,7 +114,7 @@ impl Group {
         }
     }
 
-    /// What has come, some of it at a time.
+    /// Returns a batch of the events that have arrived.
     ///
     /// # Errors
     /// corosync failed.
@@ -132,7 +132,7 @@ impl Group {
         Ok(HEARD.with_borrow_mut(std::mem::take))
     }
 
-    /// Waits until something comes, for so long at most.
+    /// Waits for an event, for at most `patience`.
     ///
     /// # Errors
     /// The kernel refuses.

@@ -1,27 +1,28 @@
-//! A message of the load, by which its receiver sees when it was due and whether it is whole.
+//! The messages of the load. Their header lets the receiver see when a message was due and whether it is
+//! intact.
 
-/// Before the payload stand, little-endian: number (8 bytes), when it was due by the first node's clock (8, nanoseconds), length of it
-/// all (4), CRC-32 of all the rest (4).
+/// The length of the header. Its fields are little-endian: the number (8 bytes), the due time in nanoseconds
+/// of the first node's clock (8), the total length (4), and the CRC-32 of everything else (4).
 pub(super) const HEADER: usize = 24;
 const CRC: std::ops::Range<usize> = 20..24;
 
-/// What a message says of itself.
+/// The header of a message: its number and its due time.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) struct Header {
-    /// The first of a sender is 0.
+    /// The number of the message among those of its sender, from 0.
     pub(super) number: u64,
     /// When it was due, in nanoseconds.
     pub(super) born: u64,
 }
 
-/// What is wrong with a message.
+/// A defect of a received message.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Flaw {
     Length,
     Crc,
 }
 
-/// Writes a message of so many bytes; the header is the least.
+/// Writes a message of this size, or just the header if that is longer.
 pub(super) fn write(buffer: &mut Vec<u8>, header: Header, bytes: usize) {
     let bytes = bytes.max(HEADER);
     buffer.resize(bytes, 0x5A);
@@ -38,10 +39,10 @@ pub(super) fn write(buffer: &mut Vec<u8>, header: Header, bytes: usize) {
     }
 }
 
-/// Reads a message.
+/// Checks a message, and returns its header.
 ///
 /// # Errors
-/// It is not as long as it says, or not what it was.
+/// Its length or its checksum is wrong.
 pub(super) fn read(message: &[u8]) -> Result<Header, Flaw> {
     let (number, rest) = message.split_first_chunk().ok_or(Flaw::Length)?;
     let (born, rest) = rest.split_first_chunk().ok_or(Flaw::Length)?;
@@ -56,7 +57,7 @@ pub(super) fn read(message: &[u8]) -> Result<Header, Flaw> {
     Ok(Header { number: u64::from_le_bytes(*number), born: u64::from_le_bytes(*born) })
 }
 
-/// Of all but itself.
+/// Returns the checksum of everything except the checksum field.
 fn crc(message: &[u8]) -> u32 {
     let mut hasher = crc32fast::Hasher::new();
     hasher.update(message.get(..CRC.start).unwrap_or_default());

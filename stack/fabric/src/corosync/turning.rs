@@ -1,4 +1,4 @@
-//! A node's load by CPG, beside its corosync.
+//! Runs the load of one node through CPG, beside its corosync.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,34 +15,35 @@ use super::group::{Group, Heard};
 use super::message::Flaw;
 use super::voice::Voice;
 
-/// How long corosync may take until it answers.
+/// How long corosync may take to start.
 const STARTING: Duration = Duration::from_secs(20);
-/// How often it is asked until then: nothing tells when it is ready.
+/// The interval at which it is asked meanwhile, because nothing signals that it is ready.
 const ASKED_EVERY: Duration = Duration::from_millis(10);
 /// The longest sleep.
 const LONGEST: Duration = Duration::from_millis(50);
-/// The longest sleep with something to say that corosync did not take: it tells nobody when it would.
+/// The longest sleep after corosync has refused a message, because it does not signal when it has room again.
 const FULL: Duration = Duration::from_millis(1);
 
+/// The state of a load that runs on one node of a corosync ring.
 pub(super) struct Turning<'a> {
     load: &'a RingLoad,
-    // In this order they end: who speaks, the client, its server.
+    // The fields are dropped in this order: the sender, the client, and then its server.
     voice: Voice,
-    /// `None`: it listens no more.
+    /// `None` after the node has left the group.
     group: Option<Arc<Group>>,
     daemon: Daemon,
     span: Span<(Usage, Tally)>,
     result: RingResult,
     flaws: Flaws,
-    /// The number that is next of each sender.
+    /// The next expected number of each sender.
     next: BTreeMap<u32, u64>,
     is_cut: bool,
-    /// Whether it is to leave the group.
+    /// Whether the node should leave the group.
     wants_out: bool,
 }
 
 impl<'a> Turning<'a> {
-    /// Joins the group as soon as corosync lets it; `None`: it was stopped before.
+    /// Joins the group as soon as corosync allows it. Returns `None` if the load was stopped before that.
     pub(super) fn join(
         load: &'a RingLoad,
         waiting: Waiting,
@@ -77,7 +78,7 @@ impl<'a> Turning<'a> {
         }))
     }
 
-    /// Turns until it is stopped.
+    /// Runs the load until it is stopped.
     pub(super) fn run(mut self, wishes: &Wishes, tell: &mut dyn FnMut(RingEvent)) -> Result<(), Error> {
         while !wishes.is_stopped() {
             self.cut(wishes.is_cut())?;
@@ -88,12 +89,12 @@ impl<'a> Turning<'a> {
                 continue;
             };
             if self.wants_out && group.leave()? {
-                // corosync delivers to who has left as long as it is connected.
+                // corosync keeps delivering to a client that has left, as long as it is connected.
                 self.group = None;
                 continue;
             }
             let is_taken = self.voice.say(&group)?;
-            // What goes wrong with corosync goes wrong here first.
+            // A failure of corosync shows here first.
             let heard = match group.hear() {
                 Ok(heard) => heard,
                 Err(error) => return Err(self.daemon.check().err().unwrap_or(error)),
@@ -109,7 +110,7 @@ impl<'a> Turning<'a> {
         self.cut(false)
     }
 
-    /// How long nothing is to be done.
+    /// Returns how long the node may sleep.
     fn patience(&self, is_taken: bool) -> Duration {
         if !is_taken {
             return FULL;
@@ -119,7 +120,7 @@ impl<'a> Turning<'a> {
         due.map_or(LONGEST, |due| Duration::from_nanos(due.saturating_sub(now)).min(LONGEST))
     }
 
-    /// Cuts the node off, or heals that.
+    /// Cuts the node off from the network, or reconnects it.
     fn cut(&mut self, is_cut: bool) -> Result<(), Error> {
         if is_cut == self.is_cut {
             return Ok(());
@@ -128,15 +129,15 @@ impl<'a> Turning<'a> {
         namespaces::cut(is_cut)
     }
 
-    /// The first node's clock.
+    /// Converts a time to the first node's clock.
     fn common(&self, now: u64) -> u64 {
         now.saturating_add_signed(self.load.clock)
     }
 
-    /// Begins and ends what counts.
+    /// Starts and ends the measured period.
     fn mark_time(&mut self, tell: &mut dyn FnMut(RingEvent)) -> Result<(), Error> {
         let now = measure::now();
-        // The figures are asked for where they are needed only: each costs corosync some of its time.
+        // The statistics are read only when needed, because each request costs corosync time.
         if self.span.next().is_none_or(|next| now < next) {
             return Ok(());
         }
@@ -147,13 +148,13 @@ impl<'a> Turning<'a> {
         result.usage = mark.0.since(usage);
         result.tally = mark.1.since(tally);
         result.flaws = Some(self.flaws);
-        // What is offered still is not measured any more.
+        // Messages that are offered from now on are not measured.
         result.behind = self.voice.end()?;
         tell(RingEvent::Measured(Box::new(result)));
         Ok(())
     }
 
-    /// Of this process and corosync's.
+    /// Returns the usage of this process and corosync together.
     fn usage(&self) -> Usage {
         Usage::now().with(self.daemon.usage())
     }
@@ -196,7 +197,7 @@ impl<'a> Turning<'a> {
         if members.len() == self.load.nodes && !self.span.is_set() {
             let from = self.load.begin(at, &mut self.span);
             self.voice.begin(from, group);
-            // cpgbench is alone in its group: what it says is delivered to itself.
+            // cpgbench is alone in its group, so its messages are delivered only to itself.
             self.wants_out = self.load.offer == Offer::FloodOne && self.load.own != 0;
         }
         tell(RingEvent::Members { at: self.common(at), members });

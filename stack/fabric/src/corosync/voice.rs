@@ -1,4 +1,4 @@
-//! How a node says what it has to say.
+//! Sends the messages of a node's load to its corosync, from the main loop or from a thread.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,22 +11,22 @@ use crate::transport::{Error, Waiting};
 use super::group::Group;
 use super::message::{self, Header};
 
-/// So many are said at once, so that who speaks comes to listen, too.
+/// The number of messages that are sent at once, so that the node also gets to receive.
 const AT_ONCE: usize = 64;
 
-/// What there is to say.
+/// The messages that a node has yet to send.
 struct Speaker {
     source: Source,
-    /// What is to be added to this machine's clock for that of the first node, in nanoseconds.
+    /// The offset from this machine's clock to that of the first node, in nanoseconds.
     clock: i64,
-    /// Messages said so far.
+    /// The number of messages sent so far.
     said: u64,
-    /// What corosync did not take.
+    /// The message that corosync has refused.
     kept: Option<Vec<u8>>,
 }
 
 impl Speaker {
-    /// Says what is due. Answers whether corosync took all of it.
+    /// Sends the messages that are due. Returns whether corosync accepted all of them.
     fn say(&mut self, group: &Group) -> Result<bool, Error> {
         for _ in 0..AT_ONCE {
             let message = match self.kept.take() {
@@ -49,16 +49,17 @@ impl Speaker {
     }
 }
 
-/// Where it is said.
+/// The thread from which the messages are sent.
 enum Place {
-    /// Between listening.
+    /// The main loop sends them between receives.
     Here(Box<Speaker>),
-    /// By a thread that asks corosync again and again, as cpgbench's does, until it is told that it is over.
+    /// A thread of their own sends them in a busy loop, as cpgbench does, until it is stopped.
     Apart(JoinHandle<Result<Box<Speaker>, Error>>),
-    /// There is nothing to say any more.
+    /// Sending has ended.
     Nowhere,
 }
 
+/// The sending side of a node's load.
 pub(super) struct Voice {
     waiting: Waiting,
     place: Place,
@@ -71,11 +72,11 @@ impl Voice {
         Self { waiting, place: Place::Here(Box::new(speaker)), is_over: Arc::default() }
     }
 
-    /// Messages are due from then on, in nanoseconds of this machine's clock.
+    /// Starts the load at this time, in nanoseconds of this machine's clock.
     pub(super) fn begin(&mut self, at: u64, group: &Arc<Group>) {
         let Place::Here(speaker) = &mut self.place else { return };
         speaker.source.begin(at);
-        // A node without a word need not ask for one.
+        // A node that sends nothing needs no thread.
         if self.waiting == Waiting::Events || speaker.source.is_silent() {
             return;
         }
@@ -90,7 +91,7 @@ impl Voice {
         }));
     }
 
-    /// Says what is due, unless a thread does. Answers whether corosync took all of it.
+    /// Sends the messages that are due, unless a thread does. Returns whether corosync accepted all of them.
     ///
     /// # Errors
     /// corosync failed.
@@ -101,7 +102,7 @@ impl Voice {
         }
     }
 
-    /// When there is something to say next; `None`: nobody knows, or a thread does.
+    /// Returns when the next message is due, or `None` if that is unknown or a thread sends.
     pub(super) fn next_due(&self) -> Option<u64> {
         match &self.place {
             Place::Here(speaker) => speaker.source.next_due(),
@@ -109,7 +110,7 @@ impl Voice {
         }
     }
 
-    /// Says nothing from now on. Answers how many messages were due and are not said.
+    /// Stops sending, and returns the number of messages that were due and not sent.
     ///
     /// # Errors
     /// corosync failed.
@@ -128,7 +129,7 @@ impl Voice {
 
 impl Drop for Voice {
     fn drop(&mut self) {
-        // What it would say of its end is no news any more.
+        // An error no longer matters at this point.
         let _ = self.end();
     }
 }

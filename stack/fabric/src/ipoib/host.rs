@@ -1,4 +1,4 @@
-//! The host's IPoIB interfaces, as sysfs tells of them.
+//! Reads the machine's IPoIB interfaces from sysfs.
 
 use std::fmt;
 use std::path::Path;
@@ -12,15 +12,16 @@ const INFINIBAND: &str = "32";
 /// The driver of the adapters whose IPoIB may be enhanced.
 const MLX5: &str = "mlx5_core";
 
-/// How packets travel.
+/// The mode of an IPoIB interface.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Mode {
-    /// By datagrams: the MTU is that of InfiniBand, less four bytes.
+    /// Datagram mode. The MTU is that of InfiniBand minus four bytes.
     Datagram,
-    /// By a connection to each other node: the MTU may be 65,520. Multicast goes by datagrams all the same.
+    /// Connected mode, with a connection to each other node. The MTU may be 65,520. Multicast still uses
+    /// datagrams.
     Connected,
-    /// What else the kernel says, or nothing.
+    /// Any other mode that the kernel reports, or none.
     #[serde(untagged)]
     Unknown(String),
 }
@@ -40,20 +41,20 @@ impl fmt::Display for Mode {
 pub struct Interface {
     /// Its name, like `ib0`.
     pub name: String,
-    /// How its packets travel.
+    /// Its mode.
     pub mode: Mode,
     /// Its MTU in bytes.
     pub mtu: Option<u32>,
-    /// As the kernel says it, like `up`.
+    /// Its state in the kernel's words, such as `up`.
     pub state: String,
-    /// The RDMA devices that it stands on.
+    /// The RDMA devices that it runs on.
     pub devices: Vec<String>,
     /// Whether the adapter does part of IP's work, as Enhanced IPoIB of mlx5 does. It has no connected mode.
     pub is_enhanced: bool,
 }
 
 impl Interface {
-    /// The interfaces under a root folder, which is `/` for this machine's own, by their names.
+    /// Returns the interfaces under a root folder, sorted by name. The root of this machine is `/`.
     #[must_use]
     pub fn all(root: &Path) -> Vec<Self> {
         let folder = root.join("sys/class/net");

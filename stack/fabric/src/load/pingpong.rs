@@ -1,4 +1,5 @@
-//! One node asks, another answers at once: what perftest, qperf and sockperf call latency.
+//! Measures latency as perftest, qperf and sockperf do: one node sends a message, and another sends it back
+//! at once.
 
 use std::time::Duration;
 
@@ -9,50 +10,50 @@ use super::Wishes;
 use crate::measure::{Latency, Usage};
 use crate::transport::{Counters, Error, NodeId, To, Transport};
 
-/// How long an answer is waited for before it is taken for lost.
+/// The time after which an unanswered message counts as lost.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// What is to be done.
+/// The parameters of a ping-pong on one node.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct PingPong {
-    /// On which side.
+    /// The role of this node.
     pub role: Role,
-    /// With whom.
+    /// The other node.
     pub peer: NodeId,
-    /// Bytes of a message.
+    /// The size of a message in bytes.
     pub bytes: usize,
-    /// Round trips that count.
+    /// The number of measured round trips.
     pub iterations: u64,
-    /// Round trips before them that do not.
+    /// The number of round trips before them that are not measured.
     pub warm_up: u64,
 }
 
-/// Who begins.
+/// The role of a node in a load between two nodes.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Role {
-    /// It sends and waits for what comes back.
+    /// It sends, and waits for the reply.
     Asks,
-    /// It sends back what comes.
+    /// It sends back what it receives.
     Answers,
 }
 
-/// What came of it.
+/// The result of a ping-pong on one node.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
 pub struct PingPongResult {
-    /// One way: half of each round trip. Only who asks has them.
+    /// The one-way latencies, each half of a round trip. Only the initiator has them.
     pub latency: Latency,
-    /// Messages that did not come back.
+    /// The number of messages that did not come back.
     pub lost: u64,
-    /// What it took, in seconds.
+    /// The duration in seconds.
     pub seconds: f64,
-    /// What this side used meanwhile.
+    /// The processor time that this node used.
     pub usage: Usage,
-    /// What went wrong.
+    /// The transport's error counters.
     pub counters: Counters,
 }
 
-/// Plays one side.
+/// Runs one side of a ping-pong.
 ///
 /// # Errors
 /// The transport failed.
@@ -72,7 +73,7 @@ pub(crate) fn ping_pong(
 fn ask(transport: &mut dyn Transport, load: &PingPong, wishes: &Wishes) -> Result<PingPongResult, Error> {
     let mut result = PingPongResult::default();
     let mut message = vec![0; load.bytes];
-    // A byte more, so that a longer message is told from one that fits.
+    // The extra byte shows when a message is too long.
     let mut buffer = vec![0; load.bytes + 1];
     let mut start = Instant::now();
     let mut usage = Usage::now();
@@ -101,14 +102,15 @@ fn ask(transport: &mut dyn Transport, load: &PingPong, wishes: &Wishes) -> Resul
     Ok(result)
 }
 
-/// Which message it is, where there is room to say so.
+/// Writes the number of the round into a message, as far as it has room.
 fn mark(message: &mut [u8], round: u64) {
     if let Some(place) = message.first_chunk_mut::<8>() {
         *place = round.to_le_bytes();
     }
 }
 
-/// Waits for the message with this mark. One that was taken for lost may come before it, and one of another length is none.
+/// Waits for the message with this mark. Late messages of earlier rounds and those of another length are
+/// skipped.
 fn await_mark(transport: &mut dyn Transport, buffer: &mut [u8], message: &[u8]) -> Result<bool, Error> {
     let mut start = None;
     loop {
@@ -119,14 +121,14 @@ fn await_mark(transport: &mut dyn Transport, buffer: &mut [u8], message: &[u8]) 
             {
                 return Ok(true);
             }
-            // A transport may come back early.
+            // A transport may return before its timeout.
             _ if start.get_or_insert_with(Instant::now).elapsed() >= PATIENCE => return Ok(false),
             _ => {}
         }
     }
 }
 
-/// Answers until it is stopped. What comes of a load before, and is of another length, does not count.
+/// Sends messages back until it is stopped. Those of an earlier load have another length, and do not count.
 fn answer(transport: &mut dyn Transport, load: &PingPong, wishes: &Wishes) -> Result<PingPongResult, Error> {
     let mut result = PingPongResult::default();
     let mut buffer = vec![0; load.bytes + 1];
@@ -148,7 +150,7 @@ fn answer(transport: &mut dyn Transport, load: &PingPong, wishes: &Wishes) -> Re
         }
     }
     if let Some((start, usage)) = begun.filter(|_| count < load.warm_up + load.iterations) {
-        // Some did not come.
+        // Some messages were lost.
         result.seconds = start.elapsed().as_secs_f64();
         result.usage = Usage::now().since(usage);
     }

@@ -1,4 +1,4 @@
-//! The ring over a transport, with messages at given times (open loop) or as many as go.
+//! Runs the ring over a transport, with messages at fixed times (open loop) or as many as it carries.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
@@ -11,46 +11,48 @@ use crate::measure::{self, Latency, Usage};
 use crate::ring::{Config, Node, Output, Tally};
 use crate::transport::{Counters, Error, Limits, NodeId, Transport};
 
-/// A node's queue is kept this full, in packets, where as many messages are offered as go.
+/// The number of packets that a flood keeps in a node's queue.
 const FULL: usize = 64;
-/// More than this is never offered at once, so that a node that is behind does not drown.
+/// The limit for what is offered at once, so that a node that has fallen behind is not overwhelmed.
 const BEHIND: usize = 100_000;
-/// How much later than the time that counts a recording begins, in nanoseconds: longer than a token takes to tell all nodes of a ring.
+/// The delay from the start of the measured period to the start of a recorded load, in nanoseconds. It is
+/// longer than a token takes to reach all nodes.
 const LEAD: u64 = 50_000_000;
 /// The longest sleep.
 const LONGEST: Duration = Duration::from_millis(50);
 
-/// What a node offers.
+/// The messages that a node offers to the ring.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Offer {
-    /// Nothing: the token turns alone.
+    /// None, so only the token circulates.
     Nothing,
-    /// So many messages a second, at even intervals, whatever becomes of them: latency counts from when a message was to be
-    /// sent, so that one that has to wait is not left out (coordinated omission).
+    /// This number of messages per second, at even intervals. Latency counts from when a message was due, so
+    /// that one that has to wait is not left out (coordinated omission).
     Rate(f64),
-    /// As many as go.
+    /// As many as the ring carries.
     Flood,
-    /// As many as go, of the first node alone, as when cpgbench runs. On a ring of corosync no other node listens then.
+    /// As many as the ring carries, from the first node only, as with cpgbench. On a ring of corosync, no
+    /// other node listens then.
     #[serde(rename = "flood-one")]
     FloodOne,
-    /// What the nodes of a recorded cluster said, each when and as long as it did.
+    /// The messages of a recorded cluster, with their original times and sizes.
     Schedule(Vec<Said>),
 }
 
 /// A message of a recorded cluster.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Serialize)]
 pub struct Said {
-    /// Seconds from the start. A schedule is in this order.
+    /// Its time in seconds from the start. A schedule is sorted by it.
     pub seconds: f64,
-    /// Who said it.
+    /// The sender.
     pub node: NodeId,
-    /// Its bytes.
+    /// Its size in bytes.
     pub bytes: usize,
 }
 
 impl Offer {
-    /// In a word.
+    /// Returns a short name for reports.
     #[must_use]
     pub fn name(&self) -> String {
         match self {
@@ -62,7 +64,7 @@ impl Offer {
         }
     }
 
-    /// How long it takes to offer all, in seconds, where there is an end to it.
+    /// Returns the duration of the load in seconds, if it has an end.
     #[must_use]
     pub fn span(&self) -> Option<f64> {
         match self {
@@ -72,31 +74,32 @@ impl Offer {
     }
 }
 
-/// What is to be done.
+/// The parameters of a ring load on one node.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 pub struct RingLoad {
     /// This node.
     pub own: NodeId,
-    /// How many there are.
+    /// The number of nodes.
     pub nodes: usize,
-    /// The ring's settings; the packet is cut down to what the transport carries.
+    /// The ring's settings. The packet size is reduced to what the transport carries.
     pub config: Config,
-    /// What it offers.
+    /// The messages that the node offers.
     pub offer: Offer,
-    /// Bytes of a message, but for a schedule's.
+    /// The size of a message in bytes. A schedule has its own sizes.
     pub bytes: usize,
-    /// Seconds that do not count, once all nodes are in the ring.
+    /// The seconds after all nodes have joined that are not measured.
     pub warm_up: f64,
-    /// Seconds that count.
+    /// The measured seconds.
     pub seconds: f64,
-    /// What is to be added to this machine's clock for that of the first node, in nanoseconds.
+    /// The offset from this machine's clock to that of the first node, in nanoseconds.
     pub clock: i64,
-    /// Higher than in any ring before.
+    /// A number that is higher than that of any earlier ring.
     pub epoch: u64,
 }
 
 impl RingLoad {
-    /// All nodes are there: sets when it counts, and answers when messages are due from. Nanoseconds of this machine's clock.
+    /// Sets the measured period once all nodes have joined, and returns when the first message is due. Times
+    /// are nanoseconds of this machine's clock.
     pub(crate) fn begin<T: Copy>(&self, now: u64, span: &mut Span<T>) -> u64 {
         let from = now.saturating_add(nanoseconds(self.warm_up));
         span.set(from, from.saturating_add(nanoseconds(self.seconds)));
@@ -107,68 +110,69 @@ impl RingLoad {
     }
 }
 
-/// What a node tells while the ring turns.
+/// An event that a node reports while the ring runs.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum RingEvent {
     /// The ring has these members now.
     Members {
-        /// When, by the first node's clock, in nanoseconds.
+        /// The time by the first node's clock, in nanoseconds.
         at: u64,
-        /// Who.
+        /// The members.
         members: BTreeSet<NodeId>,
     },
-    /// The time that counts is over.
+    /// The measured period is over.
     Measured(Box<RingResult>),
 }
 
-/// What came of it, on one node.
+/// The result of a ring load on one node.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
 pub struct RingResult {
-    /// From token to token.
+    /// The times between two tokens.
     pub rotation: Latency,
-    /// From a token's coming to its going.
+    /// The times from receiving a token to passing it on.
     pub holding: Latency,
-    /// From when a message was to be sent to its delivery on this node; of the others' messages.
+    /// For the messages of other nodes, the times from when they were due to their delivery here.
     pub delivery: Latency,
-    /// From when a message of this node was to be sent to when all have it.
+    /// For this node's messages, the times from when they were due until all nodes had them.
     pub stable: Latency,
-    /// From when a message of this node was to be sent to its delivery on this node itself: the round trip of cpghum.
+    /// For this node's messages, the times from when they were due to their delivery here. This is the round
+    /// trip of cpghum.
     #[serde(default)]
     pub returned: Latency,
-    /// What was wrong with what came, where every message is checked.
+    /// The defects of received messages, if every message is checked.
     #[serde(default)]
     pub flaws: Option<Flaws>,
-    /// Messages delivered, those of this node with them.
+    /// The number of delivered messages, including this node's own.
     pub messages: u64,
-    /// Their bytes.
+    /// Their total size in bytes.
     pub bytes: u64,
-    /// Messages that this node should have sent and did not come to.
+    /// The number of messages that were due but that this node did not manage to send.
     pub behind: u64,
-    /// How long was measured, in seconds.
+    /// The measured duration in seconds.
     pub seconds: f64,
-    /// What the node used.
+    /// The processor time that the node used.
     pub usage: Usage,
-    /// What the ring did.
+    /// The ring's statistics.
     pub tally: Tally,
-    /// What the transport lost.
+    /// The transport's error counters.
     pub counters: Counters,
-    /// Changes of membership while it was measured.
+    /// The number of membership changes in the measured period.
     pub changes: u64,
 }
 
-/// What was wrong with messages, in cpghum's terms.
+/// The numbers of defective messages, in cpghum's terms.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Flaws {
-    /// Messages that were not the next of their sender.
+    /// Messages that were out of their sender's sequence.
     pub sequence: u64,
-    /// Messages of another length than they say.
+    /// Messages with a wrong length.
     pub length: u64,
-    /// Messages of another content than they say.
+    /// Messages with a wrong checksum.
     pub crc: u64,
 }
 
-/// Turns until it is stopped. Answers how the node stood then.
+/// Runs the ring until it is stopped, and returns the node's final status.
 ///
 /// # Errors
 /// The transport failed.
@@ -181,19 +185,20 @@ pub(crate) fn turn(
     Turning::new(load, transport.limits()).run(transport, wishes, tell)
 }
 
+/// The state of a load that runs on one node of our own ring.
 struct Turning<'a> {
     load: &'a RingLoad,
     node: Node,
     source: Source,
     span: Span<(Usage, Tally)>,
     result: RingResult,
-    /// Packets of each node, and when the last came.
+    /// For each node, the number of its packets and when the last one arrived.
     heard: Vec<(u64, u64)>,
     sent: u64,
-    /// When it last looked, and the longest time between two looks.
+    /// When the loop last read the clock, and the longest time between two readings.
     looked: u64,
     pause: u64,
-    /// Own messages that are not stable: number, and when they were to be sent.
+    /// This node's messages that are not stable yet, each with its number and due time.
     own: VecDeque<(u64, u64)>,
     start: u64,
 }
@@ -267,12 +272,12 @@ impl<'a> Turning<'a> {
         }
     }
 
-    /// The first node's clock.
+    /// Converts a time to the first node's clock.
     fn common(&self, now: u64) -> u64 {
         now.saturating_add_signed(self.load.clock)
     }
 
-    /// Begins and ends what counts.
+    /// Starts and ends the measured period.
     fn mark_time(&mut self, now: u64, transport: &mut dyn Transport, tell: &mut dyn FnMut(RingEvent)) {
         let mark = || (Usage::now(), self.node.tally());
         let Some((began, (usage, tally))) = self.span.step(now, mark) else { return };
@@ -282,13 +287,13 @@ impl<'a> Turning<'a> {
         result.tally = self.node.tally().since(tally);
         result.counters = transport.counters();
         result.behind = self.source.behind(now) + u64::try_from(self.node.waiting()).unwrap_or_default();
-        // What is offered still is not measured any more.
+        // Messages that are offered from now on are not measured.
         self.source.end();
         tell(RingEvent::Measured(Box::new(result)));
     }
 
     fn offer(&mut self, now: u64) {
-        // A node that is alone has what it offers at once: its queue never fills.
+        // A node that is alone delivers its messages at once, so its queue never fills.
         let mut offered = 0;
         while let Some((due, bytes)) = self.source.next(now, self.node.waiting().max(offered)) {
             let born = self.common(due);
@@ -366,14 +371,14 @@ fn nanoseconds(seconds: f64) -> u64 {
     Duration::try_from_secs_f64(seconds).map_or(0, |time| u64::try_from(time.as_nanos()).unwrap_or(u64::MAX))
 }
 
-/// Where messages come from.
+/// A generator of the messages that a node offers.
 pub(crate) struct Source {
     offer: Offer,
     bytes: usize,
     payload: Vec<u8>,
-    /// When it began.
+    /// When the load began.
     start: Option<u64>,
-    /// How many it has given.
+    /// The number of messages generated so far.
     given: usize,
 }
 
@@ -404,7 +409,7 @@ impl Source {
         self.payload.get(..bytes).unwrap_or_default()
     }
 
-    /// When the message that comes after those given is to be sent, and its bytes.
+    /// Returns the due time and the size of the message that follows the first `given` ones.
     #[expect(clippy::cast_precision_loss, reason = "a count of messages")]
     fn upcoming(&self, start: u64, given: usize) -> Option<(u64, usize)> {
         match &self.offer {
@@ -419,7 +424,7 @@ impl Source {
         }
     }
 
-    /// The next message that is due.
+    /// Returns the next message that is due.
     pub(crate) fn next(&mut self, now: u64, waiting: usize) -> Option<(u64, usize)> {
         let start = self.start?;
         let next = match self.offer {
@@ -430,19 +435,19 @@ impl Source {
         next
     }
 
-    /// Whether it never has a message.
+    /// Returns whether it never has a message.
     #[cfg(feature = "corosync")]
     pub(crate) fn is_silent(&self) -> bool {
         matches!(&self.offer, Offer::Nothing) || matches!(&self.offer, Offer::Schedule(all) if all.is_empty())
     }
 
-    /// When the next message is due; `None`: there is none, or it is due whenever it goes.
+    /// Returns when the next message is due, or `None` if there is none or the load is a flood.
     #[cfg(feature = "corosync")]
     pub(crate) fn next_due(&self) -> Option<u64> {
         self.upcoming(self.start?, self.given).map(|(due, _)| due)
     }
 
-    /// How many are due and were not given.
+    /// Returns the number of messages that are due but have not been taken.
     pub(crate) fn behind(&self, now: u64) -> u64 {
         let Some(start) = self.start else { return 0 };
         let due =

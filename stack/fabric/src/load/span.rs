@@ -1,9 +1,9 @@
-//! The time that counts, of a load that runs before and after it.
+//! The measured period of a load, which also runs before and after it.
 
 /// How long after its planned end the span waits for expected messages, in nanoseconds. A change of membership can lose some.
 const OVERTIME: u64 = 10_000_000_000;
 
-/// From when on it counts and until when, and what was marked at the beginning.
+/// The start and end of the measured period, and a snapshot `T` that is taken at its start.
 #[derive(Debug)]
 pub(crate) struct Span<T> {
     bounds: Option<(u64, u64)>,
@@ -18,12 +18,12 @@ impl<T: Copy> Span<T> {
         Self { bounds: None, begun: None, is_over: false, missing: 0 }
     }
 
-    /// Whether it is known when it begins.
+    /// Returns whether its start is known.
     pub(crate) fn is_set(&self) -> bool {
         self.bounds.is_some()
     }
 
-    /// It begins and ends then, in nanoseconds of this machine's clock.
+    /// Sets its start and end, in nanoseconds of this machine's clock.
     pub(crate) fn set(&mut self, from: u64, to: u64) {
         self.bounds = Some((from, to));
     }
@@ -46,12 +46,13 @@ impl<T: Copy> Span<T> {
         Some((from, if self.missing > 0 { to.saturating_add(OVERTIME) } else { to }))
     }
 
-    /// Whether what happens now counts.
+    /// Returns whether the period is running.
     pub(crate) fn counts(&self) -> bool {
         self.begun.is_some() && !self.is_over
     }
 
-    /// Begins and ends it. Answers, once, when it ends: when it began and what was marked then.
+    /// Advances to `now`, and calls `mark` at the start. At the end it returns, once, the start time and that
+    /// snapshot.
     pub(crate) fn step(&mut self, now: u64, mark: impl FnOnce() -> T) -> Option<(u64, T)> {
         let (from, to) = self.open_bounds()?;
         if self.begun.is_none() && now >= from {
@@ -62,7 +63,7 @@ impl<T: Copy> Span<T> {
         Some(begun)
     }
 
-    /// When it has to be looked at next: its beginning, then its end.
+    /// Returns when `step` has to be called next: at the start, and then at the end.
     #[cfg(feature = "corosync")]
     pub(crate) fn next(&self) -> Option<u64> {
         let (from, to) = self.open_bounds()?;

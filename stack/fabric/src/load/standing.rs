@@ -1,4 +1,4 @@
-//! How a node of the ring stands: what one wants to know of a ring that was not made.
+//! The status of a ring node, which explains why a ring did not form.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -9,22 +9,22 @@ use serde::{Deserialize, Serialize};
 use crate::ring::{Doing, Tally};
 use crate::transport::{Counters, NodeId};
 
-/// How a node stood when it was stopped.
+/// The status of a node when it was stopped.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 pub struct Standing {
-    /// What it was at.
+    /// Its phase of the protocol.
     pub doing: Doing,
-    /// The ring that it was in, or the last.
+    /// The members of its current or last ring.
     pub members: BTreeSet<NodeId>,
-    /// Packets that it heard of each node, and how long ago the last of them, in seconds.
+    /// For each node, the number of packets received from it, and the age of the last one in seconds.
     pub heard: Vec<(u64, f64)>,
-    /// Packets that it sent.
+    /// The number of packets that it sent.
     pub sent: u64,
-    /// The longest time between two looks at its clock, in seconds: so long it did nothing.
+    /// The longest time between two readings of its clock, in seconds. For that long it did nothing.
     pub longest_pause: f64,
-    /// What its ring did.
+    /// Its ring's statistics.
     pub tally: Tally,
-    /// What its transport lost.
+    /// Its transport's error counters.
     pub counters: Counters,
 }
 

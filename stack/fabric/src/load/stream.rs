@@ -1,4 +1,4 @@
-//! One node sends as fast as it can, another counts: what perftest and qperf call bandwidth.
+//! Measures bandwidth as perftest and qperf do: one node sends as fast as it can, and another counts.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::{Role, Wishes};
 use crate::measure::Usage;
 use crate::transport::{Counters, Error, NodeId, Transport};
 
-/// A receiver looks so often whether it is to stop.
+/// The interval at which a receiver checks whether it should stop.
 const LOOK: Duration = Duration::from_millis(100);
 /// How long a sender waits for the fabric to take a message.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -17,39 +17,40 @@ const PATIENCE: Duration = Duration::from_secs(1);
 const BURST: usize = 32;
 /// A burst of long messages has at most this size, so that a slow network takes it in time.
 const BURST_BYTES: usize = 2 << 20;
-/// A receiver looks at the clock after so many messages, or so many bytes: it takes a call of the system on some machines.
+/// The number of messages after which a receiver reads the clock, unless a number of bytes is reached first.
+/// On some machines that takes a system call.
 const TIMED_MESSAGES: u64 = 16;
 const TIMED_BYTES: u64 = 16 << 10;
 
-/// What is to be done.
+/// The parameters of a stream on one node.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Serialize)]
 pub struct Stream {
-    /// On which side: who asks sends.
+    /// The role of this node. The one that asks is the sender.
     pub role: Role,
-    /// With whom.
+    /// The other node.
     pub peer: NodeId,
-    /// Bytes of a message.
+    /// The size of a message in bytes.
     pub bytes: usize,
-    /// For how long is sent. Who receives does so until it is stopped.
+    /// The seconds for which the sender sends. The receiver runs until it is stopped.
     pub seconds: f64,
 }
 
-/// What came of it.
+/// The result of a stream on one node.
 #[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Serialize)]
 pub struct StreamResult {
-    /// Messages sent, or received.
+    /// The number of messages sent or received.
     pub messages: u64,
-    /// Their bytes.
+    /// Their total size in bytes.
     pub bytes: u64,
-    /// From the first to the last, in seconds.
+    /// The seconds from the first message to the last.
     pub seconds: f64,
-    /// What this side used meanwhile.
+    /// The processor time that this node used.
     pub usage: Usage,
-    /// What went wrong.
+    /// The transport's error counters.
     pub counters: Counters,
 }
 
-/// Plays one side.
+/// Runs one side of a stream.
 ///
 /// # Errors
 /// The transport failed.
@@ -84,7 +85,7 @@ fn send(transport: &mut dyn Transport, load: &Stream, wishes: &Wishes) -> Result
 }
 
 fn receive(transport: &mut dyn Transport, load: &Stream, wishes: &Wishes) -> Result<StreamResult, Error> {
-    // A byte more, so that a longer message is told from one that fits.
+    // The extra byte shows when a message is too long.
     let mut buffer = vec![0; load.bytes + 1];
     let mut result = StreamResult::default();
     let mut first: Option<(Instant, Usage)> = None;
@@ -92,11 +93,11 @@ fn receive(transport: &mut dyn Transport, load: &Stream, wishes: &Wishes) -> Res
     let mut timed = (0, 0);
     while !wishes.is_stopped() {
         let Some(received) = transport.receive(&mut buffer, LOOK)? else { continue };
-        // Of the load before.
+        // This message belongs to an earlier load.
         if received.bytes != load.bytes {
             continue;
         }
-        // The first begins the time, and is not part of what came in it.
+        // The first message starts the time, and is not counted in it.
         if first.is_none() {
             last = Instant::now();
             first = Some((last, Usage::now()));

@@ -1,14 +1,15 @@
-//! The time that all processes of a machine share.
+//! The clock that all processes of a machine share.
 
 use rustix::time::{ClockId, clock_gettime};
 
-/// Measures the processor's own clock, with which loads are timed, against the system's. That takes up to 200 ms, once in a process:
-/// not in the middle of a load.
+/// Calibrates the processor's own clock, which times the loads, against the system's. That takes up to 200 ms
+/// once per process, so it must not happen in the middle of a load.
 pub(crate) fn prepare() {
     quanta::Instant::now();
 }
 
-/// Nanoseconds of `CLOCK_MONOTONIC` (clock_gettime(2)): the same for every process of this machine.
+/// Returns the nanoseconds of `CLOCK_MONOTONIC` (clock_gettime(2)), which is the same for every process of
+/// this machine.
 #[must_use]
 pub fn now() -> u64 {
     let time = clock_gettime(ClockId::Monotonic);

@@ -1,4 +1,4 @@
-//! Where something was measured.
+//! Describes the machine on which something was measured.
 
 use std::fs;
 use std::net::IpAddr;
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::device::Device;
 
-/// A machine, as far as it decides what is measured on it.
+/// The properties of a machine that affect its measurements.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
 pub struct Environment {
     /// Its name.
@@ -19,17 +19,17 @@ pub struct Environment {
     pub processor: String,
     /// How many processors this process may use.
     pub processors: usize,
-    /// Which they are, where it was pinned to fewer than there are.
+    /// The list of these processors, if the process is pinned to fewer than there are.
     pub pinned: Option<String>,
-    /// How the processors' clocks are governed, where the machine tells.
+    /// The frequency governor of the processors, if the machine reports one.
     pub governor: Option<String>,
     /// Whether the machine is a virtual one.
     pub is_virtual: bool,
-    /// The network interface with the address used.
+    /// The network interface that has the node's address.
     pub interface: Option<Interface>,
     /// The machine's RDMA devices.
     pub devices: Vec<Device>,
-    /// How many processors other programs kept busy during the bench. `None`: not known.
+    /// How many processors other programs kept busy during the benchmark, if that is known.
     #[serde(default)]
     pub others_busy: Option<f64>,
 }
@@ -45,12 +45,12 @@ pub struct Interface {
     pub mtu: u32,
     /// Its driver, where it has one.
     pub driver: Option<String>,
-    /// `datagram` or `connected`, of IPoIB.
+    /// `datagram` or `connected`, for IPoIB.
     pub mode: Option<String>,
 }
 
 impl Environment {
-    /// Why what is measured here is no fabric of hardware; `None`: it is.
+    /// Returns the reason why measurements here are emulated, or `None` if they use real hardware.
     #[must_use]
     pub fn emulated(&self) -> Option<String> {
         match &self.interface {
@@ -63,7 +63,7 @@ impl Environment {
         }
     }
 
-    /// Whether there is no card behind an interface that this machine has to itself.
+    /// Returns whether an interface has no physical card that this machine has to itself.
     fn is_virtual_card(&self, interface: &Interface) -> bool {
         let Some(driver) = &interface.driver else { return true };
         let is_of = |drivers: &[&str]| drivers.iter().any(|begin| driver.starts_with(begin));
@@ -71,15 +71,16 @@ impl Environment {
     }
 }
 
-/// How the names of drivers begin (drivers/net of Linux) that speak to a hypervisor: of KVM, User-Mode Linux, VMware, Hyper-V and Xen.
+/// The name prefixes of the paravirtual drivers of KVM, User-Mode Linux, VMware, Hyper-V and Xen (drivers/net
+/// of Linux).
 const PARAVIRTUAL: [&str; 5] = ["virtio", "uml", "vmxnet", "hv_netvsc", "vif"];
-/// Those of old cards that hypervisors emulate.
+/// The name prefixes of the drivers for old cards that hypervisors emulate.
 const OFTEN_EMULATED: [&str; 4] = ["e1000", "8139", "pcnet32", "ne2k"];
 
 /// The ARP hardware type of loopback (linux/if_arp.h).
 const LOOPBACK: u32 = 772;
 
-/// This machine, with the interface that has `ip`.
+/// Describes this machine, with the interface that has `ip`.
 #[must_use]
 pub fn environment(ip: IpAddr) -> Environment {
     let status = read("/proc/self/status");
@@ -124,7 +125,7 @@ fn interface(ip: IpAddr) -> Option<Interface> {
     })
 }
 
-/// What a file says, without the end of its line; nothing where it cannot be read.
+/// Returns the content of a file without its line end, or an empty text if it cannot be read.
 fn read(path: impl AsRef<Path>) -> String {
     fs::read_to_string(path).map(|text| text.trim_end().to_owned()).unwrap_or_default()
 }
@@ -137,7 +138,7 @@ fn some(text: String) -> Option<String> {
 mod tests {
     use super::*;
 
-    /// What is said of an interface of Ethernet with this driver.
+    /// Returns whether an Ethernet interface with this driver counts as emulated.
     fn emulated(driver: Option<&str>, is_virtual: bool) -> bool {
         let driver = driver.map(str::to_owned);
         let interface = Interface { name: String::from("eth0"), kind: 1, mtu: 1500, driver, mode: None };
@@ -151,13 +152,13 @@ mod tests {
             // Not every hypervisor shows itself among the processor's flags.
             assert!(emulated(Some(driver), false), "{driver}");
         }
-        // veth, bridges, TUN.
+        // veth, bridges and TUN have no driver.
         assert!(emulated(None, false));
         // A card that hypervisors emulate may be a real one elsewhere.
         assert!(emulated(Some("e1000"), true) && !emulated(Some("e1000"), false));
         for driver in ["mlx5_core", "ixgbe", "ice"] {
             assert!(!emulated(Some(driver), false), "{driver}");
-            // Passed through.
+            // This card is passed through to the guest.
             assert!(!emulated(Some(driver), true), "{driver}");
         }
     }

@@ -1,43 +1,43 @@
-//! Latencies, counted by their length, so that those of several nodes can be put together.
+//! Histograms of latencies, which can be merged across nodes.
 
 use hdrhistogram::Histogram;
 use serde::{Deserialize, Serialize};
 
-/// The longest that is told apart, in nanoseconds: an hour.
+/// The longest latency that is distinguished, in nanoseconds: an hour.
 const LONGEST: u64 = 3_600_000_000_000;
 
-/// Latencies in nanoseconds, to three digits.
+/// A histogram of latencies in nanoseconds, with three significant digits.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 #[serde(from = "Vec<(u64, u64)>", into = "Vec<(u64, u64)>")]
 pub struct Latency(Histogram<u64>);
 
 impl Default for Latency {
     fn default() -> Self {
-        // The bounds are valid, which is all that can go wrong.
+        // Only invalid bounds could make this fail.
         Self(Histogram::new_with_bounds(1, LONGEST, 3).unwrap_or_else(|error| unreachable!("{error}")))
     }
 }
 
 impl Latency {
-    /// Counts one, in nanoseconds.
+    /// Records one latency in nanoseconds.
     pub fn record(&mut self, nanoseconds: u64) {
         self.0.saturating_record(nanoseconds.max(1));
     }
 
-    /// Counts those of another node, too.
+    /// Adds the latencies of another histogram.
     pub fn add(&mut self, other: &Self) {
         for (value, count) in pairs(&other.0) {
             self.0.saturating_record_n(value, count);
         }
     }
 
-    /// How many there are.
+    /// Returns the number of latencies.
     #[must_use]
     pub fn count(&self) -> u64 {
         self.0.len()
     }
 
-    /// Their quantiles; `None` where there is none.
+    /// Returns the quantiles, or `None` if the histogram is empty.
     #[must_use]
     pub fn quantiles(&self) -> Option<Quantiles> {
         let at = |quantile| micros(self.0.value_at_quantile(quantile));
@@ -78,22 +78,22 @@ impl From<Latency> for Vec<(u64, u64)> {
     }
 }
 
-/// What is shown of latencies, in microseconds.
+/// The quantiles of a histogram that reports show, in microseconds.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Serialize)]
 pub struct Quantiles {
-    /// How many were measured.
+    /// The number of latencies.
     pub count: u64,
     /// The shortest.
     pub min: f64,
     /// Their mean.
     pub mean: f64,
-    /// The median: what perftest calls typical.
+    /// The median, which perftest calls typical.
     pub p50: f64,
-    /// One of a hundred is longer.
+    /// The 99th percentile.
     pub p99: f64,
-    /// One of a thousand is longer.
+    /// The 99.9th percentile.
     pub p999: f64,
-    /// One of ten thousand is longer.
+    /// The 99.99th percentile.
     pub p9999: f64,
     /// The longest.
     pub max: f64,

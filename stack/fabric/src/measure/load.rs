@@ -1,4 +1,4 @@
-//! What else a machine has to do.
+//! Measures how much processor time other programs use during a benchmark.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -6,29 +6,31 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// Ticks of a second in `/proc` (proc(5), `sysconf(_SC_CLK_TCK)`): 100 on every machine that Linux runs on today.
+/// The ticks per second in `/proc` (proc(5), `sysconf(_SC_CLK_TCK)`), which is 100 on every machine that
+/// Linux runs on today.
 const TICKS: f64 = 100.0;
 
-/// Processor time of a machine since it was started, and this program's part of it.
+/// The processor time that a machine has used since it booted, and this program's part of it.
 #[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Serialize)]
 pub struct Work {
     /// When it was read, in seconds.
     pub at: f64,
-    /// Seconds of all processes, and those that a hypervisor gave to other machines.
+    /// The seconds of all processes, plus those that a hypervisor gave to other machines.
     pub all: f64,
-    /// Seconds of one process and all that it started.
+    /// The seconds of one process and its descendants.
     pub own: f64,
 }
 
 impl Work {
-    /// Of this machine, as far as `/proc` shows it. `root` is the first process of the program.
+    /// Reads it from this machine's `/proc`. `root` is the first process of the program.
     pub(crate) fn read(root: u32) -> Option<Self> {
         Self::of(Path::new("/proc"), root, super::now())
     }
 
     fn of(proc: &Path, root: u32, now: u64) -> Option<Self> {
         let text = std::fs::read_to_string(proc.join("stat")).ok()?;
-        // user, nice, system, idle, iowait, irq, softirq, steal. Interrupts are left out: they may be the bench's own packets.
+        // The columns are user, nice, system, idle, iowait, irq, softirq and steal. Interrupts are left out,
+        // because the benchmark's own packets cause them.
         let ticks: Vec<f64> =
             text.lines().next()?.split_whitespace().skip(1).map_while(|field| field.parse().ok()).collect();
         let all: f64 = [0, 1, 2, 7].into_iter().filter_map(|field| ticks.get(field)).sum();
@@ -50,18 +52,19 @@ impl Work {
         Some(Self { at, all: all / TICKS, own: own / TICKS })
     }
 
-    /// How many processors others kept busy since then.
+    /// Returns how many processors other programs have kept busy since `start`.
     #[must_use]
     pub fn others_since(&self, start: &Self) -> Option<f64> {
         let seconds = self.at - start.at;
-        // Ticks are too coarse for less.
+        // Ticks are too coarse for a shorter time.
         (seconds >= 1.0).then(|| ((self.all - start.all) - (self.own - start.own)).max(0.0) / seconds)
     }
 }
 
+/// The parent and the processor time of one process.
 struct Process {
     parent: u32,
-    /// Its own, and those of its children that have ended.
+    /// Its own ticks, and those of its children that have ended.
     ticks: f64,
 }
 
@@ -76,7 +79,7 @@ impl Process {
 }
 
 fn descends(processes: &BTreeMap<u32, Process>, mut number: u32, root: u32) -> bool {
-    // Numbers may be given again while they are read: there is no loop that has no end.
+    // Process ids may be reused while they are read, so the loop is bounded.
     for _ in 0..processes.len() {
         if number == root {
             return true;

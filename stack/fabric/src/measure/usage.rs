@@ -1,4 +1,4 @@
-//! What a process has used.
+//! Measures the processor time and the context switches of a process.
 
 use std::time::Duration;
 
@@ -6,12 +6,12 @@ use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::TimeVal;
 use serde::{Deserialize, Serialize};
 
-/// Processor time and context switches (getrusage(2)).
+/// The processor time and the context switches of a process (getrusage(2)).
 #[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Serialize)]
 pub struct Usage {
     /// Seconds in user mode.
     pub user: f64,
-    /// Seconds in the kernel for this process. What the kernel does for a network beside it is not in it.
+    /// Seconds in the kernel for this process. Network processing outside its context is not included.
     pub system: f64,
     /// Context switches because it waited.
     pub waits: i64,
@@ -20,7 +20,7 @@ pub struct Usage {
 }
 
 impl Usage {
-    /// Of this process so far.
+    /// Returns the usage of this process so far.
     #[must_use]
     pub fn now() -> Self {
         getrusage(UsageWho::RUSAGE_SELF).map_or_else(
@@ -34,7 +34,7 @@ impl Usage {
         )
     }
 
-    /// Since then.
+    /// Returns the usage since `start`.
     #[must_use]
     pub fn since(self, start: Self) -> Self {
         Self {
@@ -45,7 +45,7 @@ impl Usage {
         }
     }
 
-    /// Together with another process.
+    /// Adds the usage of another process.
     #[cfg(feature = "corosync")]
     pub(crate) fn with(self, other: Self) -> Self {
         Self {
@@ -56,7 +56,7 @@ impl Usage {
         }
     }
 
-    /// Seconds of a processor.
+    /// Returns the total processor time in seconds.
     #[must_use]
     pub fn cpu(self) -> f64 {
         self.user + self.system

@@ -1,4 +1,4 @@
-//! Membership: who is there, and a new ring of them.
+//! The membership protocol: nodes agree on who is alive, and form a new ring.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -10,19 +10,20 @@ use super::wire::{Commit, Entry, HELD, Join, Packet};
 use super::{Output, RingId};
 use crate::transport::{NodeId, To};
 
-/// The pause between two joins is a part of their interval: this part.
+/// The shortest pause between two joins is the join interval divided by this.
 const PAUSES: u32 = 16;
 
-/// The search for others.
+/// The state of a node that looks for others.
 #[derive(Debug)]
 pub(super) struct Gather {
     known: BTreeSet<NodeId>,
     failed: BTreeSet<NodeId>,
-    /// Who says the same.
+    /// The nodes whose joins match this node's sets.
     agreed: BTreeSet<NodeId>,
-    /// When to say so again.
+    /// When to send the next join.
     say_at: Duration,
-    /// Who has not agreed by then has failed. `None`: all have, and the new ring is awaited.
+    /// When the nodes that have not agreed count as failed. It is `None` once all have agreed and the new
+    /// ring is awaited.
     until: Option<Duration>,
 }
 
@@ -37,7 +38,7 @@ impl Gather {
 }
 
 impl Node {
-    /// Looks for a ring with those that it knows.
+    /// Starts looking for a new ring with the known nodes.
     pub(super) fn gather(&mut self, now: Duration, mut known: BTreeSet<NodeId>) {
         known.insert(self.own);
         self.token_due = None;
@@ -61,7 +62,8 @@ impl Node {
             gather.until = Some(now + self.config.timeouts.consensus);
             gather.say_at = now;
         }
-        // What changes is said at once, but not again at once: each hears all others, and all would answer all.
+        // A change is announced at once, but with a pause after the previous join. Otherwise every node would
+        // answer every join of every other.
         let pause = self.config.timeouts.join / PAUSES;
         gather.say_at = self.said.map_or(gather.say_at, |said| gather.say_at.max(said + pause));
         if gather.say_at <= now {
@@ -79,8 +81,8 @@ impl Node {
     }
 
     pub(super) fn on_join(&mut self, now: Duration, join: &Join) {
-        // A stranger that will not have one of the ring is left alone: to look for it would only part the ring again, and again. When
-        // it has a ring of its own, that makes itself known.
+        // A join from outside that lists a member as failed is ignored, because answering it would split the
+        // ring again and again. Once that node has a ring of its own, it announces it.
         let is_news_to = |members: &[NodeId], ring: RingId| {
             let refuses = || join.failed.iter().any(|failed| members.contains(failed));
             if members.contains(&join.from) { join.seq >= ring.seq } else { !refuses() }
@@ -107,7 +109,7 @@ impl Node {
         }
         if known != gather.known || failed != gather.failed {
             if known.is_subset(&gather.known) && failed.is_subset(&gather.failed) {
-                // It has yet to hear what is known here.
+                // The sender knows less than this node, and will learn the rest from our join.
                 return;
             }
             gather.known.extend(&known);
@@ -127,7 +129,7 @@ impl Node {
         self.wake_gather(now);
     }
 
-    /// If all say the same, the first of them makes the ring, and the others wait for it.
+    /// Checks for consensus. If all agree, the first of them forms the ring and the others wait for it.
     fn agree(&mut self, now: Duration) {
         let State::Gather(gather) = &mut self.state else { return };
         let live = gather.live();

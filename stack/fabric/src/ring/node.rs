@@ -1,4 +1,4 @@
-//! A node of the ring: what comes in goes to the part of the protocol that it is for.
+//! A node of the ring, which passes each packet and timeout to the right phase of the protocol.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
@@ -11,72 +11,74 @@ use super::wire::{Data, OVERHEAD, Packet};
 use super::{Config, Doing, Output, RingId, Tally};
 use crate::transport::{NodeId, To};
 
-/// The most packets that may be sent in a rotation: more could get behind what members keep for each other.
+/// The most packets that may be sent in one rotation. More could exceed what members keep for each other.
 const WIDEST: u32 = 128;
 
-/// A node of the ring. Its time is since any instant, but never goes back.
+/// The state machine of one ring node. Its time may start at any instant, but must never go back.
 #[derive(Debug)]
 pub struct Node {
     pub(super) own: NodeId,
     pub(super) config: Config,
     pub(super) state: State,
-    /// The highest ring that anyone was heard to know.
+    /// The highest ring number that any node is known to have seen.
     pub(super) highest: u64,
-    /// Who is in the ring of `history`.
+    /// The members of the ring of `history`.
     pub(super) members: BTreeSet<NodeId>,
-    /// The ring in operation, or the last that was.
+    /// The packets of the current or last operational ring.
     pub(super) history: History,
     pub(super) parts: Parts,
-    /// Parts of this node's messages that have no place in the order yet.
+    /// The fragments of this node's messages that have no sequence number yet.
     pub(super) queue: VecDeque<Data>,
-    /// This node's messages so far.
+    /// The number of messages that this node has offered.
     number: u64,
-    /// Places of the ends of this node's messages, and their numbers, until they are stable.
+    /// For each of this node's messages that is not stable yet, the sequence number of its last fragment and
+    /// its own number.
     pub(super) unstable: VecDeque<(u64, u64)>,
-    /// When it last said whom it knows.
+    /// When this node last sent a join.
     pub(super) said: Option<Duration>,
-    /// Packets that this node sent when it last had the token.
+    /// The number of packets that this node sent when it last had the token.
     pub(super) last_sent: u32,
-    /// When the token last came.
+    /// When the token last arrived.
     pub(super) last_token: Option<Duration>,
-    /// What the last token said that all have.
+    /// The `aru` of the last token.
     pub(super) last_aru: u64,
-    /// How often the last token had been handed on.
+    /// The hop count of the last token.
     pub(super) hop: u64,
-    /// The ring is broken if no token comes by then.
+    /// The ring is broken if no token arrives by this time.
     pub(super) token_due: Option<Duration>,
     pub(super) resend: Option<Resend>,
-    /// When this ring makes itself known to others.
+    /// When this ring next announces itself to others.
     pub(super) merge_at: Duration,
     pub(super) tally: Tally,
     pub(super) out: Vec<Output>,
 }
 
-/// What the node does.
+/// The phase of a node, with the data of that phase.
 #[derive(Debug)]
 pub(super) enum State {
     /// It looks for others.
     Gather(Gather),
-    /// A ring with these members is being made.
+    /// A ring with these members is being formed.
     Commit(RingId, Vec<NodeId>),
-    /// The ring exists, and its members give each other what is left of the one before.
+    /// The new ring exists, and its members exchange the remaining messages of the previous one.
     Recover(Box<Recover>),
-    /// The ring turns.
+    /// The ring is in normal operation.
     Operate,
 }
 
-/// A token that was handed on, until it is seen to have arrived.
+/// A token that was passed on, and is kept for retransmission until it is seen to have arrived.
 #[derive(Debug)]
 pub(super) struct Resend {
     pub(super) at: Duration,
     to: NodeId,
     packet: Vec<u8>,
-    /// A packet behind this place shows that it has.
+    /// A packet with a higher sequence number shows that it has arrived.
     seq: u64,
 }
 
 impl Node {
-    /// A node that looks for those of `known` first. `epoch` is higher than it was when this node last ran.
+    /// Creates a node that first looks for the `known` nodes. `epoch` must be higher than when this node last
+    /// ran.
     #[must_use]
     pub fn new(own: NodeId, known: BTreeSet<NodeId>, config: Config, epoch: u64, now: Duration) -> Self {
         let mut node = Self {
@@ -105,13 +107,13 @@ impl Node {
         node
     }
 
-    /// Whether the ring turns: what is offered now will be sent.
+    /// Returns whether the ring is operational, so that offered messages will be sent.
     #[must_use]
     pub fn is_operational(&self) -> bool {
         matches!(self.state, State::Operate)
     }
 
-    /// What it is at.
+    /// Returns the current phase.
     #[must_use]
     pub fn doing(&self) -> Doing {
         match self.state {
@@ -122,29 +124,30 @@ impl Node {
         }
     }
 
-    /// Who is in the ring, or was in the last one.
+    /// Returns the members of the current or last ring.
     #[must_use]
     pub fn members(&self) -> &BTreeSet<NodeId> {
         &self.members
     }
 
-    /// What has happened so far.
+    /// Returns the statistics so far.
     #[must_use]
     pub fn tally(&self) -> Tally {
         self.tally
     }
 
-    /// Packets that wait for the token.
+    /// Returns the number of packets that wait for the token.
     #[must_use]
     pub fn waiting(&self) -> usize {
         self.queue.len()
     }
 
-    /// A message to be sent; answers its number. `born` is when it was to be sent, by any clock, and comes with it.
+    /// Queues a message, and returns its number. `born` is its due time by any clock, and is delivered with
+    /// it.
     pub fn offer(&mut self, born: u64, payload: &[u8]) -> u64 {
         self.number += 1;
         let room = self.config.packet.saturating_sub(OVERHEAD).max(1);
-        // A message of nothing has one part, too.
+        // An empty message also has one fragment.
         let count = payload.len().div_ceil(room).max(1);
         let mut chunks = payload.chunks(room);
         for part in 0..count {
@@ -163,7 +166,7 @@ impl Node {
         self.number
     }
 
-    /// A packet has come.
+    /// Handles a received packet.
     pub fn handle(&mut self, now: Duration, packet: &[u8]) {
         match Packet::parse(packet) {
             Ok(Packet::Data(data)) => self.on_data(now, data),
@@ -179,7 +182,7 @@ impl Node {
         self.send_alone();
     }
 
-    /// When the node wants to be woken.
+    /// Returns when `wake` has to be called next.
     #[must_use]
     pub fn next_wake(&self) -> Option<Duration> {
         let of_state = match &self.state {
@@ -190,7 +193,7 @@ impl Node {
         [of_state, self.token_due, self.resend.as_ref().map(|resend| resend.at)].into_iter().flatten().min()
     }
 
-    /// Time has passed.
+    /// Handles the timeouts that have expired.
     pub fn wake(&mut self, now: Duration) {
         if self.token_due.is_some_and(|due| due <= now) {
             self.tally.token_losses += 1;
@@ -213,12 +216,12 @@ impl Node {
         self.send_alone();
     }
 
-    /// What the node wants or tells since the last time.
+    /// Takes the outputs since the last call.
     pub fn outputs(&mut self) -> Vec<Output> {
         std::mem::take(&mut self.out)
     }
 
-    /// Whom it would make a ring with again.
+    /// Returns the nodes with which it would form a new ring.
     fn candidates(&self) -> BTreeSet<NodeId> {
         let more: Vec<NodeId> = match &self.state {
             State::Commit(_, members) => members.clone(),
@@ -246,7 +249,7 @@ impl Node {
         }
     }
 
-    /// Somebody of another ring was heard. What a member of this one says of another is old.
+    /// Handles a packet of another ring. If the sender is a member of this ring, the packet is just old.
     fn on_foreign(&mut self, now: Duration, ring: RingId, from: NodeId) {
         if self.is_operational() && ring != self.history.ring && !self.members.contains(&from) {
             let known = self.members.iter().copied().chain([from]).collect();
@@ -254,7 +257,7 @@ impl Node {
         }
     }
 
-    /// Hands out what is in order.
+    /// Delivers the messages that are next in order.
     pub(super) fn deliver(&mut self) {
         while let Some(data) = self.history.next() {
             if let Some(message) = self.parts.add(data) {
@@ -264,7 +267,7 @@ impl Node {
         }
     }
 
-    /// Hands a token on, and watches over it.
+    /// Passes a token on, and keeps it for retransmission.
     pub(super) fn pass(&mut self, now: Duration, to: NodeId, packet: &Packet, seq: u64) {
         let packet = packet.emit();
         self.out.push(Output::Send(To::Node(to), packet.clone()));
@@ -272,7 +275,7 @@ impl Node {
         self.resend = Some(Resend { at: now + self.config.timeouts.retransmit, to, packet, seq });
     }
 
-    /// Who comes after this node among those, in a circle.
+    /// Returns the successor of this node among these members.
     pub(super) fn behind(&self, members: impl Iterator<Item = NodeId> + Clone) -> NodeId {
         let after = members.clone().find(|node| *node > self.own);
         after.or_else(|| members.min()).unwrap_or(self.own)

@@ -1,4 +1,4 @@
-//! Operation: who has the token sends.
+//! The operational phase, in which the node that has the token sends.
 
 use std::time::Duration;
 
@@ -7,18 +7,18 @@ use super::node::Node;
 use super::wire::{Data, Packet, SPAN, Token, Wanted};
 use crate::transport::To;
 
-/// A token names so many missing places at most, so that it stays a small packet.
+/// The most missing packets that a token lists, so that it stays small.
 pub(super) const WANTED: usize = 30;
 
 impl Node {
-    /// The token has come.
+    /// Handles the token in the operational phase.
     pub(super) fn operate(&mut self, now: Duration, mut token: Token) {
         self.hop = token.hop;
         self.tally.tokens += 1;
         let since = self.last_token.replace(now).map(|last| now.saturating_sub(last));
         self.out.push(Output::Token(since));
 
-        // As in corosync, what this node sent the last time still counts in the window.
+        // As in corosync, what this node sent last time still counts against the window.
         let most = self.config.max_messages.min(self.config.window.saturating_sub(token.sent));
         let others = token.sent.saturating_sub(self.last_sent);
         let again = self.serve(&mut token, most);
@@ -53,7 +53,7 @@ impl Node {
         self.pass(now, next, &Packet::Token(token), seq);
     }
 
-    /// Sends again what others are missing, but not more than `most`. Answers how much.
+    /// Retransmits up to `most` packets that others are missing, and returns their number.
     fn serve(&mut self, token: &mut Token, most: u32) -> u32 {
         let mut again = 0;
         let history = &self.history;
@@ -64,14 +64,14 @@ impl Node {
                 again += 1;
                 false
             }
-            // What everyone has is wanted no more.
+            // A packet that every member has is no longer requested.
             None => wanted.seq > history.safe,
         });
         self.tally.retransmits += u64::from(again);
         again
     }
 
-    /// Gives a packet of this node its place, and sends it.
+    /// Gives a packet of this node its sequence number, and sends it.
     fn order(&mut self, data: Data, seq: u64) {
         let data = Data { ring: self.history.ring, seq, ..data };
         if data.is_last {
@@ -84,7 +84,7 @@ impl Node {
         self.history.take(data);
     }
 
-    /// Everyone has what is up to here.
+    /// Notes that every member has the packets up to `safe`.
     fn settle(&mut self, safe: u64) {
         self.history.forget(safe);
         let mut stable = None;
@@ -94,7 +94,7 @@ impl Node {
         self.out.extend(stable.map(Output::Stable));
     }
 
-    /// A node that is alone needs no token.
+    /// Sends the queue of a node that is alone, and so needs no token.
     pub(super) fn send_alone(&mut self) {
         if !self.is_operational() || self.members.len() != 1 {
             return;

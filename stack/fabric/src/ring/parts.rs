@@ -1,17 +1,20 @@
-//! Messages of their parts. The order of the ring keeps the parts of one sender in order, with others' between them.
+//! Reassembles messages from their fragments. The ring keeps the fragments of one sender in order, with those
+//! of others between them.
 
 use std::collections::BTreeMap;
 
 use super::wire::Data;
 use super::{Message, NodeId};
 
+/// The incomplete message of each sender.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Parts {
     begun: BTreeMap<NodeId, (u32, Vec<u8>)>,
 }
 
 impl Parts {
-    /// The message, if this is its last part. What lacks a part is dropped: a part is lost only where no member of a new ring had it.
+    /// Adds a fragment, and returns the message if it was the last one. A message with a missing fragment is
+    /// dropped, which happens only if no member of a new ring had it.
     pub(super) fn add(&mut self, data: &Data) -> Option<Message> {
         let begun = self.begun.remove(&data.from).filter(|(next, _)| *next == data.part);
         let mut payload = match begun {
@@ -27,7 +30,7 @@ impl Parts {
         None
     }
 
-    /// Only these nodes go on.
+    /// Drops the incomplete messages of the nodes that do not stay.
     pub(super) fn keep(&mut self, stays: impl Fn(NodeId) -> bool) {
         self.begun.retain(|node, _| stays(*node));
     }

@@ -1,4 +1,5 @@
-//! Recovery: the members of a new ring give each other what is left of the one before, so that all who were in it deliver the same.
+//! The recovery phase. The members of a new ring exchange the remaining messages of the previous one, so that
+//! all who were in it deliver the same.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,12 +10,12 @@ use super::wire::{Entry, Packet, Token, Wanted};
 use super::{Output, RingId};
 use crate::transport::{NodeId, To};
 
-/// A new ring that does not turn yet.
+/// The state of a new ring that is not operational yet.
 #[derive(Debug)]
 pub(super) struct Recover {
     pub(super) next: History,
     entries: Vec<Entry>,
-    /// The first token was sent.
+    /// Whether the first token was sent.
     has_begun: bool,
 }
 
@@ -27,17 +28,17 @@ impl Recover {
         self.entries.iter().map(|entry| entry.node)
     }
 
-    /// Those who were in that ring.
+    /// Returns the members that were in this earlier ring.
     fn of(&self, ring: RingId) -> impl Iterator<Item = &Entry> + Clone {
         self.entries.iter().filter(move |entry| entry.ring == ring)
     }
 
-    /// The last place of that ring that any of its members has.
+    /// Returns the highest sequence number of this earlier ring that any member has.
     fn last(&self, ring: RingId) -> u64 {
         self.of(ring).map(Entry::last).max().unwrap_or_default()
     }
 
-    /// What is missing of that ring, and somebody has.
+    /// Returns the packets of the earlier ring that this node lacks and another member has.
     fn missing(&self, history: &History) -> Vec<Wanted> {
         let of = self.of(history.ring);
         let missing = history.missing(self.last(history.ring));
@@ -47,7 +48,7 @@ impl Recover {
 }
 
 impl Node {
-    /// All know of the ring: it begins to turn.
+    /// Sends the first token, once all members know of the new ring.
     pub(super) fn first_token(&mut self, now: Duration) {
         let State::Recover(recover) = &mut self.state else { return };
         if !std::mem::replace(&mut recover.has_begun, true) {
@@ -102,7 +103,7 @@ impl Node {
         }
     }
 
-    /// The old ring ends here, at the same place for all who were in it, and the new one begins.
+    /// Ends the old ring, at the same packet for all who were in it, and makes the new one operational.
     pub(super) fn begin(&mut self, now: Duration, recover: Recover) {
         let old = self.history.ring;
         let last = recover.last(old).min(self.history.reach());

@@ -1,141 +1,145 @@
-//! The packets of the ring. Numbers are little endian; every packet begins with its kind.
+//! The packets of the ring and their encoding. Numbers are little-endian, and every packet begins with its
+//! kind.
 
 use crate::transport::NodeId;
 
 use super::RingId;
 
-/// What a message's packet has beside its part of the message, in bytes.
+/// The size of the header of a data packet, in bytes.
 pub const OVERHEAD: usize = 1 + RING + 8 + 2 + 8 + 8 + 4 + 1;
-/// Bytes of a ring's number.
+/// The size of a ring's identifier, in bytes.
 const RING: usize = 8 + 2;
-/// Nobody's number.
+/// The node number that stands for no node.
 const NOBODY: u16 = u16::MAX;
 
-/// A packet that cannot be read.
+/// The error for a packet that cannot be parsed.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("no packet of the ring: it ends or goes wrong at byte {at} of {of}")]
 pub struct Malformed {
-    /// Where.
+    /// The offset of the error.
     pub at: usize,
-    /// Its length.
+    /// The length of the packet.
     pub of: usize,
 }
 
-/// A packet.
+/// A packet of the ring protocol.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Packet {
-    /// Part of a message.
+    /// A fragment of a message.
     Data(Data),
     /// The right to send.
     Token(Token),
-    /// Somebody looks for a ring.
+    /// A node looks for a ring.
     Join(Join),
-    /// A new ring is being made.
+    /// A new ring is being formed.
     Commit(Commit),
-    /// A ring makes itself known.
+    /// A ring announces itself.
     Merge {
-        /// Which.
+        /// The ring.
         ring: RingId,
-        /// Who says so.
+        /// The sender.
         from: NodeId,
     },
 }
 
-/// Part of a message.
+/// A packet with one fragment of a message.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Data {
     /// The ring that orders it.
     pub ring: RingId,
-    /// Its place in the order, from 1.
+    /// Its sequence number in the ring, from 1.
     pub seq: u64,
-    /// Who sent it.
+    /// The sender.
     pub from: NodeId,
-    /// The message's number by its sender's count, from 1.
+    /// The number of the message among those of its sender, from 1.
     pub number: u64,
-    /// When the message was to be sent, by the sender's clock.
+    /// The due time of the message, by the sender's clock.
     pub born: u64,
-    /// Which part, from 0.
+    /// The index of the fragment, from 0.
     pub part: u32,
-    /// Whether it is the last.
+    /// Whether it is the last fragment.
     pub is_last: bool,
-    /// What it says.
+    /// The content of the fragment.
     pub payload: Vec<u8>,
 }
 
-/// The right to send.
+/// The token, which gives its holder the right to send.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Token {
-    /// Of which ring.
+    /// The ring that it belongs to.
     pub ring: RingId,
-    /// How often it was handed on.
+    /// The number of times that it was passed on.
     pub hop: u64,
-    /// The last place that was given away.
+    /// The highest sequence number that was assigned.
     pub seq: u64,
-    /// All have received everything up to here.
+    /// All members have received every packet up to this number.
     pub aru: u64,
-    /// Who holds `aru` down.
+    /// The node that keeps `aru` from rising.
     pub aru_by: Option<NodeId>,
-    /// Packets sent in the last rotation.
+    /// The number of packets sent in the last rotation.
     pub sent: u32,
-    /// In recovery: how many nodes in a row had all they need. `None`: the ring is in operation.
+    /// In recovery, the number of consecutive nodes that had all packets. It is `None` when the ring is
+    /// operational.
     pub complete: Option<u32>,
-    /// Places that somebody is missing; in recovery those of the ring before.
+    /// The packets that some member is missing. In recovery they are those of the previous ring.
     pub wanted: Vec<Wanted>,
 }
 
-/// A packet that somebody is missing.
+/// A request to retransmit a packet.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub struct Wanted {
-    /// Of which ring.
+    /// The ring of the packet.
     pub ring: RingId,
-    /// Which place.
+    /// Its sequence number.
     pub seq: u64,
 }
 
-/// Somebody looks for a ring.
+/// The packet with which a node looks for a ring.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Join {
-    /// Who.
+    /// The sender.
     pub from: NodeId,
-    /// The highest ring it has known.
+    /// The highest ring number that it has seen.
     pub seq: u64,
-    /// Whom it knows of.
+    /// The nodes that it knows of.
     pub known: Vec<NodeId>,
-    /// Who of them has failed.
+    /// Those among them that it considers failed.
     pub failed: Vec<NodeId>,
 }
 
-/// A new ring is being made: it goes round twice, first to be filled in, then to be read.
+/// The commit token, which forms a new ring. It goes round twice: first each member fills it in, and then
+/// each reads it.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Commit {
-    /// Its number.
+    /// The identifier of the new ring.
     pub ring: RingId,
-    /// Which time it goes round: 1 or 2.
+    /// The number of the rotation, 1 or 2.
     pub pass: u8,
     /// The members, in the order of the ring.
     pub members: Vec<Entry>,
 }
 
-/// What a member brings along from the ring before.
+/// A member's entry in a commit token: which packets of its previous ring it has.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Entry {
-    /// Who.
+    /// The member.
     pub node: NodeId,
-    /// The ring in which it was.
+    /// Its previous ring.
     pub ring: RingId,
-    /// It has everything up to here.
+    /// It has all packets up to this number.
     pub aru: u64,
-    /// Which of the places behind it has, the first in the lowest bit of the first word.
+    /// A bitmap of the later packets that it has, starting at the lowest bit of the first word.
     pub held: [u64; HELD],
 }
 
-/// Words of [`Entry::held`].
+/// The number of words in [`Entry::held`].
 pub(super) const HELD: usize = 8;
-/// Places of [`Entry::held`]: no more are given away before all have what was given before.
+/// The number of bits in [`Entry::held`]. At most this many sequence numbers are assigned beyond those that
+/// all members have.
 pub(super) const SPAN: u64 = 64 * HELD as u64;
 
 impl Packet {
-    /// As it goes over the wire.
+    /// Returns the bytes of the packet.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
         let mut out = Writer(Vec::with_capacity(128));
@@ -174,10 +178,10 @@ impl Packet {
         out.0
     }
 
-    /// Reads a packet.
+    /// Parses a packet.
     ///
     /// # Errors
-    /// It is none, or there is more or less of it.
+    /// It is invalid, too short or too long.
     pub fn parse(bytes: &[u8]) -> Result<Self, Malformed> {
         let mut reader = Reader { bytes, at: 0 };
         let packet = match reader.byte()? {
@@ -223,11 +227,12 @@ impl Packet {
     }
 }
 
-/// Nodes are numbered by 16 bits on the wire; more do not fit into a ring by far.
+/// Returns the 16-bit number of a node on the wire. No ring comes near that many nodes.
 fn short(node: NodeId) -> u16 {
     u16::try_from(node).unwrap_or(NOBODY)
 }
 
+/// A builder of the bytes of a packet.
 struct Writer(Vec<u8>);
 
 impl Writer {
@@ -272,6 +277,7 @@ impl Writer {
     }
 }
 
+/// A cursor that reads the fields of a packet.
 struct Reader<'a> {
     bytes: &'a [u8],
     at: usize,

@@ -1,4 +1,4 @@
-//! The transports by their names.
+//! The list of transports, with their names and properties.
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,32 +8,32 @@ use serde::{Deserialize, Serialize};
 
 use super::{Error, Place, Unlinked, ipoib, multicast, tcp, udp, verbs};
 
-/// A transport.
+/// A transport that can be measured.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
     /// UDP, a datagram to each node.
     Udp,
-    /// UDP; what goes to all goes to a multicast group.
+    /// UDP, with multicast for messages to all nodes.
     Multicast,
-    /// TCP, a connection between each two nodes.
+    /// TCP, a connection between each pair of nodes.
     Tcp,
-    /// Verbs: a reliable connection between each two nodes.
+    /// Verbs: a reliable connection between each pair of nodes.
     Rc,
     /// Verbs: unreliable datagrams.
     Ud,
-    /// UDP over the emulated IPoIB, which goes by datagrams of verbs.
+    /// UDP over emulated IPoIB, which uses datagrams of verbs.
     IpoibUd,
-    /// UDP over the emulated IPoIB, which goes by connections of verbs.
+    /// UDP over emulated IPoIB, which uses connections of verbs.
     IpoibRc,
-    /// Real corosync over knet, which turns a ring of its own.
+    /// Real corosync over knet, with its own ring.
     CorosyncKnet,
     /// Real corosync over UDP, a datagram to each node.
     CorosyncUdpu,
 }
 
 impl Kind {
-    /// All of them, in the order in which they are shown.
+    /// All transports, in the order in which they are shown.
     pub const ALL: [Self; 9] = [
         Self::Udp,
         Self::Multicast,
@@ -46,7 +46,7 @@ impl Kind {
         Self::CorosyncUdpu,
     ];
 
-    /// Names for several at once.
+    /// The names of groups of transports.
     pub const GROUPS: [(&str, &[Self]); 4] = [
         ("ip", &[Self::Udp, Self::Multicast, Self::Tcp]),
         ("rdma", &[Self::Rc, Self::Ud]),
@@ -54,11 +54,11 @@ impl Kind {
         ("corosync", &[Self::CorosyncKnet, Self::CorosyncUdpu]),
     ];
 
-    /// Those that our ring goes over.
+    /// The transports that our own ring runs over.
     pub const OURS: [Self; 7] =
         [Self::Udp, Self::Multicast, Self::Tcp, Self::Rc, Self::Ud, Self::IpoibUd, Self::IpoibRc];
 
-    /// As on the command line.
+    /// Returns its name on the command line.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -74,33 +74,35 @@ impl Kind {
         }
     }
 
-    /// Whether it needs an RDMA device.
+    /// Returns whether it needs an RDMA device.
     #[must_use]
     pub fn is_rdma(self) -> bool {
         matches!(self, Self::Rc | Self::Ud | Self::IpoibUd | Self::IpoibRc)
     }
 
-    /// Whether it is a ring of corosync's own: nothing goes between two nodes alone, and each needs namespaces of its own.
+    /// Returns whether it is a ring of corosync. That has no messages between just two nodes, and each node
+    /// needs its own namespaces.
     #[must_use]
     pub fn is_corosync(self) -> bool {
         matches!(self, Self::CorosyncKnet | Self::CorosyncUdpu)
     }
 
-    /// The shortest token timeout that it takes.
+    /// Returns the shortest token timeout that it accepts.
     #[must_use]
     pub fn least_token(self) -> Duration {
-        // A token is sent again after a 4.2th of the timeout, and that is 30 ms or more (totemconfig.c, MINIMUM_TIMEOUT).
+        // The token is retransmitted after the timeout divided by 4.2, which must be at least 30 ms
+        // (totemconfig.c, MINIMUM_TIMEOUT).
         Duration::from_millis(if self.is_corosync() { 127 } else { 1 })
     }
 
-    /// Whether it stands in for another one, on whatever device: its figures are to be labelled so. (A device may be emulated
-    /// besides: [`Device::is_emulated`](crate::device::Device::is_emulated).)
+    /// Returns whether it emulates another transport, so that its figures must be labelled on any device. The
+    /// device itself may also be emulated: see [`Device::is_emulated`](crate::device::Device::is_emulated).
     #[must_use]
     pub fn is_emulated(self) -> bool {
         matches!(self, Self::IpoibUd | Self::IpoibRc)
     }
 
-    /// The transports of a name: one, or those of a group.
+    /// Returns the transport with this name, or those of the group with this name.
     ///
     /// # Errors
     /// There is none. The error lists all names.
@@ -124,7 +126,7 @@ impl Kind {
         )))
     }
 
-    /// What it is, for people.
+    /// Returns a description for people.
     #[must_use]
     pub fn description(self) -> &'static str {
         match self {

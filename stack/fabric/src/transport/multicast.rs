@@ -1,4 +1,5 @@
-//! UDP; what goes to all goes to a multicast group, and to one node as a datagram.
+//! The transport of UDP with multicast. A message to all nodes goes to a group, and one to a single node is
+//! unicast.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::os::fd::OwnedFd;
@@ -12,9 +13,10 @@ use super::{
     Counters, Error, Guarantees, Limits, NodeId, Place, Received, To, Transport, Unlinked, Waiting, fits,
 };
 
-/// The group: of those that every site may use within its bounds (RFC 2365, section 6.2).
+/// The multicast group, from the organization-local scope (RFC 2365, section 6.2).
 const GROUP: Ipv4Addr = Ipv4Addr::new(239, 192, 77, 5);
 
+/// A node's end before the others are known.
 struct Open {
     single: UdpSocket,
     ip: Ipv4Addr,
@@ -38,7 +40,7 @@ impl Unlinked for Open {
         &self.address
     }
 
-    /// The group's port is that of the first node, which nobody else has there.
+    /// Joins the group at the port of the first node, which nothing else uses there.
     fn link(self: Box<Self>, own: NodeId, addresses: &[String]) -> Result<Box<dyn Transport>, Error> {
         let nodes = udp::parse(addresses)?;
         let port = nodes.first().map_or(0, SocketAddr::port);
@@ -46,7 +48,7 @@ impl Unlinked for Open {
         udp::make_room(&many);
         rustix::net::sockopt::set_ip_multicast_if(&self.single, &self.ip)
             .map_err(Error::system("the interface of multicast"))?;
-        // Nodes of one host hear each other so.
+        // This lets nodes on one host receive each other's messages.
         self.single.set_multicast_loop_v4(true).map_err(Error::system("multicast to this host"))?;
         Ok(Box::new(Multicast {
             single: Socket::new(self.single, self.message),
@@ -59,17 +61,18 @@ impl Unlinked for Open {
     }
 }
 
-/// A socket that hears the group. Several on one host share its port.
+/// Returns a socket that has joined the group. Several on one host share its port.
 fn joined(ip: Ipv4Addr, port: u16) -> std::io::Result<UdpSocket> {
     let socket: OwnedFd = rustix::net::socket(AddressFamily::INET, SocketType::DGRAM, None)?;
     rustix::net::sockopt::set_socket_reuseaddr(&socket, true)?;
-    // At the group's own address: else what comes to a node alone at this port would come here, too.
+    // It is bound to the group's address. Otherwise it would also receive unicast to this port.
     rustix::net::bind(&socket, &SocketAddr::new(GROUP.into(), port))?;
     let socket = UdpSocket::from(socket);
     socket.join_multicast_v4(&GROUP, &ip)?;
     Ok(socket)
 }
 
+/// A node's linked end: one socket for unicast, and one for the group.
 struct Multicast {
     single: Socket,
     many: Socket,
@@ -80,7 +83,8 @@ struct Multicast {
 }
 
 impl Multicast {
-    /// What has come: to all first, for a token is sent after the messages that it tells of.
+    /// Receives without waiting. The group comes first, because a token is sent after the messages that it
+    /// announces.
     fn look(&mut self, buffer: &mut [u8]) -> Result<Option<Received>, Error> {
         while let Some(came) = self.many.look(buffer)? {
             let sender = udp::sender(&self.nodes, came);

@@ -1,4 +1,5 @@
-//! TCP, a connection between each two nodes. A message is its length (four bytes, little endian) and itself.
+//! The transport of TCP, with a connection between each pair of nodes. Each message follows its length, in
+//! four little-endian bytes.
 
 mod joining;
 mod link;
@@ -16,13 +17,14 @@ use super::{fits, wait};
 use joining::Joining;
 use link::Link;
 
-/// The longest message. Any would go; a length beyond this is a connection out of step.
+/// The longest message. A greater length means that the connection has lost its framing.
 const LONGEST: usize = 16 << 20;
-/// How long the other nodes are waited for.
+/// How long to wait for the other nodes.
 const LINKING: Duration = Duration::from_secs(20);
-/// While a connection is missing, it sleeps no longer.
+/// The longest sleep while a connection is missing.
 const NAP: Duration = Duration::from_millis(50);
 
+/// A node's end before the others are known.
 struct Open {
     listener: TcpListener,
     waiting: Waiting,
@@ -45,20 +47,21 @@ impl Unlinked for Open {
     }
 }
 
+/// A node's linked end, with a connection to each other node.
 struct Tcp {
     links: Vec<Option<Link>>,
     joining: Joining,
     reconnects: u64,
     waiting: Waiting,
-    /// Who is looked at first: the one behind the last that spoke, so that none is forgotten.
+    /// The node that is read first. It is the one after the last sender, so that none starves.
     next: usize,
     refused: u64,
-    /// As it was when it was linked.
+    /// The number of retransmitted segments when the transport was linked.
     sent_again: u64,
 }
 
-/// Segments that were sent again: `RetransSegs` of RFC 4022, as /proc/net/snmp has it. It is the sum of all connections of the
-/// machine, or of its network namespace.
+/// Returns the number of retransmitted segments: `RetransSegs` of RFC 4022, from /proc/net/snmp. It covers
+/// all connections of the network namespace.
 fn sent_again() -> u64 {
     let table = std::fs::read_to_string("/proc/net/snmp").unwrap_or_default();
     let mut lines = table.lines().filter_map(|line| line.strip_prefix("Tcp: "));
@@ -82,7 +85,7 @@ impl Tcp {
         Ok(Self { links, joining, reconnects: 0, waiting, next: 0, refused: 0, sent_again })
     }
 
-    /// Makes anew what was lost.
+    /// Reconnects the lost connections.
     fn tend(&mut self) -> Result<(), Error> {
         if self.joining.is_due() {
             self.reconnects += self.joining.step(&mut self.links)?;
@@ -90,7 +93,7 @@ impl Tcp {
         Ok(())
     }
 
-    /// The next message of what was read already.
+    /// Returns the next message among the bytes that have already been read.
     fn read_before(&mut self, buffer: &mut [u8]) -> Result<Option<Received>, Error> {
         let count = self.links.len();
         for from in (0..count).map(|step| (self.next + step) % count) {
@@ -103,7 +106,7 @@ impl Tcp {
         Ok(None)
     }
 
-    /// Looks at every link, until one has a message. What waits to be sent is sent.
+    /// Polls each link until one has a message, and sends what is queued.
     fn look(&mut self, buffer: &mut [u8]) -> Result<Option<Received>, Error> {
         let count = self.links.len();
         for from in (0..count).map(|step| (self.next + step) % count) {
@@ -120,7 +123,7 @@ impl Tcp {
         Ok(None)
     }
 
-    /// Sleeps until something can be read, sent, or done about a connection that is missing.
+    /// Sleeps until something can be read or sent, or a missing connection needs work.
     fn sleep(&mut self, patience: Duration) -> Result<(), Error> {
         let lacks = self.joining.lacks(&self.links);
         let open = self.links.iter().flatten().filter(|link| link.is_open);
@@ -177,7 +180,7 @@ impl Transport for Tcp {
             let mut links =
                 self.links.iter_mut().enumerate().filter_map(|(node, link)| Some((node, link.as_mut()?)));
             let received = match (links.next(), links.next()) {
-                // One other node: its socket waits by itself, which takes one call of the system for two.
+                // With only one other node, a blocking read replaces `poll` and saves a system call.
                 (Some((from, link)), None) if link.is_quiet() && left >= wait::SHORT => {
                     link.reading.set(link.stream.as_fd(), wait::rounded(left))?;
                     let bytes = link.receive(buffer, RecvFlags::empty())?;
@@ -221,7 +224,8 @@ mod tests {
 
     const HANG_LIMIT: Duration = Duration::from_secs(120);
 
-    /// Two nodes in one thread: linking waits for the other, and has one of its own.
+    /// Returns two linked nodes for use in one thread. Linking waits for the other node, so it gets a second
+    /// thread.
     fn two(waiting: Waiting) -> [Tcp; 2] {
         let listeners = [0, 1].map(|_| TcpListener::bind(("127.0.0.1", 0)).unwrap());
         let addresses = listeners.each_ref().map(|listener| listener.local_addr().unwrap().to_string());
@@ -231,7 +235,7 @@ mod tests {
         [Tcp::link(first, waiting, 0, &addresses).unwrap(), other.join().unwrap()]
     }
 
-    /// Sends from one to the other until something comes, and hands it over.
+    /// Sends from one node to the other until a message arrives, and returns it.
     fn first_to_come(nodes: &mut [Tcp; 2], from: NodeId) -> Vec<u8> {
         let [first, second] = nodes;
         let (sender, receiver) = if from == 0 { (first, second) } else { (second, first) };
@@ -239,7 +243,7 @@ mod tests {
         for number in 0u64.. {
             assert!(Instant::now() < until, "nothing has come");
             sender.send(To::Others, &number.to_le_bytes()).unwrap();
-            // A node is at work only while it is asked for messages.
+            // A node makes progress only while it is asked for messages.
             assert_eq!(sender.receive(&mut [0; 64], Duration::from_millis(1)).unwrap(), None);
             let mut buffer = [0; 64];
             if let Some(received) = receiver.receive(&mut buffer, Duration::from_millis(1)).unwrap() {
@@ -278,12 +282,12 @@ mod tests {
     #[test]
     fn who_calls_as_another_is_not_taken() {
         let mut nodes = two(Waiting::Events);
-        // Of a connection that was called for, it is where it was listened for.
+        // The local address of an accepted connection is that of the listener.
         let address = nodes[0].links[1].as_ref().unwrap().stream.local_addr().unwrap();
         for number in [0u32, 7, u32::MAX] {
             let mut stranger = std::net::TcpStream::connect(address).unwrap();
             std::io::Write::write_all(&mut stranger, &number.to_le_bytes()).unwrap();
-            // It is hung up on.
+            // The node must close this connection.
             let until = Instant::now() + HANG_LIMIT;
             stranger.set_read_timeout(Some(Duration::from_millis(5))).unwrap();
             while !matches!(std::io::Read::read(&mut stranger, &mut [0; 1]), Ok(0)) {

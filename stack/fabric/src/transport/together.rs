@@ -1,4 +1,4 @@
-//! Datagrams that are taken from the kernel together: a call of the system costs more than a short datagram does.
+//! Receives several datagrams with one system call, which costs more than a short datagram does.
 
 use std::collections::VecDeque;
 use std::io::IoSliceMut;
@@ -8,28 +8,30 @@ use std::os::fd::AsRawFd;
 use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, MultiHeaders, SockaddrStorage, recvmmsg};
 
-/// So many at most.
+/// The most datagrams in a batch.
 const DATAGRAMS: usize = 16;
-/// The longest of which some are taken together, in bytes: longer ones cost more than the call.
+/// The longest datagram that is batched, in bytes. Longer ones cost more than the call.
 const SHORT: usize = 2048;
-/// Anything that is not said to be longer fits into a buffer of so many bytes.
+/// The smallest buffer for a datagram, in bytes.
 const LEAST: usize = 1024;
-/// Only after so many that came without one being sent between: a question is answered first.
+/// The number of datagrams that must arrive without a send in between before batching starts. A request is
+/// thus answered first.
 const STREAK: u32 = 2;
 
-/// Room for them.
+/// The buffers for a batch of received datagrams.
 pub(super) struct Together {
     slot: usize,
     bytes: Vec<u8>,
     headers: MultiHeaders<SockaddrStorage>,
-    /// Those that were not read yet: which, how long, from whom.
+    /// The datagrams that were not read yet, each with its index, length and sender.
     ready: VecDeque<(usize, usize, Option<SocketAddr>)>,
-    /// Received since one was sent.
+    /// The number of datagrams received since the last send.
     streak: u32,
 }
 
 impl Together {
-    /// For messages of so many bytes at most. `None`: they are better taken one by one.
+    /// Creates buffers for messages of at most `longest` bytes. Returns `None` if those are better received
+    /// one by one.
     pub(super) fn of(longest: usize) -> Option<Self> {
         (longest <= SHORT).then(|| {
             let slot = longest.max(LEAST);
@@ -43,25 +45,25 @@ impl Together {
         })
     }
 
-    /// One was received, by itself or with others.
+    /// Notes that a datagram was received, alone or in a batch.
     pub(super) fn received(&mut self) {
         self.streak = self.streak.saturating_add(1);
     }
 
-    /// One was sent.
+    /// Notes that a datagram was sent.
     pub(super) fn sent(&mut self) {
         self.streak = 0;
     }
 
-    /// Whether more are expected to have come with the next.
+    /// Returns whether the next receive should be a batch.
     pub(super) fn is_due(&self) -> bool {
         self.streak >= STREAK
     }
 
-    /// Takes what has come, and waits for the first as long as `flags` and the socket say.
+    /// Receives a batch, and waits for its first datagram as `flags` and the socket say.
     ///
     /// # Errors
-    /// As `recvmmsg` (recvmmsg(2)).
+    /// As for recvmmsg(2).
     pub(super) fn fetch(&mut self, socket: &UdpSocket, flags: MsgFlags) -> Result<(), Errno> {
         let mut slots: Vec<[IoSliceMut<'_>; 1]> =
             self.bytes.chunks_mut(self.slot).map(|slot| [IoSliceMut::new(slot)]).collect();
@@ -72,7 +74,7 @@ impl Together {
         Ok(())
     }
 
-    /// The next of those that were taken.
+    /// Takes the next datagram of the batch.
     pub(super) fn next(&mut self, buffer: &mut [u8]) -> Option<(usize, Option<SocketAddr>)> {
         let (slot, bytes, from) = self.ready.pop_front()?;
         let start = slot * self.slot;

@@ -1,4 +1,4 @@
-//! UDP, a datagram to each node.
+//! The transport of UDP, which sends a datagram to each node.
 
 use std::io::IoSlice;
 use std::net::{SocketAddr, UdpSocket};
@@ -18,9 +18,10 @@ use super::{
 
 /// The longest payload of a datagram over IPv4 (RFC 768; RFC 791, total length 65,535).
 pub(super) const LONGEST: usize = 65_507;
-/// What the kernel is asked to keep until it is read. It gives as much as it allows.
+/// The receive buffer that is requested. The kernel grants as much as it allows.
 const BUFFER: usize = 4 << 20;
 
+/// A node's end before the others are known.
 struct Open {
     socket: UdpSocket,
     waiting: Waiting,
@@ -32,7 +33,7 @@ pub(super) fn open(place: &Place) -> Result<Box<dyn Unlinked>, Error> {
     open_at(SocketAddr::new(place.ip, 0), place.waiting, place.message)
 }
 
-/// Opens this node's end at an address of the caller's, for messages of so many bytes.
+/// Opens this node's end at a given address, for messages of a given size.
 pub(crate) fn open_at(
     address: SocketAddr,
     waiting: Waiting,
@@ -43,14 +44,14 @@ pub(crate) fn open_at(
     Ok(Box::new(Open { socket, waiting, message, address }))
 }
 
-/// A socket with room for bursts.
+/// Binds a socket with buffers for bursts.
 pub(super) fn bind(address: SocketAddr) -> Result<UdpSocket, Error> {
     let socket = UdpSocket::bind(address).map_err(Error::system(format!("UDP at {address}")))?;
     make_room(&socket);
     Ok(socket)
 }
 
-/// Asks for room. Less than asked for is no error: what does not fit is dropped and counted.
+/// Requests large buffers. Getting less is no error, because what does not fit is dropped and counted.
 pub(super) fn make_room(socket: &UdpSocket) {
     let _ = rustix::net::sockopt::set_socket_recv_buffer_size(socket, BUFFER);
     let _ = rustix::net::sockopt::set_socket_send_buffer_size(socket, BUFFER);
@@ -63,7 +64,8 @@ impl Unlinked for Open {
 
     fn link(self: Box<Self>, own: NodeId, addresses: &[String]) -> Result<Box<dyn Transport>, Error> {
         let nodes = parse(addresses)?;
-        // With one other node the kernel looks up the way to it once, and not for each datagram.
+        // With only one other node, connecting lets the kernel look up the route once and not for each
+        // datagram.
         let other = nodes.iter().enumerate().find(|(node, _)| *node != own).map(|(_, other)| *other);
         let peer = other.filter(|other| nodes.len() == 2 && self.socket.connect(*other).is_ok());
         let socket = Socket { peer, ..Socket::new(self.socket, self.message) };
@@ -71,7 +73,7 @@ impl Unlinked for Open {
     }
 }
 
-/// Addresses of sockets.
+/// Parses socket addresses.
 pub(super) fn parse(addresses: &[String]) -> Result<Vec<SocketAddr>, Error> {
     let parse = |text: &String| {
         text.parse()
@@ -80,27 +82,27 @@ pub(super) fn parse(addresses: &[String]) -> Result<Vec<SocketAddr>, Error> {
     addresses.iter().map(parse).collect()
 }
 
-/// A datagram socket that waits by itself.
+/// A UDP socket that waits with its own timeout, and receives short datagrams in batches.
 pub(super) struct Socket {
     pub(super) socket: UdpSocket,
     pub(super) patience: Patience,
-    /// The only one to whom it sends and from whom it receives, where it is connected.
+    /// The address that it is connected to, if any.
     pub(super) peer: Option<SocketAddr>,
     together: Option<Together>,
 }
 
 impl Socket {
-    /// For messages of so many bytes at most.
+    /// Wraps a socket for messages of at most `message` bytes.
     pub(super) fn new(socket: UdpSocket, message: usize) -> Self {
         Self { socket, patience: Patience::receiving(), peer: None, together: Together::of(message) }
     }
 
-    /// The next datagram, if one is there.
+    /// Receives a datagram without waiting.
     pub(super) fn look(&mut self, buffer: &mut [u8]) -> Result<Option<(usize, SocketAddr)>, Error> {
         self.receive(buffer, RecvFlags::DONTWAIT)
     }
 
-    /// The next datagram within `patience`.
+    /// Waits for a datagram, for at most `patience`.
     pub(super) fn await_next(
         &mut self,
         buffer: &mut [u8],
@@ -186,13 +188,13 @@ impl Socket {
         Ok(())
     }
 
-    /// Datagrams that found no room in this socket.
+    /// Returns the number of datagrams that found no room in this socket.
     pub(super) fn dropped(&self) -> u64 {
         rustix::fs::fstat(&self.socket).map_or(0, |socket| dropped(socket.st_ino))
     }
 }
 
-/// A node or a network that is not there loses datagrams, as a cable that is cut does. Other errors count.
+/// Treats an unreachable node or network as a lost datagram, as with a cut cable. Other errors are returned.
 fn lost(error: Errno, to: SocketAddr) -> Result<(), Error> {
     match error {
         Errno::CONNREFUSED
@@ -207,14 +209,16 @@ fn lost(error: Errno, to: SocketAddr) -> Result<(), Error> {
 
 fn nothing_came<T>(error: Errno) -> Result<Option<T>, Error> {
     match error {
-        // Refused: a datagram of ours reached a port where nobody is, which says nothing about what comes.
+        // A refusal means that one of our datagrams reached a closed port, which says nothing about incoming
+        // ones.
         Errno::AGAIN | Errno::INTR | Errno::CONNREFUSED => Ok(None),
         error => Err(Error::system("receiving a datagram")(error)),
     }
 }
 
-/// Datagrams that a socket had no room for: the last column of /proc/net/udp (proc_pid_net(5)). The socket is told by its inode,
-/// for the members of a multicast group on one host share a port.
+/// Returns the number of datagrams that a socket had no room for, from the last column of /proc/net/udp
+/// (proc_pid_net(5)). The socket is identified by its inode, because the members of a multicast group on one
+/// host share a port.
 fn dropped(inode: u64) -> u64 {
     let read = |path| std::fs::read_to_string(path).unwrap_or_default();
     [read("/proc/net/udp"), read("/proc/net/udp6")]
@@ -224,7 +228,7 @@ fn dropped(inode: u64) -> u64 {
 }
 
 fn drops_in(table: &str, inode: u64) -> Option<u64> {
-    /// The place of the inode among the columns.
+    /// The index of the inode's column.
     const INODE: usize = 9;
     let line = table
         .lines()
@@ -233,6 +237,7 @@ fn drops_in(table: &str, inode: u64) -> Option<u64> {
     line?.split_whitespace().last()?.parse().ok()
 }
 
+/// A node's linked end: its socket, and the addresses of all nodes.
 struct Udp {
     socket: Socket,
     waiting: Waiting,
@@ -245,7 +250,7 @@ pub(super) fn address_of(nodes: &[SocketAddr], node: NodeId) -> Result<SocketAdd
     nodes.get(node).copied().ok_or_else(|| Error::Unfit(format!("there is no node {node}")))
 }
 
-/// Who has this address. The others' messages are none of ours.
+/// Finds the node that has sent a datagram. Returns `None` for any other sender.
 pub(super) fn sender(nodes: &[SocketAddr], (bytes, from): (usize, SocketAddr)) -> Option<Received> {
     nodes.iter().position(|node| *node == from).map(|from| Received { from, bytes })
 }

@@ -1,15 +1,16 @@
-//! Verbs: RDMA devices by way of libibverbs, which is opened at run time. Messages are sent and received; nothing is written to
-//! another node's memory.
+//! The transports over RDMA devices, through libibverbs, which is loaded at run time. They only send and
+//! receive messages, and never write to another node's memory.
 //!
-//! - [`device`]: a device, its port, a protection domain
-//! - [`buffers`] and [`slots`]: registered memory, and which piece of it is free
-//! - [`completion`]: what is done, and sleeping until something is
-//! - [`queue_pair`]: orders to a device
-//! - [`address`]: what nodes tell each other; [`linking`]: how they get together
-//! - [`relink`]: how a connection that was lost is made anew; [`calls`]: where nodes hear each other for that
+//! - [`device`]: a device, its port, and a protection domain
+//! - [`buffers`] and [`slots`]: registered memory, and which of its slots are free
+//! - [`completion`]: completion queues, and waiting for them
+//! - [`queue_pair`]: work requests to a device
+//! - [`address`] and [`linking`]: what nodes exchange, and how they connect
+//! - [`relink`] and [`calls`]: how a lost connection is made again, and the side channel for that
 //! - [`node`]: the transport
 //!
-//! What is made of another thing holds it by an `Arc`, so that things are destroyed in the only order that libibverbs allows.
+//! Each object holds an `Arc` of those that it was created from, so they are destroyed in the only order that
+//! libibverbs allows.
 
 #![allow(unsafe_code, reason = "libibverbs is a library in C; each block says why it is sound")]
 
@@ -38,28 +39,28 @@ pub(super) use linking::open;
 pub(crate) use linking::{Opened, open_end};
 pub(crate) use node::Verbs;
 
-/// What a queue pair gives.
+/// The service type of a queue pair.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(crate) enum Service {
     /// A reliable connection to one other node.
     #[serde(rename = "rc")]
     Connected,
-    /// Datagrams to any.
+    /// Datagrams to any node.
     #[serde(rename = "ud")]
     Datagram,
 }
 
-/// A call that answers with nothing and sets `errno` failed.
+/// Returns the error of a call that returned null and set `errno`.
 fn failed(what: impl Into<String>) -> Error {
     Error::system(what)(std::io::Error::last_os_error())
 }
 
-/// A call that answers with an error's number failed.
+/// Returns the error of a call that returned an error number.
 fn refused(what: &str, error: i32) -> Error {
     Error::system(what)(std::io::Error::from_raw_os_error(error.abs()))
 }
 
-/// Has a descriptor say that nothing is there instead of waiting.
+/// Makes a descriptor non-blocking.
 fn nonblocking(descriptor: BorrowedFd<'_>) -> Result<(), Error> {
     rustix::fs::fcntl_getfl(descriptor)
         .and_then(|flags| rustix::fs::fcntl_setfl(descriptor, flags | OFlags::NONBLOCK))

@@ -1,4 +1,4 @@
-//! How sockets are waited for.
+//! Waits for sockets, by timeouts, by `poll`, or in a busy loop.
 
 use std::os::fd::BorrowedFd;
 use std::time::Duration;
@@ -10,35 +10,36 @@ use rustix::net::sockopt::{Timeout, set_socket_timeout};
 
 use super::Error;
 
-/// A socket's own patience, so that it is set only where it changes: waiting takes one call of the system then.
+/// The cached timeout of a socket. It is set only when it changes, so a wait takes one system call.
 #[derive(Debug)]
 pub(super) struct Patience {
     of: Timeout,
     set: Option<Duration>,
 }
 
-/// A socket's own patience is not for less: the kernel counts it in ticks of some milliseconds.
+/// The shortest wait that uses a socket timeout, because the kernel counts those in ticks of several
+/// milliseconds.
 pub(super) const SHORT: Duration = Duration::from_millis(16);
 
-/// The patience that is set for one of at least [`SHORT`]: a power of two, so that it seldom changes. It ends early, and the caller
-/// comes again.
+/// Rounds a wait of at least [`SHORT`] down to a power of two, so that the timeout seldom changes. The wait
+/// ends early, and the caller repeats it.
 pub(super) fn rounded(patience: Duration) -> Duration {
     let millis = u64::try_from(patience.as_millis()).unwrap_or(u64::MAX);
     Duration::from_millis(1 << millis.ilog2().min(10))
 }
 
 impl Patience {
-    /// In `recv`.
+    /// Creates the timeout for `recv`.
     pub(super) fn receiving() -> Self {
         Self { of: Timeout::Recv, set: None }
     }
 
-    /// In `send`.
+    /// Creates the timeout for `send`.
     pub(super) fn sending() -> Self {
         Self { of: Timeout::Send, set: None }
     }
 
-    /// Has the socket wait so long.
+    /// Sets the timeout of the socket.
     pub(super) fn set(&mut self, socket: BorrowedFd<'_>, patience: Duration) -> Result<(), Error> {
         if self.set == Some(patience) {
             return Ok(());
@@ -49,7 +50,7 @@ impl Patience {
     }
 }
 
-/// Waits until one of the sockets is ready, or `patience` is over. Answers whether one is.
+/// Waits until one of the sockets is ready, for at most `patience`. Returns whether one is.
 pub(super) fn for_any(sockets: &mut [PollFd<'_>], patience: Duration) -> Result<bool, Error> {
     let patience = Timespec::try_from(patience).unwrap_or(Timespec { tv_sec: 1, tv_nsec: 0 });
     match poll(sockets, Some(&patience)) {
@@ -59,20 +60,22 @@ pub(super) fn for_any(sockets: &mut [PollFd<'_>], patience: Duration) -> Result<
     }
 }
 
-/// What is waited for, with that in it.
+/// Returns the poll entry that waits for a socket to be readable.
 pub(super) fn readable<'a, F: std::os::fd::AsFd>(socket: &'a F) -> PollFd<'a> {
     PollFd::new(socket, PollFlags::IN)
 }
 
-/// After so many looks at a socket the clock is looked at: some hundredths of a millisecond.
+/// The number of polls of a socket after which the clock is read. They take some tens of microseconds.
 pub(super) const LOOKS_AT_SOCKETS: u32 = 64;
 
-/// Who has looked in vain for so long yields: lets others have the processor between looks. What is to bring the message may be among
-/// them, such as the kernel's own threads where there is one processor. It takes a call of the system, and is not for the first moment.
+/// The time of unsuccessful polling after which the node yields the processor between polls. Whatever
+/// delivers the message may need it, such as the kernel's threads on a single processor. Yielding takes a
+/// system call, so it is not done from the start.
 pub(super) const YIELDS: Duration = Duration::from_millis(2);
 
-/// Looks again and again, until something is there or `patience` is over. The clock takes a call of the system on some machines, as a
-/// look may not: it is looked at after every `looks` only. After `yields` others have the processor in between.
+/// Polls until there is a result or `patience` is over. The clock is read only after every `looks` polls,
+/// because on some machines that takes a system call while a poll does not. After `yields`, the processor is
+/// yielded in between.
 pub(super) fn polled<T>(
     patience: Duration,
     looks: u32,

@@ -1,4 +1,4 @@
-//! The ring in virtual time, and the transports over loopback.
+//! Tests of the ring in virtual time, and of the transports over loopback.
 
 mod ring;
 mod transports;

@@ -1,4 +1,5 @@
-//! The ring in virtual time, on a network that loses, delays, doubles and cuts.
+//! Tests of the ring in virtual time, on a network that loses, delays and duplicates packets, and can be
+//! partitioned.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashSet, VecDeque};
@@ -10,21 +11,21 @@ use proptest::prelude::*;
 
 const MS: Duration = Duration::from_millis(1);
 const TOKEN: Duration = Duration::from_millis(100);
-/// Packets that wait for a node that does nothing.
+/// The number of packets that are buffered for a paused node.
 const BUFFER: usize = 2000;
 
-/// What the network does to packets.
+/// The rates at which the simulated network loses, duplicates and delays packets.
 #[derive(Clone, Copy, Debug, Default)]
 struct Weather {
-    /// Of a thousand packets, so many are lost.
+    /// The number of lost packets per thousand.
     lost: u64,
-    /// And so many come twice.
+    /// The number of duplicated packets per thousand.
     doubled: u64,
-    /// A packet takes 50 microseconds, and up to so many more.
+    /// The largest random delay in microseconds, on top of the 50 that each packet takes.
     jitter: u64,
 }
 
-/// What one node saw.
+/// The messages and the rings that one node has seen.
 #[derive(Debug, Default)]
 struct Seen {
     messages: Vec<(RingId, Message)>,
@@ -32,8 +33,10 @@ struct Seen {
     stable: u64,
 }
 
+/// A packet in flight. The one that arrives first is the greatest, for a max-heap.
 type Arrival = Reverse<(Duration, u64, NodeId, NodeId, Vec<u8>)>;
 
+/// The nodes of a ring on a simulated network.
 struct Net {
     now: Duration,
     nodes: BTreeMap<NodeId, Node>,
@@ -42,14 +45,15 @@ struct Net {
     sent: u64,
     weather: Weather,
     random: u64,
-    /// Who is on its own side of a cut.
+    /// The nodes on one side of a partition.
     apart: BTreeSet<NodeId>,
-    /// Whose packets nobody hears.
+    /// The nodes whose packets are dropped.
     mute: BTreeSet<NodeId>,
-    /// Who does nothing: what comes meanwhile waits in its buffer.
+    /// The paused nodes, whose incoming packets wait in a buffer.
     still: BTreeSet<NodeId>,
     buffers: BTreeMap<NodeId, VecDeque<Vec<u8>>>,
-    /// What goes over the cut comes when it is mended, as a connection has it that does not give up. `None`: it is lost.
+    /// The packets that cross the partition, which arrive when it heals, as with a connection that does not
+    /// give up. With `None` they are lost.
     kept: Option<Vec<(NodeId, NodeId, Vec<u8>)>>,
     /// Every packet so far.
     packets: Vec<Vec<u8>>,
@@ -81,7 +85,7 @@ impl Net {
         net
     }
 
-    /// xorshift64 (Marsaglia 2003).
+    /// Returns the next number of xorshift64 (Marsaglia 2003), below a bound.
     fn random(&mut self, below: u64) -> u64 {
         self.random ^= self.random << 13;
         self.random ^= self.random >> 7;
@@ -135,7 +139,7 @@ impl Net {
         }
     }
 
-    /// Until the time is over. Frozen nodes are those that have been taken out of `nodes`.
+    /// Runs for this time. Nodes that have been removed from `nodes` are frozen.
     fn run(&mut self, time: Duration) {
         let end = self.now + time;
         loop {
@@ -164,11 +168,11 @@ impl Net {
         self.now = end;
     }
 
-    /// Those who did nothing go on, with what has waited for them.
+    /// Resumes the paused nodes, and gives them their buffered packets.
     fn move_on(&mut self) {
         for id in std::mem::take(&mut self.still) {
             for packet in self.buffers.remove(&id).unwrap_or_default() {
-                // As a load does it: the time is looked at before each packet.
+                // As in a real load, the timeouts are handled before each packet.
                 let node = self.nodes.get_mut(&id).unwrap();
                 if node.next_wake().is_some_and(|wake| wake <= self.now) {
                     node.wake(self.now);
@@ -180,7 +184,7 @@ impl Net {
         }
     }
 
-    /// Nothing is cut any more, and what was kept comes before all else.
+    /// Heals the partition. The packets that were kept arrive before all others.
     fn mend(&mut self) {
         self.apart.clear();
         for (from, to, packet) in self.kept.take().unwrap_or_default() {
@@ -220,7 +224,7 @@ fn three_nodes_find_each_other_and_agree_on_the_order() {
     assert_eq!(first.len(), 300);
     assert_eq!(net.payloads(1), first);
     assert_eq!(net.payloads(2), first);
-    // Each node's own stay in their order.
+    // The messages of each sender stay in their order.
     let of_one: Vec<_> = first.iter().filter(|payload| payload.starts_with(b"1")).cloned().collect();
     let said: Vec<_> = (0..100).map(|round| format!("1 says {round}").into_bytes()).collect();
     assert_eq!(of_one, said);
@@ -294,8 +298,9 @@ fn a_node_that_was_frozen_comes_back() {
     }
 }
 
-/// What two nodes both delivered in a ring they delivered in the same order; and if they went on to the same ring, neither has
-/// anything that the other has not. (Nodes that a ring's end has parted may each have what the other never got.)
+/// Checks that two nodes delivered their common messages of a ring in the same order, and the same messages
+/// if they went on to the same ring. Nodes that were separated when a ring ended may each have messages that
+/// the other never got.
 fn assert_same_order(net: &Net) {
     for (one, seen) in &net.seen {
         for (other, theirs) in &net.seen {
@@ -328,7 +333,7 @@ fn assert_same_order(net: &Net) {
     }
 }
 
-/// What may happen to one node, or to all.
+/// A disturbance of one node, or of all.
 #[derive(Clone, Copy, Debug)]
 enum Happens {
     Mute,
@@ -338,7 +343,7 @@ enum Happens {
     Calm,
 }
 
-/// What, to whom, and for how many milliseconds.
+/// Generates a disturbance, its node, and its duration in milliseconds.
 fn happens() -> impl Strategy<Value = (Happens, NodeId, u64)> {
     let what = prop_oneof![
         Just(Happens::Mute),
@@ -353,7 +358,8 @@ fn happens() -> impl Strategy<Value = (Happens, NodeId, u64)> {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
 
-    /// In any weather, with a node that dies in the middle, those that stay deliver the same, and all that they said.
+    /// On any network, if a node dies midway, the survivors deliver the same messages, including all that
+    /// they sent.
     #[test]
     fn those_that_stay_agree(
         seed in any::<u64>(),
@@ -388,8 +394,8 @@ proptest! {
         for node in &alive {
             prop_assert_eq!(&net.members(*node), &alive);
         }
-        // Who has been in the same rings all the time misses nothing of the others. (A node that a new ring has lost before it began
-        // to turn for it has no part in what is said there.)
+        // A node that has been in the same rings throughout misses nothing of the others. A node that dropped
+        // out of a new ring before it became operational has no part in that ring's messages.
         let rings = |node: &NodeId| -> Vec<RingId> { net.seen[node].rings.iter().map(|ring| ring.1).collect() };
         let are_together = alive.windows(2).all(|pair| rings(&pair[0]) == rings(&pair[1]));
         for node in alive.iter().filter(|_| are_together) {
@@ -402,7 +408,8 @@ proptest! {
         }
     }
 
-    /// However long a cut was, and whether what went over it is lost or comes afterwards: the ring has all again, and soon.
+    /// However long a partition lasts, and whether its packets are lost or late, all nodes soon form one ring
+    /// again.
     #[test]
     fn those_that_were_parted_come_together(
         seed in any::<u64>(),
@@ -428,7 +435,7 @@ proptest! {
         }
     }
 
-    /// Whatever has happened to the network and to nodes, when it is over they are all in one ring again, and soon.
+    /// After any disturbances of the network and the nodes, all nodes soon form one ring again.
     #[test]
     fn after_all_that_may_happen_they_come_together(
         seed in any::<u64>(),
@@ -474,7 +481,7 @@ proptest! {
         assert_same_order(&net);
     }
 
-    /// Any bytes may come, those of real packets with some of them changed above all.
+    /// No bytes cause a panic, not even real packets with some bytes changed.
     #[test]
     fn any_bytes_are_no_panic(changes in prop::collection::vec((any::<prop::sample::Index>(), any::<prop::sample::Index>(), any::<u64>(), 0_usize..9), 1..60)) {
         let mut net = Net::new(3, 9, Weather { lost: 30, doubled: 0, jitter: 300 }, 200);

@@ -1,4 +1,4 @@
-//! Every transport that needs no device, over loopback: who gets what.
+//! Tests over loopback that each transport without a device delivers the right messages to the right nodes.
 
 use std::net::{IpAddr, Ipv4Addr, UdpSocket};
 use std::sync::mpsc::channel;
@@ -19,17 +19,17 @@ fn place(nodes: usize, waiting: Waiting) -> Place {
     Place { ip: HERE, nodes, message: LONG, waiting, device: None }
 }
 
-/// What a node does, given its number and its transport.
+/// The function that a node runs, given its number and its transport.
 type Act = fn(usize, &mut dyn Transport);
 
-/// Runs so many nodes, each in a thread of its own, linked with each other.
+/// Runs this number of linked nodes, each in its own thread.
 fn nodes(kind: Kind, waiting: Waiting, count: usize, act: Act) {
     nodes_for(LONG, kind, waiting, count, act);
 }
 
 fn nodes_for(message: usize, kind: Kind, waiting: Waiting, count: usize, act: Act) {
     let (opened, addresses) = channel::<(usize, String)>();
-    // What is multicast before a node has joined the group is not for it.
+    // A node does not receive multicast from before it joined the group.
     let all_linked = Arc::new(Barrier::new(count));
     let mut told = Vec::new();
     let mut threads = Vec::new();
@@ -53,7 +53,7 @@ fn nodes_for(message: usize, kind: Kind, waiting: Waiting, count: usize, act: Ac
     threads.into_iter().for_each(|thread| thread.join().unwrap());
 }
 
-/// The next message, as text, and who sent it.
+/// Receives the next message, and returns its sender and its bytes.
 fn next(transport: &mut dyn Transport) -> (usize, Vec<u8>) {
     let mut buffer = vec![0; 70_000];
     let until = Instant::now() + HANG_LIMIT;
@@ -65,7 +65,7 @@ fn next(transport: &mut dyn Transport) -> (usize, Vec<u8>) {
     panic!("no message in {HANG_LIMIT:?}");
 }
 
-/// Each says something to each of the others alone and to all; then everyone has two messages of each of the others.
+/// Each node sends one message to each other node and one to all, so it receives two from each other node.
 fn everyone_speaks(own: usize, transport: &mut dyn Transport) {
     for to in (0..4).filter(|to| *to != own) {
         transport.send(To::Node(to), format!("{own} to {to}").as_bytes()).unwrap();
@@ -82,7 +82,7 @@ fn everyone_speaks(own: usize, transport: &mut dyn Transport) {
         })
         .collect();
     assert_eq!(heard, expected);
-    // Nothing else, and nothing of its own.
+    // Nothing else arrives, and none of its own messages.
     assert_eq!(transport.receive(&mut [0; 64], Duration::from_millis(20)).unwrap(), None);
 }
 
@@ -95,7 +95,7 @@ fn everyone_hears_what_is_said_to_it_and_to_all() {
     }
 }
 
-/// Every length up to where it is cut, there and back.
+/// Sends messages of many lengths up to the limit, there and back.
 fn lengths(own: usize, transport: &mut dyn Transport) {
     let limit = transport.limits().message;
     for bytes in
@@ -124,10 +124,11 @@ fn a_message_keeps_its_bounds_at_every_length() {
     }
 }
 
-/// Node 0 has said all.
+/// Signals that node 0 has sent everything.
 static SAID: Barrier = Barrier::new(2);
 
-/// A node that reads nothing must not stop one that sends: what it does not take is counted, and the others hear it.
+/// A node that reads nothing must not block the sender. What it does not accept is counted, and the others
+/// still receive it.
 fn one_reads_nothing(own: usize, transport: &mut dyn Transport) {
     match own {
         0 => {
@@ -190,12 +191,13 @@ fn what_has_no_device_says_so() {
     }
 }
 
-/// What the messages of a node are like, by their number.
+/// Returns the message of a node that has this number.
 fn numbered(from: usize, number: usize) -> Vec<u8> {
     vec![u8::try_from(from * 100 + number).unwrap(); (number * 397) % 1001]
 }
 
-/// Two send before the third looks, which answers after a while, and so on: some are taken together, and some alone.
+/// Two nodes send before the third reads, and it answers only now and then. So some messages are received in
+/// batches, and some alone.
 fn short_ones_come_in_bursts(own: usize, transport: &mut dyn Transport) {
     const BURST: usize = 40;
     for _ in 0..3 {

@@ -1,6 +1,7 @@
-//! The encapsulation header of IPoIB (RFC 4391, section 6): the type of the packet as Ethernet has it, and two bytes that are reserved.
+//! The encapsulation header of IPoIB (RFC 4391, section 6): the EtherType of the packet, and two reserved
+//! bytes.
 
-/// Its length.
+/// The length of the header.
 pub const LENGTH: usize = 4;
 
 mod field {
@@ -10,19 +11,19 @@ mod field {
     pub(super) const RESERVED: Range<usize> = 2..4;
 }
 
-/// What is behind the header.
+/// The protocol of the packet that follows the header.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Protocol {
     /// IPv4.
     V4,
     /// IPv6.
     V6,
-    /// ARP, RARP, or what nobody knows.
+    /// ARP, RARP, or an unknown protocol.
     Unknown(u16),
 }
 
 impl Protocol {
-    /// As Ethernet counts them.
+    /// Returns its EtherType.
     #[must_use]
     pub fn number(self) -> u16 {
         match self {
@@ -32,7 +33,7 @@ impl Protocol {
         }
     }
 
-    /// As Ethernet counts them.
+    /// Returns the protocol with this EtherType.
     #[must_use]
     pub fn of_number(number: u16) -> Self {
         match number {
@@ -42,7 +43,7 @@ impl Protocol {
         }
     }
 
-    /// Of a packet of IP, which has its version in its first four bits.
+    /// Returns the protocol of an IP packet, which has its version in the first four bits.
     #[must_use]
     pub fn of_packet(packet: &[u8]) -> Option<Self> {
         match packet.first()? >> 4 {
@@ -53,15 +54,15 @@ impl Protocol {
     }
 }
 
-/// The header.
+/// Returns the header for a protocol.
 #[must_use]
 pub fn emit(protocol: Protocol) -> [u8; LENGTH] {
     let [high, low] = protocol.number().to_be_bytes();
-    // Reserved: zero when sent, not looked at when received.
+    // The reserved bytes are sent as zero, and ignored on receipt.
     [high, low, 0, 0]
 }
 
-/// The header's protocol and what is behind it. `None`: it is too short for one.
+/// Splits a message into its protocol and its packet. Returns `None` if it is too short.
 #[must_use]
 pub fn parse(message: &[u8]) -> Option<(Protocol, &[u8])> {
     let number = message.get(field::TYPE)?.try_into().ok()?;

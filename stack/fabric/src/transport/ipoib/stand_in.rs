@@ -1,6 +1,7 @@
-//! The stand-in for IPoIB. Always emulated: say so wherever its figures appear.
+//! Forwards packets between a TUN interface and verbs, as a stand-in for IPoIB. Its figures must always be
+//! labelled as emulated.
 //!
-//! Unlike the kernel's connected mode, multicast goes by the connections, too, once to each node.
+//! Unlike in the kernel's connected mode, multicast also uses the connections, with one copy for each node.
 
 use std::net::Ipv4Addr;
 use std::os::fd::{AsFd, OwnedFd};
@@ -16,26 +17,26 @@ use super::tun::Tun;
 use crate::transport::verbs::{Opened, Service, Verbs, open_end};
 use crate::transport::{Error, NodeId, Place, To, Transport, Unlinked, Waiting};
 
-/// The network of all stand-ins: the node's number, counted from one, is the last byte.
+/// The network of all stand-ins. The last byte of an address is the node's number, counted from one.
 const NETWORK: [u8; 3] = [10, 78, 0];
 const MASK: Ipv4Addr = Ipv4Addr::new(255, 255, 255, 0);
 /// The MTU of datagrams where InfiniBand carries 2048 bytes, which is usual (RFC 4391, section 6).
 const MTU_DATAGRAM: usize = 2044;
 /// The MTU of connections, as the kernel has it.
 const MTU_CONNECTED: usize = 65_520;
-/// Packets that may come at once from another node: most are short, whatever the MTU.
+/// The number of packets that may arrive at once from another node. Most are short, whatever the MTU is.
 const PACKETS: usize = 128;
-/// So many packets go one way before the other way has its turn.
+/// The number of packets that are forwarded in one direction before the other has its turn.
 const TURN: usize = 64;
-/// It sleeps no longer, so that lost nodes are noticed.
+/// The longest sleep, so that lost nodes are noticed.
 const NAP: Duration = Duration::from_millis(500);
 
-/// How packets travel.
+/// The service of verbs that carries the packets.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Carrier {
-    /// By datagrams (UD), with an MTU of 2044 or what the port carries.
+    /// Datagrams (UD), with an MTU of 2044 or what the port carries.
     Datagram,
-    /// By a connection to each other node (RC), with an MTU of 65,520.
+    /// A connection to each other node (RC), with an MTU of 65,520.
     Connected,
 }
 
@@ -48,7 +49,7 @@ pub struct Prepared {
 /// Opens this node's end.
 ///
 /// # Errors
-/// There is no RDMA device, or it has no room.
+/// There is no RDMA device, or it lacks resources.
 pub fn prepare(carrier: Carrier, place: &Place) -> Result<Prepared, Error> {
     let (service, mtu) = match carrier {
         Carrier::Datagram => (Service::Datagram, MTU_DATAGRAM),
@@ -57,22 +58,23 @@ pub fn prepare(carrier: Carrier, place: &Place) -> Result<Prepared, Error> {
     if !(1..255).contains(&place.nodes) {
         return Err(Error::Unfit(format!("{} nodes: the emulated IPoIB has 254 addresses", place.nodes)));
     }
-    // Packets wake: a processor that is kept busy by the interface would be missing where the figures are made.
+    // The forwarder never polls, because that would take a processor away from the measurement.
     let place = Place { message: mtu + LENGTH, waiting: Waiting::Events, ..place.clone() };
     Ok(Prepared { opened: open_end(service, &place, PACKETS)?, mtu })
 }
 
 impl Prepared {
-    /// Where the others find it: one word, to be handed on as it is.
+    /// Returns the address at which the others reach it. It is one word, to be passed on unchanged.
     #[must_use]
     pub fn address(&self) -> &str {
         self.opened.address()
     }
 
-    /// Makes the interface and has a thread carry its packets.
+    /// Creates the interface, and starts a thread that forwards its packets.
     ///
     /// # Errors
-    /// An address is not one of a stand-in, or the system refuses an interface, which takes `CAP_NET_ADMIN`.
+    /// An address does not belong to a stand-in, or the interface cannot be created, which needs
+    /// `CAP_NET_ADMIN`.
     pub fn start(self, own: NodeId, addresses: &[String]) -> Result<StandIn, Error> {
         let verbs = self.opened.linked(own, addresses)?;
         let mtu = self.mtu.min(verbs.limits().message.saturating_sub(LENGTH));
@@ -99,7 +101,7 @@ impl Prepared {
     }
 }
 
-/// The address of a node's interface.
+/// Returns the address of a node's interface.
 #[must_use]
 pub fn ip_of(node: NodeId) -> Option<Ipv4Addr> {
     let [a, b, c] = NETWORK;
@@ -107,7 +109,7 @@ pub fn ip_of(node: NodeId) -> Option<Ipv4Addr> {
     Some(Ipv4Addr::new(a, b, c, last))
 }
 
-/// An interface that stands in for one of IPoIB. It is gone when this is dropped.
+/// An emulated IPoIB interface, which is removed when this is dropped.
 #[derive(Debug)]
 pub struct StandIn {
     /// Its address.
@@ -123,16 +125,17 @@ pub struct StandIn {
 }
 
 impl StandIn {
-    /// Packets that went nowhere: to no node, of no protocol, or such that the kernel did not take.
+    /// Returns the number of dropped packets: those for no node, of an unknown protocol, or refused by the
+    /// kernel.
     #[must_use]
     pub fn undelivered(&self) -> u64 {
         self.undelivered.load(Ordering::Relaxed)
     }
 
-    /// Whether it still carries packets.
+    /// Checks that packets are still forwarded.
     ///
     /// # Errors
-    /// The device failed, and nothing goes any more.
+    /// The device has failed.
     pub fn check(&self) -> Result<(), Error> {
         match self.failure.get() {
             None => Ok(()),
@@ -150,6 +153,7 @@ impl Drop for StandIn {
     }
 }
 
+/// The state of the thread that forwards packets between the interface and verbs.
 struct Carried {
     verbs: Verbs,
     tun: Tun,
@@ -164,7 +168,7 @@ impl Carried {
         loop {
             let outward = self.outward(&mut buffer)?;
             let inward = self.inward(&mut buffer)?;
-            // Nobody writes to it: at its end, the other side was closed.
+            // Nothing is written to this pipe. It becomes readable when its other end is closed.
             if matches!(rustix::io::read(&self.stopped, &mut [0; 1][..]), Ok(0)) {
                 return Ok(());
             }
@@ -175,7 +179,7 @@ impl Carried {
         }
     }
 
-    /// From the interface to the others. Answers whether there was anything.
+    /// Forwards packets from the interface to the other nodes. Returns whether there were any.
     fn outward(&mut self, buffer: &mut [u8]) -> Result<bool, Error> {
         for turn in 0..TURN {
             let Some((head, packet)) = buffer.split_at_mut_checked(LENGTH) else { return Ok(false) };
@@ -191,7 +195,7 @@ impl Carried {
         Ok(true)
     }
 
-    /// From the others to the interface. Answers whether there was anything.
+    /// Forwards packets from the other nodes to the interface. Returns whether there were any.
     fn inward(&mut self, buffer: &mut [u8]) -> Result<bool, Error> {
         for turn in 0..TURN {
             let Some(received) = self.verbs.look(buffer)? else { return Ok(turn > 0) };
@@ -208,7 +212,7 @@ impl Carried {
     }
 }
 
-/// To whom a packet goes, and what it is. `None`: to nobody here.
+/// Returns the destination and the protocol of a packet, or `None` if it is for no node.
 fn route(packet: &[u8], nodes: usize) -> Option<(To, Protocol)> {
     let protocol @ Protocol::V4 = Protocol::of_packet(packet)? else { return None };
     // RFC 791, section 3.1.

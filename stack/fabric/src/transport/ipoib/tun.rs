@@ -53,7 +53,7 @@ impl Tun {
         Ok(Self { device, name: request.name() })
     }
 
-    /// The next packet, if there is one.
+    /// Reads the next packet, if there is one.
     pub(super) fn read(&self, buffer: &mut [u8]) -> Result<Option<usize>, Error> {
         match (&self.device).read(buffer) {
             Ok(bytes) => Ok(Some(bytes)),

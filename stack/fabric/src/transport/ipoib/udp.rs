@@ -1,4 +1,4 @@
-//! UDP over the stand-in: what is compared with verbs over the same device.
+//! The transport of UDP over emulated IPoIB, which is compared with verbs over the same device.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -8,16 +8,17 @@ use crate::transport::{
     Counters, Error, Guarantees, Limits, NodeId, Place, Received, To, Transport, Unlinked, Waiting, udp,
 };
 
-/// The port on each node's interface, which nobody else has there.
+/// The port on each node's interface, where nothing else uses it.
 const PORT: u16 = 5405;
 
+/// A node's end before the others are known.
 struct Open {
     prepared: Prepared,
     waiting: Waiting,
     message: usize,
 }
 
-/// Opens this node's end: the interface comes when the others are known.
+/// Opens this node's end. The interface is created when the others are known.
 pub(crate) fn open(carrier: Carrier, place: &Place) -> Result<Box<dyn Unlinked>, Error> {
     let Place { waiting, message, .. } = *place;
     Ok(Box::new(Open { prepared: prepare(carrier, place)?, waiting, message }))
@@ -39,7 +40,7 @@ impl Unlinked for Open {
     }
 }
 
-/// UDP, and the interface that it goes over.
+/// The UDP transport, with the emulated interface that it uses.
 struct OverIpoib {
     udp: Box<dyn Transport>,
     interface: StandIn,
@@ -52,7 +53,7 @@ impl Transport for OverIpoib {
 
     fn receive(&mut self, buffer: &mut [u8], patience: Duration) -> Result<Option<Received>, Error> {
         let received = self.udp.receive(buffer, patience)?;
-        // Looked at where nothing comes, as nothing does any more when it has failed.
+        // A failure of the interface shows as silence, so it is checked only then.
         if received.is_none() {
             self.interface.check()?;
         }

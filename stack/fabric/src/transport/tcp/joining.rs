@@ -1,4 +1,5 @@
-//! How a node comes to its connections, at first and when one is lost: each calls those before it, and says its number.
+//! Makes a node's connections, at first and after a loss. Each node connects to those with lower numbers, and
+//! sends its own number.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -12,31 +13,32 @@ use rustix::net::{AddressFamily, SocketFlags, SocketType};
 use super::link::Link;
 use crate::transport::{Error, NodeId, wait};
 
-/// A call that failed, or is not answered, is made again after so long.
+/// The delay before a failed attempt to connect is repeated.
 const AGAIN: Duration = Duration::from_millis(100);
-/// A call is given up after so long: the node may have come back meanwhile, and does not know of it.
+/// The time after which an attempt is given up, because the node may have come back without knowing of it.
 const UNANSWERED: Duration = Duration::from_secs(1);
-/// Where nothing is missing, callers are looked for at this interval: one end may know of a loss before the other.
+/// The interval for accepting connections while none is missing, because the other end may notice a loss
+/// first.
 const LOOK: Duration = Duration::from_millis(10);
 
-/// What makes connections.
+/// The listener and the pending connections of a node.
 pub(super) struct Joining {
     listener: TcpListener,
     own: NodeId,
     nodes: Vec<SocketAddr>,
-    /// By node.
+    /// The outgoing attempt for each node.
     calls: Vec<Call>,
-    /// They have called, and not said their number yet.
+    /// The accepted connections that have not sent their number yet.
     callers: Vec<TcpStream>,
     looked: Instant,
 }
 
-/// A call to a node.
+/// The attempt to connect to one node.
 struct Call {
-    /// It is not through yet.
+    /// The connection that is being established.
     stream: Option<TcpStream>,
     since: Option<Instant>,
-    /// What became of the last.
+    /// The error of the previous attempt.
     failed: Option<std::io::Error>,
 }
 
@@ -47,14 +49,14 @@ impl Joining {
         Ok(Self { listener, own, nodes, calls, callers: Vec::new(), looked: Instant::now() })
     }
 
-    /// The connections, each made for the first time.
+    /// Makes all connections for the first time.
     pub(super) fn first(&mut self, patience: Duration) -> Result<Vec<Option<Link>>, Error> {
         let mut links: Vec<_> = self.nodes.iter().map(|_| None).collect();
         let until = Instant::now() + patience;
         while self.lacks(&links) {
             self.step(&mut links)?;
             for (call, address) in self.calls.iter_mut().zip(&self.nodes) {
-                // All listen before any calls: who is not there now does not come.
+                // All nodes listen before any connects, so one that is absent now will not come.
                 if let Some(error) = call.failed.take() {
                     return Err(Error::system(format!("TCP to {address}"))(error));
                 }
@@ -71,7 +73,7 @@ impl Joining {
         Ok(links)
     }
 
-    /// Whether a connection is missing.
+    /// Returns whether a connection is missing.
     pub(super) fn lacks(&self, links: &[Option<Link>]) -> bool {
         self.missing(links).next().is_some()
     }
@@ -82,12 +84,12 @@ impl Joining {
         missing.map(|(node, _)| node).filter(|node| *node != self.own)
     }
 
-    /// Whether it is time to look for callers.
+    /// Returns whether it is time to accept connections.
     pub(super) fn is_due(&self) -> bool {
         self.looked.elapsed() >= LOOK
     }
 
-    /// What wakes when there is something to do.
+    /// Returns the descriptors to poll for progress.
     pub(super) fn awaited(&self) -> Vec<PollFd<'_>> {
         let calls = self.calls.iter().filter_map(|call| call.stream.as_ref());
         std::iter::once(wait::readable(&self.listener))
@@ -96,14 +98,14 @@ impl Joining {
             .collect()
     }
 
-    /// Does what can be done without waiting. Answers how many connections were made.
+    /// Does what can be done without waiting, and returns the number of new connections.
     pub(super) fn step(&mut self, links: &mut [Option<Link>]) -> Result<u64, Error> {
         self.looked = Instant::now();
         let made = self.call(links)? + self.answer(links)?;
         Ok(made)
     }
 
-    /// Calls those before this node that are missing.
+    /// Connects to the missing nodes that have lower numbers.
     fn call(&mut self, links: &mut [Option<Link>]) -> Result<u64, Error> {
         let missing: Vec<_> = self.missing(links).filter(|node| *node < self.own).collect();
         let own_ip = self.nodes.get(self.own).map(SocketAddr::ip);
@@ -138,14 +140,14 @@ impl Joining {
         Ok(made)
     }
 
-    /// Takes the calls of those behind this node.
+    /// Accepts the connections of nodes that have higher numbers.
     fn answer(&mut self, links: &mut [Option<Link>]) -> Result<u64, Error> {
         loop {
             match self.listener.accept() {
                 Ok((stream, _)) if stream.set_nonblocking(true).is_ok() => self.callers.push(stream),
                 Ok(_) => {}
                 Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => break,
-                // Who hung up before it was taken, calls again.
+                // A node whose connection closed before it was accepted will connect again.
                 Err(error)
                     if matches!(
                         error.kind(),
@@ -179,12 +181,12 @@ impl Joining {
     }
 }
 
-/// Answers whether there is such a node.
+/// Stores the link of a node, and returns whether there is such a node.
 fn put(links: &mut [Option<Link>], node: NodeId, link: Link) -> bool {
     links.get_mut(node).map(|slot| *slot = Some(link)).is_some()
 }
 
-/// Calls, without waiting. From this node's own address, by which the other knows it.
+/// Starts to connect without waiting. It uses this node's own address, by which the other recognises it.
 fn begin(from: SocketAddr, to: SocketAddr) -> std::io::Result<TcpStream> {
     let family = if to.is_ipv4() { AddressFamily::INET } else { AddressFamily::INET6 };
     let flags = SocketFlags::NONBLOCK | SocketFlags::CLOEXEC;
@@ -196,18 +198,18 @@ fn begin(from: SocketAddr, to: SocketAddr) -> std::io::Result<TcpStream> {
     }
 }
 
-/// The call is through, or has failed.
+/// Finishes an attempt that has succeeded or failed, and sends this node's number.
 fn complete(mut stream: TcpStream, own: NodeId) -> std::io::Result<Link> {
     if let Some(error) = stream.take_error()? {
         return Err(error);
     }
     let number = u32::try_from(own).map_err(std::io::Error::other)?;
-    // Nothing is before it: there is room.
+    // Nothing was sent before, so the buffer has room.
     stream.write_all(&number.to_le_bytes())?;
     settled(stream)
 }
 
-/// From now on it waits where it is asked to.
+/// Makes a link of a connection, which from now on blocks unless a call's flags say otherwise.
 fn settled(stream: TcpStream) -> std::io::Result<Link> {
     stream.set_nonblocking(false)?;
     Link::new(stream)

@@ -1,4 +1,4 @@
-//! A connection: messages are cut out of a stream of bytes.
+//! Frames messages on one TCP connection.
 
 use std::io::{IoSlice, IoSliceMut};
 use std::net::{Shutdown, TcpStream};
@@ -14,34 +14,34 @@ use super::LONGEST;
 use crate::transport::Error;
 use crate::transport::wait::{self, Patience};
 
-/// What is kept for a node that does not read, in bytes. Beyond it, messages are lost: a node that has stopped must not stop
-/// the others.
+/// The most bytes that are queued for a node that does not read. Further messages are dropped, because a
+/// stopped node must not stop the others.
 const KEPT: usize = 8 << 20;
-/// What the kernel is asked to hold of what is sent, in bytes, so that it takes a long message at once; it gives what it allows. Left
-/// alone, it begins with 16 KiB.
+/// The send buffer that is requested, so that the kernel takes a long message at once. The kernel grants what
+/// it allows, and its default starts at 16 KiB.
 const SEND_BUFFER: usize = 1 << 20;
-/// What is read at once.
+/// The number of bytes that are read at once.
 const PIECE: usize = 128 << 10;
-/// To copy more than so many bytes costs more than another call of the system.
+/// The number of bytes above which a copy costs more than another system call.
 const LONG: usize = 8 << 10;
 /// The number of parts that one `sendmsg` takes (`IOV_MAX`).
 const PARTS: usize = 1024;
-/// So many bytes of a message that comes in pieces are copied again with each.
+/// The most bytes of a partly received message that are copied again for each further read.
 const AGAIN: usize = 256 << 10;
-/// Bytes of a length.
+/// The size of a length prefix.
 const LENGTH: usize = 4;
 
-/// A connection to one node, and what goes over it.
+/// A connection to one node, with its buffers.
 pub(super) struct Link {
     pub(super) stream: TcpStream,
     pub(super) reading: Patience,
     writing: Patience,
-    /// What was read: from `start` on it is not a message yet that was handed on.
+    /// The bytes that were read. Those from `start` on have not been returned as a message yet.
     inbox: Vec<u8>,
     start: usize,
-    /// Where what is not read to where it is wanted is read to.
+    /// The scratch buffer for reads that do not go directly to the caller's buffer.
     piece: Vec<u8>,
-    /// What the kernel did not take yet.
+    /// The bytes that the kernel has not accepted yet.
     pub(super) outbox: Vec<u8>,
     pub(super) is_open: bool,
 }
@@ -59,7 +59,7 @@ impl Link {
         Ok(Self { stream, reading, writing, inbox, start: 0, piece, outbox, is_open: true })
     }
 
-    /// The next whole message of what was read.
+    /// Returns the next complete message among the bytes that were read.
     pub(super) fn message(&mut self, buffer: &mut [u8]) -> Result<Option<usize>, Error> {
         let read = self.inbox.get(self.start..).unwrap_or_default();
         let Some((length, rest)) = read.split_first_chunk::<LENGTH>() else { return Ok(None) };
@@ -77,10 +77,10 @@ impl Link {
         Ok(Some(bytes))
     }
 
-    /// Reads what is there, or waits for it as the flags say. Answers the next message.
+    /// Reads from the socket, waiting as the flags say, and returns the length of the next message.
     ///
-    /// What was read before is no whole message. A long one is read to where it is wanted, which spares copies; short ones are read
-    /// together, and with a plain `recv`, which spares more.
+    /// The inbox must hold no complete message. A long message is read directly into `buffer`, which saves
+    /// copies. Short ones are read together with a plain `recv`, which saves more.
     pub(super) fn receive(&mut self, buffer: &mut [u8], flags: RecvFlags) -> Result<Option<usize>, Error> {
         self.inbox.drain(..self.start);
         self.start = 0;
@@ -112,7 +112,7 @@ impl Link {
         let length = length_of(head)?;
         let mut body = had + came - of_head;
         if came > 0 && body < length && length <= buffer.len() {
-            // If the rest does not come at once, it is waited for as any.
+            // If the rest has not arrived yet, the caller's flags decide whether to wait for it.
             let flags = if flags.contains(RecvFlags::DONTWAIT) { flags } else { RecvFlags::WAITALL };
             let rest = buffer.get_mut(body..length).unwrap_or_default();
             let more = recv(&self.stream, rest, flags);
@@ -128,7 +128,8 @@ impl Link {
         self.message(buffer)
     }
 
-    /// The same for messages that are short, do not fit into the buffer, or would be copied too often on their way there.
+    /// Receives through the inbox. This is for messages that are short, do not fit the buffer, or would be
+    /// copied too often.
     fn receive_more(&mut self, buffer: &mut [u8], flags: RecvFlags) -> Result<Option<usize>, Error> {
         let came = recv(&self.stream, &mut self.piece, flags);
         let came = self.count(came)?;
@@ -136,7 +137,7 @@ impl Link {
         self.message(buffer)
     }
 
-    /// The bytes that came; none where nothing did, or the node is gone.
+    /// Returns the number of bytes received, which is 0 if none arrived or the node is gone.
     fn count(&mut self, came: Result<usize, Errno>) -> Result<usize, Error> {
         match came {
             Ok(0) => self.close(),
@@ -148,14 +149,14 @@ impl Link {
         Ok(0)
     }
 
-    /// It is lost. The other end is told, for it may not have noticed.
+    /// Marks the connection as lost, and shuts it down, because the other end may not have noticed.
     pub(super) fn close(&mut self) {
         self.is_open = false;
         self.outbox.clear();
         let _ = self.stream.shutdown(Shutdown::Both);
     }
 
-    /// Sends a message, or keeps what the kernel does not take. Answers whether it found a place.
+    /// Sends a message, and queues what the kernel does not accept. Returns false if the message was dropped.
     pub(super) fn send(&mut self, message: &[u8]) -> Result<bool, Error> {
         self.flush()?;
         let mut taken = 0;
@@ -170,7 +171,8 @@ impl Link {
         Ok(has_place)
     }
 
-    /// Sends messages with one system call where it can, and waits for room. Returns the number of those that found no place.
+    /// Sends messages with one system call where it can, and waits for room. Returns the number of dropped
+    /// messages.
     pub(super) fn send_burst(&mut self, messages: &[&[u8]], patience: Duration) -> Result<u64, Error> {
         let until = Instant::now() + patience;
         let mut taken = 0;
@@ -200,8 +202,8 @@ impl Link {
         self.taken(sent)
     }
 
-    /// Keeps what follows the `taken` bytes of a message and its length. Returns whether it found a place, which a message that has
-    /// begun always does.
+    /// Queues the rest of a message and its length, after the `taken` bytes. Returns false if it was dropped,
+    /// which never happens to a partly sent one.
     fn keep(&mut self, message: &[u8], taken: usize) -> bool {
         if taken == 0 && (!self.is_open || self.outbox.len() + message.len() > KEPT.max(message.len())) {
             return false;
@@ -211,7 +213,8 @@ impl Link {
         true
     }
 
-    /// The bytes that the kernel took; none where it has no room, or the node is gone.
+    /// Returns the number of bytes that the kernel accepted, which is 0 if it has no room or the node is
+    /// gone.
     fn taken(&mut self, sent: Result<usize, Errno>) -> Result<usize, Error> {
         match sent {
             Ok(bytes) => return Ok(bytes),
@@ -226,7 +229,8 @@ impl Link {
         self.send_kept(SendFlags::DONTWAIT)
     }
 
-    /// The same, and waits for room: the socket by itself, which takes one call of the system where `poll` takes two for each piece.
+    /// Sends the queue and waits for room. It blocks in `send`, which takes one system call for each piece
+    /// where `poll` takes two.
     fn flush_within(&mut self, patience: Duration) -> Result<(), Error> {
         if patience < wait::SHORT {
             wait::for_any(&mut [rustix::event::PollFd::new(&self.stream, PollFlags::OUT)], patience)?;
@@ -247,7 +251,7 @@ impl Link {
         Ok(())
     }
 
-    /// Whether it can wait for itself: nothing of ours waits to be sent.
+    /// Returns whether nothing is queued, so that a read may block.
     pub(super) fn is_quiet(&self) -> bool {
         self.is_open && self.outbox.is_empty()
     }
@@ -258,7 +262,7 @@ fn head_of(message: &[u8]) -> [u8; LENGTH] {
     u32::try_from(message.len()).unwrap_or(u32::MAX).to_le_bytes()
 }
 
-/// The length that stands before a message.
+/// Parses the length prefix of a message.
 fn length_of(head: [u8; LENGTH]) -> Result<usize, Error> {
     match usize::try_from(u32::from_le_bytes(head)) {
         Ok(length @ ..=LONGEST) => Ok(length),
@@ -322,11 +326,12 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(64))]
 
-        /// Whatever pieces it comes in, and however short the buffers are, each message comes once and in turn.
+        /// Each message arrives once and in order, however the stream is cut and however short the buffers
+        /// are.
         #[test]
         fn messages_come_whole(
             lengths in prop::collection::vec(prop_oneof![0usize..9, 60usize..70, 8000usize..9000, 100_000usize..300_000], 1..12),
-            // Short ones part a length from itself.
+            // Short pieces split a length prefix.
             cuts in prop::collection::vec(prop_oneof![1usize..7, 1usize..100_000], 0..12),
             buffers in prop::collection::vec(prop_oneof![0usize..70, 8000usize..9000, Just(300_000)], 1..5),
             waits in prop::collection::vec(any::<bool>(), 1..7),

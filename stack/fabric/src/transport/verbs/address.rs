@@ -1,4 +1,4 @@
-//! What a node hands to the others: one word of JSON that holds all that any of them needs.
+//! The address of a node over verbs: one word of JSON with everything that the other nodes need.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
@@ -19,7 +19,8 @@ pub(super) const BITS_24: u32 = 0x00ff_ffff;
 pub(super) struct Gid(pub(super) [u8; 16]);
 
 impl Gid {
-    /// RoCE: a port's GIDs are the addresses of its interface, those of IPv4 as IPv6 holds them (Annex A17).
+    /// Returns whether the GID stands for this address. In RoCE, a port's GIDs are the addresses of its
+    /// interface, with IPv4 mapped to IPv6 (Annex A17).
     pub(super) fn is_of(self, ip: IpAddr) -> bool {
         let mapped = match ip {
             IpAddr::V4(ip) => ip.to_ipv6_mapped(),
@@ -43,32 +44,32 @@ impl TryFrom<String> for Gid {
     }
 }
 
-/// A node's end.
+/// Everything that another node needs to reach this node's queue pairs.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Address {
-    /// What its queue pairs are.
+    /// The service type of its queue pairs.
     pub(super) service: Service,
-    /// Its port.
+    /// The GID of its port.
     pub(super) gid: Gid,
-    /// Its port's local identifier; 0 where the link is Ethernet.
+    /// The local identifier of its port, which is 0 on Ethernet.
     pub(super) lid: u16,
-    /// The bytes that its port takes in one packet.
+    /// The MTU of its port in bytes.
     pub(super) mtu: u32,
     /// The longest message that its buffers hold.
     pub(super) message: usize,
-    /// The number of its first packet.
+    /// The sequence number of its first packet.
     pub(super) packet: u32,
-    /// What datagrams must bear. That of the first node is everyone's.
+    /// The queue key that datagrams must carry. All nodes use that of the first.
     pub(super) key: u32,
-    /// Its queue pairs: one for each other node in order, or one for all.
+    /// The numbers of its queue pairs: one for each other node in order, or one for all.
     pub(super) queues: Vec<u32>,
-    /// Where it hears calls, where its queue pairs are connections.
+    /// The address of its side channel, if its queue pairs are connections.
     pub(super) calls: Option<SocketAddr>,
 }
 
 impl Address {
-    /// Its queue pair at this place, as it was first.
+    /// Returns its initial queue pair with this index.
     pub(super) fn half(&self, place: usize) -> Option<Half> {
         self.queues.get(place).map(|queue| Half { queue: *queue, packet: self.packet, made: 0 })
     }
@@ -93,7 +94,8 @@ impl FromStr for Address {
             Self { queues, packet, .. } if queues.iter().chain([packet]).any(|number| *number > BITS_24) => {
                 Err(unfit("a number has more than 24 bits"))
             }
-            // With the highest bit it would be a controlled key, which the queue pair's own one stands for (section 10.2.5).
+            // With the highest bit set it would be a controlled key, which the device replaces with the queue
+            // pair's own (section 10.2.5).
             Self { key, .. } if *key > i32::MAX.unsigned_abs() => Err(unfit("the key is a controlled one")),
             Self { message: 0, .. } => Err(unfit("it takes no message")),
             _ => Ok(address),
@@ -101,7 +103,7 @@ impl FromStr for Address {
     }
 }
 
-/// The place of `peer`'s queue pair among those of `own`, which has none for itself.
+/// Returns the index of the queue pair for `peer` among those of `own`, which has none for itself.
 pub(super) fn place_of(peer: usize, own: usize) -> usize {
     if peer < own { peer } else { peer.saturating_sub(1) }
 }

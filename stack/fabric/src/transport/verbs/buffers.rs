@@ -1,4 +1,4 @@
-//! Memory that the device may read and write: pieces of one length.
+//! Registered memory that the device may read and write, divided into slots of one size.
 
 use std::alloc::Layout;
 use std::ptr::NonNull;
@@ -8,15 +8,15 @@ use super::device::Domain;
 use super::ffi;
 use crate::transport::Error;
 
-/// Pieces begin at a cache line.
+/// The size of a cache line, at which each slot begins.
 const LINE: usize = 64;
 /// Registering pins whole pages.
 const PAGE: usize = 4096;
 
-/// Registered memory.
+/// A registered memory region that is divided into slots.
 ///
-/// The device has its own view of it: no reference into it lives longer than a call here, and the caller sees to it that a piece
-/// is touched only while no order of the device names it.
+/// The device accesses it too. So no reference into it outlives a call here, and the caller must touch a slot
+/// only while no work request names it.
 pub(super) struct Memory {
     base: NonNull<u8>,
     layout: Layout,
@@ -54,7 +54,7 @@ impl Memory {
         Ok(Self { base, layout, region, step, _domain: Arc::clone(domain) })
     }
 
-    /// The first bytes of a piece, for an order.
+    /// Returns the scatter/gather element for the first bytes of a slot.
     pub(super) fn element(&self, slot: usize, bytes: usize) -> ffi::ibv_sge {
         let start = self.start(slot, bytes);
         // SAFETY: the region is registered; its key does not change.
@@ -62,39 +62,43 @@ impl Memory {
         ffi::ibv_sge { addr: start as u64, length: u32::try_from(bytes).unwrap_or(u32::MAX), lkey }
     }
 
-    /// Writes a message to the beginning of a piece that no order names.
+    /// Writes a message to the start of a slot that no work request names.
     pub(super) fn write(&mut self, slot: usize, message: &[u8]) {
         let start = self.start(slot, message.len());
-        // SAFETY: `start` has seen to it that so many bytes are there; ours they are, since no order names them.
+        // SAFETY: `start` has checked that these bytes exist, and they are ours because no work request names
+        // them.
         unsafe { start.copy_from_nonoverlapping(message.as_ptr(), message.len()) };
     }
 
-    /// Reads from a piece that the device has filled and not been given again: what fits into the buffer, which is told.
+    /// Copies from a slot that the device has filled and that is not posted again yet. Returns the number of
+    /// bytes that fit the buffer.
     pub(super) fn read(&self, slot: usize, skip: usize, bytes: usize, buffer: &mut [u8]) -> usize {
         let start = self.start(slot, skip + bytes);
         let bytes = bytes.min(buffer.len());
-        // SAFETY: `start` has seen to it that so many bytes are there; the device is done with them.
+        // SAFETY: `start` has checked that these bytes exist, and the device is done with them.
         unsafe { start.add(skip).copy_to_nonoverlapping(buffer.as_mut_ptr(), bytes) };
         bytes
     }
 
-    /// A piece, after a look whether the memory has it.
+    /// Returns the address of a slot, after checking its bounds.
     fn start(&self, slot: usize, bytes: usize) -> *mut u8 {
         let at = slot * self.step;
         assert!(
             bytes <= self.step && at + self.step <= self.layout.size(),
             "piece {slot} has no {bytes} bytes"
         );
-        // SAFETY: within the memory, as was just seen.
+        // SAFETY: the offset is within the memory, as was just checked.
         unsafe { self.base.as_ptr().add(at) }
     }
 }
 
 impl Drop for Memory {
     fn drop(&mut self) {
-        // SAFETY: registered once, deregistered once. Orders that still name the region fail from now on.
+        // SAFETY: it was registered once, and is deregistered once. Work requests that still name the region
+        // fail from now on.
         if unsafe { ffi::ibv_dereg_mr(self.region.as_ptr()) } == 0 {
-            // SAFETY: allocated with this layout; the device cannot reach it any more. Otherwise it is better lost.
+            // SAFETY: it was allocated with this layout, and the device cannot reach it any more. If it still
+            // could, the memory is leaked instead.
             unsafe { std::alloc::dealloc(self.base.as_ptr(), self.layout) };
         }
     }

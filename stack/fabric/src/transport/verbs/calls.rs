@@ -1,4 +1,4 @@
-//! Where nodes hear each other's [`Call`]s: a socket of datagrams beside the device.
+//! The side channel on which nodes exchange [`Call`]s to reconnect: a UDP socket beside the RDMA device.
 
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::time::Duration;
@@ -8,19 +8,19 @@ use quanta::Instant;
 use super::relink::Call;
 use crate::transport::{Error, NodeId};
 
-/// How often it is looked whether somebody has called.
+/// The interval at which the socket is read.
 const LOOK: Duration = Duration::from_millis(10);
-/// Longer than a call.
+/// A size that no message reaches.
 const LONGEST: usize = 1024;
 
-/// The socket, and where the others have theirs.
+/// The socket of the side channel, with the addresses of all nodes.
 pub(super) struct Calls {
     socket: UdpSocket,
     nodes: Vec<SocketAddr>,
     looked: Instant,
 }
 
-/// A socket at a port of the system's choice.
+/// Binds a socket to a free port.
 pub(super) fn open(ip: IpAddr) -> Result<(UdpSocket, SocketAddr), Error> {
     let open = || {
         let socket = UdpSocket::bind((ip, 0))?;
@@ -36,7 +36,7 @@ impl Calls {
         Self { socket, nodes, looked: Instant::now() }
     }
 
-    /// Whether it is time to look; the next time is counted from now on, then.
+    /// Returns whether it is time to read the socket. If so, the next interval starts now.
     pub(super) fn is_due(&mut self) -> bool {
         let is_due = self.looked.elapsed() >= LOOK;
         if is_due {
@@ -45,7 +45,7 @@ impl Calls {
         is_due
     }
 
-    /// The next call of another node. What is none is passed over.
+    /// Returns the next message of another node, and skips anything else.
     pub(super) fn hear(&self) -> Option<(NodeId, Call)> {
         let mut buffer = [0; LONGEST];
         loop {
@@ -58,14 +58,14 @@ impl Calls {
                     }
                     tracing::debug!(%from, "this is no call of a node");
                 }
-                // A call of ours reached a port where nobody is.
+                // One of our messages has reached a closed port.
                 Err(error) if error.kind() == std::io::ErrorKind::ConnectionRefused => {}
                 Err(_) => return None,
             }
         }
     }
 
-    /// Says it to a node. It may be lost: what matters is said again.
+    /// Sends a message to a node. It may be lost, but important ones are repeated.
     pub(super) fn say(&self, node: NodeId, call: &Call) {
         if let (Some(address), Ok(text)) = (self.nodes.get(node), serde_json::to_vec(call)) {
             let _ = self.socket.send_to(&text, address);

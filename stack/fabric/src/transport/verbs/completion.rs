@@ -1,4 +1,4 @@
-//! What the device says is done: completion queues, and the channel that wakes those who wait for them.
+//! Completion queues, in which the device reports finished work, and the channel that signals them.
 
 use std::os::fd::BorrowedFd;
 use std::ptr::NonNull;
@@ -13,12 +13,12 @@ use super::device::Context;
 use super::{failed, ffi, nonblocking};
 use crate::transport::Error;
 
-/// How many completions are fetched at once: who polls clears room for so many at each look.
+/// The number of completions that are fetched at once. Each poll clears an array of this size.
 const BATCH: usize = 8;
 /// How many events are acknowledged at once: each acknowledgement takes a lock (ibv_get_cq_event(3)).
 const ACKNOWLEDGED_AT_ONCE: u32 = 64;
 
-/// Where completion queues wake those who wait.
+/// A completion channel, which wakes a thread that waits for completion queues.
 pub(super) struct Channel {
     channel: NonNull<ffi::ibv_comp_channel>,
     context: Arc<Context>,
@@ -39,16 +39,17 @@ impl Channel {
         Ok(Arc::new(channel))
     }
 
-    /// What is readable when there is an event.
+    /// Returns the descriptor that is readable when there is an event.
     pub(super) fn descriptor(&self) -> BorrowedFd<'_> {
         // SAFETY: the descriptor is open as long as the channel is.
         unsafe { BorrowedFd::borrow_raw(self.channel.as_ref().fd) }
     }
 
-    /// Sleeps until there is an event, something else can be read, or `patience` is over. Answers whether there is something.
+    /// Sleeps until there is an event, another descriptor is readable, or `patience` is over. Returns false
+    /// on a timeout.
     ///
     /// # Errors
-    /// The device is gone. Its descriptors would be ready for ever after: who went on waiting for them would never sleep again.
+    /// The device is gone. Its descriptors are then always ready, so further waiting would be a busy loop.
     pub(super) fn wait(&self, others: &[BorrowedFd<'_>], patience: Duration) -> Result<bool, Error> {
         let mut awaited: Vec<_> = [self.descriptor(), self.context.events()]
             .into_iter()
@@ -72,7 +73,7 @@ impl Channel {
         Ok(true)
     }
 
-    /// Reads what the device tells of itself.
+    /// Reads the asynchronous events of the device.
     pub(super) fn look_at_device(&self) -> Result<(), Error> {
         while let Some(event) = self.context.take_event() {
             tracing::warn!(device = self.context.name, event, "the device tells of an event");
@@ -83,7 +84,7 @@ impl Channel {
         Ok(())
     }
 
-    /// Takes an event, if there is one: which queue it is of.
+    /// Takes an event if there is one, and returns its queue.
     fn take(&self) -> Option<*mut ffi::ibv_cq> {
         let mut queue = std::ptr::null_mut();
         let mut own = std::ptr::null_mut();
@@ -92,7 +93,8 @@ impl Channel {
         (taken == 0).then_some(queue)
     }
 
-    /// Takes all events, each for its queue. A queue that is not armed has none, which saves the system a question.
+    /// Takes all events, and passes each to its queue. A queue that is not armed has none, which saves a
+    /// system call.
     pub(super) fn take_all(&self, queues: [&Completions; 2]) {
         while queues.iter().any(|queue| queue.is_armed.load(Ordering::Relaxed)) {
             let Some(of) = self.take() else { return };
@@ -110,18 +112,18 @@ impl Drop for Channel {
     }
 }
 
-/// One thing that is done.
+/// A completed work request.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Done {
-    /// What came with the order.
+    /// The identifier of the work request.
     pub(super) ticket: u64,
     /// One of `ibv_wc_status`; 0 is success.
     pub(super) status: u32,
-    /// Of what was received, the bytes.
+    /// For a receive, the number of bytes.
     pub(super) bytes: usize,
-    /// Of what was received, the queue pair that sent it, where it is a datagram.
+    /// For a received datagram, the queue pair that sent it.
     pub(super) sender: u32,
-    /// Of what was received, the number that came with it.
+    /// For a receive, its immediate data.
     pub(super) immediate: Option<u32>,
 }
 
@@ -162,9 +164,9 @@ impl Completions {
         self.queue.as_ptr()
     }
 
-    /// Hands on what is done, as long as there is something or the batch is full.
+    /// Passes up to one batch of completions to `take`, and returns their number.
     pub(super) fn poll(&self, mut take: impl FnMut(Done)) -> Result<usize, Error> {
-        // SAFETY: numbers of zeros are numbers.
+        // SAFETY: all zeros are valid for integers.
         let mut entries: [ffi::ibv_wc; BATCH] = unsafe { std::mem::zeroed() };
         // SAFETY: the array has as many entries as are asked for.
         let count = unsafe { ffi::ibv_poll_cq(self.as_ptr(), BATCH as i32, entries.as_mut_ptr()) };
@@ -184,9 +186,10 @@ impl Completions {
         Ok(count)
     }
 
-    /// Has the next completion wake. What came before does not: the caller looks once more after this, and then sleeps.
+    /// Requests an event for the next completion. Earlier completions cause none, so the caller must poll
+    /// once more before it sleeps.
     ///
-    /// Answers whether it was not so already.
+    /// Returns false if the queue was armed already.
     pub(super) fn arm(&self) -> Result<bool, Error> {
         if self.is_armed.swap(true, Ordering::Relaxed) {
             return Ok(false);
@@ -208,14 +211,14 @@ impl Completions {
     fn acknowledge(&self) {
         let events = self.unacknowledged.swap(0, Ordering::Relaxed);
         if events > 0 {
-            // SAFETY: so many events were taken and not acknowledged.
+            // SAFETY: this number of events was taken and not acknowledged.
             unsafe { ffi::ibv_ack_cq_events(self.as_ptr(), events) };
         }
     }
 }
 
 impl Drop for Completions {
-    /// Destroying waits until every event is acknowledged.
+    /// Acknowledges all events first, because destroying the queue waits for that.
     fn drop(&mut self) {
         self.acknowledge();
         // SAFETY: it was made, and its queue pairs hold an `Arc` of it: none is left.
@@ -223,7 +226,7 @@ impl Drop for Completions {
     }
 }
 
-/// What a completion says that failed (ibv_poll_cq(3)).
+/// Returns the meaning of the status of a failed completion (ibv_poll_cq(3)).
 pub(super) fn meaning(status: u32) -> &'static str {
     match status {
         ffi::IBV_WC_RETRY_EXC_ERR => "it does not answer",

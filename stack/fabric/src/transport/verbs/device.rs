@@ -1,4 +1,4 @@
-//! The device and its protection domain.
+//! Opens an RDMA device, chooses its port, and creates a protection domain.
 
 use std::ffi::CStr;
 use std::net::IpAddr;
@@ -14,7 +14,7 @@ use crate::transport::{Error, Place};
 const INSTALL: &str =
     "install the package ibverbs-providers (Debian, Ubuntu) or libibverbs (Fedora, RHEL, SUSE)";
 
-/// Why there is no device, and what to do.
+/// Returns the error that says why there is no device, and what to do.
 fn without(library: Result<(), String>) -> Error {
     if let Err(why) = library {
         return Error::NoDevice(format!("libibverbs is not installed ({why}); {INSTALL}"));
@@ -28,7 +28,7 @@ fn without(library: Result<(), String>) -> Error {
     })
 }
 
-/// The port that is used.
+/// The port of the device that a transport uses.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Port {
     pub(super) number: u8,
@@ -36,11 +36,11 @@ pub(super) struct Port {
     pub(super) gid_index: u8,
     pub(super) lid: u16,
     pub(super) mtu: u32,
-    /// Routed by GID; else by LID.
+    /// Whether packets are routed by GID, and not by LID.
     pub(super) is_ethernet: bool,
 }
 
-/// An open device.
+/// An open RDMA device.
 pub(super) struct Context {
     context: NonNull<ffi::ibv_context>,
     pub(super) name: String,
@@ -58,7 +58,7 @@ impl Drop for Context {
     }
 }
 
-/// The list of devices, freed in the end.
+/// The list of RDMA devices from libibverbs, which is freed when this is dropped.
 struct List {
     devices: NonNull<*mut ffi::ibv_device>,
     count: usize,
@@ -86,13 +86,13 @@ impl List {
 
 impl Drop for List {
     fn drop(&mut self) {
-        // SAFETY: it was got and is freed once.
+        // SAFETY: the library has returned it, and it is freed once.
         unsafe { ffi::ibv_free_device_list(self.devices.as_ptr()) };
     }
 }
 
-/// The device and port of a place: by name, or the first whose port has the place's address; where the link is InfiniBand, which
-/// has no addresses of IP, the first port that is up.
+/// Opens the named device, or else the first whose port has the node's address. InfiniBand ports have no IP
+/// addresses, so there it is the first port that is up.
 pub(super) fn open(place: &Place) -> Result<(Arc<Context>, Port), Error> {
     ffi::open().map_err(|why| without(Err(why)))?;
     let list = List::read().filter(|list| list.count > 0).ok_or_else(|| without(Ok(())))?;
@@ -119,13 +119,13 @@ impl Context {
         self.context.as_ptr()
     }
 
-    /// Where the device tells of what happens to it. It closes with the device.
+    /// Returns the descriptor for the device's asynchronous events. It is closed with the device.
     pub(super) fn events(&self) -> BorrowedFd<'_> {
         // SAFETY: the descriptor is open as long as the device is.
         unsafe { BorrowedFd::borrow_raw((*self.as_ptr()).async_fd) }
     }
 
-    /// Takes what the device told, if it did: one of `ibv_event_type`.
+    /// Takes an asynchronous event if there is one, and returns its `ibv_event_type`.
     pub(super) fn take_event(&self) -> Option<u32> {
         let mut event = std::mem::MaybeUninit::<ffi::ibv_async_event>::uninit();
         // SAFETY: the descriptor does not block; the event is ours to be written.
@@ -134,12 +134,12 @@ impl Context {
         }
         // SAFETY: it was written.
         let kind = unsafe { (*event.as_ptr()).event_type };
-        // SAFETY: it was got, and is acknowledged once.
+        // SAFETY: the library has returned it, and it is acknowledged once.
         unsafe { ffi::ibv_ack_async_event(event.as_mut_ptr()) };
         Some(kind)
     }
 
-    /// The first port that has the address; or, of InfiniBand, that is up.
+    /// Returns the first port that has the address or, on InfiniBand, the first that is up.
     fn port(&self, ip: IpAddr) -> Result<Port, String> {
         let ports = self.attributes().map_or(1, |attributes| attributes.phys_port_cnt);
         let mut why = "no port is up".to_owned();
@@ -166,7 +166,7 @@ impl Context {
 
     pub(super) fn attributes(&self) -> Option<ffi::ibv_device_attr> {
         let mut attributes = std::mem::MaybeUninit::zeroed();
-        // SAFETY: the device is open; the structure is ours to be written, and numbers of zeros are numbers.
+        // SAFETY: the device is open, the structure is ours to write, and all zeros are valid for integers.
         unsafe {
             (ffi::ibv_query_device(self.as_ptr(), attributes.as_mut_ptr()) == 0)
                 .then(|| attributes.assume_init())
@@ -175,7 +175,7 @@ impl Context {
 
     fn port_attributes(&self, number: u8) -> Option<ffi::ibv_port_attr> {
         let mut attributes = std::mem::MaybeUninit::zeroed();
-        // SAFETY: the device is open; the structure is ours to be written, and numbers of zeros are numbers.
+        // SAFETY: the device is open, the structure is ours to write, and all zeros are valid for integers.
         unsafe {
             (ffi::ibv_query_port(self.as_ptr(), number, attributes.as_mut_ptr()) == 0)
                 .then(|| attributes.assume_init())
@@ -194,10 +194,10 @@ impl Context {
         self.entry(port, index).map(|(index, gid, _)| (index, gid))
     }
 
-    /// A line of the port's table of GIDs, with its kind.
+    /// Returns an entry of the port's GID table, with its type.
     fn entry(&self, port: u8, index: u8) -> Option<(u8, Gid, u32)> {
         let mut entry = std::mem::MaybeUninit::<ffi::ibv_gid_entry>::zeroed();
-        // SAFETY: the device is open; the structure is ours to be written, and numbers of zeros are numbers.
+        // SAFETY: the device is open, the structure is ours to write, and all zeros are valid for integers.
         let entry = unsafe {
             let failed = ffi::ibv_query_gid_ex(
                 self.as_ptr(),
@@ -213,7 +213,7 @@ impl Context {
     }
 }
 
-/// A protection domain: what is made in it may be used together.
+/// A protection domain, whose objects may be used together.
 pub(super) struct Domain {
     domain: NonNull<ffi::ibv_pd>,
     pub(super) context: Arc<Context>,

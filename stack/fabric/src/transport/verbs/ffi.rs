@@ -22,7 +22,7 @@ pub(super) struct ibv_context {
     pub(super) async_fd: c_int,
 }
 
-/// What the C header calls by inline functions. The other entries are for old binaries.
+/// The operations that the C header calls through inline functions. The other entries are for old binaries.
 #[repr(C)]
 pub(super) struct ibv_context_ops {
     _before_poll_cq: [usize; 11],
@@ -132,9 +132,9 @@ pub(super) const IBV_GID_TYPE_ROCE_V2: u32 = 2;
 
 #[repr(C)]
 pub(super) struct ibv_async_event {
-    /// What it happened to.
+    /// The object that the event is about.
     element: *mut c_void,
-    /// A number and no enumeration: a newer kernel may have further events.
+    /// This is a number and not an enum, because a newer kernel may have further events.
     pub(super) event_type: u32,
 }
 
@@ -265,7 +265,7 @@ pub(super) struct ibv_send_wr {
     pub(super) num_sge: c_int,
     pub(super) opcode: u32,
     pub(super) send_flags: u32,
-    /// In the order of the network.
+    /// In network byte order.
     pub(super) imm_data: u32,
     pub(super) wr: ibv_send_wr_of_service,
     /// For services that are not used here.
@@ -299,7 +299,7 @@ pub(super) struct ibv_wc {
     opcode: u32,
     vendor_err: u32,
     pub(super) byte_len: u32,
-    /// In the order of the network.
+    /// In network byte order.
     pub(super) imm_data: u32,
     qp_num: u32,
     pub(super) src_qp: u32,
@@ -322,12 +322,13 @@ pub(super) const IBV_WC_REM_OP_ERR: u32 = 11;
 pub(super) const IBV_WC_RETRY_EXC_ERR: u32 = 12;
 pub(super) const IBV_WC_RNR_RETRY_EXC_ERR: u32 = 13;
 
-/// Functions that the library exports: a table of them, and a function for each that calls it.
+/// Declares the functions that the library exports: a table of pointers, and a wrapper for each.
 macro_rules! exported {
     ($($symbol:literal $name:ident($($argument:ident: $of:ty),*) $(-> $out:ty)?;)*) => {
+        /// The functions of the loaded library.
         struct Functions {
             $($name: unsafe extern "C" fn($($of),*) $(-> $out)?,)*
-            /// They are of it: it is never closed.
+            /// The library that the pointers belong to. It is never closed.
             _library: Library,
         }
 
@@ -347,7 +348,7 @@ macro_rules! exported {
             /// # Safety
             /// As the manual page of the C function says.
             pub(super) unsafe fn $name($($argument: $of),*) $(-> $out)? {
-                // SAFETY: the caller's affair.
+                // SAFETY: the caller meets the requirements of the C function.
                 unsafe { (functions().$name)($($argument),*) }
             }
         )*
@@ -387,7 +388,7 @@ static OPENED: OnceLock<Result<Functions, String>> = OnceLock::new();
 /// Opens the library, if that was not done before. Everything else here needs it.
 ///
 /// # Errors
-/// It is not installed, or is too old: what the system says.
+/// It is not installed, or is too old. The text is the system's message.
 pub(super) fn open() -> Result<(), String> {
     let opened = OPENED.get_or_init(|| {
         // SAFETY: libibverbs has no constructors that ask anything of the program.
@@ -419,7 +420,7 @@ pub(super) unsafe fn ibv_req_notify_cq(queue: *mut ibv_cq, solicited_only: c_int
 }
 
 /// # Safety
-/// The queue pair is open; the orders name registered memory.
+/// The queue pair is open, and the work requests name registered memory.
 pub(super) unsafe fn ibv_post_send(
     pair: *mut ibv_qp,
     orders: *mut ibv_send_wr,
@@ -430,7 +431,7 @@ pub(super) unsafe fn ibv_post_send(
 }
 
 /// # Safety
-/// The queue pair is open; the orders name registered memory.
+/// The queue pair is open, and the work requests name registered memory.
 pub(super) unsafe fn ibv_post_recv(
     pair: *mut ibv_qp,
     orders: *mut ibv_recv_wr,

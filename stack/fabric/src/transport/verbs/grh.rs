@@ -1,10 +1,11 @@
-//! The global route header: forty bytes that stand before a datagram's message in the receiver's buffer, whether the datagram had
-//! the header or not, and that the device counts (ibv_post_recv(3); InfiniBand Architecture Specification 1, section 11.4.1.2).
+//! The global route header. Its forty bytes precede each datagram in the receiver's buffer, whether the
+//! datagram had one or not, and the device counts them (ibv_post_recv(3); InfiniBand Architecture
+//! Specification 1, section 11.4.1.2).
 
-/// Its length.
+/// The length of the header.
 pub(super) const GRH: usize = 40;
 
-/// The length of the message, of what the device counted. `None`: it was no datagram.
+/// Returns the length of the message without the header, or `None` if the count is too short for a datagram.
 pub(super) fn stripped(counted: usize) -> Option<usize> {
     counted.checked_sub(GRH)
 }
@@ -20,7 +21,8 @@ mod tests {
         assert_eq!(stripped(GRH - 1), None);
     }
 
-    /// corosync 1.x did not take it off: a message that was sent on grew by it each time, until it was too long for the link.
+    /// corosync 1.x did not remove the header, so a forwarded message grew at each hop until it was too long
+    /// for the link.
     #[test]
     fn a_message_that_is_sent_on_does_not_grow() {
         let mut message = 2048;

@@ -1,16 +1,17 @@
-//! What the device counts of its port, by the names of its driver. Others' traffic is in it, too.
+//! Reads the counters of a device's port, whose names depend on the driver. They include the traffic of other
+//! programs.
 
 use std::path::PathBuf;
 
-/// Receiver not ready, told by the other end: rxe; mlx5.
+/// The counters for "receiver not ready" from the other end, in rxe and in mlx5.
 const NOT_READY: [&str; 2] = ["rcvd_rnr_err", "rnr_nak_retry_err"];
-/// Sent again: rxe; mlx5, which tells by the cause.
+/// The counters for retransmissions, in rxe and in mlx5, which has one for each cause.
 const AGAIN: [&str; 4] =
     ["completer_retry_err", "local_ack_timeout_err", "packet_seq_err", "implied_nak_seq_err"];
-/// Came and found no buffer: mlx5.
+/// The counter for packets that found no buffer, in mlx5.
 const NO_BUFFER: [&str; 1] = ["out_of_buffer"];
 
-/// What was counted at one time.
+/// The values of the counters at one time.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub(super) struct Counted {
     pub(super) not_ready: u64,
@@ -18,7 +19,7 @@ pub(super) struct Counted {
     pub(super) no_buffer: u64,
 }
 
-/// The counters of a port, from when they were first looked at.
+/// The counters of a port, relative to their first reading.
 #[derive(Debug)]
 pub(super) struct HardwareCounters {
     folder: PathBuf,
@@ -36,7 +37,7 @@ impl HardwareCounters {
         counters
     }
 
-    /// What was counted since.
+    /// Returns the counts since the first reading.
     pub(super) fn since(&self) -> Counted {
         let now = self.read();
         Counted {

@@ -1,4 +1,4 @@
-//! How nodes get together: queue pairs are made, their numbers told, and then they are brought to work.
+//! Links the nodes over verbs: creates the queue pairs, publishes their numbers, and then connects them.
 
 use std::hash::{BuildHasher, Hasher};
 use std::net::UdpSocket;
@@ -18,18 +18,22 @@ use super::relink::Relink;
 use super::slots::{Orders, depth};
 use crate::transport::{Error, NodeId, Place, Transport, Unlinked, Waiting};
 
-/// The longest message. Any would go; each node keeps several buffers of this length for each other one.
+/// The longest message. It is limited because each node keeps several buffers of this size for each other
+/// node.
 const LONGEST: usize = 1 << 20;
-/// Memory to receive from one node. Buffers are used in turn: what is more than a processor's cache makes each message cold.
+/// The memory for receiving from one node. Buffers are used in turn, so more than a processor's cache would
+/// make each message a cache miss.
 const RECEIVING: usize = 512 << 10;
-/// Memory to send to one node: less, so that one message after another finds a buffer.
+/// The memory for sending to one node. It is less than that for receiving, so that consecutive messages find
+/// a buffer.
 const SENDING: usize = 256 << 10;
-/// Buffers for messages that are all as long as they may be.
+/// The least number of buffers, which applies to the longest messages.
 const LEAST: usize = 8;
-/// Datagrams of all nodes come to one queue pair: it has buffers for so many nodes at once, which is memory enough.
+/// The number of nodes for which the one queue pair for datagrams has buffers. More would take too much
+/// memory.
 const NODES_AT_ONCE: usize = 8;
 
-/// A node's end before the others are known.
+/// A node's end of a transport over verbs, before the others are known.
 pub(crate) struct Opened {
     address: String,
     service: Service,
@@ -86,7 +90,7 @@ pub(crate) fn open_end(service: Service, place: &Place, least: usize) -> Result<
     Ok(Opened { address, service, waiting, own, port, pairs, depths, sent, received, channel, domain, calls })
 }
 
-/// As many orders and buffers as memory and device allow.
+/// Returns as many work requests and buffers as the memory and the device allow.
 fn depths(context: &device::Context, message: usize, least: usize, others: usize, pairs: usize) -> Depths {
     let most = context.attributes().map_or(128, |attributes| {
         let per_pair = usize::try_from(attributes.max_cqe).unwrap_or(0) / pairs;
@@ -99,25 +103,26 @@ fn depths(context: &device::Context, message: usize, least: usize, others: usize
     }
 }
 
-/// A number that nobody guesses by chance: the standard library seeds its hashes so.
+/// Returns a random number, from the seed of the standard library's hashers.
 pub(super) fn random() -> u32 {
     let bits = std::hash::RandomState::new().build_hasher().finish();
     u32::try_from(bits >> 32).unwrap_or(0)
 }
 
 impl Opened {
-    /// Brings the queue pairs to work. The caller may not send before all nodes have done so: a datagram would be lost.
+    /// Connects the queue pairs. The caller must not send before all nodes have done so, or a datagram would
+    /// be lost.
     pub(crate) fn linked(self, own: NodeId, addresses: &[String]) -> Result<Verbs, Error> {
         let nodes: Vec<Address> = addresses.iter().map(|text| text.parse()).collect::<Result<_, _>>()?;
         self.check(own, &nodes)?;
         let key = nodes.first().map_or(0, |first| first.key);
-        // What every node can take.
+        // These limits must suit every node.
         let limit = nodes.iter().map(|node| node.message).min().unwrap_or(0);
         let piece = nodes.iter().map(|node| node.mtu).min().unwrap_or(0);
         let header = if self.service == Service::Datagram { GRH } else { 0 };
         let incoming =
             Memory::new(&self.domain, self.depths.receive * self.pairs.len(), self.own.message + header)?;
-        // One more than there are orders: so a piece is free whenever a queue pair takes one.
+        // There is one slot more than work requests, so a slot is free whenever a queue pair has room.
         let outgoing = Memory::new(&self.domain, self.depths.send * self.pairs.len() + 1, self.own.message)?;
         let mut routes = Vec::new();
         for (number, node) in nodes.iter().enumerate() {
@@ -168,7 +173,7 @@ impl Opened {
         Ok(verbs)
     }
 
-    /// The nodes' addresses must fit each other, and this one.
+    /// Checks that the addresses of the nodes fit each other and this node.
     fn check(&self, own: NodeId, nodes: &[Address]) -> Result<(), Error> {
         if nodes.get(own) != Some(&self.own) {
             return Err(Error::Unfit(format!(

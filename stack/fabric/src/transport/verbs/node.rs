@@ -1,4 +1,4 @@
-//! The transport: a node's queue pairs at work.
+//! The transport over verbs, which receives on a node's queue pairs and recovers those that fail.
 
 mod relinking;
 mod sending;
@@ -23,29 +23,30 @@ use super::relink::Relink;
 use super::slots::{Orders, Pool, of_ticket, ticket};
 use crate::transport::{Counters, Error, Guarantees, Limits, NodeId, Received, To, Transport, Waiting, wait};
 
-/// How long a queue pair for datagrams that failed is left alone before it is tried again.
+/// The pause before a failed queue pair for datagrams is tried again.
 const PAUSE: Duration = Duration::from_millis(100);
-/// How often those who receive look at what was sent: a lost node is noticed so.
+/// The number of receives after which the send completions are checked, which is how a lost node is noticed.
 const LOOK_AT_SENT_EVERY: u32 = 64;
-/// Who polls looks at the clock after so many looks at the completions, which take some nanoseconds each.
+/// The number of polls after which the clock is read. A poll takes only some nanoseconds.
 const LOOKS: u32 = 2048;
 /// The greatest MTU of verbs, in bytes. A longer message is many packets, with which the kernel of a software device is busy for a while.
 const PACKET: usize = 4096;
-/// What is kept of messages that came while a full queue was waited for, in bytes: two nodes that flood each other would both wait.
+/// The most bytes of received messages that are copied aside while a full send queue is waited for. Without
+/// that, two nodes that flood each other would both wait.
 const KEPT: usize = 8 << 20;
 
-/// A queue pair and its orders.
+/// A queue pair with its pending work requests.
 pub(super) struct End {
-    /// None: the node is lost, for now.
+    /// `None` while the node is lost.
     pair: Option<QueuePair>,
-    /// Whose it is, where it is a connection.
+    /// The node at the other end, if it is a connection.
     node: NodeId,
-    /// How the connection stands.
+    /// The state of the connection.
     relink: Option<Relink>,
     orders: Orders,
-    /// It was full for [`STALL`], and nothing got done since.
+    /// Whether its queue was full for [`STALL`], and nothing has completed since.
     is_stalled: bool,
-    /// Datagrams: when it failed.
+    /// For datagrams, when it failed.
     failed: Option<Instant>,
 }
 
@@ -54,27 +55,28 @@ impl End {
         Self { pair: Some(pair), node, relink, orders, is_stalled: false, failed: None }
     }
 
-    /// Whether messages can be sent.
+    /// Returns whether messages can be sent.
     fn is_up(&self) -> bool {
         self.pair.is_some() && self.failed.is_none() && self.relink.as_ref().is_none_or(Relink::is_up)
     }
 }
 
-/// How a node is reached.
+/// The queue pair, and for datagrams the address handle, by which a node is reached.
 pub(super) struct Route {
     pub(super) end: usize,
     pub(super) way: Option<Way>,
 }
 
-/// Something that came.
+/// A message that has arrived and has not been read yet.
 struct Arrived {
     from: NodeId,
     bytes: usize,
     at: At,
 }
 
+/// The place that holds the bytes of an arrived message.
 enum At {
-    /// In the device's buffer, of this queue pair.
+    /// A receive buffer of this queue pair.
     Buffer {
         end: usize,
         slot: usize,
@@ -82,7 +84,7 @@ enum At {
     Kept(Vec<u8>),
 }
 
-/// What the transport is made of.
+/// The settings and the objects of libibverbs that the transport consists of.
 pub(super) struct Parts {
     pub(super) service: Service,
     pub(super) waiting: Waiting,
@@ -93,7 +95,7 @@ pub(super) struct Parts {
     pub(super) limit: usize,
     pub(super) piece: usize,
     pub(super) depths: Depths,
-    // From here on in the order in which they are given up: orders first, then what they name.
+    // The remaining fields are dropped in this order: the work requests first, and then what they name.
     pub(super) ends: Vec<End>,
     pub(super) routes: Vec<Option<Route>>,
     pub(super) outgoing: Memory,
@@ -107,19 +109,20 @@ pub(super) struct Parts {
     pub(super) domain: Arc<Domain>,
 }
 
-/// A node's end of a fabric of verbs.
+/// A node's linked end of a transport over verbs.
 pub(crate) struct Verbs {
     parts: Parts,
     pool: Pool,
-    /// All of one queue pair.
+    /// The work requests that are not posted yet, all for one queue pair.
     gathered: Vec<Gathered>,
-    /// There are events to be taken, perhaps.
+    /// Whether there may be events to take.
     is_woken: bool,
     ready: VecDeque<Arrived>,
     kept_bytes: usize,
     received_calls: u32,
-    /// What is polled for is long in coming, and those who bring it may need this processor: something was received and nothing sent
-    /// since, or what was sent is longer than [`PACKET`], as its answer may be.
+    /// Whether polling yields the processor at once, because the next message will take long and its sender
+    /// may need this processor. That is so if nothing was sent since the last receive, or if the last message
+    /// was longer than [`PACKET`], as its answer may be.
     yields_at_once: bool,
     refused: u64,
     strangers: u64,
@@ -144,7 +147,7 @@ impl Verbs {
         }
     }
 
-    /// Brings the queue pairs to work, each with its buffers.
+    /// Makes the queue pairs ready, each with its buffers.
     pub(super) fn start(&mut self) -> Result<(), Error> {
         for place in 0..self.parts.ends.len() {
             match self.parts.service {
@@ -155,7 +158,7 @@ impl Verbs {
         Ok(())
     }
 
-    /// From now on it sends and receives.
+    /// Makes a queue pair for datagrams ready to send and receive.
     fn start_datagrams(&self, place: usize) -> Result<(), Error> {
         let Some(End { pair: Some(pair), .. }) = self.parts.ends.get(place) else { return Ok(()) };
         pair.initialise(&self.parts.port, self.parts.key)?;
@@ -164,7 +167,7 @@ impl Verbs {
         pair.send_from(self.parts.packet)
     }
 
-    /// Gives the device all buffers of a queue pair, but those that hold what has come and was not read yet.
+    /// Posts all buffers of a queue pair, except those that hold unread messages.
     fn post_buffers(&self, end: usize) -> Result<(), Error> {
         let held: Vec<_> = self
             .ready
@@ -189,7 +192,7 @@ impl Verbs {
         pair.post_buffer(ticket(end, slot as u64), element)
     }
 
-    /// Looks at what came, without waiting. Answers how much was looked at.
+    /// Polls the receive completions without waiting, and returns their number.
     fn collect(&mut self) -> Result<usize, Error> {
         let mut lost = Vec::new();
         let mut strangers = Vec::new();
@@ -214,7 +217,7 @@ impl Verbs {
         Ok(count)
     }
 
-    /// Looks at what was sent, without waiting.
+    /// Polls the send completions without waiting.
     fn reap(&mut self) -> Result<(), Error> {
         let mut lost = Vec::new();
         loop {
@@ -236,7 +239,8 @@ impl Verbs {
         lost.into_iter().try_for_each(|(end, status)| self.lose(end, status))
     }
 
-    /// A queue pair is in error. A connection is made anew; datagrams are tried again after a pause.
+    /// Handles a queue pair that is in error. A connection is made again, and datagrams are tried again after
+    /// a pause.
     fn lose(&mut self, place: usize, status: u32) -> Result<(), Error> {
         let Some(end) = self.parts.ends.get_mut(place) else { return Ok(()) };
         match self.parts.service {
@@ -257,7 +261,7 @@ impl Verbs {
         Ok(())
     }
 
-    /// None of a queue pair's orders will get done.
+    /// Gives up the pending work requests of a queue pair.
     fn abandon(&mut self, place: usize) {
         let before = self.gathered.len();
         self.gathered.retain(|gathered| gathered.end != place);
@@ -267,13 +271,13 @@ impl Verbs {
         }
     }
 
-    /// Brings a queue pair for datagrams back that failed a while ago.
+    /// Restarts a queue pair for datagrams that failed a while ago.
     fn revive(&mut self) -> Result<(), Error> {
         let due = |end: &End| end.failed.is_some_and(|failed| failed.elapsed() >= PAUSE);
         let Some(place) = self.parts.ends.iter().position(due) else { return Ok(()) };
         let Some(End { pair: Some(pair), .. }) = self.parts.ends.get(place) else { return Ok(()) };
         pair.reset()?;
-        // What is in the queues of completions is of before, and would be taken for an order of afterwards.
+        // Old completions must be drained, or they would be mistaken for those of new work requests.
         while self.parts.sent.poll(|_| {})? > 0 {}
         let parts = &self.parts;
         let ready = &mut self.ready;
@@ -294,7 +298,7 @@ impl Verbs {
         self.start_datagrams(place)
     }
 
-    /// Moves what has come out of the device's buffers, so that others find room there.
+    /// Copies arrived messages out of the receive buffers, so that further ones find room.
     fn keep(&mut self) -> Result<(), Error> {
         let mut free = Vec::new();
         for arrived in &mut self.ready {
@@ -311,21 +315,22 @@ impl Verbs {
         free.into_iter().try_for_each(|(end, slot)| self.post_buffer(end, slot))
     }
 
-    /// Answers whether something woke it.
+    /// Sleeps for at most `patience`, and returns whether something woke it.
     fn sleep(&mut self, others: &[BorrowedFd<'_>], patience: Duration) -> Result<bool, Error> {
         let is_woken = self.parts.channel.wait(others, patience)?;
         self.is_woken |= is_woken;
         Ok(is_woken)
     }
 
-    /// Takes the events of what woke it: not before it is armed again, so that a message is answered first.
+    /// Takes the pending events. This is put off until the queue is armed again, so that a message is
+    /// answered first.
     fn take_events(&mut self) {
         if std::mem::take(&mut self.is_woken) {
             self.parts.channel.take_all([&self.parts.received, &self.parts.sent]);
         }
     }
 
-    /// The next message that has come already.
+    /// Takes the next message that has already arrived.
     fn take(&mut self, buffer: &mut [u8]) -> Result<Option<Received>, Error> {
         let Some(Arrived { from, bytes, at }) = self.ready.pop_front() else { return Ok(None) };
         let bytes = match at {
@@ -346,7 +351,7 @@ impl Verbs {
         Ok(Some(Received { from, bytes }))
     }
 
-    /// The next message, if one is there.
+    /// Receives a message without waiting.
     pub(crate) fn look(&mut self, buffer: &mut [u8]) -> Result<Option<Received>, Error> {
         if self.ready.is_empty() {
             self.collect()?;
@@ -354,7 +359,8 @@ impl Verbs {
         self.take(buffer)
     }
 
-    /// Sleeps until something may have come, here or to one of the others, or `patience` is over. Answers whether it may.
+    /// Sleeps until a message may have arrived, another descriptor is readable, or `patience` is over.
+    /// Returns false on a timeout.
     pub(crate) fn sleep_with(
         &mut self,
         others: &[BorrowedFd<'_>],
@@ -363,20 +369,20 @@ impl Verbs {
         self.tend()?;
         self.take_events();
         if self.parts.received.arm()? {
-            // What came before it was armed does not wake.
+            // Completions from before the arming cause no event.
             self.collect()?;
         }
         if self.ready.is_empty() { self.sleep(others, patience) } else { Ok(true) }
     }
 
-    /// What is done from time to time: lost nodes are noticed, failed queue pairs tried again.
+    /// Does the periodic work: notices lost nodes, and retries failed queue pairs.
     fn tend(&mut self) -> Result<(), Error> {
         self.reap()?;
         self.revive()?;
         self.relink()
     }
 
-    /// The next message, once it comes.
+    /// Waits for the next message.
     fn await_next(&mut self, buffer: &mut [u8], patience: Duration) -> Result<Option<Received>, Error> {
         if self.parts.waiting == Waiting::Events {
             return self.receive_by_events(buffer, patience);
@@ -395,7 +401,8 @@ impl Verbs {
         buffer: &mut [u8],
         patience: Duration,
     ) -> Result<Option<Received>, Error> {
-        // The clock takes a call of the system on some machines: it is looked at only where one wakes for nothing.
+        // Reading the clock takes a system call on some machines, so it is read only after a wake-up without
+        // a message.
         let mut left = patience;
         let mut until = None;
         loop {
@@ -418,7 +425,7 @@ impl Parts {
         if self.service == Service::Datagram { GRH } else { 0 }
     }
 
-    /// Who sent what has come, and how long it is. `None`: no node of ours.
+    /// Returns the sender and the length of a received message, or `None` if it is from none of our nodes.
     fn sender(&self, end: usize, done: &Done) -> Option<(NodeId, usize)> {
         match self.service {
             Service::Connected => self.ends.get(end).map(|end| (end.node, done.bytes)),
@@ -440,7 +447,7 @@ impl Transport for Verbs {
     }
 
     fn send_burst(&mut self, to: NodeId, messages: &[&[u8]], _patience: Duration) -> Result<(), Error> {
-        /// A message of more bytes leaves before the next one is copied.
+        /// A longer message is posted before the next one is copied.
         const LONG: usize = 4096;
         let result = messages.iter().try_for_each(|message| {
             self.order_all(To::Node(to), message)?;

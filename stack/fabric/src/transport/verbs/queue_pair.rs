@@ -1,4 +1,4 @@
-//! Queue pairs: made, brought to work, and given orders.
+//! Creates queue pairs, moves them through their states, and posts work requests to them.
 
 use std::ptr::NonNull;
 use std::sync::Arc;
@@ -15,28 +15,30 @@ use crate::transport::Error;
 /// How long the device waits for an acknowledgement before it sends again: 4.096 µs · 2^14 = 67 ms (InfiniBand Architecture
 /// Specification 1, section 9.7.6.1.3).
 const TIMEOUT: u8 = 14;
-/// How often it sends again before it gives the connection up. Not seven, the most that there is: soft-RoCE takes that for without end.
+/// The number of retransmissions before the connection fails. It is not the maximum of seven, which soft-RoCE
+/// treats as unlimited.
 const RETRIES: u8 = 6;
-/// A node that has no buffers is asked again without end: it may be stopped, and go on. The sender has an end of its own.
+/// Unlimited retries for a node without buffers, which may be stopped and continue later. The sender has a
+/// limit of its own.
 const RETRIES_NOT_READY: u8 = 7;
 /// How long a sender is asked to wait until there are buffers: code 12 is 0.64 ms.
 const NOT_READY_TIMER: u8 = 12;
-/// Routers on the way.
+/// The hop limit of packets.
 const HOPS: u8 = 64;
-/// What is asked for to go with the order. Devices that do not take so much are asked for less.
+/// The size of inline data that is requested. Devices that refuse it are asked for less.
 const INLINE: u32 = 256;
 
-/// How many orders there may be, and what goes with them.
+/// The numbers of send and receive work requests that a queue pair holds.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Depths {
     pub(super) send: usize,
     pub(super) receive: usize,
 }
 
-/// A queue pair.
+/// A queue pair of libibverbs, which is destroyed when this is dropped.
 pub(super) struct QueuePair {
     pair: NonNull<ffi::ibv_qp>,
-    /// Messages up to so many bytes go with the order.
+    /// The longest message that is sent inline.
     pub(super) inline: usize,
     service: Service,
     _domain: Arc<Domain>,
@@ -62,7 +64,7 @@ impl QueuePair {
     ) -> Result<Self, Error> {
         let entries = |depth: usize| u32::try_from(depth).unwrap_or(u32::MAX);
         for inline in [INLINE, INLINE / 2, INLINE / 4, 0] {
-            // SAFETY: numbers and pointers of zeros are what "not asked for" is here.
+            // SAFETY: zero integers and null pointers are valid, and mean "not requested".
             let mut asked: ffi::ibv_qp_init_attr = unsafe { std::mem::zeroed() };
             asked.send_cq = sent.as_ptr();
             asked.recv_cq = received.as_ptr();
@@ -91,7 +93,7 @@ impl QueuePair {
     }
 
     fn modify(&self, state: u32, mask: &[i32], set: impl FnOnce(&mut ffi::ibv_qp_attr)) -> Result<(), Error> {
-        // SAFETY: numbers of zeros are numbers.
+        // SAFETY: all zeros are valid for integers.
         let mut attributes: ffi::ibv_qp_attr = unsafe { std::mem::zeroed() };
         attributes.qp_state = state;
         set(&mut attributes);
@@ -103,7 +105,7 @@ impl QueuePair {
         }
     }
 
-    /// From now on buffers may be posted.
+    /// Moves to the state INIT, in which buffers may be posted.
     pub(super) fn initialise(&self, port: &Port, key: u32) -> Result<(), Error> {
         let own = match self.service {
             Service::Connected => ffi::IBV_QP_ACCESS_FLAGS,
@@ -115,7 +117,8 @@ impl QueuePair {
         })
     }
 
-    /// From now on messages are taken: those of one queue pair of the peer, or of anybody who has the key.
+    /// Moves to the state RTR, which receives from one queue pair of the peer, or from any node that has the
+    /// key.
     pub(super) fn receive_from(&self, port: &Port, peer: Option<(&Address, Half)>) -> Result<(), Error> {
         let Some((peer, half)) = peer else {
             return self.modify(ffi::IBV_QPS_RTR, &[], |_| {});
@@ -141,7 +144,7 @@ impl QueuePair {
         )
     }
 
-    /// From now on messages may be sent.
+    /// Moves to the state RTS, in which messages may be sent.
     pub(super) fn send_from(&self, packet: u32) -> Result<(), Error> {
         let connected = [
             ffi::IBV_QP_SQ_PSN,
@@ -163,7 +166,7 @@ impl QueuePair {
         })
     }
 
-    /// Gives the device a buffer to fill.
+    /// Posts a receive buffer.
     pub(super) fn post_buffer(&self, ticket: u64, mut element: ffi::ibv_sge) -> Result<(), Error> {
         let mut order = ffi::ibv_recv_wr {
             wr_id: ticket,
@@ -172,21 +175,23 @@ impl QueuePair {
             num_sge: 1,
         };
         let mut bad = std::ptr::null_mut();
-        // SAFETY: the order lives as long as the call, which copies it; the memory it names is registered.
+        // SAFETY: the work request outlives the call, which copies it, and the memory that it names is
+        // registered.
         match unsafe { ffi::ibv_post_recv(self.pair.as_ptr(), &raw mut order, &raw mut bad) } {
             0 => Ok(()),
             error => Err(refused("a buffer to receive", error)),
         }
     }
 
-    /// Gives the device messages to send, in one call. Answers how many it took, and why no more.
+    /// Posts messages with one call. Returns how many the device accepted, and the error for the rest.
     pub(super) fn post_messages<'a>(
         &self,
         messages: impl Iterator<Item = Message<'a>>,
     ) -> (usize, Result<(), Errno>) {
         let mut orders: Vec<_> = messages.map(|message| (message.element, message.order())).collect();
         let mut next = std::ptr::null_mut();
-        // From the last to the first, each before the one that was just chained. The list does not grow, and so stays where it is.
+        // The chain is built from the last request to the first. The vector does not grow, so the pointers
+        // stay valid.
         for (element, order) in orders.iter_mut().rev() {
             (order.sg_list, order.next) = (element, next);
             next = order;
@@ -195,8 +200,8 @@ impl QueuePair {
             return (0, Ok(()));
         }
         let mut bad = std::ptr::null_mut();
-        // SAFETY: the orders live as long as the call, which copies them, and with them what is inline; the memory that they name is
-        // registered.
+        // SAFETY: the work requests outlive the call, which copies them and their inline data, and the memory
+        // that they name is registered.
         match unsafe { ffi::ibv_post_send(self.pair.as_ptr(), next, &raw mut bad) } {
             0 => (orders.len(), Ok(())),
             error => {
@@ -206,30 +211,30 @@ impl QueuePair {
         }
     }
 
-    /// Takes all orders and buffers from the device; nothing is told of them.
+    /// Discards all work requests and buffers, without completions for them.
     pub(super) fn reset(&self) -> Result<(), Error> {
         self.modify(ffi::IBV_QPS_RESET, &[], |_| {})
     }
 }
 
-/// What is to be sent, from registered memory.
+/// A request to send a message from registered memory.
 pub(super) struct Message<'a> {
-    /// What comes back when it is done.
+    /// The identifier that its completion carries.
     pub(super) ticket: u64,
     pub(super) element: ffi::ibv_sge,
-    /// Whether it is copied with the order.
+    /// Whether it is sent inline.
     pub(super) inline: bool,
-    /// Whether the device says when it is done.
+    /// Whether the device reports its completion.
     pub(super) reports: bool,
     pub(super) datagram: Option<Datagram<'a>>,
 }
 
 impl Message<'_> {
-    /// The order, without its pointers.
+    /// Returns the work request without its pointers.
     fn order(&self) -> ffi::ibv_send_wr {
-        // An element of no bytes would be one of 2^31 to some devices: an empty message has none.
+        // Some devices take a length of 0 for 2^31, so an empty message gets no element.
         let is_empty = self.element.length == 0;
-        // SAFETY: numbers and pointers of zeros are what "not asked for" is here.
+        // SAFETY: zero integers and null pointers are valid, and mean "not requested".
         let mut order: ffi::ibv_send_wr = unsafe { std::mem::zeroed() };
         order.wr_id = self.ticket;
         order.num_sge = i32::from(!is_empty);
@@ -249,16 +254,16 @@ impl Message<'_> {
     }
 }
 
-/// Where a datagram goes.
+/// The destination of a datagram.
 #[derive(Clone, Copy)]
 pub(super) struct Datagram<'a> {
     pub(super) way: &'a Way,
     pub(super) key: u32,
-    /// The number that goes with it: who sent it.
+    /// The immediate data, which is the number of the sending node.
     pub(super) sender: u32,
 }
 
-/// The way to a peer's queue pair for datagrams.
+/// The address handle of a peer's queue pair for datagrams.
 pub(super) struct Way {
     handle: NonNull<ffi::ibv_ah>,
     pub(super) queue: u32,
@@ -280,14 +285,15 @@ impl Way {
 
 impl Drop for Way {
     fn drop(&mut self) {
-        // SAFETY: it was made, and is destroyed once. The queue pair whose orders name it is destroyed before.
+        // SAFETY: it was created, and is destroyed once. The queue pair whose work requests name it is
+        // destroyed first.
         unsafe { ffi::ibv_destroy_ah(self.handle.as_ptr()) };
     }
 }
 
-/// The way to a peer: by its GID where the link is Ethernet, by its LID where it is InfiniBand, within one subnet.
+/// Returns the address of a peer: its GID on Ethernet, and its LID within one subnet on InfiniBand.
 fn way(port: &Port, peer: &Address) -> ffi::ibv_ah_attr {
-    // SAFETY: numbers of zeros are numbers.
+    // SAFETY: all zeros are valid for integers.
     let mut way: ffi::ibv_ah_attr = unsafe { std::mem::zeroed() };
     way.port_num = port.number;
     way.dlid = peer.lid;
@@ -300,7 +306,7 @@ fn way(port: &Port, peer: &Address) -> ffi::ibv_ah_attr {
     way
 }
 
-/// As `ibv_mtu` counts them: 1 is 256 bytes, 5 is 4096.
+/// Converts an MTU to `ibv_mtu`, where 1 is 256 bytes and 5 is 4096.
 fn mtu_code(bytes: u32) -> u32 {
     bytes.max(256).ilog2().clamp(8, 12) - 7
 }

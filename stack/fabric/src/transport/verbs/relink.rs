@@ -1,44 +1,48 @@
-//! How two nodes make a connection anew, sans-I/O.
+//! The sans-I/O handshake with which two nodes replace a failed connection.
 //!
-//! A queue pair that has failed does not come back: each end makes another, and must know the number and the first packet of the
-//! other's. They call each other by datagrams, which may be lost, doubled and late. An end carries messages only when it has heard
-//! that the other is connected to it: a packet to a queue pair that waits for another number might be taken for one that came before.
+//! A failed queue pair cannot be used again. Each end creates a new one, and must learn the number and the
+//! first sequence number of the other's. They exchange datagrams for that, which may be lost, duplicated or
+//! late.
+//!
+//! An end carries messages only after it has learnt that the other is connected to it. Otherwise a packet
+//! could reach a queue pair that expects another sequence number, and be taken for a duplicate.
 
 use std::time::Duration;
 
 use quanta::Instant;
 use serde::{Deserialize, Serialize};
 
-/// What is not answered is said again after so long.
+/// The interval at which an unanswered message is repeated.
 const AGAIN: Duration = Duration::from_millis(100);
 
-/// A queue pair of a connection.
+/// The identity of the queue pair at one end of a connection.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Half {
     /// Its number.
     pub(super) queue: u32,
-    /// The number of the first packet that it sends.
+    /// The sequence number of its first packet.
     pub(super) packet: u32,
-    /// How many of its node were there for this connection before it.
+    /// The number of earlier queue pairs that its node has had for this connection.
     pub(super) made: u64,
 }
 
-/// What an end says.
+/// A message of the handshake.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Call {
-    /// Its queue pair.
+    /// The sender's queue pair.
     own: Half,
-    /// To which it is connected.
+    /// The queue pair that it is connected to.
     to: Option<Half>,
-    /// It has heard the same of the other, and needs no answer.
+    /// Whether the sender knows that the other end is connected to it, and so needs no answer.
     is_sure: bool,
 }
 
+/// The state of the queue pair at this end.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum State {
-    /// The queue pair has failed, or is none of the other's any more.
+    /// The queue pair has failed, or the other end has replaced its own.
     Broken,
     /// It is new, and not connected.
     Fresh,
@@ -48,29 +52,29 @@ enum State {
     },
 }
 
-/// An end of a connection.
+/// The state machine of the handshake at one end of a connection.
 #[derive(Debug)]
 pub(super) struct Relink {
     own: Half,
     state: State,
-    /// Of the other's queue pairs that were heard of, the last.
+    /// The highest generation of the other end's queue pairs that was seen.
     newest: u64,
-    /// When it says something again. `None`: there is nothing to say.
+    /// When to send the next message, or `None` if there is nothing to send.
     due: Option<Instant>,
 }
 
 impl Relink {
-    /// Both ends were told of each other.
+    /// Creates an end that is connected, because both ends know each other from linking.
     pub(super) fn connected(own: Half, to: Half) -> Self {
         Self { own, state: State::Connected { to, is_sure: true }, newest: to.made, due: None }
     }
 
-    /// Its queue pair.
+    /// Returns this end's queue pair.
     pub(super) fn own(&self) -> Half {
         self.own
     }
 
-    /// The other's queue pair that this one is connected to.
+    /// Returns the other end's queue pair that this one is connected to.
     pub(super) fn to(&self) -> Option<Half> {
         match self.state {
             State::Connected { to, .. } => Some(to),
@@ -78,29 +82,29 @@ impl Relink {
         }
     }
 
-    /// Whether it carries messages.
+    /// Returns whether it carries messages.
     pub(super) fn is_up(&self) -> bool {
         matches!(self.state, State::Connected { is_sure: true, .. })
     }
 
-    /// The queue pair has failed.
+    /// Notes that the queue pair has failed.
     pub(super) fn lost(&mut self) {
         self.state = State::Broken;
     }
 
-    /// Whether another queue pair is to take the place of this one.
+    /// Returns whether the queue pair must be replaced.
     pub(super) fn wants_another(&self) -> bool {
         self.state == State::Broken
     }
 
-    /// There is another queue pair.
+    /// Notes that the queue pair has been replaced.
     pub(super) fn renew(&mut self, queue: u32, packet: u32, now: Instant) {
         self.own = Half { queue, packet, made: self.own.made + 1 };
         self.state = State::Fresh;
         self.due = Some(now);
     }
 
-    /// The other end has said this. Answers to what the queue pair is to be connected now.
+    /// Handles a message of the other end. Returns the queue pair to connect to now, if any.
     pub(super) fn hear(&mut self, call: Call, now: Instant) -> Option<Half> {
         if call.own.made < self.newest {
             return None;
@@ -113,7 +117,8 @@ impl Relink {
                 self.due = Some(now);
                 Some(call.own)
             }
-            // It is connected to one of ours that is no more, and does not know.
+            // The other end is still connected to one of our old queue pairs, and must be told of the new
+            // one.
             State::Fresh => {
                 self.due = Some(now);
                 None
@@ -130,7 +135,7 @@ impl Relink {
         }
     }
 
-    /// What is to be said now.
+    /// Returns the message to send now, if any.
     pub(super) fn say(&mut self, now: Instant) -> Option<Call> {
         self.due.filter(|due| *due <= now)?;
         let (to, is_sure) = match self.state {
@@ -138,7 +143,7 @@ impl Relink {
             State::Fresh => (None, false),
             State::Connected { to, is_sure } => (Some(to), is_sure),
         };
-        // Who is sure has said so once; the other asks again if it did not hear.
+        // An end that is sure sends only once. The other end asks again if that message is lost.
         self.due = (!is_sure).then(|| now + AGAIN);
         Some(Call { own: self.own, to, is_sure })
     }
@@ -154,7 +159,7 @@ mod tests {
         Half { queue, packet: queue * 7, made }
     }
 
-    /// Two ends, what is under way to each, and what each queue pair was connected to.
+    /// Two simulated ends, the messages in flight to each, and what each queue pair was connected to.
     struct Pair {
         ends: [Relink; 2],
         under_way: [Vec<Call>; 2],
@@ -176,7 +181,7 @@ mod tests {
             }
         }
 
-        /// Both do what there is to do, and the time for saying things again comes.
+        /// Lets both ends act, and advances the time to the next repetition.
         fn step(&mut self) {
             self.now += AGAIN;
             for end in 0..2 {
@@ -194,7 +199,8 @@ mod tests {
             }
         }
 
-        /// What an end is connected to when it carries messages, is connected to that end: no packet goes astray.
+        /// Checks that the peer of each end that carries messages is connected back to it, so that no packet
+        /// goes astray.
         fn check(&self) {
             let [first, second] = &self.ends;
             for end in [first, second] {
@@ -223,11 +229,12 @@ mod tests {
         }
     }
 
+    /// A step of a random test.
     #[derive(Clone, Debug)]
     enum Event {
         Lose(usize),
         Step,
-        /// The call at this place, of those under way to this end, comes, and stays under way if it is doubled.
+        /// A message in flight to this end, at this index, arrives. It stays in flight if it is duplicated.
         Come(usize, usize, bool),
         Drop(usize, usize),
     }
@@ -244,7 +251,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(2000))]
 
-        /// Whatever is lost, late or doubled, they come together once calls get through.
+        /// Whatever is lost, late or duplicated, the ends reconnect once messages get through.
         #[test]
         fn they_come_together(events in prop::collection::vec(event(), 0..60)) {
             let mut pair = Pair::new();

@@ -1,8 +1,9 @@
-//! Which pieces of registered memory are free, and which orders a queue pair has not finished. No device is needed to think here.
+//! Tracks the free slots of registered memory, and the unfinished work requests of a queue pair. None of this
+//! needs a device.
 
 use std::collections::VecDeque;
 
-/// Pieces of memory to send from. One may be under way to several nodes.
+/// A pool of reference-counted send slots. One slot may be in flight to several nodes.
 #[derive(Debug)]
 pub(super) struct Pool {
     free: Vec<usize>,
@@ -14,21 +15,21 @@ impl Pool {
         Self { free: (0..slots).rev().collect(), uses: vec![0; slots] }
     }
 
-    /// A free piece, held once. The last that was given back comes first, since it may be in the cache still.
+    /// Takes a free slot. The most recently freed one comes first, because it may still be in the cache.
     pub(super) fn take(&mut self) -> Option<usize> {
         let slot = self.free.pop()?;
         self.hold(slot);
         Some(slot)
     }
 
-    /// Holds a piece once more.
+    /// Adds a reference to a slot.
     pub(super) fn hold(&mut self, slot: usize) {
         if let Some(uses) = self.uses.get_mut(slot) {
             *uses += 1;
         }
     }
 
-    /// Gives a piece back; it is free when everyone has.
+    /// Drops a reference to a slot, which is free when none is left.
     pub(super) fn release(&mut self, slot: usize) {
         let Some(uses @ 1..) = self.uses.get_mut(slot) else {
             debug_assert!(false, "piece {slot} was not held");
@@ -41,15 +42,17 @@ impl Pool {
     }
 }
 
-/// So many bytes are not sent without a report: slow devices would seem to stand still.
+/// The most bytes that are sent without asking for a completion. Otherwise slow devices would seem to be
+/// stalled.
 const REPORTED: usize = 256 << 10;
 
-/// The orders to send that one queue pair has not finished yet, the oldest first.
+/// The unfinished send requests of one queue pair, oldest first.
 ///
-/// Only some report that they are done; those before them are done then, too, for a queue pair keeps their order.
+/// Only some of them ask for a completion. It also covers those before it, because a queue pair keeps their
+/// order.
 #[derive(Debug)]
 pub(super) struct Orders {
-    /// The pieces that they send from.
+    /// The slots that they send from.
     pending: VecDeque<usize>,
     /// The number of the oldest.
     first: u64,
@@ -59,7 +62,8 @@ pub(super) struct Orders {
 }
 
 impl Orders {
-    /// Reports come at least so often that a full queue has four of them, and for every [`REPORTED`] bytes of the longest messages.
+    /// Creates an empty queue. It asks for at least four completions per full queue, and for one per
+    /// [`REPORTED`] bytes of the longest messages.
     pub(super) fn new(depth: usize, message: usize) -> Self {
         let report_every = (depth / 4).min(REPORTED / message.max(1)).max(1);
         Self { pending: VecDeque::with_capacity(depth), first: 0, depth, report_every, silent: 0 }
@@ -73,19 +77,19 @@ impl Orders {
         self.pending.len() * 2 >= self.depth
     }
 
-    /// The next order's number, and whether it has to report.
+    /// Returns the number of the next request, and whether it must ask for a completion.
     pub(super) fn next(&self) -> (u64, bool) {
         (self.first + self.pending.len() as u64, self.silent + 1 >= self.report_every)
     }
 
-    /// The [`Orders::next`] one is made.
+    /// Adds the request that [`Orders::next`] has described.
     pub(super) fn push(&mut self, slot: usize) {
         let (_, reports) = self.next();
         self.pending.push_back(slot);
         self.silent = if reports { 0 } else { self.silent + 1 };
     }
 
-    /// The order of this number is done. Gives back the pieces of it and of those before it.
+    /// Completes the request with this number and those before it, and releases their slots.
     pub(super) fn done(&mut self, number: u64, pool: &mut Pool) {
         while self.first <= number {
             let Some(slot) = self.pending.pop_front() else { return };
@@ -94,27 +98,27 @@ impl Orders {
         }
     }
 
-    /// The queue pair is no more: nothing is under way.
+    /// Releases all slots, because the queue pair is destroyed.
     pub(super) fn abandon(&mut self, pool: &mut Pool) {
         self.done(u64::MAX, pool);
     }
 }
 
-/// A number and a place in the 64 bits that the device hands back with a completion.
+/// Packs an index and a number into the 64-bit identifier that the device returns with a completion.
 pub(super) fn ticket(place: usize, number: u64) -> u64 {
     ((place as u64) << NUMBER_BITS) | (number & NUMBER)
 }
 
-/// What [`ticket`] put together.
+/// Unpacks the result of [`ticket`].
 pub(super) fn of_ticket(ticket: u64) -> (usize, u64) {
     (usize::try_from(ticket >> NUMBER_BITS).unwrap_or(usize::MAX), ticket & NUMBER)
 }
 
-/// A year of 8 million messages a second.
+/// The bits of the number, which last for a year at 8 million messages a second.
 const NUMBER_BITS: u32 = 48;
 const NUMBER: u64 = (1 << NUMBER_BITS) - 1;
 
-/// How many messages of so many bytes a budget holds, within bounds.
+/// Returns how many messages of this size fit a budget, within bounds.
 pub(super) fn depth(message: usize, budget: usize, least: usize, most: usize) -> usize {
     (budget / message.max(1)).clamp(least, most)
 }
@@ -154,7 +158,7 @@ mod tests {
         orders.done(3, &mut pool);
         assert_eq!(orders.next().0, 8);
         assert_eq!(std::iter::from_fn(|| pool.take()).count(), 4);
-        // Told twice, as where several orders are flushed.
+        // It completes twice, as when several requests are flushed.
         orders.done(3, &mut pool);
         assert_eq!(pool.take(), None);
     }
@@ -174,7 +178,8 @@ mod tests {
     }
 
     proptest! {
-        /// A full queue always has an order that reports, so that there is an end to waiting; and no piece gets lost.
+        /// A full queue always has a request that asks for a completion, so waiting ends, and no slot is
+        /// lost.
         #[test]
         fn there_is_an_end_to_waiting(depth in 1usize..40, message: usize, steps in proptest::collection::vec(any::<bool>(), 0..400)) {
             let mut pool = Pool::new(depth + 1);

@@ -1,4 +1,4 @@
-//! Whether the declarations are those of the C header, and the library has all functions.
+//! Checks that the declarations match the C header, and that the library has all functions.
 
 use std::fmt::Write;
 use std::mem::{offset_of, size_of};
@@ -6,7 +6,7 @@ use std::process::Command;
 
 use super::*;
 
-/// A C expression, and the value that it has here.
+/// C expressions, each with the value that our declarations give it.
 type Expected = Vec<(String, u64)>;
 
 macro_rules! offsets {
@@ -115,7 +115,7 @@ fn the_library_exports_all_that_is_called() {
     // SAFETY: the count is ours to be written.
     let list = unsafe { ibv_get_device_list(&raw mut count) };
     if !list.is_null() {
-        // SAFETY: it was got, and is freed once.
+        // SAFETY: the library has returned it, and it is freed once.
         unsafe { ibv_free_device_list(list) };
     }
     assert!(count >= 0 || list.is_null());

@@ -1,4 +1,4 @@
-//! What a node does about connections that are lost: [`Relink`] says when, and the device gets another queue pair.
+//! Replaces the queue pairs of lost connections, when [`Relink`] asks for that.
 
 use quanta::Instant;
 
@@ -11,9 +11,9 @@ use super::{End, Verbs};
 use crate::transport::{Error, NodeId};
 
 impl Verbs {
-    /// Brings a connection's first queue pair to work.
+    /// Makes the first queue pair of a connection ready.
     pub(super) fn start_connection(&mut self, place: usize) -> Result<(), Error> {
-        // It was opened for more nodes than there are.
+        // The end was opened for more nodes than there are.
         let Some(End { relink: Some(relink), .. }) = self.parts.ends.get(place) else { return Ok(()) };
         let own = relink.own();
         let to = relink.to();
@@ -21,7 +21,7 @@ impl Verbs {
         to.map_or(Ok(()), |to| self.connect(place, own, to))
     }
 
-    /// Has buffers for what comes before anybody can send.
+    /// Posts the receive buffers before the other node can send.
     fn prepare(&self, place: usize) -> Result<(), Error> {
         let Some(End { pair: Some(pair), .. }) = self.parts.ends.get(place) else { return Ok(()) };
         pair.initialise(&self.parts.port, self.parts.key)?;
@@ -34,21 +34,21 @@ impl Verbs {
         pair.send_from(own.packet)
     }
 
-    /// A queue pair goes, and with it what was ordered of it. What has come before stays.
+    /// Destroys a queue pair with its work requests. Messages that have already arrived stay.
     pub(super) fn give_up(&mut self, place: usize) -> Result<(), Error> {
         let Some(pair) = self.parts.ends.get_mut(place).and_then(|end| end.pair.take()) else {
             return Ok(());
         };
-        // It takes its own from the queue of completions when it goes.
+        // Destroying it removes its entries from the completion queue.
         while self.collect()? > 0 {}
         drop(pair);
         self.abandon(place);
         Ok(())
     }
 
-    /// Another queue pair for a connection.
+    /// Creates a new queue pair for a connection.
     fn renew(&mut self, place: usize) -> Result<(), Error> {
-        // What is told of the one before would be taken for this one's.
+        // The completions of the old queue pair would be mistaken for those of the new one.
         while self.collect()? > 0 {}
         self.reap()?;
         let queues = [&self.parts.sent, &self.parts.received];
@@ -64,7 +64,7 @@ impl Verbs {
         Ok(())
     }
 
-    /// Makes connections anew, where it is time to look.
+    /// Works on the lost connections, if the side channel is due.
     pub(super) fn relink(&mut self) -> Result<(), Error> {
         if !self.parts.calls.as_mut().is_some_and(|calls| calls.is_due()) {
             return Ok(());
@@ -90,7 +90,7 @@ impl Verbs {
         Ok(())
     }
 
-    /// Does what a call asks for.
+    /// Updates the state of a connection, and connects its queue pair if the update asks for that.
     fn hear(&mut self, node: NodeId, hear: impl FnOnce(&mut Relink) -> Option<Half>) -> Result<(), Error> {
         let place = place_of(node, self.parts.own);
         let Some(End { relink: Some(relink), .. }) = self.parts.ends.get_mut(place) else { return Ok(()) };

@@ -1,4 +1,4 @@
-//! What a node sends: orders are made of messages, gathered, and given to the device.
+//! Sends messages: turns them into work requests, batches these, and posts them to the device.
 
 use std::time::{Duration, Instant};
 
@@ -8,13 +8,13 @@ use super::super::slots::ticket;
 use super::{End, PACKET, Route, Verbs};
 use crate::transport::{Error, NodeId, To, Waiting, fits};
 
-/// How long a full queue is waited for when nothing in it gets done. Beyond it, messages to that node are lost until it takes some
-/// again: a node that has stopped must not stop the others.
+/// How long to wait for a full queue in which nothing completes. After that, messages to that node are
+/// dropped until it accepts some again, because a stopped node must not stop the others.
 const STALL: Duration = Duration::from_millis(500);
-/// Messages that others follow are given to the device together, so many at most.
+/// The most messages of a burst that are posted together.
 pub(super) const TOGETHER: usize = 16;
 
-/// An order that the device does not have yet.
+/// A work request that has not been posted yet.
 pub(super) struct Gathered {
     pub(super) end: usize,
     node: NodeId,
@@ -25,7 +25,7 @@ pub(super) struct Gathered {
 }
 
 impl Verbs {
-    /// Sees to it that a queue pair takes another order. Answers whether it does.
+    /// Waits until a queue pair has room for a work request. Returns whether it has.
     fn make_room(&mut self, place: usize) -> Result<bool, Error> {
         let state = |verbs: &Self| match verbs.parts.ends.get(place) {
             Some(end) => (end.is_up(), end.orders.has_room(), end.is_stalled),
@@ -38,11 +38,11 @@ impl Verbs {
         if !is_alive || has_room || is_stalled {
             return Ok(is_alive && has_room);
         }
-        // Only what the device has gets done.
+        // Only posted work requests can complete.
         self.post();
         let until = Instant::now() + STALL;
         loop {
-            // Armed first and looked at afterwards: what comes in between wakes.
+            // The queue is armed first and polled afterwards, so a completion in between causes an event.
             if self.parts.waiting == Waiting::Events {
                 self.take_events();
                 self.parts.sent.arm()?;
@@ -64,13 +64,13 @@ impl Verbs {
             }
             match self.parts.waiting {
                 Waiting::Events => drop(self.sleep(&[], left)?),
-                // What sends may be the kernel, on this very processor.
+                // The sender may be the kernel, which needs this processor.
                 Waiting::Polled => std::thread::yield_now(),
             }
         }
     }
 
-    /// Makes an order of a message. It is posted by [`post`](Self::post), with others to the same queue pair.
+    /// Makes a work request of a message. [`post`](Self::post) posts it with others for the same queue pair.
     fn order(&mut self, node: NodeId, message: &[u8], slot: &mut Option<usize>) -> Result<(), Error> {
         let Some(Some(Route { end: place, .. })) = self.parts.routes.get(node) else {
             return Err(Error::Unfit(format!("there is no other node {node}")));
@@ -98,8 +98,8 @@ impl Verbs {
         Ok(())
     }
 
-    /// Gives the device the orders that were gathered. One that it does not take is done, as far as its piece is concerned, when one
-    /// after it is, or its queue pair is no more.
+    /// Posts the batched work requests. If the device refuses one, its slot is freed when a later one
+    /// completes or its queue pair is destroyed.
     pub(super) fn post(&mut self) {
         let Some(place) = self.gathered.first().map(|first| first.end) else { return };
         let parts = &self.parts;
@@ -122,7 +122,7 @@ impl Verbs {
         let (taken, result) = pair.post_messages(messages);
         let untaken = self.gathered.drain(..).skip(taken).count();
         self.refused += untaken as u64;
-        // It went into error since it was looked at, which a completion tells.
+        // The queue pair has failed since it was last checked, which a completion will report.
         if let Err(error) = result {
             tracing::warn!(untaken, %error, "messages were not taken");
             if let Some(end) = self.parts.ends.get_mut(place)
@@ -133,7 +133,7 @@ impl Verbs {
         }
     }
 
-    /// Makes orders of a message to all it is for.
+    /// Makes a work request for each receiver of a message.
     pub(super) fn order_all(&mut self, to: To, message: &[u8]) -> Result<(), Error> {
         fits(message, self.parts.limit)?;
         self.yields_at_once = message.len() > PACKET;
