@@ -5,18 +5,18 @@ mod cpgbench;
 mod detection;
 mod figures;
 mod pairs;
+mod progress;
 mod report;
 mod rings;
-mod steps;
-mod team;
+mod session;
 mod timeout;
 mod verdict;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::crew::Nodes;
 use crate::load::Offer;
+use crate::node_group::Nodes;
 use crate::stop::Stop;
 use crate::transport::{Error, Kind, Waiting};
 
@@ -26,8 +26,8 @@ pub use report::{Case, Detection, How, Load, Report, Run, SafeTimeout, Settings,
 
 pub use verdict::{Difference, Estimate, Headline, headlines};
 
-use steps::{Stage, Steps};
-use team::Team;
+use progress::{Stage, Steps};
+use session::Team;
 
 /// The plan of a benchmark: what to measure, where, and how.
 #[derive(Clone, Debug)]

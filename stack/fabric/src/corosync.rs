@@ -4,9 +4,9 @@
 mod config;
 mod daemon;
 mod group;
+mod load_run;
 mod message;
-mod turning;
-mod voice;
+mod sender;
 
 use std::net::IpAddr;
 use std::path::Path;
@@ -91,7 +91,7 @@ impl Ring {
         let config =
             config::Config { wire: self.wire, token: load.config.timeouts.token, addresses: &self.addresses };
         let daemon = daemon::Daemon::start(&config)?;
-        match turning::Turning::join(load, self.waiting, daemon, wishes)? {
+        match load_run::Turning::join(load, self.waiting, daemon, wishes)? {
             Some(turning) => turning.run(wishes, tell),
             None => Ok(()),
         }

@@ -10,22 +10,22 @@
 pub mod bench;
 #[cfg(feature = "corosync")]
 mod corosync;
-mod crew;
 pub mod device;
 pub mod ipoib;
-mod keeper;
 pub mod load;
 pub mod measure;
 mod member;
 mod namespaces;
+mod node_group;
 pub mod order;
 pub mod ring;
 mod stop;
+mod supervisor;
 pub mod transport;
 mod worker;
 
-pub use crew::{Crew, Linked, Nodes};
-pub use keeper::serve;
 pub use namespaces::Namespaces;
+pub use node_group::{Crew, Linked, Nodes};
 pub use stop::Stop;
+pub use supervisor::serve;
 pub use worker::work;

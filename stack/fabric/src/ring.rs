@@ -13,7 +13,7 @@ mod history;
 mod join;
 mod node;
 mod operate;
-mod parts;
+mod reassembly;
 mod recover;
 mod wire;
 

@@ -6,11 +6,11 @@
 //! Nothing here waits for another node without a limit. What cannot be sent now is queued or dropped, as
 //! [`Guarantees`] say, and counted.
 
+mod batch;
 pub(crate) mod ipoib;
 mod kind;
 mod multicast;
 mod tcp;
-mod together;
 pub(crate) mod udp;
 pub(crate) mod verbs;
 mod wait;

@@ -11,8 +11,8 @@ use fencelab_process::{ProcessGroup, explain_timeout, output_stream};
 use super::detection::{LONG, await_rings};
 use super::rings::{self, Ring};
 use super::{Plan, report::Run};
-use crate::crew::Crew;
 use crate::load::Offer;
+use crate::node_group::Crew;
 use crate::transport::{Error, Kind, Waiting};
 
 /// How long corosync may keep answering "try again".

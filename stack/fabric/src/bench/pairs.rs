@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use super::Plan;
 use super::report::{Load, Run};
-use super::team::Team;
-use crate::crew::Crew;
+use super::session::Team;
 use crate::load::{PingPong, PingPongResult, Role, Stream, StreamResult};
+use crate::node_group::Crew;
 use crate::order::{Answer, Order};
 use crate::transport::Error;
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::timeout::STEP;
-use crate::crew::Crew;
 use crate::measure::{Environment, Quantiles, Work};
+use crate::node_group::Crew;
 use crate::transport::{Counters, Guarantees, Kind, Limits, Waiting};
 
 /// The version of the report's format. Another major number is an incompatible format.

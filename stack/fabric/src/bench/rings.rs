@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use super::report::{Load, Run, Settings};
-use super::team::Team;
+use super::session::Team;
 use super::{Plan, cpgbench};
-use crate::crew::Crew;
 use crate::load::{Flaws, Offer, RingEvent, RingLoad, RingResult, Standing};
 use crate::measure::Latency;
+use crate::node_group::Crew;
 use crate::order::{Answer, Order};
 use crate::ring::Config;
 use crate::transport::{Error, NodeId};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::report::SafeTimeout;
 use super::rings::{self, Ring};
-use super::team::Team;
+use super::session::Team;
 use crate::load::{Offer, RingResult};
 use crate::transport::{Error, Kind, Waiting};
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::history::History;
 use super::join::Gather;
-use super::parts::Parts;
+use super::reassembly::Parts;
 use super::recover::Recover;
 use super::wire::{Data, OVERHEAD, Packet};
 use super::{Config, Doing, Output, RingId, Tally};

@@ -1,7 +1,7 @@
 //! The transport of TCP, with a connection between each pair of nodes. Each message follows its length, in
 //! four little-endian bytes.
 
-mod joining;
+mod connector;
 mod link;
 
 use std::net::TcpListener;
@@ -14,7 +14,7 @@ use rustix::net::RecvFlags;
 
 use super::{Counters, Error, Guarantees, Limits, NodeId, Place, Received, To, Transport, Unlinked, Waiting};
 use super::{fits, wait};
-use joining::Joining;
+use connector::Joining;
 use link::Link;
 
 /// The longest message. A greater length means that the connection has lost its framing.

@@ -6,7 +6,7 @@
 //! - [`completion`]: completion queues, and waiting for them
 //! - [`queue_pair`]: work requests to a device
 //! - [`address`] and [`linking`]: what nodes exchange, and how they connect
-//! - [`relink`] and [`calls`]: how a lost connection is made again, and the side channel for that
+//! - [`relink`] and [`side_channel`]: how a lost connection is made again, and the side channel for that
 //! - [`node`]: the transport
 //!
 //! Each object holds an `Arc` of those that it was created from, so they are destroyed in the only order that
@@ -16,7 +16,6 @@
 
 mod address;
 mod buffers;
-mod calls;
 mod completion;
 mod device;
 mod ffi;
@@ -26,6 +25,7 @@ mod linking;
 mod node;
 mod queue_pair;
 mod relink;
+mod side_channel;
 mod slots;
 
 use std::os::fd::BorrowedFd;

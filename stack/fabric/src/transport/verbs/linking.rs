@@ -7,7 +7,6 @@ use std::sync::Arc;
 use super::Service;
 use super::address::{Address, BITS_24, place_of};
 use super::buffers::Memory;
-use super::calls::{self, Calls};
 use super::completion::{Channel, Completions};
 use super::device::{self, Domain, Port};
 use super::grh::GRH;
@@ -15,6 +14,7 @@ use super::hardware_counters::HardwareCounters;
 use super::node::{End, Parts, Route, Verbs};
 use super::queue_pair::{Depths, QueuePair, Way};
 use super::relink::Relink;
+use super::side_channel::{self, Calls};
 use super::slots::{Orders, depth};
 use crate::transport::{Error, NodeId, Place, Transport, Unlinked, Waiting};
 
@@ -70,7 +70,7 @@ pub(crate) fn open_end(service: Service, place: &Place, least: usize) -> Result<
         .map(|_| QueuePair::new(&domain, service, [&sent, &received], depths))
         .collect::<Result<_, _>>()?;
     let calls = match service {
-        Service::Connected => Some(calls::open(place.ip)?),
+        Service::Connected => Some(side_channel::open(place.ip)?),
         Service::Datagram => None,
     };
     let own = Address {

@@ -13,13 +13,13 @@ use sending::{Gathered, TOGETHER};
 use super::Service;
 use super::address::Address;
 use super::buffers::Memory;
-use super::calls::Calls;
 use super::completion::{Channel, Completions, Done, meaning};
 use super::device::{Domain, Port};
 use super::grh::{GRH, stripped};
 use super::hardware_counters::HardwareCounters;
 use super::queue_pair::{Depths, QueuePair, Way};
 use super::relink::Relink;
+use super::side_channel::Calls;
 use super::slots::{Orders, Pool, of_ticket, ticket};
 use crate::transport::{Counters, Error, Guarantees, Limits, NodeId, Received, To, Transport, Waiting, wait};
 

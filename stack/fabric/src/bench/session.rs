@@ -2,9 +2,9 @@
 //! others continue.
 
 use super::Plan;
+use super::progress::Steps;
 use super::report::Report;
-use super::steps::Steps;
-use crate::crew::{Crew, Nodes};
+use crate::node_group::{Crew, Nodes};
 use crate::transport::{Error, Kind, Waiting};
 
 /// The number of failures after which a transport is not tried again. Each may take a minute.

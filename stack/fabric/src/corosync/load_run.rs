@@ -13,7 +13,7 @@ use crate::transport::{Error, NodeId, Waiting};
 use super::daemon::Daemon;
 use super::group::{Group, Heard};
 use super::message::Flaw;
-use super::voice::Voice;
+use super::sender::Voice;
 
 /// How long corosync may take to start.
 const STARTING: Duration = Duration::from_secs(20);

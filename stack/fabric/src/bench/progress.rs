@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 
 use super::report::How;
 use super::{Plan, Watcher, rings, timeout};
-use crate::crew::Nodes;
 use crate::device::Device;
 use crate::load::Offer;
+use crate::node_group::Nodes;
 use crate::transport::{Kind, Waiting};
 
 /// The seconds that it takes to open and link a transport, and to form a ring.

@@ -9,11 +9,11 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
-use crate::keeper::Keeper;
 use crate::measure::{self, Environment, Work};
 use crate::namespaces::{Namespaces, command};
 use crate::order::{Answer, Order};
 use crate::stop::Stop;
+use crate::supervisor::Keeper;
 use crate::transport::{Error, Guarantees, Kind, Limits, NodeId, Waiting};
 
 /// How long a node may take for a quick order.
