@@ -48,8 +48,6 @@ mod writer;
 
 pub use bytes::{Bytes, HexError};
 pub use error::{Error, Place};
-pub use fencelab_base::input::{self as whole, Whole};
-pub use fencelab_base::{atomic, encoding};
 pub use header::{DeviceIdentity, Header, LinkInfo, Speaker};
 pub use model::{Body, Event, Kind, Mark, Side};
 pub use reader::Reader;

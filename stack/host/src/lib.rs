@@ -10,6 +10,5 @@ pub mod server;
 pub mod terminal;
 mod threads;
 
-pub use fencelab_base::parallel::map as side_by_side;
 pub use program::{daemon, exit_code};
 pub use threads::Limit;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use fencelab_host::{Limit, side_by_side};
+use fencelab_host::Limit;
 use fencelab_simulation::{SearchReport, SeededDice, ShrinkStrategy, shrink};
 use serde::Serialize;
 
@@ -202,7 +202,7 @@ impl Search<'_> {
         let mut known = Vec::<(Cause, BTreeSet<Condition>)>::new();
         let mut result = Ok(());
         let cases = self.cases(&base, &metadata).into_iter();
-        for played in side_by_side(self.jobs.most(), cases, |steps| self.play(&base, steps)) {
+        for played in fencelab_base::parallel::map(self.jobs.most(), cases, |steps| self.play(&base, steps)) {
             let Ok((case, seen)) = played.map_err(|error| result = Err(error.into())) else { continue };
             outcome.cases += 1;
             let judged = judge(&case, &metadata, &seen);

@@ -43,10 +43,10 @@ struct Forms([(String, &'static str); 3]);
 
 impl Forms {
     fn of(secret: &str) -> Self {
-        let hex: String = secret.bytes().map(|byte| format!("{byte:02x}")).collect();
+        let hex = fencelab_base::hex::encode(secret.as_bytes());
         // The last group of base64 depends on what follows the secret; the whole groups do not.
         let whole = secret.len() - secret.len() % 3;
-        let base64 = base64(secret.as_bytes().get(..whole).unwrap_or_default());
+        let base64 = data_encoding::BASE64.encode(secret.as_bytes().get(..whole).unwrap_or_default());
         Forms([(secret.to_owned(), ""), (hex, ", in hexadecimal"), (base64, ", in base64")])
     }
 
@@ -58,19 +58,6 @@ impl Forms {
             .find(|(form, how)| if how.contains("hexa") { lower.contains(form) } else { text.contains(form) })
             .map(|(_, how)| *how)
     }
-}
-
-/// Encodes whole groups of three bytes as base64, without padding (RFC 4648, section 4).
-fn base64(bytes: &[u8]) -> String {
-    const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    let mut text = String::new();
-    for group in bytes.chunks_exact(3) {
-        let word = group.iter().fold(0_usize, |word, byte| word << 8 | usize::from(*byte));
-        for shift in [18, 12, 6, 0] {
-            text.extend(ALPHABET.get(word >> shift & 63).map(|letter| char::from(*letter)));
-        }
-    }
-    text
 }
 
 #[cfg(test)]

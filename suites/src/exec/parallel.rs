@@ -1,35 +1,11 @@
-//! Runs work on several threads, while the calling thread reports progress.
+//! Shares out the tasks of built-in and external agents among threads, while the calling thread reports progress.
 
 use std::collections::VecDeque;
-use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+
+use fencelab_base::parallel::run_with_progress;
 
 use crate::exec::stop::Stop;
-
-/// The time between two progress reports.
-const BEAT: Duration = Duration::from_millis(200);
-
-/// Runs each job on a thread of its own, and returns when all have ended. Meanwhile, and once at the end, it
-/// calls `on_progress` on this thread.
-pub(crate) fn in_parallel(jobs: Vec<Box<dyn FnOnce() + Send + '_>>, on_progress: &mut dyn FnMut()) {
-    std::thread::scope(|scope| {
-        let (alive, ended) = channel::<()>();
-        for job in jobs {
-            let alive = alive.clone();
-            scope.spawn(move || {
-                // The sender is dropped when the job ends, even by a panic.
-                let _alive = alive;
-                job();
-            });
-        }
-        drop(alive);
-        while ended.recv_timeout(BEAT) == Err(RecvTimeoutError::Timeout) {
-            on_progress();
-        }
-    });
-    on_progress();
-}
 
 /// Works through two queues until they are empty or `stop` is requested.
 ///
@@ -64,7 +40,7 @@ pub(crate) fn share_out<T: Send>(
     for _ in 0..width.min(all) {
         jobs.push(Box::new(|| drain(&external)));
     }
-    in_parallel(jobs, &mut || {
+    run_with_progress(jobs, &mut || {
         let left = lock(&builtin).len() + lock(&external).len();
         on_progress(1.0 - left as f64 / all as f64);
     });
@@ -89,18 +65,5 @@ mod tests {
         let mut seen = lock(&seen).clone();
         seen.sort_unstable();
         assert_eq!((seen, share), (vec![1, 2, 3, 4, 5], 1.0));
-    }
-
-    #[test]
-    fn all_lanes_end_before_it_returns() {
-        let sum = Mutex::new(0);
-        let sum = &sum;
-        let jobs: Vec<Box<dyn FnOnce() + Send + '_>> =
-            (1..=10).map(|n| Box::new(move || *lock(sum) += n) as Box<dyn FnOnce() + Send>).collect();
-        let mut told = 0;
-        in_parallel(jobs, &mut || told += 1);
-        assert_eq!(*lock(sum), 55);
-        assert!(told >= 1);
-        in_parallel(Vec::new(), &mut || {});
     }
 }

@@ -24,7 +24,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use fencelab_transcript::Whole;
+use fencelab_base::input::Whole;
+use fencelab_base::position::TextPosition;
 use serde::{Deserialize, Serialize};
 
 use crate::model::cell::Cell;
@@ -120,7 +121,7 @@ impl Expected {
         let bytes = Whole::Settings
             .read(file)
             .map_err(|error| ExpectedError::Unreadable { file: file.to_owned(), error })?;
-        Self::parse(file, &fencelab_transcript::encoding::decode(&bytes).text)
+        Self::parse(file, &fencelab_base::encoding::decode(&bytes).text)
     }
 
     /// Reads the text of a file; `file` is for error texts.
@@ -131,7 +132,7 @@ impl Expected {
         let document: Document = toml::from_str(text)
             .map_err(|error| ExpectedError::Wrong { file: file.to_owned(), error: Box::new(error) })?;
         let entries = document.finding.into_iter().map(|spanned| {
-            let line = 1 + text.get(..spanned.span().start).unwrap_or_default().matches('\n').count();
+            let line = TextPosition::from_offset(text, spanned.span().start).line;
             let written = spanned.into_inner();
             let wrong = |what: String| ExpectedError::Entry { file: file.to_owned(), line, what };
             if written.reason.trim().is_empty() {

@@ -39,7 +39,7 @@ fn applies_to(expected: &Expected, agent: &Agent, plan: &Plan) -> bool {
     let Agent::External(path) = agent else { return false };
     let is_listed = |file: &PathBuf| {
         let listed = file.file_name().and_then(|name| files.get(name.to_str()?));
-        let sum = std::fs::read(file).map(|bytes| data_encoding::HEXLOWER.encode(&Sha256::digest(bytes)));
+        let sum = std::fs::read(file).map(|bytes| fencelab_base::hex::encode(&Sha256::digest(bytes)));
         sum.is_ok_and(|sum| Some(&sum) == listed)
     };
     // A variable such as PYTHONPATH can make an unchanged agent load other code.

@@ -8,11 +8,13 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Condvar, Mutex};
 use std::time::{Duration, Instant};
 
+use fencelab_base::parallel::run_with_progress;
+
 use crate::check;
 use crate::exec::executor::Stage;
 use crate::exec::loopback::{Arena, ProcessStage};
 use crate::exec::memory::MemoryStage;
-use crate::exec::parallel::{in_parallel, lock};
+use crate::exec::parallel::lock;
 use crate::exec::stop::Cut;
 use crate::exec::substitutes::Others;
 use crate::exec::throttle::{Running, Throttle};
@@ -150,7 +152,7 @@ pub(crate) fn hunt(
         signal: Bell::default(),
         trials: Mutex::default(),
     };
-    in_parallel(lanes(&hunt, processes), &mut || {
+    run_with_progress(lanes(&hunt, processes), &mut || {
         let (cases, findings) = hunt.totals();
         let elapsed = start.elapsed();
         let of_time = budget.map_or(0.0, |budget| elapsed.as_secs_f64() / budget.as_secs_f64().max(0.001));

@@ -184,7 +184,7 @@ fn direct_users<'a>(metadata: &'a Value, library: &str) -> Vec<&'a str> {
 #[test]
 fn edit_distances_and_text_encodings_come_from_the_base_crate() {
     let metadata = metadata();
-    assert_eq!(direct_users(&metadata, "strsim"), [BASE, "fencelab-suites"]);
+    assert_eq!(direct_users(&metadata, "strsim"), [BASE]);
     // An XML document declares its encoding, so its reader must not guess as the base crate does.
     assert_eq!(direct_users(&metadata, "encoding_rs"), [BASE, "fencelab-cib"]);
 }

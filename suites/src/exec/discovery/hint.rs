@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use fencelab_base::spelling::EditMetric;
+
 use crate::exec::arguments::{IP, PORT};
 use crate::exec::discovery::{builtin_names, find};
 use crate::exec::process::Finished;
@@ -33,9 +35,8 @@ pub(crate) fn other_name(name: &str) -> String {
 
 /// Returns the candidate that the name was probably meant to be.
 fn nearest(name: &str, candidates: impl Iterator<Item = String>) -> Option<String> {
-    const FAR: usize = 2;
-    let near = candidates.map(|other| (strsim::osa_distance(name, &other), other));
-    near.filter(|(distance, _)| *distance <= FAR).min().map(|(_, other)| other)
+    const MAX_EDITS: usize = 2;
+    EditMetric::OptimalAlignment.nearest(name, candidates, MAX_EDITS)
 }
 
 /// Explains why a program printed no metadata.

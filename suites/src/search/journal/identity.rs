@@ -63,7 +63,7 @@ pub(super) fn head(plan: &Plan, pairs: &[Pair]) -> Result<Head, Error> {
 /// of keys do not count. `read` returns a file of the device's folder.
 fn description(read: &dyn Fn(&str) -> Option<Vec<u8>>) -> String {
     let file = read("device.toml").unwrap_or_default();
-    let Ok(mut values) = toml::from_str::<Value>(&fencelab_transcript::encoding::decode(&file).text) else {
+    let Ok(mut values) = toml::from_str::<Value>(&fencelab_base::encoding::decode(&file).text) else {
         return checksum(&file);
     };
     values.sort_all_objects();
