@@ -44,7 +44,7 @@ impl Recorded {
         for transcript in &imported.transcripts {
             let text = transcript.canonical();
             assert!(!text.contains(PASSWORD), "{text}");
-            assert_eq!(Scan::new().with("password", PASSWORD).transcript(transcript), []);
+            assert_eq!(transcript.find_leaks(&Scan::new().with("password", PASSWORD)), []);
             assert_canonical(transcript);
         }
         imported

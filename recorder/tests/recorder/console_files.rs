@@ -46,7 +46,7 @@ fn a_secret_that_is_echoed_is_masked_even_where_the_agent_is_not_heard() {
     let transcript = only(&imported);
     let text: String = said(transcript).into_iter().map(|(_, text)| text).collect();
     assert_eq!(text, "Password: ********\r\nok ********\r\n> ");
-    assert_eq!(secrets.transcript(transcript), []);
+    assert_eq!(transcript.find_leaks(&secrets), []);
     assert_eq!(transcript.header.link.protocol, "telnet");
 }
 

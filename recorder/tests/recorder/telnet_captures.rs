@@ -220,7 +220,7 @@ fn known_secrets_are_masked_wherever_they_stand() {
     let secrets = Scan::new().with("password", "c0mmunity");
     let imported = of(&[told_by_device], &Options { secrets: secrets.clone(), ..Options::default() });
     assert_eq!(told(only(&imported))[1], "1 device: community=********\\r\\n");
-    assert_eq!(secrets.transcript(only(&imported)), []);
+    assert_eq!(only(&imported).find_leaks(&secrets), []);
 }
 
 proptest! {
