@@ -64,7 +64,7 @@ impl Verbs {
             }
             match self.parts.waiting {
                 Waiting::Events => drop(self.sleep(&[], left)?),
-                // The sender may be the kernel, which needs this processor.
+                // With a software device the kernel does the sending, and may need this processor.
                 Waiting::Polled => std::thread::yield_now(),
             }
         }
