@@ -1,66 +1,17 @@
 //! The corpus: device folders `<vendor>/<model>/device.toml`, in directories and in an archive that a program carries.
 
-use std::collections::BTreeMap;
-use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
-use crate::error::{Error, nearest};
-use crate::folder::{Archive, Place};
+use crate::error::Error;
 use crate::spec::DeviceSpec;
 
-pub use crate::folder::Folder;
+pub use crate::folder::{Corpus, Folder};
 
 /// The result of loading a folder.
 pub type Loaded = Result<Arc<DeviceSpec>, Error>;
 
-/// Devices from several places. Where two places have a device of the same id, or the same file, the first one wins.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Corpus {
-    places: Vec<Root>,
-}
-
-#[derive(Clone, Debug, PartialEq)]
-enum Root {
-    Directory(PathBuf),
-    Archive(Archive),
-}
-
 impl Corpus {
-    /// Adds the devices of a directory.
-    #[must_use]
-    pub fn and_directory(self, path: &Path) -> Self {
-        self.and(Root::Directory(path.to_owned()))
-    }
-
-    /// Adds the devices of a ZIP archive.
-    ///
-    /// # Errors
-    /// It is no ZIP archive.
-    pub fn and_archive(self, bytes: &'static [u8]) -> io::Result<Self> {
-        Ok(self.and(Root::Archive(Archive::new(bytes)?)))
-    }
-
-    fn and(mut self, root: Root) -> Self {
-        self.places.push(root);
-        self
-    }
-
-    /// All device folders, sorted by id.
-    ///
-    /// # Errors
-    /// A directory cannot be read.
-    pub fn folders(&self) -> Result<Vec<Folder>, Error> {
-        let mut found = BTreeMap::new();
-        for root in &self.places {
-            for mut folder in root.folders()? {
-                folder.corpus = Some(self.clone());
-                found.entry(folder.id.clone()).or_insert(folder);
-            }
-        }
-        Ok(found.into_values().collect())
-    }
-
     /// Loads every device; those that do not load are there with their error.
     ///
     /// # Errors
@@ -76,113 +27,6 @@ impl Corpus {
     /// There is no such device; the error names those that were perhaps meant. Or it does not load.
     pub fn find(&self, name: &str) -> Loaded {
         DeviceSpec::load(&self.folder(name)?)
-    }
-
-    /// The folder that [`find`](Self::find) loads.
-    ///
-    /// # Errors
-    /// There is no such device; the error names those that were perhaps meant.
-    pub fn folder(&self, name: &str) -> Result<Folder, Error> {
-        let as_path = Path::new(name);
-        if as_path.join("device.toml").is_file() {
-            return Ok(Folder { corpus: Some(self.clone()), ..Folder::from(as_path) });
-        }
-        let mut all = self.folders()?;
-        let wanted = name.trim_matches('/').to_lowercase();
-        let mut called = all.iter().enumerate().filter(|(_, folder)| folder.model().to_lowercase() == wanted);
-        // Two folders may differ in their capital letters only.
-        let exactly = all.iter().position(|folder| folder.id == name.trim_matches('/'));
-        let at = match exactly.or_else(|| all.iter().position(|folder| folder.id.to_lowercase() == wanted)) {
-            Some(at) => Some(at),
-            None => called.next().filter(|_| called.next().is_none()).map(|(at, _)| at),
-        };
-        match at {
-            Some(at) => Ok(all.swap_remove(at)),
-            None => {
-                let ids: Vec<&str> = all.iter().map(|folder| folder.id.as_str()).collect();
-                Err(Error::of_file(
-                    Path::new(""),
-                    format!("there is no device `{name}`"),
-                    meant(&wanted, &ids),
-                ))
-            }
-        }
-    }
-
-    /// Reads a file that lies beside the vendors' folders, with the path for messages about it. `None`: there is none.
-    ///
-    /// # Errors
-    /// It cannot be read.
-    pub fn read(&self, name: &str) -> io::Result<Option<(PathBuf, Vec<u8>)>> {
-        for root in &self.places {
-            let (path, read) = match root {
-                Root::Directory(path) => (path.join(name), std::fs::read(path.join(name))),
-                Root::Archive(archive) => (PathBuf::from(name), archive.read(Path::new(name))),
-            };
-            match read {
-                Ok(bytes) => return Ok(Some((path, bytes))),
-                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(None)
-    }
-}
-
-impl Root {
-    fn folders(&self) -> Result<Vec<Folder>, Error> {
-        match self {
-            Self::Directory(path) => {
-                let mut found = Vec::new();
-                for vendor in subfolders(path)? {
-                    for model in subfolders(&vendor)? {
-                        if model.join("device.toml").is_file() {
-                            found.push(in_directory(&vendor, model));
-                        }
-                    }
-                }
-                Ok(found)
-            }
-            Self::Archive(archive) => {
-                let descriptions = archive.files().filter(|file| file.ends_with("device.toml"));
-                let folders = descriptions.filter_map(|file| Some(file.parent()?.to_owned()));
-                Ok(folders.map(|path| in_archive(path, archive)).collect())
-            }
-        }
-    }
-}
-
-fn in_directory(vendor: &Path, path: PathBuf) -> Folder {
-    let name = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let id = format!("{}/{}", name(vendor), name(&path));
-    Folder { id, path, place: Place::Directory, by_path: false, corpus: None }
-}
-
-fn in_archive(path: PathBuf, archive: &Archive) -> Folder {
-    let id = path.display().to_string();
-    Folder { id, path, place: Place::Archive(archive.clone()), by_path: false, corpus: None }
-}
-
-/// The devices that were perhaps meant by a name that none has: those with the word in their ids, else those whose vendor, model
-/// or id is nearly the word.
-fn meant(word: &str, ids: &[&str]) -> Option<String> {
-    let parts = |id: &&str| -> Vec<String> { id.split('/').chain([*id]).map(str::to_owned).collect() };
-    let mut close: Vec<&str> =
-        ids.iter().copied().filter(|id| !word.is_empty() && id.to_lowercase().contains(word)).collect();
-    if close.is_empty() {
-        let names: Vec<String> = ids.iter().flat_map(parts).collect();
-        let near = nearest(word, names.iter().map(String::as_str));
-        close = ids
-            .iter()
-            .copied()
-            .filter(|id| near.is_some_and(|near| parts(id).iter().any(|part| part == near)))
-            .collect();
-    }
-    match close.as_slice() {
-        [] if ids.is_empty() => None,
-        [] => Some(format!("available: {}", ids.join(", "))),
-        [one] => Some(format!("did you mean `{one}`?")),
-        several => Some(format!("did you mean one of these? {}", several.join(", "))),
     }
 }
 
@@ -208,57 +52,4 @@ pub fn load_all(root: &Path) -> Result<Vec<(Folder, Loaded)>, Error> {
 /// As [`Corpus::find`].
 pub fn find(root: &Path, name: &str) -> Loaded {
     Corpus::default().and_directory(root).find(name)
-}
-
-fn subfolders(folder: &Path) -> Result<Vec<PathBuf>, Error> {
-    let about = |error: io::Error| Error::of_file(folder, format!("cannot be read: {error}"), None);
-    let mut found = Vec::new();
-    for entry in std::fs::read_dir(folder).map_err(about)? {
-        let path = entry.map_err(about)?.path();
-        if path.is_dir() {
-            found.push(path);
-        }
-    }
-    Ok(found)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn capital_letters_do_not_matter_in_a_name() {
-        let root = std::env::temp_dir().join(format!("fencelab-corpus-{}", std::process::id()));
-        for folder in ["ACME/PDU8", "acme/pdu8", "acme/Rack"] {
-            std::fs::create_dir_all(root.join(folder)).unwrap();
-            std::fs::write(root.join(folder).join("device.toml"), "").unwrap();
-        }
-        let corpus = Corpus::default().and_directory(&root);
-        for (name, id) in [
-            ("ACME/PDU8", "ACME/PDU8"),
-            ("acme/pdu8", "acme/pdu8"),
-            ("acme/rack", "acme/Rack"),
-            ("ACME/RACK", "acme/Rack"),
-            ("rack", "acme/Rack"),
-        ] {
-            assert_eq!(corpus.folder(name).unwrap().id, id, "{name}");
-        }
-        std::fs::remove_dir_all(&root).unwrap();
-    }
-
-    #[test]
-    fn a_wrong_name_leads_to_the_devices_that_were_meant() {
-        let ids = ["apc/rpdu", "apc/masterswitch", "hpe/ilo4", "hpe/ilo5", "wti/nps"];
-        for (word, answer) in [
-            ("apc", "did you mean one of these? apc/rpdu, apc/masterswitch"),
-            ("acp", "did you mean one of these? apc/rpdu, apc/masterswitch"),
-            ("switch", "did you mean `apc/masterswitch`?"),
-            ("hpe/ilo44", "did you mean `hpe/ilo4`?"),
-            ("ilo44", "did you mean `hpe/ilo4`?"),
-            ("toaster", "available: apc/rpdu, apc/masterswitch, hpe/ilo4, hpe/ilo5, wti/nps"),
-        ] {
-            assert_eq!(meant(word, &ids).as_deref(), Some(answer), "{word}");
-        }
-        assert_eq!(meant("apc", &[]), None);
-    }
 }

@@ -1,7 +1,7 @@
 //! Endpoints at work: how a plant is spoken to, one sans-I/O state machine per protocol.
 
 pub(crate) mod control;
-pub(crate) mod fixed;
+pub(crate) mod divergence;
 pub(crate) mod log;
 pub(crate) mod rules;
 pub(crate) mod tap;
@@ -13,7 +13,7 @@ use std::time::Duration;
 use crate::credentials::{Address, Credentials};
 use crate::fault::{Engine, Op};
 use crate::plant::{Command, Plant, Power};
-use crate::replay::Divergence;
+use divergence::Divergence;
 use log::Log;
 
 pub use log::RequestLog;

@@ -1,12 +1,14 @@
 //! The folder of a device: a directory, or a folder in an archive that a program carries.
 
+mod search;
+
 use std::io::{self, Cursor, Read};
 use std::path::{Path, PathBuf};
 
 use fencelab_base::input::Whole;
 use fencelab_transcript::{self as transcript, Transcript};
 
-use crate::corpus::Corpus;
+pub use search::Corpus;
 
 /// Where the description of a device and its recordings are. Files are read when they are asked for.
 #[derive(Clone, Debug, Default)]

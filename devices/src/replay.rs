@@ -10,7 +10,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fencelab_transcript::{Body, Kind, LinkInfo, Side, Transcript};
-use serde::Serialize;
 use serde_json::Value;
 
 use crate::credentials::Credentials;
@@ -18,27 +17,7 @@ use crate::face::{Face, Random};
 use crate::plant::Power;
 use crate::spec::Transport;
 
-/// Where the partner did not say what was recorded.
-#[derive(Clone, Debug, Eq, PartialEq, Serialize)]
-pub struct Divergence {
-    /// When it came.
-    pub at: Duration,
-    /// The line of the transcript that was expected; `None`: the record was at its end.
-    pub line: Option<usize>,
-    /// What was expected.
-    pub expected: String,
-    /// What came.
-    pub came: String,
-}
-
-impl std::fmt::Display for Divergence {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self.line {
-            Some(line) => write!(f, "line {line}: expected {}, got {}", self.expected, self.came),
-            None => write!(f, "expected {}, got {}", self.expected, self.came),
-        }
-    }
-}
+pub use crate::face::divergence::Divergence;
 
 /// Divergences that are kept; what comes after the first few explains nothing.
 const DIVERGENCE_LIMIT: usize = 256;

@@ -8,7 +8,6 @@ pub(crate) mod pattern;
 pub(crate) mod place;
 pub(crate) mod raw;
 pub(crate) mod reader;
-pub mod rule;
 pub(crate) mod text;
 pub mod toml_text;
 
@@ -25,10 +24,10 @@ use crate::plant::{Power, Timing};
 
 pub use lower::PLUG_LIMIT;
 
+pub use crate::rule::{Meaning, State};
 pub use carrier::Carrier;
 pub use claims::Claim;
 pub use face::{CallBack, FaceSpec, Transport};
-pub use rule::{Meaning, State};
 
 /// A device, immutable and shared by all its instances.
 #[derive(Clone, Debug)]

@@ -28,7 +28,7 @@ use crate::stream;
 use crate::stream::Pump;
 use client::Client;
 use fencelab_devices::ConsoleFace;
-use fencelab_devices::protocol::console::session::{HALF_OPEN_LIMIT, HALF_OPEN_TIME};
+use fencelab_devices::protocol::console::{HALF_OPEN_LIMIT, HALF_OPEN_TIME};
 use fencelab_devices::spec::FaceSpec;
 
 /// The size of the buffer between the socket and the session, in each direction.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use fencelab_wire::serial;
 
 use crate::device::{Device, Output};
-use crate::protocol::console::session::LINE;
+use crate::interpreter::session::LINE;
 
 impl Device {
     /// Somebody connects to a face that is a stream; over SSH as this user, whom [`admits`](Self::admits) let in. To a serial

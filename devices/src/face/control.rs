@@ -7,7 +7,7 @@ use crate::face::Context;
 use crate::face::NeighbourCommand;
 use crate::fault::{FaultKind, Group, Op, Phase};
 use crate::plant::{Cause, Command, Plant, Power};
-use crate::spec::rule::{Reset, Rule};
+use crate::rule::{Reset, Rule};
 
 /// What a rule says about the doing.
 #[derive(Clone, Copy, Debug)]

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::fault::Op;
 use crate::plant::{Command, Plant, Power};
-use crate::spec::rule::{Event, Rule};
+use crate::rule::{Event, Rule};
 
 /// How often each rule has held, and when what they wait for last happened.
 #[derive(Debug, Default)]

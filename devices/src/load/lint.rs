@@ -2,8 +2,8 @@
 
 use crate::error::Error;
 use crate::folder::Folder;
+use crate::interpreter::effect::Effect;
 use crate::protocol::console::ConsoleFace;
-use crate::protocol::console::effect::Effect;
 use crate::spec::DeviceSpec;
 
 impl DeviceSpec {

@@ -1,13 +1,8 @@
 //! Consoles: telnet, SSH, serial lines.
 
-pub(crate) mod described;
-pub(crate) mod effect;
-pub(crate) mod read;
 pub mod replay;
-pub(crate) mod screen;
-pub mod session;
+mod screen;
 mod shaped;
-pub(crate) mod written;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,8 +14,10 @@ use fencelab_wire::serial::Line;
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{Face, Random};
+use crate::interpreter::described::Console;
+use crate::interpreter::{read, session, written};
 use crate::protocol::Protocol;
-use crate::protocol::console::described::Console;
+use crate::rule::longest_window;
 use crate::screen::Screen;
 use crate::shape::{Banner, Names};
 use crate::spec::Carrier;
@@ -28,8 +25,9 @@ use crate::spec::Labels;
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
 use crate::spec::reader;
-use crate::spec::rule::longest_window;
 use crate::spec::{Claim, DeviceSpec, FaceSpec, PlantSpec, State, Transport};
+
+pub use crate::interpreter::session::{HALF_OPEN_LIMIT, HALF_OPEN_TIME, NOT_FOUND};
 
 /// One way to reach a console.
 #[derive(Clone, Debug)]

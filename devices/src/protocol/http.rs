@@ -21,12 +21,12 @@ use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{Face, Random};
 use crate::protocol::Protocol;
+use crate::rule::longest_window;
 use crate::screen::Screen;
 use crate::shape::Names;
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
 use crate::spec::reader;
-use crate::spec::rule::longest_window;
 use crate::spec::{Carrier, DeviceSpec, FaceSpec, PlantSpec, State, Transport};
 
 pub use service::line;

@@ -21,13 +21,13 @@ use crate::face::{Face, Random};
 use crate::protocol::Protocol;
 use crate::protocol::ipmi::bmc::Bmc;
 use crate::protocol::ipmi::described::IpmiFace;
+use crate::rule::longest_window;
 use crate::screen::Screen;
 use crate::shape::{Banner, Names};
 use crate::spec::Labels;
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
 use crate::spec::reader;
-use crate::spec::rule::longest_window;
 use crate::spec::{Claim, DeviceSpec, FaceSpec, PlantSpec, State};
 
 pub use bmc::{request_text, response_text};

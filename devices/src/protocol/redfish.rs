@@ -19,13 +19,13 @@ use crate::protocol::http::server::Server;
 use crate::protocol::redfish::described::RedfishFace;
 use crate::protocol::redfish::service::Service;
 use crate::protocol::{Protocol, http};
+use crate::rule::longest_window;
 use crate::screen::Screen;
 use crate::shape::{Banner, Names};
 use crate::spec::Labels;
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
 use crate::spec::reader;
-use crate::spec::rule::longest_window;
 use crate::spec::{DeviceSpec, FaceSpec, PlantSpec, State, Transport};
 
 pub use tree::system as system_address;

@@ -8,8 +8,8 @@ use fencelab_wire::ribcl::Tag;
 use serde::Deserialize;
 
 use crate::face::Reply;
-use crate::face::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule, screen};
 use crate::fault::{Edge, Op};
+use crate::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule, screen};
 use crate::plant::{Command, Power};
 use crate::protocol::Protocol;
 use crate::protocol::http::service::from_xml;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use fencelab_wire::smapi::{Request, response};
 use serde::Deserialize;
 
-use crate::face::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule, screen};
 use crate::fault::Op;
+use crate::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule, screen};
 use crate::plant::{Command, Power};
 use crate::protocol::Protocol;
 use crate::screen::{Intent, Screen};

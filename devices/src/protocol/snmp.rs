@@ -23,13 +23,13 @@ use crate::face::{Face, Random};
 use crate::protocol::Protocol;
 use crate::protocol::snmp::agent::SnmpAgent;
 use crate::protocol::snmp::described::SnmpFace;
+use crate::rule::longest_window;
 use crate::screen::Screen;
 use crate::shape::{Banner, Names};
 use crate::spec::Labels;
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
 use crate::spec::reader;
-use crate::spec::rule::longest_window;
 use crate::spec::{Claim, DeviceSpec, FaceSpec, PlantSpec, State};
 
 impl FaceSpec for SnmpFace {

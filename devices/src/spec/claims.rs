@@ -9,7 +9,7 @@ use std::time::Duration;
 use fencelab_transcript::{Body, Event, Kind, Side};
 
 use crate::plant::Power;
-use crate::spec::rule::{Look, Meaning};
+use crate::rule::{Look, Meaning};
 
 /// A power state that the device really told the agent, read from the wire as the agent saw it: after all faults.
 #[derive(Clone, Debug, Eq, PartialEq)]

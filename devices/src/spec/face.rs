@@ -11,10 +11,10 @@ use fencelab_wire::serial::Line;
 
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::face::{Face, Random};
+use crate::rule::State;
 use crate::screen::Screen;
 use crate::spec::Carrier;
 use crate::spec::claims::Claim;
-use crate::spec::rule::State;
 use crate::spec::{DeviceSpec, Labels, PlantSpec};
 
 /// What carries the bytes of an endpoint.

@@ -210,9 +210,8 @@ fn sans_io_crates_name_no_clock_and_no_socket() {
 
 /// The parts of the crate of devices, the lowest first: a part uses only its own layer and those below. Files that join what
 /// is above them stand in a layer of their own.
-const LAYERS: [&[&str]; 4] = [
+const LAYERS: [&[&str]; 5] = [
     &[
-        "corpus",
         "credentials",
         "duration",
         "error",
@@ -221,15 +220,14 @@ const LAYERS: [&[&str]; 4] = [
         "plant",
         "quirk",
         "quirks.toml",
+        "rule",
         "shape",
     ],
     &["face", "replay", "screen", "spec"],
+    &["fixed", "interpreter"],
     &["protocol"],
-    &["device", "load"],
+    &["corpus", "device", "load"],
 ];
-
-/// A corpus is asked for devices, and loads them.
-const EXCEPTIONS: [(&str, &str); 1] = [("corpus.rs", "spec")];
 
 fn layer(path: &str) -> Option<usize> {
     let part = path.split('/').next().unwrap_or_default().trim_end_matches(".rs");
@@ -250,8 +248,37 @@ fn the_parts_of_a_device_use_only_what_is_below_them() {
         for used in lines.flat_map(|line| line.split("crate::").skip(1)) {
             let part: String = used.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
             let Some(other) = layer(&format!("{part}/")) else { continue };
-            let is_known = EXCEPTIONS.contains(&(file, part.as_str()));
-            assert!(other <= own || is_known, "{file} uses {part}, which is above it");
+            assert!(other <= own, "{file} uses {part}, which is above it");
+        }
+    }
+}
+
+/// The protocols that are carried by another one, each with the one that it may use.
+const CARRIED_PROTOCOLS: [(&str, &str); 2] = [("redfish", "http"), ("ribcl", "http")];
+
+#[test]
+fn no_protocol_of_a_device_uses_another_one_that_does_not_carry_it() {
+    const FOLDER: &str = "devices/src/protocol/";
+    // These modules serve all protocols.
+    const COMMON: [&str; 2] = ["faults", "replay"];
+    let module = |file: &str| file[FOLDER.len()..].split(['/', '.']).next().unwrap_or_default().to_owned();
+    let mut files = files(FOLDER.trim_end_matches('/'), ".rs");
+    files.retain(|file| !COMMON.contains(&module(file).as_str()));
+    let protocols: BTreeSet<String> = files.iter().map(|file| module(file)).collect();
+    assert!(protocols.contains("http") && protocols.contains("console"), "{protocols:?}");
+    for file in &files {
+        let own = module(file);
+        let text = read(file);
+        let code: String = text.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
+        // From a file, this many `super` lead to the module `protocol`.
+        let upwards = "super::".repeat(file[FOLDER.len()..].split('/').count());
+        for path in ["crate::protocol::", &upwards].iter().flat_map(|start| code.split(start).skip(1)) {
+            let words = path.split(';').next().unwrap_or_default().split(|c: char| !c.is_alphanumeric());
+            let used = words.take(if path.starts_with('{') { usize::MAX } else { 1 });
+            for other in used.filter(|used| *used != own && protocols.contains(*used)) {
+                let is_allowed = CARRIED_PROTOCOLS.contains(&(&own, other));
+                assert!(is_allowed, "{file} uses the protocol {other}: move what they share out of both");
+            }
         }
     }
 }

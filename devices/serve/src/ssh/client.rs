@@ -12,7 +12,7 @@ use crate::ssh::Manners;
 use crate::ssh::command::Wanted;
 use crate::ssh::list::{self, Item, Stream};
 use crate::stream::{Pump, Running};
-use fencelab_devices::protocol::console::session::NOT_FOUND;
+use fencelab_devices::protocol::console::NOT_FOUND;
 
 /// The only prompt of keyboard-interactive authentication.
 const QUESTION: &[(Cow<'static, str>, bool)] = &[(Cow::Borrowed("Password: "), false)];

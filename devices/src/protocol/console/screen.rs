@@ -5,4 +5,3 @@ mod position;
 mod words;
 
 pub(super) use lines::Lines;
-pub(crate) use position::intent;

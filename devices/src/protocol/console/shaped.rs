@@ -1,6 +1,6 @@
 //! A console of another shape: other names of plugs, another banner.
 
-use super::written::Console;
+use crate::interpreter::written::Console;
 use crate::shape::{Banner, Names, is_word};
 use crate::spec::pattern::Pattern;
 use crate::spec::text::WordOrNumber;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use regex::Regex;
 
-use crate::protocol::console::described::Console;
+use crate::interpreter::described::Console;
 use crate::spec::Carrier;
 
 /// A device that is spoken to like a web server. Each of its requests is a command of a console with a single mode.

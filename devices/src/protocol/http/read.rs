@@ -12,7 +12,7 @@ use super::service::{END, FIELD};
 use super::written as raw;
 use crate::error::Error;
 use crate::fault::HTTP_ERRORS;
-use crate::protocol::console::{read, written as console};
+use crate::interpreter::{read, written as console};
 use crate::spec::lower::time_or;
 use crate::spec::place::Place;
 use crate::spec::raw::Text;

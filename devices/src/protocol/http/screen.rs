@@ -5,8 +5,7 @@ use std::sync::Arc;
 use fencelab_wire::http::{Request, Requests};
 
 use super::single_call::{is_plain_form, is_single};
-use crate::protocol::console::described::{Console, Trigger};
-use crate::protocol::console::screen::intent;
+use crate::interpreter::described::{Command, Console, Trigger};
 use crate::screen::{Alias, Intent, Screen, Screened};
 use crate::spec::PlantSpec;
 
@@ -124,4 +123,18 @@ fn described(console: &Console, plant: &PlantSpec, request: &Request) -> Intent 
         Some(intent(console, plant, command, plug.map(|plug| index(plug.as_str())).as_slice()))
     });
     intents.reduce(Intent::and).unwrap_or(Intent::Unknown)
+}
+
+/// Returns what a request of a protocol without modes does to the plugs that it may be about.
+fn intent(console: &Console, plant: &PlantSpec, command: &Command, plugs: &[Option<usize>]) -> Intent {
+    if command.orders.is_none() && console.has_switching_rule(command) {
+        return Intent::Unknown;
+    }
+    let all: Vec<_> = (0..plant.plugs.len()).map(Some).collect();
+    let plugs = if command.all || plugs.is_empty() { &all } else { plugs };
+    plugs
+        .iter()
+        .map(|plug| Intent::of(console.op_of(command), *plug))
+        .reduce(Intent::and)
+        .unwrap_or(Intent::Unknown)
 }

@@ -15,8 +15,8 @@ use super::server::Answers;
 use crate::credentials::Credentials;
 use crate::face::{Context, Reply};
 use crate::fault::{FaultKind, Op};
-use crate::protocol::console::described::{Text, Trigger};
-use crate::protocol::console::session::{Console, HEAD_END};
+use crate::interpreter::described::{Text, Trigger};
+use crate::interpreter::session::{Console, HEAD_END};
 
 /// Begins each part of what stands before the content of an answer: first the status, then the fields.
 pub(super) const FIELD: char = '\u{1}';

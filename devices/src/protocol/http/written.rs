@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use toml::Spanned;
 
-use crate::protocol::console::written::{Answer, On, Seen, Words};
+use crate::interpreter::written::{Answer, On, Seen, Words};
 use crate::spec::raw::Text;
 use crate::spec::raw::rule::{Rule, State};
 use crate::spec::text::{OneOrMany, WordOrNumber};

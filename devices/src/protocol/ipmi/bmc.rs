@@ -34,8 +34,8 @@ use crate::plant::Plant;
 use crate::protocol::ipmi::commands::{CommandId, command_name, needed_privilege};
 use crate::protocol::ipmi::described::IpmiFace;
 use crate::protocol::ipmi::described::{Matched, Rule, completion};
+use crate::rule::{Answer, Reset};
 use crate::spec::PlantSpec;
-use crate::spec::rule::{Answer, Reset};
 use builtin::Memory;
 
 /// Who carries commands out: the BMC, or the controller of a node behind it.

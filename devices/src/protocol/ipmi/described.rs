@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::protocol::ipmi::commands::CommandId;
 use crate::protocol::ipmi::recorded::Recorded;
-use crate::spec::rule::Look;
+use crate::rule::Look;
 
 use fencelab_wire::ipmi::Completion;
 pub use fencelab_wire::ipmi::Privilege;
@@ -170,7 +170,7 @@ pub(crate) fn completion(name: &str) -> Option<Completion> {
 pub(crate) type State = Look<Appearance>;
 
 /// A rule of a BMC's behaviour.
-pub(crate) type Rule = crate::spec::rule::Rule<Asked, Fields>;
+pub(crate) type Rule = crate::rule::Rule<Asked, Fields>;
 
 /// What a rule is about.
 #[derive(Clone, Debug, Eq, PartialEq)]

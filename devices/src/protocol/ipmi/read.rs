@@ -16,13 +16,13 @@ use crate::protocol::ipmi::described::{
 };
 use crate::protocol::ipmi::recorded::Recorded;
 use crate::protocol::ipmi::written as raw;
+use crate::rule::{Answer, Look, Meaning, State};
 use crate::spec::PlantSpec;
 use crate::spec::lower::rule;
 use crate::spec::lower::rule::Dialect;
 use crate::spec::lower::{bytes, bytes_or_none, plug, time_or, transcript, word};
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Text};
-use crate::spec::rule::{Answer, Look, Meaning, State};
 use crate::spec::text::{OneOrMany, WordOr, WordOrNumber};
 
 pub(crate) fn face(

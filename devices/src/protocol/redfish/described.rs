@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::fault::Op;
 use crate::plant::Command;
-use crate::spec::rule::{Look, Rule};
+use crate::rule::{Look, Rule};
 
 /// A Redfish service: what it manages, and in what it differs from others.
 #[derive(Clone, Debug)]

@@ -13,11 +13,11 @@ use crate::protocol::redfish::described::{
     Asked, Fields, RESETS, RedfishFace, ResetType, ResetsIn, Shown, System, WrongLogins,
 };
 use crate::protocol::redfish::written as raw;
+use crate::rule::{Look, Meaning, State};
 use crate::spec::PlantSpec;
 use crate::spec::lower::{file_here, not_empty, plugs, rule, time_or, word};
 use crate::spec::place::Place;
 use crate::spec::raw::Text;
-use crate::spec::rule::{Look, Meaning, State};
 
 /// What a system can be told unless its description says otherwise.
 const USUAL: [&str; 5] = ["On", "ForceOff", "GracefulShutdown", "ForceRestart", "Nmi"];

@@ -23,8 +23,8 @@ use crate::protocol::http::server::Answers;
 use crate::protocol::redfish::described::{Asked, Fields, RedfishFace};
 use crate::protocol::redfish::messages;
 use crate::protocol::redfish::tree::{self, ACCOUNTS, ROOT, SESSIONS, SUBSCRIPTIONS, Tree};
+use crate::rule::{Answer, Reset, Rule, Say};
 use crate::spec::DeviceSpec;
-use crate::spec::rule::{Answer, Reset, Rule, Say};
 
 pub(super) use logins::PASSWORD_LENGTH;
 use logins::{Denied, Logins, User};

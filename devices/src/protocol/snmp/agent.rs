@@ -24,7 +24,7 @@ use crate::fault::{Fault, FaultKind, Op};
 use crate::plant::Plant;
 use crate::protocol::snmp::described::SnmpFace;
 use crate::protocol::snmp::described::{Access, Failure};
-use crate::spec::rule::Reset;
+use crate::rule::Reset;
 use read::Said;
 
 /// An SNMP agent in its present state.

@@ -12,8 +12,8 @@ use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol};
 use fencelab_wire::snmp::{Oid, Value, Version};
 
 use crate::plant::{Command, Power};
+use crate::rule::longest_window;
 use crate::spec::pattern::Pattern;
-use crate::spec::rule::longest_window;
 
 pub(crate) use failure::Failure;
 pub(crate) use keys::Keys;
@@ -277,10 +277,10 @@ pub struct Appearance {
 }
 
 /// A documented state of an SNMP agent.
-pub(crate) type Look = crate::spec::rule::Look<Appearance>;
+pub(crate) type Look = crate::rule::Look<Appearance>;
 
 /// A rule of an SNMP agent's behaviour.
-pub(crate) type Rule = crate::spec::rule::Rule<Asked, Fields>;
+pub(crate) type Rule = crate::rule::Rule<Asked, Fields>;
 
 /// What a rule is about. Absent parts do not restrict.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]

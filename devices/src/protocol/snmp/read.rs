@@ -15,11 +15,11 @@ use crate::protocol::snmp::described::{
 };
 use crate::protocol::snmp::written as raw;
 use crate::protocol::snmp::written::Written;
+use crate::rule::{Look, Meaning, State};
 use crate::spec::PlantSpec;
 use crate::spec::lower::{rule, word};
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Text};
-use crate::spec::rule::{Look, Meaning, State};
 use crate::spec::text::{WordOrNumber, hex};
 
 /// sysDescr, sysObjectID and sysUpTime (RFC 3418).

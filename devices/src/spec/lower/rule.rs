@@ -6,11 +6,11 @@ use toml::Spanned;
 
 use crate::error::{Error, suggest};
 use crate::plant::Command;
+use crate::rule::{Answer, Event, Look, Reset, Rule, Say, State, When};
 use crate::spec::lower::{not_empty, time, time_or, word};
 use crate::spec::place::Place;
 use crate::spec::raw::Text;
 use crate::spec::raw::rule::{Rule as RawRule, State as RawState, Timed};
-use crate::spec::rule::{Answer, Event, Look, Reset, Rule, Say, State, When};
 use crate::spec::text::WordOr;
 
 /// What a protocol adds to a rule.

@@ -4,8 +4,8 @@ use serde::Deserialize;
 use toml::Spanned;
 
 use crate::plant::Power;
+use crate::rule::Meaning;
 use crate::spec::raw::Text;
-use crate::spec::rule::Meaning;
 use crate::spec::text::WordOr;
 
 #[derive(Clone, Debug, Deserialize)]

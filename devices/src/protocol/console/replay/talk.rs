@@ -5,8 +5,8 @@ use std::time::Duration;
 use fencelab_transcript::redact::PLACEHOLDER;
 
 use crate::credentials::Credentials;
+use crate::interpreter::session::StreamEnd;
 use crate::protocol::console::replay::script::{Key, Keys, Session};
-use crate::protocol::console::session::StreamEnd;
 
 /// How long the rest of a line that deviates is waited for.
 const REST_OF_LINE: Duration = Duration::from_secs(1);

@@ -8,8 +8,8 @@ use super::words;
 use crate::credentials::Credentials;
 use crate::face::Listener;
 use crate::fault::Op;
+use crate::interpreter::described::{Console, Enter, Input, Mode, Pager, Text, Trigger};
 use crate::protocol::console::ConsoleFace;
-use crate::protocol::console::described::{Console, Enter, Input, Mode, Pager, Text, Trigger};
 use crate::screen::{Alias, Intent, Screen, Screened};
 use crate::spec::{Carrier, PlantSpec};
 

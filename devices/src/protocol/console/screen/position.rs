@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::words;
 use crate::fault::Op;
-use crate::protocol::console::described::{Command, Console, Input, Mode, Trigger};
-use crate::protocol::console::effect::{Effect, Switch};
+use crate::interpreter::described::{Command, Console, Input, Mode, Trigger};
+use crate::interpreter::effect::{Effect, Switch};
 use crate::screen::Intent;
 use crate::spec::PlantSpec;
 
@@ -243,23 +243,4 @@ fn find<'m, 't>(mode: &'m Mode, typed: Typed<'t>) -> Option<(&'m Command, Option
         }
         _ => None,
     })
-}
-
-/// Returns what a request of a protocol without modes does to the plugs that it may be about.
-pub(crate) fn intent(
-    console: &Console,
-    plant: &PlantSpec,
-    command: &Command,
-    plugs: &[Option<usize>],
-) -> Intent {
-    if command.orders.is_none() && console.has_switching_rule(command) {
-        return Intent::Unknown;
-    }
-    let all: Vec<_> = (0..plant.plugs.len()).map(Some).collect();
-    let plugs = if command.all || plugs.is_empty() { &all } else { plugs };
-    plugs
-        .iter()
-        .map(|plug| Intent::of(console.op_of(command), *plug))
-        .reduce(Intent::and)
-        .unwrap_or(Intent::Unknown)
 }

@@ -11,7 +11,7 @@ use crate::protocol::ipmi::bmc::{Asker, Bmc, Outcome, op, refusal, rules};
 use crate::protocol::ipmi::commands::CommandId;
 use crate::protocol::ipmi::described::IpmiFace;
 use crate::protocol::ipmi::described::Matched;
-use crate::spec::rule::Answer;
+use crate::rule::Answer;
 
 /// Send Message: nobody is at this address (IPMI 2.0 §22.7).
 const NO_ACKNOWLEDGEMENT: Completion = Completion(0x83);

@@ -12,7 +12,7 @@ use crate::fault::Op;
 use crate::protocol::ipmi::bmc::Bmc;
 use crate::protocol::ipmi::described::IpmiFace;
 use crate::protocol::ipmi::described::Matched;
-use crate::spec::rule::Answer;
+use crate::rule::Answer;
 
 /// What a client says in such a step.
 #[derive(Debug)]

@@ -8,7 +8,7 @@ use crate::plant::{Command, Plant};
 use crate::protocol::ipmi::bmc::chassis;
 use crate::protocol::ipmi::commands::CommandId;
 use crate::protocol::ipmi::described::{Appearance, Asked, Fields, IpmiFace, Matched, completion};
-use crate::spec::rule::{Look, Meaning, Say};
+use crate::rule::{Look, Meaning, Say};
 
 /// Whether a rule is about this.
 pub(super) fn is_about(asked: &Asked, what: Matched, request: Option<&Request>) -> bool {

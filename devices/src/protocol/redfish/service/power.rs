@@ -9,7 +9,7 @@ use crate::fault::{FaultKind, HTTP_ERRORS};
 use crate::plant::{Command, Plant, Power};
 use crate::protocol::redfish::described::{RedfishFace, ResetType, Shown};
 use crate::protocol::redfish::tree;
-use crate::spec::rule::{Look, Meaning};
+use crate::rule::{Look, Meaning};
 
 const POWER_STATE: &str = "PowerState";
 

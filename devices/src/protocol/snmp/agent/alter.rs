@@ -14,7 +14,7 @@ use crate::protocol::snmp::agent::read::{Said, number_in_place, value_if};
 use crate::protocol::snmp::agent::{Outcome, SnmpAgent};
 use crate::protocol::snmp::described::SnmpFace;
 use crate::protocol::snmp::described::{About, Asked, Asking, Cell, Content, Failure, Kind, Look, Row};
-use crate::spec::rule::{Answer, Meaning};
+use crate::rule::{Answer, Meaning};
 
 /// What the rules say about one binding.
 pub(super) enum Verdict {

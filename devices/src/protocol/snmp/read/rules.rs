@@ -8,13 +8,13 @@ use crate::protocol::snmp::described::{About, Appearance, Asked, Asking, Fields,
 use crate::protocol::snmp::read::object::by_name;
 use crate::protocol::snmp::read::{failure, one_value, value};
 use crate::protocol::snmp::written as raw;
+use crate::rule::Answer;
 use crate::spec::PlantSpec;
 use crate::spec::lower::plugs;
 use crate::spec::lower::rule::Dialect;
 use crate::spec::lower::word;
 use crate::spec::place::Place;
 use crate::spec::raw::Text;
-use crate::spec::rule::Answer;
 use crate::spec::text::WordOrNumber;
 
 pub(super) fn appearance(

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use crate::face::Told;
 use crate::fault::Op;
-use crate::protocol::console::session::answer::find;
-use crate::protocol::console::session::line::{Line, Stage, Typed};
-use crate::protocol::console::session::output::Output;
-use crate::protocol::console::session::{Console, Context, Face as _, Reply, Talk};
+use crate::interpreter::session::answer::find;
+use crate::interpreter::session::line::{Line, Stage, Typed};
+use crate::interpreter::session::output::Output;
+use crate::interpreter::session::{Console, Context, Face as _, Reply, Talk};
 
 /// What a shell says of a command that it does not find (POSIX.1, 2.8.2).
 pub const NOT_FOUND: u32 = 127;

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use crate::face::{Reply, Told};
 use crate::fault::Op;
-use crate::protocol::console::described::{Console, Pager};
-use crate::protocol::console::session::line::{Line, Rest};
-use crate::protocol::console::session::pieces::{PAUSE, PAUSED};
+use crate::interpreter::described::{Console, Pager};
+use crate::interpreter::session::line::{Line, Rest};
+use crate::interpreter::session::pieces::{PAUSE, PAUSED};
 
 /// How often a slow line says something.
 const BEAT: Duration = Duration::from_millis(50);

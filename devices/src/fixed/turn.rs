@@ -10,7 +10,7 @@ use crate::face::control::{self, Doing, Lie};
 use crate::face::{Context, Reply, RequestLog, Told};
 use crate::fault::{Edge, FaultKind, Op};
 use crate::plant::{Command, Plant, Power};
-use crate::spec::rule::{Answer, Reset};
+use crate::rule::{Answer, Reset};
 
 /// The pause inside an answer that arrives in pieces. A client on a busy machine must not find both pieces at once.
 const PAUSE: Duration = Duration::from_millis(480);

@@ -11,14 +11,12 @@ use crate::face::control;
 use crate::face::control::{Doing, Lie};
 use crate::face::log::RequestLog;
 use crate::fault::{Edge, FaultKind, Op};
+use crate::interpreter::described::{Asked, Command, Console as Spec, Empty, Input, Mode, Text, Trigger};
+use crate::interpreter::session::line::{Line, Stage, Typed};
+use crate::interpreter::session::view::View;
+use crate::interpreter::session::{Console, Reply, Talk};
 use crate::plant::{Command as Order, Plant};
-use crate::protocol::console::described::{
-    Asked, Command, Console as Spec, Empty, Input, Mode, Text, Trigger,
-};
-use crate::protocol::console::session::line::{Line, Stage, Typed};
-use crate::protocol::console::session::view::View;
-use crate::protocol::console::session::{Console, Reply, Talk};
-use crate::spec::rule::{Answer, Reset};
+use crate::rule::{Answer, Reset};
 
 /// Ends what a text says beside its content, where a protocol has such a thing.
 pub(crate) const HEAD_END: char = '\u{2}';

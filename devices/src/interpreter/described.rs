@@ -10,8 +10,8 @@ use regex::Regex;
 
 use crate::fault::Op;
 use crate::plant::{Command as Order, Power};
+use crate::rule::longest_window;
 use crate::screen::Alias;
-use crate::spec::rule::longest_window;
 use crate::spec::{Carrier, Labels, PlantSpec};
 
 pub(crate) use text::{Column, PlugView, Tells, Text, Texts, View};
@@ -257,10 +257,10 @@ pub struct Appearance {
 }
 
 /// A documented state of a console.
-pub(crate) type Look = crate::spec::rule::Look<Appearance>;
+pub(crate) type Look = crate::rule::Look<Appearance>;
 
 /// A rule of a console's behaviour.
-pub(crate) type Rule = crate::spec::rule::Rule<Asked, Fields>;
+pub(crate) type Rule = crate::rule::Rule<Asked, Fields>;
 
 /// What a rule is about. Absent parts do not restrict.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]

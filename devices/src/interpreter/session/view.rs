@@ -3,13 +3,13 @@
 use crate::face::Told;
 use crate::face::control;
 use crate::face::control::Lie;
+use crate::interpreter::described;
+use crate::interpreter::described::{PlugView, Tells, Text};
 use crate::plant::{Plant, Power};
-use crate::protocol::console::described;
-use crate::protocol::console::described::{PlugView, Tells, Text};
-use crate::spec::rule::Meaning;
+use crate::rule::Meaning;
 
-use crate::protocol::console::session::Console;
-use crate::protocol::console::session::line::Line;
+use crate::interpreter::session::Console;
+use crate::interpreter::session::line::Line;
 
 /// Everything that a text is made of.
 pub(super) struct View<'a> {

@@ -10,11 +10,11 @@ use super::Refusal;
 use crate::error::Error;
 use crate::fault::Op;
 use crate::plant::Power;
+use crate::rule::{Look, Meaning, Rule, longest_window};
 use crate::spec::lower::{plugs, rule, word};
 use crate::spec::place::Place;
 use crate::spec::raw::rule::on_table;
 use crate::spec::raw::{self, Text};
-use crate::spec::rule::{Look, Meaning, Rule, longest_window};
 use crate::spec::text::{OneOrMany, WordOrNumber};
 use crate::spec::{PlantSpec, State};
 

@@ -19,10 +19,10 @@ use crate::credentials::Credentials;
 use crate::face::rules::Rules;
 use crate::face::{Context, Face, Listener, Random, Replies, Reply, control};
 use crate::fault::{FaultKind, Op};
+use crate::interpreter::described::{Console as Spec, Text};
 use crate::plant::Plant;
-use crate::protocol::console::described::{Console as Spec, Text};
+use crate::rule::Reset;
 use crate::spec::Carrier;
-use crate::spec::rule::Reset;
 use line::{Line, Stage, Typed};
 use output::Output;
 

@@ -8,10 +8,10 @@ use regex::{Regex, RegexBuilder};
 use toml::Spanned;
 
 use crate::error::{Error, suggest};
+use crate::interpreter::described::{Command, Mode, Trigger};
+use crate::interpreter::read::{Reader, key, mode};
+use crate::interpreter::written as raw;
 use crate::plant::Command as Order;
-use crate::protocol::console::described::{Command, Mode, Trigger};
-use crate::protocol::console::read::{Reader, key, mode};
-use crate::protocol::console::written as raw;
 use crate::spec::lower::{time_or, word};
 use crate::spec::place::Place;
 

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::protocol::console::described::{Console, Enter, Input, Pager, Trigger};
-use crate::protocol::console::session::end::StreamEnd;
-use crate::protocol::console::session::output::Output;
+use crate::interpreter::described::{Console, Enter, Input, Pager, Trigger};
+use crate::interpreter::session::end::StreamEnd;
+use crate::interpreter::session::output::Output;
 
 /// A longer line than this is cut.
 const LINE_LIMIT: usize = 1024;

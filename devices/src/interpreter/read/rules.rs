@@ -5,9 +5,9 @@ use std::cell::RefCell;
 use toml::Spanned;
 
 use crate::error::{Error, suggest};
-use crate::protocol::console::described::{Asked, Fields, Mode};
-use crate::protocol::console::read::{Reader, known_error};
-use crate::protocol::console::written as raw;
+use crate::interpreter::described::{Asked, Fields, Mode};
+use crate::interpreter::read::{Reader, known_error};
+use crate::interpreter::written as raw;
 use crate::spec::PlantSpec;
 use crate::spec::lower::{plugs, rule};
 use crate::spec::place::Place;

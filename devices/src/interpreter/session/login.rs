@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use crate::face::{Context, Face as _};
 use crate::fault::{FaultKind, Op};
-use crate::protocol::console::session::line::{Line, Stage};
-use crate::protocol::console::session::{Console, Talk};
+use crate::interpreter::session::line::{Line, Stage};
+use crate::interpreter::session::{Console, Talk};
 
 impl Console {
     /// Whether a user may log in so, before a session: what SSH asks.

@@ -10,17 +10,17 @@ use fencelab_wire::serial::{Line as SerialLine, LineError};
 use toml::Spanned;
 
 use crate::error::{Error, suggest};
-use crate::protocol::console::described::{
+use crate::interpreter::described::{
     Appearance, Column, Console, Empty, Enter, Input, Login, Look, Mode, Pager, Sessions, Text, Words, text,
 };
-use crate::protocol::console::written as raw;
+use crate::interpreter::written as raw;
+use crate::rule::{Meaning, State};
 use crate::spec::Carrier;
 use crate::spec::PlantSpec;
 use crate::spec::lower::{rule, time, time_or, word};
 use crate::spec::pattern::Pattern;
 use crate::spec::place::Place;
 use crate::spec::raw::Text as Written;
-use crate::spec::rule::{Meaning, State};
 use crate::spec::text::{OneOrMany, WordOrNumber};
 
 /// What stands for an error where the device's own words are not known.
@@ -263,7 +263,7 @@ fn states(raw: &raw::Console, words: &Words, place: &Place<'_>) -> Result<Vec<Lo
 fn mode(
     raw: &raw::Mode,
     whole: &raw::Console,
-    commands: Vec<crate::protocol::console::described::Command>,
+    commands: Vec<crate::interpreter::described::Command>,
     reader: &mut Reader<'_, '_>,
 ) -> Result<Mode, Error> {
     let place = reader.place;

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use crate::face::Told;
 use crate::fault::Edge;
-use crate::protocol::console::described::Text;
-use crate::protocol::console::session::view::View;
+use crate::interpreter::described::Text;
+use crate::interpreter::session::view::View;
 
 /// Stands in a text where the device pauses. Unicode keeps this code point free for uses inside a program.
 pub(super) const PAUSE: char = '\u{fdd0}';

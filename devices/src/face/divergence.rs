@@ -1,0 +1,27 @@
+//! The difference between a request and the recording that a strict replay follows.
+
+use std::time::Duration;
+
+use serde::Serialize;
+
+/// Where the partner did not say what was recorded.
+#[derive(Clone, Debug, Eq, PartialEq, Serialize)]
+pub struct Divergence {
+    /// When it came.
+    pub at: Duration,
+    /// The line of the transcript that was expected; `None`: the record was at its end.
+    pub line: Option<usize>,
+    /// What was expected.
+    pub expected: String,
+    /// What came.
+    pub came: String,
+}
+
+impl std::fmt::Display for Divergence {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self.line {
+            Some(line) => write!(f, "line {line}: expected {}, got {}", self.expected, self.came),
+            None => write!(f, "expected {}, got {}", self.expected, self.came),
+        }
+    }
+}

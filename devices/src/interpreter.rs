@@ -1,0 +1,9 @@
+//! The command interpreter: a device that is described by patterns of commands and by the texts that answer them.
+//!
+//! Consoles and generic HTTP are both built on it. A console gives it typed lines, and HTTP gives it each request as one line.
+
+pub(crate) mod described;
+pub(crate) mod effect;
+pub(crate) mod read;
+pub(crate) mod session;
+pub(crate) mod written;
