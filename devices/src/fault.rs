@@ -11,8 +11,8 @@
 
 mod catalogue;
 mod engine;
-mod parse;
-mod words;
+pub(crate) mod parse;
+mod support;
 
 use std::fmt;
 use std::time::Duration;
@@ -20,10 +20,10 @@ use std::time::Duration;
 use crate::duration;
 use crate::plant::Command;
 
-pub use catalogue::{Argument, CATALOGUE, Entry, Group, Words};
+pub use catalogue::{Argument, CATALOGUE, Entry, ErrorNames, Group};
 pub(crate) use engine::Engine;
 pub use parse::FaultError;
-pub(crate) use words::{CONSOLE_ERRORS, HTTP_ERRORS};
+pub(crate) use support::FaultSupport;
 
 /// One fault.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -303,27 +303,10 @@ impl Fault {
         self
     }
 
-    /// Reads an expression of any number of faults joined by `+`; blank text is no fault.
-    ///
-    /// # Errors
-    /// What is wrong, at which character, and how to mend it.
-    pub fn parse_all(text: &str) -> Result<Vec<Self>, FaultError> {
-        parse::expression(text)
-    }
-
     /// Writes an expression that [`parse_all`](Self::parse_all) reads back.
     #[must_use]
     pub fn display_all(faults: &[Self]) -> String {
         faults.iter().map(Self::to_string).collect::<Vec<_>>().join(" + ")
-    }
-}
-
-impl std::str::FromStr for Fault {
-    type Err = FaultError;
-
-    /// Reads exactly one fault.
-    fn from_str(text: &str) -> Result<Self, FaultError> {
-        parse::one(text)
     }
 }
 
@@ -384,15 +367,15 @@ impl FaultKind {
         }
     }
 
-    /// Whether it means something for a protocol: the kind, and the word if it takes one.
-    #[must_use]
-    pub fn is_for(&self, protocol: &str) -> bool {
+    /// Returns whether a protocol has this kind of fault, and its word if it takes one.
+    pub(crate) fn is_supported_by(&self, protocol: &FaultSupport) -> bool {
         let entry = self.entry();
         let word = match self {
             Self::Error(word) | Self::ErrorWithBody(word) => Some(word.as_str()),
             _ => None,
         };
-        entry.is_for(protocol) && word.is_none_or(|word| entry.words(protocol).contains(&word))
+        entry.is_supported_by(protocol)
+            && word.is_none_or(|word| entry.supported_words(protocol).contains(&word))
     }
 
     /// Its entry in the [`CATALOGUE`].

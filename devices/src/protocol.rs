@@ -5,6 +5,7 @@
 //! The public modules are for the crates `fencelab-learn` and `fencelab-serve`.
 
 pub mod console;
+pub(crate) mod faults;
 pub mod http;
 pub mod ipmi;
 pub mod redfish;
@@ -17,6 +18,7 @@ mod virt;
 use toml::Spanned;
 use toml::de::DeValue;
 
+use crate::fault::FaultSupport;
 use crate::replay::Replayed;
 use crate::spec::raw::Written;
 use crate::spec::reader::ReadError;
@@ -27,7 +29,11 @@ type ReadTable = for<'a> fn(&'a Spanned<DeValue<'a>>) -> Result<Box<dyn Written>
 pub(crate) struct Protocol {
     /// As a table of `[face]` in a `device.toml`.
     pub(crate) name: &'static str,
-    /// Reads that table.
+    /// The names that its endpoints give as [`FaceSpec::protocol`](crate::spec::FaceSpec::protocol).
+    pub(crate) endpoints: &'static [&'static str],
+    /// Its optional faults and its error names.
+    pub(crate) faults: &'static FaultSupport,
+    /// Reads its table of `[face]`.
     pub(crate) read: ReadTable,
     /// How its transcripts are replayed, if they can be.
     pub(crate) replayed: Option<Replayed>,

@@ -11,14 +11,11 @@ pub(crate) mod reader;
 pub(crate) mod text;
 pub mod toml_text;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_transcript::Event;
 
-use crate::error::suggest;
-use crate::fault::{Fault, FaultKind};
 use crate::folder::Folder;
 use crate::plant::{Power, Timing};
 
@@ -138,61 +135,10 @@ impl DeviceSpec {
         [("vendor", self.vendor.clone()), ("model", self.model.clone()), ("firmware", firmware)].into()
     }
 
-    /// Whether a fault means something for this device: a state that it names must be documented, an error must be one of the
-    /// device's protocols.
-    ///
-    /// # Errors
-    /// What is wrong, with the state that was perhaps meant.
-    pub fn check(&self, fault: &Fault) -> Result<(), String> {
-        let protocols = || self.faces.iter().map(|face| face.protocol());
-        let name = match &fault.kind {
-            FaultKind::State(name) => name,
-            FaultKind::Error(name) | FaultKind::ErrorWithBody(name)
-                if !protocols().any(|protocol| fault.kind.is_for(protocol)) =>
-            {
-                let words: Vec<&str> =
-                    protocols().flat_map(|protocol| fault.kind.entry().words(protocol)).copied().collect();
-                let mend = suggest(name, words).map_or_else(String::new, |mend| format!("; {mend}"));
-                let spoken = protocols().collect::<Vec<_>>().join(" and ");
-                return Err(format!("`{}` speaks {spoken}, which has no error `{name}`{mend}", self.id));
-            }
-            _ => return Ok(()),
-        };
-        if self.states().any(|state| state.name == *name) {
-            return Ok(());
-        }
-        let names: Vec<&str> = self.states().map(|state| state.name.as_str()).collect();
-        let mend = suggest(name, names.iter().copied()).map_or_else(String::new, |mend| format!("; {mend}"));
-        Err(format!("`{}` documents no state `{name}`{mend}", self.id))
-    }
-
     /// The first endpoint of one protocol, with its index.
     #[must_use]
     pub fn endpoint<T: FaceSpec>(&self) -> Option<(usize, Arc<T>)> {
         self.faces.iter().enumerate().find_map(|(index, face)| Some((index, face.share()?)))
-    }
-
-    /// Checks that a fault means something for this device.
-    ///
-    /// # Errors
-    /// Why it does not, and what the device has instead.
-    pub fn check_fault(&self, fault: &Fault) -> Result<(), String> {
-        if !self.faces.iter().any(|face| fault.kind.is_for(face.protocol())) {
-            let protocol = self.faces.first().map_or("its protocol", |face| face.protocol());
-            let words = fault.kind.entry().words(protocol);
-            let others =
-                if words.is_empty() { String::new() } else { format!("; it has {}", words.join(", ")) };
-            return Err(format!("{protocol} has no {}{others}", fault.kind));
-        }
-        match &fault.kind {
-            FaultKind::State(name) if self.states().all(|state| state.name != *name) => {
-                let names: BTreeSet<&str> = self.states().map(|state| state.name.as_str()).collect();
-                let names =
-                    if names.is_empty() { "none".to_owned() } else { Vec::from_iter(names).join(", ") };
-                Err(format!("the device has no state `{name}`; it has {names}"))
-            }
-            _ => Ok(()),
-        }
     }
 
     /// Every state that the device documents, over all faces.

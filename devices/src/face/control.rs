@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::face::Context;
 use crate::face::NeighbourCommand;
-use crate::fault::{FaultKind, Group, Op, Phase};
+use crate::fault::{FaultKind, FaultSupport, Group, Op, Phase};
 use crate::plant::{Cause, Command, Plant, Power};
 use crate::rule::{Reset, Rule};
 
@@ -177,7 +177,7 @@ pub(crate) fn others_power(plant: &Plant, plug: usize) -> Option<Power> {
 
 /// The faults that change the answer to this request, of those that mean something for the protocol.
 pub(crate) fn answer_faults(
-    protocol: &str,
+    protocol: &FaultSupport,
     now: Duration,
     op: Op,
     context: &mut Context<'_>,
@@ -187,7 +187,7 @@ pub(crate) fn answer_faults(
         return Vec::new();
     }
     let chosen = |kind: &FaultKind| {
-        (kind.entry().group == Group::Answer && kind.is_for(protocol)).then(|| kind.clone())
+        (kind.entry().group == Group::Answer && kind.is_supported_by(protocol)).then(|| kind.clone())
     };
     told(now, op, context, effect, chosen)
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::fault::{Edge, FaultKind, Phase, words};
+use crate::fault::{Edge, FaultKind, FaultSupport, Phase};
 
 /// One kind of fault.
 #[derive(Debug)]
@@ -15,8 +15,8 @@ pub struct Entry {
     pub argument: Argument,
     /// One sentence, with units.
     pub what: &'static str,
-    /// The protocols that it means something for; `None`: all.
-    pub protocols: Option<&'static [&'static str]>,
+    /// Returns whether a protocol has it.
+    is_supported: fn(&FaultSupport) -> bool,
 }
 
 /// What a fault acts on, hence which scopes mean something.
@@ -34,13 +34,13 @@ pub enum Group {
     Answer,
 }
 
-/// The words that a protocol has for an argument.
+/// The list of a protocol's error names from which an argument is taken.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Words {
-    /// The protocol, as [`FaceSpec::protocol`](crate::spec::FaceSpec::protocol) names it.
-    pub protocol: &'static str,
-    /// Its words.
-    pub words: &'static [&'static str],
+pub enum ErrorNames {
+    /// The errors that take the place of an answer.
+    Alone,
+    /// The errors that can come with the content of a good answer.
+    WithBody,
 }
 
 /// What stands in the brackets, with the range worth drawing from (any other value is accepted too).
@@ -72,7 +72,7 @@ pub enum Argument {
     /// Any number; each of these shows something of its own.
     Value(&'static [i64]),
     /// One of these words; each protocol has its own ([`Entry::words`]).
-    OneOf(&'static [Words]),
+    OneOf(ErrorNames),
     /// The name of a state of the device ([`DeviceSpec::states`](crate::DeviceSpec::states)).
     State,
     /// An [`Edge`] of a word.
@@ -87,18 +87,18 @@ pub enum Argument {
 }
 
 const fn entry_of(name: &'static str, group: Group, argument: Argument, what: &'static str) -> Entry {
-    Entry { name, group, argument, what, protocols: None }
+    Entry { name, group, argument, what, is_supported: |_| true }
 }
 
 /// A kind for some protocols only.
 const fn entry_for(
-    protocols: &'static [&'static str],
+    is_supported: fn(&FaultSupport) -> bool,
     name: &'static str,
     group: Group,
     argument: Argument,
     what: &'static str,
 ) -> Entry {
-    Entry { name, group, argument, what, protocols: Some(protocols) }
+    Entry { name, group, argument, what, is_supported }
 }
 
 const fn time(min_ms: u64, max_ms: u64) -> Argument {
@@ -113,40 +113,29 @@ const LEFT: Argument = Argument::Bytes { min: 0, max: 5 };
 /// Bytes and bindings more than there should be; with many more the answer does not fit into a datagram.
 const MORE: Argument = Argument::Bytes { min: 1, max: 32 };
 
-/// Numbers that a device may show in place of a documented code.
-const NUMBERS: Argument = Argument::Value(&words::NUMBERS);
-
-const ERRORS: Argument = Argument::OneOf(&[
-    Words { protocol: "ipmi", words: &words::IPMI_ERRORS },
-    Words { protocol: "snmp", words: &words::SNMP_ERRORS },
-    Words { protocol: "redfish", words: &words::HTTP_ERRORS },
-    Words { protocol: "http", words: &words::HTTP_ERRORS },
-    Words { protocol: "https", words: &words::HTTP_ERRORS },
-    Words { protocol: "telnet", words: &words::CONSOLE_ERRORS },
-    Words { protocol: "ssh", words: &words::CONSOLE_ERRORS },
-    Words { protocol: "serial", words: &words::CONSOLE_ERRORS },
-    Words { protocol: "rfc2217", words: &words::CONSOLE_ERRORS },
-    Words { protocol: "tls", words: &words::CONSOLE_ERRORS },
-    Words { protocol: "smapi", words: &words::CONSOLE_ERRORS },
-    Words { protocol: "virt", words: &words::CONSOLE_ERRORS },
-    Words { protocol: "xvm", words: &words::CONSOLE_ERRORS },
-]);
-
-const ERRORS_WITH_BODY: Argument = Argument::OneOf(&[
-    Words { protocol: "ipmi", words: &words::IPMI_ERRORS },
-    Words { protocol: "snmp", words: words::SNMP_STATUSES },
-    Words { protocol: "redfish", words: &words::HTTP_ERRORS },
-    Words { protocol: "http", words: &words::HTTP_ERRORS },
-    Words { protocol: "https", words: &words::HTTP_ERRORS },
-    Words { protocol: "telnet", words: &words::CONSOLE_ERRORS },
-    Words { protocol: "ssh", words: &words::CONSOLE_ERRORS },
-    Words { protocol: "serial", words: &words::CONSOLE_ERRORS },
-    Words { protocol: "rfc2217", words: &words::CONSOLE_ERRORS },
-    Words { protocol: "tls", words: &words::CONSOLE_ERRORS },
-    Words { protocol: "smapi", words: &words::CONSOLE_ERRORS },
-    Words { protocol: "virt", words: &words::CONSOLE_ERRORS },
-    Words { protocol: "xvm", words: &words::CONSOLE_ERRORS },
-]);
+/// Numbers that a device may show in place of a documented code: small codes, the limits of 8, 16 and 32 bits, and, for
+/// SNMP, negative ones and one of more than 32 bits, which some agents send.
+const ODD_NUMBERS: [i64; 19] = [
+    0,
+    1,
+    2,
+    3,
+    4,
+    5,
+    6,
+    7,
+    8,
+    9,
+    10,
+    100,
+    255,
+    65_535,
+    2_147_483_647,
+    -1,
+    -2,
+    -2_147_483_648,
+    4_294_967_297,
+];
 
 /// As many ways of malformed BER as the wire knows.
 const MALFORMED: u16 = 16;
@@ -155,9 +144,15 @@ const MALFORMED: u16 = 16;
 pub const CATALOGUE: &[Entry] = &[
     entry_of("drop", Group::Network, Argument::None, "the datagram is lost"),
     entry_of("delay", Group::Network, time(1, 30_000), "the datagram arrives later by this time"),
-    entry_for(&["ipmi", "snmp"], "duplicate", Group::Network, Argument::None, "the datagram arrives twice"),
     entry_for(
-        &["ipmi", "snmp"],
+        |protocol| protocol.datagram_order,
+        "duplicate",
+        Group::Network,
+        Argument::None,
+        "the datagram arrives twice",
+    ),
+    entry_for(
+        |protocol| protocol.datagram_order,
         "reorder",
         Group::Network,
         Argument::None,
@@ -166,7 +161,7 @@ pub const CATALOGUE: &[Entry] = &[
     entry_of("cut", Group::Network, BYTES, "only the first N bytes of the datagram arrive"),
     entry_of("split", Group::Network, BYTES, "the datagram arrives in two pieces: N bytes, then the rest"),
     entry_for(
-        &["telnet", "ssh", "serial", "rfc2217", "tls"],
+        |protocol| protocol.split_word,
         "split-word",
         Group::Answer,
         Argument::Edge,
@@ -191,7 +186,7 @@ pub const CATALOGUE: &[Entry] = &[
         "no session can be opened: insufficient resources; SNMP: the community or user is unknown",
     ),
     entry_for(
-        &["ipmi", "telnet", "ssh", "serial", "rfc2217", "tls"],
+        |protocol| protocol.one_session,
         "one-session",
         Group::Session,
         Argument::None,
@@ -239,7 +234,7 @@ pub const CATALOGUE: &[Entry] = &[
     entry_of(
         "value",
         Group::Status,
-        NUMBERS,
+        Argument::Value(&ODD_NUMBERS),
         "a status answer has this number in place of a documented code (IPMI: modulo 256)",
     ),
     entry_of("empty", Group::Status, Argument::None, "a status answer is well-formed, but has no content"),
@@ -252,13 +247,13 @@ pub const CATALOGUE: &[Entry] = &[
     entry_of(
         "error",
         Group::Answer,
-        ERRORS,
+        Argument::OneOf(ErrorNames::Alone),
         "the device answers with this error of the protocol, without content, and does nothing",
     ),
     entry_of(
         "error-with-body",
         Group::Answer,
-        ERRORS_WITH_BODY,
+        Argument::OneOf(ErrorNames::WithBody),
         "the device answers with this error of the protocol and the content of a good answer, and does nothing",
     ),
     entry_of(
@@ -274,28 +269,28 @@ pub const CATALOGUE: &[Entry] = &[
         "the answer has N additional zero bytes, correctly framed; SNMP: texts are longer, and the bindings of N more plugs follow",
     ),
     entry_for(
-        &["snmp", "redfish", "telnet", "ssh", "serial", "rfc2217", "tls"],
+        |protocol| protocol.other_object,
         "other-object",
         Group::Answer,
         Argument::None,
         "the answer is about the object of the next plug, or about one that was not requested",
     ),
     entry_for(
-        &["snmp"],
+        |protocol| protocol.other_type,
         "other-type",
         Group::Answer,
         Argument::None,
         "the values in the answer have another type: numbers as text, text as numbers",
     ),
     entry_for(
-        &["snmp"],
+        |protocol| protocol.other_id,
         "other-id",
         Group::Answer,
         Argument::None,
         "the answer has the request number of another request",
     ),
     entry_for(
-        &["snmp"],
+        |protocol| protocol.malformed,
         "malformed",
         Group::Answer,
         Argument::Number { min: 1, max: MALFORMED },
@@ -326,46 +321,18 @@ impl Entry {
         format!("{}{argument}", self.name)
     }
 
-    /// The fault with an argument in the middle of its range, or with the first of the protocol's words; `state` names one
-    /// where a state is wanted.
-    #[must_use]
-    pub fn example(&self, protocol: &str, state: &str) -> FaultKind {
-        let mut number = 0;
-        let mut time = Duration::ZERO;
-        let mut word = state;
+    /// Returns the words that a protocol has for the argument, or none if the argument is no such word.
+    pub(crate) fn supported_words(&self, protocol: &FaultSupport) -> &'static [&'static str] {
         match self.argument {
-            Argument::Bytes { min, max } | Argument::Number { min, max } => number = min.midpoint(max).into(),
-            Argument::Time { min, max } | Argument::PhaseAndTime { min, max } => time = (min + max) / 2,
-            Argument::Value(numbers) => {
-                number = numbers.get(numbers.len() / 2).copied().unwrap_or_default();
-            }
-            Argument::OneOf(_) => word = self.words(protocol).first().copied().unwrap_or_default(),
-            Argument::Edge => word = Edge::Before.name(),
-            Argument::None | Argument::State => {}
+            Argument::OneOf(ErrorNames::Alone) => protocol.errors,
+            Argument::OneOf(ErrorNames::WithBody) => protocol.errors_with_body,
+            _ => &[],
         }
-        self.with(number, time, word, Phase::During)
     }
 
-    /// The words that a protocol has for the argument; none where no word is wanted.
-    #[must_use]
-    pub fn words(&self, protocol: &str) -> &'static [&'static str] {
-        let Argument::OneOf(all) = self.argument else { return &[] };
-        all.iter().find(|words| words.protocol == protocol).map_or(&[], |words| words.words)
-    }
-
-    /// The words of all protocols, each once.
-    pub(super) fn all_words(&self) -> Vec<&'static str> {
-        let Argument::OneOf(all) = self.argument else { return Vec::new() };
-        let mut words: Vec<&str> = all.iter().flat_map(|words| words.words).copied().collect();
-        words.sort_unstable();
-        words.dedup();
-        words
-    }
-
-    /// Whether it means something for a protocol.
-    #[must_use]
-    pub fn is_for(&self, protocol: &str) -> bool {
-        self.protocols.is_none_or(|protocols| protocols.contains(&protocol))
+    /// Returns whether a protocol has this kind of fault.
+    pub(crate) fn is_supported_by(&self, protocol: &FaultSupport) -> bool {
+        (self.is_supported)(protocol)
     }
 
     /// The fault with the given argument; those that it does not take are ignored. A count of bytes that is negative or too
@@ -434,21 +401,5 @@ mod tests {
             .collect();
         let own: Vec<(String, &str)> = CATALOGUE.iter().map(|entry| (entry.usage(), entry.what)).collect();
         assert_eq!(rows, own.iter().map(|(usage, what)| (usage.as_str(), *what)).collect::<Vec<_>>());
-    }
-
-    #[test]
-    fn each_protocol_has_words_of_its_own() {
-        for entry in CATALOGUE.iter().filter(|entry| matches!(entry.argument, Argument::OneOf(_))) {
-            for (protocol, own, other) in [("ipmi", "node-busy", "gen-err"), ("snmp", "gen-err", "node-busy")]
-            {
-                let words = entry.words(protocol);
-                assert!(words.contains(&own) && !words.contains(&other), "{} in {protocol}", entry.name);
-                let mine = entry.example(protocol, "");
-                let theirs = FaultKind::Error(other.to_owned());
-                assert!(mine.is_for(protocol) && !theirs.is_for(protocol), "{mine}");
-            }
-            assert!(entry.words("telnet").contains(&"busy"));
-            assert!(entry.words("gopher").is_empty());
-        }
     }
 }

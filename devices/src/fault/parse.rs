@@ -56,7 +56,10 @@ impl<'a> Part<'a> {
     }
 }
 
-pub(super) fn expression(text: &str) -> Result<Vec<Fault>, FaultError> {
+/// Returns the words that any protocol has for the argument of a fault.
+type KnownWords = fn(&Entry) -> Vec<&'static str>;
+
+pub(crate) fn expression(text: &str, words: KnownWords) -> Result<Vec<Fault>, FaultError> {
     let whole = Part { text, at: 1 }.trim();
     if whole.text.is_empty() {
         return Ok(Vec::new());
@@ -64,19 +67,19 @@ pub(super) fn expression(text: &str) -> Result<Vec<Fault>, FaultError> {
     let parts: Vec<Part<'_>> = whole.split('+').collect();
     match parts.get(FAULT_LIMIT) {
         Some(part) => Err(part.error(format!("more than {FAULT_LIMIT} faults"), None)),
-        None => parts.into_iter().map(fault).collect(),
+        None => parts.into_iter().map(|part| fault(part, words)).collect(),
     }
 }
 
-pub(super) fn one(text: &str) -> Result<Fault, FaultError> {
+pub(crate) fn one(text: &str, words: KnownWords) -> Result<Fault, FaultError> {
     let part = Part { text, at: 1 }.trim();
     match part.split('+').nth(1) {
         Some(second) => Err(second.error("write one fault, not several", None)),
-        None => fault(part),
+        None => fault(part, words),
     }
 }
 
-fn fault(part: Part<'_>) -> Result<Fault, FaultError> {
+fn fault(part: Part<'_>, words: KnownWords) -> Result<Fault, FaultError> {
     let (head, scope) = part.split_once('@');
     let (name, rest) = head.split_once('(');
     let Some(entry) = CATALOGUE.iter().find(|entry| entry.name == name.text) else {
@@ -94,12 +97,17 @@ fn fault(part: Part<'_>) -> Result<Fault, FaultError> {
             None => return Err(rest.error("the closing bracket is missing", None)),
         },
     };
-    let kind = kind(entry, name, argument)?;
+    let kind = kind(entry, name, argument, words)?;
     let scope = scope.map_or(Ok(Scope::default()), |scope| self::scope(scope, entry))?;
     Ok(Fault { kind, scope })
 }
 
-fn kind(entry: &Entry, name: Part<'_>, argument: Option<Part<'_>>) -> Result<FaultKind, FaultError> {
+fn kind(
+    entry: &Entry,
+    name: Part<'_>,
+    argument: Option<Part<'_>>,
+    words: KnownWords,
+) -> Result<FaultKind, FaultError> {
     let wanted = match entry.argument {
         Argument::None => {
             return match argument {
@@ -138,8 +146,8 @@ fn kind(entry: &Entry, name: Part<'_>, argument: Option<Part<'_>>) -> Result<Fau
             }
             _ => Err(argument.error(format!("`{}` is not {min} to {max}", argument.text), None)),
         },
-        Argument::OneOf(_) if !entry.all_words().contains(&argument.text) => {
-            let mend = suggest(argument.text, entry.all_words());
+        Argument::OneOf(_) if !words(entry).contains(&argument.text) => {
+            let mend = suggest(argument.text, words(entry));
             Err(argument.error(format!("`{}` takes no `{}`", entry.name, argument.text), mend))
         }
         Argument::OneOf(_) => Ok(entry.with(0, zero, argument.text, Phase::During)),
@@ -308,7 +316,7 @@ mod tests {
             .prop_map(
                 |(kind, number, time, state, phase, (direction, op, exchange, nth, first, window))| {
                     let entry = &CATALOGUE[kind];
-                    let words = entry.all_words();
+                    let words = crate::protocol::faults::all_words(entry);
                     let counted = words.get(usize::from(number as u8) % words.len().max(1)).copied();
                     let number = match entry.argument {
                         Argument::Number { min, max } => number.rem_euclid(i64::from(max)) + i64::from(min),

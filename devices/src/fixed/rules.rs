@@ -8,7 +8,7 @@ use toml::Spanned;
 
 use super::Refusal;
 use crate::error::Error;
-use crate::fault::Op;
+use crate::fault::{FaultSupport, Op};
 use crate::plant::Power;
 use crate::rule::{Look, Meaning, Rule, longest_window};
 use crate::spec::lower::{plugs, rule, word};
@@ -43,7 +43,7 @@ pub(super) type Asked = (Option<Op>, Vec<usize>);
 /// How a device answers.
 #[derive(Debug)]
 pub(crate) struct Behaviour {
-    pub(super) protocol: &'static str,
+    pub(super) faults: &'static FaultSupport,
     pub(super) states: [Look<Power>; 2],
     pub(super) rules: Vec<Rule<Asked, Option<Refusal>>>,
 }
@@ -51,7 +51,7 @@ pub(crate) struct Behaviour {
 impl Behaviour {
     /// Checks the rules. `source` is the document that defines the states `on` and `off`.
     pub(crate) fn read(
-        protocol: &'static str,
+        faults: &'static FaultSupport,
         source: &str,
         rules: &[WrittenRule],
         plant: &PlantSpec,
@@ -65,7 +65,7 @@ impl Behaviour {
             .iter()
             .map(|raw| rule::rule(&Dialect(plant), raw, &states, place))
             .collect::<Result<_, _>>()?;
-        Ok(Arc::new(Self { protocol, states, rules }))
+        Ok(Arc::new(Self { faults, states, rules }))
     }
 
     pub(crate) fn states(&self) -> Vec<&State> {

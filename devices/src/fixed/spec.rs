@@ -8,6 +8,7 @@ use super::{Behaviour, Conversation, Endpoint, WrittenRule};
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{Face, Random};
+use crate::fault::FaultSupport;
 use crate::screen::Screen;
 use crate::spec::place::Place;
 use crate::spec::raw::{Device, Written};
@@ -17,6 +18,8 @@ use crate::spec::{CallBack, DeviceSpec, FaceSpec, PlantSpec, State, Transport};
 pub(crate) trait Fixed: Clone + Debug + Send + Sync + 'static {
     /// See [`FaceSpec::protocol`].
     const PROTOCOL: &str;
+    /// Its optional faults. Its error names must be [`Refusal::ERRORS`](super::Refusal::ERRORS).
+    const FAULTS: &'static FaultSupport;
     /// The document that defines the states `on` and `off`.
     const SOURCE: &str;
     /// See [`FaceSpec::call_back`].
@@ -52,7 +55,7 @@ impl<T: Fixed> Written for T {
         plant: &PlantSpec,
         place: &Place<'_>,
     ) -> Result<Vec<Arc<dyn FaceSpec>>, Error> {
-        let behaviour = Behaviour::read(T::PROTOCOL, T::SOURCE, self.rules(), plant, place)?;
+        let behaviour = Behaviour::read(T::FAULTS, T::SOURCE, self.rules(), plant, place)?;
         Ok(vec![Arc::new(Checked { table: Arc::new(self.clone()), behaviour })])
     }
 }

@@ -32,6 +32,10 @@ impl Refusal {
         ("no-such-plug", Self::NoSuchPlug),
     ];
 
+    /// The names of the refusals, as arguments of faults.
+    pub(crate) const ERRORS: &[&str] =
+        &[Self::NAMES[0].0, Self::NAMES[1].0, Self::NAMES[2].0, Self::NAMES[3].0];
+
     fn of(fault: &FaultKind) -> Option<Self> {
         let (FaultKind::Error(name) | FaultKind::ErrorWithBody(name)) = fault else { return None };
         Self::NAMES.iter().find(|(known, _)| known == name).map(|(_, refusal)| *refusal)
@@ -138,7 +142,7 @@ impl<'t, 'c> Turn<'t, 'c> {
     fn carry_out(&mut self, op: Op, plug: Option<usize>, effect: &mut Vec<String>) -> Result<(), Refusal> {
         let now = self.now;
         let behaviour = Arc::clone(&self.controller.behaviour);
-        self.current.faults = control::answer_faults(behaviour.protocol, now, op, self.context, effect);
+        self.current.faults = control::answer_faults(behaviour.faults, now, op, self.context, effect);
         self.current.lies = control::lies(now, op, self.context, effect);
         let is_absent = self.current.lies.iter().any(|lie| matches!(lie, Lie::Absent));
         if let Some(refusal) =

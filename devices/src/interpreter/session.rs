@@ -18,7 +18,7 @@ use std::time::Duration;
 use crate::credentials::Credentials;
 use crate::face::rules::Rules;
 use crate::face::{Context, Face, Listener, Random, Replies, Reply, control};
-use crate::fault::{FaultKind, Op};
+use crate::fault::{FaultKind, FaultSupport, Op};
 use crate::interpreter::described::{Console as Spec, Text};
 use crate::plant::Plant;
 use crate::rule::Reset;
@@ -42,6 +42,7 @@ pub const HALF_OPEN_LIMIT: usize = 256;
 pub(crate) struct Console {
     spec: Arc<Spec>,
     carrier: Carrier,
+    faults: &'static FaultSupport,
     credentials: Credentials,
     /// Vendor, model, firmware.
     device: BTreeMap<&'static str, String>,
@@ -70,12 +71,14 @@ impl Console {
     pub(crate) fn new(
         spec: &Arc<Spec>,
         carrier: Carrier,
+        faults: &'static FaultSupport,
         credentials: &Credentials,
         device: BTreeMap<&'static str, String>,
     ) -> Self {
         Self {
             spec: Arc::clone(spec),
             carrier,
+            faults,
             credentials: credentials.clone(),
             device,
             rules: Rules::default(),

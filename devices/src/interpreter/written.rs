@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use toml::Spanned;
 
-use crate::fault::CONSOLE_ERRORS;
 use crate::spec::raw::Text;
 use crate::spec::raw::rule::{Rule, State, on_table};
 use crate::spec::text::{OneOrMany, WordOrNumber};
@@ -45,6 +44,9 @@ pub(crate) struct Console {
     #[serde(skip)]
     pub(crate) dialect: Dialect,
 }
+
+/// Errors of a console, which each device says in its own words.
+pub(crate) const CONSOLE_ERRORS: [&str; 4] = ["denied", "busy", "syntax", "no-such-plug"];
 
 /// What differs between a console and other devices that are described like one.
 #[derive(Clone, Copy, Debug)]

@@ -1,5 +1,6 @@
 //! Consoles: telnet, SSH, serial lines.
 
+mod faults;
 pub mod replay;
 mod screen;
 mod shaped;
@@ -67,7 +68,13 @@ impl FaceSpec for ConsoleFace {
         credentials: &Credentials,
         _random: Random<'_>,
     ) -> Box<dyn Face> {
-        Box::new(session::Console::new(&self.console, self.carrier, credentials, device.names()))
+        Box::new(session::Console::new(
+            &self.console,
+            self.carrier,
+            &faults::FAULTS,
+            credentials,
+            device.names(),
+        ))
     }
 
     fn transport(&self) -> Transport {
@@ -117,6 +124,8 @@ impl FaceSpec for ConsoleFace {
 /// How it is spoken to.
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: "console",
+    endpoints: &["telnet", "ssh", "serial", "rfc2217", "tls"],
+    faults: &faults::FAULTS,
     read: |value| Ok(Box::new(reader::read::<written::Console>(value)?)),
     replayed: Some(replay::REPLAYED),
 };

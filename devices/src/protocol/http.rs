@@ -2,6 +2,7 @@
 
 mod connections;
 pub(crate) mod described;
+pub(super) mod faults;
 mod read;
 pub mod replay;
 pub(crate) mod screen;
@@ -34,6 +35,8 @@ pub use service::line;
 /// How it is spoken to.
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: "http",
+    endpoints: &["http", "https"],
+    faults: &faults::FAULTS,
     read: |value| Ok(Box::new(reader::read::<written::Http>(value)?)),
     replayed: Some(replay::replayed(&["https", "http"])),
 };

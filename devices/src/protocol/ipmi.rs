@@ -4,6 +4,7 @@ pub(crate) mod bmc;
 mod claims;
 pub mod commands;
 pub(crate) mod described;
+mod faults;
 pub(crate) mod read;
 pub mod recorded;
 pub mod replay;
@@ -87,6 +88,8 @@ impl FaceSpec for IpmiFace {
 /// How it is spoken to.
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: "ipmi",
+    endpoints: &["ipmi"],
+    faults: &faults::FAULTS,
     read: |value| Ok(Box::new(reader::read::<written::Ipmi>(value)?)),
     replayed: Some(replay::REPLAYED),
 };

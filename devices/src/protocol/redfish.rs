@@ -1,6 +1,7 @@
 //! Redfish: JSON over HTTPS.
 
 pub mod described;
+mod faults;
 mod messages;
 mod read;
 pub(crate) mod resources;
@@ -87,6 +88,8 @@ impl RedfishFace {
 /// How it is spoken to.
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: NAME,
+    endpoints: &[NAME],
+    faults: &faults::FAULTS,
     read: |value| Ok(Box::new(reader::read::<written::Redfish>(value)?)),
     replayed: Some(http::replay::replayed(&[NAME])),
 };

@@ -8,7 +8,7 @@ use fencelab_wire::ribcl::Tag;
 use serde::Deserialize;
 
 use crate::face::Reply;
-use crate::fault::{Edge, Op};
+use crate::fault::{Edge, FaultSupport, Op};
 use crate::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule, screen};
 use crate::plant::{Command, Power};
 use crate::protocol::Protocol;
@@ -17,8 +17,26 @@ use crate::screen::{Intent, Screen};
 use crate::spec::reader;
 use crate::spec::{DeviceSpec, PlantSpec, Transport};
 
-pub(crate) const PROTOCOL: Protocol =
-    Protocol { name: "ribcl", read: |value| Ok(Box::new(reader::read::<Ribcl>(value)?)), replayed: None };
+pub(crate) const PROTOCOL: Protocol = Protocol {
+    name: "ribcl",
+    endpoints: &[Ribcl::PROTOCOL],
+    faults: &FAULTS,
+    read: |value| Ok(Box::new(reader::read::<Ribcl>(value)?)),
+    replayed: None,
+};
+
+/// Faults are looked up by the name of an endpoint, so these must be the faults of a console inside TLS.
+const FAULTS: FaultSupport = FaultSupport {
+    datagram_order: false,
+    split_word: true,
+    one_session: true,
+    other_object: true,
+    other_type: false,
+    other_id: false,
+    malformed: false,
+    errors: Refusal::ERRORS,
+    errors_with_body: Refusal::ERRORS,
+};
 
 /// The size of the chunks of an iLO 3, which end inside tags.
 const CHUNK: usize = 0xe1;
@@ -42,6 +60,7 @@ struct Ribcl {
 impl Fixed for Ribcl {
     // Like a console, the endpoint is named after what carries it.
     const PROTOCOL: &str = "tls";
+    const FAULTS: &FaultSupport = &FAULTS;
     const SOURCE: &str = "HP iLO scripting and command line guide, GET_HOST_POWER_STATUS";
 
     fn address(&self) -> (Transport, u16) {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use fencelab_wire::smapi::{Request, response};
 use serde::Deserialize;
 
-use crate::fault::Op;
+use crate::fault::{FaultSupport, Op};
 use crate::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule, screen};
 use crate::plant::{Command, Power};
 use crate::protocol::Protocol;
@@ -15,8 +15,22 @@ use crate::spec::{DeviceSpec, PlantSpec, Transport};
 
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: Smapi::PROTOCOL,
+    endpoints: &[Smapi::PROTOCOL],
+    faults: &FAULTS,
     read: |value| Ok(Box::new(reader::read::<Smapi>(value)?)),
     replayed: None,
+};
+
+const FAULTS: FaultSupport = FaultSupport {
+    datagram_order: false,
+    split_word: false,
+    one_session: false,
+    other_object: false,
+    other_type: false,
+    other_id: false,
+    malformed: false,
+    errors: Refusal::ERRORS,
+    errors_with_body: Refusal::ERRORS,
 };
 
 const FUNCTIONS: [(&str, Op); 6] = [
@@ -48,6 +62,7 @@ struct Smapi {
 
 impl Fixed for Smapi {
     const PROTOCOL: &str = "smapi";
+    const FAULTS: &FaultSupport = &FAULTS;
     const SOURCE: &str = "IBM z/VM Systems Management Application Programming, Image_Status_Query";
 
     fn address(&self) -> (Transport, u16) {

@@ -3,6 +3,7 @@
 pub(crate) mod agent;
 mod claims;
 pub mod described;
+mod faults;
 pub(crate) mod read;
 mod real;
 pub(crate) mod replay;
@@ -96,6 +97,8 @@ impl FaceSpec for SnmpFace {
 /// How it is spoken to.
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: "snmp",
+    endpoints: &["snmp"],
+    faults: &faults::FAULTS,
     read: |value| Ok(Box::new(reader::read::<written::Snmp>(value)?)),
     replayed: Some(replay::REPLAYED),
 };

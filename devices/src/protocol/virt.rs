@@ -6,7 +6,7 @@ use std::sync::Arc;
 use fencelab_wire::virt::{FIELD, GROUP, Hash, Machine, PORT, Request, result, verb};
 use serde::Deserialize;
 
-use crate::fault::Op;
+use crate::fault::{FaultSupport, Op};
 use crate::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule, screen};
 use crate::plant::{Command, Power};
 use crate::protocol::Protocol;
@@ -16,6 +16,18 @@ use crate::spec::{CallBack, DeviceSpec, PlantSpec, Transport};
 
 pub(crate) const TCP: Protocol = Daemon::<false>::TABLE;
 pub(crate) const MULTICAST: Protocol = Daemon::<true>::TABLE;
+
+const FAULTS: FaultSupport = FaultSupport {
+    datagram_order: false,
+    split_word: false,
+    one_session: false,
+    other_object: false,
+    other_type: false,
+    other_id: false,
+    malformed: false,
+    errors: Refusal::ERRORS,
+    errors_with_body: Refusal::ERRORS,
+};
 
 const HASH: Hash = Hash::Sha256;
 
@@ -32,6 +44,8 @@ struct Daemon<const IS_MULTICAST: bool>(Table);
 impl<const IS_MULTICAST: bool> Daemon<IS_MULTICAST> {
     const TABLE: Protocol = Protocol {
         name: Self::PROTOCOL,
+        endpoints: &[Self::PROTOCOL],
+        faults: &FAULTS,
         read: |value| Ok(Box::new(Self(reader::read::<Table>(value)?))),
         replayed: None,
     };
@@ -39,6 +53,7 @@ impl<const IS_MULTICAST: bool> Daemon<IS_MULTICAST> {
 
 impl<const IS_MULTICAST: bool> Fixed for Daemon<IS_MULTICAST> {
     const PROTOCOL: &'static str = if IS_MULTICAST { "xvm" } else { "virt" };
+    const FAULTS: &'static FaultSupport = &FAULTS;
     const SOURCE: &'static str = "fence-agents 4.12.1, fence_virtd";
     const CALL_BACK: Option<CallBack> = if IS_MULTICAST {
         Some(CallBack { group: GROUP, address: |datagram| Request::parse(datagram)?.call_back })

@@ -191,7 +191,7 @@ impl Console {
             return others;
         }
         let trouble = Trouble {
-            faults: control::answer_faults(self.carrier.name(), talk.now, op, talk.context, &mut effect),
+            faults: control::answer_faults(self.faults, talk.now, op, talk.context, &mut effect),
             lies: control::lies(talk.now, op, talk.context, &mut effect),
         };
         let step = self.step(spec, command, caught, &trouble, &mut effect, talk);

@@ -8,10 +8,10 @@ use regex::{Regex, RegexBuilder};
 use toml::Spanned;
 
 use super::described::{HttpFace, Kind, Login};
+use super::faults::HTTP_ERRORS;
 use super::service::{END, FIELD};
 use super::written as raw;
 use crate::error::Error;
-use crate::fault::HTTP_ERRORS;
 use crate::interpreter::{read, written as console};
 use crate::spec::lower::time_or;
 use crate::spec::place::Place;

@@ -11,6 +11,7 @@ use fencelab_wire::http::{Request, Response, without_secrets};
 use regex::Captures;
 
 use super::described::{HttpFace, Kind};
+use super::faults::FAULTS;
 use super::server::Answers;
 use crate::credentials::Credentials;
 use crate::face::{Context, Reply};
@@ -109,7 +110,7 @@ impl Service {
     ) -> Self {
         Self {
             face: Arc::clone(face),
-            console: Console::new(&face.console, face.carrier, credentials, device),
+            console: Console::new(&face.console, face.carrier, &FAULTS, credentials, device),
             credentials: credentials.clone(),
             tokens: Vec::new(),
         }

@@ -34,6 +34,7 @@ use crate::plant::Plant;
 use crate::protocol::ipmi::commands::{CommandId, command_name, needed_privilege};
 use crate::protocol::ipmi::described::IpmiFace;
 use crate::protocol::ipmi::described::{Matched, Rule, completion};
+use crate::protocol::ipmi::faults::FAULTS;
 use crate::rule::{Answer, Reset};
 use crate::spec::PlantSpec;
 use builtin::Memory;
@@ -300,7 +301,7 @@ impl Bmc {
             return outcome;
         }
         let mut answered = !ending.unanswered;
-        let faults = control::answer_faults("ipmi", now, op, context, &mut outcome.effect);
+        let faults = control::answer_faults(&FAULTS, now, op, context, &mut outcome.effect);
         let error = faults.iter().find_map(|fault| match fault {
             FaultKind::Error(name) => completion(name),
             _ => None,

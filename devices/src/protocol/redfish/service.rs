@@ -21,6 +21,7 @@ use crate::fault::{FaultKind, Op};
 use crate::plant::Plant;
 use crate::protocol::http::server::Answers;
 use crate::protocol::redfish::described::{Asked, Fields, RedfishFace};
+use crate::protocol::redfish::faults::FAULTS;
 use crate::protocol::redfish::messages;
 use crate::protocol::redfish::tree::{self, ACCOUNTS, ROOT, SESSIONS, SUBSCRIPTIONS, Tree};
 use crate::rule::{Answer, Reset, Rule, Say};
@@ -206,7 +207,7 @@ impl Service {
             outcome.response = Some(answer::error(503, "ServiceTemporarilyUnavailable"));
             return outcome;
         }
-        let faults = control::answer_faults(super::NAME, now, about.op, context, &mut outcome.effect);
+        let faults = control::answer_faults(&FAULTS, now, about.op, context, &mut outcome.effect);
         if let Some(status) = power::error(&faults) {
             outcome.response = Some(answer::error(status, answer::usual_message(status)));
             return outcome;

@@ -24,6 +24,7 @@ use crate::fault::{Fault, FaultKind, Op};
 use crate::plant::Plant;
 use crate::protocol::snmp::described::SnmpFace;
 use crate::protocol::snmp::described::{Access, Failure};
+use crate::protocol::snmp::faults::FAULTS;
 use crate::rule::Reset;
 use read::Said;
 
@@ -273,7 +274,7 @@ impl SnmpAgent {
                 outcome.response = alter::refused(asker.version, pdu);
                 return outcome;
             }
-            faults = control::answer_faults("snmp", now, op, context, &mut outcome.effect);
+            faults = control::answer_faults(&FAULTS, now, op, context, &mut outcome.effect);
         }
         // An agent takes no Inform (RFC 3416 §4.2.7 is for whoever receives notifications).
         if !matches!(pdu.kind, PduKind::Get | PduKind::GetNext | PduKind::GetBulk | PduKind::Set) {

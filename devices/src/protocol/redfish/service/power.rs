@@ -5,8 +5,9 @@ use serde_json::Value;
 
 use super::{About, Service, answer};
 use crate::face::control::{Lie, others_power};
-use crate::fault::{FaultKind, HTTP_ERRORS};
+use crate::fault::FaultKind;
 use crate::plant::{Command, Plant, Power};
+use crate::protocol::http::faults::HTTP_ERRORS;
 use crate::protocol::redfish::described::{RedfishFace, ResetType, Shown};
 use crate::protocol::redfish::tree;
 use crate::rule::{Look, Meaning};

@@ -1,0 +1,166 @@
+//! The questions about faults that need the table of protocols: which protocol has which fault, and which error names exist.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::PROTOCOLS;
+use crate::error::suggest;
+use crate::fault::{Argument, Edge, Entry, Fault, FaultError, FaultKind, FaultSupport, Phase, parse};
+use crate::spec::DeviceSpec;
+
+/// Returns the faults of the endpoints that have this name for their protocol.
+fn support(name: &str) -> &'static FaultSupport {
+    let protocol = PROTOCOLS.iter().find(|protocol| protocol.endpoints.contains(&name));
+    protocol.map_or(&FaultSupport::NONE, |protocol| protocol.faults)
+}
+
+/// Returns the words that any protocol has for the argument of a fault, sorted and each once.
+pub(crate) fn all_words(entry: &Entry) -> Vec<&'static str> {
+    let words = PROTOCOLS.iter().flat_map(|protocol| entry.supported_words(protocol.faults));
+    words.copied().collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+impl Entry {
+    /// Returns whether a protocol has this kind of fault.
+    #[must_use]
+    pub fn is_for(&self, protocol: &str) -> bool {
+        self.is_supported_by(support(protocol))
+    }
+
+    /// Returns the words that a protocol has for the argument, or none if the argument is no such word.
+    #[must_use]
+    pub fn words(&self, protocol: &str) -> &'static [&'static str] {
+        self.supported_words(support(protocol))
+    }
+
+    /// The fault with an argument in the middle of its range, or with the first of the protocol's words; `state` names one
+    /// where a state is wanted.
+    #[must_use]
+    pub fn example(&self, protocol: &str, state: &str) -> FaultKind {
+        let mut number = 0;
+        let mut time = Duration::ZERO;
+        let mut word = state;
+        match self.argument {
+            Argument::Bytes { min, max } | Argument::Number { min, max } => number = min.midpoint(max).into(),
+            Argument::Time { min, max } | Argument::PhaseAndTime { min, max } => time = (min + max) / 2,
+            Argument::Value(numbers) => {
+                number = numbers.get(numbers.len() / 2).copied().unwrap_or_default();
+            }
+            Argument::OneOf(_) => word = self.words(protocol).first().copied().unwrap_or_default(),
+            Argument::Edge => word = Edge::Before.name(),
+            Argument::None | Argument::State => {}
+        }
+        self.with(number, time, word, Phase::During)
+    }
+}
+
+impl FaultKind {
+    /// Returns whether a protocol has this kind of fault, and its word if it takes one.
+    #[must_use]
+    pub fn is_for(&self, protocol: &str) -> bool {
+        self.is_supported_by(support(protocol))
+    }
+}
+
+impl Fault {
+    /// Reads an expression of any number of faults joined by `+`; blank text is no fault.
+    ///
+    /// # Errors
+    /// What is wrong, at which character, and how to mend it.
+    pub fn parse_all(text: &str) -> Result<Vec<Self>, FaultError> {
+        parse::expression(text, all_words)
+    }
+}
+
+impl std::str::FromStr for Fault {
+    type Err = FaultError;
+
+    /// Reads exactly one fault.
+    fn from_str(text: &str) -> Result<Self, FaultError> {
+        parse::one(text, all_words)
+    }
+}
+
+impl DeviceSpec {
+    /// Whether a fault means something for this device: a state that it names must be documented, an error must be one of the
+    /// device's protocols.
+    ///
+    /// # Errors
+    /// What is wrong, with the state that was perhaps meant.
+    pub fn check(&self, fault: &Fault) -> Result<(), String> {
+        let protocols = || self.faces.iter().map(|face| face.protocol());
+        let name = match &fault.kind {
+            FaultKind::State(name) => name,
+            FaultKind::Error(name) | FaultKind::ErrorWithBody(name)
+                if !protocols().any(|protocol| fault.kind.is_for(protocol)) =>
+            {
+                let words: Vec<&str> =
+                    protocols().flat_map(|protocol| fault.kind.entry().words(protocol)).copied().collect();
+                let mend = suggest(name, words).map_or_else(String::new, |mend| format!("; {mend}"));
+                let spoken = protocols().collect::<Vec<_>>().join(" and ");
+                return Err(format!("`{}` speaks {spoken}, which has no error `{name}`{mend}", self.id));
+            }
+            _ => return Ok(()),
+        };
+        if self.states().any(|state| state.name == *name) {
+            return Ok(());
+        }
+        let names: Vec<&str> = self.states().map(|state| state.name.as_str()).collect();
+        let mend = suggest(name, names.iter().copied()).map_or_else(String::new, |mend| format!("; {mend}"));
+        Err(format!("`{}` documents no state `{name}`{mend}", self.id))
+    }
+
+    /// Checks that a fault means something for this device.
+    ///
+    /// # Errors
+    /// Why it does not, and what the device has instead.
+    pub fn check_fault(&self, fault: &Fault) -> Result<(), String> {
+        if !self.faces.iter().any(|face| fault.kind.is_for(face.protocol())) {
+            let protocol = self.faces.first().map_or("its protocol", |face| face.protocol());
+            let words = fault.kind.entry().words(protocol);
+            let others =
+                if words.is_empty() { String::new() } else { format!("; it has {}", words.join(", ")) };
+            return Err(format!("{protocol} has no {}{others}", fault.kind));
+        }
+        match &fault.kind {
+            FaultKind::State(name) if self.states().all(|state| state.name != *name) => {
+                let names: BTreeSet<&str> = self.states().map(|state| state.name.as_str()).collect();
+                let names =
+                    if names.is_empty() { "none".to_owned() } else { Vec::from_iter(names).join(", ") };
+                Err(format!("the device has no state `{name}`; it has {names}"))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fault::CATALOGUE;
+
+    #[test]
+    fn each_protocol_has_words_of_its_own() {
+        for entry in CATALOGUE.iter().filter(|entry| matches!(entry.argument, Argument::OneOf(_))) {
+            for (protocol, own, other) in [("ipmi", "node-busy", "gen-err"), ("snmp", "gen-err", "node-busy")]
+            {
+                let words = entry.words(protocol);
+                assert!(words.contains(&own) && !words.contains(&other), "{} in {protocol}", entry.name);
+                let mine = entry.example(protocol, "");
+                let theirs = FaultKind::Error(other.to_owned());
+                assert!(mine.is_for(protocol) && !theirs.is_for(protocol), "{mine}");
+            }
+            assert!(entry.words("telnet").contains(&"busy"));
+            assert!(entry.words("gopher").is_empty());
+        }
+    }
+
+    #[test]
+    fn protocols_whose_endpoints_share_a_name_have_the_same_faults() {
+        for protocol in PROTOCOLS {
+            for name in protocol.endpoints {
+                assert_eq!(format!("{:?}", support(name)), format!("{:?}", protocol.faults), "{name}");
+            }
+        }
+    }
+}

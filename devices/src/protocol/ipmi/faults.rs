@@ -1,0 +1,28 @@
+//! The faults and the error names of IPMI.
+
+use fencelab_wire::ipmi::Completion;
+
+use crate::fault::FaultSupport;
+
+pub(super) const FAULTS: FaultSupport = FaultSupport {
+    datagram_order: true,
+    split_word: false,
+    one_session: true,
+    other_object: false,
+    other_type: false,
+    other_id: false,
+    malformed: false,
+    errors: &ERRORS,
+    errors_with_body: &ERRORS,
+};
+
+/// Completion codes of IPMI that any command may be answered with (IPMI 2.0, table 5-2).
+const ERRORS: [&str; Completion::NAMED.len()] = {
+    let mut names = [""; Completion::NAMED.len()];
+    let mut at = 0;
+    while at < names.len() {
+        names[at] = Completion::NAMED[at].0;
+        at += 1;
+    }
+    names
+};
